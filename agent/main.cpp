@@ -153,7 +153,7 @@ void add_serve(CLI::App& app, Arguments& arguments) {
                                 "certificate; may be repeated",
                                 kDefaultSocket));
   serve->add_option("--identity", arguments.identity,
-                    "Key and certificate for HOST:PORT, from 'zonequake pki issue agent NODE'");
+                    "Key and certificate for HOST:PORT, from 'zonequake agents pki issue agent NODE'");
   serve->add_option("--state-dir", arguments.state_dir,
                     "Directory that records kernel changes, to undo them after a crash");
   add_netns(serve, arguments);

@@ -1,5 +1,5 @@
 // Names of the features that an agent may have on its node. Describe reports each of them, the planner rejects faults
-// that need a missing one, and `zonequake doctor` prints them.
+// that need a missing one, and `zonequake agents doctor` prints them.
 #pragma once
 
 #include <string>

@@ -42,7 +42,7 @@ Status check_identity(const std::string& identity) {
   if (!pem) {
     return fail(ErrorCode::kInput,
                 "cannot listen on TCP without a certificate, even on loopback: {}; create one with "
-                "'zonequake pki issue agent NODE', or listen on unix:/PATH",
+                "'zonequake agents pki issue agent NODE', or listen on unix:/PATH",
                 pem.error().message);
   }
   auto certificate = read_certificate(*pem);

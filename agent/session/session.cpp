@@ -151,7 +151,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
     const MutexLock lock(mutex_);
     ZQ_RETURN_IF_ERROR(check_fence(request.run()));
     if (is_halted()) {
-      return fail(ErrorCode::kRefused, "node {} is {}; 'zonequake resume' allows runs again", node_,
+      return fail(ErrorCode::kRefused, "node {} is {}; 'zonequake halt --lift' allows runs again", node_,
                   halt_->to_string());
     }
     if (run_) {

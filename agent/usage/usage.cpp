@@ -66,6 +66,17 @@ std::string man_body(const CLI::App& command, std::string_view heading) {
   return text;
 }
 
+// Returns a section for each command below `command`, at any depth. Their titles begin with `prefix`.
+std::string man_subcommands(const CLI::App& command, const std::string& prefix) {
+  std::string text;
+  for (const CLI::App* inner : visible_commands(command)) {
+    const std::string name = prefix + inner->get_name();
+    text += fmt::format(".SH COMMAND: {}\n{}", roff(name), man_body(*inner, ".SS"));
+    text += man_subcommands(*inner, name + " ");
+  }
+  return text;
+}
+
 }  // namespace
 
 std::vector<const CLI::App*> visible_commands(const CLI::App& command) {
@@ -113,12 +124,10 @@ std::string man_page(const CLI::App& command, int section, Subcommands subcomman
       absl::AsciiStrToUpper(name), section, name, roff(command.get_description()), man_body(command, ".SH"));
   std::vector<std::string> related;
   if (name != "zonequake") related.emplace_back("zonequake");
-  for (const CLI::App* inner : visible_commands(command)) {
-    if (subcommands == Subcommands::kSeparate) {
-      related.push_back(name + "-" + inner->get_name());
-    } else {
-      text += fmt::format(".SH COMMAND: {}\n{}", roff(inner->get_name()), man_body(*inner, ".SS"));
-    }
+  if (subcommands == Subcommands::kSeparate) {
+    for (const CLI::App* inner : visible_commands(command)) related.push_back(name + "-" + inner->get_name());
+  } else {
+    text += man_subcommands(command, "");
   }
   return text + fmt::format(".SH SEE ALSO\n.BR {} (1)\n", fmt::join(related, " (1),\n.BR "));
 }

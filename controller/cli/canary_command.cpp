@@ -185,7 +185,7 @@ void add_canary_command(CLI::App& app, int& exit_code) {
     }
   }
   make->footer(places +
-               "Every node needs zonequake-load, which runs the canaries and ships with the agent; 'zonequake fleet "
+               "Every node needs zonequake-load, which runs the canaries and ships with the agent; 'zonequake agents "
                "install' installs it as "
                "/opt/zonequake-agent/bin/zonequake-load.\n\n"
                "Exit code: 0 all canaries respond, 1 timed out, 2 cluster unreachable, 3 stopped, 64 bad input, 70 "

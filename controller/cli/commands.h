@@ -7,26 +7,26 @@
 
 namespace zq {
 
+void add_agents_command(CLI::App& app, int& exit_code);
 void add_canary_command(CLI::App& app, int& exit_code);
 void add_check_command(CLI::App& app, int& exit_code);
 void add_compare_command(CLI::App& app, int& exit_code);
+void add_db_command(CLI::App& app, int& exit_code);
 void add_discover_command(CLI::App& app, int& exit_code);
-void add_doctor_command(CLI::App& app, int& exit_code);
-void add_explain_command(CLI::App& app, int& exit_code);
+void add_doctor_command(CLI::App& agents, int& exit_code);
 void add_explore_command(CLI::App& app, int& exit_code);
-void add_fleet_command(CLI::App& app, int& exit_code);
 void add_gameday_command(CLI::App& app, int& exit_code);
-void add_halt_commands(CLI::App& app, int& exit_code);  // halt, resume
-void add_init_command(CLI::App& app, int& exit_code);   // in setup_commands.cpp
+void add_halt_command(CLI::App& app, int& exit_code);
+void add_help_command(CLI::App& app, int& exit_code);
+void add_init_command(CLI::App& app, int& exit_code);  // in setup_commands.cpp
 void add_limits_command(CLI::App& parent, int& exit_code);
-void add_pki_command(CLI::App& app, int& exit_code);
+void add_pki_command(CLI::App& agents, int& exit_code);
 void add_plan_command(CLI::App& app, int& exit_code);
 void add_report_command(CLI::App& app, int& exit_code);
-void add_results_commands(CLI::App& app, int& exit_code);  // runs, show, export, judge
+void add_results_commands(CLI::App& app, int& exit_code);  // runs, show, judge
 void add_run_command(CLI::App& app, int& exit_code);
 void add_serve_command(CLI::App& app, int& exit_code);
 void add_shell_commands(CLI::App& app, int& exit_code);  // completion, man; in setup_commands.cpp
-void add_store_commands(CLI::App& app, int& exit_code);  // prune, backup, merge, push
 void add_testbed_command(CLI::App& app, int& exit_code);
 void add_try_command(CLI::App& systems, int& exit_code);
 

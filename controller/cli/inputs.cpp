@@ -180,7 +180,7 @@ Result<Store> open_store(const std::string& path) {
     return fail(
         ErrorCode::kInput,
         "cannot record runs directly on a server; pass an SQLite file with --db, and copy its runs with 'zonequake "
-        "push'");
+        "db push'");
   }
   ZQ_TRY(Store store, Store::open(path));
   ZQ_TRY(const std::vector<RunRecord> interrupted, store.mark_interrupted());

@@ -26,13 +26,12 @@ void add_commands(CLI::App& app, int& exit_code) {
   };
   group("Get started", {add_init_command, add_catalogue_command, add_testbed_command});
   group("Run experiments",
-        {add_plan_command, add_run_command, add_explore_command, add_gameday_command, add_halt_commands});
+        {add_plan_command, add_run_command, add_explore_command, add_gameday_command, add_halt_command});
   group("Read results",
-        {add_results_commands, add_report_command, add_serve_command, add_compare_command, add_explain_command});
-  group("Prepare a real cluster", {add_discover_command, add_pki_command, add_fleet_command, add_doctor_command,
-                                   add_check_command, add_canary_command});
-  group("Manage stored results", {add_store_commands});
-  group("Reference", {add_help_command, add_systems_command, add_signals_command, add_shell_commands});
+        {add_results_commands, add_report_command, add_serve_command, add_compare_command, add_db_command});
+  group("Prepare a real cluster", {add_discover_command, add_agents_command, add_check_command, add_canary_command});
+  group("Reference", {add_help_command, add_systems_command});
+  group("", {add_shell_commands});  // hidden
   app.group("Commands");
 }
 
@@ -55,7 +54,8 @@ int main(int argc, char** argv) try {
   app.footer(
       "To get started, run 'zonequake init' in an empty directory.\n"
       "'zonequake COMMAND --help' explains a command, and --help-all explains all.\n"
-      "A zonequake.toml here or in ~/.config sets the defaults of --cluster and --db.");
+      "A zonequake.toml here or in ~/.config sets the defaults of --cluster and --db.\n"
+      "'zonequake help config' describes it, shell completion and the man pages.");
   zq::use_defaults(app);
   if (argc < 2) fmt::print("{}", app.help());
   try {

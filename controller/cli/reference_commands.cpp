@@ -9,13 +9,11 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "agent/toml/hint.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
-#include "experiments/format/expression/signal.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -29,47 +27,6 @@ std::string without_markup(std::string line) {
   }
   replace_all(line, "**", "");
   return line;
-}
-
-struct HelpArguments {
-  const CLI::App& app;
-  std::string topic = {};
-};
-
-Result<int> print_help(const HelpArguments& arguments) {
-  const auto& [app, name] = arguments;
-  const bool color = wants_color(STDOUT_FILENO);
-  if (name.empty()) {
-    fmt::print("{}", help_overview(terminal_width(), color));
-    return kExitPassed;
-  }
-  const auto topic = std::ranges::find(help_topics(), name, &HelpTopic::name);
-  if (topic != help_topics().end()) {
-    fmt::print("{}", render(*topic, color));
-    return kExitPassed;
-  }
-  const auto commands = app.get_subcommands([&](const CLI::App* command) { return command->get_name() == name; });
-  if (!commands.empty()) {
-    fmt::print("{}", commands.front()->help(app.get_name()));
-    return kExitPassed;
-  }
-  return fail(ErrorCode::kInput, "there is no help on '{}'{}", name,
-              nearest_hint(name, names_of(help_topics()), "topics"));
-}
-
-std::string signals_json() {
-  auto document = nlohmann::json::array();
-  for (const SignalInfo& signal : known_signals()) {
-    document.push_back({{"name", signal.name},
-                        {"labels", std::vector<std::string>(signal.labels.begin(), signal.labels.end())},
-                        {"meaning", signal.meaning}});
-  }
-  return document.dump(2) + "\n";
-}
-
-Result<int> print_signals(const bool& json) {
-  fmt::print("{}", json ? signals_json() : describe_signals(terminal_width(), wants_color(STDOUT_FILENO)));
-  return kExitPassed;
 }
 
 constexpr std::size_t kWidth = 80;
@@ -155,7 +112,10 @@ std::string help_overview(std::size_t width, bool color) {
     text += lines;
   }
   return text + "\n" +
-         hanging("", "'zonequake --help' lists the commands, and 'zonequake COMMAND --help' explains one.", width);
+         hanging("",
+                 "'zonequake --help' lists the commands, and 'zonequake COMMAND --help' explains one. 'zonequake help "
+                 "CODE' explains a code in a report.",
+                 width);
 }
 
 std::string render(const HelpTopic& topic, bool color) {
@@ -173,40 +133,6 @@ std::string render(const HelpTopic& topic, bool color) {
     }
   }
   return text;
-}
-
-void add_help_command(CLI::App& app, int& exit_code) {
-  auto arguments = std::make_shared<HelpArguments>(HelpArguments{app});
-  CLI::App* help = app.add_subcommand("help", "Show the reference for cluster and experiment files, with examples");
-  help->add_option("topic", arguments->topic, "A topic that 'zonequake help' lists, or a command");
-  on_call(help, arguments, exit_code, print_help);
-}
-
-std::string describe_signals(std::size_t width, bool color) {
-  constexpr std::string_view kIndent = "    ";
-  std::string text;
-  std::string_view group;
-  for (const SignalInfo& signal : known_signals()) {
-    const std::string_view family = signal.name.substr(0, signal.name.find('.'));
-    if (!group.empty() && family != group) text += '\n';
-    group = family;
-    text += styled(signal.name, Style::kStrong, color);
-    if (!signal.labels.empty()) text += fmt::format("{{{}}}", fmt::join(signal.labels, ", "));
-    text += '\n';
-    for (const std::string& line : wrap(signal.meaning, width - kIndent.size())) {
-      text += fmt::format("{}{}\n", kIndent, line);
-    }
-  }
-  return text;
-}
-
-void add_signals_command(CLI::App& app, int& exit_code) {
-  auto json = std::make_shared<bool>(false);
-  CLI::App* signals =
-      app.add_subcommand("signals", "List the signals (metrics) that expectations can use, with their labels");
-  signals->footer("See 'zonequake help expressions' for how to write conditions on signals.");
-  signals->add_flag("--json", *json, "Print as JSON");
-  on_call(signals, json, exit_code, print_signals);
 }
 
 std::string systems_table(std::size_t width, bool color) {

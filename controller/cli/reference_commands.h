@@ -1,4 +1,4 @@
-// The reference subcommands, which contact no cluster: help, signals and systems.
+// The reference that is built into the program: the pages of `zonequake help`, and `zonequake systems`.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -10,9 +10,6 @@
 #include "controller/systems/system_kind.h"
 
 namespace zq {
-
-// Adds `zonequake help [TOPIC]`, which prints the pages of the reference.
-void add_help_command(CLI::App& app, int& exit_code);
 
 // A page of docs/reference, which is built into the program.
 struct HelpTopic {
@@ -26,12 +23,6 @@ struct HelpTopic {
 [[nodiscard]] std::string help_overview(std::size_t width, bool color);
 // Renders a topic for an 80-column terminal, with bold titles and indented code.
 [[nodiscard]] std::string render(const HelpTopic& topic, bool color);
-
-// Adds `zonequake signals`, which lists the signals that expectations can use.
-void add_signals_command(CLI::App& app, int& exit_code);
-
-// Returns every signal with its labels and meaning, wrapped to `width`.
-[[nodiscard]] std::string describe_signals(std::size_t width, bool color);
 
 // Adds `zonequake systems [KIND]`, which lists the supported kinds of systems.
 void add_systems_command(CLI::App& app, int& exit_code);

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/base/list.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -10,6 +11,8 @@
 #include "controller/web/results_site.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/html.h"
+#include "results/report/run_csv.h"
+#include "results/report/run_json.h"
 
 namespace zq {
 
@@ -19,30 +22,56 @@ struct ReportArguments {
   std::string database = default_db();
   std::vector<std::string> runs;
   std::string site;  // output directory
-  std::string file;  // output file; if empty, it is named after the reported runs
+  std::string format = "html";
+  std::string output;  // if empty, the default of the format
 };
 
-struct Page {
-  std::string html;
-  std::string what;  // "run 7"
-  std::string name;  // default file name, without the extension
-};
-
-Result<Page> page_of_run(const Store& store, const std::string& text) {
-  ZQ_TRY(const RunId run, parse_run_id(store, text));
-  ZQ_TRY(std::string html, render_html(store, run));
-  return Page{
-      .html = std::move(html), .what = fmt::format("run {}", run), .name = fmt::format("zonequake-run-{}", run)};
+// Writes the report about `what`, such as "run 7", to --output or else to `default_file`. The file "-" is stdout.
+Result<int> write_output(const ReportArguments& arguments, const std::string& default_file, const std::string& what,
+                         const std::string& text) {
+  const std::string& file = arguments.output.empty() ? default_file : arguments.output;
+  if (file == "-") {
+    fmt::print("{}", text);
+    return kExitPassed;
+  }
+  ZQ_RETURN_IF_ERROR(write_results(file, text));
+  fmt::print("wrote {} to {}{}\n", what, file,
+             arguments.format == "html" ? " (self-contained HTML; open it in a browser)" : "");
+  return kExitPassed;
 }
 
-Result<Page> page_of_runs(const Store& store, const std::vector<std::string>& sides) {
+Result<int> write_csv_files(const Store& store, RunId run, const std::string& folder) {
+  if (folder == "-") return fail(ErrorCode::kInput, "cannot print CSV: it is several files; pass --output DIR");
+  ZQ_TRY(const std::vector<CsvFile> files, render_csv(store, run));
+  for (const CsvFile& file : files) ZQ_RETURN_IF_ERROR(write_results(folder + "/" + file.name, file.text));
+  fmt::print("wrote run {} to {}: {}\n", run, folder, fmt::join(names_of(files), ", "));
+  return kExitPassed;
+}
+
+Result<int> write_run_report(const ReportArguments& arguments, const Store& store, const std::string& number) {
+  ZQ_TRY(const RunId run, parse_run_id(store, number));
+  const std::string what = fmt::format("run {}", run);
+  const std::string name = fmt::format("zonequake-run-{}", run);
+  if (arguments.format == "csv") return write_csv_files(store, run, arguments.output.empty() ? name : arguments.output);
+  if (arguments.format == "json") {
+    ZQ_TRY(const std::string document, export_json(store, run));
+    return write_output(arguments, "-", what, document);
+  }
+  ZQ_TRY(const std::string page, render_html(store, run));
+  return write_output(arguments, name + ".html", what, page);
+}
+
+Result<int> write_comparison_report(const ReportArguments& arguments, const Store& store) {
+  if (arguments.format != "html") {
+    return fail(ErrorCode::kInput, "cannot write several runs as {}; name one run, or use 'zonequake compare --json'",
+                arguments.format);
+  }
+  const std::vector<std::string>& sides = arguments.runs;
   ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, sides, false));
-  const std::string data = without_machine_paths(comparison::comparison_json(found));
-  const bool series = sides.size() == 1;
-  return Page{.html = html_page(data),
-              .what = series ? fmt::format("the series {}", sides.front())
-                             : fmt::format("the comparison of {}", fmt::join(sides, " and ")),
-              .name = series ? "zonequake-series" : "zonequake-comparison"};
+  const std::string page = html_page(without_machine_paths(comparison::comparison_json(found)));
+  if (sides.size() == 1) return write_output(arguments, "zonequake-series.html", "the series " + sides.front(), page);
+  const std::string what = fmt::format("the comparison of {}", fmt::join(sides, " and "));
+  return write_output(arguments, "zonequake-comparison.html", what, page);
 }
 
 Result<int> write_site(const ReportArguments& arguments) {
@@ -74,44 +103,47 @@ Result<int> write_report(const ReportArguments& arguments) {
   ZQ_TRY(const Store store, open_results(arguments.database, runs));
   const std::string& first = runs.front();
   const bool one_run = runs.size() == 1 && (first == "last" || first.find_first_not_of("0123456789") == first.npos);
-  ZQ_TRY(const Page page, one_run ? page_of_run(store, first) : page_of_runs(store, runs));
-  if (arguments.file == "-") {
-    fmt::print("{}", page.html);
-    return kExitPassed;
-  }
-  const std::string file = arguments.file.empty() ? page.name + ".html" : arguments.file;
-  ZQ_RETURN_IF_ERROR(write_results(file, page.html));
-  fmt::print("wrote {} to {} (self-contained HTML; open it in a browser)\n", page.what, file);
-  return kExitPassed;
+  return one_run ? write_run_report(arguments, store, first) : write_comparison_report(arguments, store);
 }
 
 }  // namespace
 
 void add_report_command(CLI::App& app, int& exit_code) {
   const auto arguments = std::make_shared<ReportArguments>();
-  CLI::App* command = app.add_subcommand("report", "Write a run or a comparison as a web page that opens offline");
+  CLI::App* command = app.add_subcommand("report", "Write runs as web pages that open offline, or as JSON or CSV");
   command->footer(
       "For one run, the report shows a summary, the evidence that the fault was in effect, a timeline, each "
       "expectation with its bound, and violated invariants. For two or more groups of runs, it shows each difference "
       "with "
       "the runs behind it; see `zonequake compare --help` for how to select groups. The HTML file needs no "
       "network and hides home directories.\n\n"
+      "The formats json and csv have a whole run, samples included. csv writes one file each for observations, "
+      "expectations, measurements, paths, phases and events. Columns that end in _utc are timestamps. Columns that end "
+      "in _s are seconds: durations, or offsets from the start of the run. An observation is a value with the interval "
+      "in which it was seen; an empty value means no data.\n\n"
       "Examples:\n"
       "zonequake report last\n"
+      "zonequake report last --format csv     tables for a spreadsheet\n"
       "zonequake report last:10               a series: variation between runs\n"
       "zonequake report release=6 release=7   a comparison\n"
       "zonequake report --site public         all runs, as linked pages");
   command
       ->add_option("runs", arguments->runs, "A run number or 'last'; or the groups of runs to compare, baseline first")
       ->expected(-1)
-      ->option_text("[RUN | A [B]...]");
-  command->add_option("--html", arguments->file,
-                      "Output file, or - for stdout; default: zonequake-*.html in the current directory");
+      ->option_text("RUN | A [B]...");
+  command->add_option("--format", arguments->format, "Output format")
+      ->check(CLI::IsMember({"html", "json", "csv"}))
+      ->capture_default_str();
+  command
+      ->add_option("--output,-o", arguments->output,
+                   "File to write, - for stdout, or for csv a directory; default: stdout for json, else zonequake-* in "
+                   "the current directory")
+      ->option_text("PATH");
   command
       ->add_option("--site", arguments->site,
                    "Write the site of `zonequake serve` into this directory: all runs, or the given groups with their "
                    "comparison")
-      ->excludes("--html")
+      ->excludes("--format", "--output")
       ->option_text("DIR");
   command->add_option("--db", arguments->database, kResultsHelp);
   on_call(command, arguments, exit_code, write_report, report_results_error);

@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <filesystem>
 #include <optional>
 #include <set>
 
@@ -11,7 +10,6 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
-#include "controller/cli/result_files.h"
 #include "controller/plan/refutable.h"
 #include "controller/run/judging.h"
 #include "controller/systems/files.h"
@@ -20,7 +18,6 @@
 #include "results/report/junit.h"
 #include "results/report/markdown.h"
 #include "results/report/report.h"
-#include "results/report/run_csv.h"
 #include "results/report/run_json.h"
 #include "results/server/server.h"
 #include "results/store/identity.h"
@@ -39,7 +36,6 @@ struct ResultsArguments {
   std::string caveat;
   std::size_t limit = 50;
   std::set<Section> sections;
-  std::string csv;  // output directory for CSV files
   bool json = false, junit = false, markdown = false;
 };
 
@@ -78,21 +74,6 @@ Result<int> show_run(const ResultsArguments& arguments) {
   ZQ_TRY(const Store store, open_results(arguments.database, {&arguments.run, 1}));
   ZQ_TRY(const RunId run, parse_run_id(store, arguments.run));
   ZQ_RETURN_IF_ERROR(print_run(store, run, arguments));
-  return kExitPassed;
-}
-
-Result<int> print_export(const ResultsArguments& arguments) {
-  ZQ_TRY(const Store store, open_results(arguments.database, {&arguments.run, 1}));
-  ZQ_TRY(const RunId run, parse_run_id(store, arguments.run));
-  if (arguments.csv.empty()) {
-    ZQ_TRY(const std::string text, export_json(store, run));
-    fmt::print("{}", text);
-    return kExitPassed;
-  }
-  ZQ_TRY(const std::vector<CsvFile> files, render_csv(store, run));
-  const std::filesystem::path folder = std::filesystem::absolute(arguments.csv);
-  for (const CsvFile& file : files) ZQ_RETURN_IF_ERROR(write_results(folder / file.name, file.text));
-  fmt::print("wrote run {} to {}: {}\n", run, arguments.csv, fmt::join(names_of(files), ", "));
   return kExitPassed;
 }
 
@@ -231,23 +212,11 @@ void add_results_commands(CLI::App& app, int& exit_code) {
         for (const SectionInfo& section : sections()) arguments->sections.insert(section.section);
       },
       "Show all sections");
-  CLI::Option* const json =
-      show->add_flag("--json", arguments->json, "Print as JSON, without samples and input files (see export)");
+  CLI::Option* const json = show->add_flag("--json", arguments->json,
+                                           "Print as JSON, without samples and input files (see report --format json)");
   CLI::Option* const junit = show->add_flag("--junit", arguments->junit, "Print as JUnit XML, for CI test reports");
   show->add_flag("--markdown", arguments->markdown, "Print as Markdown, for pull requests")->excludes(json, junit);
   junit->excludes(json);
-
-  CLI::App* exported = add("export", "Write a whole run as JSON or CSV, samples included", print_export);
-  exported->footer(
-      "--csv writes one file each for observations, expectations, measurements, paths, phases and events. "
-      "Columns that end in _utc are timestamps. Columns that end in _s are seconds: durations, or offsets from "
-      "the start of the run. An observation is a value with the interval in which it was seen; an empty value "
-      "means no data.\n\n"
-      "Example:\n"
-      "zonequake export last --csv run/");
-  exported->add_option("run", arguments->run, "Number of the run, or 'last'")->required();
-  exported->add_option("--csv", arguments->csv, "Write CSV files to this directory")
-      ->excludes(exported->add_flag("--json", arguments->json, "Write JSON to stdout (the default)"));
 
   CLI::App* judge = add("judge", "Re-evaluate the expectations of a recorded run", judge_again);
   judge->footer(

@@ -159,7 +159,7 @@ void add_shell_commands(CLI::App& app, int& exit_code) {
   completion->add_option("shell", arguments->shell, "Your shell")->required()->check(CLI::IsMember(kCompletionScripts));
   on_call(completion, arguments, exit_code, print_script);
 
-  CLI::App* complete = app.add_subcommand("__complete")->group("");
+  CLI::App* complete = app.add_subcommand("__complete");
   complete->add_option("words", arguments->words)->required();
   on_call(complete, arguments, exit_code, print_candidates);
 

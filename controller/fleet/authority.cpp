@@ -140,8 +140,8 @@ Result<Authority> Authority::create(const std::string& folder) {
   Authority authority(folder);
   if (std::filesystem::exists(authority.path())) {
     return fail(ErrorCode::kExists,
-                "{} already has a certificate authority; use 'zonequake pki issue' to issue certificates, "
-                "or 'zonequake pki rotate' to replace its key",
+                "{} already has a certificate authority; use 'zonequake agents pki issue' to issue certificates, "
+                "or 'zonequake agents pki rotate' to replace its key",
                 folder);
   }
   ZQ_RETURN_IF_ERROR(make_folder(folder));
@@ -152,7 +152,8 @@ Result<Authority> Authority::create(const std::string& folder) {
 Result<Authority> Authority::open(const std::string& folder) {
   Authority authority(folder);
   if (std::filesystem::exists(authority.path())) return authority;
-  return fail(ErrorCode::kNotFound, "{} has no certificate authority; create one with 'zonequake pki init'", folder);
+  return fail(ErrorCode::kNotFound, "{} has no certificate authority; create one with 'zonequake agents pki init'",
+              folder);
 }
 
 Status Authority::rotate(Old old) {

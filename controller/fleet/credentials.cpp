@@ -126,7 +126,7 @@ Result<Certificate> own_certificate() {
   if (!pem) {
     return fail(ErrorCode::kInput,
                 "cannot connect to the agent over TCP without a client certificate: {}; create one with "
-                "'zonequake pki issue operator NAME' and set $ZONEQUAKE_IDENTITY to its path",
+                "'zonequake agents pki issue operator NAME' and set $ZONEQUAKE_IDENTITY to its path",
                 pem.error().message);
   }
   auto certificate = read_certificate(*pem);
@@ -139,7 +139,7 @@ Result<Certificate> own_certificate() {
   if (certificate->until_ns < wall_now_ns()) {
     return fail(ErrorCode::kInput,
                 "{}: your certificate expired at {}, so agents reject it over TCP; create a new one with "
-                "'zonequake pki issue {} {}'",
+                "'zonequake agents pki issue {} {}'",
                 path, format_wall(certificate->until_ns), to_string(role), name);
   }
   return certificate;

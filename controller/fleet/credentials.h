@@ -1,5 +1,6 @@
 // The credentials that a controller presents to agents. A Unix socket needs none, because only root can be at either
-// end. TCP needs the controller's identity file, which `zonequake pki issue` writes, or access to the Helm release.
+// end. TCP needs the controller's identity file, which `zonequake agents pki issue` writes, or access to the Helm
+// release.
 #pragma once
 
 #include <grpcpp/grpcpp.h>

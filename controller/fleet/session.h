@@ -1,5 +1,5 @@
-// A session with the agents of a cluster over gRPC. Runs, `check`, `doctor` and canaries all use it. All calls are
-// asynchronous, so the thread count does not grow with the number of agents.
+// A session with the agents of a cluster over gRPC. Runs, `check`, `agents doctor` and canaries all use it. All calls
+// are asynchronous, so the thread count does not grow with the number of agents.
 #pragma once
 
 #include <functional>

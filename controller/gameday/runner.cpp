@@ -162,7 +162,7 @@ class GameDayRunner {
       const bool is_old = halt.at_wall_ns < record_.started_wall_ns;
       if (is_old && halt.is_lifted) continue;
       const std::string text = fmt::format("halted on {} by {}: {}{}", local(halt.at_wall_ns), halt.by, halt.why,
-                                           halt.is_lifted ? "" : "; 'zonequake resume' allows runs again");
+                                           halt.is_lifted ? "" : "; 'zonequake halt --lift' allows runs again");
       // Record the game day as "blocked" if `zonequake halt` came before its start, and as "halted" if after.
       return is_old ? end(GameDayEnd::kBlocked, "the cluster was " + text) : end(GameDayEnd::kHalted, text);
     }

@@ -60,7 +60,7 @@ class CapabilityCheck {
       text += reason_for(what.first);
     }
     return fail(RefusalCode::kCapabilityMissing,
-                "{}: some nodes lack capabilities that the experiment needs (run `zonequake doctor` for "
+                "{}: some nodes lack capabilities that the experiment needs (run `zonequake agents doctor` for "
                 "details):{}",
                 input_.experiment.path, text);
   }

@@ -46,9 +46,9 @@ std::string body_of(const NodeDiagnosis& node) {
   if (!reply.holder().empty()) text += "  HELD         by run " + reply.holder() + "\n";
   if (!reply.halted().empty()) text += "  HALTED       " + reply.halted() + "\n";
   if (reply.has_certificate_days() && reply.certificate_days() < kFewDays) {
-    text +=
-        fmt::format("  note         its certificate expires in {} days; renew it with 'zonequake pki issue agent {}'\n",
-                    reply.certificate_days(), node.node);
+    text += fmt::format(
+        "  note         its certificate expires in {} days; renew it with 'zonequake agents pki issue agent {}'\n",
+        reply.certificate_days(), node.node);
   }
   for (const std::string& root : root_qdiscs(reply.dump())) {
     text += "  root qdisc   " + root + " (zonequake does not change it)\n";
@@ -102,7 +102,7 @@ std::vector<std::string> NodeDiagnosis::obstacles() const {
                     node, reply.holder()));
   }
   if (!reply.halted().empty()) {
-    obstacles.push_back(fmt::format("{} is {}; 'zonequake resume' allows runs again", node, reply.halted()));
+    obstacles.push_back(fmt::format("{} is {}; 'zonequake halt --lift' allows runs again", node, reply.halted()));
   }
   for (const std::string& ahead : reply.ahead()) {
     obstacles.push_back(

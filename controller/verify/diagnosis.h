@@ -1,4 +1,4 @@
-// Turns the agents' replies into the report of `zonequake doctor` on what each node supports. It does no I/O.
+// Turns the agents' replies into the report of `zonequake agents doctor` on what each node supports. It does no I/O.
 #pragma once
 
 #include <string>

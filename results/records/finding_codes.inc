@@ -1,4 +1,4 @@
-// The table of finding codes, which `zonequake explain` prints. Adding a code takes one row:
+// The table of finding codes, which `zonequake help CODE` prints. Adding a code takes one row:
 //   ZQ_FINDING(enumerator, code, FindingEffect, FindingSubject, cause, remedy)
 // Codes are stored with runs and appear in JSON and JUnit, so they are never renamed or reused.
 // clang-format off
@@ -182,7 +182,7 @@ ZQ_FINDING(kSystemNotReady, "system-not-ready", kInvalid, kRun,
   "Check that the system runs, and that its endpoint can be reached from its own nodes.")
 ZQ_FINDING(kRunError, "run-error", kInvalid, kFaults,
   "A step of the run failed, such as reaching the agents, querying a system or installing a node's packet filter.",
-  "See the finding's message. `zonequake doctor` checks the agents and their nodes.")
+  "See the finding's message. `zonequake agents doctor` checks the agents and their nodes.")
 ZQ_FINDING(kUnknownFinding, "unknown-finding", kUnproven, kFaults,
   "Another version of zonequake recorded a finding for which this version has no code.",
   "See the finding's message.")

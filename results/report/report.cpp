@@ -181,7 +181,7 @@ std::string render_events(const RunReport& report) {
   }
   std::string title = "Events";
   if (skipped > 0) {
-    title += fmt::format(" (the newest {} of {}; export has all)", kEventsShown, events.size());
+    title += fmt::format(" (the newest {} of {}; --json has all)", kEventsShown, events.size());
   }
   return report.heading(title) + table.render(report.width, report.color);
 }

@@ -226,7 +226,7 @@ std::string next_steps(const RunReport& report, const ReportModel& model, const 
       steps.emplace_back("Nodes heal automatically when their controller is gone.", "");
       if (was_testbed(run)) break;
       steps.emplace_back("To check the nodes:",
-                         fmt::format("{} doctor --cluster {}", invocation.program,
+                         fmt::format("{} agents doctor --cluster {}", invocation.program,
                                      shell_word(run.cluster_path.empty() ? run.cluster_name : run.cluster_path)));
       break;
     case RunVerdict::kPassed:
@@ -235,7 +235,7 @@ std::string next_steps(const RunReport& report, const ReportModel& model, const 
       break;
   }
   if (!model.codes.empty() && run.end_cause != FindingCode::kStopped) {
-    steps.emplace_back("Cause and remedy:", fmt::format("{} explain {}", invocation.program, model.codes.front()));
+    steps.emplace_back("Cause and remedy:", fmt::format("{} help {}", invocation.program, model.codes.front()));
   }
   if (Digest(report.nodes).merge(model.findings).size() < model.findings.all().size()) {
     steps.emplace_back("The findings of each node:", invocation.command(fmt::format("show {} --json", run.id)));

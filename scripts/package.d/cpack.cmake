@@ -36,7 +36,7 @@ install(CODE "file(REMOVE_RECURSE \"${man1}\")
                               COMMAND_ERROR_IS_FATAL ANY)" COMPONENT controller)
 install(DIRECTORY ${man1} DESTINATION share/man COMPONENT controller)
 
-# For `zonequake fleet install`.
+# For `zonequake agents install`.
 install(FILES ${PROJECT_BINARY_DIR}/packages/zonequake-agent.tar.gz DESTINATION share/zonequake
         COMPONENT controller)
 

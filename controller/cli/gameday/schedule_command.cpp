@@ -89,7 +89,7 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
   }
   if (ResultsServer::is_address(arguments.database))
     return fail(ErrorCode::kInput,
-                "a scheduled game day needs an SQLite file as --db; use 'zonequake push' to copy runs to a server");
+                "a scheduled game day needs an SQLite file as --db; use 'zonequake db push' to copy runs to a server");
   ZQ_RETURN_IF_ERROR(check_windows(day, now));
   ZQ_RETURN_IF_ERROR(check_lengths(planned, now));
   // Parsing the game day's schedule needs systemd-analyze. A missing systemd is reported further down.

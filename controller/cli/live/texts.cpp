@@ -51,7 +51,8 @@ std::string live_metrics(std::span<const LiveView> views, MonoTime now) {
   Metric faults("zonequake_run_phase_faults", "gauge", "Number of faults in the current phase.");
   Metric expectations("zonequake_run_expectations", "gauge",
                       "Number of expectations by their status so far in the run.");
-  Metric signal("zonequake_signal", "gauge", "Latest value of each signal; see 'zonequake signals' for their meaning.");
+  Metric signal("zonequake_signal", "gauge",
+                "Latest value of each signal; see 'zonequake help signals' for their meaning.");
   Metric ended("zonequake_runs_ended_total", "counter", "Number of finished runs of this command, by verdict.");
   std::map<std::string, double> verdicts;
   for (const LiveView& view : views) {

@@ -61,7 +61,7 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
   if (own && own->days_left() < kFewDays) {
     fmt::print(stderr,
                "zonequake: your own certificate, {}, expires in {} days, after which agents on TCP reject it; renew it "
-               "with 'zonequake pki issue {} {}'\n",
+               "with 'zonequake agents pki issue {} {}'\n",
                identity_path(), own->days_left(), to_string(own->identity.role), own->identity.name);
   }
   return complete ? kExitPassed : kExitUndecided;

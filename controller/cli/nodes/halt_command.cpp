@@ -25,7 +25,7 @@ namespace {
 
 struct HaltArguments {
   std::string cluster, why;
-  bool each_node = false;
+  bool lift = false, each_node = false;
 
   [[nodiscard]] Digest digest(const Cluster& found) const { return each_node ? Digest() : Digest(found.nodes); }
 };
@@ -130,15 +130,13 @@ class HaltProgress {
   Thread printer_;
 };
 
-Result<int> halt(const HaltArguments& arguments) {
-  ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
-  ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "halt");
+Result<int> halt(const HaltArguments& arguments, const Cluster& cluster, FleetSession& fleet) {
   const auto began = std::chrono::system_clock::now();
   const Digest digest = arguments.digest(cluster);
   auto waiting = std::make_unique<HaltProgress>(cluster, digest);
+  const std::string why = arguments.why.empty() ? "no reason was given" : arguments.why;
   // Take each reply as it arrives, so that unreachable nodes do not delay the others.
-  const auto replies = fleet.halt(arguments.why, [&](std::size_t node, const zonequake::HaltReply& reply) {
+  const auto replies = fleet.halt(why, [&](std::size_t node, const zonequake::HaltReply& reply) {
     waiting->heard(cluster.nodes[node].name, reply);
   });
   waiting.reset();
@@ -168,26 +166,23 @@ Result<int> halt(const HaltArguments& arguments) {
   if (std::ranges::none_of(replies, [](const auto& reply) { return reply.has_value(); })) {
     return fail(ErrorCode::kUnavailable, "no node was halted");
   }
-  fmt::print("New runs are refused until: zonequake resume --cluster {} --reason '...'\n",
+  fmt::print("New runs are refused until you run:\n  zonequake halt --lift --cluster {} --reason '...'\n",
              shell_word(arguments.cluster));
   return exit_code;
 }
 
-// Returns the user's reason for resuming runs, for the nodes' audit logs. Prompts for it on a terminal if empty.
-Result<std::string> reason_to_resume(std::string reason) {
+// Returns the user's reason for lifting a halt, for the nodes' audit logs. Prompts for it on a terminal if empty.
+Result<std::string> reason_to_lift(std::string reason) {
   if (reason.empty() && ::isatty(STDIN_FILENO) == 1) {
     fmt::print(stderr, "Why is it safe to run experiments again? ");
     std::getline(std::cin, reason);
   }
   if (reason.find_first_not_of(' ') != std::string::npos) return reason;
-  return fail(ErrorCode::kInput, "cannot resume without a reason; pass --reason with why runs are safe again");
+  return fail(ErrorCode::kInput, "cannot lift the halt without a reason; pass --reason with why runs are safe again");
 }
 
-Result<int> resume(const HaltArguments& arguments) {
-  ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
-  ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
-  ZQ_TRY(const std::string why, reason_to_resume(arguments.why));
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "resume");
+Result<int> lift_halt(const HaltArguments& arguments, const Cluster& cluster, FleetSession& fleet) {
+  ZQ_TRY(const std::string why, reason_to_lift(arguments.why));
   const auto replies = fleet.resume(why);
   std::vector<NodeMessage> resumed;
   for (std::size_t i = 0; i < replies.size(); ++i) {
@@ -201,31 +196,32 @@ Result<int> resume(const HaltArguments& arguments) {
   return name_silent(cluster, digest, replies, [](const std::string&) { return "; it may still be halted"; });
 }
 
+Result<int> halt_or_lift(const HaltArguments& arguments) {
+  ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
+  ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
+  FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "halt");
+  return arguments.lift ? lift_halt(arguments, cluster, fleet) : halt(arguments, cluster, fleet);
+}
+
 }  // namespace
 
-void add_halt_commands(CLI::App& app, int& exit_code) {
+void add_halt_command(CLI::App& app, int& exit_code) {
   const auto arguments = std::make_shared<HaltArguments>();
-  CLI::App* halt_command = app.add_subcommand("halt", "Heal every fault on every node immediately, for any user's run");
-  halt_command->footer(
+  CLI::App* command = app.add_subcommand("halt", "Heal every fault on every node immediately, for any user's run");
+  command->footer(
       "Works from any machine that can reach the agents, even if the run's controller has died. The agents "
-      "refuse new runs until 'zonequake resume'.\n"
-      "Exit code: 0 all nodes are halted, 2 an agent did not respond or could not revert everything.\n\n"
-      "Example:\n"
-      "zonequake halt --cluster prod.toml --reason 'checkout is slow'");
-  halt_command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
-  halt_command->add_option("--reason", arguments->why, "Reason shown to anyone who starts a run")
-      ->default_val("no reason was given");
-  constexpr const char* kEachNode = "Print a line for each node, even in a large cluster";
-  halt_command->add_flag("--each-node", arguments->each_node, kEachNode);
-  on_call(halt_command, arguments, exit_code, halt);
-
-  const auto resume_arguments = std::make_shared<HaltArguments>();
-  CLI::App* resume_command = app.add_subcommand("resume", "Allow runs again after 'zonequake halt'");
-  resume_command->add_option("--cluster,-c", resume_arguments->cluster, kClusterHelp)->required();
-  resume_command->add_option("--reason", resume_arguments->why,
-                             "Why runs are safe again, for the nodes' audit logs; prompted for on a terminal");
-  resume_command->add_flag("--each-node", resume_arguments->each_node, kEachNode);
-  on_call(resume_command, resume_arguments, exit_code, resume);
+      "refuse new runs until 'zonequake halt --lift'.\n"
+      "Exit code: 0 done on all nodes, 2 an agent did not respond or could not revert everything.\n\n"
+      "Examples:\n"
+      "zonequake halt --cluster prod.toml --reason 'checkout is slow'\n"
+      "zonequake halt --lift --cluster prod.toml --reason 'rolled back'");
+  command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+  command->add_option("--reason", arguments->why,
+                      "Reason shown to anyone who starts a run; with --lift, why runs are safe again");
+  command->add_flag("--lift", arguments->lift,
+                    "Allow runs again; needs a reason for the nodes' audit logs, and prompts for it on a terminal");
+  command->add_flag("--each-node", arguments->each_node, "Print a line for each node, even in a large cluster");
+  on_call(command, arguments, exit_code, halt_or_lift);
 }
 
 }  // namespace zq

@@ -57,7 +57,7 @@ Result<int> init(const PkiArguments& arguments) {
     if (error) return fail(ErrorCode::kInput, "{}: {}", identity, error.message());
     fmt::print("You are the operator {}; your identity is {}\n", own.certificate.identity.name, identity);
   }
-  fmt::print("Next: zonequake pki issue agent --cluster FILE\n");
+  fmt::print("Next: zonequake agents pki issue agent --cluster FILE\n");
   return kExitPassed;
 }
 
@@ -127,9 +127,9 @@ void add_pki_command(CLI::App& app, int& exit_code) {
       "any client with a certificate from the same authority: an observer (read-only) or an operator (injects, "
       "heals and halts faults).\n\n"
       "Examples:\n"
-      "zonequake pki init\n"
-      "zonequake pki issue agent --cluster prod.toml\n"
-      "zonequake pki issue observer bob");
+      "zonequake agents pki init\n"
+      "zonequake agents pki issue agent --cluster prod.toml\n"
+      "zonequake agents pki issue observer bob");
   const auto add = [&](const char* name, const char* what, Result<int> (*work)(const PkiArguments&)) {
     CLI::App* command = pki->add_subcommand(name, what);
     command->add_option("--dir", arguments->folder,

@@ -131,7 +131,7 @@ class SwarmScheduler final : public Scheduler {
                          std::to_string(app.port_last)};
     container["Env"] = json::array({"ZQ_INSTANCE={{.Task.ID}}"});
     container["Mounts"] = json::array({mount("/usr", "/usr"), mount(folder.empty() ? "/" : folder, "/zonequake")});
-    // Mount the install directory too: a binary from `zonequake fleet install` loads its libraries from there.
+    // Mount the install directory too: a binary from `zonequake agents install` loads its libraries from there.
     if (options.load_program.starts_with(std::string(kInstalled) + "/"))
       container["Mounts"].push_back(mount(kInstalled, kInstalled));
     container["StopGracePeriod"] = kStopGraceNs;

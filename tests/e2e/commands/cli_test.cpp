@@ -79,7 +79,7 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
   const json runs = parsed(on_results(work, {"runs", "--json"}));
   ASSERT_EQ(runs.size(), 1U);
   EXPECT_EQ(runs.at(0).at("verdict"), "passed");
-  const json exported = parsed(on_results(work, {"export", "1"}));
+  const json exported = parsed(on_results(work, {"report", "1", "--format", "json"}));
   EXPECT_EQ(exported.at("run").at("experiment_text"), experiment);
   const json& series = exported.at("series");
   EXPECT_TRUE(std::any_of(series.begin(), series.end(), [](const json& entry) {
@@ -142,8 +142,8 @@ TEST(Cli, ATestbedThatCannotBeUsedIsSaidBeforeAFileIsMade) {
 
 TEST(Cli, ReadingMissingResultsCreatesNoFile) {
   Workspace work("bare-3x2.toml");
-  for (const std::vector<std::string>& command :
-       std::vector<std::vector<std::string>>{{"runs"}, {"show", "last"}, {"export", "1"}, {"judge", "1"}, {"report"}}) {
+  for (const std::vector<std::string>& command : std::vector<std::vector<std::string>>{
+           {"runs"}, {"show", "last"}, {"report", "1", "--format", "json"}, {"judge", "1"}, {"report"}}) {
     const auto done = on_results(work, command);
     EXPECT_EQ(done.exit_code, 64) << command[0] << done.out << done.err;
     EXPECT_NE(done.err.find("there is no results file"), std::string::npos) << done.err;

@@ -93,8 +93,8 @@ TEST(Credentials, AreUsedAndOccurNowhere) {
   EXPECT_GT(etcd.let_in(), 0);
   EXPECT_EQ(etcd.turned_away(), 0);
   expect_no_secret(done.out + done.err, "what the run printed");
-  for (const std::vector<std::string>& command :
-       std::vector<std::vector<std::string>>{{"show", "last"}, {"export", "last"}, {"report", "last", "--html", "-"}}) {
+  for (const std::vector<std::string>& command : std::vector<std::vector<std::string>>{
+           {"show", "last"}, {"report", "last", "--format", "json"}, {"report", "last", "--output", "-"}}) {
     std::vector<std::string> argv{zonequake(), "--db", work.db()};
     argv.insert(argv.begin() + 1, command.begin(), command.end());
     const auto printed = run_to_end(argv, seconds(30));

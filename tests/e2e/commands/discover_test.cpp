@@ -114,7 +114,7 @@ TEST(Discover, ANodeThatTheSystemHasInAnotherZoneIsRefusedBeforeAnythingIsCut) {
     EXPECT_THAT(event.text, Not(HasSubstr("armed"))) << "refused before any node was touched";
   }
 
-  const auto doctor = call({"doctor", "--cluster", work.cluster_file()});
+  const auto doctor = call({"agents", "doctor", "--cluster", work.cluster_file()});
   EXPECT_EQ(doctor.exit_code, 64) << doctor.out;
   EXPECT_THAT(doctor.err, HasSubstr(differs));
   const auto check = call({"check", "--cluster", work.cluster_file(), "--no-paths", "--json"});

@@ -101,8 +101,8 @@ within = "3s"
   }
   for (const std::vector<std::string>& command : {std::vector<std::string>{"show", "last", "--all"},
                                                   {"show", "last", "--json"},
-                                                  {"export", "last"},
-                                                  {"report", "last", "--html", "-"}}) {
+                                                  {"report", "last", "--format", "json"},
+                                                  {"report", "last", "--output", "-"}}) {
     std::vector<std::string> argv{zonequake()};
     argv.insert(argv.end(), command.begin(), command.end());
     argv.insert(argv.end(), {"--db", work.db()});

@@ -109,7 +109,7 @@ TEST_F(Crash, KilledControllerLeavesNodesThatHealAndTheNextStartSaysSo) {
   EXPECT_THAT(shown.out, HasSubstr("The record ends at T+"));
   // The gates go by themselves too, not only their effect: an agent lets go of a run when they are off.
   const auto diagnosis = [&] {
-    return run_to_end({zonequake(), "doctor", "--cluster", work.cluster_file()}, seconds(10)).out;
+    return run_to_end({zonequake(), "agents", "doctor", "--cluster", work.cluster_file()}, seconds(10)).out;
   };
   EXPECT_TRUE(eventually(seconds(10), [&] { return diagnosis().find("HELD") == std::string::npos; })) << diagnosis();
 }

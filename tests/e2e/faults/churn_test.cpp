@@ -75,7 +75,7 @@ fault = [{ kind = "partition", between = ["cut", "!cut"] }]
   for (const auto& node : without_agent) EXPECT_TRUE(eventually(seconds(10), [&] { return pings(a1, node.second); }));
 
   const std::string page = work.file("report.html", "");
-  run_to_end({zonequake(), "report", "1", "--db", work.db(), "--html", page}, seconds(60));
+  run_to_end({zonequake(), "report", "1", "--db", work.db(), "--output", page}, seconds(60));
   const Finished json = run_to_end({zonequake(), "show", "1", "--db", work.db(), "--json"}, seconds(60));
   for (const std::string& text : {done.out, json.out, value_of(zq::read_file(page))}) {
     for (const char* note : {"without b2", "without b3", "without b4", "b9 joined"})

@@ -128,7 +128,7 @@ TEST(Impairment, DelayLossRampsAndRatesAreMeasuredAsRequested) {
     given += balance.given;
   }
   EXPECT_GT(given, 1000U);
-  const auto exported = run_to_end({zonequake(), "export", "1", "--db", work.db()}, seconds(20));
+  const auto exported = run_to_end({zonequake(), "report", "1", "--format", "json", "--db", work.db()}, seconds(20));
   const auto document = nlohmann::json::parse(exported.out);
   EXPECT_EQ(document["measurements"].size(), value_of(store.measurements(1)).size());
   EXPECT_FALSE(document["queues"].empty());

@@ -1,5 +1,5 @@
 // Process faults (pause, kill and restart on time), hooks, the message about a pending undo after a crash, and the
-// report of `zonequake doctor`.
+// report of `zonequake agents doctor`.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -245,7 +245,7 @@ nodes = "node:a1"
 
 TEST(Doctor, NamesWhatEachNodeOfATestbedLacks) {
   Workspace work("bare-3x2.toml");
-  const std::vector<std::string> doctor{zonequake(), "doctor", "--cluster", work.cluster_file()};
+  const std::vector<std::string> doctor{zonequake(), "agents", "doctor", "--cluster", work.cluster_file()};
   const auto down = run_to_end(doctor, seconds(20));
   EXPECT_EQ(down.exit_code, 64);
   EXPECT_THAT(down.err, HasSubstr("is not up"));
@@ -275,7 +275,7 @@ TEST(Doctor, NamesWhatEachNodeOfATestbedLacks) {
 }
 
 TEST(Doctor, LooksAtThisMachineWithoutACluster) {
-  const auto done = run_to_end({zonequake(), "doctor"}, seconds(30));
+  const auto done = run_to_end({zonequake(), "agents", "doctor"}, seconds(30));
   EXPECT_THAT(done.exit_code, AnyOf(0, 2)) << done.err;
   EXPECT_THAT(done.out, HasSubstr("gate"));
 }

@@ -1,4 +1,4 @@
-// Agents that are reached over TCP through the partitioned network, with certificates from `zonequake pki`.
+// Agents that are reached over TCP through the partitioned network, with certificates from `zonequake agents pki`.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -55,7 +55,7 @@ class Tcp : public testing::Test {
   }
   void make_identities() const {
     const auto pki = [](std::vector<std::string> arguments) {
-      arguments.insert(arguments.begin(), {zonequake(), "pki"});
+      arguments.insert(arguments.begin(), {zonequake(), "agents", "pki"});
       const Finished done = run_to_end(arguments, seconds(20));
       EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
       return done.out;
@@ -86,9 +86,9 @@ class Tcp : public testing::Test {
 };
 
 TEST_F(Tcp, AClusterIsCutOverItsOwnNetwork) {
-  const Finished without = run_to_end(on_first({"doctor", "--cluster", cluster_}), seconds(60));
+  const Finished without = run_to_end(on_first({"agents", "doctor", "--cluster", cluster_}), seconds(60));
   EXPECT_EQ(without.exit_code, 2);
-  EXPECT_THAT(without.out + without.err, HasSubstr("zonequake pki issue operator"));
+  EXPECT_THAT(without.out + without.err, HasSubstr("zonequake agents pki issue operator"));
   make_identities();
   start_agents();
 
@@ -113,9 +113,10 @@ TEST_F(Tcp, AClusterIsCutOverItsOwnNetwork) {
   const Finished refused =
       run_to_end(on_first({"run", file("e.toml"), "--cluster", cluster_, "--db", db}), seconds(60));
   EXPECT_NE(refused.exit_code, 0);
-  EXPECT_THAT(refused.out + refused.err, HasSubstr("zonequake resume"));
-  EXPECT_EQ(run_to_end(on_first({"resume", "--cluster", cluster_, "--reason", "it is over"}), seconds(30)).exit_code,
-            0);
+  EXPECT_THAT(refused.out + refused.err, HasSubstr("zonequake halt --lift"));
+  EXPECT_EQ(
+      run_to_end(on_first({"halt", "--lift", "--cluster", cluster_, "--reason", "it is over"}), seconds(30)).exit_code,
+      0);
 }
 
 // The controller is on a1, and its connections to b1 are cut like everything else.
@@ -180,8 +181,9 @@ within     = "4s"
   const Finished ended = second.wait(seconds(90));
   EXPECT_NE(ended.exit_code, 0);
   EXPECT_THAT(value_of(value_of(Store::open_to_read(db)).run(2)).reason, HasSubstr("after the others: b1"));
-  EXPECT_EQ(run_to_end(on_first({"resume", "--cluster", cluster_, "--reason", "it is over"}), seconds(30)).exit_code,
-            0);
+  EXPECT_EQ(
+      run_to_end(on_first({"halt", "--lift", "--cluster", cluster_, "--reason", "it is over"}), seconds(30)).exit_code,
+      0);
 }
 
 }  // namespace

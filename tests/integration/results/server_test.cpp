@@ -83,7 +83,7 @@ class Server : public test::WholeRun {
     return PQntuples(rows.get()) == 0 ? "no rows" : PQgetvalue(rows.get(), 0, 0);
   }
   [[nodiscard]] Called push(const std::string& user = "quake") const {
-    return call_command(add_store_commands, {"push", "--to", postgres_.address(user), "--db", path()});
+    return call_command(add_db_command, {"db", "push", "--to", postgres_.address(user), "--db", path()});
   }
   Postgres postgres_;
 };
@@ -143,14 +143,13 @@ TEST_F(Server, AnswersTheCommandsThatLookAtResults) {
                                                {"runs", "--label", "release=8"}}) {
     EXPECT_EQ(on_server(add_results_commands, runs).out, on_file(add_results_commands, runs));
   }
-  for (const std::vector<std::string>& arguments :
-       {std::vector<std::string>{"show", "last", "--all"}, {"export", "1"}}) {
-    EXPECT_EQ(on_server(add_results_commands, arguments).out, on_file(add_results_commands, arguments));
-  }
+  const std::vector<std::string> show{"show", "last", "--all"}, as_json{"report", "1", "--format", "json"};
+  EXPECT_EQ(on_server(add_results_commands, show).out, on_file(add_results_commands, show));
+  EXPECT_EQ(on_server(add_report_command, as_json).out, on_file(add_report_command, as_json));
   EXPECT_EQ(on_server(add_compare_command, {"compare", "1", "last"}).out,
             on_file(add_compare_command, {"compare", "1", "last"}));
-  EXPECT_EQ(on_server(add_report_command, {"report", "1", "--html", "-"}).out,
-            on_file(add_report_command, {"report", "1", "--html", "-"}));
+  EXPECT_EQ(on_server(add_report_command, {"report", "1", "--output", "-"}).out,
+            on_file(add_report_command, {"report", "1", "--output", "-"}));
 }
 
 TEST_F(Server, HasTheSameSiteAsTheFile) {
@@ -170,12 +169,12 @@ TEST_F(Server, RefusesWhatItCannotDo) {
   EXPECT_EQ(nothing.exit_code, kExitBadInput);
   EXPECT_THAT(nothing.err, HasSubstr("no run matches 'last'"));
   for (const std::vector<std::string>& command : std::vector<std::vector<std::string>>{
-           {"prune", "1", "--yes"}, {"backup", path() + ".copy"}, {"merge", path()}}) {
+           {"db", "prune", "1", "--yes"}, {"db", "backup", path() + ".copy"}, {"db", "merge", path()}}) {
     std::vector<std::string> arguments = command;
     arguments.insert(arguments.end(), {"--db", address});
-    const Called refused = call_command(add_store_commands, arguments);
-    EXPECT_EQ(refused.exit_code, kExitBadInput) << command.front();
-    EXPECT_THAT(refused.err, HasSubstr("an SQLite")) << command.front();
+    const Called refused = call_command(add_db_command, arguments);
+    EXPECT_EQ(refused.exit_code, kExitBadInput) << command[1];
+    EXPECT_THAT(refused.err, HasSubstr("an SQLite")) << command[1];
   }
 }
 

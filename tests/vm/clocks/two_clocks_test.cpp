@@ -106,7 +106,7 @@ TEST_P(TwoClocks, BeginWithinTheStatedUncertainty) {
   // The first answer takes an emulated machine long: programs come over from this one page by page.
   e2e::Finished doctor;
   const auto answers = [&] {
-    doctor = e2e::run_to_end({e2e::zonequake(), "doctor", "--cluster", dir.path() + "/cluster.toml"}, 60s);
+    doctor = e2e::run_to_end({e2e::zonequake(), "agents", "doctor", "--cluster", dir.path() + "/cluster.toml"}, 60s);
     return doctor.out.find("\nb1\n  agent") != std::string::npos;
   };
   ASSERT_TRUE(wait_until(answers, 120s)) << doctor.out << doctor.err << guest.output();

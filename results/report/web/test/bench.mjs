@@ -39,7 +39,7 @@ async function measure(db) {
     return {
       nodes: JSON.parse(call('show', id, '--json')).nodes.length,
       '`show` (s)': await median(() => timed('show', id)),
-      '`report` writes the page (s)': await median(() => timed('report', id, '--html', file)),
+      '`report` writes the page (s)': await median(() => timed('report', id, '--output', file)),
       'Chromium opens that file (s)': await median(() => open(`file://${file}`)),
       'Chromium opens it from `serve` (s)': await median(() => open(new URL(`run-${id}.html`, site).href)),
       'size of the page (MiB)': statSync(file).size / 2 ** 20,

@@ -1,4 +1,4 @@
-// Tests the warnings of `doctor` about the caller's own certificate.
+// Tests the warnings of `agents doctor` about the caller's own certificate.
 #include <gmock/gmock.h>
 
 #include <cstdlib>
@@ -28,7 +28,7 @@ test::Called examine_as_alice(const std::string& agent, days valid) {
                             "\"a\"\nnode = [{ name = \"a1\", addresses = [\"10.66.1.1\"], agent = \""
                          << agent << "\" }]\n";
   ::setenv("ZONEQUAKE_IDENTITY", identity.c_str(), 1);
-  test::Called called = test::call_command(add_doctor_command, {"doctor", "--cluster", cluster});
+  test::Called called = test::call_command(add_agents_command, {"agents", "doctor", "--cluster", cluster});
   ::unsetenv("ZONEQUAKE_IDENTITY");
   return called;
 }
@@ -36,16 +36,16 @@ test::Called examine_as_alice(const std::string& agent, days valid) {
 TEST(DoctorCommand, SaysThatTheCallersCertificateIsOver) {
   const test::Called called = examine_as_alice("127.0.0.1:1", days(-1));
   EXPECT_EQ(called.exit_code, kExitUndecided);
-  EXPECT_THAT(called.err, AllOf(HasSubstr("your certificate expired"), HasSubstr("zonequake pki issue operator alice"),
-                                Not(HasSubstr("running"))));
+  EXPECT_THAT(called.err, AllOf(HasSubstr("your certificate expired"),
+                                HasSubstr("zonequake agents pki issue operator alice"), Not(HasSubstr("running"))));
 }
 
 TEST(DoctorCommand, SaysWhenTheCallersCertificateEnds) {
   const std::string ends = "your own certificate";
   const std::string absent = "unix:/nonexistent/agent.sock";
   EXPECT_THAT(examine_as_alice(absent, days(3)).err,
-              AllOf(HasSubstr(ends), HasSubstr("expires in 3 days"), HasSubstr("zonequake pki issue operator alice"),
-                    HasSubstr("running")));
+              AllOf(HasSubstr(ends), HasSubstr("expires in 3 days"),
+                    HasSubstr("zonequake agents pki issue operator alice"), HasSubstr("running")));
   EXPECT_THAT(examine_as_alice(absent, days(300)).err, Not(HasSubstr(ends)));
 }
 

@@ -1,4 +1,4 @@
-// Tests `halt` and `resume` with agents that respond, are slow or are absent.
+// Tests `halt` and `halt --lift` with agents that respond, are slow or are absent.
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
@@ -85,10 +85,10 @@ class HaltCommand : public ::testing::Test {
     servers_.push_back(builder.BuildAndStart());
     ASSERT_TRUE(servers_.back());
   }
-  [[nodiscard]] Called call(const std::string& command, const std::vector<std::string>& more = {}) const {
-    std::vector<std::string> words{command, "--cluster", cluster_};
+  [[nodiscard]] Called call(const std::vector<std::string>& more = {}) const {
+    std::vector<std::string> words{"halt", "--cluster", cluster_};
     words.insert(words.end(), more.begin(), more.end());
-    return test::call_command(add_halt_commands, words);
+    return test::call_command(add_halt_command, words);
   }
 
   const test::TemporaryDirectory folder_;
@@ -101,11 +101,11 @@ TEST_F(HaltCommand, ReportsEachReplyAtOnceAndWhenTheOtherFaultsExpire) {
   second_.answers_last = true;
   serve("a", first_);
   serve("b", second_);
-  const Called halted = call("halt");
+  const Called halted = call();
   EXPECT_EQ(halted.exit_code, kExitUndecided);
   EXPECT_TRUE(second_.saw_others) << "a1's line waited for b1";
   EXPECT_THAT(halted.out, AllOf(HasSubstr("a1: halted; the faults of run prod-1 of bob"), HasSubstr("b1: halted"),
-                                HasSubstr("zonequake resume")));
+                                HasSubstr("zonequake halt --lift")));
   EXPECT_THAT(halted.err,
               AllOf(HasSubstr("c1"), testing::ContainsRegex("its faults expire by ..:..:.. at the latest\n")));
 }
@@ -116,7 +116,7 @@ TEST_F(HaltCommand, AnInlineSecretDoesNotPreventTheEmergencyStop) {
   serve("a", first_);
   serve("b", second_);
   serve("c", third_);
-  const Called halted = call("halt");
+  const Called halted = call();
   EXPECT_EQ(halted.exit_code, 0) << halted.err;
 }
 
@@ -125,13 +125,13 @@ TEST_F(HaltCommand, ReportsWhatWasNotReverted) {
   serve("a", first_);
   serve("b", second_);
   serve("c", third_);
-  const Called halted = call("halt");
+  const Called halted = call();
   EXPECT_EQ(halted.exit_code, kExitUndecided);
   EXPECT_THAT(halted.out, HasSubstr("are healed; but processes could not be put back: web.service"));
 }
 
 TEST_F(HaltCommand, PromisesNothingIfNoAgentWasReached) {
-  const Called halted = call("halt");
+  const Called halted = call();
   EXPECT_EQ(halted.exit_code, kExitUndecided);
   EXPECT_EQ(halted.out, "");
   EXPECT_THAT(halted.err, AllOf(HasSubstr("expires within 13s after its controller"), HasSubstr("no node was halted"),
@@ -142,14 +142,14 @@ TEST_F(HaltCommand, IsLiftedForAReasonOnly) {
   serve("a", first_);
   const UniqueFd terminal(::dup(STDIN_FILENO)), no_input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
   ASSERT_EQ(::dup2(no_input.get(), STDIN_FILENO), STDIN_FILENO);
-  for (const std::vector<std::string>& none : {std::vector<std::string>{}, {"--reason", " "}}) {
-    const Called refused = call("resume", none);
+  for (const std::vector<std::string>& none : {std::vector<std::string>{"--lift"}, {"--lift", "--reason", " "}}) {
+    const Called refused = call(none);
     EXPECT_EQ(refused.exit_code, kExitBadInput);
     EXPECT_THAT(refused.err, HasSubstr("--reason"));
     EXPECT_EQ(first_.why(), "");
   }
   ASSERT_EQ(::dup2(terminal.get(), STDIN_FILENO), STDIN_FILENO);
-  const Called resumed = call("resume", {"--reason", "rolled back"});
+  const Called resumed = call({"--lift", "--reason", "rolled back"});
   EXPECT_EQ(first_.why(), "rolled back");
   EXPECT_THAT(resumed.out, HasSubstr("a1: accepts runs again; it was halted by ann at 2026-12-22T10:00:00.000Z: "
                                      "checkout is slow\n"));

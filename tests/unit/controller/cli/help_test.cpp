@@ -224,13 +224,24 @@ TEST(Help, ListsThePresets) {
 constexpr const char* kGeneratedBegin = "<!-- generated from the code by help_test -->";
 constexpr const char* kGeneratedEnd = "<!-- end of the generated part -->";
 
-TEST(Help, ListsEverySignalAsTheCommandDoes) {
+TEST(Help, ListsEverySignalAsItsJsonDoes) {
+  const auto listed = e2e::run_to_end({e2e::zonequake(), "help", "signals", "--json"}, std::chrono::seconds(60));
+  std::string text, group;
+  for (const nlohmann::json& signal : parse_json(listed.out)) {
+    const auto name = signal.at("name").get<std::string>();
+    const auto labels = signal.at("labels").get<std::vector<std::string>>();
+    const std::string family = name.substr(0, name.find('.'));
+    if (!group.empty() && family != group) text += '\n';
+    group = family;
+    text += labels.empty() ? name : fmt::format("{}{{{}}}", name, fmt::join(labels, ", "));
+    text += "\n" + hanging("    ", signal.at("meaning").get<std::string>(), 78);
+  }
   test::expect_document_has("docs/reference/signals.md", kGeneratedBegin, kGeneratedEnd,
-                            "```text signals\n" + describe_signals(78, false) + "```");
+                            "```text signals\n" + text + "```");
 }
 
-TEST(Help, ListsEveryCodeAsExplainDoes) {
-  const auto explained = e2e::run_to_end({e2e::zonequake(), "explain", "--json"}, std::chrono::seconds(60));
+TEST(Help, ListsEveryCodeAsItsJsonDoes) {
+  const auto explained = e2e::run_to_end({e2e::zonequake(), "help", "codes", "--json"}, std::chrono::seconds(60));
   const nlohmann::json codes = parse_json(explained.out);
   ASSERT_TRUE(codes.is_array() && !codes.empty()) << explained.err;
   const std::map<std::string, std::string> headings{{"finding", "Findings"},

@@ -106,9 +106,9 @@ TEST(Inputs, AServerThatDoesNotAnswerIsNoVerdict) {
   const std::vector<std::pair<Add, std::vector<std::string>>> commands{
       {add_results_commands, {"runs"}},
       {add_results_commands, {"show", "last"}},
-      {add_results_commands, {"export", "last"}},
+      {add_report_command, {"report", "last", "--format", "json"}},
       {add_results_commands, {"judge", "last"}},
-      {add_report_command, {"report", "last", "--html", "-"}},
+      {add_report_command, {"report", "last", "--output", "-"}},
       {add_compare_command, {"compare", "1", "2", "--fail-on", "regression"}}};
   for (auto [add, arguments] : commands) {
     arguments.insert(arguments.end(), {"--db", "postgresql://%2Fnowhere/results"});

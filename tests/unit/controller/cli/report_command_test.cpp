@@ -15,9 +15,9 @@ using testing::HasSubstr;
 
 class ReportCommand : public test::RecordedSeries {
  protected:
-  // Calls `zonequake report ARGUMENTS --html -` on the test's store.
+  // Calls `zonequake report ARGUMENTS --output -` on the test's store.
   [[nodiscard]] Called report(std::vector<std::string> arguments) const {
-    arguments.insert(arguments.begin(), {"report", "--db", path(), "--html", "-"});
+    arguments.insert(arguments.begin(), {"report", "--db", path(), "--output", "-"});
     return test::call_command(add_report_command, std::move(arguments));
   }
 };
@@ -42,7 +42,7 @@ TEST_F(ReportCommand, WritesForItsOwnerUnlessTheFileWasOpenBefore) {
   record({.release = "1"});
   const std::string page = path() + ".html";
   const auto write = [&] {
-    const Called done = test::call_command(add_report_command, {"report", "last", "--db", path(), "--html", page});
+    const Called done = test::call_command(add_report_command, {"report", "last", "--db", path(), "--output", page});
     EXPECT_EQ(done.exit_code, kExitPassed) << done.err;
     return std::filesystem::status(page).permissions();
   };
@@ -57,6 +57,13 @@ TEST_F(ReportCommand, NamesNoFolderOfThisMachine) {
   const std::string page = report({"release=1"}).out;
   EXPECT_NE(page.find("\"experiments/x.toml\""), std::string::npos);
   EXPECT_EQ(page.find("/srv/ann"), std::string::npos);
+}
+
+TEST_F(ReportCommand, WritesOnlyASingleRunAsData) {
+  record({.release = "1"});
+  EXPECT_THAT(report({"--format", "json"}).out, testing::AllOf(testing::StartsWith("{"), HasSubstr("\"series\"")));
+  EXPECT_EQ(report({"release=1", "--format", "json"}).exit_code, kExitBadInput);
+  EXPECT_EQ(report({"--format", "csv"}).exit_code, kExitBadInput) << "several files cannot go to stdout";
 }
 
 TEST_F(ReportCommand, RefusesWhatNoRunIs) {

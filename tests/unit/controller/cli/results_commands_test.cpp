@@ -68,7 +68,8 @@ class ResultsCommands : public test::WholeRun {
 TEST_F(ResultsCommands, ExportWritesCsvFilesIntoAFolder) {
   recorded();
   const std::string folder = path() + ".csv";
-  const Called done = test::call_command(add_results_commands, {"export", "last", "--csv", folder, "--db", path()});
+  const Called done =
+      test::call_command(add_report_command, {"report", "last", "--format", "csv", "-o", folder, "--db", path()});
   EXPECT_EQ(done.exit_code, kExitPassed) << done.err;
   EXPECT_THAT(done.out, HasSubstr("observations.csv, expectations.csv, measurements.csv"));
   EXPECT_THAT(read_file(folder + "/phases.csv").value_or(""), HasSubstr("\r\n1,baseline,"));
@@ -77,7 +78,8 @@ TEST_F(ResultsCommands, ExportWritesCsvFilesIntoAFolder) {
 TEST_F(ResultsCommands, ExportRefusesAFolderThatCannotBeMade) {
   recorded();
   const std::string folder = path() + "/csv";  // below a file
-  const Called done = test::call_command(add_results_commands, {"export", "last", "--csv", folder, "--db", path()});
+  const Called done =
+      test::call_command(add_report_command, {"report", "last", "--format", "csv", "-o", folder, "--db", path()});
   EXPECT_EQ(done.exit_code, kExitBadInput) << done.err;
   EXPECT_THAT(done.err, HasSubstr(folder + "/"));
   EXPECT_THAT(done.err, HasSubstr("cannot write "));

@@ -74,6 +74,7 @@ TEST_F(Shells, ManShowsEveryPageWithoutAWarning) {
   const auto page = [this](const std::string& name) { return shell("MANWIDTH=80 man -M man " + name).out; };
   EXPECT_THAT(page("zonequake"), HasSubstr("zonequake-run(1)"));
   EXPECT_THAT(page("zonequake run"), HasSubstr("-c, --cluster CLUSTER"));
+  EXPECT_THAT(page("zonequake-agents"), HasSubstr("zonequake agents pki issue [OPTIONS] ROLE"));
   EXPECT_THAT(page("zonequake-testbed"), HasSubstr("zonequake testbed exec [OPTIONS] NODE"));
   EXPECT_THAT(page("zonequake-agent"), HasSubstr("zonequake-agent serve [OPTIONS]"));
   EXPECT_THAT(page("zonequake-agent"), testing::Not(HasSubstr("--life"))) << "hidden";

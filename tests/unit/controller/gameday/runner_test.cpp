@@ -197,7 +197,7 @@ TEST_F(GameDayRun, EndsAsHaltedWhenTheClusterIsHaltedInTheMiddle) {
   const GameDayRecord record = play();
   EXPECT_EQ(record.end, GameDayEnd::kHalted);
   EXPECT_EQ(record.reason,
-            "halted on Tue 22 December 2026, 10:10 UTC by ann: checkout is slow; 'zonequake resume' "
+            "halted on Tue 22 December 2026, 10:10 UTC by ann: checkout is slow; 'zonequake halt --lift' "
             "allows runs again");
   EXPECT_FALSE(record.experiments[2].began_wall_ns);
 }
@@ -225,7 +225,7 @@ TEST_F(GameDayRun, BeginsNothingWhereRunsAreForbiddenSinceBefore) {
   EXPECT_EQ(record.end, GameDayEnd::kBlocked) << "the halt came before its start";
   EXPECT_EQ(record.reason,
             "the cluster was halted on Tue 22 December 2026, 11:00 CET by ann: checkout is slow; "
-            "'zonequake resume' allows runs again");
+            "'zonequake halt --lift' allows runs again");
   resume();
   EXPECT_EQ(play().end, GameDayEnd::kCompleted);
 }

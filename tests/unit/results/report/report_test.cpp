@@ -95,7 +95,7 @@ TEST_F(ReportTest, ManyEventsAreCutButViolationsStay) {
     ASSERT_TRUE(store().add_event(run, {kFault + (2 + i) * kSecond, EventKind::kNote, "", "tick"}));
   }
   const std::string text = rendered(run);
-  EXPECT_THAT(text, HasSubstr("Events (the newest 60 of 102; export has all)"));
+  EXPECT_THAT(text, HasSubstr("Events (the newest 60 of 102; --json has all)"));
   EXPECT_THAT(text, HasSubstr("lease lapsed"));
   EXPECT_THAT(text, Not(HasSubstr("steady")));
 }

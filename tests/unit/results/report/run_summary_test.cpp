@@ -257,7 +257,7 @@ TEST_F(SummaryTest, OfEachKindOfEndItSaysWhatIsUseful) {
 
 TEST_F(SummaryTest, DoctorIsNotSuggestedForATestbed) {
   RunReport run = report(RunVerdict::kInterrupted);
-  constexpr const char* kDoctor = "doctor --cluster experiments/clusters/swarm-3.toml";
+  constexpr const char* kDoctor = "agents doctor --cluster experiments/clusters/swarm-3.toml";
   EXPECT_THAT(render_summary(run, {}), HasSubstr(kDoctor));
   run.run.cluster_text = "name = \"swarm-3\"\n[testbed]\nrecipe = \"swarm\"\n";
   EXPECT_THAT(render_summary(run, {}), Not(HasSubstr("doctor")));

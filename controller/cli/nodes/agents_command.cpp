@@ -19,7 +19,7 @@ constexpr const char* kArchive = "zonequake-agent.tar.gz";
 // Prefix of every remote command: sets $as_root to sudo unless the user is root. Works in any POSIX login shell.
 constexpr const char* kAsRoot = "as_root=; [ $(id -u) = 0 ] || as_root='sudo -n'; ";
 
-struct FleetArguments {
+struct SshArguments {
   std::string cluster, archive, identities, user, config;
   std::vector<std::string> nodes;
   bool dry_run = false;
@@ -75,12 +75,12 @@ Result<std::vector<const Node*>> wanted_nodes(const Cluster& cluster, const std:
   return nodes;
 }
 
-SshTarget target_of(const Node& node, const FleetArguments& arguments) {
+SshTarget target_of(const Node& node, const SshArguments& arguments) {
   const auto v4 = node.host(true);
   return {(v4 ? v4 : node.host(false))->to_string(), arguments.user};
 }
 
-std::vector<Result<std::string>> run_on(const std::vector<const Node*>& nodes, const FleetArguments& arguments,
+std::vector<Result<std::string>> run_on(const std::vector<const Node*>& nodes, const SshArguments& arguments,
                                         const std::function<std::string(const Node&)>& command,
                                         const std::function<std::string(const Node&)>& input) {
   std::vector<SshCommand> commands;
@@ -107,7 +107,7 @@ int print_results(const std::vector<const Node*>& nodes, const std::vector<Resul
   return kExitFailed;
 }
 
-Result<int> run_on_all(const FleetArguments& arguments, const std::function<std::string(const Node&)>& command) {
+Result<int> run_on_all(const SshArguments& arguments, const std::function<std::string(const Node&)>& command) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const auto nodes, wanted_nodes(cluster, arguments.nodes));
   return print_results(nodes, run_on(nodes, arguments, command, no_input));
@@ -119,13 +119,13 @@ Status check_identities(const std::vector<const Node*>& nodes, const std::string
     if (!has_tcp(*node) || std::filesystem::is_regular_file(identity_in(folder, *node), error)) continue;
     return fail(ErrorCode::kInput,
                 "the agent of {} listens on TCP and needs a certificate; pass --identities with the directory that "
-                "'zonequake pki issue agent {}' wrote it to",
+                "'zonequake agents pki issue agent {}' wrote it to",
                 node->name, node->name);
   }
   return {};
 }
 
-Result<int> install_agents(const FleetArguments& arguments) {
+Result<int> install_agents(const SshArguments& arguments) {
   if (arguments.dry_run) return run_on_all(arguments, inspect_node);
   std::string archive = arguments.archive.empty() ? data_dir() + "/" + kArchive : arguments.archive;
   if (std::error_code error; !std::filesystem::is_regular_file(archive, error)) {
@@ -148,11 +148,11 @@ Result<int> install_agents(const FleetArguments& arguments) {
   return print_results(nodes, results);
 }
 
-Result<int> remove_agents(const FleetArguments& arguments) {
+Result<int> remove_agents(const SshArguments& arguments) {
   return run_on_all(arguments, arguments.dry_run ? inspect_node : remove_from);
 }
 
-Result<int> connect_agents(const FleetArguments& arguments) {
+Result<int> connect_agents(const SshArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const auto nodes, wanted_nodes(cluster, arguments.nodes));
   std::vector<Forward> forwards;
@@ -179,45 +179,46 @@ Result<int> connect_agents(const FleetArguments& arguments) {
   return kExitPassed;
 }
 
-void add_ssh_options(CLI::App* verb, FleetArguments& arguments) {
+void add_ssh_options(CLI::App* verb, SshArguments& arguments) {
   verb->add_option("--cluster,-c", arguments.cluster, "Cluster file")->required();
   verb->add_option("--node", arguments.nodes, "Only this node; may be repeated");
   verb->add_option("--user", arguments.user,
                    "SSH user, who must be root or have passwordless sudo; default: from the SSH configuration");
   verb->add_option("--ssh-config", arguments.config, "SSH configuration file to use instead of ~/.ssh/config")
       ->check(CLI::ExistingFile);
+  verb->footer(
+      "Intended for a first trial, and for distributions without an agent package. Runs this machine's ssh to "
+      "the first address of each node; set ports, keys and jump hosts in the SSH configuration.\n"
+      "Exit code: 0 succeeded on all nodes, 1 failed on some, 64 bad input.");
 }
 
 }  // namespace
 
-void add_fleet_command(CLI::App& app, int& exit_code) {
-  CLI::App* fleet = app.add_subcommand("fleet", "Install agents on the nodes of a cluster over SSH");
-  fleet->require_subcommand(1);
-  fleet->footer(
-      "Intended for a first trial, and for distributions without an agent package. Runs this machine's ssh to "
-      "the first address of each node; set ports, keys and jump hosts in the SSH configuration.\n"
-      "Exit code: 0 succeeded on all nodes, 1 failed on some, 64 bad input.");
-  const auto arguments = std::make_shared<FleetArguments>();
-  const auto add = [&](const char* name, const char* help, Result<int> (*work)(const FleetArguments&)) {
-    CLI::App* verb = fleet->add_subcommand(name, help);
+void add_agents_command(CLI::App& app, int& exit_code) {
+  CLI::App* agents = app.add_subcommand("agents", "Install and check the agents, and issue their certificates");
+  agents->require_subcommand(1);
+  const auto arguments = std::make_shared<SshArguments>();
+  const auto add = [&](const char* name, const char* help, Result<int> (*work)(const SshArguments&)) {
+    CLI::App* verb = agents->add_subcommand(name, help);
     add_ssh_options(verb, *arguments);
     on_call(verb, arguments, exit_code, work);
     return verb;
   };
-  CLI::App* install =
-      add("install", "Copy the agent with all its libraries to /opt/zonequake-agent, and start it", install_agents);
+  CLI::App* install = add("install", "Copy the agent to /opt/zonequake-agent over SSH, and start it", install_agents);
   install->add_option("--archive", arguments->archive,
                       "Agent archive built by scripts/package; default: the one installed with zonequake");
   install->add_option(
       "--identities", arguments->identities,
-      "For agents on TCP: the directory with the NODE.pem files written by 'zonequake pki issue agent'");
+      "For agents on TCP: the directory with the NODE.pem files written by 'zonequake agents pki issue agent'");
   add("connect",
       "Forward the cluster file's Unix sockets to the nodes' agents until Ctrl-C; requires root on the nodes",
       connect_agents);
-  CLI::App* removal = add("remove", "Remove everything that 'fleet install' installed", remove_agents);
+  CLI::App* removal = add("remove", "Remove everything that 'agents install' installed", remove_agents);
   for (CLI::App* verb : {install, removal}) {
     verb->add_flag("--dry-run", arguments->dry_run, "Only log in to each node and show its kernel and agent version");
   }
+  add_doctor_command(*agents, exit_code);
+  add_pki_command(*agents, exit_code);
 }
 
 }  // namespace zq

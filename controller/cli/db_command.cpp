@@ -226,9 +226,9 @@ CLI::App* add_prune(CLI::App& app, const std::shared_ptr<StoreArguments>& argume
       "arguments remove fewer runs. While a run is in progress and writes to the file, nothing is removed; try "
       "again later.\n\n"
       "Examples:\n"
-      "zonequake prune --older-than 90d --keep-last 20\n"
-      "zonequake prune 3,5,7..9\n"
-      "zonequake prune release=6 --dry-run");
+      "zonequake db prune --older-than 90d --keep-last 20\n"
+      "zonequake db prune 3,5,7..9\n"
+      "zonequake db prune release=6 --dry-run");
   command->add_option("runs", arguments->runs, "Only these runs")->option_text("RUNS...");
   command->add_option_function<std::string>(
       "--older-than", [arguments](const std::string& text) { arguments->older_than = text; },
@@ -248,7 +248,7 @@ CLI::App* add_backup(CLI::App& app, const std::shared_ptr<StoreArguments>& argum
   command->footer(
       "The copy is a consistent snapshot that only its owner can read. An existing file is never overwritten.\n\n"
       "Example:\n"
-      "zonequake backup results-2026-12-21.db");
+      "zonequake db backup results-2026-12-21.db");
   command->add_option("file", arguments->file, "The file to create")->required();
   return command;
 }
@@ -261,7 +261,7 @@ CLI::App* add_merge(CLI::App& app, const std::shared_ptr<StoreArguments>& argume
       "with different verdicts is left unchanged and the exit code is 2; judge both copies with the same "
       "experiment file. The source files are not modified and may come from older versions.\n\n"
       "Example:\n"
-      "zonequake merge berlin.db paris.db --db all.db");
+      "zonequake db merge berlin.db paris.db --db all.db");
   command->add_option("file", arguments->files, "Results files to copy from")->required();
   return command;
 }
@@ -270,11 +270,11 @@ CLI::App* add_push(CLI::App& app, const std::shared_ptr<StoreArguments>& argumen
   CLI::App* command = app.add_subcommand("push", "Copy runs to a PostgreSQL server that many controllers share");
   command->footer(
       "Copies the runs that the server lacks or that were re-evaluated since, so it is safe to repeat, even "
-      "after a failure. The commands runs, show, compare, report and export read from the server with --db; for "
+      "after a failure. The commands runs, show, compare and report read from the server with --db; for "
       "SQL queries, use the table zonequake_runs. Passwords come from ~/.pgpass, $PGPASSWORD or a service "
       "file.\n\n"
       "Examples:\n"
-      "zonequake push --to postgresql://quake@db.example/results\n"
+      "zonequake db push --to postgresql://quake@db.example/results\n"
       "zonequake compare release=6 release=7 --db postgresql://quake@db.example/results");
   command->add_option("runs", arguments->runs, "Only these runs, selected as for prune; default: all")
       ->option_text("RUNS...");
@@ -284,16 +284,18 @@ CLI::App* add_push(CLI::App& app, const std::shared_ptr<StoreArguments>& argumen
 
 }  // namespace
 
-void add_store_commands(CLI::App& app, int& exit_code) {
+void add_db_command(CLI::App& app, int& exit_code) {
+  CLI::App* db = app.add_subcommand("db", "Prune, back up, merge or push the recorded results");
+  db->require_subcommand(1);
   const auto arguments = std::make_shared<StoreArguments>();
   const auto runs = [&](CLI::App* command, Result<int> (*work)(const StoreArguments&)) {
     command->add_option("--db", arguments->database, kDbHelp);
     on_call(command, arguments, exit_code, work, report_results_error);
   };
-  runs(add_prune(app, arguments), prune);
-  runs(add_backup(app, arguments), back_up);
-  runs(add_merge(app, arguments), merge);
-  runs(add_push(app, arguments), push);
+  runs(add_prune(*db, arguments), prune);
+  runs(add_backup(*db, arguments), back_up);
+  runs(add_merge(*db, arguments), merge);
+  runs(add_push(*db, arguments), push);
 }
 
 }  // namespace zq

@@ -12,15 +12,16 @@ namespace zq {
 namespace {
 
 auto explain(std::vector<std::string> arguments) {
-  arguments.insert(arguments.begin(), {ZQ_BIN_DIR "/zonequake", "explain"});
+  arguments.insert(arguments.begin(), {ZQ_BIN_DIR "/zonequake", "help"});
   return e2e::run_to_end(arguments, std::chrono::seconds(60));
 }
 
 TEST(Explain, EveryCodeIsUniqueAndHasACauseAndARemedy) {
   std::set<std::string> codes;
-  for (const nlohmann::json& entry : nlohmann::json::parse(explain({"--json"}).out)) {
+  for (const nlohmann::json& entry : nlohmann::json::parse(explain({"codes", "--json"}).out)) {
     const auto code = entry.at("code").get<std::string>();
     EXPECT_TRUE(codes.insert(code).second) << code;
+    EXPECT_THAT(explain({code}).out, testing::StartsWith(code + " (")) << "a topic or command has the same name";
     EXPECT_THAT(code, testing::MatchesRegex("[a-z]+(-[a-z]+)*"));
     EXPECT_THAT(entry.at("cause").get<std::string>(), testing::EndsWith(".")) << code;
     EXPECT_THAT(entry.at("remedy").get<std::string>(), testing::EndsWith(".")) << code;
@@ -30,6 +31,8 @@ TEST(Explain, EveryCodeIsUniqueAndHasACauseAndARemedy) {
 
 TEST(Explain, OneCodeIsExplainedAndAnUnknownOneRefused) {
   EXPECT_THAT(explain({"probe-leak"}).out, testing::StartsWith("probe-leak (finding: invalid)\n\nCause: "));
+  EXPECT_EQ(nlohmann::json::parse(explain({"probe-leak", "--json"}).out).at("effect"), "invalid");
+  EXPECT_EQ(explain({"cluster", "--json"}).exit_code, 64);
   const auto unknown = explain({"probe-leek"});
   EXPECT_EQ(unknown.exit_code, 64);
   EXPECT_THAT(unknown.err, testing::HasSubstr("did you mean 'probe-leak'?"));

@@ -1,4 +1,4 @@
-// Tests the cases of `fleet` that need no other machine.
+// Tests the cases of `agents` that need no other machine.
 #include <gmock/gmock.h>
 
 #include <fstream>
@@ -24,7 +24,7 @@ name = "here"
 name = "a"
 node = [{ name = "m1", addresses = ["10.66.1.1"], agent = "unix:/run/zonequake/agent.sock" }]
 )";
-  const test::Called connected = test::call_command(add_fleet_command, {"fleet", "connect", "--cluster", cluster});
+  const test::Called connected = test::call_command(add_agents_command, {"agents", "connect", "--cluster", cluster});
   EXPECT_EQ(connected.exit_code, kExitBadInput);
   EXPECT_THAT(connected.out, HasSubstr("m1 is this machine, whose own agent listens"));
   EXPECT_THAT(connected.err, HasSubstr("no other node has"));

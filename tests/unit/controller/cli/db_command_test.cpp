@@ -15,12 +15,13 @@ using test::Called;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-class StoreCommands : public test::WholeRun {
+class DbCommand : public test::WholeRun {
  protected:
   // Calls a command on the test's store.
   [[nodiscard]] Called call(std::vector<std::string> arguments) const {
+    arguments.insert(arguments.begin(), "db");
     arguments.insert(arguments.end(), {"--db", path()});
-    return test::call_command(add_store_commands, std::move(arguments));
+    return test::call_command(add_db_command, std::move(arguments));
   }
   [[nodiscard]] std::vector<RunId> numbers(const std::string& file) const {
     std::vector<RunId> result;
@@ -32,7 +33,7 @@ class StoreCommands : public test::WholeRun {
   }
 };
 
-TEST_F(StoreCommands, PruneRemovesWhatItIsReportedAndNothingElse) {
+TEST_F(DbCommand, PruneRemovesWhatItIsReportedAndNothingElse) {
   for (int i = 0; i < 5; ++i) recorded();
   const Called dry = call({"prune", "--keep-last", "2", "--dry-run"});
   EXPECT_EQ(dry.exit_code, kExitPassed) << dry.err;
@@ -50,7 +51,7 @@ TEST_F(StoreCommands, PruneRemovesWhatItIsReportedAndNothingElse) {
   EXPECT_EQ(numbers(path()).size(), 3U);
 }
 
-TEST_F(StoreCommands, PruneRemovesOnlyWhatIsAllThatIsSaid) {
+TEST_F(DbCommand, PruneRemovesOnlyWhatIsAllThatIsSaid) {
   for (int i = 0; i < 5; ++i) recorded();
   const Called neither = call({"prune", "1", "3", "--yes"});
   EXPECT_EQ(neither.exit_code, kExitBadInput);
@@ -60,7 +61,7 @@ TEST_F(StoreCommands, PruneRemovesOnlyWhatIsAllThatIsSaid) {
   EXPECT_THAT(numbers(path()), ElementsAre(5, 2, 1));
 }
 
-TEST_F(StoreCommands, PruneWaitsForTheEndOfARun) {
+TEST_F(DbCommand, PruneWaitsForTheEndOfARun) {
   recorded();
   const RunId goes_on = begin();
   const Called done = call({"prune", "release=7", "--yes"});
@@ -69,7 +70,7 @@ TEST_F(StoreCommands, PruneWaitsForTheEndOfARun) {
   EXPECT_EQ(numbers(path()).size(), 2U);
 }
 
-TEST_F(StoreCommands, PruneRejectsMissingAndInvalidArguments) {
+TEST_F(DbCommand, PruneRejectsMissingAndInvalidArguments) {
   recorded();
   const Called everything = call({"prune", "--yes"});
   EXPECT_EQ(everything.exit_code, kExitBadInput);
@@ -83,7 +84,7 @@ TEST_F(StoreCommands, PruneRejectsMissingAndInvalidArguments) {
 }
 
 // As in `--keep-last "$KEPT"`, when the variable is not set.
-TEST_F(StoreCommands, PruneTakesNoConditionForAnotherThanWasWritten) {
+TEST_F(DbCommand, PruneTakesNoConditionForAnotherThanWasWritten) {
   for (int i = 0; i < 10; ++i) recorded();
   for (const char* const option : {"--keep-last", "--older-than"}) {
     for (const char* const text : {"", " ", "0x2", "2 runs"}) {
@@ -94,7 +95,7 @@ TEST_F(StoreCommands, PruneTakesNoConditionForAnotherThanWasWritten) {
   EXPECT_EQ(numbers(path()).size(), 10U);
 }
 
-TEST_F(StoreCommands, BackupMakesAFileThatCanBeRead) {
+TEST_F(DbCommand, BackupMakesAFileThatCanBeRead) {
   recorded();
   const std::string copy = path() + ".copy";
   const Called done = call({"backup", copy});
@@ -105,7 +106,7 @@ TEST_F(StoreCommands, BackupMakesAFileThatCanBeRead) {
   EXPECT_THAT(again.err, HasSubstr("exists already"));
 }
 
-TEST_F(StoreCommands, MergeSaysWhichNumbersRunsHaveNow) {
+TEST_F(DbCommand, MergeSaysWhichNumbersRunsHaveNow) {
   recorded();
   recorded();
   const std::string all = path() + ".all", old = path() + ".old";
@@ -119,7 +120,7 @@ TEST_F(StoreCommands, MergeSaysWhichNumbersRunsHaveNow) {
         "VALUES (40, 'old', '', '', '', '', '', '', '', 1, 1, 1, 'passed', 1, 1, '')");
   }
   const std::string old_text = *read_file(old);
-  const auto merge = [&] { return test::call_command(add_store_commands, {"merge", path(), old, "--db", all}); };
+  const auto merge = [&] { return test::call_command(add_db_command, {"db", "merge", path(), old, "--db", all}); };
   const Called done = merge();
   EXPECT_EQ(done.exit_code, kExitPassed) << done.err;
   EXPECT_THAT(done.out, testing::ContainsRegex("\\.old +40 +3 +added"));
@@ -129,7 +130,7 @@ TEST_F(StoreCommands, MergeSaysWhichNumbersRunsHaveNow) {
   EXPECT_THAT(numbers(all), ElementsAre(2, 1, 3)) << "newest first";
 
   const Called missing =
-      test::call_command(add_store_commands, {"merge", path() + ".missing", "--db", path() + ".none"});
+      test::call_command(add_db_command, {"db", "merge", path() + ".missing", "--db", path() + ".none"});
   EXPECT_EQ(missing.exit_code, kExitBadInput);
   EXPECT_FALSE(std::filesystem::exists(path() + ".none"));
 }
