@@ -50,8 +50,6 @@ Interval Interval::between(double low, double high) {
   return {low, high};
 }
 
-bool Interval::is_everything() const { return low == -kInfinity && high == kInfinity; }
-
 Interval calculate(ArithmeticOp op, std::span<const Interval> operands) {
   Interval result = operands.front();
   for (const Interval& operand : operands.subspan(1)) result = calculate_two(op, result, operand);

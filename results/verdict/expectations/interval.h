@@ -22,7 +22,6 @@ struct Interval {
   static Interval between(double low, double high);
 
   [[nodiscard]] bool is_point() const { return low == high; }
-  [[nodiscard]] bool is_everything() const;
 };
 
 // Returns the range of the operation's result. Division by an interval that contains zero gives everything().
