@@ -184,6 +184,7 @@ std::vector<Milestone> milestones(const RunReport& report, std::span<const Fault
   using Key = std::tuple<std::ptrdiff_t, std::string_view, std::string, std::string>;  // phase, kind, subject, leader
   const std::set<std::string> ignored = ignored_observers(report, faults);
   std::map<Key, std::size_t> indexes;
+  std::set<std::pair<Key, const Series*>> counted;
   std::vector<Milestone> all;
   for (const auto& [series, at, type, no_data_since] : signal_changes(report)) {
     Labels labels = series->labels;
@@ -194,7 +195,7 @@ std::vector<Milestone> milestones(const RunReport& report, std::span<const Fault
     Milestone& milestone = all[indexes.at(key)];
     milestone.last = at;
     milestone.nodes.insert(labels["node"]);
-    ++milestone.events;
+    if (counted.emplace(key, series).second) ++milestone.events;
     if (no_data_since) milestone.follows_gap = true;
   }
   return all;

@@ -25,7 +25,7 @@ struct Milestone {
   std::string subject;    // the system or the app
   MonoTime first, last;   // when a probe first saw the first and the last event
   std::set<std::string> nodes = {};
-  std::size_t events = 0;
+  std::size_t events = 0;    // A series that changes repeatedly, such as a flapping instance, counts once.
   bool follows_gap = false;  // An event was found after a time without data, so it may have happened earlier.
 };
 

@@ -73,6 +73,11 @@ TEST_F(ClusterEvents, MilestonesCombineTheEventsOfAPhaseButNotItsLeaders) {
                                    "T+4s..T+5s instance-started b,c x2", "T+6s..T+6s instance-started c x1"));
 }
 
+TEST_F(ClusterEvents, AFlappingInstanceCountsOnce) {
+  add("app.answers", "a", "11010");
+  EXPECT_THAT(summary(), testing::Contains("T+1s..T+3s instance-stopped a x1"));
+}
+
 TEST_F(ClusterEvents, MilestonesPreferObserversThatNoFaultHit) {
   add("member.unreachable", "a", "001");
   add("member.unreachable", "m", "001");
