@@ -4,12 +4,11 @@
 
 #include <algorithm>
 #include <cmath>
-#include <nlohmann/json.hpp>
+
+#include "agent/toml/toml_writer.h"
 
 namespace zq::explore {
 namespace {
-
-std::string toml_string(const std::string& text) { return nlohmann::json(text).dump(); }
 
 std::string fault_table(const FaultDraft& fault) {
   std::string text = fmt::format("[[phase.fault]]\nkind    = \"{}\"\n", fault.kind);
