@@ -266,7 +266,7 @@ void to_json(nlohmann::json& json, const Launch& launch) {
 void from_json(const nlohmann::json& json, Launch& launch) {
   json.at("node").get_to(launch.node);
   json.at("name").get_to(launch.name);
-  launch.system = json.value("system", launch.name);  // older state files lack this key
+  json.at("system").get_to(launch.system);
   json.at("argv").get_to(launch.request.argv);
   json.at("env").get_to(launch.request.env);
   json.at("netns").get_to(launch.request.netns);
@@ -274,7 +274,7 @@ void from_json(const nlohmann::json& json, Launch& launch) {
   json.at("directory").get_to(launch.request.directory);
   json.at("output").get_to(launch.request.output);
   launch.request.errors = launch.request.output;
-  launch.request.hosts = json.value("hosts", "");
+  json.at("hosts").get_to(launch.request.hosts);
   json.at("files").get_to(launch.files);
 }
 
