@@ -31,10 +31,10 @@ constexpr int kTurns = 16;
 // keeps each unit small relative to the total that it has sent.
 constexpr std::size_t kLeastUnit = 4 << 10;
 constexpr std::size_t kUnitsSent = 256;
-// The receiver polls every kPollIntervalMs. A gap above kMachineStall means that it had no CPU. If the whole machine
+// The receiver polls every kPollIntervalMs. A gap above kReceiverStall means that it had no CPU. If the whole machine
 // stalled, no data could arrive and the rate limiter's tokens for that time are lost.
 constexpr int kPollIntervalMs = 10;  // ms
-constexpr Nanos kMachineStall = std::chrono::milliseconds(25);
+constexpr Nanos kReceiverStall = std::chrono::milliseconds(25);
 
 // The receiver's result: the bytes received and the nanoseconds that took, both big endian.
 using Reply = std::array<std::uint64_t, 2>;
@@ -104,7 +104,7 @@ class Arrivals {
   }
   // Excludes a stall (a time without CPU), and the data that was buffered when it ended, from the measurement.
   void notice_stall(MonoTime now) {
-    if (now - std::exchange(last_poll_, now) > kMachineStall) end_stretch();
+    if (now - std::exchange(last_poll_, now) > kReceiverStall) end_stretch();
   }
   void end_stretch() {
     counted_.bytes += last_.bytes - from_.bytes;

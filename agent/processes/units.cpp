@@ -64,7 +64,7 @@ Result<std::vector<std::string>> list_property(sd_bus* bus, const std::string& p
   return list;
 }
 
-Result<std::string> path_of(const std::string& unit) {
+Result<std::string> object_path_of(const std::string& unit) {
   char* raw = nullptr;
   const int code = sd_bus_path_encode("/org/freedesktop/systemd1/unit", unit.c_str(), &raw);
   const std::unique_ptr<char, FreedBy<std::free>> path(raw);
@@ -196,7 +196,7 @@ Status Units::restart(const std::string& unit) {
 Status Units::stay_down(const std::string& unit) { return queue("StopUnit", unit, "ignore-dependencies"); }
 
 Result<MonoTime> Units::started_at(const std::string& service) {
-  ZQ_TRY(const std::string path, path_of(service));
+  ZQ_TRY(const std::string path, object_path_of(service));
   BusError error;
   std::uint64_t microseconds = 0;
   const int code = sd_bus_get_property_trivial(bus_.get(), kService, path.c_str(), "org.freedesktop.systemd1.Service",
@@ -206,7 +206,7 @@ Result<MonoTime> Units::started_at(const std::string& service) {
 }
 
 Result<int> Units::main_process(const std::string& service) {
-  ZQ_TRY(const std::string path, path_of(service));
+  ZQ_TRY(const std::string path, object_path_of(service));
   BusError error;
   std::uint32_t pid = 0;
   const int code = sd_bus_get_property_trivial(bus_.get(), kService, path.c_str(), interface_of(service), "MainPID",
@@ -216,7 +216,7 @@ Result<int> Units::main_process(const std::string& service) {
 }
 
 Result<std::vector<std::string>> Units::triggers(const std::string& service) {
-  ZQ_TRY(const std::string path, path_of(service));
+  ZQ_TRY(const std::string path, object_path_of(service));
   ZQ_TRY(auto names, list_property(bus_.get(), path, "TriggeredBy"));
   std::erase_if(names, [&](const std::string& name) {
     const auto state = this->state(name);
@@ -227,7 +227,7 @@ Result<std::vector<std::string>> Units::triggers(const std::string& service) {
 
 Result<std::vector<std::string>> Units::running_services(const std::string& unit,
                                                          std::initializer_list<const char*> lists) {
-  ZQ_TRY(const std::string path, path_of(unit));
+  ZQ_TRY(const std::string path, object_path_of(unit));
   std::vector<std::string> found;
   for (const char* const list : lists) {
     ZQ_TRY(const auto names, list_property(bus_.get(), path, list));

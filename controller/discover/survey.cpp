@@ -23,7 +23,7 @@
 namespace zq {
 namespace {
 
-constexpr Nanos kDescribeTimeout = std::chrono::seconds(5);
+constexpr Nanos kSurveyTimeout = std::chrono::seconds(5);
 constexpr const char* kFileToBe = "the generated cluster file";
 constexpr const char* kUnnamed = "the node";
 // Placeholder for a machine whose address is unknown, from the documentation range of RFC 5737.
@@ -61,14 +61,14 @@ Result<std::vector<AgentNode>> describe_agents(const std::vector<std::string>& a
   Cluster unknown;
   std::vector<std::string> addresses;
   for (const std::string& agent : agents) addresses.push_back(endpoint_of_agent(agent));
-  for (std::string& name : names_of_agents(addresses, kDescribeTimeout)) {
+  for (std::string& name : names_of_agents(addresses, kSurveyTimeout)) {
     unknown.nodes.emplace_back().name = name.empty() ? kUnnamed : std::move(name);
   }
   FleetSession fleet(unknown, addresses, "discover");
   std::vector<AgentNode> nodes;
   std::map<IpAddress, std::size_t> holders;
   std::set<std::string> names;
-  for (const NodeDiagnosis& reported : fleet.describe(kDescribeTimeout)) {
+  for (const NodeDiagnosis& reported : fleet.describe(kSurveyTimeout)) {
     const zonequake::DescribeReply& reply = reported.reply;
     const bool is_another = reported.node != kUnnamed && reported.node != reply.node();
     if (reply.node().empty() || reply.protocol() != kProtocol || is_another) {

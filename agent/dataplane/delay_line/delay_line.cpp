@@ -25,7 +25,7 @@ constexpr std::int64_t kShortestSleep = 3'000;  // ns
 // machine, which does not predict the next wake-up.
 constexpr std::int64_t kLongestOversleep = 500'000;  // ns
 // The poll interval of callers that wait for the delay line's thread.
-constexpr auto kPollInterval = std::chrono::microseconds(50);
+constexpr auto kThreadPollInterval = std::chrono::microseconds(50);
 constexpr auto kLongestCatchUp = std::chrono::seconds(1);
 
 std::int64_t now_in_ns() { return to_ns(mono_now()); }
@@ -116,7 +116,7 @@ void DelayLine::catch_up() {
   const MonoTime deadline = mono_now() + kLongestCatchUp;
   wake();
   while (running_ && caught_up_ < number && mono_now() < deadline) {
-    std::this_thread::sleep_for(kPollInterval);
+    std::this_thread::sleep_for(kThreadPollInterval);
   }
 }
 
@@ -128,7 +128,7 @@ void DelayLine::set_classes(const std::vector<QueueClass>& classes) {
   classes_.push_back(std::move(wanted));
   wanted_ = classes_.back().get();
   wake();
-  while (running_ && used_ != classes_.back().get()) std::this_thread::sleep_for(kPollInterval);
+  while (running_ && used_ != classes_.back().get()) std::this_thread::sleep_for(kThreadPollInterval);
   classes_.erase(classes_.begin(), classes_.end() - 1);
 }
 

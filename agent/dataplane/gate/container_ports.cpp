@@ -24,7 +24,7 @@ namespace zq {
 namespace {
 
 constexpr Nanos kTimeLimit = std::chrono::milliseconds(500);
-constexpr Nanos kPollInterval = std::chrono::milliseconds(20);
+constexpr Nanos kPortPollInterval = std::chrono::milliseconds(20);
 constexpr std::uint16_t kDiscardPort = 9;
 // Above this number of neighbour entries (gc_thresh1), the kernel starts to evict those of other programs.
 constexpr std::size_t kQueriedAtOnce = 100;
@@ -133,7 +133,7 @@ Result<std::map<IpAddress, Mac>> resolve_macs(NetlinkSocket& socket, const std::
     const bool pending =
         std::ranges::any_of(neighbours, [](const auto& neighbour) { return neighbour.second.pending(); });
     if (!pending || is_last) break;
-    std::this_thread::sleep_for(kPollInterval);
+    std::this_thread::sleep_for(kPortPollInterval);
     is_last = mono_now() >= until;
   }
   std::map<IpAddress, Mac> macs;

@@ -46,7 +46,7 @@ std::uint16_t own_port(const json& app) {
   return 0;
 }
 
-std::optional<MarathonTask> read_task(const json& entry, bool has_own_addresses) {
+std::optional<MarathonTask> read_marathon_task(const json& entry, bool has_own_addresses) {
   const auto id = json_string(entry, {"id"});
   const auto state = json_string(entry, {"state"});
   if (!id || !state) return std::nullopt;
@@ -103,7 +103,7 @@ std::optional<MarathonApp> parse_app(const json& entry) {
   MarathonApp app;
   const bool own_addresses = have_own_addresses(entry);
   for (const json& task_json : json_list(entry, {"tasks"})) {
-    auto task = read_task(task_json, own_addresses);
+    auto task = read_marathon_task(task_json, own_addresses);
     if (!task) return std::nullopt;
     app.tasks.push_back(std::move(*task));
   }

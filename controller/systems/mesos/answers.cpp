@@ -77,7 +77,7 @@ bool has_ended(const MesosTask& task) {
   return std::ranges::find(kEnded, task.state) != kEnded.end();
 }
 
-std::optional<MesosTask> read_task(const json& task) {
+std::optional<MesosTask> read_mesos_task(const json& task) {
   const auto id = json_string(task, {"task_id", "value"});
   const auto state = json_string(task, {"state"});
   if (!id || !state) return std::nullopt;
@@ -226,7 +226,7 @@ std::optional<std::vector<MesosTask>> parse_mesos_agent_tasks(const std::string&
   if (lists == nullptr || !lists->is_object()) return std::nullopt;
   // Protobuf's JSON may leave an empty list out.
   if (!lists->contains("launched_tasks")) return std::vector<MesosTask>();
-  auto tasks = read_all(*lists, {"launched_tasks"}, read_task);
+  auto tasks = read_all(*lists, {"launched_tasks"}, read_mesos_task);
   if (tasks) std::erase_if(*tasks, has_ended);
   return tasks;
 }

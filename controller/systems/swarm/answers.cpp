@@ -39,7 +39,7 @@ std::optional<SwarmMember> read_member(const json& node) {
   return member;
 }
 
-std::optional<SwarmTask> read_task(const json& task) {
+std::optional<SwarmTask> read_swarm_task(const json& task) {
   const auto service = json_string(task, {"ServiceID"});
   const auto state = json_string(task, {"Status", "State"});
   if (!service || !state) return std::nullopt;
@@ -71,7 +71,7 @@ std::optional<std::vector<SwarmMember>> parse_swarm_nodes(const std::string& bod
 }
 
 std::optional<std::vector<SwarmTask>> parse_swarm_tasks(const std::string& body) {
-  return read_all(parse_json(body), {}, read_task);
+  return read_all(parse_json(body), {}, read_swarm_task);
 }
 
 std::optional<std::vector<SwarmService>> parse_swarm_services(const std::string& body) {

@@ -21,7 +21,7 @@ Finished call(std::vector<std::string> arguments, seconds within = seconds(60)) 
   return run_to_end(arguments, within);
 }
 
-void bring_up(const Workspace& work) {
+void start_testbed(const Workspace& work) {
   const auto up = call({"testbed", "up", "--cluster", work.cluster_file()}, seconds(240));
   if (up.exit_code != 0) throw std::runtime_error(up.out + up.err);
 }
@@ -38,7 +38,7 @@ std::vector<std::string> discover(const Workspace& work, const std::string& syst
 
 TEST(Discover, WritesAClusterFileAndSeesWhatChangesAfterwards) {
   const Workspace work("etcd-3.toml");
-  bring_up(work);
+  start_testbed(work);
   const std::vector<std::string> nodes{"e1", "e2", "e3"};
   const std::string experiment = work.file("cut.toml", partition_experiment("5s"));
 
@@ -88,7 +88,7 @@ TEST(Discover, WritesAClusterFileAndSeesWhatChangesAfterwards) {
 
 TEST(Discover, ANodeThatTheSystemHasInAnotherZoneIsRefusedBeforeAnythingIsCut) {
   const Workspace work("swarm-one-zone.toml");
-  bring_up(work);
+  start_testbed(work);
   const std::vector<std::string> nodes{"m1", "m2", "m3", "a1", "b1", "b2", "c1"};
   const auto found =
       call(discover(work, "swarm=unix:/run/zonequake/testbed/" + work.name() + "/{name}/docker.sock", nodes));

@@ -8,7 +8,7 @@
 namespace zq::test {
 namespace {
 
-IpAddress address(const std::string& text) { return value_of(IpAddress::parse(text)); }
+IpAddress ip_of(const std::string& text) { return value_of(IpAddress::parse(text)); }
 
 TEST(AddressMapHash, IsTheSameWhateverTheOrder) {
   const MappedPrefix v4{value_of(IpPrefix::parse("10.66.1.0/24")), 1};
@@ -28,7 +28,7 @@ TEST(PathPacket, ComesBackAsItWas) {
   packet.sent_ns = -5;
   packet.held_ns = 77;
   packet.stage = 3;
-  packet.address = address("fd66::7");
+  packet.address = ip_of("fd66::7");
   packet.node = "node-a";
   std::array<std::uint8_t, kPathPacketMax> buffer{};
   const std::size_t size = encode_path_packet(packet, buffer);
@@ -70,7 +70,7 @@ TEST(ControlExemption, ExemptsTheOtherEndOfATcpConnection) {
                                    {"ipv6:[fd66::1]:4711", "fd66::1"}}) {
     const auto exemption = control_exemption(peer, 7000);
     ASSERT_TRUE(exemption) << peer;
-    EXPECT_EQ(exemption->prefix, IpPrefix::host(address(text)));
+    EXPECT_EQ(exemption->prefix, IpPrefix::host(ip_of(text)));
     EXPECT_FALSE(exemption->any_address);
     EXPECT_EQ(exemption->protocol, IPPROTO_TCP);
     EXPECT_EQ(exemption->port, 7000);

@@ -8,7 +8,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr NodeId kM1 = 0;
+constexpr NodeId kFirstMaster = 0;
 
 // The recorded nodes and service, with what an operator would have set.
 class SwarmFacts : public ::testing::Test {
@@ -24,9 +24,9 @@ class SwarmFacts : public ::testing::Test {
 
   Facts facts() {
     const auto adapter = adapter_of(cluster_);
-    adapter->interpret(answer(kM1, "swarm/nodes", nodes_.dump()));
-    adapter->interpret(answer(kM1, "swarm/services", services_.dump()));
-    adapter->interpret(answer(kM1, "swarm/tasks", tasks_.dump()));
+    adapter->interpret(answer(kFirstMaster, "swarm/nodes", nodes_.dump()));
+    adapter->interpret(answer(kFirstMaster, "swarm/services", services_.dump()));
+    adapter->interpret(answer(kFirstMaster, "swarm/tasks", tasks_.dump()));
     Facts facts;
     adapter->add_facts(facts);
     return facts;
@@ -41,7 +41,7 @@ TEST_F(SwarmFacts, MembersHaveLabelsAndWhatIsUnused) {
   EXPECT_TRUE(facts.missing.empty());
   ASSERT_EQ(facts.members.size(), 2U);
   const MemberFacts& m1 = facts.members[0];
-  EXPECT_EQ(m1.node, kM1);
+  EXPECT_EQ(m1.node, kFirstMaster);
   EXPECT_TRUE(m1.active);
   EXPECT_EQ(m1.attributes.at("zone"), "a");
   EXPECT_EQ(m1.attributes.at("node.role"), "manager");
@@ -58,7 +58,7 @@ TEST_F(SwarmFacts, ManagersVoteAndSchedule) {
   const Facts facts = SwarmFacts::facts();
   ASSERT_FALSE(facts.voters.empty());
   EXPECT_EQ(facts.voters.size(), facts.schedulers.size());
-  EXPECT_EQ(facts.voters[0].node, kM1);
+  EXPECT_EQ(facts.voters[0].node, kFirstMaster);
   EXPECT_TRUE(facts.schedulers[0].leads);
 }
 
@@ -93,10 +93,10 @@ TEST_F(SwarmFacts, WhatIsOnlyReadIsNoVolume) {
 
 TEST_F(SwarmFacts, TasksWithoutANodeWait) {
   const auto adapter = adapter_of(cluster_);
-  adapter->interpret(answer(kM1, "swarm/services", services_.dump()));
-  adapter->interpret(answer(kM1, "swarm/nodes", nodes_.dump()));
+  adapter->interpret(answer(kFirstMaster, "swarm/services", services_.dump()));
+  adapter->interpret(answer(kFirstMaster, "swarm/nodes", nodes_.dump()));
   const auto waiting = [&] {
-    return value_of(adapter->interpret(answer(kM1, "swarm/tasks", tasks_.dump())), "app.waiting",
+    return value_of(adapter->interpret(answer(kFirstMaster, "swarm/tasks", tasks_.dump())), "app.waiting",
                     {{"app", "web"}, {"seen_by", "m1"}});
   };
   EXPECT_EQ(waiting(), 0);

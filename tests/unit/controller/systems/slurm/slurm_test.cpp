@@ -18,7 +18,7 @@ Cluster slurm_cluster() {
   return cluster;
 }
 
-constexpr NodeId kM1 = 0, kA1 = 1, kM2 = 2;
+constexpr NodeId kSlurmM1 = 0, kSlurmA1 = 1, kSlurmM2 = 2;
 
 class SlurmTest : public ::testing::Test {
  protected:
@@ -47,7 +47,7 @@ TEST_F(SlurmTest, AsksControllersAndWorkers) {
 }
 
 TEST_F(SlurmTest, TheLeadersView) {
-  const auto seen = ask(kM1, "view", fixture("slurm-view.txt"));
+  const auto seen = ask(kSlurmM1, "view", fixture("slurm-view.txt"));
   EXPECT_EQ(value_of(seen, "master.up", {}), 1);
   EXPECT_EQ(value_of(seen, "master.leads", {}), 1);
   EXPECT_EQ(value_of(seen, "scheduler.leads", {}), 1);
@@ -58,16 +58,16 @@ TEST_F(SlurmTest, TheLeadersView) {
   for (const char* zone : {"a", "b", "c"}) {
     EXPECT_EQ(value_of(seen, "app.instances", {{"zone", zone}, {"state", "running"}}), 2) << zone;
   }
-  EXPECT_EQ(adapter_->leader(), kM1);
+  EXPECT_EQ(adapter_->leader(), kSlurmM1);
 }
 
 // A worker's zone is partitioned: it stops answering, is marked down, and its jobs wait to be started again.
 TEST_F(SlurmTest, WorkersAreMarkedDownAndTheirJobsWait) {
-  ask(kM1, "view", fixture("slurm-view.txt"));
-  const auto silent = ask(kM1, "view", fixture("slurm-view-silent.txt"));
+  ask(kSlurmM1, "view", fixture("slurm-view.txt"));
+  const auto silent = ask(kSlurmM1, "view", fixture("slurm-view-silent.txt"));
   EXPECT_EQ(value_of(silent, "member.state", {{"node", "c1"}}), 0);
   EXPECT_EQ(value_of(silent, "member.unreachable", {{"node", "c1"}}), 0);
-  const auto down = ask(kM1, "view", fixture("slurm-view-down.txt"));
+  const auto down = ask(kSlurmM1, "view", fixture("slurm-view-down.txt"));
   EXPECT_EQ(value_of(down, "member.state", {{"node", "c1"}}), 0);
   EXPECT_EQ(value_of(down, "member.state", {{"node", "b1"}}), 1);
   EXPECT_EQ(value_of(down, "member.unreachable", {{"node", "c1"}}), 1);
@@ -76,53 +76,53 @@ TEST_F(SlurmTest, WorkersAreMarkedDownAndTheirJobsWait) {
 }
 
 TEST_F(SlurmTest, ABackupStandsByAndKnowsNothing) {
-  ask(kM1, "view", fixture("slurm-view.txt"));
-  const auto seen = ask(kM2, "view", fixture("slurm-view-standby.txt"), 1);
+  ask(kSlurmM1, "view", fixture("slurm-view.txt"));
+  const auto seen = ask(kSlurmM2, "view", fixture("slurm-view-standby.txt"), 1);
   EXPECT_EQ(value_of(seen, "master.up", {}), 1);
   EXPECT_EQ(value_of(seen, "master.leads", {}), 0);
   EXPECT_EQ(value_of(seen, "member.state", {{"node", "c1"}}), std::nullopt);
-  EXPECT_EQ(adapter_->leader(), kM1);
-  ask(kM2, "view", fixture("slurm-view.txt"));
+  EXPECT_EQ(adapter_->leader(), kSlurmM1);
+  ask(kSlurmM2, "view", fixture("slurm-view.txt"));
   EXPECT_EQ(adapter_->leader(), std::nullopt) << "two lead";
 }
 
 TEST_F(SlurmTest, ADeadControllerLeadsNothingAndASilentOneMay) {
-  ask(kM1, "view", fixture("slurm-view.txt"));
-  const auto dead = ask(kM1, "view", fixture("slurm-view-dead.txt"), 1);
+  ask(kSlurmM1, "view", fixture("slurm-view.txt"));
+  const auto dead = ask(kSlurmM1, "view", fixture("slurm-view-dead.txt"), 1);
   EXPECT_EQ(value_of(dead, "master.up", {}), 0);
   EXPECT_EQ(value_of(dead, "master.leads", {}), 0);
   EXPECT_EQ(value_of(dead, "app.instances", {{"zone", "c"}}), std::nullopt);
-  const auto silent = ask(kM1, "view", fixture("slurm-view-silent-controller.txt"), 1);
+  const auto silent = ask(kSlurmM1, "view", fixture("slurm-view-silent-controller.txt"), 1);
   EXPECT_EQ(value_of(silent, "master.up", {}), 0);
   EXPECT_EQ(value_of(silent, "master.leads", {}), std::nullopt);
   for (const char* body : {"", "node|", "node|a1", "job|RUNNING|a1|web", "\xff"}) {
-    EXPECT_TRUE(all_unknown(ask(kM1, "view", body))) << body;
+    EXPECT_TRUE(all_unknown(ask(kSlurmM1, "view", body))) << body;
   }
 }
 
 TEST_F(SlurmTest, ClientsAreServedByWhicheverLeads) {
-  EXPECT_EQ(value_of(ask(kM2, "client", "3\n"), "master.serves", {}), 1);
-  EXPECT_EQ(value_of(ask(kM2, "client", "", 1), "master.serves", {}), 0);
-  EXPECT_EQ(value_of(ask(kM2, "update", ""), "scheduler.accepts", {}), 1);
-  EXPECT_EQ(value_of(ask(kM2, "update", fixture("slurm-view-standby.txt"), 1), "scheduler.accepts", {}), 0);
-  EXPECT_EQ(value_of(ask(kM2, "update", "No jobs with name 'web'\n", 1), "scheduler.accepts", {}), std::nullopt);
-  const auto hangs = adapter_->interpret(silence(kM2, "slurm/update", kTimedOut));
+  EXPECT_EQ(value_of(ask(kSlurmM2, "client", "3\n"), "master.serves", {}), 1);
+  EXPECT_EQ(value_of(ask(kSlurmM2, "client", "", 1), "master.serves", {}), 0);
+  EXPECT_EQ(value_of(ask(kSlurmM2, "update", ""), "scheduler.accepts", {}), 1);
+  EXPECT_EQ(value_of(ask(kSlurmM2, "update", fixture("slurm-view-standby.txt"), 1), "scheduler.accepts", {}), 0);
+  EXPECT_EQ(value_of(ask(kSlurmM2, "update", "No jobs with name 'web'\n", 1), "scheduler.accepts", {}), std::nullopt);
+  const auto hangs = adapter_->interpret(silence(kSlurmM2, "slurm/update", kTimedOut));
   EXPECT_EQ(value_of(hangs, "scheduler.accepts", {}), 0);
 }
 
 TEST_F(SlurmTest, AWorkerTellsWhatRunsOnIt) {
-  const auto some = ask(kA1, "jobs", fixture("slurm-jobs.txt"));
+  const auto some = ask(kSlurmA1, "jobs", fixture("slurm-jobs.txt"));
   EXPECT_EQ(value_of(some, "app.instances", {{"zone", "a"}, {"source", "node"}}), 2);
-  EXPECT_EQ(value_of(ask(kA1, "jobs", "jobs\n"), "app.instances", {}), 0);
-  EXPECT_EQ(value_of(ask(kA1, "jobs", "", 3), "app.instances", {}), std::nullopt);
+  EXPECT_EQ(value_of(ask(kSlurmA1, "jobs", "jobs\n"), "app.instances", {}), 0);
+  EXPECT_EQ(value_of(ask(kSlurmA1, "jobs", "", 3), "app.instances", {}), std::nullopt);
 }
 
 TEST_F(SlurmTest, BoundsFollowTheLiveConfiguration) {
   EXPECT_TRUE(adapter_->bounds().empty());
-  ask(kM1, "config", "Configuration data as of 2026\n");
+  ask(kSlurmM1, "config", "Configuration data as of 2026\n");
   EXPECT_FALSE(adapter_->ready());
   std::string config = fixture("slurm-config.txt");
-  ask(kM1, "config", config);
+  ask(kSlurmM1, "config", config);
   EXPECT_TRUE(adapter_->ready());
   EXPECT_EQ(adapter_->version(), "22.05.8");
   const auto bounds = adapter_->bounds();
@@ -141,7 +141,7 @@ TEST_F(SlurmTest, BoundsFollowTheLiveConfiguration) {
   replace(",cred_expire=5", "");
   replace("sched_interval=2", "(null)");
   replace("SlurmdTimeout           = 6 sec", "SlurmdTimeout           = 0 sec");
-  ask(kM1, "config", config);
+  ask(kSlurmM1, "config", config);
   EXPECT_DOUBLE_EQ(adapter_->bounds().at("reschedule_max").seconds, 192);  // 120 + 60 + 2 + 10
   EXPECT_FALSE(adapter_->bounds().contains("unreachable_max"));
 }
@@ -160,7 +160,7 @@ TEST(SlurmAnswers, StatesOfWorkers) {
 TEST_F(SlurmTest, AnInstanceOnAnUnknownNodeMayBeInAnyZone) {
   disguise_node(cluster_, "a1");
   adapter_ = adapter_of(cluster_);
-  const auto samples = ask(kM1, "view", fixture("slurm-view.txt"));
+  const auto samples = ask(kSlurmM1, "view", fixture("slurm-view.txt"));
   const Labels running{{"zone", "a"}, {"state", "running"}, {"source", "scheduler"}};
   EXPECT_EQ(value_of(samples, "app.instances", running), std::nullopt);
 }

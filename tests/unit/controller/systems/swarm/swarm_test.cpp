@@ -8,14 +8,14 @@ namespace {
 
 using nlohmann::json;
 
-constexpr NodeId kM1 = 0, kM2 = 1, kA1 = 2, kB1 = 3;
+constexpr NodeId kSwarmM1 = 0, kSwarmM2 = 1, kSwarmA1 = 2, kSwarmB1 = 3;
 
 class SwarmTest : public ::testing::Test {
  protected:
   // Plays the answers of a manager that have to precede its tasks.
   void introduce() {
-    adapter_->interpret(answer(kM1, "swarm/services", fixture("swarm-services.json")));
-    adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-nodes.json")));
+    adapter_->interpret(answer(kSwarmM1, "swarm/services", fixture("swarm-services.json")));
+    adapter_->interpret(answer(kSwarmM1, "swarm/nodes", fixture("swarm-nodes.json")));
   }
   // The recorded nodes, with the state of m2 replaced.
   static std::string nodes_with(const std::string& state) {
@@ -35,20 +35,20 @@ TEST_F(SwarmTest, ProbesManagersForBeliefsAndWorkersForContainers) {
   for (const NodeProbe& probe : adapter_->probes()) {
     EXPECT_TRUE(ids[probe.node].insert(probe.probe.id()).second) << probe.probe.id();
     EXPECT_GT(probe.probe.timeout_ms(), 0U);
-    if (probe.probe.id() == "swarm/nodes" && probe.node == kM2) {
+    if (probe.probe.id() == "swarm/nodes" && probe.node == kSwarmM2) {
       EXPECT_EQ(probe.probe.http().unix_socket(), "/run/test/m2/docker.sock");
       EXPECT_EQ(probe.probe.http().url(), "http://localhost/nodes");
     }
-    if (probe.probe.id() == "swarm/update" && probe.node == kM1) {
+    if (probe.probe.id() == "swarm/update" && probe.node == kSwarmM1) {
       const auto& argv = probe.probe.exec().argv();
       EXPECT_EQ((std::vector<std::string>(argv.begin(), argv.end())),
                 (std::vector<std::string>{"/usr/bin/docker", "-H", "unix:///run/test/m1/docker.sock", "node", "update",
                                           "m1"}));
     }
   }
-  EXPECT_EQ(ids[kM1], (std::set<std::string>{"swarm/info", "swarm/nodes", "swarm/ping", "swarm/services", "swarm/tasks",
+  EXPECT_EQ(ids[kSwarmM1], (std::set<std::string>{"swarm/info", "swarm/nodes", "swarm/ping", "swarm/services", "swarm/tasks",
                                              "swarm/update"}));
-  EXPECT_EQ(ids[kB1], (std::set<std::string>{"swarm/containers"}));
+  EXPECT_EQ(ids[kSwarmB1], (std::set<std::string>{"swarm/containers"}));
 }
 
 TEST_F(SwarmTest, TheUpdateProbeCanBeLeftOut) {
@@ -64,7 +64,7 @@ TEST_F(SwarmTest, NeverAsksForTheSecretsOfTheCluster) {
 }
 
 TEST_F(SwarmTest, ReadsWhoLeadsAndWhoIsReady) {
-  const auto samples = adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-nodes.json")));
+  const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/nodes", fixture("swarm-nodes.json")));
   expect_known_names(samples);
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}, {"zone", "a"}}), 1);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), 1);
@@ -73,27 +73,27 @@ TEST_F(SwarmTest, ReadsWhoLeadsAndWhoIsReady) {
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "b1"}, {"seen_by", "m1"}}), 0)
       << "a node that never joined is no member";
 
-  const auto follower = adapter_->interpret(answer(kM2, "swarm/nodes", fixture("swarm-nodes.json")));
+  const auto follower = adapter_->interpret(answer(kSwarmM2, "swarm/nodes", fixture("swarm-nodes.json")));
   EXPECT_EQ(value_of(follower, "master.serves", {{"node", "m2"}}), 1);
   EXPECT_EQ(value_of(follower, "master.leads", {{"node", "m2"}}), 0);
 }
 
 TEST_F(SwarmTest, LeaderNeedsTheBeliefOfAMajority) {
   EXPECT_EQ(adapter_->leader(), std::nullopt);
-  adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-nodes.json")));
+  adapter_->interpret(answer(kSwarmM1, "swarm/nodes", fixture("swarm-nodes.json")));
   EXPECT_EQ(adapter_->leader(), std::nullopt) << "one of two managers is no majority";
-  adapter_->interpret(answer(kM2, "swarm/nodes", fixture("swarm-nodes.json")));
-  EXPECT_EQ(adapter_->leader(), kM1);
-  adapter_->interpret(silence(kM2, "swarm/nodes", kTimedOut));
+  adapter_->interpret(answer(kSwarmM2, "swarm/nodes", fixture("swarm-nodes.json")));
+  EXPECT_EQ(adapter_->leader(), kSwarmM1);
+  adapter_->interpret(silence(kSwarmM2, "swarm/nodes", kTimedOut));
   EXPECT_EQ(adapter_->leader(), std::nullopt) << "a belief that is not heard any more";
 }
 
 TEST_F(SwarmTest, DownIsZeroAndUnknownIsUnknown) {
   const Labels m2{{"node", "m2"}, {"seen_by", "m1"}};
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("down"))), "member.state", m2), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("disconnected"))), "member.state", m2),
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes_with("down"))), "member.state", m2), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes_with("disconnected"))), "member.state", m2),
             0);
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("unknown"))), "member.state", m2),
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes_with("unknown"))), "member.state", m2),
             std::nullopt);
 }
 
@@ -105,7 +105,7 @@ TEST_F(SwarmTest, ANodeThatJoinedAgainCountsOnce) {
   for (const bool first : {false, true}) {
     json both = nodes;
     both.insert(first ? both.begin() : both.end(), again);
-    const auto samples = adapter_->interpret(answer(kM1, "swarm/nodes", both.dump()));
+    const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/nodes", both.dump()));
     EXPECT_EQ(value_of(samples, "member.state", {{"node", "m2"}, {"seen_by", "m1"}}), 1);
   }
 }
@@ -113,7 +113,7 @@ TEST_F(SwarmTest, ANodeThatJoinedAgainCountsOnce) {
 TEST_F(SwarmTest, FindsNodesByAddressWhenHostNamesDiffer) {
   json nodes = json::parse(fixture("swarm-nodes.json"));
   for (json& node : nodes) node["Description"]["Hostname"] = "host-" + node["ID"].dump();
-  const auto samples = adapter_->interpret(answer(kM1, "swarm/nodes", nodes.dump()));
+  const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes.dump()));
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), 1);
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "m2"}, {"seen_by", "m1"}}), 1);
 }
@@ -121,53 +121,53 @@ TEST_F(SwarmTest, FindsNodesByAddressWhenHostNamesDiffer) {
 TEST_F(SwarmTest, AManagerThatListsItselfNowhereLeavesItsLeadershipUnknown) {
   json nodes = json::parse(fixture("swarm-nodes.json"));
   nodes.erase(nodes[0]["Description"]["Hostname"] == "m1" ? 0 : 1);
-  const auto samples = adapter_->interpret(answer(kM1, "swarm/nodes", nodes.dump()));
+  const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes.dump()));
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 1);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), std::nullopt);
 }
 
 TEST_F(SwarmTest, WithoutALeaderItDoesNotServe) {
-  adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-nodes.json")));
-  const auto samples = adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-no-leader.json"), 500));
+  adapter_->interpret(answer(kSwarmM1, "swarm/nodes", fixture("swarm-nodes.json")));
+  const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/nodes", fixture("swarm-no-leader.json"), 500));
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "m2"}, {"seen_by", "m1"}}), std::nullopt);
 }
 
 TEST_F(SwarmTest, AHangingCallIsAnObservation) {
-  const auto samples = adapter_->interpret(silence(kM1, "swarm/nodes", kTimedOut));
+  const auto samples = adapter_->interpret(silence(kSwarmM1, "swarm/nodes", kTimedOut));
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), std::nullopt);
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "m2"}, {"seen_by", "m1"}}), std::nullopt);
   EXPECT_EQ(
-      value_of(adapter_->interpret(silence(kM1, "swarm/update", kTimedOut)), "scheduler.accepts", {{"node", "m1"}}), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "swarm/ping", kTimedOut)), "master.up", {}), 0);
+      value_of(adapter_->interpret(silence(kSwarmM1, "swarm/update", kTimedOut)), "scheduler.accepts", {{"node", "m1"}}), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kSwarmM1, "swarm/ping", kTimedOut)), "master.up", {}), 0);
 }
 
 TEST_F(SwarmTest, ARefusedCallIsADeadManager) {
-  const auto samples = adapter_->interpret(silence(kM1, "swarm/nodes", kRefused));
+  const auto samples = adapter_->interpret(silence(kSwarmM1, "swarm/nodes", kRefused));
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "swarm/ping", kRefused)), "master.up", {}), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/ping", "OK")), "master.up", {}), 1);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kSwarmM1, "swarm/ping", kRefused)), "master.up", {}), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kSwarmM1, "swarm/ping", "OK")), "master.up", {}), 1);
 }
 
 TEST_F(SwarmTest, UpdatesTellWhetherChangesCommit) {
   const auto accepts = [&](const Answer& seen) {
     return value_of(adapter_->interpret(seen), "scheduler.accepts", {{"node", "m1"}, {"zone", "a"}});
   };
-  EXPECT_EQ(accepts(answer(kM1, "swarm/update", "m1\n", 0)), 1);
-  Answer refused = answer(kM1, "swarm/update", "", 1);
+  EXPECT_EQ(accepts(answer(kSwarmM1, "swarm/update", "m1\n", 0)), 1);
+  Answer refused = answer(kSwarmM1, "swarm/update", "", 1);
   refused.observation.set_error("The swarm does not have a leader");
   EXPECT_EQ(accepts(refused), 0);
   refused.observation.set_error("rpc error: code = Unknown desc = update out of sequence");
   EXPECT_EQ(accepts(refused), std::nullopt) << "a collision says nothing about commits";
-  EXPECT_EQ(accepts(silence(kM1, "swarm/update", kFailed)), std::nullopt) << "no client installed";
+  EXPECT_EQ(accepts(silence(kSwarmM1, "swarm/update", kFailed)), std::nullopt) << "no client installed";
 }
 
 TEST_F(SwarmTest, CountsWhatTheSchedulerClaims) {
   introduce();
-  const auto samples = adapter_->interpret(answer(kM1, "swarm/tasks", fixture("swarm-tasks.json")));
+  const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/tasks", fixture("swarm-tasks.json")));
   expect_known_names(samples);
   const auto count = [](const std::vector<Sample>& from, const std::string& zone, const std::string& state) {
     return value_of(from, "app.instances",
@@ -180,35 +180,35 @@ TEST_F(SwarmTest, CountsWhatTheSchedulerClaims) {
   json moved = json::parse(fixture("swarm-tasks.json"));
   moved[0].erase("NodeID");
   moved[0]["Status"]["State"] = "pending";
-  const auto pending = adapter_->interpret(answer(kM1, "swarm/tasks", moved.dump()));
+  const auto pending = adapter_->interpret(answer(kSwarmM1, "swarm/tasks", moved.dump()));
   EXPECT_EQ(count(pending, "a", "running"), 1);
   EXPECT_EQ(count(pending, "", "pending"), 1);
 
   json shut_down = json::parse(fixture("swarm-tasks.json"));
   shut_down[0]["DesiredState"] = "shutdown";  // and its node, which is down, cannot say that it is
-  const auto left = adapter_->interpret(answer(kM1, "swarm/tasks", shut_down.dump()));
+  const auto left = adapter_->interpret(answer(kSwarmM1, "swarm/tasks", shut_down.dump()));
   EXPECT_EQ(count(left, "a", "running"), 1);
   EXPECT_EQ(count(left, "a", "stopping"), 1);
 
-  const auto gone = adapter_->interpret(answer(kM1, "swarm/tasks", "[]"));
+  const auto gone = adapter_->interpret(answer(kSwarmM1, "swarm/tasks", "[]"));
   EXPECT_EQ(count(gone, "a", "running"), 0);
   EXPECT_EQ(count(gone, "", "pending"), 0) << "a series once named is repeated";
-  const auto hanging = adapter_->interpret(silence(kM1, "swarm/tasks", kTimedOut));
+  const auto hanging = adapter_->interpret(silence(kSwarmM1, "swarm/tasks", kTimedOut));
   EXPECT_EQ(hanging.size(), gone.size());
   EXPECT_TRUE(all_unknown(hanging));
 }
 
 TEST_F(SwarmTest, TasksOfWhatIsNotKnownYetAreUnknownNotZero) {
-  const auto before = adapter_->interpret(answer(kM1, "swarm/tasks", fixture("swarm-tasks.json")));
+  const auto before = adapter_->interpret(answer(kSwarmM1, "swarm/tasks", fixture("swarm-tasks.json")));
   EXPECT_EQ(before.size(), 3U + 1U);  // of the zones, and what waits
   EXPECT_TRUE(all_unknown(before));
   introduce();
   json fresh = json::parse(fixture("swarm-tasks.json"));
   for (json& task : fresh) task["ServiceID"] = "younger";
-  EXPECT_TRUE(all_unknown(adapter_->interpret(answer(kM1, "swarm/tasks", fresh.dump()))));
+  EXPECT_TRUE(all_unknown(adapter_->interpret(answer(kSwarmM1, "swarm/tasks", fresh.dump()))));
   fresh = json::parse(fixture("swarm-tasks.json"));
   fresh[0]["NodeID"] = "younger";
-  EXPECT_TRUE(all_unknown(adapter_->interpret(answer(kM1, "swarm/tasks", fresh.dump()))));
+  EXPECT_TRUE(all_unknown(adapter_->interpret(answer(kSwarmM1, "swarm/tasks", fresh.dump()))));
 }
 
 TEST_F(SwarmTest, AServiceOfAnotherUserHidesNothing) {
@@ -216,17 +216,17 @@ TEST_F(SwarmTest, AServiceOfAnotherUserHidesNothing) {
   json tasks = json::parse(fixture("swarm-tasks.json"));
   tasks.push_back(tasks[0]);
   tasks.back()["ServiceID"] = "another user's, deployed just now";
-  const auto samples = adapter_->interpret(answer(kM1, "swarm/tasks", tasks.dump()));
+  const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/tasks", tasks.dump()));
   EXPECT_EQ(value_of(samples, "app.waiting", {{"app", "web"}, {"seen_by", "m1"}}), 0);
 }
 
 TEST_F(SwarmTest, CountsWhatRunsOnTheNodeItself) {
   const Labels b1{{"app", "web"}, {"zone", "b"}, {"state", "running"}, {"source", "node"}, {"seen_by", "b1"}};
-  const auto samples = adapter_->interpret(answer(kB1, "swarm/containers", fixture("swarm-containers.json")));
+  const auto samples = adapter_->interpret(answer(kSwarmB1, "swarm/containers", fixture("swarm-containers.json")));
   expect_known_names(samples);
   EXPECT_EQ(value_of(samples, "app.instances", b1), 2);
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kB1, "swarm/containers", "[]")), "app.instances", b1), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kB1, "swarm/containers", kRefused)), "app.instances", b1),
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kSwarmB1, "swarm/containers", "[]")), "app.instances", b1), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kSwarmB1, "swarm/containers", kRefused)), "app.instances", b1),
             std::nullopt)
       << "containers can outlive their daemon";
 }
@@ -267,11 +267,11 @@ TEST_F(SwarmTest, NoSeriesHasTwoFeeders) {
 TEST_F(SwarmTest, BoundsFollowTheLiveConfiguration) {
   EXPECT_TRUE(adapter_->bounds().empty());
   EXPECT_FALSE(adapter_->ready());
-  adapter_->interpret(answer(kM1, "swarm/info", fixture("swarm-info.json")));
+  adapter_->interpret(answer(kSwarmM1, "swarm/info", fixture("swarm-info.json")));
   EXPECT_FALSE(adapter_->ready()) << "the services are not known yet";
-  adapter_->interpret(answer(kM1, "swarm/services", fixture("swarm-services.json")));
+  adapter_->interpret(answer(kSwarmM1, "swarm/services", fixture("swarm-services.json")));
   EXPECT_FALSE(adapter_->ready()) << "where its nodes are is not known yet";
-  adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-nodes.json")));
+  adapter_->interpret(answer(kSwarmM1, "swarm/nodes", fixture("swarm-nodes.json")));
   EXPECT_TRUE(adapter_->ready());
   EXPECT_EQ(adapter_->version(), "20.10.24+dfsg1");
   auto bounds = adapter_->bounds();
@@ -287,7 +287,7 @@ TEST_F(SwarmTest, BoundsFollowTheLiveConfiguration) {
 
   json info = json::parse(fixture("swarm-info.json"));
   info["Swarm"]["Cluster"]["Spec"]["Dispatcher"]["HeartbeatPeriod"] = 5'000'000'000;
-  adapter_->interpret(answer(kM1, "swarm/info", info.dump()));
+  adapter_->interpret(answer(kSwarmM1, "swarm/info", info.dump()));
   EXPECT_DOUBLE_EQ(adapter_->bounds()["unreachable_max"].seconds, 3 * 5.5 + 3);
 }
 
@@ -295,10 +295,10 @@ TEST_F(SwarmTest, BoundsFollowTheLiveConfiguration) {
 TEST_F(SwarmTest, ALostQuorumDoesNotBecomeZeroTimeouts) {
   const json info = json::parse(fixture("swarm-info-no-leader.json"));
   ASSERT_TRUE(info["Swarm"]["ControlAvailable"].get<bool>());
-  adapter_->interpret(answer(kM1, "swarm/info", info.dump()));
+  adapter_->interpret(answer(kSwarmM1, "swarm/info", info.dump()));
   EXPECT_FALSE(adapter_->bounds().contains("election_max"));
-  adapter_->interpret(answer(kM1, "swarm/info", fixture("swarm-info.json")));
-  adapter_->interpret(answer(kM1, "swarm/info", info.dump()));
+  adapter_->interpret(answer(kSwarmM1, "swarm/info", fixture("swarm-info.json")));
+  adapter_->interpret(answer(kSwarmM1, "swarm/info", info.dump()));
   EXPECT_DOUBLE_EQ(adapter_->bounds()["election_timeout"].seconds, 10);
 }
 
@@ -318,15 +318,15 @@ TEST_F(SwarmTest, SaysWhatIsWrongWithTheSpec) {
 
 TEST_F(SwarmTest, IgnoresAnswersThatAreNotItsOwn) {
   EXPECT_TRUE(adapter_->interpret(answer(99, "swarm/nodes", "[]")).empty());
-  EXPECT_TRUE(adapter_->interpret(answer(kA1, "etcd/status", "{}")).empty());
-  EXPECT_TRUE(adapter_->interpret(answer(kA1, "swarm/", "{}")).empty());
+  EXPECT_TRUE(adapter_->interpret(answer(kSwarmA1, "etcd/status", "{}")).empty());
+  EXPECT_TRUE(adapter_->interpret(answer(kSwarmA1, "swarm/", "{}")).empty());
 }
 
 TEST_F(SwarmTest, AnInstanceOnAnUnknownNodeMayBeInAnyZone) {
   disguise_node(cluster_, "a1");
   adapter_ = adapter_of(cluster_);
   introduce();
-  const auto samples = adapter_->interpret(answer(kM1, "swarm/tasks", fixture("swarm-tasks.json")));
+  const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/tasks", fixture("swarm-tasks.json")));
   const Labels running{{"zone", "a"}, {"state", "running"}, {"source", "scheduler"}};
   EXPECT_EQ(value_of(samples, "app.instances", running), std::nullopt);
 }

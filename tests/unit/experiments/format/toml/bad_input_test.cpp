@@ -36,7 +36,7 @@ struct BadFile {
   std::vector<Problem> expected;
 };
 
-std::vector<std::string> lines_of(const std::string& text) {
+std::vector<std::string> copied_lines(const std::string& text) {
   std::vector<std::string> lines;
   std::istringstream stream(text);
   for (std::string line; std::getline(stream, line);) lines.push_back(line);
@@ -54,7 +54,7 @@ BadFile read_bad_file(const fs::path& path) {
   file.text = read_all(path);
   const std::string expect = "# expect ";
   const std::string cluster = "# cluster ";
-  for (const std::string& line : lines_of(file.text)) {
+  for (const std::string& line : copied_lines(file.text)) {
     if (line.starts_with(cluster)) file.cluster = line.substr(cluster.size());
     if (!line.starts_with(expect)) continue;
     const auto open = line.find('"');
@@ -103,7 +103,7 @@ void expect_refused(const BadFile& file) {
   const Status status = check_file(file);
   ASSERT_FALSE(status) << "the file was accepted";
   EXPECT_EQ(status.error().code, ErrorCode::kInput);
-  const auto problems = lines_of(status.error().message);
+  const auto problems = copied_lines(status.error().message);
   ASSERT_EQ(problems.size(), file.expected.size()) << status.error().message;
   for (std::size_t i = 0; i < problems.size(); ++i) {
     const std::string place = file.path.filename().string() + ":" + file.expected[i].position;
@@ -148,7 +148,7 @@ TEST(BadInput, MessagesDoNotRepeatLongInput) {
         const Status status = check_file(file);
         if (status) continue;
         ++refused;
-        for (const std::string& line : lines_of(status.error().message)) {
+        for (const std::string& line : copied_lines(status.error().message)) {
           EXPECT_LT(line.size(), 1'100U) << line.substr(0, 300);
         }
       }
