@@ -4,14 +4,16 @@ project(zonequake VERSION 0.2.0 LANGUAGES C CXX)
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
+# CMake would choose -fPIC for libraries and -fPIE for programs, which could then not share a precompiled header.
+add_compile_options(-fPIE -pthread)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 
 set(ZQ_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
 option(ZQ_TESTS "Build the tests" ON)
-set(ZQ_UNITY 8 CACHE STRING "How many files of a folder to compile at a time; 0: each by itself")
+set(ZQ_UNITY 8 CACHE STRING "How many files of a target to compile as one unit; ALL, or 0 for each by itself")
 # A warning from a compiler that CI does not test must not stop a user's build.
 string(REGEX MATCH "^GNU 12\\..* x86_64$" tested_compiler
        "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR}")
@@ -21,8 +23,11 @@ option(ZQ_FUZZ "Build the fuzzers; needs clang" OFF)
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  # Paths relative to the checkout, so that every checkout on a machine shares one cache.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+  # Paths relative to the checkout, so that every checkout on a machine shares one cache. The sloppiness is what
+  # ccache's manual requires for precompiled headers.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+                                  CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  add_compile_options("$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
 find_program(MOLD mold)
 if(MOLD AND NOT ZQ_SANITIZE MATCHES thread)  # mold 1.10 exports some of what tests/tsan/symbols.map hides
@@ -50,18 +55,21 @@ pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(ICAL REQUIRED IMPORTED_TARGET libical)
 find_program(BPFTOOL bpftool HINTS /usr/sbin REQUIRED)
-find_program(BPF_CLANG NAMES clang clang-14 REQUIRED)
+find_program(BPF_CLANG clang REQUIRED)
 
 # What every target of ours is compiled with; third-party headers come in as SYSTEM.
 add_library(zq_options INTERFACE)
 target_include_directories(zq_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_options(zq_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-                                            -Wsign-conversion -Wnon-virtual-dtor
+                                            -Wsign-conversion -Wnon-virtual-dtor -Werror=unused-result
+                                            $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>
                                             $<$<BOOL:${ZQ_WERROR}>:-Werror>)
 # g++ 12 warns falsely under optimisation about std::optional members (GCC bug 80635) and about
 # strings that are assigned (GCC bug 105651).
 target_compile_options(zq_options INTERFACE
                        $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict>)
+# This warning is meant for headers, and g++ takes every file that a unit includes for one.
+target_compile_options(zq_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 # g++ otherwise collects garbage from 128 MB on, which costs a tenth of the build time and saves little memory.
 target_compile_options(zq_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
 target_compile_definitions(zq_options INTERFACE ZQ_VERSION="${PROJECT_VERSION}"
@@ -78,69 +86,74 @@ if(ZQ_SANITIZE)
     target_link_options(zq_sanitize INTERFACE LINKER:--version-script=${PROJECT_SOURCE_DIR}/tests/tsan/symbols.map)
   endif()
 endif()
-target_link_libraries(zq_options INTERFACE zq_sanitize)
+target_link_libraries(zq_options INTERFACE zq_sanitize fmt::fmt)
 
-# zq_together(TARGET VARIABLE APART...): replaces the target's files in VARIABLE by generated ones that
-# include up to ZQ_UNITY files of one folder each, but for those APART. This takes a third of the
-# processor time, most of which goes into headers and templates that the files share. File-local names
-# need to be unique in their folder only. CMake's own unity builds write absolute paths, with which no
-# checkout finds in ccache what another has compiled.
-function(zq_together target variable)
-  if(NOT ZQ_UNITY)
-    return()
-  endif()
-  set(apart ${ARGN})
-  list(TRANSFORM apart PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-  list(REMOVE_ITEM ${variable} ${apart})
-  set(folders "")
-  foreach(source IN LISTS ${variable})
-    file(RELATIVE_PATH source ${PROJECT_SOURCE_DIR} ${source})
-    get_filename_component(folder ${source} DIRECTORY)
-    list(APPEND folders ${folder})
-    list(APPEND "in ${folder}" ${source})
-  endforeach()
-  list(REMOVE_DUPLICATES folders)
-  set(together ${apart})
-  foreach(folder IN LISTS folders)
-    list(LENGTH "in ${folder}" count)
-    math(EXPR parts "(${count} + ${ZQ_UNITY} - 1) / ${ZQ_UNITY}")
-    foreach(part RANGE 1 ${parts})
-      math(EXPR first "${count} * (${part} - 1) / ${parts}")
-      math(EXPR length "${count} * ${part} / ${parts} - ${first}")
-      list(SUBLIST "in ${folder}" ${first} ${length} files)
-      list(TRANSFORM files REPLACE "(.+)" "#include \"\\1\"\n")
-      list(JOIN files "" text)
-      set(file ${PROJECT_BINARY_DIR}/together/${target}/${folder}/${part}.cpp)
-      file(CONFIGURE OUTPUT ${file} CONTENT "${text}" @ONLY)
-      list(APPEND together ${file})
-    endforeach()
-  endforeach()
-  set(${variable} ${together} PARENT_SCOPE)
+# zq_precompiled_header(NAME headers...): a target that precompiles these headers and those that nearly every unit
+# needs. zq_sources() uses the one that the variable ZQ_PRECOMPILED names.
+function(zq_precompiled_header name)
+  file(CONFIGURE OUTPUT ${name}.cpp CONTENT "")
+  add_library(${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
+  target_link_libraries(${name} PRIVATE zq_options zq_api)
+  target_precompile_headers(${name} PRIVATE
+    <algorithm> <atomic> <charconv> <chrono> <cmath> <condition_variable> <deque> <filesystem> <fstream> <functional>
+    <future> <list> <map> <memory> <mutex> <numeric> <optional> <random> <ranges> <regex> <set> <span> <thread>
+    <unordered_map> <variant> <fmt/format.h> <fmt/ranges.h> <nlohmann/json.hpp> <agent.pb.h> ${ARGN})
 endfunction()
 
-# zq_library(NAME DIRS dir... LINK targets... [APART files...]): every .cpp below the directories is a part
-# of it; those APART are compiled by themselves, where headers of others exclude each other.
-function(zq_library name)
-  cmake_parse_arguments(ARG "" "" "DIRS;LINK;APART" ${ARGN})
+# zq_sources(TARGET [DIRS dir...] [FILES file...] [APART file...] [EXCEPT file...]): compiles FILES, and every .cpp
+# below DIRS except main.cpp, in units of ZQ_UNITY files. Most of the compiler's time goes into headers and templates
+# that the files share. File-local names must therefore be unique in their target, except in the files APART.
+# CMake's own unity builds write absolute paths, with which no checkout finds in ccache what another has compiled.
+function(zq_sources target)
+  cmake_parse_arguments(ARG "" "" "DIRS;FILES;APART;EXCEPT" ${ARGN})
   set(sources "")
   foreach(dir IN LISTS ARG_DIRS)
-    file(GLOB_RECURSE found CONFIGURE_DEPENDS ${dir}/*.cpp)
+    file(GLOB_RECURSE found CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${dir}/*.cpp)
     list(FILTER found EXCLUDE REGEX "/main\\.cpp$")
     list(APPEND sources ${found})
   endforeach()
-  if(NOT sources)
-    add_library(${name} INTERFACE)
-    target_link_libraries(${name} INTERFACE zq_options ${ARG_LINK})
+  list(APPEND sources ${ARG_FILES})
+  list(REMOVE_ITEM sources ${ARG_APART} ${ARG_EXCEPT})
+  target_sources(${target} PRIVATE ${ARG_APART})
+  target_precompile_headers(${target} REUSE_FROM ${ZQ_PRECOMPILED})
+  if(NOT ZQ_UNITY)
+    target_sources(${target} PRIVATE ${sources})
     return()
   endif()
-  zq_together(${name} sources ${ARG_APART})
-  add_library(${name} STATIC ${sources})
-  if(ZQ_UNITY)
-    # Warns about types of headers; from inside an #include g++ takes every file for one.
-    target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-  endif()
+
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  list(TRANSFORM sources REPLACE "(.+)" "#include \"${folder}/\\1\"\n")
+  list(LENGTH sources count)
+  string(REPLACE ALL ${count} files_per_unit ${ZQ_UNITY})
+  math(EXPR last "${count} - 1")
+  foreach(first RANGE 0 ${last} ${files_per_unit})
+    list(SUBLIST sources ${first} ${files_per_unit} includes)
+    list(JOIN includes "" text)
+    set(unit ${CMAKE_CURRENT_BINARY_DIR}/${target}.${first}.cpp)
+    file(CONFIGURE OUTPUT ${unit} CONTENT "${text}" @ONLY)
+    target_sources(${target} PRIVATE ${unit})
+  endforeach()
+endfunction()
+
+# zq_library(NAME sources... LINK targets...): a static library. The sources are the arguments of zq_sources().
+function(zq_library name)
+  cmake_parse_arguments(ARG "" "" "LINK" ${ARGN})
+  add_library(${name} STATIC)
+  zq_sources(${name} ${ARG_UNPARSED_ARGUMENTS})
   target_link_libraries(${name} PUBLIC zq_options ${ARG_LINK})
 endfunction()
+
+# zq_program(NAME sources... LINK targets...): the same for a program in the folder bin.
+function(zq_program name)
+  cmake_parse_arguments(ARG "" "" "LINK" ${ARGN})
+  add_executable(${name})
+  zq_sources(${name} ${ARG_UNPARSED_ARGUMENTS})
+  target_link_libraries(${name} PRIVATE ${ARG_LINK})
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+endfunction()
+
+zq_precompiled_header(zq_headers)
+set(ZQ_PRECOMPILED zq_headers)
 
 add_subdirectory(agent)
 add_subdirectory(experiments)

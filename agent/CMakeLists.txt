@@ -1,9 +1,8 @@
-zq_library(zq_base DIRS base os LINK OpenSSL::Crypto fmt::fmt spdlog::spdlog tl::expected Threads::Threads
-           nlohmann_json::nlohmann_json Boost::headers absl::strings PkgConfig::CURL
-           APART os/http_server.cpp)  # its headers are slow to compile
-
+zq_library(zq_base DIRS base os
+           APART os/http_server.cpp  # keeps Beast out of the agent
+           LINK OpenSSL::Crypto spdlog::spdlog tl::expected Threads::Threads nlohmann_json::nlohmann_json
+                Boost::headers absl::strings PkgConfig::CURL zq_api)
 zq_library(zq_toml DIRS toml LINK zq_base tomlplusplus::tomlplusplus)
-zq_library(zq_usage DIRS usage LINK fmt::fmt absl::strings)
 
 # The interface between controller and agent.
 add_library(zq_api STATIC api/agent.proto)
@@ -25,14 +24,9 @@ zq_library(zq_codec DIRS api LINK zq_base zq_api)
 zq_library(zq_agent DIRS paths processes session LINK zq_base zq_codec zq_dataplane zq_probe zq_toml
            nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::SYSTEMD)
 
-add_executable(zonequake-agent main.cpp)
-target_link_libraries(zonequake-agent PRIVATE zq_agent zq_usage)
-set_target_properties(zonequake-agent PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+zq_program(zonequake-agent DIRS usage FILES main.cpp LINK zq_agent)
 
 # Only zonequake-load links database clients, so that none of their code runs with the agent's privileges.
-zq_library(zq_load DIRS load LINK zq_jq zq_probe Boost::headers zookeeper_mt hiredis PkgConfig::PQ
-           APART load/bulk.cpp)  # linux/tcp.h conflicts with Asio's netinet/tcp.h
-add_executable(zonequake-load load/main.cpp)
-target_link_libraries(zonequake-load PRIVATE zq_load)
+zq_library(zq_load DIRS load LINK zq_jq zq_probe zookeeper_mt hiredis PkgConfig::PQ)
+zq_program(zonequake-load FILES load/main.cpp LINK zq_load)
 target_link_options(zonequake-load PRIVATE -Wl,--as-needed)  # it does not use gRPC
-set_target_properties(zonequake-load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

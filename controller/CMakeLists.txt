@@ -1,21 +1,14 @@
-zq_library(zq_plan DIRS plan LINK zq_base zq_experiments nlohmann_json::nlohmann_json)
-zq_library(zq_check DIRS check LINK zq_systems)
-zq_library(zq_verify DIRS verify LINK zq_codec zq_plan zq_records)
-zq_library(zq_kubernetes DIRS kubernetes LINK zq_plan zq_systems zq_probe zq_results yaml-cpp absl::time)
-zq_library(zq_systems DIRS systems LINK zq_codec zq_jq zq_plan zq_records)
+# A release build compiles each library as one unit, so small folders share one. scripts/house-rules checks the
+# dependencies between folders.
+zq_library(zq_plan DIRS plan verify LINK zq_codec zq_verdict)
+zq_library(zq_systems DIRS systems LINK zq_jq zq_plan)
 target_compile_definitions(zq_systems PRIVATE ZQ_DATA_DIR="${PROJECT_SOURCE_DIR}/experiments")
-zq_library(zq_testbed DIRS testbed LINK zq_base zq_systems zq_probe OpenSSL::Crypto PkgConfig::NL
-           nlohmann_json::nlohmann_json)
-zq_library(zq_fleet DIRS fleet LINK zq_base zq_kubernetes zq_codec zq_verify OpenSSL::SSL)
-zq_library(zq_run DIRS run LINK zq_codec zq_probe zq_fleet zq_check zq_systems zq_judge zq_results zq_testbed
-           zq_plan nlohmann_json::nlohmann_json OpenSSL::Crypto)
-zq_library(zq_inspect DIRS inspect LINK zq_run)
-zq_library(zq_discover DIRS discover LINK zq_inspect)
-zq_library(zq_campaign DIRS campaign LINK zq_discover)
-zq_library(zq_gameday DIRS gameday LINK zq_run absl::time PkgConfig::ICAL)
-zq_library(zq_explore DIRS explore LINK zq_campaign)
-zq_library(zq_web DIRS web LINK zq_explore zq_gameday zq_server)
-zq_library(zq_cli DIRS cli LINK zq_run zq_discover zq_web zq_usage OpenSSL::Crypto)
+zq_library(zq_cluster DIRS check fleet kubernetes testbed
+           APART fleet/tunnel/port_forward.cpp  # Beast takes long to compile
+           LINK zq_probe zq_results zq_systems absl::time OpenSSL::SSL PkgConfig::NL yaml-cpp)
+zq_library(zq_run DIRS run LINK zq_cluster)
+zq_library(zq_campaign DIRS campaign discover explore gameday inspect web LINK zq_run zq_server PkgConfig::ICAL)
+zq_library(zq_cli DIRS cli ../agent/usage LINK zq_campaign)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
 foreach(topic cluster experiment faults expressions signals verdicts invariants explore codes results gameday alerts
@@ -29,6 +22,4 @@ endforeach()
 file(CONFIGURE OUTPUT generated/help_topics.inc CONTENT "@ZQ_HELP@" @ONLY)
 target_include_directories(zq_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 
-add_executable(zonequake cli/main.cpp)
-target_link_libraries(zonequake PRIVATE zq_cli)
-set_target_properties(zonequake PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+zq_program(zonequake FILES cli/main.cpp LINK zq_cli)

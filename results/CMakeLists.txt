@@ -1,10 +1,9 @@
 find_package(SQLiteCpp REQUIRED)
-zq_library(zq_records DIRS records LINK zq_base zq_api zq_experiments)
-zq_library(zq_judge DIRS verdict/expectations verdict/history LINK zq_base zq_experiments absl::flat_hash_map)
+zq_library(zq_judge DIRS verdict/expectations verdict/history LINK zq_experiments absl::flat_hash_map)
 target_compile_options(zq_judge PRIVATE $<$<CONFIG:Release>:-O2>)  # its inner loops visit every sample
-zq_library(zq_results DIRS store compare report verdict/invariants verdict/proofs
-           LINK zq_base zq_experiments zq_judge zq_records PkgConfig::SQLITE SQLiteCpp nlohmann_json::nlohmann_json)
-target_sources(zq_results PRIVATE verdict/verdict.cpp)
+set_target_properties(zq_judge PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # g++ 12 crashes on one that was made with -O1
+zq_library(zq_verdict DIRS records verdict/invariants verdict/proofs FILES verdict/verdict.cpp LINK zq_judge)
+zq_library(zq_results DIRS store compare report LINK zq_verdict PkgConfig::SQLITE SQLiteCpp)
 # A separate library, so that only the zonequake command links libpq.
 zq_library(zq_server DIRS server LINK zq_results PkgConfig::PQ)
 

@@ -4,16 +4,17 @@ include(GoogleTest)
 # Optimising the tests would cost more time than it saves when they run.
 add_compile_options($<$<CONFIG:Release>:-O0>)
 
-# Paths of this checkout and its programs. They are in a file, not on the command line, so that
-# ccache takes a test in two checkouts for the same.
-file(CONFIGURE OUTPUT paths.h CONTENT [[
-#define ZQ_SOURCE_DIR "${PROJECT_SOURCE_DIR}"
-#define ZQ_BIN_DIR "${CMAKE_BINARY_DIR}/bin"
-]])
+zq_precompiled_header(zq_test_headers <gmock/gmock.h> <gtest/gtest.h>)
+target_link_libraries(zq_test_headers PRIVATE GTest::gmock)
+set(ZQ_PRECOMPILED zq_test_headers)
+link_libraries(GTest::gmock)
+add_compile_definitions(ZQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}" ZQ_BIN_DIR="${CMAKE_BINARY_DIR}/bin")
+
+# What the unit and integration tests need.
+add_custom_target(basic_tests)
 
 # Helpers that tests of several folders share.
 zq_library(zq_test_support DIRS support LINK zq_load zq_probe zq_results OpenSSL::SSL GTest::gtest GTest::gmock)
-target_compile_options(zq_test_support PRIVATE -include ${PROJECT_BINARY_DIR}/tests/paths.h)
 
 # zq_vm_test(NAME binary FILTER filter [LABEL timed|vm] [TIMEOUT processor-seconds] [REAL_TIME] [WITHOUT module]
 # [KERNEL 5.10|6.1|6.12]): tests of a binary in a kernel of Debian's (scripts/vm). On virtual time, which counts
@@ -58,25 +59,15 @@ set(timed_suites "Timed*:*/Timed*")
 set(audit "XDG_STATE_HOME=${PROJECT_BINARY_DIR}/state")  # the controllers' audit logs are there
 function(zq_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT;TIMED" "DIRS;FILES;LINK;LABELS;APART" ${ARGN})
-  set(sources ${ARG_FILES})
-  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-  get_property(apart GLOBAL PROPERTY ZQ_TESTS_APART)
-  set(tests ${sources})
+  get_property(taken GLOBAL PROPERTY ZQ_TAKEN_TESTS)
+  set(tests ${ARG_FILES})
   list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
-  set_property(GLOBAL APPEND PROPERTY ZQ_TESTS_APART ${tests})
-  foreach(dir IN LISTS ARG_DIRS)
-    file(GLOB_RECURSE found CONFIGURE_DEPENDS ${dir}/*.cpp)
-    list(APPEND sources ${found})
-  endforeach()
-  if(apart AND sources)
-    list(REMOVE_ITEM sources ${apart})
-  endif()
-  zq_together(${name} sources ${ARG_APART})
-  add_executable(${name} ${sources})
+  set_property(GLOBAL APPEND PROPERTY ZQ_TAKEN_TESTS ${tests})
+  add_executable(${name})
+  zq_sources(${name} DIRS ${ARG_DIRS} FILES ${ARG_FILES} APART ${ARG_APART} EXCEPT ${taken})
   target_link_libraries(${name} PRIVATE ${ARG_LINK} zq_test_support GTest::gtest_main)
-  target_compile_options(${name} PRIVATE -include ${PROJECT_BINARY_DIR}/tests/paths.h)
-  if(ZQ_SANITIZE AND NOT ARG_LABELS MATCHES "^(unit|integration)$")
-    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+  if(ARG_LABELS MATCHES "^(unit|integration)$")
+    add_dependencies(basic_tests ${name})
   endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
@@ -105,23 +96,23 @@ zq_test(plan_test DIRS unit/controller/plan LINK zq_plan zq_systems LABELS unit 
         APART unit/controller/plan/property_test.cpp)  # has Dice and World of its own
 zq_test(judge_test DIRS unit/results/verdict/history unit/results/verdict/expectations
         LINK zq_judge zq_systems LABELS unit)
-# These process huge inputs, and the linker would give the product their unoptimised copies of shared templates.
-foreach(name experiments_test judge_test)
-  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
-endforeach()
-zq_test(check_test DIRS unit/controller/check LINK zq_check LABELS unit)
+# These process huge inputs. The linker keeps the first copy of a template, which must be the product's optimised one.
+target_link_options(experiments_test PRIVATE
+                    LINKER:--whole-archive,$<TARGET_FILE:zq_experiments>,$<TARGET_FILE:zq_toml>,--no-whole-archive)
+target_link_options(judge_test PRIVATE LINKER:--whole-archive,$<TARGET_FILE:zq_judge>,--no-whole-archive)
+zq_test(check_test DIRS unit/controller/check LINK zq_cluster LABELS unit)
 zq_test(results_test DIRS unit/results/compare unit/results/report unit/results/store unit/results/verdict/invariants
-        LINK zq_results zq_verify LABELS unit TIMED timed)
-zq_test(systems_test DIRS unit/controller/systems LINK zq_check zq_systems zq_judge LABELS unit)
-zq_test(fleet_test DIRS unit/controller/fleet LINK zq_fleet LABELS unit)
-zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controller/verify LINK zq_inspect LABELS unit
+        LINK zq_results zq_plan LABELS unit TIMED timed)
+zq_test(systems_test DIRS unit/controller/systems LINK zq_cluster zq_systems zq_judge LABELS unit)
+zq_test(fleet_test DIRS unit/controller/fleet LINK zq_cluster LABELS unit)
+zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controller/verify LINK zq_campaign LABELS unit
         APART unit/controller/verify/measure_test.cpp
               unit/controller/verify/path_request_test.cpp)  # their seconds() is not that of plan_builder.h
-zq_test(discover_test DIRS unit/controller/discover unit/controller/kubernetes LINK zq_discover LABELS unit)
-zq_test(gameday_test DIRS unit/controller/gameday LINK zq_gameday LABELS unit)
+zq_test(discover_test DIRS unit/controller/discover unit/controller/kubernetes LINK zq_campaign LABELS unit)
+zq_test(gameday_test DIRS unit/controller/gameday LINK zq_campaign LABELS unit)
 zq_test(cli_test DIRS unit/controller/cli unit/controller/campaign unit/controller/explore LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)
-zq_test(testbed_unit_test DIRS unit/controller/testbed LINK zq_testbed zq_systems LABELS unit)
+zq_test(testbed_unit_test DIRS unit/controller/testbed LINK zq_cluster zq_systems LABELS unit)
 foreach(script ctest_twice house_rules setup_kubernetes)
   add_test(NAME scripts.${script} COMMAND unit/scripts/${script}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(scripts.${script} PROPERTIES LABELS unit)
@@ -132,7 +123,7 @@ zq_test(probe_test DIRS ${agent}/probe LINK zq_probe LABELS integration TIMED ti
 zq_test(dataplane_test DIRS ${agent}/dataplane/gate ${agent}/dataplane/netlink LINK zq_dataplane LABELS integration TIMED timed)
 zq_test(delay_line_test DIRS ${agent}/dataplane/delay_line LINK zq_dataplane LABELS integration TIMED vm)
 zq_test(shaper_test DIRS ${agent}/dataplane/queues LINK zq_dataplane LABELS integration TIMED timed)
-zq_test(agent_test DIRS ${agent}/load ${agent}/paths ${agent}/processes ${agent}/session LINK zq_agent zq_load zq_fleet
+zq_test(agent_test DIRS ${agent}/load ${agent}/paths ${agent}/processes ${agent}/session LINK zq_agent zq_load zq_cluster
         LABELS integration TIMED vm)
 add_dependencies(agent_test zonequake-agent zonequake-load)
 
@@ -153,21 +144,22 @@ zq_test(adapters_test DIRS ${controller}/systems LINK zq_probe zq_systems LABELS
 zq_test(treatment_test DIRS ${controller}/run LINK zq_run zq_agent TIMED vm)
 add_dependencies(treatment_test zonequake-agent)
 zq_test(testbed_clusters_test FILES ${controller}/testbed/real_systems_test.cpp
-        LINK zq_testbed zq_systems zq_dataplane LABELS clusters TIMEOUT 300)
+        LINK zq_cluster zq_systems zq_dataplane LABELS clusters TIMEOUT 300)
 add_dependencies(testbed_clusters_test zonequake-agent zonequake-load)
-zq_test(testbed_test DIRS ${controller}/testbed LINK zq_testbed zq_systems zq_dataplane LABELS integration TIMEOUT 300 TIMED vm)
+zq_test(testbed_test DIRS ${controller}/testbed LINK zq_cluster zq_systems zq_dataplane LABELS integration TIMEOUT 300 TIMED vm)
 add_dependencies(testbed_test zonequake-agent zonequake-load)
 zq_test(server_test DIRS integration/results LINK zq_cli LABELS integration)
 zq_test(commands_test DIRS ${controller}/cli LINK zq_cli LABELS integration)
 add_dependencies(commands_test zonequake)
 
-# Whole runs. scripts/test runs two labels with the release programs: `swarm`, which README shows, and `short`, which
-# covers each way to end a run in four minutes. The others take an hour.
+# Whole runs. A plain scripts/test runs the label `smoke`. CI adds `swarm`, which is the demo, and `short`, which covers
+# each way to end a run in four minutes. The others take an hour.
+string(JOIN ":" smoke_runs
+       Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain Crash.CtrlCHealsDisarmsAndRecordsAborted
+       Witnesses.AKillOrPauseMustSilenceTheServer)
 string(JOIN ":" short_runs
        Outside.IsASideOfItsOwn Outside.AZoneWithoutPowerLosesItsCustomers Outside.AnUndeclaredTargetOfACheckPreventsAPass
-       Witnesses.AKillOrPauseMustSilenceTheServer Crash.CtrlCHealsDisarmsAndRecordsAborted
-       Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain OwnSystem.PassesOnlyWhileAllItsExpressionsEnd
-       Exploration.* Churn.*)
+       OwnSystem.PassesOnlyWhileAllItsExpressionsEnd Exploration.* Churn.*)
 set(swarm_cut "Catalogue/Systems.BehaveAsPredicted/SwarmAgentZonePartitioned")
 zq_test(alerting_test FILES e2e/alerting_test.cpp LINK zq_run absl::time LABELS short TIMEOUT 600)
 add_dependencies(alerting_test zonequake zonequake-agent zonequake-load)
@@ -176,9 +168,11 @@ add_dependencies(large_fleet_test zonequake)
 zq_test(e2e_test DIRS e2e LINK zq_results zq_dataplane)
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${swarm_cut}
                      PROPERTIES LABELS swarm TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${audit}")
+gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${smoke_runs}
+                     PROPERTIES LABELS smoke TIMEOUT 600 ENVIRONMENT "${audit}")
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${short_runs}
                      PROPERTIES LABELS short TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "-${swarm_cut}:${short_runs}:Files/*:Nomad.*:CrashDocument.*:Cell/Crashes.*:Seed/Deaths.*"
+gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "-${swarm_cut}:${smoke_runs}:${short_runs}:Files/*:Nomad.*:CrashDocument.*:Cell/Crashes.*:Seed/Deaths.*"
                      PROPERTIES LABELS clusters TIMEOUT 600 ENVIRONMENT "${audit}")
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Files/*:Nomad.*"
                      PROPERTIES LABELS systems TIMEOUT 600 ENVIRONMENT "${audit}")
@@ -192,8 +186,7 @@ gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${first_crashes}
                      PROPERTIES LABELS clusters TIMEOUT 600 ENVIRONMENT "${audit}")
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Cell/Crashes.*:Seed/Deaths.*-${first_crashes}"
                      PROPERTIES LABELS crashes TIMEOUT 600 ENVIRONMENT "${audit}")
-add_dependencies(e2e_test zonequake zonequake-agent zonequake-load zq-calibration-master zq-calibration-agent
-                           zq-calibration-scheduler)
+add_dependencies(e2e_test zonequake zonequake-agent zonequake-load)
 
 if(NOT ZQ_SANITIZE)
   add_test(NAME kubernetes.discover COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/discover_test ${CMAKE_BINARY_DIR})
@@ -219,35 +212,26 @@ add_subdirectory(calibration)
 add_test(NAME kubernetes.faults COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/faults_test ${CMAKE_BINARY_DIR})
 set_tests_properties(kubernetes.faults PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON ENVIRONMENT "${audit}")
 
-# One program per file of bench/, target bench_NAME, run by scripts/bench: numbers for people, not
-# part of any test run.
-file(GLOB benches CONFIGURE_DEPENDS bench/*.cpp)
-foreach(source IN LISTS benches)
-  get_filename_component(name ${source} NAME_WE)
-  add_executable(bench_${name} ${source})
-  target_link_libraries(bench_${name} PRIVATE zq_dataplane GTest::gtest GTest::gmock)
-  set_target_properties(bench_${name} PROPERTIES OUTPUT_NAME ${name}
-                        RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
-endforeach()
-target_link_libraries(bench_history PRIVATE zq_judge)
-target_link_libraries(bench_judge PRIVATE zq_results)
-target_link_libraries(bench_rivals PRIVATE zq_codec)
-target_compile_options(bench_rivals PRIVATE -include ${PROJECT_BINARY_DIR}/tests/paths.h)
-# Their baselines are their own code, so it is optimised like the product.
-foreach(name address_map delay_line history judge)
-  target_compile_options(bench_${name} PRIVATE $<$<CONFIG:Release>:-O1>)
-endforeach()
-zq_library(zq_simulated_agents DIRS bench/simulated LINK zq_fleet)
-target_compile_options(zq_simulated_agents PRIVATE $<$<CONFIG:Release>:-O1> -include ${PROJECT_BINARY_DIR}/tests/paths.h)
-target_link_libraries(bench_fleet PRIVATE zq_simulated_agents)
-add_executable(bench_kubernetes bench/kubernetes/follower.cpp)
-target_link_libraries(bench_kubernetes PRIVATE zq_run)
-set_target_properties(bench_kubernetes PROPERTIES OUTPUT_NAME kubernetes
-                      RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
+# zq_bench(NAME sources... LINK targets...): the target bench_NAME, which scripts/bench runs. No test run includes it.
+function(zq_bench name)
+  zq_program(bench_${name} ${ARGN} zq_dataplane)
+  set_target_properties(bench_${name} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
+endfunction()
+zq_bench(fleet FILES bench/fleet.cpp LINK zq_simulated_agents)
+zq_bench(kubernetes DIRS bench/kubernetes LINK zq_run)
+zq_bench(rivals FILES bench/rivals.cpp LINK zq_codec)
+# These measure code of their own, so it is optimised like the product.
+block()
+  set(ZQ_PRECOMPILED zq_headers)
+  zq_library(zq_simulated_agents DIRS bench/simulated LINK zq_cluster)
+  target_compile_options(zq_simulated_agents PRIVATE $<$<CONFIG:Release>:-O1>)
+  foreach(name address_map delay_line history judge)
+    zq_bench(${name} FILES bench/${name}.cpp LINK zq_results)
+    target_compile_options(bench_${name} PRIVATE $<$<CONFIG:Release>:-O1>)
+  endforeach()
+endblock()
 
-add_executable(zq_clock_server vm/clock_server/main.cpp)
-target_link_libraries(zq_clock_server PRIVATE zq_base)
-set_target_properties(zq_clock_server PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+zq_program(zq_clock_server FILES vm/clock_server/main.cpp LINK zq_base)
 zq_test(vm_clocks_test DIRS vm/clocks LINK zq_results LABELS vm TIMEOUT 600)
 add_dependencies(vm_clocks_test zonequake zonequake-agent zq_clock_server)
 
@@ -267,10 +251,8 @@ zq_vm_test(roots vm_faults_test FILTER "*RootQdisc*")
 zq_vm_test(races vm_faults_test FILTER "Race.*" REAL_TIME)
 # Networks of all kinds. The first cells cover each topology once; the others take long.
 zq_test(vm_places_test DIRS vm/places LINK zq_plan zq_agent)
-if(NOT ZQ_SANITIZE)  # sanitizer builds leave the program out
-  add_test(NAME matrix.document COMMAND vm_places_test --gtest_filter=MatrixDocument.*)
-  set_tests_properties(matrix.document PROPERTIES LABELS unit)
-endif()
+add_test(NAME matrix.document COMMAND vm_places_test --gtest_filter=MatrixDocument.*)
+set_tests_properties(matrix.document PROPERTIES LABELS timed)  # the first part that builds the program
 set(first_cells "Cell/*_Delay_BothEnds")
 zq_vm_test(matrix_first vm_places_test FILTER ${first_cells})
 zq_vm_test(matrix_others vm_places_test FILTER "-MatrixDocument.*:${first_cells}" TIMEOUT 3600)

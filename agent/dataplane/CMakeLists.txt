@@ -16,10 +16,6 @@ zq_gate(gate)
 zq_gate(older_gate -DZQ_OLDER_KERNEL)
 add_custom_target(zq_gate_skeleton DEPENDS gate.skel.h older_gate.skel.h)
 
-zq_library(zq_dataplane DIRS . LINK zq_base PkgConfig::NL PkgConfig::LIBBPF
-           nlohmann_json::nlohmann_json)
-get_target_property(kind zq_dataplane TYPE)
-if(NOT kind STREQUAL "INTERFACE_LIBRARY")
-  add_dependencies(zq_dataplane zq_gate_skeleton)
-  target_include_directories(zq_dataplane SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-endif()
+zq_library(zq_dataplane DIRS delay_line gate netlink queues reject LINK zq_base PkgConfig::NL PkgConfig::LIBBPF)
+add_dependencies(zq_dataplane zq_gate_skeleton)
+target_include_directories(zq_dataplane SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

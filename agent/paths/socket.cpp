@@ -1,5 +1,7 @@
 #include "agent/paths/socket.h"
 
+#include <net/if.h>
+// linux/icmp.h includes linux/if.h, which conflicts with a later net/if.h.
 #include <linux/filter.h>
 #include <linux/icmp.h>
 #include <net/if_arp.h>

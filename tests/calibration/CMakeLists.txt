@@ -3,14 +3,9 @@ zq_library(zq_calibration DIRS scheduler mesos LINK zq_base zq_probe zq_systems 
            zookeeper_mt nlohmann_json::nlohmann_json)
 
 # The program zq-calibration-NAME of each directory.
-foreach(program scheduler master agent component)
-  add_executable(zq-calibration-${program} ${program}/main.cpp)
-  if(NOT program STREQUAL scheduler)
-    zq_library(zq_calibration_${program} DIRS ${program} LINK zq_calibration)
-    target_link_libraries(zq-calibration-${program} PRIVATE zq_calibration_${program})
-  endif()
-  target_link_libraries(zq-calibration-${program} PRIVATE zq_calibration)
-  set_target_properties(zq-calibration-${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+zq_program(zq-calibration-scheduler FILES scheduler/main.cpp LINK zq_calibration)
+foreach(program master agent component)
+  zq_program(zq-calibration-${program} DIRS ${program} FILES ${program}/main.cpp LINK zq_calibration)
 endforeach()
 
 zq_test(calibration_test DIRS unit LINK zq_calibration LABELS unit)
