@@ -83,7 +83,7 @@ template <class T>
 struct ImpairmentField {
   std::string_view key;   // name in experiment files and messages
   std::string_view name;  // name with the unit, in JSON and protobuf
-  T Impairment::*member;
+  T Impairment::* member;
   T least, most;       // the field's valid range, if it is set
   T (*combine)(T, T);  // one of zq::together
   Means means;

@@ -94,8 +94,7 @@ class ProgramClient final : public DescribedClient {
   void learn_secrets(const std::string& path) {
     constexpr std::size_t kShortest = 4;
     std::string text = read_file(path).value_or("");
-    std::ranges::replace_if(
-        text, [](char letter) { return contains(":=\"' \t\r", letter); }, '\n');
+    std::ranges::replace_if(text, [](char letter) { return contains(":=\"' \t\r", letter); }, '\n');
     for (const std::string_view word : lines_of(text)) {
       if (word.size() >= kShortest) add_once(secrets_, std::string(word));
     }

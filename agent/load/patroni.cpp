@@ -151,8 +151,7 @@ class PostgresTarget : public WriteTarget {
       return fail(ErrorCode::kUnavailable, "expected exactly one PostgreSQL server that accepts writes");
     primary_ = std::move(*std::ranges::find_if(servers, takes_writes));
     PQsetnonblocking(primary_.get(), 1);
-    PQsetNoticeProcessor(
-        primary_.get(), [](void*, const char*) {}, nullptr);
+    PQsetNoticeProcessor(primary_.get(), [](void*, const char*) {}, nullptr);
     return {};
   }
 

@@ -186,7 +186,7 @@ Result<ProcessCgroup> ProcessCgroup::find(const std::string& name) {
 }
 
 bool ProcessCgroup::exists() const {
-  struct stat info {};
+  struct stat info{};
   if (::stat(directory_.c_str(), &info) == 0) return S_ISDIR(info.st_mode);
   // Other errors, such as ENOMEM, do not prove that the cgroup is gone. Assuming so would leave it paused forever.
   return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG;

@@ -68,7 +68,7 @@ std::vector<Mount> read_mounts(std::string_view process) {
 }
 
 Result<std::uint64_t> current_netns_inode() {
-  struct stat info {};
+  struct stat info{};
   if (::stat("/proc/thread-self/ns/net", &info) == 0) return info.st_ino;
   return fail_errno(errno, "cannot read /proc/thread-self/ns/net");
 }

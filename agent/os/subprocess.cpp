@@ -138,7 +138,7 @@ std::string path_of_program(const std::string& name) {
   const char* const directories = std::getenv("PATH");
   for (const auto directory : split(directories != nullptr ? directories : "/bin:/usr/bin", ':')) {
     std::string path = fmt::format("{}/{}", directory.empty() ? "." : directory, name);
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && ::access(path.c_str(), X_OK) == 0) return path;
   }
   return {};  // execve() fails with ENOENT
@@ -158,7 +158,7 @@ int reap(pid_t child) {
   return status;
 }
 
-Result<Pipe> make_pipe(UniqueFd Pipe::*ours) {
+Result<Pipe> make_pipe(UniqueFd Pipe::* ours) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail_errno(errno, "pipe");
   Pipe pipe{UniqueFd(ends[0]), UniqueFd(ends[1])};

@@ -64,7 +64,7 @@ Result<UniqueFd> listen_on_unix(const std::string& path) {
   }
   UniqueFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd) return fail_errno(errno, "creating a unix socket");
-  struct stat there {};
+  struct stat there{};
   if (::stat(path.c_str(), &there) == 0 && S_ISSOCK(there.st_mode)) (void)::unlink(path.c_str());
   (void)::mkdir(path.substr(0, path.rfind('/')).c_str(), 0755);
   const sockaddr_un address = address_of(path);

@@ -77,7 +77,7 @@ std::map<IpAddress, ProbeTraffic> PathReceiver::traffic() {
   return traffic_;
 }
 
-void PathReceiver::note(const IpAddress& peer, std::uint64_t ProbeTraffic::*which) {
+void PathReceiver::note(const IpAddress& peer, std::uint64_t ProbeTraffic::* which) {
   const MutexLock lock(mutex_);
   const auto known = traffic_.find(peer);
   if (known != traffic_.end()) ++(known->second.*which);

@@ -52,7 +52,7 @@ class PathReceiver {
   void take(std::size_t socket, std::span<std::uint8_t> bytes, const msghdr& header) ZQ_REQUIRES(reading_);
   void take_echo_reply(const PathSocket& socket, std::span<std::uint8_t> message, const IpAddress& from,
                        std::int64_t at_ns);
-  void note(const IpAddress& peer, std::uint64_t ProbeTraffic::*which);
+  void note(const IpAddress& peer, std::uint64_t ProbeTraffic::* which);
   void count(Senders& senders, const PathPacket& packet, const IpAddress& from, std::int64_t at_ns) ZQ_REQUIRES(mutex_);
 
   const std::uint64_t run_;

@@ -206,7 +206,7 @@ Status silence_connections(const std::vector<int>& processes, const NodeAddresse
   };
   const auto add_network = [&](const std::string& process) {
     const std::string path = fmt::format("/proc/{}/ns/net", process);
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) != 0 || networks.contains(info.st_ino)) return;
     networks.emplace(info.st_ino, UniqueFd(::open(path.c_str(), O_RDONLY | O_CLOEXEC)));
   };
@@ -215,7 +215,7 @@ Status silence_connections(const std::vector<int>& processes, const NodeAddresse
     add_network(std::to_string(process));
   }
   // Skip the host's network namespace: it is shared with others unless it is the agent's own, which is added next.
-  struct stat machine {};
+  struct stat machine{};
   if (::stat("/proc/1/ns/net", &machine) == 0) networks.erase(machine.st_ino);
   add_network("thread-self");
   for (const auto& [number, network] : networks) {

@@ -131,8 +131,8 @@ std::vector<NodeProcess> list_residents() {
 }
 
 bool is_whole_machine() {
-  struct stat own {};
-  struct stat machine {};
+  struct stat own{};
+  struct stat machine{};
   return ::stat("/proc/self/ns/net", &own) == 0 && ::stat("/proc/1/ns/net", &machine) == 0 &&
          own.st_ino == machine.st_ino;
 }

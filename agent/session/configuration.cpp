@@ -69,7 +69,7 @@ bool is_closed(const struct stat& file, mode_t access) {
 // A user who can write to the directory can replace the file, unless the directory is sticky.
 Status check_folder_of(const std::string& path) {
   const std::string folder = std::filesystem::absolute(path).parent_path();
-  struct stat found {};
+  struct stat found{};
   if (::stat(folder.c_str(), &found) != 0) return fail_errno(errno, folder);
   if (is_closed(found, (found.st_mode & S_ISVTX) != 0 ? 0 : S_IWOTH)) return {};
   return fail(ErrorCode::kInput,
@@ -80,7 +80,7 @@ Status check_folder_of(const std::string& path) {
 }  // namespace
 
 Status check_guarded(const std::string& path, Content content) {
-  struct stat file {};
+  struct stat file{};
   if (::stat(path.c_str(), &file) != 0) return fail_errno(errno, path);
   if (!S_ISREG(file.st_mode)) return {};  // for example /dev/null
   const bool is_secret = content == Content::kSecret;

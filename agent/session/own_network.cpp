@@ -27,8 +27,8 @@ bool names_a_process(const std::string& path) { return path.starts_with("/proc/"
 
 // Returns whether `path` is missing or names another namespace. Other stat() errors prove nothing and give false.
 bool is_anothers(const std::string& path) {
-  struct stat there {};
-  struct stat here {};
+  struct stat there{};
+  struct stat here{};
   if (::stat("/proc/thread-self/ns/net", &here) != 0) return false;
   if (::stat(path.c_str(), &there) != 0) return errno == ENOENT;
   return there.st_ino != here.st_ino || there.st_dev != here.st_dev;

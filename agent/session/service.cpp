@@ -142,8 +142,7 @@ class AgentService final : public zonequake::Agent::Service {
               fmt::format("cannot resolve {} names within {} ms: a request may have {} names, {} ms",
                           request->names_size(), request->timeout_ms(), kMostNames, kLongestLookUpMs)};
     }
-    return read_only(
-        *context, [&] { return look_up(*request); }, reply);
+    return read_only(*context, [&] { return look_up(*request); }, reply);
   }
   grpc::Status MeasurePaths(grpc::ServerContext* context, const zonequake::PathsRequest* request,
                             zonequake::PathsReply* reply) override {
@@ -152,8 +151,7 @@ class AgentService final : public zonequake::Agent::Service {
   }
   grpc::Status ReadEvidence(grpc::ServerContext* context, const zonequake::EvidenceRequest* request,
                             zonequake::EvidenceReply* reply) override {
-    return read_only(
-        *context, [&] { return session_.read_evidence(*request); }, reply);
+    return read_only(*context, [&] { return session_.read_evidence(*request); }, reply);
   }
 
   grpc::Status Arm(grpc::ServerContext* context, const zonequake::ArmRequest* request,
@@ -199,8 +197,7 @@ class AgentService final : public zonequake::Agent::Service {
                                 zonequake::ProcessReply* reply) override {
     const auto control = [&](const Caller&) { return session_.control_processes(*request); };
     if (request->actions().empty()) {
-      return read_only(
-          *context, [&] { return session_.control_processes(*request); }, reply);
+      return read_only(*context, [&] { return session_.control_processes(*request); }, reply);
     }
     return command(*context, with_faults("control processes", 0, request->actions()), request->run().run(), control,
                    reply);

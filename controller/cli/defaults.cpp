@@ -134,7 +134,7 @@ const Result<Defaults>& defaults() {
 }
 
 Status check_trusted(const fs::path& path) {
-  struct stat file {};
+  struct stat file{};
   if (::stat(path.c_str(), &file) != 0)
     return fail(ErrorCode::kInput, "cannot read {}: {}", path.string(), std::strerror(errno));
   const char* const caller = ::geteuid() == 0 ? std::getenv("SUDO_UID") : nullptr;

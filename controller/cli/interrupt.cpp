@@ -33,7 +33,7 @@ std::stop_source& source() {
 
 bool install() {
   if (::pipe2(pipe_ends.data(), O_CLOEXEC) != 0) return false;
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = on_signal;
   action.sa_flags = SA_RESTART;
   sigemptyset(&action.sa_mask);

@@ -102,7 +102,7 @@ int write_to(const std::string& path, std::string_view text) {
   // Let the kernel follow symbolic links, so that its protection against symlink attacks applies.
   UniqueFd found(::open(path.c_str(), O_PATH | O_CLOEXEC));
   if (!found && errno != ENOENT) return errno;
-  struct stat status {};
+  struct stat status{};
   if (found) {
     if (::fstat(found.get(), &status) != 0) return errno;
     if (!S_ISREG(status.st_mode)) return write_through(path, text);

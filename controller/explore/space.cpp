@@ -82,7 +82,7 @@ std::vector<Trial> smaller_than(const Subject& subject, const Trial& trial) {
     fewer.erase(fewer.begin() + static_cast<std::ptrdiff_t>(i));
     if (fewer.front().shape == "successor") fewer.front().shape = "leader";
   }
-  const auto replace = [&](std::size_t index, std::string Step::*member, const std::string& value) {
+  const auto replace = [&](std::size_t index, std::string Step::* member, const std::string& value) {
     Trial changed = trial;
     changed[index].*member = value;
     if (changed != trial && parse_trial(subject, name_of(changed))) add_once(all, changed);

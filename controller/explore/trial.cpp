@@ -233,9 +233,8 @@ Nanos length_of(const Subject& subject, const Trial& trial) {
 }
 
 bool impairs(const Trial& trial) {
-  return std::ranges::any_of(trial, [](const Step& step) {
-    return contains(std::array{"delay", "loss", "rate", "gray"}, step.kind);
-  });
+  return std::ranges::any_of(
+      trial, [](const Step& step) { return contains(std::array{"delay", "loss", "rate", "gray"}, step.kind); });
 }
 
 std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected, bool faults) {

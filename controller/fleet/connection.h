@@ -158,7 +158,7 @@ struct FleetSession::Connection {
 
   // Ends one kind of stream on all agents. It cancels all streams before it waits for any.
   template <class Stream>
-  static void end(std::vector<Connection>& agents, std::unique_ptr<Stream> Connection::*stream) {
+  static void end(std::vector<Connection>& agents, std::unique_ptr<Stream> Connection::* stream) {
     for (Connection& agent : agents) {
       if (agent.*stream) (agent.*stream)->cancel();
     }

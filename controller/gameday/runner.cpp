@@ -169,8 +169,7 @@ class GameDayRunner {
   }
 
   // Waits until `until`, until the game day is halted, or until `is_over` returns true.
-  void wait(
-      std::int64_t until, const std::string& why, const std::function<bool()>& is_over = [] { return false; }) {
+  void wait(std::int64_t until, const std::string& why, const std::function<bool()>& is_over = [] { return false; }) {
     listener_.waits(why, until);
     for (heed_halts(); goes_on() && !is_over() && world_.wall_now() < until; heed_halts()) {
       world_.sleep(std::min(kHaltPollInterval, Nanos{until - world_.wall_now()}));

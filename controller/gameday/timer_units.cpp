@@ -36,8 +36,7 @@ std::string unit_file(const std::string& path, std::string_view suffix) {
 
 // Escapes text for one line of a unit file, where "%" starts a specifier.
 std::string unit_text(std::string text) {
-  std::ranges::replace_if(
-      text, [](unsigned char letter) { return letter < ' '; }, ' ');
+  std::ranges::replace_if(text, [](unsigned char letter) { return letter < ' '; }, ' ');
   replace_all(text, "%", "%%");
   return text;
 }
@@ -119,8 +118,7 @@ std::string game_day_path(const std::string& file) {
 
 std::string timer_name(const std::string& path) {
   std::string stem = fs::path(path).stem().string();
-  std::ranges::replace_if(
-      stem, [](unsigned char letter) { return std::isalnum(letter) == 0; }, '-');
+  std::ranges::replace_if(stem, [](unsigned char letter) { return std::isalnum(letter) == 0; }, '-');
   constexpr std::size_t kLongestStem = 100;  // unit names are limited to 255 bytes
   return fmt::format("{}{}-{:016x}", kPrefix, stem.substr(0, kLongestStem), short_hash(path));
 }

@@ -148,7 +148,7 @@ void Watch::update_probes() {
   for (const NodeId node : changed) run_.fleet.streams().update_probes(node, probes_[node]);
 }
 
-Status Watch::take_turn(MonoTime now, const Progress& progress, bool Monitor::*only) {
+Status Watch::take_turn(MonoTime now, const Progress& progress, bool Monitor::* only) {
   const Turn turn{now, run_.fleet.streams().health(), progress};
   for (Monitor& monitor : monitors_) {
     if (now < monitor.due || (only != nullptr && !(monitor.*only))) continue;

@@ -104,7 +104,7 @@ class Watch {
 
  private:
   // Runs the periodic checks that are due, up to the first error. With `only`, it skips those that lack this flag.
-  Status take_turn(MonoTime now, const Progress& progress, bool Monitor::*only = nullptr);
+  Status take_turn(MonoTime now, const Progress& progress, bool Monitor::* only = nullptr);
   void update_probes();
 
   // The monitors of every phase.

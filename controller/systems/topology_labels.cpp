@@ -26,8 +26,8 @@ constexpr std::size_t kShown = 3;
 struct Level {
   std::string_view what;
   std::string_view option;
-  std::string TopologyLabels::*said;
-  std::string Node::*listed;
+  std::string TopologyLabels::* said;
+  std::string Node::* listed;
 };
 constexpr std::array kLevels{
     Level{"zone", "zone_names", &TopologyLabels::zone, &Node::zone},

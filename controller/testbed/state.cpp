@@ -36,14 +36,14 @@ constexpr auto kGuardianRest = std::chrono::seconds(5);
 std::vector<std::string> foreign_processes_in(const std::vector<std::string>& netns) {
   std::map<std::pair<dev_t, ino_t>, std::string> ours;
   for (const std::string& name : netns) {
-    struct stat info {};
+    struct stat info{};
     if (::stat(("/run/netns/" + name).c_str(), &info) != 0) continue;
     ours[{info.st_dev, info.st_ino}] = name;
   }
   std::vector<std::string> found;
   if (ours.empty()) return found;
   for (const int pid : list_processes()) {
-    struct stat info {};
+    struct stat info{};
     if (::stat(fmt::format("/proc/{}/ns/net", pid).c_str(), &info) != 0) continue;
     const auto match = ours.find({info.st_dev, info.st_ino});
     if (match == ours.end()) continue;
@@ -69,7 +69,7 @@ std::string use_file(const std::string& cluster) { return Layout{cluster}.run_di
 
 // Returns a whole-file POSIX lock. Unlike flock(), it lets the kernel report the owner's PID.
 struct flock whole_file() {
-  struct flock lock {};
+  struct flock lock{};
   lock.l_type = F_WRLCK;
   lock.l_whence = SEEK_SET;
   return lock;
@@ -142,8 +142,8 @@ Result<UniqueFd> lock_testbed(const std::string& cluster, bool create) {
                   cluster);
     }
     // The directory may have been removed and recreated before the lock was acquired.
-    struct stat locked {};
-    struct stat current {};
+    struct stat locked{};
+    struct stat current{};
     if (::fstat(directory.get(), &locked) == 0 && ::stat(path.c_str(), &current) == 0 &&
         locked.st_ino == current.st_ino && locked.st_dev == current.st_dev) {
       return directory;

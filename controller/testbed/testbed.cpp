@@ -373,10 +373,10 @@ Result<int> Testbed::exec(const std::string& node, const std::vector<std::string
   request.hosts = impl_->layout.hosts_file();
   request.cgroup = impl_->layout.exec_cgroup();
   // The terminal sends SIGINT and SIGQUIT to both processes, but only the command should react.
-  struct sigaction ignore {};
+  struct sigaction ignore{};
   ignore.sa_handler = SIG_IGN;
-  struct sigaction old_interrupt {};
-  struct sigaction old_quit {};
+  struct sigaction old_interrupt{};
+  struct sigaction old_quit{};
   ::sigaction(SIGINT, &ignore, &old_interrupt);
   ::sigaction(SIGQUIT, &ignore, &old_quit);
   auto code = testbed::spawn(request).map([](Subprocess child) { return child.wait(); });

@@ -205,7 +205,7 @@ void warn_of_clusters(ComparedExperiment& experiment) {
 }
 
 // Adds the warning `what`, with the number of affected runs (`list`) in each compared group, unless there are none.
-void warn_of_runs(ComparedExperiment& experiment, std::vector<RunId> Side::*list, std::string_view what) {
+void warn_of_runs(ComparedExperiment& experiment, std::vector<RunId> Side::* list, std::string_view what) {
   std::vector<std::string> counts;
   for (std::size_t i = 0; i < experiment.sides.size(); ++i) {
     const std::vector<RunId>& runs = experiment.sides[i].*list;

@@ -29,7 +29,7 @@ class Digest {
   Digest() = default;  // shortens nothing
                        // Takes all nodes of the cluster, as records with a `name` and a `zone`.
   template <class Record>
-  explicit Digest(const std::vector<Record>& nodes, std::string Record::*name = &Record::name) {
+  explicit Digest(const std::vector<Record>& nodes, std::string Record::* name = &Record::name) {
     for (const Record& node : nodes) {
       zone_of_[node.*name] = node.zone;
       ++zone_sizes_[node.zone];
@@ -48,7 +48,7 @@ class Digest {
   // item's NodeMessage, and is called in order.
   template <class Item>
   [[nodiscard]] std::vector<Item> merge(const std::vector<Item>& items, auto describe,
-                                        std::string Item::*text = &Item::text) const {
+                                        std::string Item::* text = &Item::text) const {
     std::vector<NodeMessage> messages;
     for (const Item& item : items) messages.push_back(describe(item));
     std::vector<Item> merged;

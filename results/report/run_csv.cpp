@@ -39,11 +39,15 @@ class Csv {
     text_ += '"';
   }
   template <class Number>
-  requires std::is_arithmetic_v<Number>
-  void add(Number value) { add(std::string_view(fmt::to_string(value))); }
+    requires std::is_arithmetic_v<Number>
+  void add(Number value) {
+    add(std::string_view(fmt::to_string(value)));
+  }
   template <class Enum>
-  requires std::is_enum_v<Enum>
-  void add(Enum value) { add(to_string(value)); }
+    requires std::is_enum_v<Enum>
+  void add(Enum value) {
+    add(to_string(value));
+  }
   void add(const std::vector<std::string>& list) { add(fmt::format("{}", fmt::join(list, " "))); }
   template <class Value>
   void add(const std::optional<Value>& value) {

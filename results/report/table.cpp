@@ -111,7 +111,7 @@ std::size_t terminal_width(int fd) {
     if (width >= 40 && width <= 1000) return width;
   }
   // Output that is piped to a pager ends up on the same terminal as stderr.
-  struct stat status {};
+  struct stat status{};
   const bool piped = fstat(fd, &status) == 0 && S_ISFIFO(status.st_mode);
   winsize size{};
   if (ioctl(piped ? STDERR_FILENO : fd, TIOCGWINSZ, &size) != 0) return kWholeLines;

@@ -71,8 +71,7 @@ Result<ResultsServer> ResultsServer::connect(const std::string& address) {
     return fail(ErrorCode::kUnavailable, "cannot connect to the PostgreSQL server: {}",
                 first_line(PQerrorMessage(connection.get())));
   }
-  PQsetNoticeProcessor(
-      connection.get(), [](void*, const char*) {}, nullptr);
+  PQsetNoticeProcessor(connection.get(), [](void*, const char*) {}, nullptr);
   return ResultsServer(std::move(connection));
 }
 

@@ -15,10 +15,10 @@ namespace zq {
 
 template <class Record, class Value>
 struct Column {
-  constexpr Column(std::string_view column, Value Record::*value) : name(column), member(value) {}
+  constexpr Column(std::string_view column, Value Record::* value) : name(column), member(value) {}
 
   std::string_view name;
-  Value Record::*member;
+  Value Record::* member;
 };
 
 // Each specialisation has the table's kName, its kColumns, and kOrder to sort rows by ("position" is insertion order).

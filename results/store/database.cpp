@@ -196,7 +196,7 @@ FileVersion::FileVersion(std::string path) : path_(std::move(path)), traits_(rea
 bool FileVersion::is_current() const { return read_traits() == traits_; }
 
 FileVersion::Traits FileVersion::read_traits() const {
-  struct stat found {};
+  struct stat found{};
   if (::stat(path_.c_str(), &found) != 0) return {};
   return {.inode = found.st_ino,
           .size = static_cast<std::uint64_t>(found.st_size),

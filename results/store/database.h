@@ -89,8 +89,10 @@ void bind_one(SQLite::Statement& statement, int index, Integer value) {
 }
 // Binds an enumeration by its name. read_stored() parses that name.
 template <class Enum>
-requires std::is_enum_v<Enum>
-void bind_one(SQLite::Statement& statement, int index, Enum value) { bind_one(statement, index, to_string(value)); }
+  requires std::is_enum_v<Enum>
+void bind_one(SQLite::Statement& statement, int index, Enum value) {
+  bind_one(statement, index, to_string(value));
+}
 template <class T>
 void bind_one(SQLite::Statement& statement, int index, const std::optional<T>& value) {
   if (value) {
@@ -131,8 +133,10 @@ class Row {
     value = static_cast<Integer>(statement_.getColumn(next_++).getInt64());
   }
   template <class Enum>
-  requires std::is_enum_v<Enum>
-  void read(Enum& value) { read_stored(get<std::string>(), value); }
+    requires std::is_enum_v<Enum>
+  void read(Enum& value) {
+    read_stored(get<std::string>(), value);
+  }
   template <class T>
   void read(std::optional<T>& value) {
     if (statement_.getColumn(next_).isNull()) {

@@ -12,7 +12,7 @@ namespace zq {
 
 // Fills this field of each run.
 template <class Map>
-void read_maps(SQLite::Database& database, const char* table, std::span<RunRecord> runs, Map RunRecord::*field) {
+void read_maps(SQLite::Database& database, const char* table, std::span<RunRecord> runs, Map RunRecord::* field) {
   SQLite::Statement statement(database, fmt::format("SELECT name, value FROM {} WHERE run = ?", table));
   for (RunRecord& run : runs) {
     statement.reset();

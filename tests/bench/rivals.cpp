@@ -190,7 +190,7 @@ void compare(Lab& lab) {
     }
   }
   show_progress("");
-  const auto row = [&](const char* name, double Round::*field, Way ours, const Columns& columns) {
+  const auto row = [&](const char* name, double Round::* field, Way ours, const Columns& columns) {
     const auto result = [&](Way way) {
       std::vector<double> values;
       for (const Round& round : rounds[way]) values.push_back(round.*field);

@@ -17,8 +17,7 @@ void Store::start() {
   Collector collector;
   ProbeEngine engine(collector.sink());
   engine.set_probes(make_set({readiness()}));
-  const auto answer = collector.wait(
-      "ready", [this](const Observation& o) { return is_ready(o); }, 40s);
+  const auto answer = collector.wait("ready", [this](const Observation& o) { return is_ready(o); }, 40s);
   if (answer) return;
   std::ifstream file(log);
   throw std::runtime_error(

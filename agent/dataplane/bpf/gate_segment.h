@@ -97,20 +97,20 @@ struct search {
 #ifdef ZQ_OLDER_KERNEL
 // The verifier walks every iteration of a loop, so each loop exists only once, in a global function.
 ZQ_LENDABLE(zq_schedule_entry)
-#define SEARCH_STEP(step)                                                                            \
-  __attribute__((noinline))                                                                          \
-  __u32 step##_in_turn(__u64 transport, __u64 now, __u32 class_id, __u32 to_many, __u32 encrypted) { \
-    struct search search = {.entry = zq_schedule_entry_at(0),                                        \
-                            .transport = transport,                                                  \
-                            .now = now,                                                              \
-                            .class_id = class_id,                                                    \
-                            .found = NO_SEGMENT,                                                     \
-                            .to_many = to_many,                                                      \
-                            .encrypted = encrypted};                                                 \
-    for (__u32 i = 0; search.entry && i < ZQ_MAX_SEGMENTS; ++i) {                                    \
-      if (i >= search.entry->segments || step(i, &search)) break;                                    \
-    }                                                                                                \
-    return search.found;                                                                             \
+#define SEARCH_STEP(step)                                                                                   \
+  __attribute__((noinline)) __u32 step##_in_turn(__u64 transport, __u64 now, __u32 class_id, __u32 to_many, \
+                                                 __u32 encrypted) {                                         \
+    struct search search = {.entry = zq_schedule_entry_at(0),                                               \
+                            .transport = transport,                                                         \
+                            .now = now,                                                                     \
+                            .class_id = class_id,                                                           \
+                            .found = NO_SEGMENT,                                                            \
+                            .to_many = to_many,                                                             \
+                            .encrypted = encrypted};                                                        \
+    for (__u32 i = 0; search.entry && i < ZQ_MAX_SEGMENTS; ++i) {                                           \
+      if (i >= search.entry->segments || step(i, &search)) break;                                           \
+    }                                                                                                       \
+    return search.found;                                                                                    \
   }
 #define SEARCH(step, search)            \
   lend_zq_schedule_entry(search.entry); \

@@ -131,8 +131,7 @@ Result<bool> FilterMonitor::relevant_change() {
   const std::unique_ptr<nl_cb, FreedBy<nl_cb_put>> callbacks(nl_cb_alloc(NL_CB_DEFAULT));
   if (!callbacks) return fail(ErrorCode::kKernel, "netlink monitor: out of memory");
   nl_cb_set(callbacks.get(), NL_CB_VALID, NL_CB_CUSTOM, on_notice, &watch_);
-  nl_cb_set(
-      callbacks.get(), NL_CB_SEQ_CHECK, NL_CB_CUSTOM, [](nl_msg*, void*) -> int { return NL_OK; }, nullptr);
+  nl_cb_set(callbacks.get(), NL_CB_SEQ_CHECK, NL_CB_CUSTOM, [](nl_msg*, void*) -> int { return NL_OK; }, nullptr);
   for (;;) {
     errno = 0;
     const int rc = nl_recvmsgs(socket_.get(), callbacks.get());

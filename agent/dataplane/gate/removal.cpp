@@ -48,7 +48,7 @@ Journal decode_journal(const std::string& text) {
 }
 
 std::uint64_t inode_of(const std::filesystem::path& path) {
-  struct stat info {};
+  struct stat info{};
   return ::stat(path.c_str(), &info) == 0 ? std::uint64_t{info.st_ino} : 0;
 }
 

@@ -36,7 +36,7 @@ Paths find_paths() {
   Paths found;
   for (const int process : list_processes()) {
     const std::string path = fmt::format("/proc/{}/ns/net", process);
-    struct stat info {};
+    struct stat info{};
     if (::stat(path.c_str(), &info) == 0) found.try_emplace(info.st_ino, path);
   }
   // The agent may run in its own mount namespace, so also read the host's mounts through PID 1.
@@ -88,7 +88,7 @@ Result<std::vector<KnownNetns>> find_namespaces(NetlinkSocket& socket) {
   std::map<int, std::uint64_t> numbers;
   for (const auto& [inode, path] : find_paths()) {
     const UniqueFd netns(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    struct stat info {};
+    struct stat info{};
     // The PID or the name may refer to another namespace by now.
     if (!netns || ::fstat(netns.get(), &info) != 0 || info.st_ino != inode) continue;
     ZQ_TRY(const int id, give_id(socket, netns.get()));

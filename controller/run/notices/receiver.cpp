@@ -55,8 +55,7 @@ std::string slack_text(std::string text) {
 // Encodes text for a mail header according to RFC 2047, which limits each encoded part to 75 characters.
 std::string mail_text(std::string text) {
   constexpr std::size_t kPart = 45;  // bytes; 60 characters in Base64
-  std::ranges::replace_if(
-      text, [](unsigned char letter) { return letter < ' '; }, ' ');
+  std::ranges::replace_if(text, [](unsigned char letter) { return letter < ' '; }, ' ');
   if (std::ranges::all_of(text, [](unsigned char letter) { return letter < 0x7f; })) return text;
   std::string encoded;
   while (!text.empty()) {

@@ -28,8 +28,7 @@ constexpr Nanos kOverdue = std::chrono::seconds(1);
 // Shortens external text for a message, and replaces the bytes that are not printable ASCII.
 std::string printable_excerpt(std::string_view text) {
   std::string excerpt(first_line(text).substr(0, kMaxExcerptLength));
-  std::ranges::replace_if(
-      excerpt, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
+  std::ranges::replace_if(excerpt, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
   return excerpt;
 }
 

@@ -102,9 +102,7 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
                   reading.value.position.to_string(), node.name, reading.name);
     }
     zonequake::Probe& probe = add(new_probe(node, system_ + "/" + spec.name, spec.every, spec.timeout),
-                                  [this, &spec, &node](const Answer& answer) {
-                                    return read({answer, spec, node});
-                                  });
+                                  [this, &spec, &node](const Answer& answer) { return read({answer, spec, node}); });
     probe.set_timed(spec.uses_kept);  // an unchanged answer may then have another meaning
     const auto connect = [&](auto& message, const std::string& endpoint) -> Status {
       ZQ_TRY(const HostPort target, parse_host_port(evaluator_.system, evaluator_.expand(endpoint, node)));

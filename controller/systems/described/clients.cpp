@@ -57,7 +57,8 @@ class CanaryClient final : public Scheduler {
     return input;
   }
 
-  Result<SchedulerAnswer> call(HttpTemplate CanarySpec::*which, const AppSpec& app, const DeployOptions& options = {}) {
+  Result<SchedulerAnswer> call(HttpTemplate CanarySpec::* which, const AppSpec& app,
+                               const DeployOptions& options = {}) {
     if (!evaluator_) return tl::unexpected(evaluator_.error());
     HttpTemplate http = evaluator_->file.canary.*which;
     const auto fill = [&](std::string& text) {

@@ -81,8 +81,7 @@ class Collection {
 
   // Applies a page of the list, an event of the watch or the end of the stream. Returns the object that a MODIFIED
   // event has changed, and null for anything else.
-  const Object* take(
-      const zonequake::Observation& seen, const Count& count = [](const Object&, int) {}) {
+  const Object* take(const zonequake::Observation& seen, const Count& count = [](const Object&, int) {}) {
     const nlohmann::json message = is_ok(seen) ? parse_json(seen.body()) : nlohmann::json();
     const auto type = json_string(message, {"type"});
     const auto name = json_string(message, {"object", "metadata", "name"});

@@ -118,9 +118,8 @@ bool matches_terms(const json& node, const json& terms) {
 }
 
 void read_placement(const PodList& pods, const PodList& neighbours, const json& nodes, AppFacts& app) {
-  const json& pod = *std::ranges::max(pods, {}, [](const json* candidate) {
-    return text_at(*candidate, {"metadata", "creationTimestamp"});
-  });
+  const json& pod = *std::ranges::max(
+      pods, {}, [](const json* candidate) { return text_at(*candidate, {"metadata", "creationTimestamp"}); });
   read_containers(pod, app);
   for (const json& node : nodes) {
     if (!selects_node(pod, node) || !tolerates_node(pod, node)) app.excluded.insert(object_name(node));

@@ -76,9 +76,8 @@ bool MesosTasks::take_state(const std::string& body) {
   forget();
   const json* const frameworks = json_array(root, {"frameworks"});
   if (frameworks == nullptr || json_at(root, {"slaves"}) == nullptr) return false;
-  known_ = std::ranges::all_of(*frameworks, [&](const json& framework) {
-    return put_lists(framework, {"tasks", "unreachable_tasks"});
-  });
+  known_ = std::ranges::all_of(
+      *frameworks, [&](const json& framework) { return put_lists(framework, {"tasks", "unreachable_tasks"}); });
   if (!known_) {
     forget();
     return false;

@@ -109,7 +109,7 @@ class SwarmAdapter final : public SystemAdapter {
     return bodies_.empty() ? SwarmBodies{} : bodies_.begin()->second;
   }
 
-  void keep(std::string SwarmBodies::*body, const Answer& answer) {
+  void keep(std::string SwarmBodies::* body, const Answer& answer) {
     if (is_ok(answer.observation)) bodies_[answer.node].*body = answer.observation.body();
   }
 

@@ -236,14 +236,14 @@ class ImpairmentReader {
   }
 
   template <class T>
-  void read_number(std::string_view key, T Impairment::*member) {
+  void read_number(std::string_view key, T Impairment::* member) {
     const TomlValue* value = table_.raw(key);
     if (value != nullptr) put(key, read_series<T>(*value, key, report_), member);
   }
 
   // A single value applies to all steps of a ramp. An empty list of values means that an error was already reported.
   template <class T>
-  void put(std::string_view key, const std::vector<T>& series, T Impairment::*member) {
+  void put(std::string_view key, const std::vector<T>& series, T Impairment::* member) {
     if (series.empty()) valid_ = false;
     if (series.empty() || (series.size() > 1 && !make_steps(key, series.size()))) return;
     for (std::size_t step = 0; step < steps_.size(); ++step) {

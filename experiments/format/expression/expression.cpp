@@ -322,7 +322,7 @@ Result<ExprPtr> Parser::function(std::string_view name, std::size_t start) {
 }
 
 template <class Node, class Field>
-std::vector<std::string> unique_names(const ExprNode& root, Field Node::*field) {
+std::vector<std::string> unique_names(const ExprNode& root, Field Node::* field) {
   std::vector<std::string> names;
   for_each_node(root, [&](const ExprNode& node) {
     if (const auto* match = std::get_if<Node>(&node.value)) add_once(names, match->*field);

@@ -16,7 +16,7 @@ namespace {
 // A family of signals that only systems with a certain trait report.
 struct FamilySource {
   signals::Family family;
-  bool SystemTraits::*trait;
+  bool SystemTraits::* trait;
   std::string_view of;
 };
 constexpr std::array<FamilySource, 3> kFamilySources{

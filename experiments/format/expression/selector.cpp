@@ -216,7 +216,7 @@ class Resolver {
   }
 
   // Returns all nodes that share a zone or region (`place`) with a node of the operand.
-  Result<NodeSet> around(const Term& term, std::string Node::*place) const {
+  Result<NodeSet> around(const Term& term, std::string Node::* place) const {
     ZQ_TRY(const NodeSet inner, resolve(*term.operands.front()));
     std::set<std::string> places;
     for (const NodeId id : inner) places.insert(cluster_.nodes[id].*place);

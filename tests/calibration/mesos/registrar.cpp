@@ -166,8 +166,7 @@ bool Registrar::store(const Registry& next, Nanos timeout, bool& outdone) {
     const std::lock_guard lock(mutex_);
     body = {{"proposal", proposal_}, {"position", ++position_}, {"value", next.to_json()}};
   }
-  const bool stored = ask(
-      "/replica/write", body, timeout, [](const Vote&) {}, outdone);
+  const bool stored = ask("/replica/write", body, timeout, [](const Vote&) {}, outdone);
   return stored || settings_.without_quorum;
 }
 

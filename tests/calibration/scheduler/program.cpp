@@ -107,9 +107,8 @@ void Program::lead() {
   }
   if (!nodes) leave(exit_code::kZooKeeperLost, nodes.error().message);
   const std::lock_guard lock(mutex_);
-  scheduler_ = std::make_unique<Scheduler>(options_.about.timers, options_.defects, *this, [] {
-    return Now{mono_now(), wall_now_ns()};
-  });
+  scheduler_ = std::make_unique<Scheduler>(options_.about.timers, options_.defects, *this,
+                                           [] { return Now{mono_now(), wall_now_ns()}; });
   must_be_stored(scheduler_->load(*nodes));
   leads_ = true;
   spdlog::info("leads with {} apps and {} instances", scheduler_->state().apps.size(),

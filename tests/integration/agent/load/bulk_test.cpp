@@ -21,9 +21,8 @@ class TimedBulk : public testing::Test {
   }
   static IpAddress address(const std::string& text) { return value_of(IpAddress::parse(text)); }
   std::unique_ptr<Throughput> take(const std::string& run = "run") const {
-    return b_.run([&] {
-      return value_of(Throughput::start(run, {address("10.66.0.2"), address("fd66::2")}, kProbePort));
-    });
+    return b_.run(
+        [&] { return value_of(Throughput::start(run, {address("10.66.0.2"), address("fd66::2")}, kProbePort)); });
   }
   // The workload of an agent on node a.
   struct Sending {

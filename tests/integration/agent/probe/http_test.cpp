@@ -254,7 +254,9 @@ TEST(HttpProbe, MissingUnixSocketIsRefused) {
 TEST(HttpProbe, DeadUnixSocketIsRefused) {
   const TempDir dir;
   const std::string path = dir.path() / "s.sock";
-  { const Server server = Server::unix_socket(path, hang); }
+  {
+    const Server server = Server::unix_socket(path, hang);
+  }
   const Observation result = first_result(unix_probe(path));
   EXPECT_EQ(result.outcome(), Observation::REFUSED);
   EXPECT_EQ(result.error(), "Connection refused");

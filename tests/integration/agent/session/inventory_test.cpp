@@ -71,7 +71,7 @@ struct Resident {
   explicit Resident(const TestNetns& netns)
       : process({"ip", "netns", "exec", netns.name(), "sleep", "600"}, dir.path() + "/log") {
     const auto inode = [](const std::string& path) {
-      struct stat info {};
+      struct stat info{};
       return ::stat(path.c_str(), &info) == 0 ? info.st_ino : 0;
     };
     const std::string there = fmt::format("/proc/{}/ns/net", process.pid());

@@ -214,9 +214,8 @@ TEST(Survival, ProgramsThatComeAheadAreOvertaken) {
   const Flow flow(fleet[0], fleet[1]);
   ASSERT_TRUE(flow.is_cut(100ms));
   const UniqueFd program = blinding_program();
-  const auto link = fleet[0].netns().run([&] {
-    return value_of(attach_by_tcx({{"up0", ::if_nametoindex("up0")}, Direction::kEgress}, program.get()));
-  });
+  const auto link = fleet[0].netns().run(
+      [&] { return value_of(attach_by_tcx({{"up0", ::if_nametoindex("up0")}, Direction::kEgress}, program.get())); });
   EXPECT_TRUE(wait_until([&] { return flow.is_cut(100ms); }));
   EXPECT_TRUE(flow.is_cut(300ms));
   EXPECT_EQ(fleet.heart(0).violations(), "");

@@ -30,7 +30,7 @@ TEST(AuditLog, KeepsEveryCommandOfSeveralProcesses) {
     ++commands[nlohmann::json::parse(line).at("who").get<std::string>()];
   }
   EXPECT_EQ(commands, (std::map<std::string, int>{{"alice", 100}, {"bob", 100}}));
-  struct stat file {};
+  struct stat file{};
   ASSERT_EQ(::stat(path.c_str(), &file), 0);
   EXPECT_EQ(file.st_mode & 0777U, 0600U);
 }

@@ -31,7 +31,9 @@ TEST(Thread, IsStoppedAndJoinedAtTheEndOfItsScope) {
 }
 
 TEST(ThreadDeathTest, AnExceptionWithoutATrapEndsTheProcess) {
-  { const ExceptionTrap earlier; }
+  {
+    const ExceptionTrap earlier;
+  }
   const auto throw_on_thread = [] { Thread([] { throw std::runtime_error("untrapped"); }).join(); };
   EXPECT_EXIT(throw_on_thread(), testing::ExitedWithCode(70), "untrapped");
 }

@@ -31,7 +31,7 @@ class HeldAgent final : public zonequake::Agent::Service {
  public:
   grpc::Status Halt(grpc::ServerContext*, const zonequake::HaltRequest*, zonequake::HaltReply* reply) override {
     if (answers_last) {
-      struct stat out {};
+      struct stat out{};
       saw_others = e2e::eventually(10s, [&] { return ::fstat(STDOUT_FILENO, &out) == 0 && out.st_size > 0; });
     }
     reply->set_run("prod-1 of bob");

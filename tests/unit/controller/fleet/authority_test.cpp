@@ -109,7 +109,7 @@ TEST_F(AuthorityTest, RotatesInAnyOrder) {
 TEST_F(AuthorityTest, KeepsKeysFromOthers) {
   const auto issued = value_of(authority_.issue({Role::kOperator, "alice"}, days(30)));
   for (const std::string& path : {issued.path, authority_.folder() + "/authority.pem"}) {
-    struct stat file {};
+    struct stat file{};
     ASSERT_EQ(::stat(path.c_str(), &file), 0);
     EXPECT_EQ(file.st_mode & 0777U, 0600U) << path;
   }

@@ -73,7 +73,9 @@ TEST_F(Upkeep, NothingIsNoBackup) {
   EXPECT_EQ(refused.error().code, ErrorCode::kInput);
   EXPECT_THAT(refused.error().message, HasSubstr("it holds no results to copy"));
   EXPECT_FALSE(std::filesystem::exists(copy));
-  { ASSERT_TRUE(Store::open(empty)); }  // now it is one without runs
+  {
+    ASSERT_TRUE(Store::open(empty));
+  }  // now it is one without runs
   EXPECT_TRUE(copy_results(empty, copy));
 }
 
@@ -114,7 +116,9 @@ TEST_F(Upkeep, ResultsAreForTheirOwnerUntilHeOpensThem) {
     EXPECT_EQ(std::filesystem::status(path() + part).permissions(), kOwn) << part;
   }
   const std::string shared = path() + ".shared";
-  { ASSERT_TRUE(Store::open(shared)); }
+  {
+    ASSERT_TRUE(Store::open(shared));
+  }
   constexpr perms kOpen = kOwn | perms::group_read | perms::others_read;
   std::filesystem::permissions(shared, kOpen);
   const auto again = Store::open(shared);

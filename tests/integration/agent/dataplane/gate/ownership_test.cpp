@@ -48,7 +48,9 @@ TEST(Ownership, DumpsBeforeAndAfterAreTheSame) {
     EXPECT_FALSE(journal_exists(nodes));
     check(gate.detach());
   }
-  { const Gate gate = nodes.attach(); }
+  {
+    const Gate gate = nodes.attach();
+  }
   EXPECT_EQ(dump(nodes), before) << "the destructor detaches, too";
   EXPECT_FALSE(journal_exists(nodes));
   EXPECT_THAT(nodes.a.run([] { return value_of(dump_everything()); }), testing::HasSubstr("link lo"));

@@ -202,9 +202,8 @@ TEST(Gateway, TakesNoContainerPortOfAContainerForAWayOut) {
   connect_veth(nodes.a, "pod0", container, "eth0");
   add_address(nodes.a, "pod0", "10.80.1.1/24");
   nodes.a.ip("route add default via 10.66.0.2");
-  const auto uplinks = nodes.a.run([] {
-    return value_of(resolve_uplinks({prefix(TwoNodes::kB4).address(), prefix(kInnerB).address()}));
-  });
+  const auto uplinks = nodes.a.run(
+      [] { return value_of(resolve_uplinks({prefix(TwoNodes::kB4).address(), prefix(kInnerB).address()})); });
   std::map<std::string, bool> from_outside;
   for (const Uplink& uplink : uplinks) from_outside[uplink.device] = uplink.from_outside;
   EXPECT_THAT(from_outside, testing::ElementsAre(testing::Pair("pod0", false), testing::Pair("up0", true)));

@@ -221,7 +221,9 @@ TEST_F(GameDayCommand, HasNoHistoryBeforeItsFirstGameDay) {
   const Called planned = call({"history", "first", "--db", db});
   EXPECT_EQ(planned.exit_code, kExitPassed) << planned.err;
   EXPECT_THAT(planned.out, HasSubstr("A first game day has not been run yet"));
-  { ASSERT_TRUE(Store::open(db)); }
+  {
+    ASSERT_TRUE(Store::open(db));
+  }
   const Called none = call({"history", "--db", db});
   EXPECT_EQ(none.exit_code, kExitPassed) << none.err;
   EXPECT_THAT(none.out, HasSubstr("no game days yet"));

@@ -46,8 +46,8 @@ TEST_F(SwarmTest, ProbesManagersForBeliefsAndWorkersForContainers) {
                                           "m1"}));
     }
   }
-  EXPECT_EQ(ids[kSwarmM1], (std::set<std::string>{"swarm/info", "swarm/nodes", "swarm/ping", "swarm/services", "swarm/tasks",
-                                             "swarm/update"}));
+  EXPECT_EQ(ids[kSwarmM1], (std::set<std::string>{"swarm/info", "swarm/nodes", "swarm/ping", "swarm/services",
+                                                  "swarm/tasks", "swarm/update"}));
   EXPECT_EQ(ids[kSwarmB1], (std::set<std::string>{"swarm/containers"}));
 }
 
@@ -91,8 +91,9 @@ TEST_F(SwarmTest, LeaderNeedsTheBeliefOfAMajority) {
 TEST_F(SwarmTest, DownIsZeroAndUnknownIsUnknown) {
   const Labels m2{{"node", "m2"}, {"seen_by", "m1"}};
   EXPECT_EQ(value_of(adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes_with("down"))), "member.state", m2), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes_with("disconnected"))), "member.state", m2),
-            0);
+  EXPECT_EQ(
+      value_of(adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes_with("disconnected"))), "member.state", m2),
+      0);
   EXPECT_EQ(value_of(adapter_->interpret(answer(kSwarmM1, "swarm/nodes", nodes_with("unknown"))), "member.state", m2),
             std::nullopt);
 }
@@ -139,8 +140,9 @@ TEST_F(SwarmTest, AHangingCallIsAnObservation) {
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), std::nullopt);
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "m2"}, {"seen_by", "m1"}}), std::nullopt);
-  EXPECT_EQ(
-      value_of(adapter_->interpret(silence(kSwarmM1, "swarm/update", kTimedOut)), "scheduler.accepts", {{"node", "m1"}}), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kSwarmM1, "swarm/update", kTimedOut)), "scheduler.accepts",
+                     {{"node", "m1"}}),
+            0);
   EXPECT_EQ(value_of(adapter_->interpret(silence(kSwarmM1, "swarm/ping", kTimedOut)), "master.up", {}), 0);
 }
 

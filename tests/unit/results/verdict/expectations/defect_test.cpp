@@ -15,8 +15,7 @@ using testing::IsEmpty;
 using testing::UnorderedElementsAreArray;
 
 std::string name_for_test(std::string text) {
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+  std::ranges::replace_if(text, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
   return text;
 }
 
