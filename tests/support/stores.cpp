@@ -190,7 +190,7 @@ class Postgres : public OwnClientStore {
     const std::string as_postgres = "setpriv --reuid postgres --regid postgres --clear-groups ";
     return {"unshare", "--ipc", "sh", "-ec",
             fmt::format("cd {}\nchmod 755 .\ninstall -d -m 700 -o postgres data\n"
-                        "bin=/usr/lib/postgresql/15/bin\n"
+                        "bin=$(pg_config --bindir)\n"
                         "[ -e data/PG_VERSION ] || {} $bin/initdb --no-sync -A trust -D data\n"
                         "exec {} $bin/postgres -D data -h {} -k '' "
                         "-c dynamic_shared_memory_type=mmap",

@@ -91,11 +91,7 @@ void find_cgroups(const std::string& name, std::vector<std::string>& found) {
 
 }  // namespace
 
-std::string zonequake() {
-  // scripts/test sets this to the release build, which starts the agent and the workloads beside it.
-  const char* const other = std::getenv("ZQ_TEST_PROGRAM");
-  return other != nullptr ? other : ZQ_BIN_DIR "/zonequake";
-}
+std::string zonequake() { return ZQ_BIN_DIR "/zonequake"; }
 std::string source_dir() { return ZQ_SOURCE_DIR; }
 
 Running::Running(const std::vector<std::string>& argv) {

@@ -39,7 +39,7 @@ class Postgres {
     const std::string other = ::getuid() == 0 ? "setpriv --reuid postgres --regid postgres --clear-groups " : "";
     const std::string script = fmt::format(
         "cd {0}\nchmod 755 . && chmod 644 password\n"
-        "install -d -m 700 {1} data\nbin=/usr/lib/postgresql/15/bin\n"
+        "install -d -m 700 {1} data\nbin=$(pg_config --bindir)\n"
         "{2}$bin/initdb --no-sync -U quake -A scram-sha-256 --pwfile password -D data\n"
         "exec {2}$bin/postgres -D data -h '' -k {0}/data -c dynamic_shared_memory_type=mmap",
         dir_.path().string(), ::getuid() == 0 ? "-o postgres" : "", other);
