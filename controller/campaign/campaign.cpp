@@ -65,6 +65,13 @@ void Campaign::look_for_damage(RunId run) {
   for (const RunFinding& finding : findings.all()) {
     if (contains(kSigns, finding.code)) return report_damage(run, finding.text);
   }
+  // A run that ended early has no findings about its agents' steps.
+  const auto steps = context_.store.processes(run);
+  if (!steps) return report_damage(run, steps.error().message);
+  for (const ProcessRecord& step : *steps) {
+    if (step.heals && !step.error.empty())
+      return report_damage(run, fmt::format("the step '{}' on {} failed: {}", step.step, step.node, step.error));
+  }
 }
 
 void Campaign::report_damage(RunId run, const std::string& cause) {

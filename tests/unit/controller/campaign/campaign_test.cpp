@@ -23,6 +23,13 @@ TEST_F(Campaigns, InjectNoFaultAfterOneThatWasNotUndone) {
   }
 }
 
+TEST_F(Campaigns, EndAfterAFailedRestartWithoutAFinding) {
+  steps_[1].heals = steps_[2].heals = true;
+  steps_[2].error = "the unit is masked";
+  EXPECT_EQ(failure_code(series_of({.repeat = 3}, 1, 1).run(*this)), ErrorCode::kUnavailable);
+  EXPECT_EQ(log_, "AA");
+}
+
 TEST_F(Campaigns, ReplaceOnlyADamagedTestbed) {
   targets_[0].disposable = true;
   findings_ = {{1, FindingCode::kFaultNotHit}, {2, FindingCode::kNotRestored}};

@@ -80,6 +80,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
   std::array<Experiment, 2> experiments_;
   std::map<RunId, RunAs> special_;  // all other runs pass
   std::map<RunId, FindingCode> findings_;
+  std::map<RunId, ProcessRecord> steps_;
   // The target of each run, in lower case for the second experiment. Parentheses enclose the life of a testbed.
   std::string log_;
   RunId runs_ = 0;
@@ -93,6 +94,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
     record(run);
     if (findings_.contains(runs_))
       ZQ_RETURN_IF_ERROR(store().add_event(runs_, finding_event(1, {findings_[runs_], "x"})));
+    if (steps_.contains(runs_)) ZQ_RETURN_IF_ERROR(store().put_process(runs_, steps_[runs_]));
     if (run.end_cause == FindingCode::kStopped) stop_.request_stop();
     return RunOutcome{
         .id = runs_, .verdict = run.verdict, .reason = {}, .unfit = run.end_cause == FindingCode::kExperimentUnfit};
