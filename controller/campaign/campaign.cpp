@@ -7,15 +7,6 @@
 namespace zq {
 namespace {
 
-class SilentListener final : public RunListener {
-  void run_started(RunId) override {}
-  void step(const std::string&) override {}
-  void planned(const Plan&) override {}
-  void phase(const std::string&, Nanos) override {}
-  void tick(const std::string&, Nanos, Nanos, const std::vector<Series>&) override {}
-  void trouble(const std::string&) override {}
-};
-
 RunSetup whole_setup(const RunRequest& request) {
   RunSetup setup = request.options.setup;
   setup.merge(request.target.setup());
@@ -35,7 +26,7 @@ Result<RunOutcome> Campaign::run(const RunRequest& request, RunListener* listene
   ZQ_RETURN_IF_ERROR(prepare(request.target, listener == nullptr));
   RunOptions options = request.options;
   options.setup = whole_setup(request);
-  SilentListener silent;
+  RunListener silent;
   ZQ_TRY(RunOutcome outcome,
          request.target.run(context_, request.experiment, options, listener != nullptr ? *listener : silent));
   look_for_damage(outcome.id);
@@ -94,8 +85,7 @@ Result<std::vector<RunRecord>> Campaign::recorded(const RunRequest& request) {
   std::erase_if(runs, [&](const RunRecord& run) { return run.setup_hash != hash; });
   if (runs.empty()) return runs;
   if (!live_versions_.contains(&request.target)) {
-    SilentListener silent;
-    ZQ_TRY(live_versions_[&request.target], request.target.live_versions(context_, request.experiment, silent));
+    ZQ_TRY(live_versions_[&request.target], request.target.live_versions(context_, request.experiment));
   }
   const RunTarget::Versions& versions = live_versions_.at(&request.target);
   std::erase_if(runs, [&](const RunRecord& run) { return !std::ranges::includes(run.versions, versions); });

@@ -53,12 +53,12 @@ RunSetup ClusterTarget::setup() const {
   return setup;
 }
 
-Result<RunTarget::Versions> ClusterTarget::live_versions(const CampaignContext& context, const Experiment& experiment,
-                                                         RunListener& listener) {
+Result<RunTarget::Versions> ClusterTarget::live_versions(const CampaignContext& context, const Experiment& experiment) {
   if (current_.testbed || current_.systems.empty()) return Versions();
   // The interrupted run that is being resumed may still hold the agents.
   ZQ_RETURN_IF_ERROR(start(context));
-  ZQ_TRY(const LiveReading reading, read_live(experiment, current_, nullptr, listener, context.stop));
+  RunListener silent;
+  ZQ_TRY(const LiveReading reading, read_live(experiment, current_, nullptr, silent, context.stop));
   return reading.versions;
 }
 

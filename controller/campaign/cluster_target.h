@@ -23,8 +23,7 @@ class ClusterTarget final : public RunTarget {
 
   [[nodiscard]] const Cluster& cluster() const override { return current_; }
   [[nodiscard]] RunSetup setup() const override;
-  Result<Versions> live_versions(const CampaignContext& context, const Experiment& experiment,
-                                 RunListener& listener) override;
+  Result<Versions> live_versions(const CampaignContext& context, const Experiment& experiment) override;
   [[nodiscard]] bool is_disposable() const override { return lifetime_ != Lifetime::kExisting; }
   Status start(const CampaignContext& context) override;
   Status prepare(const CampaignContext& context) override;

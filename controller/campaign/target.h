@@ -25,8 +25,7 @@ class RunTarget {
   // Returns the parts of a run's setup that do not depend on its experiment. It needs no start().
   [[nodiscard]] virtual RunSetup setup() const = 0;
   // Queries the versions of the systems whose programs are not in setup(), which are those of a real cluster.
-  virtual Result<Versions> live_versions(const CampaignContext& context, const Experiment& experiment,
-                                         RunListener& listener) = 0;
+  virtual Result<Versions> live_versions(const CampaignContext& context, const Experiment& experiment) = 0;
   // Returns whether it is a testbed that start() creates.
   [[nodiscard]] virtual bool is_disposable() const = 0;
 

@@ -69,18 +69,19 @@ struct RunOptions {
   RunSetup setup = {};                   // stored with the run
 };
 
-// Receives a run's progress, from one thread. It may block without prolonging a fault.
+// Receives a run's progress, from one thread. It may block without prolonging a fault. This base class is silent.
 class RunListener {
  public:
   virtual ~RunListener() = default;
-  virtual void run_started(RunId run) = 0;
-  virtual void step(const std::string& text) = 0;
-  virtual void planned(const Plan& plan) = 0;  // called again after a leader change
-  virtual void phase(const std::string& name, Nanos planned) = 0;
+  virtual void run_started(RunId /*run*/) {}
+  virtual void step(const std::string& /*text*/) {}
+  virtual void planned(const Plan& /*plan*/) {}  // called again after a leader change
+  virtual void phase(const std::string& /*name*/, Nanos /*planned*/) {}
   // Called about four times a second during phases. `series` has only the current values.
-  virtual void tick(const std::string& phase, Nanos elapsed, Nanos planned, const std::vector<Series>& series) = 0;
+  virtual void tick(const std::string& /*phase*/, Nanos /*elapsed*/, Nanos /*planned*/,
+                    const std::vector<Series>& /*series*/) {}
   // Reports a problem that affects the run's verdict, such as a violation or an abort.
-  virtual void trouble(const std::string& text) = 0;
+  virtual void trouble(const std::string& /*text*/) {}
 };
 
 struct RunOutcome {

@@ -17,9 +17,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
 
     const Cluster& cluster() const override { return cluster_; }
     RunSetup setup() const override { return parts; }
-    Result<Versions> live_versions(const CampaignContext&, const Experiment&, RunListener&) override {
-      return versions;
-    }
+    Result<Versions> live_versions(const CampaignContext&, const Experiment&) override { return versions; }
     bool is_disposable() const override { return disposable; }
     Status start(const CampaignContext&) override {
       if (disposable && !std::exchange(is_up_, true)) test_.log_ += "(";
