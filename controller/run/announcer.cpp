@@ -4,16 +4,7 @@
 
 namespace zq {
 
-Announcer::Announcer(RunListener& to) : to_(to), thread_([this] { work(); }) {}
-
-Announcer::~Announcer() {
-  {
-    const MutexLock lock(mutex_);
-    ends_ = true;
-    changed_.notify_all();
-  }
-  thread_.join();
-}
+Announcer::Announcer(RunListener& to) : to_(to), thread_([this](const std::stop_token& stop) { work(stop); }) {}
 
 void Announcer::put(std::function<void()> deliver, bool is_tick) {
   const MutexLock lock(mutex_);
@@ -22,11 +13,10 @@ void Announcer::put(std::function<void()> deliver, bool is_tick) {
   changed_.notify_all();
 }
 
-void Announcer::work() {
+void Announcer::work(const std::stop_token& stop) {
   MutexLock lock(mutex_);
-  while (true) {
-    changed_.wait(lock, [this]() ZQ_REQUIRES(mutex_) { return !news_.empty() || ends_; });
-    if (news_.empty()) return;
+  // A stop request ends the loop only once the queue is empty.
+  while (changed_.wait(lock, stop, [this]() ZQ_REQUIRES(mutex_) { return !news_.empty(); })) {
     const News next = std::move(news_.front());
     news_.pop_front();
     lock.unlock();

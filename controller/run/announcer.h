@@ -17,12 +17,8 @@ namespace zq {
 // Forwards all calls in order from its own thread. Of consecutive undelivered ticks, it keeps only the latest.
 class Announcer final : public RunListener {
  public:
-  // `to` must outlive the announcer.
+  // `to` must outlive the announcer, whose destructor waits until all queued calls are delivered.
   explicit Announcer(RunListener& to);
-  // Waits until all queued calls are delivered.
-  ~Announcer() override;
-  Announcer(const Announcer&) = delete;
-  Announcer& operator=(const Announcer&) = delete;
 
   void run_started(RunId run) override { forward(&RunListener::run_started, run); }
   void step(const std::string& text) override { forward(&RunListener::step, text); }
@@ -40,13 +36,12 @@ class Announcer final : public RunListener {
   };
   void forward(auto call, const auto&... values) { put(std::bind_front(call, &to_, values...), false); }
   void put(std::function<void()> deliver, bool is_tick);
-  void work();
+  void work(const std::stop_token& stop);
 
   RunListener& to_;
   Mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable_any changed_;
   std::deque<News> news_ ZQ_GUARDED_BY(mutex_);
-  bool ends_ ZQ_GUARDED_BY(mutex_) = false;
   Thread thread_;  // declared last, because it uses the other members
 };
 
