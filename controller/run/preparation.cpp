@@ -140,13 +140,7 @@ Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos e
 }
 
 Result<Preparation> prepare(const RunContext& run, LiveReading live) {
-  Preparation result{.capabilities = std::move(live.capabilities),
-                     .variables = std::move(live.variables),
-                     .plan = {},
-                     .steps = {},
-                     .inventories = std::move(live.inventories),
-                     .pods = std::move(live.pods),
-                     .control = std::move(live.control)};
+  Preparation result{std::move(live)};
   const LiveCluster leaders = run.live_cluster();
   ZQ_TRY(result.plan, make_plan(plan_input(run, result, leaders, 0)));
   ZQ_RETURN_IF_ERROR(check_lengths(run.experiment, result.plan));

@@ -13,14 +13,10 @@
 
 namespace zq {
 
-struct Preparation {
-  std::vector<std::set<std::string>> capabilities;  // by node
-  std::map<std::string, double> variables;          // bounds and replica counts
-  Plan plan;
-  ProcessSchedule steps;
-  Inventories inventories;  // each node's addresses and containers, as used for the plan
-  PodReading pods = {};
-  ControlPath control = {};
+// A plan, and the reading of the cluster that it was made from.
+struct Preparation : LiveReading {
+  Plan plan = {};
+  ProcessSchedule steps = {};
   std::map<std::string, Nanos> lengths = {};  // see PlanInput
 };
 

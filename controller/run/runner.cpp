@@ -22,13 +22,6 @@
 namespace zq {
 namespace {
 
-// The reasons why a run ended early.
-struct EarlyEnd {
-  Findings causes;  // At least one; the first is what ended the run.
-
-  [[nodiscard]] FindingCode cause() const { return causes.all().front().code; }
-};
-
 // Returns the finding code to report as the cause when a run ends with an error that has no such code.
 FindingCode cause_of(const Error& error, bool is_planned, bool fault_was_set) {
   if (error.code == ErrorCode::kCancelled) return FindingCode::kStopped;
@@ -37,16 +30,17 @@ FindingCode cause_of(const Error& error, bool is_planned, bool fault_was_set) {
   return FindingCode::kRunError;
 }
 
-EarlyEnd end_early(const RunContext& run, const Error& error, bool is_planned, bool fault_was_set) {
+// Returns the causes of an early end: at least one, beginning with what ended the run.
+Findings end_early(const RunContext& run, const Error& error, bool is_planned, bool fault_was_set) {
   // Healing may add findings, which must not replace the finding that ended the run.
-  EarlyEnd early{.causes = run.log.take_end_causes()};
-  if (early.causes.all().empty() || error.code == ErrorCode::kCancelled) {
-    early.causes = {};
-    early.causes.add({cause_of(error, is_planned, fault_was_set), message_with_code(error)});
+  Findings causes = run.log.take_end_causes();
+  if (causes.all().empty() || error.code == ErrorCode::kCancelled) {
+    causes = {};
+    causes.add({cause_of(error, is_planned, fault_was_set), message_with_code(error)});
   }
-  run.log.event(early.causes.has(FindingEffect::kAborted) ? EventKind::kAbort : EventKind::kViolation, error.message);
+  run.log.event(causes.has(FindingEffect::kAborted) ? EventKind::kAbort : EventKind::kViolation, error.message);
   run.listener.trouble(error.message);
-  return early;
+  return causes;
 }
 
 // Returns how the faults have ended, as far as the findings show so far.
@@ -59,7 +53,7 @@ FaultUpdate::State state_after(const RunContext& run, const HealResult& healed, 
 
 struct RunProgress {
   bool has_signals = false;  // a fault was scheduled, so there are signals to evaluate
-  std::optional<EarlyEnd> early;
+  std::optional<Findings> early;
 };
 
 // Runs all phases in order. Afterwards no node is armed, even if a phase has thrown an exception.
@@ -83,7 +77,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     return sustain_fault(run, watch, *preparation, *fault);
   });
   const FaultInForce* set = fault ? &*fault : nullptr;
-  std::optional<EarlyEnd> early;
+  std::optional<Findings> early;
   if (!sustained) early = end_early(run, sustained.error(), true, fault.has_value());
 
   const HealResult healed = heal(run, watch, preparation->plan, set, !early);
@@ -111,7 +105,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
 
 // Returns the run's findings, beginning with those that ended it.
 Findings all_findings(const RunContext& run, const RunProgress& conducted) {
-  Findings all = conducted.early ? conducted.early->causes : Findings{};
+  Findings all = conducted.early.value_or(Findings{});
   all.merge(run.log.findings());
   return all;
 }
@@ -146,7 +140,7 @@ void record_end(const RunContext& run, const RunProgress& conducted) {
     }
   }
   run.records.update([&](RunRecord& record) {  // also stores the final clock uncertainty
-    if (conducted.early) record.end_cause = conducted.early->cause();
+    if (conducted.early) record.end_cause = conducted.early->all().front().code;
   });
   run.recorder.finish();
 }

@@ -51,7 +51,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
   for (const SignalSpec& signal : cluster.signals) {
     ZQ_TRY(const Access access, resolve_access(signal));
     const auto prober = std::make_shared<OwnSignal>(cluster, signal);
-    hub->own_.push_back({prober, access});
+    hub->own_.push_back(prober);
     hub->add_source(prober, access, user_of(signal));
   }
   if (has_bulk(experiment)) {
@@ -171,7 +171,7 @@ void SignalHub::seed(MonoTime now) {
 
 void SignalHub::expect_fault(MonoTime at) {
   queue_.post([this, at]() ZQ_REQUIRES(mutex_) {
-    for (const auto& [signal, access] : own_) signal->expect_fault(at);
+    for (const auto& signal : own_) signal->expect_fault(at);
   });
 }
 
@@ -345,7 +345,7 @@ std::vector<SignalHub::Target> SignalHub::targets() const {
     const SignalSpec& spec = cluster_.signals[i];
     if (!spec.prometheus.empty()) continue;
     const std::string use = "the target of check '" + spec.name + "'";
-    add_targets(own_[i].first->probes(), pinned_, use, all);
+    add_targets(own_[i]->probes(), pinned_, use, all);
     for (const auto& [key, state] : probes_) {
       if (state.user != user_of(spec)) continue;
       for (const std::string& address : state.addresses) all.push_back({key.first, address, use});
@@ -373,7 +373,7 @@ std::vector<std::pair<std::string, std::string>> SignalHub::own_signals(
     std::map<NodeId, std::string> (OwnSignal::*which)() const) const {
   const MutexLock lock(mutex_);
   std::vector<std::pair<std::string, std::string>> all;
-  for (const auto& [signal, access] : own_) {
+  for (const auto& signal : own_) {
     for (const auto& [node, why] : (signal.get()->*which)()) {
       all.emplace_back(node == kController ? "" : cluster_.nodes[node].name, redact_line(why));
     }
