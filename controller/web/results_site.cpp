@@ -123,9 +123,7 @@ json ResultsSite::index() const {
   for (const RunRecord& run : runs_) {
     const auto [entry, is_new] = known.emplace(description(&run), known.size());
     if (is_new) descriptions.emplace_back(entry->first);
-    const bool is_copy = run.verdict == RunVerdict::kRunning && !run.goes_on();
-    runs.push_back(
-        {run.id, run.started_wall_ns / 1'000'000, is_copy ? "unfinished" : to_string(run.verdict), entry->second});
+    runs.push_back({run.id, run.started_wall_ns / 1'000'000, verdict_word(run), entry->second});
   }
   json& days = document["days"] = json::array();
   for (const GameDayRecord& day : days_) {

@@ -178,19 +178,8 @@ std::optional<double> same_within(const ComparedQuantity& compared, const Differ
 }  // namespace
 
 std::string_view to_string(Word word) {
-  switch (word) {
-    case Word::kRegression:
-      return "regression";
-    case Word::kImprovement:
-      return "improvement";
-    case Word::kSame:
-      return "same";
-    case Word::kNoEvidence:
-      return "no evidence";
-    case Word::kTooFewRuns:
-      break;
-  }
-  return "too few runs";
+  static constexpr std::string_view kNames[] = {"regression", "improvement", "same", "no evidence", "too few runs"};
+  return kNames[static_cast<std::size_t>(word)];
 }
 
 bool ComparedQuantity::is_lost() const {

@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "agent/toml/toml_document.h"
+#include "agent/toml/toml_reader.h"
 
 namespace zq::comparison {
 namespace {
@@ -69,28 +69,16 @@ Value mean_over_time(const Lasting& values) {
   return {.value = std::round(sum / seconds * kSteps) / kSteps};
 }
 
-// Returns the value of a key, or null if it is missing or `table` is not a table.
-const TomlValue* entry_of(const TomlValue& table, std::string_view key) {
-  const auto* const entries = std::get_if<TomlEntries>(&table.data);
-  if (entries == nullptr) return nullptr;
-  const auto found = std::ranges::find(*entries, key, &TomlEntry::key);
-  return found == entries->end() ? nullptr : &found->value;
-}
-
 }  // namespace
 
 std::map<std::string, bool> own_directions(std::string_view cluster_text) {
   std::map<std::string, bool> directions;
   const auto file = parse_toml(cluster_text, "");
-  const TomlValue* const tables = file ? entry_of(*file, "signal") : nullptr;
-  const auto* const signals = tables != nullptr ? std::get_if<TomlList>(&tables->data) : nullptr;
-  if (signals == nullptr) return directions;
-  for (const TomlValue& signal : *signals) {
-    const TomlValue* const named = entry_of(signal, "name");
-    const auto* const name = named != nullptr ? std::get_if<std::string>(&named->data) : nullptr;
-    const bool has_most = entry_of(signal, "at_most") != nullptr;
-    const bool has_least = entry_of(signal, "at_least") != nullptr;
-    if (name != nullptr && has_most != has_least) directions[*name] = has_most;
+  if (!file) return directions;
+  TomlReport ignored(cluster_text);
+  for (TomlTable& signal : TomlTable(*file, "", ignored).tables("signal")) {
+    const bool has_most = signal.has("at_most");
+    if (has_most != signal.has("at_least")) directions[signal.optional_text("name", "")] = has_most;
   }
   return directions;
 }

@@ -8,6 +8,7 @@
 #include "agent/base/base64.h"
 #include "agent/base/json.h"
 #include "controller/run/clock.h"
+#include "controller/systems/common/json.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "results/store/redact.h"
 
@@ -108,10 +109,7 @@ class AccessReader {
   Status log_in(const std::string& secret) {
     const std::string& where = spec_.credentials;
     const json login = parse_json(secret);
-    const auto text = [&](const char* key) {
-      const auto found = login.is_object() ? login.find(key) : login.end();
-      return found != login.end() && found->is_string() ? found->get<std::string>() : "";
-    };
+    const auto text = [&](const char* key) { return json_string(login, {key}).value_or(""); };
     if (text("uid").empty() || text("password").empty() || text("login_url").empty())
       return fail(ErrorCode::kInput, "{} is not JSON with uid, password and login_url", where);
     zonequake::HttpProbe request;
@@ -121,13 +119,13 @@ class AccessReader {
     request.set_body(json{{"uid", text("uid")}, {"password", text("password")}}.dump());
     ZQ_TRY(const ProbeResult answer, login_(request));
     const json body = parse_json(answer.body);
-    const auto token = body.is_object() ? body.find("token") : body.end();
-    if (answer.status != 200 || token == body.end() || !token->is_string()) {
+    const auto token = json_string(body, {"token"});
+    if (answer.status != 200 || !token) {
       return fail(ErrorCode::kUnavailable,
                   "cannot log in with {}: the server returned status {} and {}; expected 200 and a token", where,
                   answer.status, answer.status == 200 ? "no token" : "denied access");
     }
-    access_.authorization_ = "token=" + token->get<std::string>();
+    access_.authorization_ = "token=" + *token;
     return {};
   }
 
