@@ -5,7 +5,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "results/store/store.h"
 #include "results/verdict/expectations/judge.h"

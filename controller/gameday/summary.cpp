@@ -17,7 +17,6 @@
 #include "results/report/report.h"
 #include "results/report/report_model.h"
 #include "results/report/run_report.h"
-#include "results/report/verdict_text.h"
 
 namespace zq {
 namespace {

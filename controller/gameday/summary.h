@@ -4,10 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "controller/gameday/notice.h"
 #include "results/report/run_summary.h"

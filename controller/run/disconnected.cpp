@@ -1,6 +1,5 @@
 #include "controller/run/disconnected.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace zq {

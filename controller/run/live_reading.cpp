@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "controller/fleet/session.h"
-#include "controller/kubernetes/client.h"
 #include "controller/kubernetes/fault_targets.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/targets.h"

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "agent/base/error.h"
-#include "controller/plan/address_map.h"
 #include "controller/plan/control_path.h"
 #include "controller/plan/pods.h"
 #include "controller/run/runner.h"

@@ -1,7 +1,6 @@
 #include "controller/run/preparation.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "agent/base/assert.h"
 #include "controller/plan/describe.h"

@@ -2,9 +2,7 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
-#include <vector>
 
 #include "controller/plan/plan.h"
 #include "controller/run/context.h"

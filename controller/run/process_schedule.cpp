@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "agent/base/capability.h"
-#include "agent/base/text.h"
 #include "controller/testbed/layout.h"
 #include "experiments/format/refusal.h"
 #include "results/records/records.h"

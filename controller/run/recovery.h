@@ -2,8 +2,6 @@
 // decided.
 #pragma once
 
-#include <optional>
-
 #include "controller/run/fault.h"
 
 namespace zq {

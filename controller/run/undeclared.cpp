@@ -1,7 +1,5 @@
 #include "controller/run/undeclared.h"
 
-#include <algorithm>
-
 #include "agent/api/address_codec.h"
 #include "agent/base/list.h"
 #include "agent/base/prefix_map.h"

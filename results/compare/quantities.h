@@ -2,7 +2,6 @@
 // quantities that do not depend on the experiment's expectations.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <condition_variable>
-#include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -21,7 +20,6 @@
 #include "agent/base/operation.h"
 #include "agent/base/time.h"
 #include "agent/os/thread.h"
-#include "results/records/records.h"
 #include "results/store/store.h"
 
 namespace zq {

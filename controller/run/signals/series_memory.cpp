@@ -1,7 +1,5 @@
 #include "controller/run/signals/series_memory.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 namespace zq {

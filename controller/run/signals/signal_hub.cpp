@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "controller/run/signals/names.h"
 #include "controller/systems/common/bulk_workload.h"
