@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/endian/conversion.hpp>
 #include <set>
 
 namespace zq {
@@ -45,9 +46,7 @@ std::string hash_address_map(const std::vector<MappedPrefix>& address_map) {
     std::copy(bytes.begin(), bytes.end(), entry.begin());
     entry[16] = static_cast<std::uint8_t>(prefix.mapped_length());
     const std::uint32_t place = group | static_cast<std::uint32_t>(network) << 24U;
-    for (unsigned i = 0; i < 4; ++i) {
-      entry[17 + i] = static_cast<std::uint8_t>(place >> (24 - 8 * i));
-    }
+    boost::endian::store_big_u32(&entry[17], place);
     entries.push_back(entry);
   }
   std::sort(entries.begin(), entries.end());

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <bit>
+#include <boost/endian/conversion.hpp>
 
+#include "agent/base/network.h"
 #include "agent/base/text.h"
 
 namespace zq {
@@ -27,13 +29,9 @@ unsigned common_bits(const std::array<std::uint8_t, 16>& a, const std::array<std
 
 Result<IpAddress> IpAddress::parse(std::string_view text) {
   const std::string terminated(text);
+  in_addr v4{};
+  if (inet_pton(AF_INET, terminated.c_str(), &v4) == 1) return from_v4(ntohl(v4.s_addr));
   IpAddress result;
-  std::array<std::uint8_t, 4> v4{};
-  if (inet_pton(AF_INET, terminated.c_str(), v4.data()) == 1) {
-    std::copy(kMapped.begin(), kMapped.end(), result.bytes_.begin());
-    std::copy(v4.begin(), v4.end(), result.bytes_.begin() + 12);
-    return result;
-  }
   if (inet_pton(AF_INET6, terminated.c_str(), result.bytes_.data()) == 1) return result;
   return fail(ErrorCode::kInput, "'{}' is not an IPv4 or IPv6 address", text);
 }
@@ -47,9 +45,7 @@ IpAddress IpAddress::from_bytes(const std::array<std::uint8_t, 16>& bytes) {
 IpAddress IpAddress::from_v4(std::uint32_t host_order) {
   IpAddress result;
   std::copy(kMapped.begin(), kMapped.end(), result.bytes_.begin());
-  for (unsigned i = 0; i < 4; ++i) {
-    result.bytes_[12 + i] = static_cast<std::uint8_t>(host_order >> (24 - 8 * i));
-  }
+  boost::endian::store_big_u32(&result.bytes_[12], host_order);
   return result;
 }
 
@@ -67,11 +63,7 @@ bool IpAddress::means_this_machine() const {
   return bytes_ == loopback || *this == IpAddress();
 }
 
-std::array<std::uint8_t, 4> IpAddress::v4_bytes() const {
-  std::array<std::uint8_t, 4> result{};
-  std::copy(bytes_.begin() + 12, bytes_.end(), result.begin());
-  return result;
-}
+std::array<std::uint8_t, 4> IpAddress::v4_bytes() const { return {bytes_[12], bytes_[13], bytes_[14], bytes_[15]}; }
 
 std::string IpAddress::to_string() const {
   std::array<char, INET6_ADDRSTRLEN> text{};
@@ -94,11 +86,8 @@ Result<IpPrefix> IpPrefix::parse(std::string_view text) {
     return fail(ErrorCode::kInput, "'{}' needs a prefix length between 0 and {}", text, longest);
   }
   result.length_ = *length;
-  const unsigned skip = address.is_v4() ? 96 : 0;
-  for (unsigned bit = skip + result.length_; bit < 128; ++bit) {
-    if ((address.bytes()[bit / 8] & (0x80U >> (bit % 8))) != 0) {
-      return fail(ErrorCode::kInput, "'{}' has host bits set beyond its prefix length", text);
-    }
+  if (first_address(address, result.mapped_length()) != address) {
+    return fail(ErrorCode::kInput, "'{}' has host bits set beyond its prefix length", text);
   }
   return result;
 }
@@ -112,7 +101,7 @@ IpPrefix IpPrefix::host(const IpAddress& address) {
 
 bool IpPrefix::contains(const IpAddress& address) const {
   if (address.is_v4() != is_v4()) return false;
-  return common_bits(address.bytes(), address_.bytes()) >= length_ + (is_v4() ? 96 : 0);
+  return common_bits(address.bytes(), address_.bytes()) >= mapped_length();
 }
 
 bool IpPrefix::overlaps(const IpPrefix& other) const {

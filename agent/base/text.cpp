@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/endian/conversion.hpp>
 #include <cmath>
 
 namespace zq {
@@ -76,9 +77,7 @@ std::string lower_case(std::string_view text) { return absl::AsciiStrToLower(to_
 std::uint64_t short_hash(std::string_view text) {
   std::array<std::uint8_t, SHA256_DIGEST_LENGTH> digest{};
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  std::uint64_t value = 0;
-  for (unsigned i = 0; i < 8; ++i) value = value << 8 | digest[i];
-  return value;
+  return boost::endian::load_big_u64(digest.data());
 }
 
 std::string short_number(double value) {

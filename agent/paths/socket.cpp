@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/endian/conversion.hpp>
 #include <cerrno>
 #include <cstring>
 #include <ctime>
@@ -73,18 +74,6 @@ std::span<const std::uint8_t> without_ip_header(const IpAddress& own, std::span<
   const std::size_t header = message.empty() ? 0 : std::size_t{message[0] & 0x0fU} * 4;
   if (header < sizeof(iphdr) || message.size() < header) return {};
   return message.subspan(header);
-}
-
-std::uint32_t read_big_endian(std::span<const std::uint8_t> bytes) {
-  std::uint32_t value = 0;
-  for (const std::uint8_t byte : bytes) value = value << 8 | byte;
-  return value;
-}
-
-void write_big_endian(std::uint32_t value, std::span<std::uint8_t> bytes) {
-  for (std::size_t i = bytes.size(); i-- > 0; value >>= 8) {
-    bytes[i] = static_cast<std::uint8_t>(value & 0xffU);
-  }
 }
 
 }  // namespace
@@ -195,15 +184,15 @@ std::span<std::uint8_t> echo_reply_payload(const IpAddress& own, std::span<std::
 
 void encode_connect(const ConnectPacket& packet, std::span<std::uint8_t, kConnectSize> buffer) {
   std::ranges::fill(buffer, std::uint8_t{0});
-  write_big_endian(packet.from_port, buffer.subspan(0, 2));
-  write_big_endian(packet.to_port, buffer.subspan(2, 2));
-  write_big_endian(packet.number, buffer.subspan(4, 4));
+  boost::endian::store_big_u16(buffer.data(), packet.from_port);
+  boost::endian::store_big_u16(&buffer[2], packet.to_port);
+  boost::endian::store_big_u32(&buffer[4], packet.number);
   buffer[12] = kConnectSize / 4 << 4;
   buffer[13] = TH_SYN;
-  write_big_endian(0xffff, buffer.subspan(14, 2));  // window
+  boost::endian::store_big_u16(&buffer[14], 0xffff);  // window
   buffer[20] = TCPOPT_MAXSEG;
   buffer[21] = TCPOLEN_MAXSEG;
-  write_big_endian(1220, buffer.subspan(22, 2));  // an MSS that fits the minimum MTU of IPv6
+  boost::endian::store_big_u16(&buffer[22], 1220);  // an MSS that fits the minimum MTU of IPv6
   // The checksum includes a pseudo-header with the addresses. The IPv6 layout also works for IPv4-mapped addresses,
   // because their extra 0xffff values do not change a one's complement sum.
   std::array<std::uint8_t, 2 * 16 + 4 + kConnectSize> summed{};
@@ -212,7 +201,7 @@ void encode_connect(const ConnectPacket& packet, std::span<std::uint8_t, kConnec
   summed[33] = IPPROTO_TCP;
   summed[35] = kConnectSize;
   std::ranges::copy(buffer, summed.begin() + 36);
-  write_big_endian(internet_checksum(summed), buffer.subspan(16, 2));
+  boost::endian::store_big_u16(&buffer[16], internet_checksum(summed));
 }
 
 std::optional<ConnectAnswer> read_connect_answer(const IpAddress& own, std::span<const std::uint8_t> message) {
@@ -221,8 +210,8 @@ std::optional<ConnectAnswer> read_connect_answer(const IpAddress& own, std::span
   const unsigned flags = segment[13] & (TH_SYN | TH_RST | TH_ACK);
   if (flags != (TH_SYN | TH_ACK) && flags != (TH_RST | TH_ACK)) return std::nullopt;
   return ConnectAnswer{
-      .port = static_cast<std::uint16_t>(read_big_endian(segment.subspan(0, 2))),
-      .number = read_big_endian(segment.subspan(8, 4)) - 1,
+      .port = boost::endian::load_big_u16(segment.data()),
+      .number = boost::endian::load_big_u32(&segment[8]) - 1,
   };
 }
 

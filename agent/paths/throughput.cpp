@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/endian/conversion.hpp>
 #include <cerrno>
 #include <cstring>
 #include <list>
@@ -82,9 +83,7 @@ class Arrivals {
 
  private:
   [[nodiscard]] std::uint64_t word(std::size_t index) const {  // a 64-bit field of the request
-    std::uint64_t value = 0;
-    std::memcpy(&value, &request_[index * sizeof value], sizeof value);
-    return be64toh(value);
+    return boost::endian::load_big_u64(&request_[index * sizeof(std::uint64_t)]);
   }
   bool begin(std::size_t got, std::uint64_t run) {
     have_ += got;
