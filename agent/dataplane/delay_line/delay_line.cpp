@@ -106,10 +106,7 @@ void DelayLine::stop() {
   thread_.join();
 }
 
-void DelayLine::wake() const {
-  const std::uint64_t increment = 1;
-  (void)!::write(wake_.get(), &increment, sizeof increment);
-}
+void DelayLine::wake() const { (void)::eventfd_write(wake_.get(), 1); }
 
 void DelayLine::catch_up() {
   const std::uint64_t number = ++requested_;

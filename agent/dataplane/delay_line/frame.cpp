@@ -59,15 +59,8 @@ class Hash {
   std::uint64_t value_ = 0;
 };
 
-struct FrameLayout {
-  std::uint64_t flow = 0;
-  std::size_t header_size = 0;  // bytes before the payload, as far as they could be parsed
-  std::uint64_t datagram = 0;   // as in SteeredFrame
-  bool is_later_fragment = false;
-};
-
 // Records the datagram that a fragment belongs to. `hash` must already include the addresses.
-void note_fragment(Hash hash, std::span<const std::uint8_t> identification, bool is_later, FrameLayout& found) {
+void note_fragment(Hash hash, std::span<const std::uint8_t> identification, bool is_later, SteeredFrame& found) {
   hash.add(identification);
   found.datagram = hash.value() | 1;
   found.is_later_fragment = is_later;
@@ -82,7 +75,7 @@ std::size_t transport(const Reader& packet, std::size_t at, std::uint8_t protoco
   return at + std::size_t{packet.u8(at + 12)} / 16 * 4;
 }
 
-std::size_t dissect_ipv4(const Reader& packet, std::size_t at, Hash& hash, FrameLayout& found) {
+std::size_t dissect_ipv4(const Reader& packet, std::size_t at, Hash& hash, SteeredFrame& found) {
   if (!packet.has(at, 20)) return at;
   hash.add(packet.part(at + 12, 8));
   const unsigned place = packet.u16(at + 6) & 0x3fffU;  // "more fragments", and the offset
@@ -91,7 +84,7 @@ std::size_t dissect_ipv4(const Reader& packet, std::size_t at, Hash& hash, Frame
   return transport(packet, at + length, packet.u8(at + 9), found.is_later_fragment, hash);
 }
 
-std::size_t dissect_ipv6(const Reader& packet, std::size_t at, Hash& hash, FrameLayout& found) {
+std::size_t dissect_ipv6(const Reader& packet, std::size_t at, Hash& hash, SteeredFrame& found) {
   if (!packet.has(at, 40)) return at;
   hash.add(packet.part(at + 8, 32));
   std::uint8_t next = packet.u8(at + 6);
@@ -111,10 +104,11 @@ std::size_t dissect_ipv6(const Reader& packet, std::size_t at, Hash& hash, Frame
   return transport(packet, at, next, found.is_later_fragment, hash);
 }
 
-FrameLayout dissect(std::span<const std::uint8_t> ethernet, unsigned uplink_slot) {
+// Sets the flow and the datagram of `found`. Returns the size of the headers, as far as they could be parsed.
+std::size_t dissect(std::span<const std::uint8_t> ethernet, SteeredFrame& found) {
   const Reader packet(ethernet);
   Hash hash;
-  hash.add(uplink_slot);
+  hash.add(found.uplink_slot);
   std::size_t at = kAddressesSize;
   std::uint16_t type = packet.u16(at);
   at += 2;
@@ -124,15 +118,13 @@ FrameLayout dissect(std::span<const std::uint8_t> ethernet, unsigned uplink_slot
     type = packet.u16(at + 2);
     at += 4;
   }
-  FrameLayout found;
   if (type == ETH_P_IP) {
     at = dissect_ipv4(packet, at, hash, found);
   } else if (type == ETH_P_IPV6) {
     at = dissect_ipv6(packet, at, hash, found);
   }
   found.flow = hash.value();
-  found.header_size = at;
-  return found;
+  return at;
 }
 
 void correct_virtio_header(std::uint8_t* at, std::size_t header_size, std::size_t frame_size) {
@@ -159,11 +151,8 @@ std::optional<SteeredFrame> take_steering_tag(std::span<std::uint8_t> head, std:
   SteeredFrame frame;
   frame.uplink_slot = tci >> kSlotShift;
   frame.class_id = tci & ZQ_CLASS_MASK;
-  const FrameLayout dissected = dissect(head.subspan(kVnetHeaderSize), frame.uplink_slot);
-  frame.flow = dissected.flow;
-  frame.datagram = dissected.datagram;
-  frame.is_later_fragment = dissected.is_later_fragment;
-  correct_virtio_header(head.data(), dissected.header_size, size - kSteeringTagSize - kVnetHeaderSize);
+  const std::size_t header_size = dissect(head.subspan(kVnetHeaderSize), frame);
+  correct_virtio_header(head.data(), header_size, size - kSteeringTagSize - kVnetHeaderSize);
   return frame;
 }
 

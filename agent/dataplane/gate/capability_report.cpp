@@ -63,7 +63,7 @@ Status try_gate() {
   ZQ_TRY(const auto hold, hold_by_tcx(object, loopback));
   if (!hold) {
     ZQ_TRY(auto socket, NetlinkSocket::open());
-    ZQ_TRY([[maybe_unused]] const bool made, add_clsact(socket, loopback.front()));
+    ZQ_RETURN_IF_ERROR(add_clsact(socket, loopback.front()));
     for (const Hook& hook : hooks_of(loopback)) {
       ZQ_RETURN_IF_ERROR(add_gate_filter(socket, hook, object.program_fd(hook.direction)));
     }

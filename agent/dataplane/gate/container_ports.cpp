@@ -96,11 +96,7 @@ Result<Neighbours> list_neighbours(NetlinkSocket& socket, const std::set<IpAddre
 void change_neighbour(NetlinkSocket& socket, int type, const IpAddress& address, const ndmsg& entry) {
   NetlinkMessage message(type, type == RTM_NEWNEIGH ? NLM_F_REPLACE : 0);
   message.header(entry);
-  if (address.is_v4()) {
-    message.put(NDA_DST, address.v4_bytes());
-  } else {
-    message.put(NDA_DST, address.bytes());
-  }
+  message.put_address(NDA_DST, address);
   (void)socket.request(message);
 }
 

@@ -14,6 +14,7 @@
 #include <set>
 #include <span>
 
+#include "agent/base/list.h"
 #include "agent/dataplane/netlink/tcx.h"
 #include "agent/dataplane/queues/shaping_devices.h"
 
@@ -96,9 +97,7 @@ std::string filter_options(const TcObject& filter) {
   const bool ours = is_own_filter(filter);
   std::vector<std::string> parts;
   for (const Attribute& attribute : split(filter.options)) {
-    if (std::ranges::find(kind->volatile_types, attribute.type) != kind->volatile_types.end()) {
-      continue;
-    }
+    if (contains(kind->volatile_types, attribute.type)) continue;
     // The gate's program ids change every time it is attached.
     if (ours && (attribute.type == TCA_BPF_ID || attribute.type == TCA_BPF_TAG)) continue;
     if (attribute.type == kind->actions) {
@@ -156,7 +155,7 @@ std::string canonical_class(const TcObject& tc_class, const std::string& device)
 // Returns whether a qdisc kind lists flows as classes. Such classes depend on traffic, not on configuration.
 bool has_flow_classes(std::string_view kind) {
   static constexpr std::string_view kKinds[] = {"fq_codel", "sfq", "sfb", "fq_pie", "cake"};
-  return std::ranges::find(kKinds, kind) != std::end(kKinds);
+  return contains(kKinds, kind);
 }
 
 // Returns every parent handle that may have filters: each qdisc, and the two hooks of clsact.

@@ -224,7 +224,7 @@ Result<bool> Gate::renew_lease(Nanos length) {
 }
 
 Status Gate::end_lease() {
-  ZQ_TRY([[maybe_unused]] const zq_renewal renewal, impl_->object.run_lease(0));
+  ZQ_RETURN_IF_ERROR(impl_->object.run_lease(0));
   return {};
 }
 

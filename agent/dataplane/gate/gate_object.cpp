@@ -169,9 +169,6 @@ Result<std::vector<unsigned>> list_bare(const std::vector<Uplink>& uplinks) {
 
 void GateObject::Destroy::operator()(::gate* skeleton) const { gate__destroy(skeleton); }
 GateObject::GateObject(::gate* skeleton) : skeleton_(skeleton) {}
-GateObject::GateObject(GateObject&&) noexcept = default;
-GateObject& GateObject::operator=(GateObject&&) noexcept = default;
-GateObject::~GateObject() = default;
 
 Result<GateObject> GateObject::load(const GateConfig& config) {
   constexpr std::uint32_t kMaxGroups = ZQ_GROUP_MASK;
@@ -235,7 +232,6 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
     ZQ_RETURN_IF_ERROR(object.add_uplink(config.uplinks[i], i));
   }
   object.groups_ = config.groups;
-  object.exemptions_ = static_cast<std::uint32_t>(config.exempt.size());
   return object;
 }
 
@@ -426,9 +422,9 @@ Result<std::vector<Sighting>> GateObject::sightings() const {
 }
 
 Result<std::vector<zq_exempted>> GateObject::exempted() const {
-  std::vector<zq_exempted> exempted(exemptions_);
+  std::vector<zq_exempted> exempted(skeleton_->rodata->exemptions);
   const int fd = bpf_map__fd(skeleton_->maps.zq_exempted);
-  for (std::uint32_t index = 0; index < exemptions_; ++index) {
+  for (std::uint32_t index = 0; index < exempted.size(); ++index) {
     ZQ_TRY(const auto values, read_per_cpu<zq_exempted>(fd, index));
     for (const zq_exempted& value : values) {
       exempted[index].packets += value.packets;
@@ -448,11 +444,9 @@ Result<std::vector<ProbeCount>> GateObject::probe_counts() const {
   for (; bpf_map_get_next_key(fd, last, &key) == 0; last = &key) {
     zq_probe_count value{};
     ZQ_RETURN_IF_ERROR(lookup_map(fd, &key, &value));
-    std::array<std::uint8_t, 16> peer{};
-    std::memcpy(peer.data(), &key.peer, peer.size());
     counts.push_back({.device = key.ifindex,
                       .direction = static_cast<Direction>(key.direction),
-                      .peer = IpAddress::from_bytes(peer),
+                      .peer = from_kernel(key.peer),
                       .seen = value.seen,
                       .veiled = value.veiled});
   }

@@ -23,10 +23,6 @@ class GateObject {
   // Loads the programs and fills the address map. Fails with kInput if the configuration is inconsistent.
   static Result<GateObject> load(const GateConfig& config);
 
-  GateObject(GateObject&&) noexcept;
-  GateObject& operator=(GateObject&&) noexcept;
-  ~GateObject();
-
   Status change_address_map(const AddressMapChange& change);       // see Gate::change_address_map()
   [[nodiscard]] Result<std::vector<IpAddress>> late_pods() const;  // see Gate::late_pods()
   // Registers another network device in the BPF maps. `slot` is its position among the devices that have the gate.
@@ -67,7 +63,6 @@ class GateObject {
   PodAddresses pods_;
   AddressTree addresses4_;
   std::uint32_t groups_ = 0;
-  std::uint32_t exemptions_ = 0;
 };
 
 }  // namespace zq

@@ -9,11 +9,7 @@
 
 namespace zq {
 
-zq_address to_kernel(const IpAddress& address) {
-  zq_address result{};
-  std::memcpy(result.word, address.bytes().data(), sizeof result.word);
-  return result;
-}
+zq_address to_kernel(const IpAddress& address) { return std::bit_cast<zq_address>(address.bytes()); }
 
 IpAddress from_kernel(const zq_address& address) {
   return IpAddress::from_bytes(std::bit_cast<std::array<std::uint8_t, 16>>(address));

@@ -117,12 +117,9 @@ zq_probability kernel_probability(const Impairment& impairment) {
   return probability;
 }
 
-// Returns the earlier of two timestamps, where 0 means never.
-std::int64_t earlier(std::int64_t a, std::int64_t b) { return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b); }
-
 void add(zq_evidence& sum, const zq_evidence& value) {
 #define ZQ_SUM(name) sum.name += value.name;
-#define ZQ_FIRST(name) sum.name = earlier(sum.name, value.name);
+#define ZQ_FIRST(name) sum.name = together::lower(sum.name, value.name);  // 0 means never
 #define ZQ_LAST(name) sum.name = std::max(sum.name, value.name);
   ZQ_EVIDENCE_FIELDS(ZQ_SUM, ZQ_FIRST, ZQ_LAST)
 #undef ZQ_SUM

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "agent/base/list.h"
 #include "agent/dataplane/netlink/traffic_control.h"
 #include "agent/dataplane/queues/shaping_devices.h"
 
@@ -52,12 +53,9 @@ void take_filter(HookWatch& watch, const nlmsghdr* header) {
   if (uplink == nullptr) return;
   for (const Hook& hook : hooks_of({*uplink})) {
     if (filter.parent != hook_parent(hook.direction)) continue;
-    std::string found = judge_filter(filter, header->nlmsg_type == RTM_DELTFILTER);
+    const std::string found = judge_filter(filter, header->nlmsg_type == RTM_DELTFILTER);
     if (found.empty() || watch.violations.size() >= kMaxViolations) continue;
-    found.insert(0, to_string(hook));
-    if (std::ranges::find(watch.violations, found) == watch.violations.end()) {
-      watch.violations.push_back(std::move(found));
-    }
+    add_once(watch.violations, to_string(hook) + found);
   }
 }
 
@@ -119,7 +117,7 @@ Result<FilterMonitor> FilterMonitor::open(const std::vector<Uplink>& uplinks, bo
 
 Status FilterMonitor::add(const Uplink& uplink) {
   // Drain the notification about the gate's own attachment first.
-  ZQ_TRY([[maybe_unused]] const bool changed, relevant_change());
+  ZQ_RETURN_IF_ERROR(relevant_change());
   watch_.uplinks.push_back(uplink);
   return {};
 }

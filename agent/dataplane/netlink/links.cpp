@@ -19,12 +19,6 @@ namespace {
 // net/if.h.
 constexpr int kGreRemote = 7;
 constexpr int kVtiRemote = 5;
-struct FarEndOption {
-  std::string_view kind;
-  int attribute;
-};
-constexpr FarEndOption kFarEndOptions[] = {
-    {"erspan", kGreRemote}, {"ip6erspan", kGreRemote}, {"vti", kVtiRemote}, {"vti6", kVtiRemote}};
 
 // Returns whether the address identifies a single host, which the unspecified address and multicast groups do not.
 bool is_one_host(const IpAddress& address) {
@@ -43,9 +37,8 @@ void decode_kind(nlattr* nest, Link& link) {
   if (info[IFLA_INFO_DATA] == nullptr) return;
   constexpr std::size_t kOptions = 64;  // more than any tunnel has attributes
   const auto options = Attributes<kOptions>::nested(info[IFLA_INFO_DATA]);
-  for (const FarEndOption& option : kFarEndOptions) {
-    if (option.kind == link.kind) add_far_end(link, options.address(option.attribute));
-  }
+  if (link.kind == "erspan" || link.kind == "ip6erspan") add_far_end(link, options.address(kGreRemote));
+  if (link.kind == "vti" || link.kind == "vti6") add_far_end(link, options.address(kVtiRemote));
 }
 
 constexpr unsigned short kIp6Gre = 823;  // from linux/if_arp.h, which conflicts with net/if.h
@@ -99,7 +92,7 @@ Link decode_link(const nlmsghdr* header) {
   if (nlattr* nest = attributes[IFLA_LINKINFO]; nest != nullptr) decode_kind(nest, link);
   if (nlattr* counts = attributes[IFLA_STATS64]; counts != nullptr) {
     rtnl_link_stats64 stats{};
-    std::memcpy(&stats, nla_data(counts), std::min(sizeof stats, static_cast<std::size_t>(nla_len(counts))));
+    nla_memcpy(&stats, counts, sizeof stats);
     link.rx_packets = stats.rx_packets;
     link.tx_packets = stats.tx_packets;
     link.rx_dropped = stats.rx_dropped;
@@ -109,9 +102,7 @@ Link decode_link(const nlmsghdr* header) {
     const auto xdp = Attributes<IFLA_XDP_MAX + 1>::nested(nest);
     for (const int type : {IFLA_XDP_PROG_ID, IFLA_XDP_DRV_PROG_ID, IFLA_XDP_SKB_PROG_ID, IFLA_XDP_HW_PROG_ID}) {
       const std::uint32_t id = xdp.u32(type);
-      if (id != 0 && std::ranges::find(link.xdp_programs, id) == link.xdp_programs.end()) {
-        link.xdp_programs.push_back(id);
-      }
+      if (id != 0) add_once(link.xdp_programs, id);
     }
   }
   return link;

@@ -76,7 +76,7 @@ int on_end(nl_msg* message, void* context) {
 
 int on_message(nl_msg* message, void* context) {
   const auto* exchange = static_cast<const Exchange*>(context);
-  if (exchange->receive != nullptr && *exchange->receive) {
+  if (*exchange->receive) {
     (*exchange->receive)(nlmsg_hdr(message));
   }
   return NL_OK;
@@ -125,6 +125,10 @@ NetlinkMessage& NetlinkMessage::put_bytes(int attribute, const void* data, std::
     overflowed_ = true;
   }
   return *this;
+}
+
+NetlinkMessage& NetlinkMessage::put_address(int attribute, const IpAddress& address) {
+  return address.is_v4() ? put(attribute, address.v4_bytes()) : put(attribute, address.bytes());
 }
 
 NetlinkMessage& NetlinkMessage::put_string(int attribute, const std::string& value) {

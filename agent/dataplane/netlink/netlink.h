@@ -37,6 +37,8 @@ class NetlinkMessage {
     put_bytes(attribute, &value, sizeof value);
     return *this;
   }
+  // Adds 4 bytes for IPv4 and 16 for IPv6.
+  NetlinkMessage& put_address(int attribute, const IpAddress& address);
   NetlinkMessage& put_string(int attribute, const std::string& value);
   NetlinkMessage& put_bytes(int attribute, const void* data, std::size_t size);
   // Wraps the attributes that `fill` adds in a nested attribute.

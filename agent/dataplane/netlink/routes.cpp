@@ -40,13 +40,6 @@ void for_each_hop(const RouteAttributes& route, const std::function<void(unsigne
   }
 }
 
-// Returns whether the destination is link-local. Every device has a route to such addresses.
-bool is_on_every_link(const IpAddress& destination) {
-  const auto& bytes = destination.bytes();
-  if (destination.is_v4()) return bytes[12] == 169 && bytes[13] == 254;
-  return bytes[0] == 0xfe && (bytes[1] & 0xc0) == 0x80;
-}
-
 // Returns whether the error of a route lookup means that the address is unreachable.
 bool means_unreachable(int error) {
   return error == ENETUNREACH || error == EHOSTUNREACH || error == EACCES || error == EINVAL || error == ENETDOWN;
@@ -63,15 +56,8 @@ Status look_up(NetlinkSocket& socket, const IpAddress& address, const WaySearch&
   // Request the route itself instead of one resolved path, so that a multipath route lists all its devices.
   header.rtm_flags = RTM_F_FIB_MATCH;
   message.header(header);
-  const auto put = [&](int attribute, const IpAddress& value) {
-    if (value.is_v4()) {
-      message.put(attribute, value.v4_bytes());
-    } else {
-      message.put(attribute, value.bytes());
-    }
-  };
-  put(RTA_DST, address);
-  if (search.source) put(RTA_SRC, *search.source);
+  message.put_address(RTA_DST, address);
+  if (search.source) message.put_address(RTA_SRC, *search.source);
   if (search.vrf != 0) message.put(RTA_OIF, search.vrf);
   const NetlinkAnswer answer = socket.request(message, [&](const nlmsghdr* received) {
     if (received->nlmsg_type != RTM_NEWROUTE) return;
@@ -96,8 +82,8 @@ Result<std::vector<Route>> list_routes(NetlinkSocket& socket) {
         const bool v4 = route->rtm_family == AF_INET;
         if (route->rtm_type != RTN_UNICAST || (!v4 && route->rtm_family != AF_INET6)) return;
         const auto attributes = RouteAttributes::of(header, sizeof(rtmsg));
-        const auto destination = attributes.address(RTA_DST);  // absent for a default route
-        if (destination && is_on_every_link(*destination)) return;
+        const auto destination = attributes.address(RTA_DST);     // absent for a default route
+        if (destination && destination->is_link_local()) return;  // every device has such a route
         const bool one_host = route->rtm_dst_len == (v4 ? 32 : 128);
         for_each_hop(attributes, [&](unsigned device, bool gateway) { routes.push_back({device, gateway, one_host}); });
       });

@@ -24,9 +24,7 @@ constexpr int kHeaderSize = sizeof(tcmsg);
 template <class Value>
 Value as(nlattr* attribute) {
   Value value{};
-  if (attribute != nullptr) {
-    std::memcpy(&value, nla_data(attribute), std::min(sizeof value, static_cast<std::size_t>(nla_len(attribute))));
-  }
+  nla_memcpy(&value, attribute, sizeof value);  // accepts nullptr
   return value;
 }
 

@@ -64,11 +64,9 @@ Status write_jitter(int map_fd, const ShapingDevice& shaping_device, const Shapi
 }
 
 // Returns the shaping device that currently receives the packets of a direction, or nullptr.
-template <class ShapingDevices>
-auto* find_shaping_device(ShapingDevices& shaping_devices, Direction direction) {
+ShapingDevice* find_shaping_device(std::vector<ShapingDevice>& shaping_devices, Direction direction) {
   const auto found =
-      std::find_if(shaping_devices.rbegin(), shaping_devices.rend(),
-                   [&](const ShapingDevice& shaping_device) { return shaping_device.direction == direction; });
+      std::ranges::find(shaping_devices.rbegin(), shaping_devices.rend(), direction, &ShapingDevice::direction);
   return found == shaping_devices.rend() ? nullptr : &*found;
 }
 

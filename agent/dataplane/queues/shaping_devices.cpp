@@ -34,7 +34,7 @@ Result<ShapingExit> ShapingExit::make(int program_fd) {
   const Hook hook{{kExitDevice, tap.index()}, kOut};
   ZQ_TRY(auto link, attach_by_tcx(hook, program_fd));
   if (!link) {
-    ZQ_TRY([[maybe_unused]] const bool made, add_clsact(socket, hook.uplink));
+    ZQ_RETURN_IF_ERROR(add_clsact(socket, hook.uplink));
     ZQ_RETURN_IF_ERROR(add_gate_filter(socket, hook, program_fd));
   }
   ZQ_RETURN_IF_ERROR(bring_up(socket, tap.index()));

@@ -64,8 +64,7 @@ Status Rejector::open_sockets() {
 
 Rejector::~Rejector() {
   if (!thread_.joinable()) return;
-  const std::uint64_t increment = 1;
-  (void)!::write(stop_.get(), &increment, sizeof increment);
+  (void)::eventfd_write(stop_.get(), 1);
   thread_.join();
 }
 
