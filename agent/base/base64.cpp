@@ -1,15 +1,12 @@
 #include "agent/base/base64.h"
 
+#include <absl/strings/escaping.h>
+
 #include <boost/beast/core/detail/base64.hpp>
 
 namespace zq {
 
-std::string to_base64(const std::string& bytes) {
-  namespace base64 = boost::beast::detail::base64;
-  std::string encoded(base64::encoded_size(bytes.size()), '\0');
-  encoded.resize(base64::encode(encoded.data(), bytes.data(), bytes.size()));
-  return encoded;
-}
+std::string to_base64(const std::string& bytes) { return absl::Base64Escape(bytes); }
 
 std::string from_base64(const std::string& encoded) {
   namespace base64 = boost::beast::detail::base64;

@@ -34,13 +34,9 @@ IpAddress address_of(const sockaddr_storage& storage) {
     std::memcpy(&v4, &storage, sizeof v4);
     return IpAddress::from_v4(ntohl(v4.sin_addr.s_addr));
   }
-  std::array<std::uint8_t, 16> bytes{};
-  if (storage.ss_family == AF_INET6) {
-    sockaddr_in6 v6{};
-    std::memcpy(&v6, &storage, sizeof v6);
-    std::memcpy(bytes.data(), &v6.sin6_addr, bytes.size());
-  }
-  return IpAddress::from_bytes(bytes);
+  sockaddr_in6 v6{};
+  if (storage.ss_family == AF_INET6) std::memcpy(&v6, &storage, sizeof v6);
+  return IpAddress::from_bytes(std::to_array(v6.sin6_addr.s6_addr));
 }
 
 }  // namespace zq

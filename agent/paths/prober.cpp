@@ -20,8 +20,7 @@ Result<std::unique_ptr<PathProber>> PathProber::start(const ArmOrder& order, con
     }
   }
   for (const bool v4 : {true, false}) {
-    const auto own =
-        std::find_if(order.own.begin(), order.own.end(), [v4](const auto& address) { return address.is_v4() == v4; });
+    const auto own = std::ranges::find(order.own, v4, &IpAddress::is_v4);
     if (own == order.own.end()) continue;
     const auto is_wanted = [&](PathSocket::Kind kind) {
       return std::ranges::any_of(order.targets, [&](const PathTarget& target) {

@@ -270,12 +270,9 @@ std::span<const std::uint8_t> PathSender::encode(Target& target, const PathPacke
                    std::span(buffer_).first<kConnectSize>());
     return std::span(buffer_).first(kConnectSize);
   }
+  if (socket.kind == PathSocket::Kind::kAgents) return std::span(buffer_).first(encode_path_packet(packet, buffer_));
   std::array<std::uint8_t, kPathPacketMax> payload{};
   const std::size_t size = encode_path_packet(packet, payload);
-  if (socket.kind == PathSocket::Kind::kAgents) {
-    std::copy_n(payload.begin(), size, buffer_.begin());
-    return std::span(buffer_).first(size);
-  }
   return std::span(buffer_).first(encode_echo_request(target.where.address, static_cast<std::uint16_t>(run_),
                                                       static_cast<std::uint16_t>(packet.sequence),
                                                       std::span(payload).first(size), buffer_));

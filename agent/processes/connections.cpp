@@ -22,6 +22,7 @@
 #include "agent/dataplane/netlink/links.h"
 #include "agent/dataplane/netlink/netlink.h"
 #include "agent/os/netns.h"
+#include "agent/os/socket_address.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -166,10 +167,7 @@ Status try_to_end_orphan() {
 
   const UniqueFd listening(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   UniqueFd closed(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
+  auto [address, size] = socket_address(IpAddress::from_v4(INADDR_LOOPBACK), 0);
   const int least = 1;  // the kernel rounds it up to its minimum buffer size
   (void)::setsockopt(listening.get(), SOL_SOCKET, SO_RCVBUF, &least, sizeof least);
   (void)::setsockopt(closed.get(), SOL_SOCKET, SO_SNDBUF, &least, sizeof least);

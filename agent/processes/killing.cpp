@@ -14,8 +14,7 @@ namespace {
 bool all_gone(const ProcessCgroup& cgroup, const std::vector<int>& before) {
   if (!cgroup.exists() || !cgroup.populated()) return true;
   const auto now = cgroup.processes();
-  return std::none_of(before.begin(), before.end(),
-                      [&](int pid) { return std::find(now.begin(), now.end(), pid) != now.end(); });
+  return std::ranges::none_of(before, [&](int pid) { return contains(now, pid); });
 }
 
 std::string command_of(int process) {

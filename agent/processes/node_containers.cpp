@@ -148,8 +148,7 @@ Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProc
                 "and cgroup v2 is required",
                 resident.pid, resident.name);
   }
-  const auto self = std::find_if(residents.begin(), residents.end(),
-                                 [&](const NodeProcess& process) { return process.pid == agent; });
+  const auto self = std::ranges::find(residents, agent, &NodeProcess::pid);
   for (const std::string& group : ContainerSearch(residents).groups()) {
     if (self != residents.end() && is_below(self->cgroup, group)) {
       return fail(ErrorCode::kRefused,

@@ -168,10 +168,8 @@ Result<UnitState> Units::state(const std::string& unit) {
 Status Units::queue(const char* method, const std::string& unit, const char* mode) {
   ZQ_RETURN_IF_ERROR(check_unit_name(unit));
   BusError error;
-  sd_bus_message* raw = nullptr;
-  const int code = sd_bus_call_method(bus_.get(), kService, kManagerPath, kManager, method, error.get(), &raw, "ss",
+  const int code = sd_bus_call_method(bus_.get(), kService, kManagerPath, kManager, method, error.get(), nullptr, "ss",
                                       unit.c_str(), mode);
-  const Message reply(raw);
   if (code < 0) {
     return fail(ErrorCode::kUnavailable, "unit {}: {}: {}", unit, method, error.text(code));
   }

@@ -97,8 +97,7 @@ Status add_virtual_machines(const std::vector<Uplink>& uplinks, const std::vecto
   ZQ_TRY(const auto nodes, find_container_nodes(uplinks, peers));
   for (const auto& [address, container_port] : nodes) {
     const bool known = std::ranges::any_of(inventory.containers, [&](const Container& container) {
-      return std::ranges::any_of(container.addresses,
-                                 [&](const LocalAddress& local) { return local.address == address; });
+      return std::ranges::count(container.addresses, address, &LocalAddress::address) > 0;
     });
     if (!known) inventory.containers.push_back({.netns = 0, .addresses = {{address, container_port.device}}});
   }

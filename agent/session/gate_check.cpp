@@ -9,21 +9,12 @@
 #include "agent/base/list.h"
 
 namespace zq {
-namespace {
-
-std::map<IpAddress, ProbeTraffic> begin_count(Gate& gate, PathProber& prober, std::uint16_t port) {
-  gate.count_probes(port);
-  return prober.traffic();
-}
-
-}  // namespace
 
 GateCheck::GateCheck(Gate& gate, PathProber& prober, const ArmOrder& order, std::vector<Uplink> uplinks)
-    : gate_(gate),
-      prober_(prober),
-      order_(order),
-      uplinks_(std::move(uplinks)),
-      before_(begin_count(gate, prober, order.probe_port)) {}
+    : gate_(gate), prober_(prober), order_(order), uplinks_(std::move(uplinks)) {
+  gate.count_probes(order.probe_port);
+  before_ = prober.traffic();
+}
 
 GateCheck::~GateCheck() { gate_.count_probes(0); }
 

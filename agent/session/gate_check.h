@@ -28,7 +28,7 @@ class GateCheck {
   PathProber& prober_;
   const ArmOrder& order_;
   const std::vector<Uplink> uplinks_;
-  const std::map<IpAddress, ProbeTraffic> before_;
+  std::map<IpAddress, ProbeTraffic> before_;
 };
 
 }  // namespace zq

@@ -12,6 +12,7 @@
 #include <cstring>
 #include <optional>
 
+#include "agent/dataplane/netlink/netlink.h"
 #include "agent/dataplane/netlink/routes.h"
 #include "agent/os/unique_fd.h"
 
@@ -28,14 +29,10 @@ std::optional<IpAddress> far_end_of(const IpHeader& header, const sockaddr_ll& l
   if (link.sll_pkttype == PACKET_BROADCAST || link.sll_pkttype == PACKET_MULTICAST) return {};
   const bool sent = link.sll_pkttype == PACKET_OUTGOING;
   if (link.sll_protocol == htons(ETH_P_IP) && header[16] < 224) {
-    std::uint32_t address = 0;
-    std::memcpy(&address, &header[sent ? 16 : 12], sizeof address);
-    return IpAddress::from_v4(ntohl(address));
+    return decode_address(std::span(header).subspan(sent ? 16U : 12U, 4));
   }
   if (link.sll_protocol == htons(ETH_P_IPV6) && header[24] != 0xff) {
-    std::array<std::uint8_t, 16> address{};
-    std::memcpy(address.data(), &header[sent ? 24 : 8], address.size());
-    return IpAddress::from_bytes(address);
+    return decode_address(std::span(header).subspan(sent ? 24U : 8U, 16));
   }
   return {};
 }

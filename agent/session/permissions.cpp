@@ -36,7 +36,7 @@ bool is_exempt(const IpPrefix& address, const std::vector<GateExemption>& exempt
 bool queries_state(const zonequake::HttpProbe& request) {
   constexpr std::array<std::string_view, 9> kPaths{"/_ping", "/containers/json", "/health", "/info",   "/metrics",
                                                    "/nodes", "/services",        "/tasks",  "/version"};
-  return std::ranges::find(kPaths, parse_url(request.url()).path) != kPaths.end();
+  return contains(kPaths, parse_url(request.url()).path);
 }
 
 // These headers could smuggle a second request into the body, or override the method on some servers.
@@ -72,7 +72,7 @@ std::string not_let(const std::string& command) {
 bool is_harmless(const std::string& word) {
   constexpr std::array<std::string_view, 10> kWords{"conf", "cons", "dump", "envi", "isro",
                                                     "mntr", "ruok", "srvr", "stat", "wchs"};
-  return std::ranges::find(kWords, word) != kWords.end();
+  return contains(kWords, word);
 }
 
 // Returns what the node's `commands` allowlist must contain for the probe: its programs, files, sockets and URLs.
@@ -249,7 +249,7 @@ Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probe
                   caller.identity.name, deed);
     }
     for (const std::string& command : commands_of(probe, caller.identity.role)) {
-      if (std::ranges::find(limits->commands, command) != limits->commands.end()) continue;
+      if (contains(limits->commands, command)) continue;
       return fail(ErrorCode::kRefused, "{}", not_let(command));
     }
   }
@@ -261,10 +261,7 @@ ConnectRule Permissions::connect_rule(const Caller& caller) const {
   const bool is_observer = !caller.is_operator();
   return [this, is_observer](const IpAddress& address) -> std::string {
     if (!is_cloud_metadata_address(address) && !(is_observer && address.means_this_machine())) return {};
-    const auto limits = this->limits();
-    if (std::ranges::find(limits->commands, address.to_string()) != limits->commands.end()) {
-      return {};
-    }
+    if (contains(limits()->commands, address.to_string())) return {};
     return not_let(address.to_string());
   };
 }

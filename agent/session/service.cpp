@@ -406,12 +406,10 @@ std::optional<GateExemption> control_exemption(const std::string& peer, int cont
   replace_all(endpoint, "%5D", "]");
   const auto address = IpAddress::parse(split_host_port(endpoint).value_or(HostPort{}).host);
   if (!address) return std::nullopt;
-  GateExemption exemption;
-  exemption.prefix = IpPrefix::host(*address);
-  exemption.any_address = false;
-  exemption.protocol = IPPROTO_TCP;
-  exemption.port = static_cast<std::uint16_t>(control_port);
-  return exemption;
+  return GateExemption{.prefix = IpPrefix::host(*address),
+                       .any_address = false,
+                       .protocol = IPPROTO_TCP,
+                       .port = static_cast<std::uint16_t>(control_port)};
 }
 
 std::unique_ptr<grpc::Service> make_service(Session& session, ServiceSettings settings) {

@@ -70,11 +70,8 @@ FaultSchedule gate_schedule(const WanConfig& config) {
   schedule.start = mono_now();
   for (std::uint32_t i = 0; i < config.links.size(); ++i) {
     schedule.impairments.push_back(config.links[i].impairment);
+    const FaultSegment segment{.window = {Nanos{0}, kForever}, .treatment = Treatment::kImpair, .impairment = i};
     for (const std::uint32_t group : {2 * i, 2 * i + 1}) {
-      FaultSegment segment;
-      segment.window = {Nanos{0}, kForever};
-      segment.treatment = Treatment::kImpair;
-      segment.impairment = i;
       schedule.entries.push_back({Direction::kEgress, group, {segment}});
     }
   }
