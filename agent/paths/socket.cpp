@@ -16,7 +16,6 @@
 #include <cerrno>
 #include <cstring>
 #include <ctime>
-#include <system_error>
 
 #include "agent/os/clocks.h"
 

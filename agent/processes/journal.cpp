@@ -9,7 +9,6 @@
 #include <thread>
 
 #include "agent/base/json.h"
-#include "agent/dataplane/gate/removal.h"
 #include "agent/os/cgroup.h"
 #include "agent/os/file.h"
 #include "agent/os/proc.h"

@@ -3,7 +3,6 @@
 #include <linux/if_addr.h>
 #include <linux/rtnetlink.h>
 
-#include <algorithm>
 #include <array>
 
 namespace zq {

@@ -93,9 +93,6 @@ Link decode_link(const nlmsghdr* header) {
   if (nlattr* counts = attributes[IFLA_STATS64]; counts != nullptr) {
     rtnl_link_stats64 stats{};
     nla_memcpy(&stats, counts, sizeof stats);
-    link.rx_packets = stats.rx_packets;
-    link.tx_packets = stats.tx_packets;
-    link.rx_dropped = stats.rx_dropped;
     link.tx_dropped = stats.tx_dropped;
   }
   if (nlattr* nest = attributes[IFLA_XDP]; nest != nullptr) {

@@ -41,7 +41,7 @@ struct Link {
   std::string kind;                         // such as "veth"; "" for physical devices and loopback
   std::vector<IpAddress> far_ends;          // remote ends of a tunnel that our filter cannot parse
   std::vector<std::uint32_t> xdp_programs;  // distinct program ids
-  std::uint64_t rx_packets = 0, tx_packets = 0, rx_dropped = 0, tx_dropped = 0;
+  std::uint64_t tx_dropped = 0;
 };
 
 // Returns the link-local address that follows from a device's hardware address (RFC 4291, appendix A).

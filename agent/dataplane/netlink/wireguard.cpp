@@ -7,7 +7,6 @@
 
 #include <cerrno>
 #include <cstddef>
-#include <cstring>
 
 #include "agent/base/prefix_map.h"
 #include "agent/dataplane/netlink/netlink.h"

@@ -2,7 +2,6 @@
 #include "agent/dataplane/queues/shaper_numbers.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstdlib>
 
 #include "agent/dataplane/queues/netem.h"

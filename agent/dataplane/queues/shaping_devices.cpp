@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <iterator>
 
 #include "agent/dataplane/netlink/tcx.h"
 #include "agent/dataplane/netlink/traffic_control.h"
