@@ -267,7 +267,8 @@ ConnectRule Permissions::connect_rule(const Caller& caller) const {
 }
 
 Status Permissions::check(const ArmOrder& order) const {
-  for (const IpPrefix& spared : limits()->spared) {
+  const auto limits = this->limits();
+  for (const IpPrefix& spared : limits->spared) {
     if (is_exempt(spared, order.exempt)) continue;
     const auto meant = std::ranges::find_if(order.address_map,
                                             [&](const MappedPrefix& entry) { return entry.prefix.overlaps(spared); });
