@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,14 @@ template <class Things>
 [[nodiscard]] std::vector<std::string> names_of(const Things& things) {
   std::vector<std::string> names;
   for (const auto& thing : things) names.emplace_back(thing.name);
+  return names;
+}
+
+// Returns the keys of the map, in order.
+template <class Value, class Compare>
+[[nodiscard]] std::vector<std::string> names_of(const std::map<std::string, Value, Compare>& map) {
+  std::vector<std::string> names;
+  for (const auto& [name, value] : map) names.push_back(name);
   return names;
 }
 

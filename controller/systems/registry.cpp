@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "agent/base/list.h"
 #include "agent/base/mutex.h"
 #include "agent/toml/hint.h"
 #include "controller/systems/described/system_file.h"

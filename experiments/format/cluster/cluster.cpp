@@ -117,11 +117,9 @@ Status find_recipe(Cluster& cluster, const std::map<std::string, std::string>& r
     cluster.testbed->recipe = known->second;
     return {};
   }
-  std::vector<std::string> names;
-  for (const auto& [other, path] : recipes) names.push_back(other);
   return fail(ErrorCode::kInput, "{}: there is no recipe file {}; 'recipe' is relative to the cluster file{}",
               cluster.testbed->position.to_string(), cluster.testbed->recipe,
-              nearest_hint(name, names, "built-in recipes"));
+              nearest_hint(name, names_of(recipes), "built-in recipes"));
 }
 
 }  // namespace

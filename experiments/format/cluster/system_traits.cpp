@@ -2,12 +2,6 @@
 
 namespace zq {
 
-std::vector<std::string> names_of(const KnownKinds& kinds) {
-  std::vector<std::string> names;
-  for (const auto& [name, traits] : kinds) names.push_back(name);
-  return names;
-}
-
 const std::vector<std::string>& general_needs() {
   static const std::vector<std::string> kNeeds{"scheduler", "master", "coordinator"};
   return kNeeds;

@@ -41,8 +41,6 @@ struct SystemTraits {
 // Maps the `kind` of a [[system]] to its traits.
 using KnownKinds = std::map<std::string, SystemTraits, std::less<>>;
 
-[[nodiscard]] std::vector<std::string> names_of(const KnownKinds& kinds);
-
 // Returns the values of [needs] systems that match several kinds: "scheduler", "master" and "coordinator".
 [[nodiscard]] const std::vector<std::string>& general_needs();
 // Returns whether a system satisfies `need`, which is a kind or one of general_needs().

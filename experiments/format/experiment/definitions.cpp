@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
-#include <ranges>
 #include <set>
 
 #include "agent/base/list.h"
@@ -52,12 +51,6 @@ void overlay(TomlValue& base, const TomlValue& own) {
   } else {
     base = own;
   }
-}
-
-template <class Map>
-std::vector<std::string> defined_names(const Map& map) {
-  const auto names = std::views::keys(map);
-  return {names.begin(), names.end()};
 }
 
 class Definitions {
@@ -125,7 +118,7 @@ class Definitions {
     erase_member(table, "use");
     TomlList tables;
     for (const TomlString& name : names) {
-      if (!check_choice(name, defined_names(defined_[kind]), "definition", report_)) continue;
+      if (!check_choice(name, names_of(defined_[kind]), "definition", report_)) continue;
       if (!resolving_.insert(name.value).second) {
         report_.add(name.position, "the definition '{}' uses itself", name.value);
         continue;
@@ -178,7 +171,7 @@ class Definitions {
   void fill_quote(TomlValue& table) {
     auto* const text = member_as<std::string>(table, "quote");
     if (text == nullptr) return;
-    check_placeholders({*text, member_of(table, "quote")->position}, defined_names(quotes_), report_);
+    check_placeholders({*text, member_of(table, "quote")->position}, names_of(quotes_), report_);
     *text = expand_template(*text, quotes_);
   }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "agent/base/list.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_document.h"
 #include "agent/toml/toml_reader.h"

@@ -395,12 +395,10 @@ bool Expression::uses_baseline() const { return !empty() && has_expr<BaselineExp
 std::string describe_unknown(const Expression& expression, const ExprNode& node,
                              const std::map<std::string, double>& known) {
   const std::string& name = std::get<VariableExpr>(node.value).name;
-  std::vector<std::string> names;
-  for (const auto& [other, value] : known) names.push_back(other);
   Position place = expression.position();
   place.column += node.column - 1;
   return fmt::format("{}: the cluster's systems provide no bound or variable '{}'{}", place.to_string(), name,
-                     nearest_hint(name, names, "they provide"));
+                     nearest_hint(name, names_of(known), "they provide"));
 }
 
 }  // namespace zq

@@ -163,9 +163,7 @@ class Resolver {
 
   Result<NodeSet> selection(const Term& term) const {
     if (const auto found = named_.find(term.name); found != named_.end()) return found->second;
-    std::vector<std::string> names;
-    for (const auto& [name, nodes] : named_) names.push_back(name);
-    return unknown_selection(position_at(position_, term.offset), term.name, names);
+    return unknown_selection(position_at(position_, term.offset), term.name, names_of(named_));
   }
 
   Result<NodeSet> combine(const Term& term) const {
