@@ -37,16 +37,6 @@ bool has_expr(const ExprNode& node) {
   return found;
 }
 
-// Returns the first `baseline` without parentheses, or null.
-const ExprNode* find_bare_baseline(const ExprNode& node) {
-  const ExprNode* found = nullptr;
-  for_each_node(node, [&](const ExprNode& inner) {
-    const auto* baseline = std::get_if<BaselineExpr>(&inner.value);
-    if (found == nullptr && baseline != nullptr && !baseline->of) found = &inner;
-  });
-  return found;
-}
-
 class Parser {
  public:
   Parser(std::string_view text, const Position& position) : scan_(text, position) {}
@@ -67,8 +57,7 @@ class Parser {
   Result<ExprPtr> aggregate(AggregateOp op, std::size_t start);
 
   // Parses a left-associative chain of operators of equal precedence.
-  template <std::size_t N>
-  Result<ExprPtr> chain(const std::array<std::pair<std::string_view, ArithmeticOp>, N>& operators,
+  Result<ExprPtr> chain(std::initializer_list<std::pair<std::string_view, ArithmeticOp>> operators,
                         Result<ExprPtr> (Parser::*operand)());
   Status need_number(const ExprPtr& node, std::string_view whose);
   Status need_condition(const ExprPtr& node, std::string_view whose);
@@ -196,8 +185,7 @@ Result<ExprPtr> Parser::comparison() {
   return make_node(CompareExpr{*op, std::move(left), std::move(right)}, start);
 }
 
-template <std::size_t N>
-Result<ExprPtr> Parser::chain(const std::array<std::pair<std::string_view, ArithmeticOp>, N>& operators,
+Result<ExprPtr> Parser::chain(std::initializer_list<std::pair<std::string_view, ArithmeticOp>> operators,
                               Result<ExprPtr> (Parser::*operand)()) {
   const std::size_t start = scan_.mark();
   ZQ_TRY(ExprPtr left, (this->*operand)());
@@ -214,15 +202,11 @@ Result<ExprPtr> Parser::chain(const std::array<std::pair<std::string_view, Arith
 }
 
 Result<ExprPtr> Parser::sum() {
-  static constexpr std::array<std::pair<std::string_view, ArithmeticOp>, 2> kOperators{
-      {{"+", ArithmeticOp::kAdd}, {"-", ArithmeticOp::kSubtract}}};
-  return chain(kOperators, &Parser::product);
+  return chain({{"+", ArithmeticOp::kAdd}, {"-", ArithmeticOp::kSubtract}}, &Parser::product);
 }
 
 Result<ExprPtr> Parser::product() {
-  static constexpr std::array<std::pair<std::string_view, ArithmeticOp>, 2> kOperators{
-      {{"*", ArithmeticOp::kMultiply}, {"/", ArithmeticOp::kDivide}}};
-  return chain(kOperators, &Parser::factor);
+  return chain({{"*", ArithmeticOp::kMultiply}, {"/", ArithmeticOp::kDivide}}, &Parser::factor);
 }
 
 Result<ExprPtr> Parser::factor() {
@@ -360,6 +344,15 @@ void for_each_node(const ExprNode& node, const std::function<void(const ExprNode
   } else if (const auto* negation = std::get_if<NotExpr>(&node.value)) {
     for_each_node(*negation->operand, visit);
   }
+}
+
+const ExprNode* find_bare_baseline(const ExprNode& node) {
+  const ExprNode* found = nullptr;
+  for_each_node(node, [&](const ExprNode& inner) {
+    const auto* baseline = std::get_if<BaselineExpr>(&inner.value);
+    if (found == nullptr && baseline != nullptr && !baseline->of) found = &inner;
+  });
+  return found;
 }
 
 Result<Expression> Expression::parse(std::string_view text, const Position& position, bool condition) {

@@ -89,6 +89,8 @@ struct ExprNode {
 
 // Visits the node and then all its descendants.
 void for_each_node(const ExprNode& node, const std::function<void(const ExprNode&)>& visit);
+// Returns the first `baseline` without parentheses, or null.
+[[nodiscard]] const ExprNode* find_bare_baseline(const ExprNode& node);
 
 class Expression {
  public:

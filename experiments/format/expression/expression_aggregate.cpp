@@ -134,8 +134,7 @@ Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
   }
   if (const auto comparator = accept_comparator(scan)) {
     const std::size_t number = scan.mark();
-    const char next = scan.peek();
-    if ((next < '0' || next > '9') && next != '.') {
+    if (!is_digit(scan.peek()) && scan.peek() != '.') {
       return scan.fail_at(number, "a comparison inside an aggregate such as count() takes a plain number, found {}",
                           scan.found());
     }

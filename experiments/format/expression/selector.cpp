@@ -74,7 +74,6 @@ class Resolver {
       case Kind::kMinority:
         return share_of_voters(term);
       case Kind::kNodeOfLeader:
-      case Kind::kZoneOfLeader:
         return at_leader(term);
     }
     return fail(ErrorCode::kInternal, "a selector term of unknown kind");
@@ -94,8 +93,7 @@ class Resolver {
       case Kind::kZone:
       case Kind::kRegion:
       case Kind::kZoneOf:
-      case Kind::kRegionOf:
-      case Kind::kZoneOfLeader: {
+      case Kind::kRegionOf: {
         ZQ_TRY(const NodeSet nodes, resolve(term));
         Places whole;
         for (const NodeId id : nodes) whole.zones.insert(cluster_.nodes[id].zone);
@@ -244,8 +242,7 @@ class Resolver {
     if (leader >= cluster_.nodes.size()) {
       return fail(ErrorCode::kInternal, "the leader of '{}' is not a node of the cluster", term.name);
     }
-    if (term.kind == Kind::kNodeOfLeader) return NodeSet{leader};
-    return nodes_where([&](const Node& node) { return node.zone == cluster_.nodes[leader].zone; });
+    return NodeSet{leader};
   }
 
   const Position& position_;

@@ -89,17 +89,12 @@ class SelectorParser {
     at_ += length;
   }
 
-  Result<TermPtr> either() {
-    return joined("|", Term::Kind::kOr, [this] { return both(); });
-  }
-  Result<TermPtr> both() {
-    return joined("&", Term::Kind::kAnd, [this] { return negation(); });
-  }
+  Result<TermPtr> either() { return joined("|", Term::Kind::kOr, &SelectorParser::both); }
+  Result<TermPtr> both() { return joined("&", Term::Kind::kAnd, &SelectorParser::negation); }
 
-  template <class Operand>
-  Result<TermPtr> joined(std::string_view symbol, Term::Kind kind, Operand operand) {
+  Result<TermPtr> joined(std::string_view symbol, Term::Kind kind, Result<TermPtr> (SelectorParser::*operand)()) {
     const std::uint32_t start = token_.offset;
-    ZQ_TRY(TermPtr first, operand());
+    ZQ_TRY(TermPtr first, (this->*operand)());
     if (!token_.is(symbol)) return first;
     auto result = make_term(kind, "", start);
     result->operands.push_back(std::move(first));
@@ -108,7 +103,7 @@ class SelectorParser {
       if (token_.is(symbol)) {
         return problem(token_.offset, "a second '{0}'; a single '{0}' joins two sets", symbol);
       }
-      ZQ_TRY(TermPtr next, operand());
+      ZQ_TRY(TermPtr next, (this->*operand)());
       result->operands.push_back(std::move(next));
     }
     return TermPtr(std::move(result));
@@ -151,7 +146,7 @@ class SelectorParser {
   }
 
   Result<TermPtr> by_kind(const Token& kind) {
-    const auto known = std::find(kinds().begin(), kinds().end(), kind.text);
+    const auto known = std::ranges::find(kinds(), kind.text);
     if (known == kinds().end()) {
       return problem(kind.offset, "unknown kind '{}' in front of ':'{}", kind.text,
                      nearest_hint(kind.text, kinds(), "known kinds"));
@@ -211,13 +206,12 @@ class SelectorParser {
       result->operands.push_back(std::move(operand));
       return result;
     }
-    auto leads = make_term(function.text == "zone_of" ? Term::Kind::kZoneOfLeader : Term::Kind::kNodeOfLeader, "",
-                           function.offset);
+    auto leads = make_term(Term::Kind::kNodeOfLeader, "", function.offset);
     advance();
     ZQ_RETURN_IF_ERROR(expect("("));
     ZQ_RETURN_IF_ERROR(read_system(*leads));
     ZQ_RETURN_IF_ERROR(expect(")"));
-    if (function.text != "region_of") return leads;
+    if (function.text == "node_of") return leads;
     result->operands.push_back(std::move(leads));
     return result;
   }

@@ -32,7 +32,6 @@ struct Selector::Term {
     kMajority,
     kMinority,
     kNodeOfLeader,
-    kZoneOfLeader,
   };
   Kind kind = Kind::kAll;
   std::string name;                                   // names a zone, region, role, node, [select] key or system
@@ -44,7 +43,7 @@ struct Selector::Term {
   [[nodiscard]] bool names_system() const {
     return kind == Kind::kMajority || kind == Kind::kMinority || needs_leader();
   }
-  [[nodiscard]] bool needs_leader() const { return kind == Kind::kNodeOfLeader || kind == Kind::kZoneOfLeader; }
+  [[nodiscard]] bool needs_leader() const { return kind == Kind::kNodeOfLeader; }
 };
 
 using TermPtr = std::shared_ptr<const Selector::Term>;

@@ -43,15 +43,6 @@ void align(std::vector<ExprWithUnit>& numbers) {
   }
 }
 
-bool has_bare_baseline(const ExprPtr& root) {
-  bool found = false;
-  for_each_node(*root, [&](const ExprNode& node) {
-    const auto* baseline = std::get_if<BaselineExpr>(&node.value);
-    found = found || (baseline != nullptr && !baseline->of);
-  });
-  return found;
-}
-
 // Converts units below `node`. `baseline` is the unit of a bare `baseline`, which is that of the comparison's other
 // side.
 ExprWithUnit measure(const ExprPtr& node, Unit baseline);
@@ -72,7 +63,7 @@ ExprWithUnit measure_arithmetic(const ExprPtr& node, const ArithmeticExpr& arith
 
 ExprPtr measure_comparison(const ExprPtr& node, const CompareExpr& comparison) {
   std::vector<ExprWithUnit> sides(2);
-  const bool baseline_first = has_bare_baseline(comparison.left);
+  const bool baseline_first = find_bare_baseline(*comparison.left) != nullptr;
   ExprWithUnit& plain = sides[baseline_first ? 1 : 0];
   plain = measure(baseline_first ? comparison.right : comparison.left, Unit::kNone);
   sides[baseline_first ? 0 : 1] = measure(baseline_first ? comparison.left : comparison.right, plain.unit);
