@@ -28,15 +28,19 @@ std::optional<Quantity> split(std::string_view text) {
   return result;
 }
 
-// Stores a parsed value in `into`, or reports the parse error. Returns whether it succeeded.
+// Parses a string value and stores it in `into`, or reports the error. Returns whether it succeeded.
 template <class T>
-bool take_parsed(const Result<T>& parsed, const TomlValue& value, std::string_view key, TomlReport& report, T& into) {
-  if (parsed) {
-    into = *parsed;
-  } else {
+bool read_quoted(const TomlValue& value, std::string_view key, TomlReport& report, T& into,
+                 Result<T> (*parse)(std::string_view), std::string_view expected) {
+  if (const auto* const text = std::get_if<std::string>(&value.data); text == nullptr) {
+    report.add(value.position, "'{}' must be {}, but is {}", key, expected, value.type_name());
+  } else if (const Result<T> parsed = parse(*text); !parsed) {
     report.add(value.position, "'{}': {}", key, parsed.error().message);
+  } else {
+    into = *parsed;
+    return true;
   }
-  return parsed.has_value();
+  return false;
 }
 
 }  // namespace
@@ -85,27 +89,15 @@ std::optional<PortRange> parse_port_range(std::string_view text) {
 }
 
 bool read_value(const TomlValue& value, std::string_view key, TomlReport& report, Nanos& duration) {
-  if (const auto* text = std::get_if<std::string>(&value.data)) {
-    return take_parsed(parse_duration(*text), value, key, report, duration);
-  }
-  report.add(value.position, "'{}' must be a duration in quotes, like \"10ms\", but is {}", key, value.type_name());
-  return false;
+  return read_quoted(value, key, report, duration, parse_duration, "a duration in quotes, like \"10ms\"");
 }
 
 bool read_value(const TomlValue& value, std::string_view key, TomlReport& report, double& share) {
-  if (const auto* text = std::get_if<std::string>(&value.data)) {
-    return take_parsed(parse_probability(*text), value, key, report, share);
-  }
-  report.add(value.position, "'{}' must be a percentage in quotes, like \"1%\", but is {}", key, value.type_name());
-  return false;
+  return read_quoted(value, key, report, share, parse_probability, "a percentage in quotes, like \"1%\"");
 }
 
 bool read_value(const TomlValue& value, std::string_view key, TomlReport& report, std::uint64_t& rate_bps) {
-  if (const auto* text = std::get_if<std::string>(&value.data)) {
-    return take_parsed(parse_rate(*text), value, key, report, rate_bps);
-  }
-  report.add(value.position, "'{}' must be a rate in quotes, like \"100mbit\", but is {}", key, value.type_name());
-  return false;
+  return read_quoted(value, key, report, rate_bps, parse_rate, "a rate in quotes, like \"100mbit\"");
 }
 
 }  // namespace zq

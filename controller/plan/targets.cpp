@@ -117,13 +117,6 @@ Result<NodeSet> possible_leaders(const Cluster& cluster, const SystemSpec& syste
   return system.nodes.resolve(cluster, {}, nullptr);
 }
 
-std::vector<const Selector*> selectors_of(const Fault& fault) {
-  std::vector<const Selector*> selectors{&fault.a};
-  if (!fault.of_processes() && !fault.inside) selectors.push_back(&fault.b);
-  for (const Selector& more : fault.more) selectors.push_back(&more);
-  return selectors;
-}
-
 Result<std::vector<PhaseTargets>> resolve_selections(const PlanInput& input) { return SelectionResolver(input).run(); }
 
 Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t phase, const Selector& selector,

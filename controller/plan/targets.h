@@ -22,9 +22,6 @@ struct PhaseTargets {
 // Returns the nodes that can lead the system.
 Result<NodeSet> possible_leaders(const Cluster& cluster, const SystemSpec& system);
 
-// Returns the selectors of a fault's sides, in order. A process fault has one side.
-[[nodiscard]] std::vector<const Selector*> selectors_of(const Fault& fault);
-
 // Resolves [select] for every phase. An entry that faults use in consecutive phases keeps its nodes, so an isolated
 // leader stays isolated. After a phase that does not use it, it is resolved again. Entries that no fault uses are
 // resolved together with the others. Fails with kInput if an entry is empty or cannot be resolved.

@@ -101,8 +101,4 @@ Result<Experiment> parse_experiment(std::string text, const std::string& path, c
 
 Result<std::vector<Deviation>> load_deviations(const std::string& path) { return load_deviations(path, known_kinds()); }
 
-Result<std::vector<Deviation>> parse_deviations(const std::string& text, const std::string& path) {
-  return parse_deviations(text, path, known_kinds());
-}
-
 }  // namespace zq

@@ -28,6 +28,5 @@ Result<Experiment> load_experiment(const std::string& path);
 // The experiment may also need the kinds that the text of its cluster file names.
 Result<Experiment> parse_experiment(std::string text, const std::string& path, const std::string& cluster_text = "");
 Result<std::vector<Deviation>> load_deviations(const std::string& path);
-Result<std::vector<Deviation>> parse_deviations(const std::string& text, const std::string& path);
 
 }  // namespace zq

@@ -63,6 +63,12 @@ const SystemSpec* Cluster::find_system(const std::string& system) const {
   return found == systems.end() ? nullptr : &*found;
 }
 
+std::vector<std::string> Cluster::roles() const {
+  std::set<std::string> names;
+  for (const Node& node : nodes) names.insert(node.roles.begin(), node.roles.end());
+  return {names.begin(), names.end()};
+}
+
 const std::string& Cluster::testbed_name() const { return testbed && !testbed->name.empty() ? testbed->name : name; }
 
 Result<const SystemSpec*> find_system_by(const Cluster& cluster, const std::string& name_or_kind) {

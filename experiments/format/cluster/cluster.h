@@ -230,6 +230,7 @@ struct Cluster {
 
   [[nodiscard]] const Node* find_node(const std::string& name) const;
   [[nodiscard]] const SystemSpec* find_system(const std::string& name) const;
+  [[nodiscard]] std::vector<std::string> roles() const;  // those of all nodes, sorted
   [[nodiscard]] const std::string& testbed_name() const;
 };
 

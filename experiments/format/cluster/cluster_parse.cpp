@@ -41,11 +41,8 @@ class ClusterReader {
       : cluster_(cluster), kinds_(kinds), look_up_(look_up), report_(report) {}
 
   void read(TomlTable root) {
-    const auto name = root.required_string("name", "the name of the cluster");
-    if (name) {
-      check_name(*name, NameRule::kPlain, "cluster", report_);
-      cluster_.name = name->value;
-    }
+    UniqueNames own_name("cluster");
+    cluster_.name = read_name(root, "name", NameRule::kPlain, "cluster", own_name);
     auto testbed = root.table("testbed");
     has_testbed_ = root.has("testbed");
     if (testbed) read_testbed(*testbed);
@@ -123,10 +120,9 @@ class ClusterReader {
     node.zone = zone.name;
     node.region = zone.region;
     node.name = read_name(table, "name", NameRule::kHost, "node", node_names_);
-    std::set<std::string> roles;
     for (const TomlString& role : table.strings("roles")) {
       check_name(role, NameRule::kPlain, "role", report_);
-      if (!roles.insert(role.value).second) {
+      if (node.has_role(role.value)) {
         report_.add(role.position, "role '{}' is listed twice", role.value);
       }
       node.roles.push_back(role.value);
@@ -363,9 +359,7 @@ class ClusterReader {
           report_.add(protocol->position, "unknown protocol '{}'; expected tcp or udp", protocol->value);
         }
       }
-      if (const auto port = table.integer("port", {1, 65535})) {
-        exemption.port = static_cast<std::uint16_t>(*port);
-      }
+      exemption.port = static_cast<std::uint16_t>(table.integer("port", {1, 65535}).value_or(0));
       if (const auto why = table.string("why")) exemption.why = why->value;
       const bool narrowed = table.has("protocol") || table.has("port");
       if (!narrowed && !table.has("prefix")) {

@@ -177,13 +177,8 @@ void check_unit(TomlReport& report, const TomlString& unit) {
 }
 
 void check_role(TomlReport& report, const TomlString& role, const Cluster& cluster) {
-  std::vector<std::string> known;
-  for (const Node& node : cluster.nodes) {
-    if (node.has_role(role.value)) return;
-    known.insert(known.end(), node.roles.begin(), node.roles.end());
-  }
-  std::sort(known.begin(), known.end());
-  known.erase(std::unique(known.begin(), known.end()), known.end());
+  const std::vector<std::string> known = cluster.roles();
+  if (contains(known, role.value)) return;
   report.add(role.position, "no node has the role '{}'{}", role.value, nearest_hint(role.value, known, "there are"));
 }
 
@@ -298,15 +293,11 @@ void read_pods_of_app(TomlTable& table, const SystemSpec& system, AppSpec& app) 
     return;
   }
   if (!table.has("replicas")) table.add_missing("replicas", "how many of the pods should run");
-  if (const auto selector = table.required_string("selector", "the pods' labels, like \"app=shop\"")) {
-    app.selector = selector->value;
-    if (app.selector.empty()) table.report().add(selector->position, "'selector' is empty; expected labels");
-  }
+  app.selector = table.required_text("selector", "the pods' labels, like \"app=shop\"");
   const auto name_space = table.required_string("namespace", "the namespace of the pods");
   if (!name_space) return;
   app.name_space = name_space->value;
-  if (app.name_space.empty() ||
-      app.name_space.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
+  if (app.name_space.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
     table.report().add(name_space->position, "'{}' is not a namespace; expected lower-case letters, digits and '-'",
                        app.name_space);
   }

@@ -16,18 +16,14 @@ namespace {
 Deviation read_deviation(TomlTable& table, const KnownKinds& kinds, UniqueNames& ids) {
   Deviation deviation;
   deviation.position = table.position();
-  const auto take = [&](std::string_view key, std::string_view expected) {
-    return table.required_string(key, expected).value_or(TomlString{});
-  };
-  const TomlString id = take("id", "an issue or bug ID, like \"BUG-8422\"");
-  deviation.id = id.value;
-  const TomlString system = take("system", "a kind of system, as `zonequake systems` lists them");
-  deviation.system = system.value;
-  if (!system.value.empty()) {
-    check_choice(system, names_of(kinds), "kind of system", table.report());
+  deviation.id = table.required_text("id", "an issue or bug ID, like \"BUG-8422\"");
+  if (const auto system = table.required_string("system", "a kind of system, as `zonequake systems` lists them")) {
+    deviation.system = system->value;
+    check_choice(*system, names_of(kinds), "kind of system", table.report());
   }
-  const TomlString versions = take("versions", "FROM..UNTIL, like \"1.4.0..1.8.194\"");
-  if (!versions.value.empty()) deviation.versions = read_versions(versions, table.report());
+  if (const auto versions = table.required_string("versions", "FROM..UNTIL, like \"1.4.0..1.8.194\"")) {
+    deviation.versions = read_versions(*versions, table.report());
+  }
   for (const TomlString& name : table.strings("experiments")) {
     deviation.experiments.push_back(name.value);
   }
@@ -36,8 +32,8 @@ Deviation read_deviation(TomlTable& table, const KnownKinds& kinds, UniqueNames&
                        deviation.id);
   }
   deviation.expectation = table.required_text("expectation", "the id of an [[expect]]");
-  if (!id.value.empty()) {
-    ids.add({fmt::format("{} of {}", id.value, deviation.expectation), id.position}, table.report());
+  if (!deviation.id.empty()) {
+    ids.add({fmt::format("{} of {}", deviation.id, deviation.expectation), table.value_position("id")}, table.report());
   }
   deviation.note = table.required_text("note", "a description of the deviation");
   if (auto instead = table.table("instead")) {

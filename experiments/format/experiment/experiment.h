@@ -83,6 +83,14 @@ struct Fault {
   [[nodiscard]] bool of_processes() const { return kind >= FaultKind::kProcesses; }
 };
 
+// Returns the selectors of a fault's sides, in order. A process fault has one side.
+[[nodiscard]] inline std::vector<const Selector*> selectors_of(const Fault& fault) {
+  std::vector<const Selector*> selectors{&fault.a};
+  if (!fault.of_processes() && !fault.inside) selectors.push_back(&fault.b);
+  for (const Selector& more : fault.more) selectors.push_back(&more);
+  return selectors;
+}
+
 struct Phase {
   std::string name;
   Expression lasts;  // in seconds; may use time limits derived from the systems' timeouts

@@ -144,7 +144,6 @@ class Checker {
 
   void check_selections() {
     for (const NamedSelector& entry : experiment_.select) {
-      selection_names_.push_back(entry.name);
       check_ambiguity(entry);
       const auto nodes = check_selector(entry.selector);
       named_[entry.name] = nodes.value_or(NodeSet{});
@@ -163,9 +162,9 @@ class Checker {
   }
 
   bool is_settled(const Selector& selector) const {
-    const auto names = selector.referenced_names();
-    return !selector.is_dynamic() &&
-           std::none_of(names.begin(), names.end(), [&](const std::string& name) { return unsettled_.contains(name); });
+    return !selector.is_dynamic() && std::ranges::none_of(selector.referenced_names(), [&](const std::string& name) {
+      return unsettled_.contains(name);
+    });
   }
 
   // A selector that uses `outside` (addresses in no zone) may match no node; the planner decides if that is valid.
@@ -229,11 +228,8 @@ class Checker {
   }
 
   void check_fault(const Fault& fault) {
-    std::vector<const Selector*> sides{&fault.a};
-    if (!fault.of_processes() && !fault.inside) sides.push_back(&fault.b);
-    for (const Selector& side : fault.more) sides.push_back(&side);
     std::vector<std::pair<const Selector*, NodeSet>> known;
-    for (const Selector* side : sides) {
+    for (const Selector* side : selectors_of(fault)) {
       auto nodes = check_selector(*side);
       if (nodes && is_settled(*side)) known.emplace_back(side, *std::move(nodes));
     }
@@ -244,8 +240,7 @@ class Checker {
   }
 
   void check_apart(const std::pair<const Selector*, NodeSet>& left, const std::pair<const Selector*, NodeSet>& right) {
-    const auto shared =
-        std::find_if(left.second.begin(), left.second.end(), [&](NodeId id) { return right.second.contains(id); });
+    const auto shared = std::ranges::find_if(left.second, [&](NodeId id) { return right.second.contains(id); });
     if (shared == left.second.end()) return;
     report_.add(right.first->position(), "'{}' and '{}' overlap: node '{}' is on both sides of the fault",
                 left.first->text(), right.first->text(), cluster_.nodes[*shared].name);
@@ -264,7 +259,7 @@ class Checker {
   }
 
   void check_expression(const Expression& expression) {
-    check_labels(expression, cluster_, selection_names_, report_);
+    check_labels(expression, cluster_, names_of(experiment_.select), report_);
     if (expression.empty()) return;
     for_each_node(expression.root(), [&](const ExprNode& node) {
       const auto* aggregate = std::get_if<AggregateExpr>(&node.value);
@@ -284,7 +279,6 @@ class Checker {
   const Cluster& cluster_;
   TomlReport& report_;
   LiveCluster leader_;
-  std::vector<std::string> selection_names_;
   std::map<std::string, NodeSet> named_;
   std::set<std::string> unsettled_;  // selections that depend on a leader or are invalid
 };

@@ -18,7 +18,7 @@ namespace {
 using Keys = std::vector<std::string>;
 
 struct FaultForm {
-  std::string kind;
+  std::string name;  // the value of the key `kind`
   FaultKind value;
   Keys keys;  // the allowed keys besides `kind`
   ProcessVerb verb = ProcessVerb::kKill;
@@ -90,11 +90,10 @@ class FaultReader {
 
  private:
   const FaultForm* read_kind() {
-    Keys kinds;
-    for (const FaultForm& form : fault_forms()) kinds.push_back(form.kind);
+    const Keys kinds = names_of(fault_forms());
     const auto kind = table_.required_string("kind", join_or(kinds));
     if (!kind || !check_choice(*kind, kinds, "kind of fault", report_)) return nullptr;
-    const auto form = std::ranges::find(fault_forms(), kind->value, &FaultForm::kind);
+    const auto form = std::ranges::find(fault_forms(), kind->value, &FaultForm::name);
     fault_.kind = form->value;
     fault_.verb = form->verb;
     return &*form;
@@ -109,10 +108,10 @@ class FaultReader {
         refused.push_back(key);
         Keys owners;
         for (const FaultForm& owner : fault_forms()) {
-          if (contains(owner.keys, key)) owners.push_back("'" + owner.kind + "'");
+          if (contains(owner.keys, key)) owners.push_back("'" + owner.name + "'");
         }
-        table_.refuse(key, "'{}' belongs to faults of kind {}; kind '{}' takes {}", key, join_or(owners), form.kind,
-                      fmt::format("{}", fmt::join(form.keys, ", ")));
+        table_.refuse(key, "'{}' belongs to faults of kind {}; kind '{}' takes {}", key, join_or(owners), form.name,
+                      fmt::join(form.keys, ", "));
       }
     }
   }
@@ -173,7 +172,7 @@ class FaultReader {
       report_.add(value->position,
                   "'{}' needs two or more selectors, like between = [\"isolated\", "
                   "\"!isolated\"]; this has {}",
-                  form.kind, list->size());
+                  form.name, list->size());
     }
   }
 
@@ -279,7 +278,7 @@ Fault read_fault(TomlTable& table, const std::set<std::string>& selections) {
 
 std::string_view kind_name(const Fault& fault) {
   for (const FaultForm& form : fault_forms()) {
-    if (form.value == fault.kind && form.verb == fault.verb) return form.kind;
+    if (form.value == fault.kind && form.verb == fault.verb) return form.name;
   }
   return "";
 }

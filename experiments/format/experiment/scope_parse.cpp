@@ -12,8 +12,6 @@ namespace zq {
 
 namespace {
 
-constexpr std::uint8_t kIcmp6 = 58;
-
 class ScopeReader {
  public:
   ScopeReader(TomlTable& table, std::size_t sides) : table_(table), report_(table.report()), sides_(sides) {}
@@ -22,12 +20,9 @@ class ScopeReader {
     read_protocol();
     if (const auto ports = table_.string("ports")) scope_.ports = read_ports(*ports);
     read_side_ports();
-    if (const auto network = table_.integer("network", {1, kMaxNetworks})) {
-      scope_.network = static_cast<std::uint8_t>(*network);
-    }
-    if (const auto size = table_.integer("larger_than", {kLeastSizeLimit, kGreatestSizeLimit})) {
-      scope_.larger_than = static_cast<std::uint16_t>(*size);
-    }
+    scope_.network = static_cast<std::uint8_t>(table_.integer("network", {1, kMaxNetworks}).value_or(0));
+    const auto size = table_.integer("larger_than", {kLeastSizeLimit, kGreatestSizeLimit});
+    scope_.larger_than = static_cast<std::uint16_t>(size.value_or(0));
     const std::size_t ranges = scope_.ports.size() + scope_.source_ports.size() + scope_.destination_ports.size();
     if (ranges > kMaxPortRanges) {
       report_.add(ports_position(), "the fault names {} ranges of ports; expected at most {}", ranges, kMaxPortRanges);
@@ -50,7 +45,7 @@ class ScopeReader {
       if (*number < 1 || *number > 255) {
         return report_.add(value->position, "'protocol' is {}; expected 1 to 255", *number);
       }
-      if (*number == kIcmp6) {
+      if (*number == IPPROTO_ICMPV6) {
         return report_.add(value->position, "'protocol' is 58; use \"icmp\", which matches both ICMP and ICMPv6");
       }
       scope_.protocol = static_cast<std::uint8_t>(*number);

@@ -53,7 +53,7 @@ class Resolver {
       case Kind::kRegion:
         return known(term, "region", cluster_.regions, [&](const Node& node) { return node.region == term.name; });
       case Kind::kRole:
-        return known(term, "node with the role", role_names(),
+        return known(term, "node with the role", cluster_.roles(),
                      [&](const Node& node) { return node.has_role(term.name); });
       case Kind::kNode:
         return known(term, "node", names_of(cluster_.nodes), [&](const Node& node) { return node.name == term.name; });
@@ -151,12 +151,6 @@ class Resolver {
                      nearest_hint(term.name, names, "it has"));
     }
     return nodes_where(predicate);
-  }
-
-  std::vector<std::string> role_names() const {
-    std::set<std::string> names;
-    for (const Node& node : cluster_.nodes) names.insert(node.roles.begin(), node.roles.end());
-    return {names.begin(), names.end()};
   }
 
   Result<NodeSet> selection(const Term& term) const {

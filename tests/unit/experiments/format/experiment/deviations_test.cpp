@@ -7,6 +7,7 @@
 #include <regex>
 
 #include "controller/systems/files.h"
+#include "controller/systems/registry.h"
 
 namespace zq {
 namespace {
@@ -21,7 +22,7 @@ TEST(Deviations, VersionsAreComparedNumberByNumber) {
       "[[deviation]]\nid = \"B\"\nsystem = \"swarm\"\nversions = \"17.06..\"\n"
       "experiments = [\"x\"]\nexpectation = \"e\"\nnote = \"n\"\n"
       "instead = { always = \"sum(app.answers) > replicas\" }\n",
-      "d.toml");
+      "d.toml", known_kinds());
   ASSERT_TRUE(deviations) << deviations.error().message;
   const AffectedVersions& range = deviations->front().versions;
   for (const char* inside : {"1.4", "1.4.0", "1.8.193", "1.7.216", "1.8.2-SNAPSHOT"}) {
@@ -42,7 +43,7 @@ std::string deviation(const std::string& id, const std::string& expectation, con
 }
 
 TEST(Deviations, AFixCanComeInSeveralLinesOfReleases) {
-  const auto deviations = parse_deviations(deviation("A", "e", "..1.4.9, 1.5.0..1.5.2"), "d.toml");
+  const auto deviations = parse_deviations(deviation("A", "e", "..1.4.9, 1.5.0..1.5.2"), "d.toml", known_kinds());
   ASSERT_TRUE(deviations) << deviations.error().message;
   const AffectedVersions& versions = deviations->front().versions;
   for (const char* inside : {"1.3", "1.4.8", "1.5.0", "1.5.1"}) {
@@ -55,8 +56,8 @@ TEST(Deviations, AFixCanComeInSeveralLinesOfReleases) {
 
 TEST(Deviations, OneBugCanRefuteSeveralExpectationsAndEachOnce) {
   const std::string first = deviation("A", "e", "1..2");
-  EXPECT_TRUE(parse_deviations(first + deviation("A", "f", "1..2"), "d.toml"));
-  const auto twice = parse_deviations(first + deviation("A", "e", "2..3"), "d.toml");
+  EXPECT_TRUE(parse_deviations(first + deviation("A", "f", "1..2"), "d.toml", known_kinds()));
+  const auto twice = parse_deviations(first + deviation("A", "e", "2..3"), "d.toml", known_kinds());
   ASSERT_FALSE(twice);
   EXPECT_THAT(twice.error().message, HasSubstr("duplicate deviation 'A of e'; the first is on line 2"));
 }
@@ -80,7 +81,8 @@ TEST(Deviations, BadInputIsNamedWithItsPlace) {
            Case{"instead = { always = \"sum(app.answer) > 1\" }", "there is no signal 'app.answer'"},
            Case{"sytem = \"swarm\"", "'sytem'"},
        }) {
-    const auto refused = parse_deviations(std::string("[[deviation]]\n") + test_case.text + "\n", "d.toml");
+    const auto refused =
+        parse_deviations(std::string("[[deviation]]\n") + test_case.text + "\n", "d.toml", known_kinds());
     ASSERT_FALSE(refused) << test_case.text;
     EXPECT_EQ(refused.error().code, ErrorCode::kInput);
     EXPECT_THAT(refused.error().message, HasSubstr("d.toml:"));
