@@ -91,10 +91,10 @@ class MajoritySearch {
 };
 
 bool has_majority(const std::vector<NodeId>& voters, const NodeSet& down, Nanos at, const FaultDemands& demands,
-                  const std::vector<GroupId>& group_of) {
+                  const Plan& plan) {
   std::map<GroupId, std::size_t> alive;
   for (const NodeId voter : voters) {
-    if (!down.contains(voter)) ++alive[group_of[voter]];
+    if (!down.contains(voter)) ++alive[plan.schedules[voter].group];
   }
   std::vector<VoterGroup> candidates;
   candidates.reserve(alive.size());
@@ -106,10 +106,10 @@ bool has_majority(const std::vector<NodeId>& voters, const NodeSet& down, Nanos 
   return search.found(candidates, 0);
 }
 
-}  // namespace
-
+// Returns whether, at some instant, no majority of the voters is alive and connected in both directions. Returns false
+// without voters. The system's ports are unknown here, so blocking any TCP or UDP port counts as a partition.
 bool loses_quorum(const SystemSpec& system, const std::vector<NodeId>& voters, const Plan& plan,
-                  const FaultDemands& demands, const std::vector<GroupId>& group_of) {
+                  const FaultDemands& demands) {
   if (voters.empty()) return false;
   // A quorum can be lost only at an instant when a phase or a fault begins.
   std::set<Nanos> instants;
@@ -119,11 +119,13 @@ bool loses_quorum(const SystemSpec& system, const std::vector<NodeId>& voters, c
     for (const FaultDemand& demand : list) instants.insert(demand.window.from);
   }
   return std::ranges::any_of(
-      instants, [&](Nanos at) { return !has_majority(voters, dead_nodes(plan, system, at), at, demands, group_of); });
+      instants, [&](Nanos at) { return !has_majority(voters, dead_nodes(plan, system, at), at, demands, plan); });
 }
 
+}  // namespace
+
 Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
-                                  const FaultDemands& demands, const std::vector<GroupId>& group_of) {
+                                  const FaultDemands& demands) {
   BlastRadius blast;
   blast.zones_cut = zones_cut(input.cluster, faults);
 
@@ -135,18 +137,18 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, cons
     blast.pairs_impaired += plan.groups[pair.first].size() * (pair.first == pair.second ? receivers - 1 : receivers);
   }
   for (const ProcessStep& step : plan.processes) {
-    for (const NodeId node : step.nodes) impaired[group_of[node]] = true;
+    for (const NodeId node : step.nodes) impaired[plan.schedules[node].group] = true;
   }
-  for (NodeId node = 0; node < group_of.size(); ++node) {
-    if (impaired[group_of[node]]) blast.nodes_impaired.push_back(node);
+  for (NodeId node = 0; node < plan.schedules.size(); ++node) {
+    if (impaired[plan.schedules[node].group]) blast.nodes_impaired.push_back(node);
   }
-  if (!group_of.empty()) blast.pairs_total = group_of.size() * (group_of.size() - 1);
+  if (!plan.schedules.empty()) blast.pairs_total = plan.schedules.size() * (plan.schedules.size() - 1);
 
   NodeSet known_voters;
   for (const SystemSpec& system : input.cluster.systems) {
     ZQ_TRY(const NodeSet voters, voters_of(input.cluster, system));
     known_voters.insert(voters.begin(), voters.end());
-    if (loses_quorum(system, {voters.begin(), voters.end()}, plan, demands, group_of)) {
+    if (loses_quorum(system, {voters.begin(), voters.end()}, plan, demands)) {
       blast.quorum_at_risk.push_back(system.name);
     }
   }
@@ -155,7 +157,7 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, cons
   for (NodeId node = 0; node < input.cluster.nodes.size(); ++node) {
     if (input.cluster.nodes[node].has_role("master")) masters.push_back(node);
   }
-  if (!std::ranges::includes(known_voters, masters) && loses_quorum(SystemSpec{}, masters, plan, demands, group_of)) {
+  if (!std::ranges::includes(known_voters, masters) && loses_quorum(SystemSpec{}, masters, plan, demands)) {
     blast.quorum_at_risk.emplace_back("role:master");
   }
   return blast;

@@ -35,11 +35,10 @@ std::optional<Nanos> first_fault(const FaultDemands& demands, GroupId left, Grou
 
 }  // namespace
 
-Status plan_disconnection(const PlanInput& input, const FaultDemands& demands, const std::vector<GroupId>& group_of,
-                          Plan& plan) {
+Status plan_disconnection(const PlanInput& input, const FaultDemands& demands, Plan& plan) {
   if (!input.experiment.disconnects_agents) return {};
   plan.cuts_control = input.controller.has_value();
-  const GroupId own = input.controller ? group_of[*input.controller] : whole_side(input.cluster, plan);
+  const GroupId own = input.controller ? plan.schedules[*input.controller].group : whole_side(input.cluster, plan);
   std::optional<Nanos> first;
   for (GroupId group = 0; group < plan.groups.size(); ++group) {
     // If the controller runs on a node, a fault inside that node's group disconnects the group's other nodes too.

@@ -11,7 +11,6 @@ namespace zq {
 // Fills in Plan::disconnected; needs the plan's groups, phases and blast radius. A controller that is not on a node
 // counts as part of the unaffected side. Any network fault between a node and the controller disconnects the node,
 // since it may drop heartbeats. Fails with kInput if a phase needs to query a leader while nodes are disconnected.
-Status plan_disconnection(const PlanInput& input, const FaultDemands& demands, const std::vector<GroupId>& group_of,
-                          Plan& plan);
+Status plan_disconnection(const PlanInput& input, const FaultDemands& demands, Plan& plan);
 
 }  // namespace zq

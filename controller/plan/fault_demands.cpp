@@ -14,8 +14,7 @@ namespace {
 
 class Collector {
  public:
-  Collector(const Cluster& cluster, Plan& plan, const std::vector<GroupId>& group_of)
-      : cluster_(cluster), plan_(plan), group_of_(group_of) {}
+  Collector(const Cluster& cluster, Plan& plan) : cluster_(cluster), plan_(plan) {}
 
   Status add(const ResolvedFault& fault) {
     if (fault.fault->kind == FaultKind::kZoneDown) return add_zone_down(fault);
@@ -51,16 +50,13 @@ class Collector {
 
   [[nodiscard]] Side side_of(const NodeSet& nodes, const std::set<GroupId>& externals) const {
     Side side{.groups = externals, .members = nodes.size() + externals.size()};
-    for (const NodeId node : nodes) side.groups.insert(group_of_[node]);
+    for (const NodeId node : nodes) side.groups.insert(plan_.schedules[node].group);
     return side;
-  }
-  [[nodiscard]] bool has_agent(GroupId group) const {
-    return !plan_.is_external(group) && cluster_.nodes[plan_.groups[group].front()].has_agent();
   }
   // No filter sees packets between an external group and another group without an agent, or those of a node to
   // itself.
   [[nodiscard]] bool is_out_of_reach(GroupId from, GroupId to) const {
-    if (plan_.is_external(std::max(from, to))) return !has_agent(from) && !has_agent(to);
+    if (plan_.is_external(std::max(from, to))) return !plan_.has_agent(from) && !plan_.has_agent(to);
     return from == to && plan_.groups[from].size() == 1;
   }
 
@@ -141,7 +137,7 @@ class Collector {
   // Returns one node's share of a side's total rate towards the other group, or from it if the senders have no agent.
   // The shares are proportional to the number of nodes, so they add up to the total.
   [[nodiscard]] Result<std::uint64_t> share_of(const Fault& fault, GroupId from, GroupId to, std::size_t pairs) const {
-    const GroupId peer = has_agent(from) ? to : from;
+    const GroupId peer = plan_.has_agent(from) ? to : from;
     const std::size_t nodes = plan_.is_external(peer) ? 1 : plan_.groups[peer].size();
     const double share =
         static_cast<double>(fault.cross_section_bps) * static_cast<double>(nodes) / static_cast<double>(pairs);
@@ -156,7 +152,7 @@ class Collector {
   }
 
   [[nodiscard]] Status check_agents(const Fault& fault, GroupId from, GroupId to) const {
-    if (has_agent(from) || has_agent(to)) return {};
+    if (plan_.has_agent(from) || plan_.has_agent(to)) return {};
     return fail(RefusalCode::kFaultNotEnforceable,
                 "{}: cannot inject the fault: neither {} nor {} has an agent; install one on either "
                 "side, or remove them from the fault",
@@ -165,16 +161,14 @@ class Collector {
 
   const Cluster& cluster_;
   Plan& plan_;
-  const std::vector<GroupId>& group_of_;
   FaultDemands demands_;
   bool is_enforced_ = false;  // some packet filter enforces the fault being added
 };
 
 }  // namespace
 
-Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan,
-                                     const std::vector<GroupId>& group_of) {
-  Collector collector(cluster, plan, group_of);
+Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan) {
+  Collector collector(cluster, plan);
   for (const ResolvedFault& fault : faults) ZQ_RETURN_IF_ERROR(collector.add(fault));
   return collector.take();
 }

@@ -25,8 +25,7 @@ using FaultDemands = std::map<std::pair<GroupId, GroupId>, std::vector<FaultDema
 
 // Collects the demands of all faults and fills in Plan::bypassable; needs the plan's groups and externals. Fails like
 // place_externals(), and with kInput if neither group of a pair has an agent or a node's share of a rate is too low.
-Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan,
-                                     const std::vector<GroupId>& group_of);
+Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan);
 
 // Returns whether connections between the groups can break at that instant, because a fault drops, rejects or loses all
 // packets of some port. A flapping fault counts as always active.

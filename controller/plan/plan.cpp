@@ -66,9 +66,9 @@ void note_targets(const Experiment& experiment, const std::vector<PhaseTargets>&
   }
 }
 
-// Fills in Plan::schedules and Plan::impairments; needs the plan's groups. Drops and rejects are enforced at both ends.
-// Impairments are enforced at the sender's egress, or at the receiver's ingress if the sender has no agent or the
-// packet is multicast or broadcast.
+// Completes Plan::schedules and fills in Plan::impairments; needs the plan's groups. Drops and rejects are enforced at
+// both ends. Impairments are enforced at the sender's egress, or at the receiver's ingress if the sender has no agent
+// or the packet is multicast or broadcast.
 class ScheduleMaker {
  public:
   ScheduleMaker(const PlanInput& input, Plan& plan)
@@ -84,15 +84,15 @@ class ScheduleMaker {
                   path_, name_group(cluster_, plan_, from, 3), name_group(cluster_, plan_, to, 3), all.size(),
                   kMaxSegments);
     }
-    const bool at_sender = has_agent(from);
+    const bool at_sender = plan_.has_agent(from);
     if (at_sender) add_entry(from, {Direction::kEgress, to, all});
-    if (has_agent(to)) {
+    if (plan_.has_agent(to)) {
       add_entry(to, {Direction::kIngress, from, at_sender ? segments_at_receiver(all) : all});
     }
     return {};
   }
 
-  Status finish(const std::vector<GroupId>& group_of) {
+  Status finish() {
     plan_.impairments = table_.take();
     for (GroupId group = 0; group < entries_.size(); ++group) {
       std::ranges::sort(entries_[group], {},
@@ -100,22 +100,14 @@ class ScheduleMaker {
       ZQ_RETURN_IF_ERROR(check_queues(group));
     }
     std::vector<std::vector<NodeId>> targets = choose_path_targets(cluster_, plan_.groups);
-    plan_.schedules.reserve(group_of.size());
-    for (NodeId node = 0; node < group_of.size(); ++node) {
-      plan_.schedules.push_back({.node = node,
-                                 .group = group_of[node],
-                                 .entries = entries_[group_of[node]],
-                                 .path_targets = std::move(targets[node]),
-                                 .has_agent = cluster_.nodes[node].has_agent()});
+    for (NodeSchedule& schedule : plan_.schedules) {
+      schedule.entries = entries_[schedule.group];
+      schedule.path_targets = std::move(targets[schedule.node]);
     }
     return {};
   }
 
  private:
-  [[nodiscard]] bool has_agent(GroupId group) const {
-    return !plan_.is_external(group) && cluster_.nodes[plan_.groups[group].front()].has_agent();
-  }
-
   void add_entry(GroupId group, ScheduleEntry entry) {
     if (!entry.segments.empty()) entries_[group].push_back(std::move(entry));
   }
@@ -180,21 +172,26 @@ Result<Plan> make_plan(const PlanInput& input) {
   for (NodeId node = 0; node < group_of.size(); ++node) {
     if (group_of[node] == plan.groups.size()) plan.groups.emplace_back();
     plan.groups[group_of[node]].push_back(node);
+    plan.schedules.push_back({.node = node,
+                              .group = group_of[node],
+                              .entries = {},
+                              .path_targets = {},
+                              .has_agent = input.cluster.nodes[node].has_agent()});
   }
   const Attribution reported = attribute_containers(input.cluster, input.inventories);
   ZQ_RETURN_IF_ERROR(check_claims(input.cluster, reported));
   add_external_groups(input.cluster, faults, plan);
   ZQ_TRY(plan.address_map, make_address_map(input.cluster, group_of, reported, external_addresses(plan)));
 
-  ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan, group_of));
-  ZQ_TRY(plan.blast, measure_blast(input, plan, faults, demands, group_of));
+  ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan));
+  ZQ_TRY(plan.blast, measure_blast(input, plan, faults, demands));
   ZQ_RETURN_IF_ERROR(check_limits(input, plan.blast));
-  ZQ_RETURN_IF_ERROR(plan_disconnection(input, demands, group_of, plan));
+  ZQ_RETURN_IF_ERROR(plan_disconnection(input, demands, plan));
   ScheduleMaker maker(input, plan);
   for (const auto& [pair, list] : demands) {
     ZQ_RETURN_IF_ERROR(maker.add_boundary(pair.first, pair.second, list));
   }
-  ZQ_RETURN_IF_ERROR(maker.finish(group_of));
+  ZQ_RETURN_IF_ERROR(maker.finish());
   settle_multicast(input, plan);
   ZQ_RETURN_IF_ERROR(check_capabilities(input, plan));
   for (NodeId node = 0; node < input.capabilities.size(); ++node) {
