@@ -108,7 +108,7 @@ class Planner {
 unsigned subnet_length(const IpAddress& address) { return address.is_v4() ? 24 : 64; }
 
 const Subnet* ZoneAddresses::subnet(std::uint8_t network, bool v4) const {
-  const auto found = std::find_if(subnets.begin(), subnets.end(), [&](const Subnet& candidate) {
+  const auto found = std::ranges::find_if(subnets, [&](const Subnet& candidate) {
     return candidate.network == network && candidate.address.is_v4() == v4;
   });
   return found == subnets.end() ? nullptr : &*found;

@@ -15,26 +15,6 @@ std::string at(const Position& position) { return position.line == 0 ? std::stri
 
 }  // namespace
 
-std::string Layout::run_dir() const { return std::string(kRunRoot) + "/" + cluster; }
-std::string Layout::state_file() const { return run_dir() + "/state.json"; }
-std::string Layout::hosts_file() const { return run_dir() + "/.hosts"; }
-std::string Layout::data_dir() const { return std::string(kDataRoot) + "/" + cluster; }
-std::string Layout::node_dir(const std::string& node) const { return run_dir() + "/" + node; }
-std::string Layout::node_data_dir(const std::string& node) const { return data_dir() + "/" + node; }
-std::string Layout::steps_dir() const { return run_dir() + "/.steps"; }
-
-std::string Layout::core_netns() const { return "zq-" + cluster + "-" + kCoreNode; }
-std::string Layout::zone_netns(const std::string& zone) const { return "zq-" + cluster + "-zone-" + zone; }
-std::string Layout::node_netns(const std::string& node) const { return "zq-" + cluster + "-" + node; }
-
-std::string Layout::cgroup() const { return std::string(kCgroupRoot) + "/" + cluster; }
-std::string Layout::nodes_cgroup() const { return cgroup() + "/nodes"; }
-std::string Layout::node_cgroup(const std::string& node) const { return nodes_cgroup() + "/" + node; }
-std::string Layout::agent_cgroup(const std::string& node) const { return cgroup() + "/agents/" + node; }
-std::string Layout::core_cgroup() const { return cgroup() + "/core"; }
-std::string Layout::steps_cgroup() const { return cgroup() + "/steps"; }
-std::string Layout::exec_cgroup() const { return cgroup() + "/exec"; }
-
 Status check_name(const std::string& what, const std::string& name, const Position& position) {
   const bool good = !name.empty() && name.size() <= kMaxName && std::ranges::all_of(name, is_name_character) &&
                     name.front() != '.' && name.front() != '-';

@@ -18,31 +18,31 @@ inline constexpr const char* kCoreNode = "core";
 struct Layout {
   std::string cluster;
 
-  [[nodiscard]] std::string run_dir() const;
-  [[nodiscard]] std::string state_file() const;
+  [[nodiscard]] std::string run_dir() const { return std::string(kRunRoot) + "/" + cluster; }
+  [[nodiscard]] std::string state_file() const { return run_dir() + "/state.json"; }
   // Returns the file that processes on the nodes see as /etc/hosts.
-  [[nodiscard]] std::string hosts_file() const;
-  [[nodiscard]] std::string data_dir() const;
+  [[nodiscard]] std::string hosts_file() const { return run_dir() + "/.hosts"; }
+  [[nodiscard]] std::string data_dir() const { return std::string(kDataRoot) + "/" + cluster; }
   [[nodiscard]] std::string shared_dir() const { return data_dir() + "/.shared"; }
-  [[nodiscard]] std::string node_dir(const std::string& node) const;
-  [[nodiscard]] std::string node_data_dir(const std::string& node) const;
+  [[nodiscard]] std::string node_dir(const std::string& node) const { return run_dir() + "/" + node; }
+  [[nodiscard]] std::string node_data_dir(const std::string& node) const { return data_dir() + "/" + node; }
   // Returns the directory for the output of the recipe's steps.
-  [[nodiscard]] std::string steps_dir() const;
+  [[nodiscard]] std::string steps_dir() const { return run_dir() + "/.steps"; }
 
   // These return the names of the testbed's network namespaces, as listed in /run/netns.
-  [[nodiscard]] std::string core_netns() const;
-  [[nodiscard]] std::string zone_netns(const std::string& zone) const;
-  [[nodiscard]] std::string node_netns(const std::string& node) const;
+  [[nodiscard]] std::string core_netns() const { return "zq-" + cluster + "-" + kCoreNode; }
+  [[nodiscard]] std::string zone_netns(const std::string& zone) const { return "zq-" + cluster + "-zone-" + zone; }
+  [[nodiscard]] std::string node_netns(const std::string& node) const { return "zq-" + cluster + "-" + node; }
 
   // These return paths below the root of a cgroup hierarchy, without a leading slash. A node's recipe processes are
   // below nodes_cgroup() and its agent is not, so killing a node does not kill its agent.
-  [[nodiscard]] std::string cgroup() const;
-  [[nodiscard]] std::string nodes_cgroup() const;
-  [[nodiscard]] std::string node_cgroup(const std::string& node) const;
-  [[nodiscard]] std::string agent_cgroup(const std::string& node) const;
-  [[nodiscard]] std::string core_cgroup() const;
-  [[nodiscard]] std::string steps_cgroup() const;
-  [[nodiscard]] std::string exec_cgroup() const;
+  [[nodiscard]] std::string cgroup() const { return std::string(kCgroupRoot) + "/" + cluster; }
+  [[nodiscard]] std::string nodes_cgroup() const { return cgroup() + "/nodes"; }
+  [[nodiscard]] std::string node_cgroup(const std::string& node) const { return nodes_cgroup() + "/" + node; }
+  [[nodiscard]] std::string agent_cgroup(const std::string& node) const { return cgroup() + "/agents/" + node; }
+  [[nodiscard]] std::string core_cgroup() const { return cgroup() + "/core"; }
+  [[nodiscard]] std::string steps_cgroup() const { return cgroup() + "/steps"; }
+  [[nodiscard]] std::string exec_cgroup() const { return cgroup() + "/exec"; }
 };
 
 // Returns kInput if the name cannot be used in paths, namespace names, host names and cgroups.

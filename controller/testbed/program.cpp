@@ -16,8 +16,7 @@ namespace {
 Result<std::vector<std::string>> expand_all(const std::vector<TemplateText>& texts, const TemplateContext& context) {
   std::vector<std::string> out;
   for (const TemplateText& text : texts) {
-    ZQ_TRY(std::string value, expand(text, context));
-    out.push_back(std::move(value));
+    ZQ_TRY(out.emplace_back(), expand(text, context));
   }
   return out;
 }
@@ -116,15 +115,13 @@ Result<std::vector<Launch>> plan_launches(const Recipe& recipe, const TemplateCo
   std::vector<Launch> launches;
   for (const ProcessRecipe& process : recipe.processes) {
     if (process.on_core) {
-      ZQ_TRY(Launch launch, plan_launch(process, kCoreNode, context));
-      launches.push_back(std::move(launch));
+      ZQ_TRY(launches.emplace_back(), plan_launch(process, kCoreNode, context));
       continue;
     }
     ZQ_TRY(const NodeSet nodes, process.on.resolve(*context.cluster, {}, nullptr));
     for (const NodeId id : nodes) {
       const Node& node = context.cluster->nodes[id];
-      ZQ_TRY(Launch launch, plan_launch(process, node.name, context.for_node(node)));
-      launches.push_back(std::move(launch));
+      ZQ_TRY(launches.emplace_back(), plan_launch(process, node.name, context.for_node(node)));
     }
   }
   return launches;

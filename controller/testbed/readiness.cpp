@@ -17,10 +17,6 @@ namespace {
 constexpr auto kAttempt = std::chrono::seconds(1);
 constexpr auto kPause = std::chrono::milliseconds(50);
 
-tl::unexpected<Error> not_ready(std::string message) {
-  return tl::unexpected(Error{ErrorCode::kUnavailable, std::move(message)});
-}
-
 // Parses "10.66.1.1:2379" or "[fd66::1]:2379" into the host and port of a probe.
 template <class Probe>
 Status read_endpoint(std::string_view target, Probe& probe) {
@@ -62,9 +58,9 @@ Result<zonequake::Probe> network_probe(const ReadyCheck& check) {
 // Runs the probe with the agent's probe code and returns the response body.
 Result<std::string> query(const zonequake::Probe& probe, MonoTime deadline) {
   ProbeResult result = attempt_until(probe, deadline);
-  if (result.outcome != zonequake::Observation::ANSWER) return not_ready(result.error);
+  if (result.outcome != zonequake::Observation::ANSWER) return fail(ErrorCode::kUnavailable, "{}", result.error);
   if (probe.has_http() && result.status != 200) {
-    return not_ready(fmt::format("HTTP status {}", result.status));
+    return fail(ErrorCode::kUnavailable, "HTTP status {}", result.status);
   }
   return std::move(result.body);
 }
@@ -72,16 +68,11 @@ Result<std::string> query(const zonequake::Probe& probe, MonoTime deadline) {
 Result<std::string> run_command(const ReadyCheck& check, const Layout& layout) {
   const std::string output = layout.steps_dir() + "/probe.out";
   ZQ_RETURN_IF_ERROR(write_file(output, ""));
-  ZQ_TRY(const int code, run_program({check.target,
-                                      {"PATH=/usr/sbin:/usr/bin:/sbin:/bin"},
-                                      check.netns,
-                                      layout.steps_cgroup(),
-                                      layout.steps_dir(),
-                                      output,
-                                      output,
-                                      layout.hosts_file()},
-                                     kAttempt));
-  if (code != 0) return not_ready(fmt::format("the command's exit code is {}", code));
+  const std::vector<std::string> env{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"};
+  const SpawnRequest request{check.target,       env,    check.netns, layout.steps_cgroup(),
+                             layout.steps_dir(), output, output,      layout.hosts_file()};
+  ZQ_TRY(const int code, run_program(request, kAttempt));
+  if (code != 0) return fail(ErrorCode::kUnavailable, "the command's exit code is {}", code);
   return read_file(output);
 }
 
@@ -90,11 +81,11 @@ Result<std::string> attempt(const ReadyCheck& check, const Layout& layout) {
   if (check.kind == "command") return run_command(check, layout);
   if (check.kind == "file") {
     if (path_exists(target)) return std::string();
-    return not_ready(fmt::format("{} does not exist", target));
+    return fail(ErrorCode::kUnavailable, "{} does not exist", target);
   }
   if (check.kind == "unix") {
     ZQ_TRY(const auto listener, who_listens(target));
-    if (!listener || !listener->user) return not_ready("the socket accepts no connection");
+    if (!listener || !listener->user) return fail(ErrorCode::kUnavailable, "the socket accepts no connection");
     return std::string();
   }
   ZQ_TRY(const zonequake::Probe probe, network_probe(check));
@@ -106,7 +97,7 @@ Status probe(const ReadyCheck& check, const Layout& layout) {
   const auto work = [&]() -> Status {
     ZQ_TRY(const std::string answer, attempt(check, layout));
     if (answer.find(check.contains) != std::string::npos) return {};
-    return not_ready(fmt::format("the answer does not contain '{}'", check.contains));
+    return fail(ErrorCode::kUnavailable, "the answer does not contain '{}'", check.contains);
   };
   if (check.netns.empty() || check.kind == "command") return work();
   ZQ_TRY(const UniqueFd netns, open_netns(check.netns));

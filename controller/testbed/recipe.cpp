@@ -33,7 +33,7 @@ class Reader {
     auto choices = root.table("choices");
     for (const auto& [key, usual] : root.scalars("parameters")) {
       const std::string& value = draft_.values.try_emplace(key, usual).first->second;
-      if (!contains(draft_.declared, key)) draft_.declared.push_back(key);
+      add_once(draft_.declared, key);
       if (!choices) continue;
       std::vector<std::string> allowed;
       for (const TomlString& choice : choices->strings(key)) allowed.push_back(choice.value);
@@ -47,14 +47,17 @@ class Reader {
   void read(TomlTable& root) {
     Recipe& recipe = draft_.recipe;
     if (const auto why = root.string("needs_ipv4")) recipe.needs_ipv4 = why->value;
-    for (const auto& [file, package] : pairs(root, "needs", "")) {
+    for (const auto& [file, package] : root.scalars("needs")) {
       recipe.needs.emplace_back(file, package);
       const std::string usual = file.substr(file.rfind('|') + 1);
       if (usual.starts_with('/') || usual.find('/') == std::string::npos) continue;
       report_.add(root.value_position("needs"), "[needs]: '{}' must start with '/', or be a program's name", file);
     }
     // Only net.* sysctls are per network namespace. Others would change the whole machine.
-    for (const auto& [name, value] : pairs(root, "sysctl", "net.")) {
+    for (const auto& [name, value] : root.scalars("sysctl")) {
+      if (!name.starts_with("net.")) {
+        report_.add(root.value_position("sysctl"), "[sysctl]: '{}' must start with 'net.'", name);
+      }
       recipe.sysctls.emplace_back(name, value);
       if (name.find('/') == std::string::npos) continue;
       report_.add(root.value_position("sysctl"), "'{}': write sysctls with dots", name);
@@ -252,18 +255,6 @@ class Reader {
     for (const auto& [name, value] : table.scalars(key)) {
       const Position& position = table.value_position(key);
       out.emplace_back(filled(TemplateText{name, position}), filled(TemplateText{value, position}));
-    }
-    return out;
-  }
-
-  std::vector<std::pair<std::string, std::string>> pairs(TomlTable& table, std::string_view key,
-                                                         std::string_view prefix) {
-    std::vector<std::pair<std::string, std::string>> out;
-    for (const auto& [name, value] : table.scalars(key)) {
-      if (!name.starts_with(prefix)) {
-        report_.add(table.value_position(key), "[{}]: '{}' must start with '{}'", key, name, prefix);
-      }
-      out.emplace_back(name, value);
     }
     return out;
   }

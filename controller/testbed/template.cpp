@@ -138,12 +138,9 @@ class Expander {
   }
 
   Result<std::string> variable(const std::string& name) const {
-    std::vector<std::string> known;
-    if (context_.vars != nullptr) {
-      if (context_.vars->contains(name)) return context_.vars->at(name);
-      for (const auto& [key, value] : *context_.vars) known.push_back(key);
-    }
-    return error("no earlier step captures '{}'{}", name, nearest_hint(name, known, "captured"));
+    if (context_.vars != nullptr && context_.vars->contains(name)) return context_.vars->at(name);
+    const std::string hint = context_.vars == nullptr ? "" : nearest_hint(name, names_of(*context_.vars), "captured");
+    return error("no earlier step captures '{}'{}", name, hint);
   }
 
   Result<std::string> plain(const Placeholder& placeholder) const {
