@@ -7,8 +7,8 @@
 #include <set>
 #include <span>
 
+#include "agent/base/prefix_map.h"
 #include "agent/toml/hint.h"
-#include "controller/plan/prefix_set.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -149,17 +149,14 @@ std::string describe_claim(const Cluster& cluster, const Attribution& reported, 
 
 Status check_claims(const Cluster& cluster, const Attribution& reported) {
   // The prefixes of two nodes never overlap, so the widest one around an address identifies its node.
-  const std::vector<OwnedPrefix> claims = list_claims(cluster);
-  std::vector<IpPrefix> claimed;
-  claimed.reserve(claims.size());
-  for (const OwnedPrefix& claim : claims) claimed.push_back(claim.prefix);
-  const PrefixSet widest(std::move(claimed));
+  PrefixMap<OwnedPrefix> widest;
+  for (const OwnedPrefix& claim : list_claims(cluster)) {
+    if (widest.find(claim.prefix.address()) == nullptr) widest.set(claim.prefix, claim);
+  }
   std::vector<std::string> wrong;
   for (const OwnedPrefix& held : list_held(cluster, reported)) {
-    const IpPrefix* const around = widest.find(held.prefix.address());
-    if (around == nullptr) continue;
-    const OwnedPrefix& claim = *std::ranges::lower_bound(claims, *around, {}, &OwnedPrefix::prefix);
-    if (claim.node != held.node) wrong.push_back(describe_claim(cluster, reported, claim, held));
+    const OwnedPrefix* const claim = widest.find(held.prefix.address());
+    if (claim != nullptr && claim->node != held.node) wrong.push_back(describe_claim(cluster, reported, *claim, held));
   }
   if (wrong.empty()) return {};
   return fail(RefusalCode::kAddressMisplaced,

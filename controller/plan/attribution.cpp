@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "agent/base/list.h"
-#include "controller/plan/prefix_set.h"
+#include "agent/base/prefix_map.h"
 
 namespace zq {
 namespace {
@@ -73,13 +73,13 @@ InnerNetworks find_inner_networks(const Inventories& reported) {
 }
 
 // Returns the listed prefixes of the nodes without an agent, for which the cluster file is the only source.
-PrefixSet find_silent(const Cluster& cluster) {
-  std::vector<IpPrefix> prefixes;
+PrefixMap<bool> find_silent(const Cluster& cluster) {
+  PrefixMap<bool> silent;
   for (const Node& node : cluster.nodes) {
     if (node.has_agent()) continue;
-    prefixes.insert(prefixes.end(), node.addresses.begin(), node.addresses.end());
+    for (const IpPrefix& prefix : node.addresses) silent.set(prefix, true);
   }
-  return PrefixSet(std::move(prefixes));
+  return silent;
 }
 
 // Finds the containers that are themselves nodes of the cluster, or run on another node.
@@ -190,7 +190,7 @@ Attribution attribute_containers(const Cluster& cluster, const Inventories& repo
       std::ranges::all_of(reported, [](const auto& inventory) { return !inventory || is_settled(*inventory); });
   if (nothing) return result;
   const InnerNetworks networks = find_inner_networks(reported);
-  const PrefixSet silent = find_silent(cluster);
+  const PrefixMap<bool> silent = find_silent(cluster);
   const Hosts hosts(reported);
   std::set<IpPrefix> homes_left_out;
   for (NodeId node = 0; node < reported.size(); ++node) {

@@ -9,7 +9,7 @@
 
 namespace zq {
 
-// Computes the blast radius. The plan's groups, phases and processes must be filled in.
+// Computes the blast radius. The plan's groups, its nodes' schedules, its phases and processes must exist.
 Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
                                   const FaultDemands& demands);
 

@@ -287,7 +287,7 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
   const auto section = [&text](std::string_view title, const std::string& body) {
     if (!body.empty()) text += fmt::format("\n{}\n{}", title, body);
   };
-  if (!plan.processes.empty()) section("Process faults", describe_processes(plan, cluster));
+  section("Process faults", describe_processes(plan, cluster));
   section("Bulk traffic during the whole run", describe_bulk(cluster, experiment));
   section("Tasks launched during the whole run, on agents in the launching node's zone",
           describe_workloads(cluster, experiment, WorkloadKind::kLaunches));

@@ -27,8 +27,8 @@ std::vector<ExpectedWindow> windows_of(const Experiment& experiment, const Expec
     const Nanos until = (last == phases.end() ? phase : *last).until;
     ExpectedWindow window{phase.name, until - phase.from};
     for (const PlannedPhase& covered : phases) {
-      const auto written = std::ranges::find(experiment.phases, covered.name, &Phase::name);
-      if (covered.from < phase.from || covered.until > until || written == experiment.phases.end()) {
+      const Phase* const written = experiment.find_phase(covered.name);
+      if (covered.from < phase.from || covered.until > until || written == nullptr) {
         continue;
       }
       for (const Fault& fault : written->faults) {
@@ -53,8 +53,7 @@ Status check_tolerance(const Expectation& expectation, const ExpectedWindow& win
 
 // Rejects a [[signal]] that is checked too rarely to detect a failure within the phase or the fault.
 Status check_pace(const Expectation& expectation, const ExpectedWindow& window, const SignalSpec& signal) {
-  const bool is_used = !expectation.condition.empty() &&
-                       std::ranges::any_of(expectation.condition.signals(),
+  const bool is_used = std::ranges::any_of(expectation.condition.signals(),
                                            [&](const auto& name) { return own_signal(name) == signal.name; });
   const Nanos late = signal.every + signal.timeout;
   const Nanos excused = expectation.tolerate.of(window.lasts);
@@ -80,8 +79,7 @@ Status check_pace(const Expectation& expectation, const ExpectedWindow& window, 
 // Rejects an expectation on net.reachable if a fault is too short for it: it is 0 only after a second without probes.
 Status check_reachability(const Expectation& expectation, const ExpectedWindow& window) {
   constexpr Nanos kResolution = std::chrono::seconds(2);
-  if (window.shortest_fault >= kResolution || expectation.condition.empty() ||
-      !contains(expectation.condition.signals(), signals::kNetReachable)) {
+  if (window.shortest_fault >= kResolution || !contains(expectation.condition.signals(), signals::kNetReachable)) {
     return {};
   }
   return fail(RefusalCode::kNeverRefutable,

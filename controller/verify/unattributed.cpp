@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "agent/api/address_codec.h"
+#include "agent/base/prefix_map.h"
 #include "agent/toml/hint.h"
 #include "controller/plan/faults.h"
-#include "controller/plan/prefix_set.h"
 #include "controller/verify/path_matrix.h"
 
 namespace zq {
@@ -96,7 +96,10 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
                               tunnelled_.packets, some_places(tunnelled_.places))});
   }
   findings.merge(find_multicast(plan, cluster, plan.untreated));
-  const PrefixSet hidden_homes({left_out.begin(), left_out.end()});
+  PrefixMap<IpPrefix> hidden_homes;  // only the widest of nested networks, which sorts first
+  for (const IpPrefix& home : left_out) {
+    if (hidden_homes.find(home.address()) == nullptr) hidden_homes.set(home, home);
+  }
   std::map<IpPrefix, PacketTally> of_homes;
   for (const auto& [address, counted] : undeclared_peers_) {
     const IpPrefix* const home = hidden_homes.find(address);

@@ -4,7 +4,6 @@
 #include <gmock/gmock.h>
 
 #include "controller/plan/address_moves.h"
-#include "controller/plan/prefix_set.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
@@ -300,23 +299,6 @@ TEST(Attribution, UnusedNetworksAreNotReported) {
   EXPECT_THAT(nodes.left_out(), ElementsAre("172.17.0.0/16"));
   nodes.cluster.nodes[2].addresses.push_back(*IpPrefix::parse("172.17.0.0/16"));
   EXPECT_THAT(nodes.left_out(), IsEmpty()) << "the file says whose it is";
-}
-
-TEST(PrefixSet, FindsTheWidestAroundAnAddress) {
-  const auto prefix = [](const char* text) { return *IpPrefix::parse(text); };
-  const PrefixSet set(
-      {prefix("10.1.2.0/24"), prefix("10.1.0.0/16"), prefix("10.3.0.1"), prefix("::/0"), prefix("10.1.2.3")});
-  const auto found = [&](const char* address) {
-    const IpPrefix* const around = set.find(*IpAddress::parse(address));
-    return around == nullptr ? "" : around->to_string();
-  };
-  EXPECT_EQ(found("10.1.2.3"), "10.1.0.0/16");
-  EXPECT_EQ(found("10.1.255.255"), "10.1.0.0/16");
-  EXPECT_EQ(found("10.3.0.1"), "10.3.0.1");
-  EXPECT_EQ(found("10.3.0.2"), "");
-  EXPECT_EQ(found("10.0.255.255"), "");
-  EXPECT_EQ(found("fd66::1"), "::/0");
-  EXPECT_EQ(PrefixSet().find(*IpAddress::parse("10.1.2.3")), nullptr);
 }
 
 TEST(Attribution, AContainerThatIsANodeIsItsOwn) {
