@@ -6,7 +6,6 @@
 #include <span>
 
 #include "agent/base/list.h"
-#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "controller/systems/files.h"
 

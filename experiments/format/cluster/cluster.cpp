@@ -8,7 +8,6 @@
 #include "agent/base/list.h"
 #include "agent/base/scope.h"
 #include "agent/toml/hint.h"
-#include "agent/toml/toml_document.h"
 #include "experiments/format/cluster/cluster_parse.h"
 #include "experiments/format/inline_secrets.h"
 

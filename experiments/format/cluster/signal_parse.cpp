@@ -10,7 +10,6 @@
 #include "agent/base/url.h"
 #include "agent/os/names.h"
 #include "agent/toml/names.h"
-#include "agent/toml/value_reader.h"
 #include "experiments/format/cluster/cluster_parts.h"
 #include "experiments/format/expression/signal.h"
 #include "experiments/format/expression/toml_language.h"

@@ -1,8 +1,5 @@
 #include "experiments/format/experiment/deviations.h"
 
-#include <algorithm>
-#include <charconv>
-
 #include "agent/base/list.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_document.h"
