@@ -236,7 +236,7 @@ class ZooKeeperTarget : public WriteTarget {
   Status connect(MonoTime deadline) {
     if (handle_ && is_unrecoverable(handle_.get()) == ZINVALIDSTATE) handle_.reset();
     if (!handle_) {
-      session_.connected = false;  // needs no lock: without a handle there is no library thread
+      on_session(nullptr, ZOO_SESSION_EVENT, ZOO_CONNECTING_STATE, "", &session_);
       session_.is_watching = false;
       ++sessions_;
       zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
