@@ -126,12 +126,8 @@ class Stream {
 
 class BulkWorkload : public RunningWorkload {
  public:
-  BulkWorkload(const Stream::Way& way, unsigned streams) : way_(way), streams_(streams), thread_([this] { run(); }) {}
-
-  ~BulkWorkload() override {
-    stopping_ = true;
-    thread_.join();
-  }
+  BulkWorkload(const Stream::Way& way, unsigned streams)
+      : way_(way), streams_(streams), thread_(std::bind_front(&BulkWorkload::run, this)) {}
 
   std::string report() override {
     const MutexLock lock(mutex_);
@@ -148,12 +144,12 @@ class BulkWorkload : public RunningWorkload {
   }
 
  private:
-  void run() {
+  void run(const std::stop_token& stop) {
     std::vector<Stream> streams;
     streams.reserve(streams_);
     for (unsigned i = 0; i < streams_; ++i) streams.emplace_back(way_);
     std::vector<pollfd> waits;
-    while (!stopping_) {
+    while (!stop.stop_requested()) {
       MonoTime until = mono_now() + kSampleInterval;
       waits.clear();
       for (const Stream& stream : streams) {
@@ -187,7 +183,6 @@ class BulkWorkload : public RunningWorkload {
 
   const Stream::Way way_;
   const unsigned streams_;
-  std::atomic<bool> stopping_{false};
   MonoTime next_sample_{};  // used only by thread_
 
   Mutex mutex_;

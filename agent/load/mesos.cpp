@@ -102,13 +102,7 @@ class LaunchWorkload : public RunningWorkload {
       masters_.emplace_back(std::move(redirect));
     }
     for (const LaunchOptions::Agent& agent : options_.agents) agents_.emplace_back(agent.state);
-    thread_ = Thread([this] { run(); });
-  }
-
-  ~LaunchWorkload() override {
-    stopping_ = true;
-    http_.wake();
-    thread_.join();
+    thread_ = Thread(std::bind_front(&LaunchWorkload::run, this));
   }
 
   std::string report() override {
@@ -123,8 +117,9 @@ class LaunchWorkload : public RunningWorkload {
     bool launches = false;
   };
 
-  void run() {
-    while (!stopping_) {
+  void run(const std::stop_token& stop) {
+    const std::stop_callback wake(stop, [this] { http_.wake(); });
+    while (!stop.stop_requested()) {
       http_.perform();
       const MonoTime now = mono_now();
       try {
@@ -366,9 +361,8 @@ class LaunchWorkload : public RunningWorkload {
 
   const LaunchOptions options_;
   const std::string task_start_;  // unique prefix of task IDs
-  std::atomic<bool> stopping_{false};
 
-  // Only thread_ uses these members, except that the destructor wakes `http_`.
+  // Only thread_ uses these members, except that a stop request wakes `http_`.
   HttpClient http_{refuse_cloud_secrets};
   std::vector<PolledRequest> masters_, agents_;
   std::size_t polled_master_ = 0;  // index of the master being polled

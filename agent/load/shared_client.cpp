@@ -45,10 +45,7 @@ SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target,
         }
       }) {}
 
-SharedClient::~SharedClient() {
-  request_stop();
-  thread_.join();
-}
+SharedClient::~SharedClient() { request_stop(); }
 
 Status delete_shared_keys(ClientKind kind, WriteTarget& target) {
   if (kind == ClientKind::kWatches) return {};

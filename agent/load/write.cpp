@@ -93,10 +93,7 @@ class Workload : public RunningWorkload {
         stop_(std::move(stop)),
         thread_([this] { run(); }) {}
 
-  ~Workload() override {
-    stop_.request_stop();
-    thread_.join();
-  }
+  ~Workload() override { stop_.request_stop(); }
 
   void read_back() override {
     const MutexLock lock(mutex_);

@@ -69,9 +69,7 @@ class ProbeEngine::Impl {
         http_(std::move(rule)),
         no_workloads_(std::move(no_workloads)),
         end_of_workloads_(no_workloads_, [this] { http_.wake(); }),
-        thread_([this] { run(); }) {}
-
-  ~Impl() { stop(); }
+        thread_(std::bind_front(&Impl::run, this)) {}
 
   void set_probes(const zonequake::ProbeSet& set) {
     {
@@ -81,15 +79,7 @@ class ProbeEngine::Impl {
     http_.wake();
   }
 
-  void stop() {
-    const MutexLock once(stop_mutex_);
-    {
-      const MutexLock lock(mutex_);
-      stopping_ = true;
-    }
-    http_.wake();
-    if (thread_.joinable()) thread_.join();
-  }
+  void stop() { thread_ = {}; }
 
  private:
   struct Slot {
@@ -105,13 +95,15 @@ class ProbeEngine::Impl {
     std::string ended;  // why the workload ended; it is never restarted
   };
 
-  void run() {
+  void run(const std::stop_token& stopped) {
+    const std::stop_callback wake(stopped, [this] { http_.wake(); });
     // Block all signals here, because other threads of the agent handle them.
     sigset_t all;
     sigfillset(&all);
     pthread_sigmask(SIG_BLOCK, &all, nullptr);
     std::vector<DescriptorWait> waits;
-    while (take_orders()) {
+    while (!stopped.stop_requested()) {
+      take_orders();
       start_due();
       http_.perform();
       MonoTime wake_at = mono_now() + kLongWait;
@@ -160,12 +152,11 @@ class ProbeEngine::Impl {
     std::this_thread::sleep_for(std::min(kGatherTime, wake_at - now));
   }
 
-  // Applies the changes that other threads have requested. Returns false if the engine must stop.
-  bool take_orders() {
+  // Applies a new set of probes, and a request to end the workloads.
+  void take_orders() {
     std::optional<zonequake::ProbeSet> wanted;
     {
       const MutexLock lock(mutex_);
-      if (stopping_) return false;
       wanted.swap(wanted_);
     }
     if (wanted) take_probes(std::move(*wanted));
@@ -178,7 +169,6 @@ class ProbeEngine::Impl {
           "'zonequake halt'";
       slot.next = mono_now();
     }
-    return true;
   }
 
   void take_probes(zonequake::ProbeSet wanted) {
@@ -343,15 +333,13 @@ class ProbeEngine::Impl {
 
   Mutex mutex_;
   std::optional<zonequake::ProbeSet> wanted_ ZQ_GUARDED_BY(mutex_);
-  bool stopping_ ZQ_GUARDED_BY(mutex_) = false;
 
   // Only the probe engine's thread uses the following members.
   std::map<std::string, Slot> slots_;
   std::vector<std::unique_ptr<WorkloadProcess>> retired_;
   MonoTime busy_until_;  // each stream event moves it ahead
 
-  Mutex stop_mutex_;
-  Thread thread_ ZQ_GUARDED_BY(stop_mutex_);  // declared last, so that all other members exist when it starts
+  Thread thread_;  // declared last, so that all other members exist when it starts
 };
 
 ProbeEngine::ProbeEngine(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_workloads)
