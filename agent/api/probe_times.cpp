@@ -3,13 +3,10 @@
 #include <algorithm>
 
 namespace zq {
-namespace {
 
 Nanos probe_time(std::uint32_t milliseconds) {
   return std::chrono::milliseconds(milliseconds == 0 ? 1000U : milliseconds);
 }
-
-}  // namespace
 
 Nanos stale_after(const zonequake::Probe& probe) {
   return 3 * probe_time(probe.interval_ms()) + probe_time(probe.timeout_ms());

@@ -6,6 +6,9 @@
 
 namespace zq {
 
+// Converts a probe's interval or timeout. 0 selects the default of one second.
+[[nodiscard]] Nanos probe_time(std::uint32_t milliseconds);
+
 // Returns how long a probe's last result stays valid without a newer one: three intervals plus the timeout.
 [[nodiscard]] Nanos stale_after(const zonequake::Probe& probe);
 

@@ -89,8 +89,8 @@ class EtcdTarget : public WriteTarget {
   }
   bool has_cas() const override { return true; }
 
-  Result<std::unordered_map<std::string, std::string>> read(const std::string& start) override {
-    std::unordered_map<std::string, std::string> found;
+  Result<StoredValues> read(const std::string& start) override {
+    StoredValues found;
     std::string from = options_.prefix + start;
     const std::string until = to_base64(range_end(from));
     while (true) {

@@ -37,8 +37,7 @@ class PostgresTarget : public WriteTarget {
   Status put(const std::string& name, const std::string& value) override {
     deadline_ = mono_now() + options_.timeout;
     if (!primary_) {
-      ZQ_TRY(std::vector<PostgresConnection> servers, connect(/*all=*/false));
-      ZQ_RETURN_IF_ERROR(use(std::move(servers)));
+      ZQ_RETURN_IF_ERROR(use(/*all=*/false));
     }
     const auto written = query(fmt::format("INSERT INTO {} VALUES ($1, $2)", table_), {name, value});
     if (written) return {};
@@ -46,12 +45,12 @@ class PostgresTarget : public WriteTarget {
     return tl::unexpected<Error>(written.error());
   }
 
-  Result<std::unordered_map<std::string, std::string>> read(const std::string& start) override {
+  Result<StoredValues> read(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
     ZQ_RETURN_IF_ERROR(use_only_primary());
     ZQ_TRY(const Rows rows,
            query(fmt::format("SELECT name, value FROM {} WHERE starts_with(name, $1)", table_), {start}));
-    std::unordered_map<std::string, std::string> found;
+    StoredValues found;
     for (int row = 0; row < PQntuples(rows.get()); ++row)
       found[PQgetvalue(rows.get(), row, 0)] = PQgetvalue(rows.get(), row, 1);
     // Check the server's role again: a primary that was demoted during the read may have returned stale data.
@@ -71,8 +70,7 @@ class PostgresTarget : public WriteTarget {
 
   Result<std::set<std::string>> prefixes(const std::string& root) override {
     deadline_ = mono_now() + options_.timeout;
-    ZQ_TRY(std::vector<PostgresConnection> servers, connect(/*all=*/false));
-    ZQ_RETURN_IF_ERROR(choose(std::move(servers)));
+    ZQ_RETURN_IF_ERROR(choose(/*all=*/false));
     ZQ_TRY(const Rows rows, query("SELECT obj_description(oid, 'pg_class') FROM pg_class "
                                   "WHERE starts_with(relname, 'zonequake_') AND relkind = 'r'",
                                   {}));
@@ -144,8 +142,9 @@ class PostgresTarget : public WriteTarget {
     return connected;
   }
 
-  // Selects the server that accepts writes. Fails unless there is exactly one.
-  Status choose(std::vector<PostgresConnection> servers) {
+  // Calls connect(all) and selects the server that accepts writes. Fails unless there is exactly one.
+  Status choose(bool all) {
+    ZQ_TRY(std::vector<PostgresConnection> servers, connect(all));
     primary_.reset();
     if (std::ranges::count_if(servers, takes_writes) != 1)
       return fail(ErrorCode::kUnavailable, "expected exactly one PostgreSQL server that accepts writes");
@@ -156,14 +155,14 @@ class PostgresTarget : public WriteTarget {
   }
 
   // Selects the server that accepts writes, and creates the workload's table if it is missing.
-  Status use(std::vector<PostgresConnection> servers) {
-    ZQ_RETURN_IF_ERROR(choose(std::move(servers)));
+  Status use(bool all) {
+    ZQ_RETURN_IF_ERROR(choose(all));
     // A failover may have lost the table.
     ZQ_RETURN_IF_ERROR(
         query(fmt::format("CREATE TABLE IF NOT EXISTS {} (name text PRIMARY KEY, value text)", table_), {}));
     // Store the workload's key prefix as the table's SQL comment, so that prefixes() finds it, even in another process.
-    const std::unique_ptr<char, decltype(&PQfreemem)> comment(
-        PQescapeLiteral(primary_.get(), options_.prefix.data(), options_.prefix.size()), &PQfreemem);
+    const std::unique_ptr<char, FreedBy<PQfreemem>> comment(
+        PQescapeLiteral(primary_.get(), options_.prefix.data(), options_.prefix.size()));
     if (!comment) return broken();
     ZQ_RETURN_IF_ERROR(query(fmt::format("COMMENT ON TABLE {} IS {}", table_, comment.get()), {}));
     return {};
@@ -171,10 +170,7 @@ class PostgresTarget : public WriteTarget {
 
   // Requires every server to report its role. A partitioned primary holds values that will be discarded and must not
   // count as durable.
-  Status use_only_primary() {
-    ZQ_TRY(std::vector<PostgresConnection> servers, connect(/*all=*/true));
-    return use(std::move(servers));
-  }
+  Status use_only_primary() { return use(/*all=*/true); }
 
   Status wait_for_primary(short events) const {
     std::vector<pollfd> socket{{.fd = PQsocket(primary_.get()), .events = events, .revents = 0}};
@@ -221,9 +217,9 @@ class PostgresTarget : public WriteTarget {
 
 Result<std::unique_ptr<WriteTarget>> open_postgres(WriteTargetOptions options) {
   char* message = nullptr;
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> parsed(
-      PQconninfoParse(options.endpoint.c_str(), &message), &PQconninfoFree);
-  const std::unique_ptr<char, decltype(&PQfreemem)> error(message, &PQfreemem);
+  const std::unique_ptr<PQconninfoOption, FreedBy<PQconninfoFree>> parsed(
+      PQconninfoParse(options.endpoint.c_str(), &message));
+  const std::unique_ptr<char, FreedBy<PQfreemem>> error(message);
   Settings settings;
   std::vector<std::string> hosts;
   for (const PQconninfoOption* option = parsed.get(); option != nullptr && option->keyword != nullptr; ++option) {

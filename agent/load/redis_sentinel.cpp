@@ -47,10 +47,10 @@ class RedisTarget : public WriteTarget {
     return fail(ErrorCode::kUnavailable, "Redis: {}", text_of(reply->get()));
   }
 
-  Result<std::unordered_map<std::string, std::string>> read(const std::string& start) override {
+  Result<StoredValues> read(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
     ZQ_RETURN_IF_ERROR(connect_to_agreed_master());
-    std::unordered_map<std::string, std::string> found;
+    StoredValues found;
     ZQ_RETURN_IF_ERROR(for_all(start, "MGET", [&](const auto& arguments, const redisReply& values) {
       if (values.type != REDIS_REPLY_ARRAY || values.elements + 1 != arguments.size()) return false;
       for (std::size_t i = 0; i < values.elements; ++i) {

@@ -130,8 +130,8 @@ class ZooKeeperTarget : public WriteTarget {
     return {};
   }
 
-  Result<std::unordered_map<std::string, std::string>> read(const std::string& start) override {
-    std::unordered_map<std::string, std::string> found;
+  Result<StoredValues> read(const std::string& start) override {
+    StoredValues found;
     ZQ_TRY(const std::vector<std::string> names, list(start));
     const auto get = [this](const std::string& name, PendingRef* ref) {
       return zoo_aget(handle_.get(), path_of(name).c_str(), 0, on_data, ref);
@@ -310,10 +310,9 @@ class ZooKeeperTarget : public WriteTarget {
 
   // Returns an empty list if the znode does not exist.
   Result<std::vector<std::string>> children(const std::string& path) {
-    ZQ_TRY(ZookeeperReply listed,
-           call([&](PendingRef* ref) { return zoo_aget_children(handle_.get(), path.c_str(), 0, on_children, ref); }));
-    if (listed.code == ZNONODE) return std::vector<std::string>();
-    if (listed.code != ZOK) return fail_code(listed.code);
+    ZQ_TRY(ZookeeperReply listed, call_on_key([&](PendingRef* ref) {
+             return zoo_aget_children(handle_.get(), path.c_str(), 0, on_children, ref);
+           }));
     return std::move(listed.children);
   }
 

@@ -91,10 +91,6 @@ std::unique_ptr<Attempt> start_attempt(const zonequake::Probe& probe, HttpClient
   }
 }
 
-ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline) {
-  return attempt_until(probe, deadline, PinnedNames());
-}
-
 ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline, const PinnedNames& names) {
   HttpClient client;
   client.set_names(names);

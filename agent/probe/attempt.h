@@ -10,11 +10,11 @@
 
 #include "agent.pb.h"
 #include "agent/base/time.h"
+#include "agent/os/names.h"
 
 namespace zq {
 
 class HttpClient;
-class PinnedNames;
 
 struct ProbeResult {
   zonequake::Observation::Outcome outcome = zonequake::Observation::FAILED;
@@ -69,8 +69,7 @@ std::unique_ptr<Attempt> start_known(ProbeResult result);
 std::unique_ptr<Attempt> start_attempt(const zonequake::Probe& probe, HttpClient& http);
 
 // Runs one attempt on the calling thread and blocks until it ends or the deadline passes.
-ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline);
-ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline, const PinnedNames& names);
+ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline, const PinnedNames& names = {});
 
 // Converts an errno of connect, send or recv to a result with the kernel's error text.
 ProbeResult result_of_errno(int error_number);

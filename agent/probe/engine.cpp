@@ -46,8 +46,6 @@ bool is_same_work(const zonequake::Probe& old, const zonequake::Probe& wanted) {
   return MessageDifferencer::Equals(reading, wanted);
 }
 
-Nanos or_default(std::uint32_t ms) { return std::chrono::milliseconds(ms == 0 ? 1000 : ms); }
-
 }  // namespace
 
 PinnedNames names_of(const zonequake::ProbeSet& set) {
@@ -114,7 +112,7 @@ class ProbeEngine::Impl {
           slot.workload->collect(waits);
         } else if (slot.attempt) {
           slot.attempt->collect(waits);
-          wake_at = std::min({wake_at, slot.started + or_default(slot.probe.timeout_ms()), slot.attempt->wake_at()});
+          wake_at = std::min({wake_at, slot.started + probe_time(slot.probe.timeout_ms()), slot.attempt->wake_at()});
         } else if (slot.stream) {
           wake_at = std::min(wake_at, slot.stream->wake_at());
           if (slot.stream->lives()) wake_at = std::min(wake_at, slot.alive_at);
@@ -211,7 +209,7 @@ class ProbeEngine::Impl {
       }
       // The interval runs from start to start. A late probe skips the missed attempts and returns to its original
       // phase, because results that drift apart would reach the controller in more and more messages.
-      const Nanos interval = slot.probe.has_workload() ? kReportInterval : or_default(slot.probe.interval_ms());
+      const Nanos interval = slot.probe.has_workload() ? kReportInterval : probe_time(slot.probe.interval_ms());
       slot.next += interval * ((now - slot.next) / interval + 1);
     }
   }
@@ -223,7 +221,7 @@ class ProbeEngine::Impl {
         slot.too_fast = !emit(slot, ProbeNews::kEvent, slot.started, mono_now(), failed_result(kTooFast));
       if (slot.too_fast) return;
       slot.alive_at = {};
-      slot.stream = std::make_unique<EventStream>(slot.probe.stream(), or_default(slot.probe.timeout_ms()), http_);
+      slot.stream = std::make_unique<EventStream>(slot.probe.stream(), probe_time(slot.probe.timeout_ms()), http_);
       return;
     }
     if (slot.probe.has_workload()) {
@@ -266,7 +264,7 @@ class ProbeEngine::Impl {
     if (slot.stream) go_on_stream(slot, now);
     if (!slot.attempt) return;
     std::optional<ProbeResult> result = slot.attempt->advance();
-    if (!result && now >= slot.started + or_default(slot.probe.timeout_ms())) result = slot.attempt->time_out();
+    if (!result && now >= slot.started + probe_time(slot.probe.timeout_ms())) result = slot.attempt->time_out();
     if (!result) return;
     result->addresses = slot.attempt->addresses();
     slot.attempt.reset();
@@ -289,7 +287,7 @@ class ProbeEngine::Impl {
 
   void go_on_stream(Slot& slot, MonoTime now) {
     const MonoTime opened = slot.stream->opened();
-    const Nanos interval = or_default(slot.probe.interval_ms());
+    const Nanos interval = probe_time(slot.probe.interval_ms());
     const auto close = [&](bool in_vain) {
       slot.stream.reset();
       slot.pause = in_vain ? std::min(std::max(2 * slot.pause, interval), kMaxStreamPause) : interval;

@@ -5,6 +5,7 @@
 #include "agent/base/url.h"
 #include "agent/probe/attempt.h"
 #include "agent/probe/http.h"
+#include "agent/probe/tcp.h"
 
 namespace zq {
 namespace {
@@ -21,10 +22,7 @@ std::unique_ptr<Attempt> query_instance(const zonequake::InstancesProbe::Instanc
   const HostPort target = split_host_port(instance.url().substr(kTcpScheme.size())).value_or(HostPort{});
   if (std::string why = http.forbids(http.names().addresses_of(target.host)); !why.empty())
     return start_known(failed_result(std::move(why)));
-  zonequake::TcpProbe connect;
-  connect.set_host(target.host);
-  connect.set_port(target.port);
-  return start_tcp(connect, http.names());
+  return std::make_unique<TcpExchange>(target.host, target.port, std::nullopt, http.names());
 }
 
 class InstancesAttempt : public Attempt {
