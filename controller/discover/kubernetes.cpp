@@ -105,7 +105,7 @@ class Drafter {
       agent = kNoAgent;
       noted_["have no agent; check the chart's nodeSelector and tolerations"].push_back(name);
     }
-    if (!has_condition(node, "Ready")) noted_["are not Ready"].push_back(name);
+    if (condition_of(node, "Ready") != "True") noted_["are not Ready"].push_back(name);
     const bool serves_api = contains(api_servers_, own);
     if (serves_api && api_port_ != kUsualApiPort)
       system_.source.endpoint = fmt::format("https://{{ip}}:{:g}", api_port_);

@@ -40,7 +40,7 @@ void save_release(const std::filesystem::path& file, const HelmRelease& release)
 
 HelmRelease saved_release(const std::string& text) {
   const json copy = parse_json(text);
-  HelmRelease release{json_string(copy, {"identity"}).value_or(""), {}};
+  HelmRelease release{text_at(copy, {"identity"}), {}};
   for (const json& agent : json_list(copy, {"agents"})) {
     auto fields = json_texts(agent, {});
     release.agents[fields["node"]] = {fields["path"], fields["trusted"]};
@@ -72,7 +72,7 @@ std::map<std::string, AgentPod> agent_pods(const json& pods) {
 }
 
 ControllerPod controller_pod(const json& pod) {
-  return {.node = json_string(pod, {"spec", "nodeName"}).value_or(""), .tolerates_node_loss = tolerates_node_loss(pod)};
+  return {.node = text_at(pod, {"spec", "nodeName"}), .tolerates_node_loss = tolerates_node_loss(pod)};
 }
 
 Result<HelmRelease> read_release(kubernetes::Client client, const std::string& name_space) {
@@ -102,7 +102,7 @@ Result<ControlPath> read_api_path(const kubernetes::Client& client) {
   for (const char* const label : {"k8s-app", "app"}) {
     ZQ_TRY(const json pods, client.list(fmt::format(
                                 "/api/v1/namespaces/kube-system/pods?labelSelector={}%3Dkonnectivity-agent", label)));
-    for (const json& pod : pods) path.relays.insert(json_string(pod, {"spec", "nodeName"}).value_or(""));
+    for (const json& pod : pods) path.relays.insert(text_at(pod, {"spec", "nodeName"}));
   }
   return path;
 }

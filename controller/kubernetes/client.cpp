@@ -54,7 +54,7 @@ Result<json> Client::list(const std::string& path) const {
            get(fmt::format("{}{}limit={}&continue={}", path, path.find('?') == std::string::npos ? '?' : '&', kPageSize,
                            percent_encoded(next))));
     for (const json& item : json_list(page, {"items"})) items.push_back(item);
-    next = json_string(page, {"metadata", "continue"}).value_or("");
+    next = text_at(page, {"metadata", "continue"});
   } while (!next.empty());
   return items;
 }

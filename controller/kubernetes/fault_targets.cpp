@@ -26,10 +26,8 @@ void add_service_ports(const nlohmann::json& service, const nlohmann::json& slic
                                                     : name == "UDP" ? IPPROTO_UDP
                                                                     : IPPROTO_SCTP);
     for (const nlohmann::json& target : json_list(slice, {"ports"})) {
-      if (json_string(target, {"name"}).value_or("") != json_string(port, {"name"}).value_or("") || number(target) == 0)
-        continue;
-      add_once(all,
-               {json_string(service, {"metadata", "namespace"}).value_or(""), protocol, number(port), number(target)});
+      if (text_at(target, {"name"}) != text_at(port, {"name"}) || number(target) == 0) continue;
+      add_once(all, {text_at(service, {"metadata", "namespace"}), protocol, number(port), number(target)});
     }
   }
 }
@@ -40,7 +38,7 @@ std::vector<SelectedPod> parse_selected_pods(const nlohmann::json& pods) {
   const char* const own_name = std::getenv("HOSTNAME");
   std::vector<SelectedPod> all;
   for (const nlohmann::json& item : pods) {
-    const auto metadata = [&](std::string_view key) { return json_string(item, {"metadata", key}).value_or(""); };
+    const auto metadata = [&](std::string_view key) { return text_at(item, {"metadata", key}); };
     const auto node = json_string(item, {"spec", "nodeName"});
     if (!node) continue;
     const auto phase = json_string(item, {"status", "phase"});
@@ -56,8 +54,7 @@ std::vector<SelectedPod> parse_selected_pods(const nlohmann::json& pods) {
                    .is_ours = labels["app.kubernetes.io/name"].starts_with("zonequake") ||
                               (own_name != nullptr && metadata("name") == own_name)});
     for (const nlohmann::json& entry : json_list(item, {"status", "podIPs"})) {
-      if (const auto address = IpAddress::parse(json_string(entry, {"ip"}).value_or("")))
-        all.back().addresses.push_back(*address);
+      if (const auto address = IpAddress::parse(text_at(entry, {"ip"}))) all.back().addresses.push_back(*address);
     }
   }
   return all;

@@ -73,8 +73,7 @@ Status RunObjects::claim() const {
   if (created || created.error().code != ErrorCode::kExists) return created;
   ZQ_TRY(const json other, client_.get(run_config_map_path(own_namespace_)));
   absl::Time since = absl::Now();
-  absl::ParseTime(absl::RFC3339_full, json_string(other, {"metadata", "creationTimestamp"}).value_or(""), &since,
-                  nullptr);
+  absl::ParseTime(absl::RFC3339_full, text_at(other, {"metadata", "creationTimestamp"}), &since, nullptr);
   if (absl::ToChronoNanoseconds(absl::Now() - since) < kLongestStart) {
     return fail(ErrorCode::kRefused,
                 "cannot start: another run has just created the ConfigMap {}/{}; if that run has "
@@ -82,7 +81,7 @@ Status RunObjects::claim() const {
                 own_namespace_, kRunConfigMap, cluster_.path);
   }
   // Of two runs that try this at once, one fails.
-  const json unchanged{{"preconditions", {{"uid", json_string(other, {"metadata", "uid"}).value_or("")}}}};
+  const json unchanged{{"preconditions", {{"uid", text_at(other, {"metadata", "uid"})}}}};
   ZQ_RETURN_IF_ERROR(client_.send("DELETE", run_config_map_path(own_namespace_), unchanged));
   return create(run_config_map());
 }

@@ -18,7 +18,7 @@ std::map<Labels, AlertRules::State> AlertRules::read_states(const zonequake::Obs
   for (const nlohmann::json& group : json_list(*data, {"groups"})) {
     for (const nlohmann::json& rule : json_list(group, {"rules"})) {
       if (json_string(rule, {"type"}) != "alerting") continue;
-      Labels labels{{"alertname", to_plain_text(json_string(rule, {"name"}).value_or(""))}};
+      Labels labels{{"alertname", to_plain_text(text_at(rule, {"name"}))}};
       if (const auto severity = json_string(rule, {"labels", "severity"}))
         labels["severity"] = to_plain_text(*severity);
       const auto reported = json_string(rule, {"state"});

@@ -200,7 +200,7 @@ OwnSignal::Reading OwnSignal::read_query(const Observation& seen) const {
   const auto unknown = [](std::string why) { return Reading{.trouble = std::move(why)}; };
   const Result<json> data = read_query_data(seen);
   if (!data) return unknown(printable_excerpt(data.error().message));
-  const std::string type = json_string(*data, {"resultType"}).value_or("");
+  const std::string type = text_at(*data, {"resultType"});
   const json* pair = json_array(*data, {"result"});
   if (type == "vector" && pair != nullptr) {
     if (pair->size() != 1) {

@@ -51,7 +51,7 @@ void ScrapeTargets::take(const nlohmann::json& data, const std::string& selector
     } else if (const auto instance = json_string(series, {"metric", "instance"})) {
       down[series.at("metric").dump()] = *instance;
     } else {
-      up[json_string(series, {"metric", "job"}).value_or("")] = number;
+      up[text_at(series, {"metric", "job"})] = number;
     }
   }
   if (!always_down_) {

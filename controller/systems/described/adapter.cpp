@@ -285,8 +285,7 @@ Status DescribedAdapter::take_members(const json& list, const Turn& turn) {
       if (role.is_string()) member.roles.push_back(role);
     }
     if (member.roles.empty()) member.roles = {"coordinator"};
-    const TopologyLabels where{"label", json_string(entry, {"zone"}).value_or(""),
-                               json_string(entry, {"region"}).value_or("")};
+    const TopologyLabels where{"label", text_at(entry, {"zone"}), text_at(entry, {"region"})};
     if (!where.zone.empty() || !where.region.empty()) member.where = {where};
     all.push_back({std::move(member), id_in(entry), json_bool(entry, {"votes"}).value_or(true),
                    member_nodes_.member(hosts_in(entry, "advertises"), {}).addresses});

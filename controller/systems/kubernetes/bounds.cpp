@@ -34,7 +34,7 @@ class Configz {
   // Returns a number, or a duration in seconds.
   double read(std::string_view section, std::string_view key) {
     if (const auto number = json_number(root_, {section, key})) return *number;
-    const auto duration = parse_duration(json_string(root_, {section, key}).value_or(""));
+    const auto duration = parse_duration(text_at(root_, {section, key}));
     is_complete_ = is_complete_ && duration;
     return to_seconds(duration.value_or(Nanos{0}));
   }

@@ -96,7 +96,7 @@ class FactReader {
       member.node = members[i].node;
       if (!member.node) member.advertised = members[i].addresses;
       member.attributes = object_labels(nodes_[i]);
-      member.active = has_condition(nodes_[i], "Ready");
+      member.active = condition_of(nodes_[i], "Ready") == "True";
       for (const TopologyLabels& where : members[i].where) {
         if (!where.zone.empty()) member.zone = where.zone;
       }

@@ -8,18 +8,13 @@
 
 namespace zq::kubernetes::fields {
 
-using Path = std::initializer_list<std::string_view>;
-
 inline constexpr const char* kZoneKey = "topology.kubernetes.io/zone";
 inline constexpr const char* kUnreachableTaint = "node.kubernetes.io/unreachable";
 inline constexpr const char* kNotReadyTaint = "node.kubernetes.io/not-ready";
 inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringExecution";
 
-[[nodiscard]] inline std::string text_at(const nlohmann::json& root, Path path) {
-  return json_string(root, path).value_or("");
-}
 // Returns the first element of the array at the path, or an empty value.
-[[nodiscard]] inline const nlohmann::json& first_at(const nlohmann::json& root, Path path) {
+[[nodiscard]] inline const nlohmann::json& first_at(const nlohmann::json& root, JsonPath path) {
   const nlohmann::json& list = json_list(root, path);
   return list.empty() ? list : list.front();
 }
@@ -29,11 +24,12 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
 [[nodiscard]] inline std::map<std::string, std::string> object_labels(const nlohmann::json& object) {
   return json_texts(object, {"metadata", "labels"});
 }
-// Returns whether the condition of a Node or a pod is "True".
-[[nodiscard]] inline bool has_condition(const nlohmann::json& object, std::string_view type) {
-  return std::ranges::any_of(json_list(object, {"status", "conditions"}), [&](const auto& condition) {
-    return text_at(condition, {"type"}) == type && text_at(condition, {"status"}) == "True";
-  });
+// Returns the status of an object's condition, such as "True".
+[[nodiscard]] inline std::string condition_of(const nlohmann::json& object, std::string_view type) {
+  for (const nlohmann::json& condition : json_list(object, {"status", "conditions"})) {
+    if (text_at(condition, {"type"}) == type) return text_at(condition, {"status"});
+  }
+  return "";
 }
 // Returns a Node's zone and region, from the current labels or else the deprecated ones.
 [[nodiscard]] inline TopologyLabels node_topology(const nlohmann::json& node) {

@@ -11,13 +11,6 @@ namespace {
 using namespace fields;
 using nlohmann::json;
 
-std::string condition_of(const json& object, std::string_view type) {
-  for (const json& condition : json_list(object, {"status", "conditions"})) {
-    if (text_at(condition, {"type"}) == type) return text_at(condition, {"status"});
-  }
-  return "";
-}
-
 std::string url_of(const std::string& scheme, const IpAddress& address, double port) {
   return fmt::format(fmt::runtime(address.is_v4() ? "{}://{}:{}" : "{}://[{}]:{}"), scheme, address.to_string(), port);
 }

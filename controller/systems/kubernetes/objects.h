@@ -111,8 +111,8 @@ class Collection {
     const auto version = json_string(page, {"metadata", "resourceVersion"});
     if (std::exchange(list_version_, version) != version) pages_.clear();
     for (const nlohmann::json& item : json_list(page, {"items"}))
-      pages_[json_string(item, {"metadata", "name"}).value_or("")] = Object::parse(item);
-    is_current_ = json_string(page, {"metadata", "continue"}).value_or("").empty();
+      pages_[text_at(item, {"metadata", "name"})] = Object::parse(item);
+    is_current_ = text_at(page, {"metadata", "continue"}).empty();
     if (!is_current_) return;
     for (const auto& [name, object] : objects_) count(object, -1);
     objects_ = std::exchange(pages_, {});

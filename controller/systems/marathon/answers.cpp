@@ -10,7 +10,7 @@ namespace {
 
 using nlohmann::json;
 
-std::optional<double> milliseconds_at(const json& root, std::initializer_list<std::string_view> path) {
+std::optional<double> milliseconds_at(const json& root, JsonPath path) {
   const auto value = json_number(root, path);
   return value ? std::optional<double>(*value / 1000) : std::nullopt;
 }
@@ -50,16 +50,11 @@ std::optional<MarathonTask> read_marathon_task(const json& entry, bool has_own_a
   const auto id = json_string(entry, {"id"});
   const auto state = json_string(entry, {"state"});
   if (!id || !state) return std::nullopt;
-  MarathonTask task{*id,
-                    json_string(entry, {"host"}).value_or(""),
-                    json_string(entry, {"slaveId"}).value_or(""),
-                    task_state_name(*state),
-                    {},
-                    json_string(entry, {"region"}).value_or(""),
-                    json_string(entry, {"zone"}).value_or("")};
+  MarathonTask task{*id, text_at(entry, {"host"}),   text_at(entry, {"slaveId"}), task_state_name(*state),
+                    {},  text_at(entry, {"region"}), text_at(entry, {"zone"})};
   if (!has_own_addresses) return task;
   for (const json& address : json_list(entry, {"ipAddresses"})) {
-    const auto parsed = IpAddress::parse(json_string(address, {"ipAddress"}).value_or(""));
+    const auto parsed = IpAddress::parse(text_at(address, {"ipAddress"}));
     if (parsed) task.addresses.push_back(*parsed);
   }
   return task;
@@ -84,7 +79,7 @@ bool has_local_volumes(const json& app) {
   if (residency != nullptr && residency->is_object()) return true;
   for (const json& volume : json_list(app, {"container", "volumes"})) {
     if (json_at(volume, {"persistent"}) != nullptr) return true;
-    if (json_string(volume, {"hostPath"}).value_or("").starts_with('/')) return true;
+    if (text_at(volume, {"hostPath"}).starts_with('/')) return true;
   }
   return false;
 }
@@ -142,7 +137,7 @@ std::optional<MarathonInfo> parse_marathon_info(const std::string& body) {
   if (!version) return std::nullopt;
   MarathonInfo info;
   info.version = *version;
-  info.framework = json_string(root, {"frameworkId"}).value_or("");
+  info.framework = text_at(root, {"frameworkId"});
   info.checkpoint = json_bool(root, {"marathon_config", "checkpoint"});
   info.failover_timeout = json_number(root, {"marathon_config", "failover_timeout"});
   info.reconciliation = milliseconds_at(root, {"marathon_config", "reconciliation_interval"});
@@ -196,10 +191,10 @@ std::optional<MarathonEvent> parse_marathon_event(const std::string& body) {
   const json data = parse_json(*text);
   MarathonEvent event;
   event.type = *type;
-  event.instance = json_string(data, {"instanceId"}).value_or("");
-  event.app = json_string(data, {"runSpecId"}).value_or("");
-  event.host = json_string(data, {"host"}).value_or("");
-  event.condition = json_string(data, {"condition"}).value_or("");
+  event.instance = text_at(data, {"instanceId"});
+  event.app = text_at(data, {"runSpecId"});
+  event.host = text_at(data, {"host"});
+  event.condition = text_at(data, {"condition"});
   return event;
 }
 

@@ -43,7 +43,7 @@ std::optional<Resources> parse_resources(const json& root, std::string_view key)
   result.memory_mib = json_number(*found, {"mem"}).value_or(0);
   result.disk_mib = json_number(*found, {"disk"}).value_or(0);
   result.gpus = json_number(*found, {"gpus"}).value_or(0);
-  result.ports = count_of_ranges(json_string(*found, {"ports"}).value_or(""));
+  result.ports = count_of_ranges(text_at(*found, {"ports"}));
   return result;
 }
 
@@ -81,7 +81,7 @@ std::optional<MesosTask> read_mesos_task(const json& task) {
   const auto id = json_string(task, {"task_id", "value"});
   const auto state = json_string(task, {"state"});
   if (!id || !state) return std::nullopt;
-  return MesosTask{*id, json_string(task, {"name"}).value_or(""), task_state_name(*state)};
+  return MesosTask{*id, text_at(task, {"name"}), task_state_name(*state)};
 }
 
 std::optional<MesosAgent> read_agent(const json& entry) {
@@ -91,8 +91,8 @@ std::optional<MesosAgent> read_agent(const json& entry) {
   MesosAgent agent;
   agent.id = *id;
   agent.active = *active;
-  agent.hostname = json_string(entry, {"hostname"}).value_or("");
-  agent.host = host_of_address(json_string(entry, {"pid"}).value_or(""));
+  agent.hostname = text_at(entry, {"hostname"});
+  agent.host = host_of_address(text_at(entry, {"pid"}));
   agent.attributes = parse_attributes(entry);
   agent.domain = parse_domain(entry);
   agent.total = parse_resources(entry, "resources");
@@ -104,14 +104,14 @@ std::optional<MesosFramework> read_framework(const json& entry) {
   const json* const info = json_at(entry, {"framework_info"});
   if (info == nullptr) return std::nullopt;
   MesosFramework framework;
-  framework.name = json_string(*info, {"name"}).value_or("");
-  framework.hostname = json_string(*info, {"hostname"}).value_or("");
-  framework.host = host_of_address(json_string(*info, {"webui_url"}).value_or(""));
+  framework.name = text_at(*info, {"name"});
+  framework.hostname = text_at(*info, {"hostname"});
+  framework.host = host_of_address(text_at(*info, {"webui_url"}));
   framework.active = json_bool(entry, {"active"}).value_or(true);
   framework.checkpoint = json_bool(*info, {"checkpoint"}).value_or(false);
   framework.failover_timeout = json_number(*info, {"failover_timeout"}).value_or(0);
   for (const json& capability : json_list(*info, {"capabilities"})) {
-    framework.capabilities.insert(json_string(capability, {"type"}).value_or(""));
+    framework.capabilities.insert(text_at(capability, {"type"}));
   }
   return framework;
 }
@@ -151,9 +151,9 @@ std::optional<MesosMaster> parse_mesos_master(const std::string& body) {
   const json* const info = json_at(root, {"get_master", "master_info"});
   if (info == nullptr || !json_string(*info, {"id"})) return std::nullopt;
   MesosMaster master;
-  master.hostname = json_string(*info, {"hostname"}).value_or("");
-  master.host = host_of_address(json_string(*info, {"pid"}).value_or(""));
-  if (master.host.empty()) master.host = json_string(*info, {"address", "ip"}).value_or("");
+  master.hostname = text_at(*info, {"hostname"});
+  master.host = host_of_address(text_at(*info, {"pid"}));
+  if (master.host.empty()) master.host = text_at(*info, {"address", "ip"});
   master.elected_time = json_number(root, {"get_master", "elected_time"}).value_or(0);
   return master;
 }
@@ -193,7 +193,7 @@ std::optional<std::vector<MesosAgent>> parse_mesos_agents(const std::string& bod
     if (!id) return std::nullopt;
     MesosAgent& agent = agents->emplace_back();
     agent.id = *id;
-    agent.hostname = json_string(entry, {"hostname"}).value_or("");
+    agent.hostname = text_at(entry, {"hostname"});
     agent.active = false;
     agent.recovered = true;
   }
@@ -208,7 +208,7 @@ std::optional<MesosRegistry> parse_mesos_registry(const std::string& body) {
   for (const json& slave : json_list(root, {"slaves", "slaves"})) {
     const auto id = json_string(slave, {"info", "id", "value"});
     if (!id) return std::nullopt;
-    registry.admitted[*id] = json_string(slave, {"info", "hostname"}).value_or("");
+    registry.admitted[*id] = text_at(slave, {"info", "hostname"});
   }
   for (const auto& [key, ids] : {std::pair("unreachable", &registry.unreachable), std::pair("gone", &registry.gone)}) {
     for (const json& slave : json_list(root, {key, "slaves"})) {

@@ -21,7 +21,7 @@ bool is_terminal(const std::string& state) {
 // Returns whether TASK_LOST means that the task's agent is unreachable, not that the task has ended. Frameworks that
 // are not partition-aware get TASK_LOST for both. The reason contains AGENT in the v1 API and SLAVE in v0.
 bool is_out_of_reach(const json& status) {
-  const std::string reason = json_string(status, {"reason"}).value_or("");
+  const std::string reason = text_at(status, {"reason"});
   return reason.ends_with("_AGENT_REMOVED") || reason.ends_with("_SLAVE_REMOVED") ||
          json_at(status, {"unreachable_time"}) != nullptr;
 }
@@ -44,7 +44,7 @@ bool MesosTasks::put(const json& task) {
   const auto framework = id_in(task, "framework_id", "framework_id");
   const auto state = json_string(task, {"state"});
   if (!id || !framework || !state) return false;
-  const auto app = app_of_(*id, json_string(task, {"name"}).value_or(""));
+  const auto app = app_of_(*id, text_at(task, {"name"}));
   if (is_terminal(*state) || !app) return true;
   tasks_[{*framework, *id}] = {*app, id_in(task, "agent_id", "slave_id").value_or(""), task_state_name(*state)};
   return true;
@@ -67,8 +67,8 @@ void MesosTasks::learn_agent(const json& agent) {
   if (!id) return;
   MesosAgent& known = agents_.emplace_back();
   known.id = *id;
-  known.hostname = json_string(info, {"hostname"}).value_or("");
-  known.host = host_of_address(json_string(agent, {"pid"}).value_or(""));
+  known.hostname = text_at(info, {"hostname"});
+  known.host = host_of_address(text_at(agent, {"pid"}));
 }
 
 bool MesosTasks::take_state(const std::string& body) {
@@ -120,7 +120,7 @@ bool MesosTasks::take_event(const std::string& body) {
     if (const json* const agent = json_at(event, {"agent_added", "agent"})) learn_agent(*agent);
   }
   if (*type == "FRAMEWORK_REMOVED") {
-    const std::string id = json_string(event, {"framework_removed", "framework_info", "id", "value"}).value_or("");
+    const std::string id = text_at(event, {"framework_removed", "framework_info", "id", "value"});
     std::erase_if(tasks_, [&](const auto& entry) { return entry.first.first == id; });
   }
   return true;

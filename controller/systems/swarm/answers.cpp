@@ -8,7 +8,7 @@ namespace {
 
 using nlohmann::json;
 
-std::optional<double> nanoseconds(const json& root, std::initializer_list<std::string_view> path) {
+std::optional<double> nanoseconds(const json& root, JsonPath path) {
   const auto value = json_number(root, path);
   if (!value || *value < 0) return std::nullopt;
   return *value / 1e9;
@@ -27,9 +27,9 @@ std::optional<SwarmMember> read_member(const json& node) {
   if (!id || !state) return std::nullopt;
   SwarmMember member;
   member.id = *id;
-  member.hostname = json_string(node, {"Description", "Hostname"}).value_or("");
-  add_address(member.addresses, json_string(node, {"ManagerStatus", "Addr"}).value_or(""));
-  add_address(member.addresses, json_string(node, {"Status", "Addr"}).value_or(""));
+  member.hostname = text_at(node, {"Description", "Hostname"});
+  add_address(member.addresses, text_at(node, {"ManagerStatus", "Addr"}));
+  add_address(member.addresses, text_at(node, {"Status", "Addr"}));
   if (*state == "ready") member.healthy = true;
   if (*state == "down" || *state == "disconnected") member.healthy = false;
   member.leader = json_bool(node, {"ManagerStatus", "Leader"}).value_or(false);
@@ -47,7 +47,7 @@ std::optional<SwarmTask> read_swarm_task(const json& task) {
   // desired state changes.
   const std::string wanted = json_string(task, {"DesiredState"}).value_or("running");
   const bool stopping = *state == "running" && (wanted == "shutdown" || wanted == "remove");
-  return SwarmTask{*service, json_string(task, {"NodeID"}).value_or(""), stopping ? "stopping" : *state};
+  return SwarmTask{*service, text_at(task, {"NodeID"}), stopping ? "stopping" : *state};
 }
 
 std::optional<SwarmService> read_service(const json& service) {
@@ -61,7 +61,7 @@ std::optional<SwarmService> read_service(const json& service) {
 std::optional<SwarmContainer> read_container(const json& container) {
   const auto state = json_string(container, {"State"});
   if (!state) return std::nullopt;
-  return SwarmContainer{json_string(container, {"Labels", "com.docker.swarm.service.name"}).value_or(""), *state};
+  return SwarmContainer{text_at(container, {"Labels", "com.docker.swarm.service.name"}), *state};
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ class SwarmScheduler final : public Scheduler {
     const std::string body = service_of(app, options).dump();
     std::string path = "/services/create";
     if (before) {
-      path = fmt::format("/services/{}/update?version={:.0f}", json_string(*before, {"ID"}).value_or(""),
+      path = fmt::format("/services/{}/update?version={:.0f}", text_at(*before, {"ID"}),
                          json_number(*before, {"Version", "Index"}).value_or(0));
     }
     ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, node_count_, scheduler_request("POST", path, body)));
@@ -41,7 +41,7 @@ class SwarmScheduler final : public Scheduler {
   Result<bool> remove(const AppSpec& app) override {
     ZQ_TRY(const auto before, find(app));
     if (before) {
-      const std::string path = "/services/" + json_string(*before, {"ID"}).value_or("");
+      const std::string path = "/services/" + text_at(*before, {"ID"});
       ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, node_count_, scheduler_request("DELETE", path)));
       if (answer.status != 200 && answer.status != 404) return unexpected_answer("DELETE " + path, answer);
     }

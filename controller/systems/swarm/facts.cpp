@@ -82,10 +82,9 @@ class Reader {
     member.attributes = json_texts(node, {"Spec", "Labels"});
     member.attributes["node.id"] = known.id;
     member.attributes["node.hostname"] = known.hostname;
-    member.attributes["node.role"] = json_string(node, {"Spec", "Role"}).value_or("");
-    member.attributes["node.platform.os"] = json_string(node, {"Description", "Platform", "OS"}).value_or("");
-    member.attributes["node.platform.arch"] =
-        json_string(node, {"Description", "Platform", "Architecture"}).value_or("");
+    member.attributes["node.role"] = text_at(node, {"Spec", "Role"});
+    member.attributes["node.platform.os"] = text_at(node, {"Description", "Platform", "OS"});
+    member.attributes["node.platform.arch"] = text_at(node, {"Description", "Platform", "Architecture"});
     member.active = known.healthy == true && json_string(node, {"Spec", "Availability"}) == "active";
     member.advertised = known.addresses;
     std::sort(member.advertised.begin(), member.advertised.end());
@@ -144,9 +143,9 @@ class Reader {
   }
 
   void read_task(const json& task) {
-    const auto service = by_service_.find(json_string(task, {"ServiceID"}).value_or(""));
-    const auto node = json_string(task, {"NodeID"}).value_or("");
-    const auto state = json_string(task, {"Status", "State"}).value_or("");
+    const auto service = by_service_.find(text_at(task, {"ServiceID"}));
+    const auto node = text_at(task, {"NodeID"});
+    const auto state = text_at(task, {"Status", "State"});
     if (service == by_service_.end() || node.empty() || !holds_resources(state)) return;
     AppFacts& app = apps_[service->second];
     app.running_on.push_back(node);
