@@ -5,12 +5,11 @@
 
 namespace zq {
 
-Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t node_count,
-                                    const zonequake::HttpProbe& request) {
+Result<SchedulerAnswer> Scheduler::send_to_any(const zonequake::HttpProbe& request) const {
   Result<SchedulerAnswer> last =
       fail(ErrorCode::kUnavailable, "the scheduler's [[system]] in the cluster file has no nodes");
-  for (std::size_t node_index = 0; node_index < node_count; ++node_index) {
-    Result<SchedulerAnswer> answer = send(node_index, request);
+  for (std::size_t node_index = 0; node_index < node_count_; ++node_index) {
+    Result<SchedulerAnswer> answer = send_(node_index, request);
     if (!answer && answer.error().code == ErrorCode::kCancelled) return answer;
     if (answer && answer->status < 500) return answer;
     // Prefer a server error to a connection error: it is more informative.

@@ -40,6 +40,7 @@ using SendToScheduler =
 
 class Scheduler {
  public:
+  Scheduler(std::size_t node_count, SendToScheduler send) : node_count_(node_count), send_(std::move(send)) {}
   virtual ~Scheduler() = default;
 
   // Creates or updates the app, and returns a note for the user, which may be empty. All three functions fail with
@@ -52,6 +53,13 @@ class Scheduler {
   // Removes what deploy() created in addition to the apps, such as images. Call it after removing all apps. Returns
   // false if something is still in use; retry later.
   virtual Result<bool> tidy() { return true; }
+
+ protected:
+  // Sends the request to one node after another until one responds with a status below 500.
+  Result<SchedulerAnswer> send_to_any(const zonequake::HttpProbe& request) const;
+
+  const std::size_t node_count_;
+  const SendToScheduler send_;
 };
 
 // Returns the client for the system's scheduler, or kInput if its kind does not support canaries. `node_count` is the
@@ -59,9 +67,6 @@ class Scheduler {
 Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system,
                                                   std::size_t node_count, SendToScheduler send);
 
-// Sends the request to one node after another until one responds with a status below 500.
-Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t node_count,
-                                    const zonequake::HttpProbe& request);
 zonequake::HttpProbe scheduler_request(const std::string& method, const std::string& path,
                                        const std::string& body = "");
 // Returns a kUnavailable error with the HTTP status and the start of the response body.

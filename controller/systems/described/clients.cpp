@@ -13,7 +13,7 @@ using nlohmann::json;
 class CanaryClient final : public Scheduler {
  public:
   CanaryClient(Result<Evaluator> evaluator, std::size_t node_count, SendToScheduler send)
-      : evaluator_(std::move(evaluator)), node_count_(node_count), send_(std::move(send)) {}
+      : Scheduler(node_count, std::move(send)), evaluator_(std::move(evaluator)) {}
 
   Result<std::string> deploy(const AppSpec& app, const DeployOptions& options) override {
     ZQ_RETURN_IF_ERROR(count(app));
@@ -68,12 +68,10 @@ class CanaryClient final : public Scheduler {
     fill(http.body);
     for (auto& [name, value] : http.headers) fill(value);
     ZQ_TRY(const auto request, evaluator_->relative_request(http, evaluator_->nodes.front(), input_for(app, options)));
-    return send_to_any(send_, node_count_, request);
+    return send_to_any(request);
   }
 
   Result<Evaluator> evaluator_;
-  const std::size_t node_count_;
-  const SendToScheduler send_;
 };
 
 Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {

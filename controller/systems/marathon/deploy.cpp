@@ -21,7 +21,7 @@ constexpr int kMemoryMib = 32;
 class MarathonScheduler final : public Scheduler {
  public:
   MarathonScheduler(const Cluster& cluster, const SystemSpec& system, std::size_t node_count, SendToScheduler send)
-      : names_(AppNames::of_scheduler(cluster, system)), node_count_(node_count), send_(std::move(send)) {
+      : Scheduler(node_count, std::move(send)), names_(AppNames::of_scheduler(cluster, system)) {
     std::set<std::string> zones;
     for (const Node& node : cluster.nodes)
       if (node.has_role("agent")) zones.insert(node.zone);
@@ -45,8 +45,7 @@ class MarathonScheduler final : public Scheduler {
                        {"portDefinitions", json::array()},
                        {"labels", {{kCanaryLabel, kCanaryLabelValue}}},
                        {"constraints", constraints}};
-    ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, node_count_, scheduler_request("PUT", url_of(app), body.dump())));
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(scheduler_request("PUT", url_of(app), body.dump())));
     if (answer.status != 200 && answer.status != 201) return unexpected_answer("PUT " + url_of(app), answer);
     return note;
   }
@@ -55,8 +54,7 @@ class MarathonScheduler final : public Scheduler {
     ZQ_TRY(const auto before, find(app));
     if (!before) return false;
     // force=true removes the app even during a deployment.
-    ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, node_count_, scheduler_request("DELETE", url_of(app) + "?force=true")));
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(scheduler_request("DELETE", url_of(app) + "?force=true")));
     if (answer.status != 200 && answer.status != 404) return unexpected_answer("DELETE " + url_of(app), answer);
     return true;
   }
@@ -79,7 +77,7 @@ class MarathonScheduler final : public Scheduler {
 
   // Returns Marathon's definition of the app, or nullopt if there is none. Fails with kExists if it is not a canary.
   Result<std::optional<json>> find(const AppSpec& app) const {
-    ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, node_count_, scheduler_request("GET", url_of(app))));
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(scheduler_request("GET", url_of(app))));
     if (answer.status == 404) return std::optional<json>();
     const json root = parse_json(answer.body);
     const json* const found = json_at(root, {"app"});
@@ -117,7 +115,7 @@ class MarathonScheduler final : public Scheduler {
 
   // Returns whether GROUP_BY needs a zone count, which it does since Marathon 1.11.
   Result<bool> groups_need_number() const {
-    ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, node_count_, scheduler_request("GET", "/v2/info")));
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(scheduler_request("GET", "/v2/info")));
     const auto version = json_string(parse_json(answer.body), {"version"});
     unsigned major = 0;
     unsigned minor = 0;
@@ -127,8 +125,6 @@ class MarathonScheduler final : public Scheduler {
   }
 
   AppNames names_;
-  std::size_t node_count_;
-  SendToScheduler send_;
   std::size_t zones_ = 1;
 };
 

@@ -22,7 +22,7 @@ constexpr std::int64_t kRestartDelayNs = 500'000'000;
 
 class SwarmScheduler final : public Scheduler {
  public:
-  SwarmScheduler(std::size_t node_count, SendToScheduler send) : node_count_(node_count), send_(std::move(send)) {}
+  using Scheduler::Scheduler;
 
   Result<std::string> deploy(const AppSpec& app, const DeployOptions& options) override {
     ZQ_TRY(const auto before, find(app));
@@ -33,7 +33,7 @@ class SwarmScheduler final : public Scheduler {
       path = fmt::format("/services/{}/update?version={:.0f}", text_at(*before, {"ID"}),
                          json_number(*before, {"Version", "Index"}).value_or(0));
     }
-    ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, node_count_, scheduler_request("POST", path, body)));
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(scheduler_request("POST", path, body)));
     if (answer.status != 200 && answer.status != 201) return unexpected_answer("POST " + path, answer);
     return std::string();
   }
@@ -42,7 +42,7 @@ class SwarmScheduler final : public Scheduler {
     ZQ_TRY(const auto before, find(app));
     if (before) {
       const std::string path = "/services/" + text_at(*before, {"ID"});
-      ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, node_count_, scheduler_request("DELETE", path)));
+      ZQ_TRY(const SchedulerAnswer answer, send_to_any(scheduler_request("DELETE", path)));
       if (answer.status != 200 && answer.status != 404) return unexpected_answer("DELETE " + path, answer);
     }
     return before.has_value();
@@ -56,7 +56,7 @@ class SwarmScheduler final : public Scheduler {
     const std::string filter =
         json{{"service", json::array({app.name})}, {"desired-state", json::array({"running"})}}.dump();
     ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, node_count_, scheduler_request("GET", "/tasks?filters=" + percent_encoded(filter))));
+           send_to_any(scheduler_request("GET", "/tasks?filters=" + percent_encoded(filter))));
     const json tasks = parse_json(answer.body);
     if (answer.status != 200 || !tasks.is_array()) return unexpected_answer("GET /tasks", answer);
     for (const json& task : tasks) count.running += json_string(task, {"Status", "State"}) == "running" ? 1U : 0U;
@@ -81,7 +81,7 @@ class SwarmScheduler final : public Scheduler {
   Result<std::optional<json>> find(const AppSpec& app) const {
     const std::string filter = json{{"name", json::array({app.name})}}.dump();
     ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, node_count_, scheduler_request("GET", "/services?filters=" + percent_encoded(filter))));
+           send_to_any(scheduler_request("GET", "/services?filters=" + percent_encoded(filter))));
     const json services = parse_json(answer.body);
     if (answer.status != 200 || !services.is_array()) return unexpected_answer("GET /services", answer);
     for (const json& service : services) {
@@ -112,12 +112,7 @@ class SwarmScheduler final : public Scheduler {
     const std::size_t slash = options.load_program.rfind('/');
     const std::string folder = options.load_program.substr(0, slash);
     const auto mount = [](const std::string& source, const char* target) {
-      json bind_mount;
-      bind_mount["Type"] = "bind";
-      bind_mount["Source"] = source;
-      bind_mount["Target"] = target;
-      bind_mount["ReadOnly"] = true;
-      return bind_mount;
+      return json{{"Type", "bind"}, {"Source", source}, {"Target", target}, {"ReadOnly", true}};
     };
     json container;
     container["Image"] = options.image.empty() ? kImage : options.image;
@@ -147,9 +142,6 @@ class SwarmScheduler final : public Scheduler {
     task["Networks"][0]["Target"] = "host";
     return service;
   }
-
-  std::size_t node_count_;
-  SendToScheduler send_;
 };
 
 }  // namespace
