@@ -285,11 +285,7 @@ class MesosAdapter final : public SystemAdapter {
                                   bool (MesosTasks::*take)(const std::string& body)) {
     const auto app_of = [this](const std::string& id, const std::string& name) { return apps_.app_of_task(id, name); };
     MesosTasks& known = tasks_.try_emplace(node.id, app_of).first->second;
-    if (is_ok(answer.observation)) {
-      (known.*take)(answer.observation.body());
-    } else {
-      known.forget();
-    }
+    if (!is_ok(answer.observation) || !(known.*take)(answer.observation.body())) known.forget();
     SeriesValues values;
     for (const std::string& app : apps_.apps()) {
       for (const auto& [zone, agents] : agents_in_) {

@@ -78,10 +78,7 @@ bool MesosTasks::take_state(const std::string& body) {
   if (frameworks == nullptr || json_at(root, {"slaves"}) == nullptr) return false;
   known_ = std::ranges::all_of(
       *frameworks, [&](const json& framework) { return put_lists(framework, {"tasks", "unreachable_tasks"}); });
-  if (!known_) {
-    forget();
-    return false;
-  }
+  if (!known_) return false;
   for (const json& agent : json_list(root, {"slaves"})) learn_agent(agent);
   return true;
 }
@@ -101,21 +98,17 @@ bool MesosTasks::take_snapshot(const json& state) {
 bool MesosTasks::take_event(const std::string& body) {
   const json event = parse_json(body);
   const auto type = json_string(event, {"type"});
-  const auto fails = [&] {
-    forget();
-    return false;
-  };
-  if (!type) return fails();
+  if (!type) return false;
   if (*type == "SUBSCRIBED") {
     const json* const state = json_at(event, {"subscribed", "get_state"});
-    return (state != nullptr && take_snapshot(*state)) || fails();
+    return state != nullptr && take_snapshot(*state);
   }
-  if (!known_) return fails();
+  if (!known_) return false;
   if (*type == "TASK_ADDED") {
     const json* const task = json_at(event, {"task_added", "task"});
-    return (task != nullptr && put(*task)) || fails();
+    return task != nullptr && put(*task);
   }
-  if (*type == "TASK_UPDATED") return update(event) || fails();
+  if (*type == "TASK_UPDATED") return update(event);
   if (*type == "AGENT_ADDED") {
     if (const json* const agent = json_at(event, {"agent_added", "agent"})) learn_agent(*agent);
   }

@@ -22,11 +22,11 @@ class MesosTasks {
   using AppOf = std::function<std::optional<std::string>(const std::string& id, const std::string& name)>;
   explicit MesosTasks(AppOf app_of) : app_of_(std::move(app_of)) {}
 
-  // Applies an event from POST /api/v1 SUBSCRIBE. If the event is malformed or precedes SUBSCRIBED, discards all tasks
-  // and returns false.
+  // Applies an event from POST /api/v1 SUBSCRIBE. Returns false if it is malformed or precedes SUBSCRIBED.
   bool take_event(const std::string& body);
-  // Replaces all tasks with those in a response to GET /state. If it is malformed, discards them and returns false.
+  // Replaces all tasks with those in a response to GET /state. Returns false if it is malformed.
   bool take_state(const std::string& body);
+  // Discards all tasks. Call it after either has returned false.
   void forget();
 
   // Returns false until a complete task list has been received.
