@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "agent.pb.h"
+#include "agent/api/probe_times.h"
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "controller/systems/facts.h"
@@ -34,7 +35,7 @@ struct NodeProbe {
   std::vector<std::string> hosts = {};
 
   // Returns how long the probe's series stay valid without a new answer. After that they are unknown.
-  [[nodiscard]] Nanos stale_after() const;
+  [[nodiscard]] Nanos stale_after() const { return zq::stale_after(probe); }
 };
 
 // The result of one probe execution, timestamped with the controller's clock.

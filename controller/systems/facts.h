@@ -39,11 +39,11 @@ struct MemberFacts {
 struct VoterFacts {
   std::string system;
   NodeId node = 0;
-  std::optional<std::string> zone, region;  // as configured on the voter itself
-  std::optional<unsigned> quorum;           // as configured
-  std::vector<IpAddress> advertised;        // addresses that it advertises
+  std::optional<std::string> zone = {}, region = {};  // as configured on the voter itself
+  std::optional<unsigned> quorum = {};                // as configured
+  std::vector<IpAddress> advertised = {};             // addresses that it advertises
   // The leader's heartbeat interval, and how long a follower waits for a heartbeat before it starts an election.
-  std::optional<double> heartbeat_s, election_timeout_s;
+  std::optional<double> heartbeat_s = {}, election_timeout_s = {};
 };
 
 // A scheduler, or a framework that is registered with a master.

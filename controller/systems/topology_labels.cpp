@@ -232,10 +232,8 @@ std::vector<MisplacedNode> find_misplaced(const Cluster& cluster, const std::vec
         const SystemSpec* const system = cluster.find_system(claim.system);
         const auto options = system == nullptr ? Options() : Options::of(*system).value_or(Options());
         if (!options.has(level.option) || options.text(level.option) == kNoNames) continue;
-        found = comparisons
-                    .emplace(std::pair(claim.system, claim.where.by),
-                             Comparison(cluster, level, options.name_pairs(level.option)))
-                    .first;
+        const std::pair key(claim.system, claim.where.by);
+        found = comparisons.try_emplace(key, cluster, level, options.name_pairs(level.option)).first;
       }
       found->second.add(claim);
     }

@@ -54,11 +54,7 @@ Member MemberNodes::member(const std::vector<std::string>& hosts, std::vector<st
 void MemberNodes::learn(const std::string& id, std::initializer_list<std::string> hosts) {
   if (nodes_.contains(id)) return;
   for (const std::string& host : hosts) {
-    if (host.empty()) continue;
-    if (const SystemNode* const node = find(host)) {
-      nodes_[id] = node;
-      return;
-    }
+    if (const SystemNode* const node = find(host)) return learn(id, *node);
   }
 }
 

@@ -53,21 +53,8 @@ std::string_view expected_value(Option::Type type, std::string_view value) {
 }
 
 std::string_view to_string(Option::Type type) {
-  switch (type) {
-    case Option::Type::kText:
-      return "text";
-    case Option::Type::kBoolean:
-      return "true or false";
-    case Option::Type::kMilliseconds:
-      return "milliseconds";
-    case Option::Type::kNumber:
-      return "number";
-    case Option::Type::kPort:
-      return "port";
-    case Option::Type::kNamePairs:
-      return "pairs";
-  }
-  return "";
+  constexpr std::array kNames{"text", "true or false", "milliseconds", "number", "port", "pairs"};
+  return kNames.at(static_cast<std::size_t>(type));
 }
 
 Result<Options> Options::of(const SystemSpec& system) {

@@ -2,13 +2,12 @@
 
 #include <algorithm>
 
+#include "agent/base/list.h"
 #include "controller/systems/common/endpoint.h"
 
 namespace zq {
 
-bool SystemNode::has_role(std::string_view role) const {
-  return std::find(roles.begin(), roles.end(), role) != roles.end();
-}
+bool SystemNode::has_role(std::string_view role) const { return contains(roles, role); }
 
 std::vector<SystemNode> system_nodes(const Cluster& cluster, const SystemSpec& system) {
   const auto nodes = system.nodes.resolve(cluster, {}, nullptr);
@@ -70,14 +69,11 @@ std::optional<NodeId> leader_of_most(const std::map<NodeId, NodeId>& beliefs, st
 }
 
 NodeProbe new_probe(const SystemNode& node, const std::string& id, Nanos interval, Nanos timeout) {
-  const auto milliseconds = [](Nanos time) {
-    return static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
-  };
   NodeProbe result;
   result.node = node.id;
   result.probe.set_id(id);
-  result.probe.set_interval_ms(milliseconds(interval));
-  result.probe.set_timeout_ms(milliseconds(timeout));
+  result.probe.set_interval_ms(static_cast<std::uint32_t>(interval / std::chrono::milliseconds(1)));
+  result.probe.set_timeout_ms(static_cast<std::uint32_t>(timeout / std::chrono::milliseconds(1)));
   return result;
 }
 

@@ -26,9 +26,7 @@ void SystemAdapter::add_facts(Facts& facts) const {
   for (const Member& member : members()) {
     const bool votes = contains(member.roles, "master") || contains(member.roles, "coordinator");
     if (!member.node || !votes) continue;
-    VoterFacts& voter = facts.voters.emplace_back();
-    voter.system = system_;
-    voter.node = *member.node;
+    facts.voters.push_back({.system = system_, .node = *member.node});
   }
 }
 

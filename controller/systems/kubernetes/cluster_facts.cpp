@@ -114,9 +114,7 @@ class FactReader {
     const auto member = std::ranges::find(facts_.members, node, &MemberFacts::id);
     if (member == facts_.members.end() || !member->node) return;
     if (component == "etcd" && std::ranges::count(cluster_.systems, component, &SystemSpec::kind) == 0) {
-      VoterFacts& voter = facts_.voters.emplace_back();
-      voter.system = component;
-      voter.node = *member->node;
+      facts_.voters.push_back({.system = component, .node = *member->node});
     } else if (component == "kube-scheduler" || component == "kube-controller-manager") {
       // The node's agent may have reported it too.
       std::erase_if(facts_.schedulers, [&](const auto& scheduler) {

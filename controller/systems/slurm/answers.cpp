@@ -35,9 +35,6 @@ SlurmNode read_node(std::string_view name, std::string_view state) {
           .down = base == "down"};
 }
 
-// Parses "6 sec" or a bare whole number as seconds.
-std::optional<double> seconds_in(std::string_view text) { return parse_whole_number(text.substr(0, text.find(' '))); }
-
 // Returns the number after "NAME=" in a list such as "a=1,NAME=5,b".
 std::optional<double> number_in_list(std::string_view list, std::string_view name) {
   for (const std::string_view item : split(list, ',')) {
@@ -103,8 +100,8 @@ std::optional<std::vector<std::string>> parse_slurm_local_jobs(const std::string
 
 std::optional<SlurmSettings> parse_slurm_config(const std::string& body) {
   const auto seconds = [&](std::string_view name) -> std::optional<double> {
-    const auto value = setting(body, name);
-    return value ? seconds_in(*value) : std::nullopt;
+    const std::string_view value = setting(body, name).value_or("");  // such as "300 sec"
+    return parse_whole_number(value.substr(0, value.find(' ')));
   };
   const auto controller = seconds("SlurmctldTimeout");
   const auto worker = seconds("SlurmdTimeout");

@@ -57,13 +57,8 @@ class SwarmAdapter final : public SystemAdapter {
   }
 
   std::map<std::string, Bound> bounds() const override {
-    std::optional<std::vector<SwarmService>> watched;
-    if (services_) {
-      watched.emplace();
-      for (const SwarmService& service : *services_) {
-        if (apps_.contains(service.name)) watched->push_back(service);
-      }
-    }
+    std::optional<std::vector<SwarmService>> watched = services_;
+    if (watched) std::erase_if(*watched, [this](const SwarmService& service) { return !apps_.contains(service.name); });
     return swarm_bounds(spec_, watched);
   }
 

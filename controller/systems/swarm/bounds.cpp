@@ -19,7 +19,6 @@ constexpr double kDefaultHeartbeat = 5;    // used if the cluster spec has no va
 constexpr double kDefaultElectionTick = 10;
 constexpr double kDefaultRestartDelay = 5;
 constexpr double kDefaultStopGrace = 10;
-constexpr double kDaemonStart = 15;  // allowance: restart of a killed dockerd
 
 void add_cluster_bounds(Bounds& bounds, const SwarmInfo::Spec& spec) {
   const double heartbeat = spec.heartbeat.value_or(kDefaultHeartbeat);
@@ -60,11 +59,11 @@ void add_cluster_bounds(Bounds& bounds, const SwarmInfo::Spec& spec) {
       timeout + kProbeDelay,
       fmt::format("time until the old leader steps down {} - time until the earliest election {} + {} polling delay",
                   seconds_text(2 * timeout), seconds_text(timeout), seconds_text(kProbeDelay))};
-  bounds["start_max"] = sum_of("allowance for the start of a killed daemon {}", kDaemonStart);
+  bounds["start_max"] = sum_of("allowance for the start of a killed daemon {}", kServerStart);
   bounds["start_alone_max"] = sum_of(
       "a manager's dockerd listens only after its swarm node is ready or, without a quorum, times "
       "out {} + allowance for the start {}",
-      kSwarmStart, kDaemonStart);
+      kSwarmStart, kServerStart);
 }
 
 void add_service_bounds(Bounds& bounds, const std::vector<SwarmService>& services) {

@@ -56,13 +56,10 @@ class Reader {
     for (std::size_t i = 0; i < nodes.size(); ++i) member(nodes[i], (*parsed)[i], node_of);
   }
 
-  void services(const json& list) {
-    for (const json& service : list) read_service(service);
-  }
-
-  // Reads the tasks and adds the apps to the facts. Call it after members() and services().
-  void tasks(const json& list) {
-    for (const json& task : list) read_task(task);
+  // Adds the apps to the facts. Call it after members().
+  void apps(const json& services, const json& tasks) {
+    for (const json& service : services) read_service(service);
+    for (const json& task : tasks) read_task(task);
     for (AppFacts& app : apps_) {
       if (global_.contains(app.id)) {
         app.instances = static_cast<unsigned>(app.running_on.size());
@@ -98,9 +95,7 @@ class Reader {
   }
 
   void manager(const MemberFacts& member, bool leads) {
-    VoterFacts& voter = facts_.voters.emplace_back();
-    voter.system = system_;
-    voter.node = *member.node;
+    facts_.voters.push_back({.system = system_, .node = *member.node});
     SchedulerFacts& scheduler = facts_.schedulers.emplace_back();
     scheduler.system = scheduler.name = system_;
     scheduler.where = member.hostname;
@@ -187,8 +182,7 @@ void add_swarm_facts(const std::string& system, const SwarmBodies& bodies, const
     facts.missing.push_back(system + ": no manager reported its services and tasks");
     return;
   }
-  reader.services(services);
-  reader.tasks(tasks);
+  reader.apps(services, tasks);
 }
 
 }  // namespace zq

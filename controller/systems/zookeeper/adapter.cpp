@@ -94,9 +94,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
     }
     if (confs_.empty()) facts.missing.push_back(system_ + ": no server reported its configuration");
     for (const NodeId node : voters()) {
-      VoterFacts& voter = facts.voters.emplace_back();
-      voter.system = system_;
-      voter.node = node;
+      facts.voters.push_back({.system = system_, .node = node});
     }
     for (const auto& [id, server] : servers()) {
       // Report the voters that appear in other servers' configuration but not in the cluster file.

@@ -58,11 +58,8 @@ std::optional<ZooKeeperState> parse_zookeeper_srvr(const std::string& body) {
   if (const auto version = line_value(body, "Zookeeper version: ")) {
     state.version = version->substr(0, version->find_first_of("-, "));
   }
-  if (const auto hex = line_value(body, "Zxid: 0x")) {
-    std::uint64_t zxid = 0;
-    if (std::from_chars(hex->data(), hex->data() + hex->size(), zxid, 16).ec == std::errc()) {
-      state.epoch = static_cast<double>(zxid >> 32U);
-    }
+  if (const auto zxid = parse_integer<std::uint64_t>(line_value(body, "Zxid: 0x").value_or(""), 16)) {
+    state.epoch = static_cast<double>(*zxid >> 32U);
   }
   return state;
 }
