@@ -1,6 +1,5 @@
 #include "controller/fleet/release.h"
 
-#include <algorithm>
 #include <filesystem>
 
 #include "agent/base/base64.h"

@@ -4,7 +4,6 @@
 
 #include <cstdlib>
 #include <filesystem>
-#include <map>
 
 #include "agent/base/base64.h"
 #include "agent/base/text.h"

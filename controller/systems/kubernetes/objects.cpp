@@ -1,7 +1,5 @@
 #include "controller/systems/kubernetes/objects.h"
 
-#include <algorithm>
-
 #include "agent/base/text.h"
 #include "controller/systems/kubernetes/fields.h"
 

@@ -1,6 +1,5 @@
 #include "controller/systems/zookeeper/answers.h"
 
-#include <charconv>
 #include <cstdint>
 
 #include "controller/systems/common/endpoint.h"
