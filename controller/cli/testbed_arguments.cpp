@@ -9,6 +9,7 @@
 
 #include "controller/cli/terminal.h"
 #include "controller/run/offline_plan.h"
+#include "results/report/table.h"
 
 namespace zq {
 
@@ -36,7 +37,7 @@ Result<Cluster> with_parameters(Cluster cluster, const std::vector<std::string>&
 }
 
 PrintLine printing_to(std::FILE* out) {
-  return [out](const std::string& line) { print_now(out, "  " + line + "\n"); };
+  return [out](const std::string& line) { print_now(out, hanging("  ", line, terminal_width(::fileno(out)))); };
 }
 
 Result<std::unique_ptr<ClusterTarget>> open_target(const TestbedArguments& arguments, const Cluster& cluster) {
