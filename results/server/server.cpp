@@ -98,14 +98,12 @@ Result<bool> ResultsServer::has_table() {
 }
 
 Status ResultsServer::make_table() {
-  if (is_ready_) return {};
-  ZQ_TRY(is_ready_, has_table());
-  if (is_ready_) return {};
+  ZQ_TRY(const bool exists, has_table());
+  if (exists) return {};
   if (const auto made = query(kTable); !made) {
     ZQ_TRY(const bool is_there, has_table());  // another controller may have created the table
     if (!is_there) return tl::unexpected<Error>(made.error());
   }
-  is_ready_ = true;
   return {};
 }
 

@@ -51,7 +51,6 @@ class ResultsServer {
   Status make_table();
 
   Connection connection_;
-  bool is_ready_ = false;  // the table is known to exist
 };
 
 }  // namespace zq

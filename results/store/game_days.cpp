@@ -13,14 +13,8 @@
 namespace zq {
 namespace {
 
-constexpr std::array<std::pair<GameDayEnd, std::string_view>, 6> kEnds{{
-    {GameDayEnd::kRunning, "running"},
-    {GameDayEnd::kCompleted, "completed"},
-    {GameDayEnd::kStopped, "stopped"},
-    {GameDayEnd::kHalted, "halted"},
-    {GameDayEnd::kBlocked, "blocked"},
-    {GameDayEnd::kInterrupted, "interrupted"},
-}};
+// In the order of GameDayEnd. The table's CHECK constraint rejects other names.
+constexpr std::array<std::string_view, 6> kEnds{"running", "completed", "stopped", "halted", "blocked", "interrupted"};
 
 std::vector<GameDayExperimentRecord> read_experiments(SQLite::Database& database, std::int64_t day) {
   SQLite::Statement select(database,
@@ -73,9 +67,7 @@ std::vector<GameDayRecord> read_days(SQLite::Database& database) {
     row.read(day.timezone);
     row.read(day.cluster_name);
     row.read(day.ended_wall_ns);
-    const auto end = row.get<std::string>();
-    day.end = std::ranges::find(kEnds, std::string_view(end), &decltype(kEnds)::value_type::second)
-                  ->first;  // always found: the table's CHECK constraint rejects unknown names
+    day.end = static_cast<GameDayEnd>(std::ranges::find(kEnds, row.get<std::string>()) - kEnds.begin());
     row.read(day.reason);
     row.read(day.controller.pid);
     row.read(day.controller.start_ticks);
@@ -119,9 +111,7 @@ void complete(GameDayRecord& day, std::span<const RunRecord> runs) {
 
 }  // namespace
 
-std::string_view to_string(GameDayEnd end) {
-  return std::ranges::find(kEnds, end, &decltype(kEnds)::value_type::first)->second;
-}
+std::string_view to_string(GameDayEnd end) { return kEnds.at(static_cast<std::size_t>(end)); }
 
 Status put_game_day(Store& store, const GameDayRecord& record) {
   return guarded("cannot store the game day", [&]() -> Status {

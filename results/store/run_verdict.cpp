@@ -1,35 +1,23 @@
 #include "results/store/run_verdict.h"
 
+#include <algorithm>
 #include <array>
-#include <utility>
 
 namespace zq {
 namespace {
 
-constexpr std::array<std::pair<RunVerdict, std::string_view>, 7> kVerdicts{{
-    {RunVerdict::kRunning, "running"},
-    {RunVerdict::kPassed, "passed"},
-    {RunVerdict::kFailed, "failed"},
-    {RunVerdict::kInconclusive, "inconclusive"},
-    {RunVerdict::kInvalid, "invalid"},
-    {RunVerdict::kAborted, "aborted"},
-    {RunVerdict::kInterrupted, "interrupted"},
-}};
+// In the order of RunVerdict.
+constexpr std::array<std::string_view, 7> kVerdicts{"running", "passed",  "failed",     "inconclusive",
+                                                    "invalid", "aborted", "interrupted"};
 
 }  // namespace
 
-std::string_view to_string(RunVerdict verdict) {
-  for (const auto& [known, text] : kVerdicts) {
-    if (known == verdict) return text;
-  }
-  return "unknown";
-}
+std::string_view to_string(RunVerdict verdict) { return kVerdicts.at(static_cast<std::size_t>(verdict)); }
 
 std::optional<RunVerdict> parse_run_verdict(std::string_view text) {
-  for (const auto& [verdict, known] : kVerdicts) {
-    if (known == text) return verdict;
-  }
-  return std::nullopt;
+  const auto found = std::ranges::find(kVerdicts, text);
+  if (found == kVerdicts.end()) return std::nullopt;
+  return static_cast<RunVerdict>(found - kVerdicts.begin());
 }
 
 bool says_something(RunVerdict verdict) {

@@ -70,26 +70,25 @@ Status SeriesWriter::add(RunId run, std::span<const Store::SeriesSample> samples
     known_runs_.insert(run);
   }
   for (const Store::SeriesSample& sample : samples) {
-    ZQ_TRY(OpenSeries * series, find(run, sample));
     // SQLite cannot store NaN, so it is stored as unknown.
     std::optional<double> value = sample.sample->value;
     if (value && std::isnan(*value)) value.reset();
     const std::int64_t at = to_ns(sample.sample->at);
-    append(*series, {at, at, value, sample.sample->took.count()});
+    append(find(run, sample), {at, at, value, sample.sample->took.count()});
   }
   return changed_ ? write(false) : flush_if_due();
 }
 
-Result<SeriesWriter::OpenSeries*> SeriesWriter::find(RunId run, const Store::SeriesSample& sample) {
+SeriesWriter::OpenSeries& SeriesWriter::find(RunId run, const Store::SeriesSample& sample) {
   make_key(key_, run, *sample.sample);
-  if (const auto found = series_.find(key_); found != series_.end()) return found->second.get();
+  if (const auto found = series_.find(key_); found != series_.end()) return *found->second;
   auto series = std::make_unique<OpenSeries>();
   series->run = run;
   series->signal = sample.sample->signal;
   series->labels = nlohmann::json(sample.sample->labels).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   series->stale_after = sample.stale_after.count();
   load(*series);
-  return series_.emplace(key_, std::move(series)).first->second.get();
+  return *series_.emplace(key_, std::move(series)).first->second;
 }
 
 // Loads the series' id and newest segment (time range with one value) if the file has them, for example after forget().
@@ -134,10 +133,8 @@ void SeriesWriter::append(OpenSeries& series, Segment seen) {
 }
 
 void SeriesWriter::touch(OpenSeries& series, SaveState saved) {
+  if (series.saved == SaveState::kYes) touched_.push_back(&series);
   series.saved = saved;
-  if (series.listed) return;
-  series.listed = true;
-  touched_.push_back(&series);
 }
 
 Status SeriesWriter::flush() {
@@ -179,16 +176,10 @@ Status SeriesWriter::write(bool confirmations) {
   }
   closed_.clear();
   changed_ = false;
-  std::vector<OpenSeries*> waiting;
   for (OpenSeries* series : touched_) {
-    if (series->saved == SaveState::kStale && !confirmations) {
-      waiting.push_back(series);
-    } else {
-      series->saved = SaveState::kYes;
-      series->listed = false;
-    }
+    if (series->saved == SaveState::kNo || confirmations) series->saved = SaveState::kYes;
   }
-  touched_ = std::move(waiting);
+  std::erase_if(touched_, [](const OpenSeries* series) { return series->saved == SaveState::kYes; });
   if (confirmations) written_ = std::chrono::steady_clock::now();
   return {};
 }

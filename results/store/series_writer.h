@@ -46,14 +46,13 @@ class SeriesWriter {
     std::int64_t id = 0;  // 0: the series is not in the database yet
     std::optional<Segment> newest;
     SaveState saved = SaveState::kYes;
-    bool listed = false;  // in touched_
   };
   struct ClosedSegment {
     OpenSeries* series;
     Segment segment;
   };
 
-  Result<OpenSeries*> find(RunId run, const Store::SeriesSample& sample);
+  OpenSeries& find(RunId run, const Store::SeriesSample& sample);
   void load(OpenSeries& series);
   void append(OpenSeries& series, Segment seen);
   void touch(OpenSeries& series, SaveState saved);

@@ -342,7 +342,10 @@ Result<std::vector<RunRecord>> Store::newly_interrupted() const {
   ZQ_TRY(std::vector<RunRecord> running,
          impl_->read<RunRecord>(sql, [&](Row& row) { return read_header(*impl_->database, row); }));
   std::erase_if(running, [](const auto& run) { return run.verdict == RunVerdict::kRunning; });
-  ZQ_RETURN_IF_ERROR(add_undos(*this, running));
+  for (RunRecord& record : running) {
+    ZQ_TRY(const std::vector<std::string> due, undos_due(*this, record.id));
+    for (const std::string& undo : due) record.reason += "; " + undo;
+  }
   return running;
 }
 

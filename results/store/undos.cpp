@@ -22,12 +22,4 @@ Result<std::vector<std::string>> undos_due(const Store& store, RunId run) {
   return due;
 }
 
-Status add_undos(const Store& store, std::vector<RunRecord>& interrupted) {
-  for (RunRecord& record : interrupted) {
-    ZQ_TRY(const std::vector<std::string> due, undos_due(store, record.id));
-    for (const std::string& undo : due) record.reason += "; " + undo;
-  }
-  return {};
-}
-
 }  // namespace zq

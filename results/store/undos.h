@@ -11,7 +11,5 @@ namespace zq {
 
 // Returns a sentence for each fault step that began and was not undone. The sentence includes the undo command.
 Result<std::vector<std::string>> undos_due(const Store& store, RunId run);
-// Appends the sentences of undos_due() to each run's reason.
-Status add_undos(const Store& store, std::vector<RunRecord>& interrupted);
 
 }  // namespace zq
