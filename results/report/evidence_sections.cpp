@@ -67,8 +67,7 @@ std::string fault_start_line(const RunReport& report) {
 // The probe results of all paths between two groups of nodes, before the faults, in one phase or after the heal.
 struct Crossing {
   std::size_t paths = 0, untested = 0, wrong = 0;
-  std::size_t cut = 0,
-              leaks = 0;  // paths that should be blocked, and those of them that were not
+  std::size_t cut = 0, leaks = 0;  // paths that should be blocked, and those of them that were not
   std::uint64_t sent = 0, received = 0;
 };
 

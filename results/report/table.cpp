@@ -33,21 +33,9 @@ std::size_t bytes_of(std::string_view text, std::size_t count) {
 }
 
 std::string_view escape_of(Style style) {
-  switch (style) {
-    case Style::kGood:
-      return "\x1b[32m";
-    case Style::kBad:
-      return "\x1b[1;31m";
-    case Style::kWarning:
-      return "\x1b[33m";
-    case Style::kFaint:
-      return "\x1b[2m";
-    case Style::kStrong:
-      return "\x1b[1m";
-    case Style::kPlain:
-      break;
-  }
-  return "";
+  // In the order of Style: plain, green, bold red, yellow, faint, bold.
+  static constexpr std::string_view kEscapes[] = {"", "\x1b[32m", "\x1b[1;31m", "\x1b[33m", "\x1b[2m", "\x1b[1m"};
+  return kEscapes[static_cast<std::size_t>(style)];
 }
 
 std::size_t longest_word(std::string_view text) {

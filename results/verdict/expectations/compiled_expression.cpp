@@ -57,20 +57,6 @@ class CompiledMatcher {
   std::map<std::string, bool> pattern_results_;  // cached regex result per label value
 };
 
-SeriesRefs members_of(const AggregateExpr& aggregate, const JudgeContext& context, const SeriesRefs& series) {
-  std::vector<CompiledMatcher> matchers;
-  for (const LabelMatcher& matcher : aggregate.matchers) matchers.emplace_back(matcher, context);
-  const std::string name = aggregate.series_name();
-  SeriesRefs result;
-  for (const Series* const time_series : series) {
-    if (time_series->signal != name) continue;
-    const bool all =
-        std::ranges::all_of(matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(time_series->labels); });
-    if (all) result.push_back(time_series);
-  }
-  return result;
-}
-
 class Compiler {
  public:
   Compiler(const Expression& expression, const JudgeContext& context, const SeriesRefs& series)
@@ -143,7 +129,7 @@ class Compiler {
     CompiledAggregate part{&node, aggregate.op, aggregate.filter, {}, aggregate.known};
     // count() without a filter counts the non-zero values.
     if (part.op == AggregateOp::kCount && !part.filter) part.filter = {CompareOp::kNotEqual, 0.0};
-    part.members = members_of(aggregate, context_, series_);
+    part.members = matching_series(aggregate, context_, series_);
     compiled_.aggregates.push_back(std::move(part));
     return add(AggregateRef{compiled_.aggregates.size() - 1});
   }
@@ -199,12 +185,18 @@ SeriesRefs refs_to(std::span<const Series> series) {
   return refs;
 }
 
-std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate, const JudgeContext& context,
-                                           std::span<const Series> series) {
-  std::vector<std::uint32_t> indices;
-  for (const Series* const time_series : members_of(aggregate, context, refs_to(series)))
-    indices.push_back(static_cast<std::uint32_t>(time_series - series.data()));
-  return indices;
+SeriesRefs matching_series(const AggregateExpr& aggregate, const JudgeContext& context, const SeriesRefs& series) {
+  std::vector<CompiledMatcher> matchers;
+  for (const LabelMatcher& matcher : aggregate.matchers) matchers.emplace_back(matcher, context);
+  const std::string name = aggregate.series_name();
+  SeriesRefs result;
+  for (const Series* const time_series : series) {
+    if (time_series->signal != name) continue;
+    const bool all =
+        std::ranges::all_of(matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(time_series->labels); });
+    if (all) result.push_back(time_series);
+  }
+  return result;
 }
 
 Result<CompiledExpression> compile(const Expression& expression, bool negated, const JudgeContext& context,

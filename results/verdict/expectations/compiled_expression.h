@@ -72,10 +72,10 @@ struct CompiledExpression {
 Result<CompiledExpression> compile(const Expression& expression, bool negated, const JudgeContext& context,
                                    const SeriesRefs& series);
 
-// Returns the indices of the series that an aggregate selects. A missing label matches the empty string. An unquoted
+// Returns the series that an aggregate selects. A missing label matches the empty string. An unquoted
 // value that names an entry of the experiment's [select] table matches any of that entry's zones or nodes.
-[[nodiscard]] std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate, const JudgeContext& context,
-                                                         std::span<const Series> series);
+[[nodiscard]] SeriesRefs matching_series(const AggregateExpr& aggregate, const JudgeContext& context,
+                                         const SeriesRefs& series);
 
 // Evaluates a numeric expression at one instant.
 Result<Interval> evaluate_number(const Expression& expression, const JudgeContext& context,

@@ -84,8 +84,8 @@ void use_own_bounds(const Expression& condition, std::span<const Series> series,
     if (aggregate == nullptr) return;
     only_coordinators &=
         signals::kCoordinatorFamily.has(aggregate->signal) || signals::kWriteFamily.has(aggregate->signal);
-    for (const std::size_t index : matching_series(*aggregate, context, series)) {
-      if (series[index].labels.contains("system")) systems.insert(series[index].labels.at("system"));
+    for (const Series* member : matching_series(*aggregate, context, refs_to(series))) {
+      if (member->labels.contains("system")) systems.insert(member->labels.at("system"));
     }
   });
   if (!only_coordinators || systems.size() != 1) return;
@@ -180,14 +180,14 @@ bool fails_anew(const Expectation& expectation, const JudgeContext& of_run, std:
   return violated > tolerated + context.uncertainty;
 }
 
-// Calls `visit` with each aggregate over a user-defined signal and the indices of its series.
+// Calls `visit` with each aggregate over a user-defined signal and its series.
 template <class Visitor>
 void for_each_own(const Expression& condition, const JudgeContext& context, std::span<const Series> series,
                   const Visitor& visit) {
   for_each_node(condition.root(), [&](const ExprNode& node) {
     const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
     if (aggregate == nullptr || !own_signal(aggregate->signal)) return;
-    visit(node, matching_series(*aggregate, context, series));
+    visit(node, matching_series(*aggregate, context, refs_to(series)));
   });
 }
 
@@ -297,8 +297,8 @@ std::vector<std::string> silent_own_signals(const Expression& condition, const J
   std::vector<std::string> silent;
   for_each_own(condition, context, series, [&](const ExprNode& node, const auto& members) {
     if (members.empty()) add_once(silent, describe(node));
-    for (const std::uint32_t member : members) {
-      if (!series[member].at(at)) add_once(silent, describe(series[member]));
+    for (const Series* member : members) {
+      if (!member->at(at)) add_once(silent, describe(*member));
     }
   });
   return silent;
@@ -308,10 +308,10 @@ std::set<std::pair<std::string, std::string>> used_own_signals(const Expression&
                                                                std::span<const Series> series) {
   std::set<std::pair<std::string, std::string>> requested;
   for_each_own(condition, context, series, [&](const ExprNode&, const auto& members) {
-    for (const std::uint32_t member : members) {
-      const Labels& labels = series[member].labels;
+    for (const Series* member : members) {
+      const Labels& labels = member->labels;
       const auto node = labels.find("node");
-      requested.emplace(*own_signal(series[member].signal), node == labels.end() ? "" : node->second);
+      requested.emplace(*own_signal(member->signal), node == labels.end() ? "" : node->second);
     }
   });
   return requested;

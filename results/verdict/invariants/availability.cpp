@@ -98,7 +98,7 @@ class Availability {
   void check_recovery(Nanos election) {
     const MonoTime end = run_.whole.until - 1ms;
     const bool is_due =
-        std::ranges::all_of(run_.faults, [&](const auto& fault) { return lingering(fault).until < end; });
+        std::ranges::all_of(run_.faults, [&](const auto& fault) { return run_.lingering(fault, system_).until < end; });
     for (const auto& [group, verb] :
          {std::pair{own({signals::kCoordinatorServes, signals::kMasterServes}), "served clients"},
           {own({signals::kCoordinatorLeads, signals::kMasterLeads}), "led"}}) {
@@ -168,14 +168,12 @@ class Availability {
 
   [[nodiscard]] MonoTime last_heal() const { return run_.faults.empty() ? before_faults() : run_.faulty.until; }
 
-  [[nodiscard]] Stretch lingering(const FaultProof& fault) const { return run_.lingering(fault, system_); }
-
   [[nodiscard]] bool has_quorum(const std::string& node, Stretch time) const {
     const auto reaches = [&](const std::string& voter) {
       const Series* up = on_node(signals::kProcessUp, voter);
       if (up != nullptr && !where(*up, is_down, time).empty()) return false;
       return std::ranges::none_of(run_.faults, [&](const FaultProof& fault) {
-        return lingering(fault).from < time.until && time.from < lingering(fault).until &&
+        return run_.lingering(fault, system_).from < time.until && time.from < run_.lingering(fault, system_).until &&
                separates(fault, node, voter);
       });
     };
@@ -209,7 +207,7 @@ class Availability {
   [[nodiscard]] Stretches periods() const {
     std::set<MonoTime> edges{before_faults(), run_.whole.until};
     for (const FaultProof& fault : run_.faults)
-      edges.insert({in_force(fault).from, in_force(fault).until, lingering(fault).until});
+      edges.insert({in_force(fault).from, in_force(fault).until, run_.lingering(fault, system_).until});
     for (const Series* up : own({signals::kProcessUp})) {
       for (const Stretch& down : where(*up, is_down, {before_faults(), run_.whole.until}))
         edges.insert({down.from, down.until});

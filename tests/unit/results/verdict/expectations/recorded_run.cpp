@@ -42,12 +42,11 @@ std::vector<std::size_t> matching(const CalibrationRun& run, const Which& which)
   const auto& comparison = std::get<CompareExpr>(parsed.root().value);
   const auto& aggregate = std::get<AggregateExpr>(comparison.left->value);
   std::vector<std::size_t> found;
-  for (const std::uint32_t index : matching_series(aggregate, run.context, run.series)) {
-    const Series& series = run.series[index];
-    if (which.begun_in != nullptr && series.segments.front().from < run.at(which.begun_in, 0)) {
+  for (const Series* series : matching_series(aggregate, run.context, refs_to(run.series))) {
+    if (which.begun_in != nullptr && series->segments.front().from < run.at(which.begun_in, 0)) {
       continue;
     }
-    found.push_back(index);
+    found.push_back(static_cast<std::size_t>(series - run.series.data()));
   }
   // A change that changes nothing would be refuted by luck.
   if (found.empty()) throw std::runtime_error("nothing recorded is " + which.selector);
