@@ -6,7 +6,6 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "results/report/run_report.h"

@@ -4,9 +4,7 @@
 
 #include <algorithm>
 #include <array>
-#include <limits>
 #include <span>
-#include <utility>
 
 #include "results/store/database.h"
 
