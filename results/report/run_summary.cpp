@@ -294,7 +294,7 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
   }
   const std::vector<ExpectationResult>& verdicts = model.expectations;
   const bool is_whole = says_something(report.run.verdict);
-  if (is_whole && verdicts.empty()) middle += "This experiment has no expectations.\n";
+  if (is_whole && verdicts.empty() && model.reason.empty()) middle += "This experiment has no expectations.\n";
   if (!is_whole && !verdicts.empty()) {
     middle += paragraph(report, fmt::format("Before the run ended, {} of {} did not hold:", verdicts.size(),
                                             plural(report.verdicts.size(), "expectation")));
