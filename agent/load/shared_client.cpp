@@ -19,20 +19,21 @@ constexpr Nanos kRequestedLease = 3s;  // short enough to expire during most fau
 constexpr Nanos kRenewEach = 500ms;
 constexpr int kRenewals = 2;
 constexpr Nanos kFloodEach = 20ms;
-constexpr Nanos kWatchTimeout = 10s;  // see kLongestWatchLagNs in results/verdict/history
+constexpr Nanos kServerTimeout = 20s;  // a killed server may still be starting
+constexpr Nanos kWatchTimeout = 10s;   // see kLongestWatchLagNs in results/verdict/history
 
 }  // namespace
 
 void WatchProgress::await_watch(const std::stop_token& stop) const {
-  const MonoTime deadline = mono_now() + kWatchTimeout;
-  const auto await_revision = [&](const std::atomic<std::int64_t>& current, std::int64_t wanted) {
+  const auto await_revision = [&](const std::atomic<std::int64_t>& current, std::int64_t wanted, Nanos timeout) {
+    const MonoTime deadline = mono_now() + timeout;
     while (current < wanted && mono_now() < deadline) {
       if (!sleep_unless_stopped(kStopCheck, stop)) return;
     }
   };
   if (written == 0) return;  // the store does not number its writes
-  await_revision(written, written + 1);
-  await_revision(reported, written);
+  await_revision(written, written + 1, kServerTimeout);
+  await_revision(reported, written, kWatchTimeout);
 }
 
 SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target, SharedState shared)
