@@ -16,6 +16,7 @@ void add_discover_command(CLI::App& app, int& exit_code);
 void add_doctor_command(CLI::App& agents, int& exit_code);
 void add_explore_command(CLI::App& app, int& exit_code);
 void add_gameday_command(CLI::App& app, int& exit_code);
+void add_gameday_run_command(CLI::App& gameday, int& exit_code);
 void add_halt_command(CLI::App& app, int& exit_code);
 void add_help_command(CLI::App& app, int& exit_code);
 void add_init_command(CLI::App& app, int& exit_code);  // in setup_commands.cpp
@@ -25,6 +26,7 @@ void add_plan_command(CLI::App& app, int& exit_code);
 void add_report_command(CLI::App& app, int& exit_code);
 void add_results_commands(CLI::App& app, int& exit_code);  // runs, show, judge
 void add_run_command(CLI::App& app, int& exit_code);
+void add_schedule_command(CLI::App& gameday, int& exit_code);
 void add_serve_command(CLI::App& app, int& exit_code);
 void add_shell_commands(CLI::App& app, int& exit_code);  // completion, man; in setup_commands.cpp
 void add_testbed_command(CLI::App& app, int& exit_code);

@@ -6,8 +6,6 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
-#include "controller/cli/gameday/run_gameday.h"
-#include "controller/cli/gameday/schedule_command.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/terminal.h"
 #include "controller/gameday/history.h"
@@ -126,7 +124,7 @@ void add_gameday_command(CLI::App& app, int& exit_code) {
   gameday->require_subcommand(1);
   gameday->footer("See 'zonequake help gameday' for the file format.");
   add_gameday_plan(*gameday, exit_code);
-  add_gameday_run(*gameday, exit_code);
+  add_gameday_run_command(*gameday, exit_code);
   add_schedule_command(*gameday, exit_code);
   add_gameday_history(*gameday, exit_code);
 }

@@ -1,5 +1,4 @@
-#include "controller/cli/gameday/schedule_command.h"
-
+// `zonequake gameday schedule`: installs a systemd timer that starts a game day on its schedule.
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
@@ -9,6 +8,7 @@
 #include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
 #include "controller/cli/gameday/schedule_list.h"

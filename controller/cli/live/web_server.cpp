@@ -27,6 +27,9 @@ constexpr int kNice = 10;
 constexpr std::size_t kShortestToken = 16;  // nothing limits the number of guesses
 // A live view is reused for this many times as long as it took, so that a room of browsers leaves the CPU to the run.
 constexpr int kReuseFactor = 10;
+// Evaluate expectations at most every kJudgeEach, and pause kTimeBetween times as long as that took (about 5 % CPU).
+constexpr Nanos kJudgeEach = std::chrono::seconds(2);
+constexpr int kTimeBetween = 20;
 constexpr Nanos kLastPoll = std::chrono::seconds(3);  // browsers poll once a second
 
 // Returns an empty token if none is needed and none is given.
@@ -103,7 +106,7 @@ void ListenArguments::add_token_option(CLI::App& command) {
 }
 
 WebServer::WebServer(std::string db, std::vector<Deviation> deviations)
-    : db_(std::move(db)), deviations_(std::move(deviations)), standings_(db_, deviations_) {}
+    : db_(std::move(db)), deviations_(std::move(deviations)) {}
 
 Result<std::unique_ptr<WebServer>> WebServer::open(const ListenArguments& arguments, std::string db) {
   ZQ_TRY(const HttpServer::Place place, parse_listen(arguments.address == "true" ? "" : arguments.address));
@@ -180,13 +183,23 @@ Result<std::string> WebServer::live(std::optional<RunId> run) {
   return live_[run].text;
 }
 
+std::vector<Standing> WebServer::standings_of(const LiveMoment& moment) {
+  // The experiment of a run that has ended may be gone.
+  if (moment.outcome || moment.phase.empty()) return {};
+  CachedStandings& cached = standings_[moment.run];
+  const MonoTime began = mono_now();
+  if (began < cached.until) return cached.standings;
+  // On an error keep the previous status of the expectations and retry next time.
+  if (auto store = Store::open_to_read(db_))
+    cached.standings =
+        judge_so_far(*store, moment.run, *moment.experiment, deviations_, began).value_or(cached.standings);
+  cached.until = mono_now() + std::max(kJudgeEach, kTimeBetween * (mono_now() - began));
+  return cached.standings;
+}
+
 std::string WebServer::metrics() {
   std::vector<LiveView> views;
-  for (LiveRuns::Moment& moment : runs_.snapshots()) {
-    // The experiment of a run that has ended may be gone.
-    auto known = moment->outcome ? std::vector<Standing>() : standings_.of(*moment);
-    views.push_back({.moment = std::move(moment), .standings = std::move(known)});
-  }
+  for (const LiveRuns::Moment& moment : runs_.snapshots()) views.push_back({moment, standings_of(*moment)});
   return live_metrics(views, mono_now());
 }
 

@@ -8,7 +8,7 @@
 #include "agent/os/http_server.h"
 #include "agent/os/thread.h"
 #include "controller/cli/live/runs.h"
-#include "controller/cli/live/standings.h"
+#include "controller/run/judging.h"
 
 namespace zq {
 
@@ -51,7 +51,13 @@ class WebServer {
   Result<std::string> page(const std::string& name, std::string_view query) const;
   Result<std::string> live(std::optional<RunId> run);
   [[nodiscard]] std::string metrics();
+  // Returns the provisional status of each expectation, or none before the first successful evaluation.
+  std::vector<Standing> standings_of(const LiveMoment& moment);
 
+  struct CachedStandings {
+    std::vector<Standing> standings;
+    MonoTime until;
+  };
   struct CachedAnswer {
     std::string text;
     MonoTime until;
@@ -60,7 +66,7 @@ class WebServer {
   const std::string db_;
   const std::vector<Deviation> deviations_;
   std::string token_, url_;
-  LiveStandings standings_;
+  std::map<RunId, CachedStandings> standings_;
   LiveRuns runs_;
   std::map<std::optional<RunId>, CachedAnswer> live_;
   std::atomic<MonoTime> polled_at_{};

@@ -13,7 +13,7 @@
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/os/file.h"
-#include "controller/cli/gameday/schedule_command.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/inputs.h"
 #include "controller/gameday/lock.h"
 #include "controller/gameday/starts.h"

@@ -1,5 +1,4 @@
-#include "controller/cli/gameday/run_gameday.h"
-
+// `zonequake gameday run`: runs the experiments of a game day in order.
 #include <unistd.h>
 
 #include <filesystem>
@@ -8,9 +7,9 @@
 #include "agent/os/clocks.h"
 #include "agent/os/names.h"
 #include "controller/campaign/campaign.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
-#include "controller/cli/gameday/progress.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
@@ -24,6 +23,7 @@
 #include "controller/gameday/summary.h"
 #include "controller/gameday/windows.h"
 #include "controller/run/abandoned.h"
+#include "results/report/report.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -36,6 +36,28 @@ struct GameDayRunArguments {
   TestbedArguments testbed;
   ListenArguments listen;
   bool yes = false, waits = false, json = false;
+};
+
+// Prints what happens between the runs, with the time of day.
+class GameDayProgress final : public GameDayListener {
+ public:
+  GameDayProgress(std::FILE* out, std::string zone) : out_(out), timezone_(std::move(zone)) {}
+
+  void ended(std::size_t /*experiment*/, const GameDayExperimentRecord& record) override {
+    const std::string verdict(record.verdict ? to_string(*record.verdict) : "not run");
+    const Style style = record.verdict ? style_of(*record.verdict) : Style::kWarning;
+    note(fmt::format("{}: {}", styled(verdict, style, wants_color(::fileno(out_))), record.title));
+  }
+  void waits(const std::string& why, std::int64_t until_wall_ns) override {
+    note(fmt::format("waiting until {}: {}", local_moment(timezone_, until_wall_ns).whole, why));
+  }
+  void note(const std::string& text) override {
+    print_now(out_, fmt::format("{}  {}\n", local_moment(timezone_, wall_now_ns()).time, text));
+  }
+
+ private:
+  std::FILE* const out_;
+  const std::string timezone_;
 };
 
 ClusterUse query_cluster_use(const Cluster& cluster, const Testbed* testbed) {
@@ -82,23 +104,28 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
                 window.why);
   };
   options.labels["gameday"] = std::filesystem::path(planned.day.path).stem().string();
-  GameDayProgress progress(out, planned, live);
-  const auto print = [&progress](const std::string& line) { progress.print("  " + line); };
+  GameDayProgress progress(out, planned.day.timezone);
+  const PrintLine print = printing_to(out);
   Campaign campaign(store, stop, print);
 
   std::vector<ExpectedRun> runs;
   for (const CatalogueEntry& experiment : planned.experiments) {
     runs.push_back({experiment.experiment.title, experiment.experiment.caveat, experiment.lasts});
   }
+  const auto run = [&](std::size_t i) {
+    const Experiment& experiment = planned.experiments[i].experiment;
+    TerminalListener printer(
+        out, fmt::format("[{} of {}] {}: {}", i + 1, planned.experiments.size(), experiment.caveat, experiment.title));
+    LiveListener listener(live, experiment, planned.cluster, printer);
+    Result<RunOutcome> outcome = campaign.run(RunRequest{target, experiment, options}, &listener);
+    if (outcome) listener.over(*outcome);
+    return outcome;
+  };
   const GameDayWorld world{
       .wall_now = wall_now_ns,
       .may_run = [&](std::chrono::sys_seconds now, Nanos lasts) { return may_run(planned.day, now, lasts); },
       .use = [&] { return current_use(target, store, print); },
-      .run =
-          [&](std::size_t i) {
-            const RunRequest request{target, planned.experiments[i].experiment, options};
-            return progress.follow(i, [&](RunListener& listener) { return campaign.run(request, &listener); });
-          },
+      .run = run,
       .restore = [&] { return campaign.restore(); },
       .sleep = [&stop](Nanos length) { sleep_unless_stopped(length, stop); },
       .stop = stop};
@@ -161,7 +188,7 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
 
 }  // namespace
 
-void add_gameday_run(CLI::App& gameday, int& exit_code) {
+void add_gameday_run_command(CLI::App& gameday, int& exit_code) {
   auto arguments = std::make_shared<GameDayRunArguments>();
   CLI::App* run = gameday.add_subcommand("run", "Run the experiments of a game day in order");
   run->footer(fmt::format(
