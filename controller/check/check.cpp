@@ -243,14 +243,9 @@ std::string to_string(CheckStatus status) {
   return kNames.at(static_cast<std::size_t>(status));
 }
 
-std::vector<std::string> check_ids() {
-  std::vector<std::string> ids;
-  for (const Entry& entry : kEntries) ids.emplace_back(entry.id);
-  return ids;
-}
-
 Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::string>& only) {
-  const std::vector<std::string> known = check_ids();
+  std::vector<std::string> known;
+  for (const Entry& entry : kEntries) known.emplace_back(entry.id);
   for (const std::string& id : only) {
     if (contains(known, id)) continue;
     return fail(ErrorCode::kInput, "there is no check '{}'{}", id, nearest_hint(id, known, "known checks"));

@@ -62,9 +62,6 @@ struct CheckReport {
   std::vector<ZonePrediction> losses;  // input of P-04 (spare capacity)
 };
 
-// Returns the ids of all checks, in order.
-[[nodiscard]] std::vector<std::string> check_ids();
-
 // Runs the checks whose ids are in `only`, or all checks if it is empty. Fails with kInput for an unknown id.
 Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::string>& only = {});
 

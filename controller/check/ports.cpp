@@ -65,12 +65,16 @@ std::vector<PortFacts> ports_to_try(const Cluster& cluster) {
   return list;
 }
 
-std::vector<PortFacts> instances_to_try(const Cluster& cluster, const Facts& facts) {
-  std::map<std::string, NodeId> of_zone;
-  for (std::size_t i = 0; i < cluster.nodes.size(); ++i) {
-    const auto id = static_cast<NodeId>(i);
-    if (!facts.unchecked.contains(id)) of_zone.emplace(cluster.nodes[i].zone, id);
+std::map<std::string, NodeId> first_of_zones(const Cluster& cluster, const Facts& facts) {
+  std::map<std::string, NodeId> first;
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    if (!facts.unchecked.contains(id)) first.emplace(cluster.nodes[id].zone, id);
   }
+  return first;
+}
+
+std::vector<PortFacts> instances_to_try(const Cluster& cluster, const Facts& facts) {
+  const std::map<std::string, NodeId> of_zone = first_of_zones(cluster, facts);
   std::vector<PortFacts> list;
   std::size_t instances = 0;
   for (const AppFacts& app : facts.apps) {

@@ -13,6 +13,9 @@ namespace zq {
 // Only nodes with a zonequake agent are used as sources.
 [[nodiscard]] std::vector<PortFacts> ports_to_try(const Cluster& cluster);
 
+// Returns, for each zone, the first node whose agent answers.
+[[nodiscard]] std::map<std::string, NodeId> first_of_zones(const Cluster& cluster, const Facts& facts);
+
 // Returns connections from one node per zone to the app instances with their own address and a known port. Only the
 // first kMostInstances are included, to limit the load on large clusters. Nodes in facts.unchecked are not sources.
 inline constexpr std::size_t kMostInstances = 100;

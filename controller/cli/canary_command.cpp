@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -101,10 +102,8 @@ Result<int> wait_for(Canaries& canaries, const CanaryArguments& arguments,
 }
 
 Status check_path(const std::string& path) {
-  const bool plain = std::ranges::all_of(path, [](unsigned char letter) {
-    return std::isalnum(letter) != 0 ||
-           std::string_view("/._-+").find(static_cast<char>(letter)) != std::string_view::npos;
-  });
+  const bool plain = std::ranges::all_of(
+      path, [](char letter) { return is_name_character(letter) || letter == '/' || letter == '+'; });
   if (plain && path.starts_with('/') && !path.ends_with('/')) return {};
   return fail(ErrorCode::kInput,
               "--load-program: '{}' must be an absolute path that contains only letters, digits and ._-+", path);

@@ -97,7 +97,8 @@ int report_results_error(const Error& error);
 template <class Arguments>
 void on_call(CLI::App* command, const std::shared_ptr<Arguments>& arguments, int& exit_code,
              Result<int> (*work)(const Arguments&), int (*report)(const Error&) = report_error) {
-  command->callback([arguments, &exit_code, work, report] {
+  command->callback([command, arguments, &exit_code, work, report] {
+    if (!command->get_subcommands().empty()) return;  // the subcommand has done the work
     const Result<int> code = work(*arguments);
     exit_code = code ? *code : report(code.error());
   });

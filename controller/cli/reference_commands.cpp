@@ -197,11 +197,8 @@ void add_systems_command(CLI::App& app, int& exit_code) {
   systems->footer("To add a kind, see 'zonequake help system'.\nExit code: 0, 64 for an unknown kind.");
   systems->add_option("KIND", arguments->kind, "Show the details of this kind");
   systems->add_flag("--json", arguments->json, "Print as JSON: an array, or with KIND an object");
-  systems->require_subcommand(0, 1)->callback([systems, arguments, &exit_code] {
-    if (!systems->get_subcommands().empty()) return;
-    const Result<int> code = print_systems(*arguments);
-    exit_code = code ? *code : report_error(code.error());
-  });
+  systems->require_subcommand(0, 1);
+  on_call(systems, arguments, exit_code, print_systems);
   add_try_command(*systems, exit_code);
 }
 

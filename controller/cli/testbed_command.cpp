@@ -10,6 +10,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
+#include "controller/cli/terminal.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/run/offline_plan.h"
 
@@ -46,10 +47,7 @@ Result<int> bring_up(const TestbedCommandArguments& arguments) {
   ZQ_TRY(options.agent_binary, find_agent(arguments.agent));
   options.bin_dir = arguments.bin_dir;
   options.stop = interrupt_token();
-  options.progress = [](const std::string& line) {
-    fmt::print("{}\n", line);
-    std::fflush(stdout);
-  };
+  options.progress = [](const std::string& line) { print_now(stdout, line + "\n"); };
   ZQ_RETURN_IF_ERROR(Testbed::up(cluster, options));
   return kExitPassed;
 }

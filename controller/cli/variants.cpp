@@ -4,6 +4,8 @@
 #include <cctype>
 #include <filesystem>
 
+#include "agent/base/text.h"
+
 namespace zq {
 namespace {
 
@@ -27,12 +29,6 @@ Status add_to_variant(Variant& variant, const std::string& what) {
   if (!place.empty()) return fail(ErrorCode::kInput, "the variant already has {}; use another name", place);
   place = what;
   return {};
-}
-
-bool is_variant_name(const std::string& name) {
-  return !name.empty() && std::ranges::all_of(name, [](unsigned char letter) {
-    return std::isalnum(letter) != 0 || letter == '.' || letter == '-' || letter == '_';
-  });
 }
 
 }  // namespace
@@ -65,7 +61,7 @@ Result<std::vector<Variant>> parse_variants(const std::vector<std::string>& argu
   for (const std::string& argument : arguments) {
     const std::string name = argument.substr(0, argument.find('='));
     // A forgotten name must not compare the unchanged cluster with itself.
-    if (name == argument || !is_variant_name(name)) {
+    if (name == argument || name.empty() || !std::ranges::all_of(name, is_name_character)) {
       return fail(ErrorCode::kInput,
                   "cannot use --variant {}: it does not begin with a name of letters, digits and "
                   "\".-_\"; write NAME=DIRECTORY, NAME=CLUSTER or NAME=KEY=VALUE",

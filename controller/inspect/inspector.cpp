@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "agent/base/mutex.h"
+#include "agent/base/text.h"
 #include "agent/os/clocks.h"
 #include "controller/check/ports.h"
 #include "controller/check/rules.h"
@@ -53,8 +54,7 @@ class PortTrials {
     const std::string_view name = seen.probe();
     if (!name.starts_with(kPortProbe)) return;
     const MutexLock lock(mutex_);
-    std::size_t number = trials_.size();
-    std::from_chars(name.data() + kPortProbe.size(), name.data() + name.size(), number);
+    const std::size_t number = parse_integer<std::size_t>(name.substr(kPortProbe.size())).value_or(trials_.size());
     if (number >= trials_.size()) return;
     Trial& trial = trials_[number];
     trial.tried = true;
@@ -212,11 +212,8 @@ class Inspector {
   }
 
   Status pause(Nanos length) const {
-    for (const MonoTime until = mono_now() + length; mono_now() < until;) {
-      ZQ_RETURN_IF_ERROR(check_stop());
-      std::this_thread::sleep_for(std::min(kInspectPollInterval, until - mono_now()));
-    }
-    return {};
+    sleep_unless_stopped(length, options_.stop);
+    return check_stop();
   }
 
   // Fails if an observation stream is broken. An agent that rejects one probe runs none of them.
@@ -264,20 +261,11 @@ class Inspector {
     return {};
   }
 
-  // Returns, for each zone, the first node whose agent answers.
-  [[nodiscard]] std::map<std::string, NodeId> first_of_zones() const {
-    std::map<std::string, NodeId> first;
-    for (NodeId id = 0; id < cluster_.nodes.size(); ++id) {
-      if (!facts_.unchecked.contains(id)) first.emplace(cluster_.nodes[id].zone, id);
-    }
-    return first;
-  }
-
   // Returns a plan without faults, with one node group per zone, which is just enough to attach the packet filters.
   [[nodiscard]] Plan bare_plan() const {
     Plan plan;
     plan.groups.resize(cluster_.zones.size());
-    const std::map<std::string, NodeId> first = first_of_zones();
+    const std::map<std::string, NodeId> first = first_of_zones(cluster_, facts_);
     for (NodeId id = 0; id < cluster_.nodes.size(); ++id) {
       const Node& node = cluster_.nodes[id];
       const auto zone = std::ranges::find(cluster_.zones, node.zone, &Zone::name);
@@ -363,7 +351,7 @@ class Inspector {
 
   // Measures one pair of zones at a time, so that the measurements do not compete for bandwidth.
   void measure_throughput() {
-    const std::map<std::string, NodeId> first = first_of_zones();
+    const std::map<std::string, NodeId> first = first_of_zones(cluster_, facts_);
     for (const auto& [zone, from] : first) {
       for (const auto& [other, to] : first) {
         if (zone == other || options_.stop.stop_requested()) continue;

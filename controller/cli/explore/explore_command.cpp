@@ -119,11 +119,7 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       ->option_text("CODE");
   command->add_flag("--report", arguments->report, "Only report the recorded trials, such as those of merged shards");
   add_limits_command(*command, exit_code);
-  command->callback([command, arguments, &exit_code] {
-    if (!command->get_subcommands().empty()) return;
-    const Result<int> code = run_exploration(*arguments);
-    exit_code = code ? *code : report_error(code.error());
-  });
+  on_call(command, arguments, exit_code, run_exploration);
 }
 
 }  // namespace zq
