@@ -1,6 +1,6 @@
 // The site's index: lists, the matrix of versions and the form to compare. The URL's fragment has the view and its
 // filters, like "#runs?verdict=failed", so that it can be shared and needs no server.
-import { badge, h, headedTable, runLink, runsLink } from './dom';
+import { badge, h, headedTable, hintLine, paragraph, runLink, runsLink, warningLine } from './dom';
 import { count, number } from './words';
 
 type Pairs = Record<string, string>;
@@ -73,7 +73,7 @@ function longTable<T>(
   row: (item: T) => HTMLElement[],
   none: string,
 ): HTMLElement {
-  if (!items.length) return h('p', {}, none);
+  if (!items.length) return paragraph(none);
   const table = headedTable(style, heads, []);
   const body = table.querySelector('tbody')!;
   const more = h('button', { type: 'button' }, 'Show more');
@@ -85,7 +85,7 @@ function longTable<T>(
   };
   more.onclick = () => add().querySelector('a')?.focus();
   add();
-  return h('div', {}, h('div', { class: 'scroll' }, table), h('p', {}, more));
+  return h('div', {}, h('div', { class: 'scroll' }, table), paragraph(more));
 }
 
 function runList(runs: Listed[]): HTMLElement {
@@ -128,13 +128,8 @@ function matrix(runs: Listed[], chosen: Choice[], by: string): HTMLElement {
     'div',
     {},
     longTable('coverage', heads, rows, row, 'No run with a version matches.'),
-    all.length > kColumns &&
-      h('p', { class: 'warning' }, `Only the ${kColumns} most recently run of ${all.length} columns are shown.`),
-    h(
-      'p',
-      { class: 'hint' },
-      'A run with a known deviation or a documented weakness counts as passed; its page names them.',
-    ),
+    all.length > kColumns && warningLine(`Only the ${kColumns} most recently run of ${all.length} columns are shown.`),
+    hintLine('A run with a known deviation or a documented weakness counts as passed; its page names them.'),
   );
 }
 
@@ -183,7 +178,7 @@ function filtered(view: string, query: URLSearchParams, all: Listed[]): HTMLElem
 function compareForm(runs: Listed[], served: boolean): HTMLElement[] {
   if (!served)
     return [
-      h('p', {}, 'To add a comparison, name two groups of runs: ', h('code', {}, 'zonequake report --site DIR A B')),
+      paragraph('To add a comparison, name two groups of runs: ', h('code', {}, 'zonequake report --site DIR A B')),
     ];
   const side = (name: string, text: string) =>
     h(
@@ -201,9 +196,7 @@ function compareForm(runs: Listed[], served: boolean): HTMLElement[] {
       h('button', {}, 'Compare'),
     ),
     h('datalist', { id: 'groups' }, ...options(distinct(runs.flatMap(run => [...ofSystems(run), ...run.label])))),
-    h(
-      'p',
-      { class: 'hint' },
+    hintLine(
       'Select runs by label or version (release=7,team=db), by number (12..21), ' +
         'by date (2026-12-01..2026-12-07), or with last:10.',
     ),

@@ -1,6 +1,6 @@
 // Renders a comparison: each difference between versions, next to the runs that it is based on. With only one side, it
 // renders a series of runs.
-import { h, runLink, s, tint, useZones } from './dom';
+import { h, hintLine, runLink, s, tint, tooltip, useZones, verdictLine, warningLine } from './dom';
 import { count, list, number, upper } from './words';
 
 export interface Difference {
@@ -133,17 +133,13 @@ function dots(quantity: Quantity): SVGElement {
             ? s(
                 'circle',
                 { cx: x(sample.value).toFixed(1), cy: y, r: 3, class: tint(side.side) },
-                s(
-                  'title',
-                  {},
-                  `run ${sample.run}: ${sample.not_ended ? 'at least ' : ''}${unit(sample.value, quantity)}`,
-                ),
+                tooltip(`run ${sample.run}: ${sample.not_ended ? 'at least ' : ''}${unit(sample.value, quantity)}`),
               )
             : sample.not_within !== null
               ? s(
                   'path',
                   { d: `M${right + 3} ${y - 4}l7 4l-7 4z`, class: `never ${tint(side.side)}` },
-                  s('title', {}, `run ${sample.run}: not within ${unit(sample.not_within, quantity)}`),
+                  tooltip(`run ${sample.run}: not within ${unit(sample.not_within, quantity)}`),
                 )
               : null,
         ),
@@ -313,9 +309,9 @@ function experimentSection(experiment: Experiment, comparison: Comparison): HTML
     {},
     h('h2', {}, experiment.caveat ? `${experiment.title} (${experiment.caveat})` : experiment.title),
     h('ul', { class: 'sides' }, ...sides),
-    ...experiment.warnings.map(warning => h('p', { class: 'warning' }, warning)),
+    ...experiment.warnings.map(warning => warningLine(warning)),
     rows.length > 0 && h('ul', { class: single ? 'changes single' : 'changes' }, heads(!single), ...rows.map(line)),
-    same.length > 0 && h('p', { class: 'hint' }, `The same in all runs: ${same.join('; ')}.`),
+    same.length > 0 && hintLine(`The same in all runs: ${same.join('; ')}.`),
   );
 }
 
@@ -362,8 +358,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
   const many = (word: string) => all.filter(difference => difference?.word === word).length;
   const regressions = many('regression'),
     improvements = many('improvement');
-  const names = comparison.sides.map(side => side.argument);
-  const single = names.length === 1;
+  const single = comparison.sides.length === 1;
   const runs = comparison.experiments.flatMap(experiment => experiment.sides.flatMap(side => side.runs));
   const passed = runs.filter(run => run.verdict === 'passed').length;
   // A run that abort_if or a guard ended is not measured, but counts as not passed.
@@ -406,19 +401,12 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
     h(
       'header',
       {},
-      h(
-        'p',
-        { class: 'meta' },
-        h('span', { class: 'verdict' }, verdict),
-        h('b', { class: 'score' }, list(counts).join('')),
-      ),
+      verdictLine(verdict, h('b', { class: 'score' }, list(counts).join(''))),
       h('h1', {}, ...title),
       comparison.failures.length > 0 && failures(comparison),
       significant.length > 0 && h('ul', { class: 'story' }, ...significant),
-      ...comparison.doubts.map(doubt => h('p', { class: 'warning' }, doubt)),
-      h(
-        'p',
-        { class: 'hint' },
+      ...comparison.doubts.map(doubt => warningLine(doubt)),
+      hintLine(
         `A dot is a run, and a bar is the median. ` +
           `An arrow at the right edge is a run in which the event did not happen in time. `,
         !single &&

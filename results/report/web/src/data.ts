@@ -3,7 +3,7 @@
 export interface Segment {
   from_ns: number;
   until_ns: number;
-  scope: Record<string, unknown>;
+  scope: Record<string, any>;
   treatment: 'drop' | 'reject' | 'impair';
   impairment?: number;
   period_ns?: number;

@@ -20,6 +20,19 @@ export const h = <K extends keyof HTMLElementTagNameMap>(tag: K, attributes: Att
 export const s = <K extends keyof SVGElementTagNameMap>(tag: K, attributes: Attributes = {}, ...children: Child[]) =>
   fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
 
+export const paragraph = (...children: Child[]) => h('p', {}, ...children);
+export const hintLine = (...children: Child[]) => h('p', { class: 'hint' }, ...children);
+export const warningLine = (text: string) => h('p', { class: 'warning' }, text);
+export const tooltip = (text: string) => s('title', {}, text);
+// Renders the first line of a page.
+export const verdictLine = (verdict: string, ...rest: Child[]) =>
+  h('p', { class: 'meta' }, h('span', { class: 'verdict' }, verdict), ...rest);
+export const titledSection = (id: string, title: string, ...body: Child[]) =>
+  h('section', { 'aria-labelledby': id }, h('h2', { id }, title), ...body);
+// Renders wide content so that the keyboard can scroll it.
+export const scrollRegion = (label: string, ...body: Child[]) =>
+  h('div', { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': label }, ...body);
+
 // Renders a table with a row of column headings. `numeric` matches the headings of the columns that hold numbers.
 export function headedTable(style: string, heads: string[], rows: HTMLElement[], numeric?: RegExp): HTMLElement {
   const head = (text: string) => h('th', { scope: 'col', class: numeric && (numeric.test(text) ? 'num' : '') }, text);
@@ -49,14 +62,9 @@ type Heading = { verdict: string; failed: boolean; title: string; meta: string[]
 // Renders the page of a search, which `ended` early for this reason unless that is empty.
 export function showPage(into: HTMLElement, { verdict, failed, title, meta, ended }: Heading, ...body: Child[]) {
   document.title = `${verdict}: ${title}`;
-  const top = h(
-    'p',
-    { class: 'meta' },
-    h('span', { class: 'verdict' }, verdict),
-    h('span', {}, meta.filter(Boolean).join(' · ')),
-  );
+  const top = verdictLine(verdict, h('span', {}, meta.filter(Boolean).join(' · ')));
   fill(into, { class: failed && 'failed' }, [
-    h('header', {}, top, h('h1', {}, title), ended && h('p', { class: 'warning' }, `Ended: ${ended}`)),
+    h('header', {}, top, h('h1', {}, title), ended && warningLine(`Ended: ${ended}`)),
     ...body,
     h('footer', {}, 'Made by zonequake. This file needs no network and sends nothing.'),
   ]);

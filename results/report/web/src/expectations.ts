@@ -1,6 +1,6 @@
 // Renders each expectation with its measured value and its bound.
 import type { Expectation } from './data';
-import { h } from './dom';
+import { h, hintLine, paragraph, titledSection } from './dom';
 import type { Run } from './model';
 import { upper } from './words';
 
@@ -53,11 +53,11 @@ function line(run: Run, result: Expectation, open: boolean): HTMLElement {
       h(
         'div',
         { class: 'more' },
-        verdict.quote && h('p', {}, 'The documentation says:'),
+        verdict.quote && paragraph('The documentation says:'),
         verdict.quote && h('blockquote', {}, verdict.quote),
-        h('p', {}, 'Checked: ', h('code', {}, verdict.definition), verdict.during && ` during “${verdict.during}”`),
-        h('p', {}, 'Observed: ', verdict.evidence, ' ', h('code', {}, result.code)),
-        began < -0.05 && h('p', {}, `Times with + count from the start of “${verdict.during}”, ${run.when(began)}.`),
+        paragraph('Checked: ', h('code', {}, verdict.definition), verdict.during && ` during “${verdict.during}”`),
+        paragraph('Observed: ', verdict.evidence, ' ', h('code', {}, result.code)),
+        began < -0.05 && paragraph(`Times with + count from the start of “${verdict.during}”, ${run.when(began)}.`),
       ),
     ),
   );
@@ -68,13 +68,10 @@ export function expectations(run: Run): HTMLElement {
   const order = ({ verdict }: Expectation) => (rank.includes(verdict) ? rank.indexOf(verdict) : rank.length);
   const sorted = [...run.document.report.expectations].sort((a, b) => order(a) - order(b));
   const timed = sorted.some(result => result.used !== null);
-  return h(
-    'section',
-    { 'aria-labelledby': 'h-pred' },
-    h('h2', { id: 'h-pred' }, 'Expectations'),
-    h(
-      'p',
-      { class: 'hint' },
+  return titledSection(
+    'h-pred',
+    'Expectations',
+    hintLine(
       timed && h('span', { class: 'legend' }, bar(0.4), 'measured time as a fraction of the bound. '),
       h('span', { class: 'tip' }, 'Expand a row for its condition and evidence.'),
     ),
@@ -84,6 +81,6 @@ export function expectations(run: Run): HTMLElement {
           { class: 'pred' },
           ...sorted.map((result, i) => line(run, result, i === 0 && result.verdict === 'refuted')),
         )
-      : h('p', {}, 'Nothing was judged.'),
+      : paragraph('Nothing was judged.'),
   );
 }

@@ -1,6 +1,6 @@
 // Renders the result of `zonequake explore`: the findings, the coverage map, and what was not covered.
 import type { Violation } from './data';
-import { h, headedTable, runLink, runsLink, showPage } from './dom';
+import { h, headedTable, hintLine, paragraph, runLink, runsLink, scrollRegion, showPage } from './dom';
 import { witness } from './witness';
 import { count, number, sentence, span } from './words';
 
@@ -67,17 +67,13 @@ function reproducer(
   return h(
     'div',
     {},
-    h(
-      'p',
-      {},
+    paragraph(
       h('b', {}, `Reproducer, ${count(steps, 'step')}: `),
       `${title}. ${n ? rate : 'Its rate was not measured.'}`,
     ),
     text
       ? h('details', {}, h('summary', {}, h('code', {}, file || trial)), h('pre', { tabindex: 0 }, text))
-      : h(
-          'p',
-          {},
+      : paragraph(
           runsLink(
             [
               ['label', `explore=${search}`],
@@ -95,18 +91,10 @@ function findingSection(finding: Finding, index: number, search: string): HTMLEl
     'article',
     { class: `look some ${isDefect(finding) ? '' : 'mild'}`, id: `finding-${index + 1}` },
     h('h3', {}, `${index + 1}. ${finding.text}`),
-    h(
-      'p',
-      { class: 'hint' },
-      h('b', {}, finding.status.replace('-', ' ')),
-      ` · ${finding.class} · `,
-      h('code', {}, finding.signature),
-    ),
-    finding.documented && h('p', {}, h('b', {}, 'Documented: '), finding.documented),
+    hintLine(h('b', {}, finding.status.replace('-', ' ')), ` · ${finding.class} · `, h('code', {}, finding.signature)),
+    finding.documented && paragraph(h('b', {}, 'Documented: '), finding.documented),
     witness(finding.witness),
-    h(
-      'p',
-      {},
+    paragraph(
       kStatuses[finding.status],
       runs &&
         ` With the fault: ${runs.k} of ${runs.n}; ` +
@@ -124,7 +112,7 @@ function findingSection(finding: Finding, index: number, search: string): HTMLEl
         '): ',
         ...codes([first.trial]),
       ),
-      h('p', {}, 'Seen in ', ...codes(finding.seen_in), !finding.seen_in.length && 'control trials'),
+      paragraph('Seen in ', ...codes(finding.seen_in), !finding.seen_in.length && 'control trials'),
     ),
   );
 }
@@ -144,11 +132,7 @@ function coverage({ coverage: { shapes, kinds, cells }, findings }: Exploration)
   const rows = shapes.map(({ name, title }) =>
     h('tr', {}, h('th', { scope: 'row' }, title, ' ', h('code', {}, name)), ...kinds.map(kind => cell(name, kind))),
   );
-  return h(
-    'div',
-    { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Coverage map' },
-    headedTable('coverage', ['shape', ...kinds], rows),
-  );
+  return scrollRegion('Coverage map', headedTable('coverage', ['shape', ...kinds], rows));
 }
 
 export function showExploration(data: Exploration, into: HTMLElement) {
@@ -172,24 +156,20 @@ export function showExploration(data: Exploration, into: HTMLElement) {
       meta: [data.name, ...versions, `took ${span(data.seconds)}`],
       ended: data.ended,
     },
-    h(
-      'p',
-      {},
+    paragraph(
       `${count(data.trials, 'trial')}. Controls: ${data.controls}; ` +
         `sequences of faults: ${data.sequences}; unusable: ${data.unusable}.`,
     ),
     h('h2', {}, 'Findings'),
     ...findings.map((finding, i) => findingSection(finding, i, data.name)),
     !findings.length &&
-      h('p', {}, 'No trial violated an invariant. Other faults, or the same ones with other timing, still can.'),
+      paragraph('No trial violated an invariant. Other faults, or the same ones with other timing, still can.'),
     h('h2', {}, 'Coverage'),
-    h(
-      'p',
-      { class: 'hint' },
+    hintLine(
       'A cell counts the trials that end with this fault, and links to their findings. An empty cell does not apply.',
     ),
     coverage(data),
-    h('p', { class: 'hint' }, 'Invariants checked: ', ...codes(data.checked), !data.checked.length && 'none'),
+    hintLine('Invariants checked: ', ...codes(data.checked), !data.checked.length && 'none'),
     h('h2', {}, 'Not covered'),
     h('ul', {}, ...data.not_covered.map(text => h('li', {}, sentence(text)))),
   );

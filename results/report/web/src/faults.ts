@@ -1,6 +1,6 @@
 // Reconstructs the faults from the windows of the plan's fault schedules.
 import type { Document, Plan, Segment } from './data';
-import { has } from './groups';
+import { groupBy, has } from './groups';
 import type { Span } from './line';
 
 export type Kind = 'drop' | 'reject' | 'impair' | 'process';
@@ -31,10 +31,7 @@ export const isWhole = ({ kind, what, oneWay, partial, repeats }: Fault) =>
 const kProtocols: Record<number, string> = { 1: 'ICMP', 6: 'TCP', 17: 'UDP', 58: 'ICMPv6', 132: 'SCTP' };
 
 function scope(segment: Segment): string {
-  const { protocol, ports, source_ports, destination_ports, network, larger_than, pods } = segment.scope as Record<
-    string,
-    any
-  >;
+  const { protocol, ports, source_ports, destination_ports, network, larger_than, pods } = segment.scope;
   const ranges: number[][] = [ports, source_ports, destination_ports].flat().filter(Boolean);
   const name = protocol ? (kProtocols[protocol] ?? `protocol ${protocol}`) : '';
   const texts = ranges.map(([a, b]) => (a === b ? `${a}` : `${a} to ${b}`));
@@ -122,12 +119,8 @@ function sides(edges: Set<string>) {
     lost.set(a, (lost.get(a) ?? new Set()).add(b));
     lost.set(b, (lost.get(b) ?? new Set()).add(a));
   }
-  const found = new Map<string, number[]>();
-  for (const group of [...lost.keys()].sort((a, b) => a - b)) {
-    const key = [...lost.get(group)!].sort().join();
-    found.set(key, [...(found.get(key) ?? []), group]);
-  }
-  const all = [...found.values()];
+  const groups = [...lost.keys()].sort((a, b) => a - b);
+  const all = [...groupBy(groups, group => [...lost.get(group)!].sort().join()).values()];
   return { all, areApart: all.every(side => side.length + lost.get(side[0])!.size === lost.size) };
 }
 

@@ -1,5 +1,5 @@
 // Renders one game day, as game_day_json() in controller/gameday/summary.h writes it.
-import { badge, h, runLink, showPage } from './dom';
+import { badge, h, hintLine, paragraph, runLink, showPage } from './dom';
 
 export interface GameDay {
   format: 'zonequake-gameday';
@@ -35,9 +35,9 @@ export function showGameDay(day: GameDay, into: HTMLElement) {
       'li',
       {},
       ...entry(day, experiment),
-      experiment.hypothesis && h('p', { class: 'hint' }, `Expected: ${experiment.hypothesis}`),
-      ...(experiment.refuted.length ? experiment.refuted : [experiment.reason]).map(text => text && h('p', {}, text)),
-      ...experiment.known_deviations.map(text => h('p', {}, `Known deviation: ${text}`)),
+      experiment.hypothesis && hintLine(`Expected: ${experiment.hypothesis}`),
+      ...(experiment.refuted.length ? experiment.refuted : [experiment.reason]).map(text => text && paragraph(text)),
+      ...experiment.known_deviations.map(text => paragraph(`Known deviation: ${text}`)),
     ),
   );
   showPage(
@@ -51,6 +51,6 @@ export function showGameDay(day: GameDay, into: HTMLElement) {
     },
     h('ol', { class: 'story' }, ...experiments),
     day.events.length > 0 && h('h2', {}, 'Events'),
-    ...day.events.map(event => h('p', {}, h('span', { class: 'hint' }, `${event.at_local} `), event.text)),
+    ...day.events.map(event => paragraph(h('span', { class: 'hint' }, `${event.at_local} `), event.text)),
   );
 }

@@ -1,5 +1,5 @@
-// Renders the result of `zonequake explore limits`: for each kind of impairment, the share of runs in which the cluster served.
-import { h, headedTable, s, showPage } from './dom';
+// Renders the result of `zonequake explore limits`: for each kind of impairment, the share of runs that served.
+import { h, headedTable, hintLine, paragraph, s, showPage, tooltip } from './dom';
 import { number, sentence, upper } from './words';
 
 export interface Ladder {
@@ -72,9 +72,7 @@ function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement
       s(
         'circle',
         { class: rung.failed ? 'fails' : rung.served ? 'serves' : '', cx: x(rung.value), cy: y(rung), r: 5 },
-        s(
-          'title',
-          {},
+        tooltip(
           `${number(rung.value)} ${unit}: ${rung.served} served, ${rung.failed} failed, ${rung.undecided} undecided`,
         ),
       ),
@@ -92,7 +90,7 @@ function ladderSection(ladder: Ladder): HTMLElement {
     'section',
     { class: 'ladder' },
     h('h2', {}, upper(ladder.name)),
-    h('p', {}, sentence(ladder.text)),
+    paragraph(sentence(ladder.text)),
     rows.length > 0 && plot(ladder),
     h(
       'ul',
@@ -133,10 +131,8 @@ export function showLimits(data: Limits, into: HTMLElement) {
   showPage(
     into,
     { verdict: data.ended ? 'incomplete' : 'measured', failed: false, title, meta: [data.cluster], ended: data.ended },
-    h('p', {}, sentence(data.criterion)),
-    h(
-      'p',
-      { class: 'hint' },
+    paragraph(sentence(data.criterion)),
+    hintLine(
       'A dot is a tested value, and its height is the share of runs that served. ' +
         'Values between the dots were not tested.',
     ),

@@ -1,6 +1,6 @@
 // The live view: the run in progress with the report's own timeline, large enough for a room's screen.
 import type { Document } from './data';
-import { h, runLink, useZones } from './dom';
+import { h, runLink, useZones, verdictLine, warningLine } from './dom';
 import { label } from './done';
 import { ledBefore, nodesWhere, unreachable } from './facts';
 import { entry, type GameDay } from './gameday';
@@ -79,10 +79,8 @@ function runView(run: Run, live: Live): HTMLElement {
   return h(
     'header',
     { class: record.verdict },
-    h(
-      'p',
-      { class: 'meta' },
-      h('span', { class: 'verdict' }, run.verdict),
+    verdictLine(
+      run.verdict,
       goesOn ? progress(run) : h('b', { class: 'score' }, report.score),
       h(
         'span',
@@ -95,7 +93,7 @@ function runView(run: Run, live: Live): HTMLElement {
     h('h1', {}, record.title),
     goesOn && zones(run),
     ...[...problems.slice(-3), ...(goesOn ? [] : report.violations.map(violation => violation.text))].map(
-      text => text && h('p', { class: 'warning' }, text),
+      text => text && warningLine(text),
     ),
     h('ul', { class: 'standings' }, ...standings.map(item)),
   );
@@ -115,7 +113,7 @@ function render(live: Live, into: HTMLElement) {
     );
   // The timeline has no height until it is drawn, which would reset the scroll position.
   into.style.minHeight = `${into.offsetHeight}px`;
-  into.replaceChildren(agenda ?? '', day?.reason ? h('p', { class: 'warning' }, day.reason) : '');
+  into.replaceChildren(agenda ?? '', day?.reason ? warningLine(day.reason) : '');
   if (live.run) {
     const run = new Run(live.run);
     useZones(run.zones);

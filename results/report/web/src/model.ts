@@ -1,14 +1,14 @@
 // The report's view of a run, with times in seconds since the fault and signals by name.
 import type { Document, Node } from './data';
 import { readFaults, type Fault } from './faults';
-import { has } from './groups';
+import { groupBy, has } from './groups';
 import { length, Line, overlaps, sum, type Span } from './line';
 import { list, number, span } from './words';
 
 export class Series {
   private read?: Line;
   constructor(
-    private readonly data: Document['series'][0],
+    readonly data: Document['series'][0],
     private readonly late: number,
   ) {}
 
@@ -48,7 +48,7 @@ export class Run {
   readonly end: number;
   readonly heal: number; // the end of the last fault, or of the run if there was none
   readonly spared: string[]; // the nodes that no fault affected; all nodes if each was affected
-  private readonly bySignal = new Map<string, Series[]>();
+  private readonly bySignal: Map<string, Series[]>;
   private readonly answers = new Map<string, Line>();
 
   constructor(readonly document: Document) {
@@ -63,12 +63,8 @@ export class Run {
     this.late = faults[0]?.from ?? 0;
     for (const node of document.nodes) this.nodes.set(node.name, node);
     this.zones = [...new Set(document.nodes.map(node => node.zone))];
-    for (const recorded of document.series) {
-      const known = this.bySignal.get(recorded.signal);
-      const series = new Series(recorded, this.late);
-      if (known) known.push(series);
-      else this.bySignal.set(recorded.signal, [series]);
-    }
+    const series = document.series.map(data => new Series(data, this.late));
+    this.bySignal = groupBy(series, ({ data }) => data.signal);
     this.start = this.seconds(Math.min(...times));
     this.end = Math.max(this.start + 1, this.seconds(Math.max(...times)));
     this.faults = faults.map(fault => ({

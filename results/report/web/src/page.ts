@@ -1,6 +1,17 @@
 // Renders the report of one run: its summary, fault proofs, invariant violations, timeline and expectations.
 import type { Violation } from './data';
-import { foldedRows, h, headedTable, rich, useZones } from './dom';
+import {
+  foldedRows,
+  h,
+  headedTable,
+  hintLine,
+  paragraph,
+  rich,
+  scrollRegion,
+  titledSection,
+  useZones,
+  verdictLine,
+} from './dom';
 import { done } from './done';
 import { unreachable, leaders, leadersAt, nodesWhere } from './facts';
 import { map } from './map';
@@ -31,10 +42,8 @@ function header(run: Run, show: (sentence: Sentence) => HTMLElement | string): H
   return h(
     'header',
     {},
-    h(
-      'p',
-      { class: 'meta' },
-      h('span', { class: 'verdict' }, run.verdict),
+    verdictLine(
+      run.verdict,
       h('b', { class: 'score' }, score),
       h(
         'span',
@@ -95,7 +104,7 @@ function violations(run: Run, show: (sentence: Sentence) => HTMLElement | string
         ' ',
       ),
       show({ at: look.from, weight: 0, text: [violation.text], look }),
-      violation.documented && h('p', {}, h('b', {}, 'Documented: '), violation.documented),
+      violation.documented && paragraph(h('b', {}, 'Documented: '), violation.documented),
       witness(violation.witness, -run.seconds(0) * 1e9),
     );
   };
@@ -103,7 +112,7 @@ function violations(run: Run, show: (sentence: Sentence) => HTMLElement | string
     'section',
     { class: `look some ${found.some(fails) ? '' : 'mild'}`, 'aria-labelledby': 'h-look' },
     h('h2', { id: 'h-look' }, 'Invariant violations'),
-    h('p', { class: 'hint' }, 'Only undocumented safety violations fail a run without an expectation.'),
+    hintLine('Only undocumented safety violations fail a run without an expectation.'),
     h('ul', {}, ...found.map(item)),
     rest,
   );
@@ -145,9 +154,8 @@ function table(run: Run): HTMLElement {
     'details',
     { class: 'tip' },
     h('summary', { class: 'hint' }, 'Show the timeline as a table'),
-    h(
-      'div',
-      { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'The timeline as a table' },
+    scrollRegion(
+      'The timeline as a table',
       headedTable('rows', heads, rows, /^instances in /),
       ownRows.length > 0 && headedTable('rows own', ['your own service', 'unhealthy', 'no data', 'range'], ownRows),
     ),
@@ -169,12 +177,11 @@ function files(run: Run): HTMLElement {
       h('td', { class: 'long' }, event.text),
     ),
   );
-  return h(
-    'section',
-    { 'aria-labelledby': 'h-files' },
-    h('h2', { id: 'h-files' }, 'Versions and input files'),
-    h('p', {}, ...pairs(record.versions)),
-    Object.keys(record.labels).length > 0 && h('p', {}, 'Labels: ', ...pairs(record.labels)),
+  return titledSection(
+    'h-files',
+    'Versions and input files',
+    paragraph(...pairs(record.versions)),
+    Object.keys(record.labels).length > 0 && paragraph('Labels: ', ...pairs(record.labels)),
     h(
       'div',
       { class: 'files' },

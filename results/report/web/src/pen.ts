@@ -4,16 +4,10 @@ import type { Line, Span } from './line';
 import type { Scale } from './scale';
 
 export class Pen {
-  private readonly paths = new Map<string, string[]>();
+  private readonly paths = new Map<string, string>();
   private readonly texts: SVGElement[] = [];
 
   constructor(readonly scale: Scale) {}
-
-  private path(style: string): string[] {
-    let parts = this.paths.get(style);
-    if (!parts) this.paths.set(style, (parts = []));
-    return parts;
-  }
 
   visible(span: Span): boolean {
     return span.until >= this.scale.from && span.from <= this.scale.until;
@@ -27,9 +21,8 @@ export class Pen {
   bar(span: Span, y: number, height: number, style: string): number {
     if (!this.visible(span)) return 0;
     const [a, b] = this.px(span);
-    this.path(style).push(
-      `M${a.toFixed(1)} ${y}h${Math.max(1, b - a).toFixed(1)}v${height}h${-Math.max(1, b - a).toFixed(1)}z`,
-    );
+    const width = Math.max(1, b - a).toFixed(1);
+    this.draw(`M${a.toFixed(1)} ${y}h${width}v${height}h${-width}z`, style);
     return b - a;
   }
   // Labels a bar with the first of the texts that fits into it.
@@ -43,7 +36,7 @@ export class Pen {
     this.texts.push(s('text', { x: x.toFixed(1), y, class: style, 'text-anchor': anchor }, words));
   }
   draw(d: string, style: string) {
-    this.path(style).push(d);
+    this.paths.set(style, (this.paths.get(style) ?? '') + d);
   }
 
   // Draws a band from the minimum to the maximum of the lines in each pixel column.
@@ -73,10 +66,10 @@ export class Pen {
     let d = '';
     for (let x = 0; x < width; x++)
       if (high[x] >= low[x]) d += `M${left + x} ${tenths[to(high[x])]}V${tenths[to(low[x]) + 14]}`;
-    if (d) this.path(style).push(d);
+    if (d) this.draw(d, style);
   }
 
   elements(): SVGElement[] {
-    return [...[...this.paths].map(([style, parts]) => s('path', { class: style, d: parts.join('') })), ...this.texts];
+    return [...[...this.paths].map(([style, d]) => s('path', { class: style, d })), ...this.texts];
   }
 }

@@ -1,6 +1,6 @@
 // Renders the evidence that each fault was in force, affected only the planned paths, and was cleaned up.
 import type { Node, Path, Proof } from './data';
-import { foldedRows, h, headedTable, tint } from './dom';
+import { foldedRows, h, headedTable, hintLine, scrollRegion, tint, titledSection } from './dom';
 import { isWhole, type Fault } from './faults';
 import { groupBy, has, median } from './groups';
 import type { Run } from './model';
@@ -87,12 +87,9 @@ function seen(paths: Path[]): Seen {
   const cut = paths.filter(path => path.expected_cut);
   if (cut.some(path => path.received > 0)) return { style: 'leak', words: 'leak' };
   if (cut.length === paths.length) return { style: 'shut', words: 'drop' };
-  const open = paths
-    .filter(path => path.received > 0)
-    .map(path => path.rtt_p50_ns / 1e6)
-    .sort((a, b) => a - b);
+  const open = paths.filter(path => path.received > 0);
   if (!open.length) return { style: 'leak', words: 'lost' };
-  const middle = open[open.length >> 1];
+  const middle = median(open.map(path => path.rtt_p50_ns / 1e6));
   if (cut.length) return { style: 'part', words: 'part' };
   return { style: 'open', words: middle < 1 ? '<1' : number(Math.round(middle)) };
 }
@@ -163,7 +160,7 @@ export function reachability(run: Run): HTMLElement | null {
     { class: names.length > 4 ? 'reach broad' : 'reach', 'aria-labelledby': 'h-reach' },
     h('h2', { id: 'h-reach' }, 'Reachability'),
     h('div', { class: 'matrix' }, ...tables),
-    h('p', { class: 'hint' }, 'RTT (ms) from the row’s zone to the column’s. A dot means not probed.'),
+    hintLine('RTT (ms) from the row’s zone to the column’s. A dot means not probed.'),
   );
 }
 
@@ -238,15 +235,10 @@ export function nodeTable(run: Run): HTMLElement {
     'network afterwards',
     'clock uncertainty',
   ].filter(Boolean) as string[];
-  return h(
-    'section',
-    { 'aria-labelledby': 'h-nodes' },
-    h('h2', { id: 'h-nodes' }, `Packet counters and cleanup by ${run.isLarge ? 'zone' : 'node'}`),
-    run.isLarge && first.length > 0 && h('p', { class: 'hint' }, hint),
-    h(
-      'div',
-      { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Nodes' },
-      headedTable('rows', heads, rows, /packets|clock/),
-    ),
+  return titledSection(
+    'h-nodes',
+    `Packet counters and cleanup by ${run.isLarge ? 'zone' : 'node'}`,
+    run.isLarge && first.length > 0 && hintLine(hint),
+    scrollRegion('Nodes', headedTable('rows', heads, rows, /packets|clock/)),
   );
 }

@@ -1,7 +1,7 @@
 // The pages of `zonequake serve` and `report --site`. controller/web/results_site.cpp writes their documents.
 import { showIndex, type Index } from './browse';
 import type { Document } from './data';
-import { enterSite, h, runsLink } from './dom';
+import { enterSite, h, paragraph, runsLink } from './dom';
 import { showGameDay, type GameDay } from './gameday';
 import { showLive } from './live';
 import { embedded, showReport, type AnyReport } from './show';
@@ -56,7 +56,7 @@ switch (data.format) {
     showLive(main);
     break;
   case 'zonequake-error':
-    main.replaceChildren(h('h1', {}, 'This page cannot be shown'), h('p', {}, sentence(upper(data.message))));
+    main.replaceChildren(h('h1', {}, 'This page cannot be shown'), paragraph(sentence(upper(data.message))));
     break;
   case 'zonequake-run':
     showRunPage(data);

@@ -1,6 +1,6 @@
 // Draws the operations that prove a violation: a track per node, and a bar per operation.
 import type { WitnessOperation } from './data';
-import { h } from './dom';
+import { h, paragraph } from './dom';
 import { number, span } from './words';
 
 // Maps each instant to a percentage of the width. Operations of milliseconds can be minutes apart, and only their order
@@ -36,7 +36,7 @@ export function witness(operations: WitnessOperation[], origin: number | null = 
     return h(
       'div',
       { class: `operation ${operation.outcome}`, style: `--left: ${left}%; --width: ${right - left}%` },
-      h('p', {}, h('span', {}, h('b', {}, operation.text), ' ', h('small', {}, time))),
+      paragraph(h('span', {}, h('b', {}, operation.text), ' ', h('small', {}, time))),
       h('i'),
     );
   };
