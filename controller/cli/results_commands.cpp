@@ -6,7 +6,6 @@
 #include <optional>
 #include <set>
 
-#include "agent/base/list.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"

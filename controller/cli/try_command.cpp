@@ -14,7 +14,6 @@
 #include "controller/cli/interrupt.h"
 #include "controller/inspect/probe_once.h"
 #include "controller/plan/evaluate.h"
-#include "controller/run/runner.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/described/trial.h"
 #include "controller/systems/registry.h"

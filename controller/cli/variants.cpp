@@ -1,7 +1,6 @@
 #include "controller/cli/variants.h"
 
 #include <algorithm>
-#include <cctype>
 #include <filesystem>
 
 #include "agent/base/text.h"

@@ -1,6 +1,5 @@
 #include "controller/inspect/canaries.h"
 
-#include <algorithm>
 #include <numeric>
 #include <set>
 

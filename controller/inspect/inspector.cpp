@@ -1,11 +1,9 @@
 #include "controller/inspect/inspector.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 #include <string_view>
-#include <thread>
 
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"

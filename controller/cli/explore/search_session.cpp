@@ -14,7 +14,6 @@
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/expression/toml_language.h"
 #include "results/report/html.h"
-#include "results/report/report.h"
 #include "results/report/table.h"
 
 namespace zq {

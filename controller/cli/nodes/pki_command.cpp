@@ -2,7 +2,6 @@
 
 #include <filesystem>
 
-#include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
