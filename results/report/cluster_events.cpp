@@ -124,14 +124,25 @@ std::vector<SignalChange> signal_changes(const RunReport& report) {
   return changes;
 }
 
-// A partitioned node marks all others unreachable, which says nothing about them.
-std::set<std::string> ignored_observers(const RunReport& report, std::span<const FaultProof> faults) {
+// Returns the changes that a summary has.
+std::vector<SignalChange> summarised_changes(const RunReport& report, std::span<const FaultProof> faults) {
   std::set<std::string> hit;
   for (const FaultProof& fault : faults) hit.insert(fault.hit.begin(), fault.hit.end());
   const bool has_other_observer = std::ranges::any_of(report.series, [&](const Series& series) {
     return series.labels.contains("seen_by") && !hit.contains(series.labels.at("seen_by"));
   });
-  return has_other_observer ? hit : std::set<std::string>{};
+  std::vector<SignalChange> changes = signal_changes(report);
+  std::erase_if(changes, [&](const SignalChange& change) {
+    if (is_before_faults(report, change.at)) return true;
+    const std::string& signal = change.series->signal;
+    if (signal != signals::kMemberUnreachable && signal != signals::kMemberState) return false;
+    Labels labels = change.series->labels;
+    // A partitioned node marks all others unreachable, which says nothing about them.
+    if (has_other_observer && hit.contains(labels["seen_by"])) return true;
+    // An invariant decides whether an unaffected member was marked: one observer's view is not enough.
+    return !hit.contains(labels["node"]);
+  });
+  return changes;
 }
 
 // In a large cluster, thousands of members change in turn. Merges the similar events of each phase, if they are on
@@ -182,13 +193,11 @@ std::vector<ClusterEvent> cluster_events(const RunReport& report) {
 
 std::vector<Milestone> milestones(const RunReport& report, std::span<const FaultProof> faults) {
   using Key = std::tuple<std::ptrdiff_t, std::string_view, std::string, std::string>;  // phase, kind, subject, leader
-  const std::set<std::string> ignored = ignored_observers(report, faults);
   std::map<Key, std::size_t> indexes;
   std::set<std::pair<Key, const Series*>> counted;
   std::vector<Milestone> all;
-  for (const auto& [series, at, type, no_data_since] : signal_changes(report)) {
+  for (const auto& [series, at, type, no_data_since] : summarised_changes(report, faults)) {
     Labels labels = series->labels;
-    if (is_before_faults(report, at) || ignored.contains(labels["seen_by"])) continue;
     const std::string& subject = labels[labels.contains("app") ? "app" : "system"];
     const Key key{phase_number(report, at), type.kind, subject, type.is_of_one_node ? labels["node"] : ""};
     if (indexes.try_emplace(key, all.size()).second) all.push_back({type.kind, subject, at, at});

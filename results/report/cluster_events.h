@@ -29,8 +29,8 @@ struct Milestone {
   bool follows_gap = false;  // An event was found after a time without data, so it may have happened earlier.
 };
 
-// Returns the milestones from the start of the faults on, in order of time. What the nodes that `faults` hit report
-// about other members is left out, unless all nodes that report were hit.
+// Returns the milestones from the start of the faults on, in order of time. They have the marks only of
+// members that `faults` hit, as reported by the other nodes if any of those reports.
 [[nodiscard]] std::vector<Milestone> milestones(const RunReport& report, std::span<const FaultProof> faults);
 
 }  // namespace zq

@@ -26,7 +26,7 @@ class ClusterEvents : public testing::Test {
     return all;
   }
   // Returns the milestones of a run whose fault hit these nodes.
-  std::vector<std::string> summary(std::vector<std::string> hit = {}) const {
+  std::vector<std::string> summary(std::vector<std::string> hit = {"a"}) const {
     std::vector<FaultProof> faults(1);
     faults[0].hit = std::move(hit);
     std::vector<std::string> all;
@@ -80,6 +80,7 @@ TEST_F(ClusterEvents, AFlappingInstanceCountsOnce) {
 
 TEST_F(ClusterEvents, MilestonesPreferObserversThatNoFaultHit) {
   add("member.unreachable", "a", "001");
+  add("member.unreachable", "c", "00101");  // no fault hits it
   add("member.unreachable", "m", "001");
   report_.series.back().labels["seen_by"] = "a";
   EXPECT_THAT(summary({"a"}), testing::ElementsAre("T+1s..T+1s marked a x1"));
