@@ -1,7 +1,5 @@
 #include "agent/base/pattern.h"
 
-#include <utility>
-
 namespace zq {
 
 Result<Pattern> Pattern::compile(const std::string& text) {

@@ -13,7 +13,6 @@
 
 #include "agent/api/probe_times.h"
 #include "agent/base/mutex.h"
-#include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/os/thread.h"
 #include "agent/probe/attempt.h"

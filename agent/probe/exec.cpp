@@ -8,7 +8,6 @@
 
 #include "agent/base/error.h"
 #include "agent/base/template.h"
-#include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
 #include "agent/os/unique_fd.h"

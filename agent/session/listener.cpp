@@ -10,7 +10,6 @@
 #include "agent/api/tls.h"
 #include "agent/base/ip.h"
 #include "agent/base/text.h"
-#include "agent/base/time.h"
 #include "agent/base/url.h"
 #include "agent/os/file.h"
 #include "agent/os/unix_socket.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <string_view>
-#include <utility>
 
 #include "agent/base/list.h"
 #include "agent/dataplane/gate/placement.h"

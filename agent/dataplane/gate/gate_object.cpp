@@ -10,13 +10,11 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
-#include <functional>
 #include <numeric>
 #include <string>
 
 #include "agent/dataplane/gate/kernel_address_map.h"
 #include "agent/dataplane/gate/kernel_map.h"
-#include "agent/dataplane/gate/removal.h"
 #include "agent/dataplane/gate/skeleton.h"
 #include "agent/dataplane/netlink/links.h"
 #include "agent/os/proc.h"

@@ -8,7 +8,6 @@
 #include <iterator>
 
 #include "agent/dataplane/queues/htb.h"
-#include "agent/dataplane/queues/netem.h"
 #include "agent/dataplane/queues/shaper_numbers.h"
 #include "agent/dataplane/queues/shaping_devices.h"
 #include "agent/os/netns.h"
