@@ -147,7 +147,7 @@ void Observer::keep_only(const zonequake::ProbeSet& set) {
   for (const auto& probe : set.probes()) pauses[probe.id()] = stale_after(probe).count();
   const MutexLock lock(mutex_);
   pauses_ns_ = std::move(pauses);
-  std::erase_if(probes_, [&](const auto& entry) {
+  std::erase_if(probes_, [&](const auto& entry) ZQ_REQUIRES(mutex_) {
     if (pauses_ns_.contains(entry.first)) return false;
     if (entry.second.confirmed_at_ns != 0) --confirmations_;
     return true;
