@@ -21,7 +21,6 @@
 #include "controller/discover/current_nodes.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_parse.h"
-#include "experiments/format/experiment/seed.h"
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/refusal.h"
 #include "results/compare/selection.h"

@@ -20,7 +20,7 @@
 #include "controller/cli/variants.h"
 #include "controller/run/offline_plan.h"
 #include "experiments/format/experiment/experiment_check.h"
-#include "experiments/format/experiment/seed.h"
+#include "experiments/format/experiment/experiment_parse.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/run_json.h"
 

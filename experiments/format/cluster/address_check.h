@@ -1,7 +1,9 @@
-// Checks that every address in a cluster file identifies exactly one node.
+// Checks that every address in a cluster file has exactly one owner: a node, a zone or an [[external]].
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string_view>
 #include <vector>
 
 #include "agent/base/ip.h"
@@ -26,5 +28,18 @@ void check_found_name(const FoundName& found, const Position& position, TomlRepo
 
 // Reports an address that cannot be used between two nodes: loopback, multicast, link-local or unspecified.
 void check_address_usable(const IpPrefix& prefix, const Position& position, TomlReport& report);
+
+// Reads the addresses that belong to no node: the zones' subnets and [[external]].
+// IP prefixes may nest; the longest match owns an address. The reader reports a prefix that the file lists twice.
+class ExternalReader {
+ public:
+  // Reads an optional list of addresses and prefixes.
+  std::vector<IpPrefix> read_prefixes(TomlTable& table, std::string_view key);
+  // Reads [[external]]. Call it last, when `cluster` has all its zones and nodes.
+  std::vector<External> read_externals(TomlTable& root, const Cluster& cluster);
+
+ private:
+  std::map<IpPrefix, Position> listed_;
+};
 
 }  // namespace zq

@@ -14,7 +14,6 @@
 #include "experiments/format/cluster/address_check.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/cluster/cluster_parts.h"
-#include "experiments/format/cluster/external_parse.h"
 #include "experiments/format/cluster/notice_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
 #include "experiments/format/expression/toml_language.h"

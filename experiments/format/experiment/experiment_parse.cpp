@@ -19,7 +19,6 @@
 #include "experiments/format/experiment/definitions.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/experiment/fault_parse.h"
-#include "experiments/format/experiment/seed.h"
 #include "experiments/format/experiment/workload_nodes.h"
 #include "experiments/format/experiment/workload_parse.h"
 #include "experiments/format/expression/toml_language.h"
@@ -443,6 +442,26 @@ Result<Experiment> load_experiment(const std::string& path, const KnownKinds& ki
   ZQ_TRY(Experiment experiment, read_document(expanded, text, kinds));
   experiment.text = opening_comment(text) + toml_text(expanded);
   return experiment;
+}
+
+void set_seed(Experiment& experiment, std::uint32_t seed) {
+  const auto give = [&](Selector& selector) {
+    if (!selector.is_random()) return;
+    selector.set_seed(seed);
+    experiment.seed = seed;
+  };
+  for (NamedSelector& entry : experiment.select) give(entry.selector);
+  for (Workload& workload : experiment.workloads) {
+    give(workload.from);
+    give(workload.to);
+  }
+  for (Phase& phase : experiment.phases) {
+    for (Fault& fault : phase.faults) {
+      give(fault.a);
+      give(fault.b);
+      for (Selector& side : fault.more) give(side);
+    }
+  }
 }
 
 }  // namespace zq

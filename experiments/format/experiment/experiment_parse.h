@@ -1,6 +1,7 @@
 // Parses experiment files.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,5 +22,8 @@ Result<Experiment> parse_experiment(std::string text, const std::string& path, c
 
 // Reads an expectation's temporal operator and condition, with `within`, `for` and `tolerate`.
 void read_statement(TomlTable& table, Expectation& expectation);
+
+// Gives the seed to all selectors that use random(), and to the experiment if there are any.
+void set_seed(Experiment& experiment, std::uint32_t seed);
 
 }  // namespace zq

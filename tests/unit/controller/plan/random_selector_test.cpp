@@ -6,7 +6,7 @@
 #include <set>
 
 #include "controller/systems/files.h"
-#include "experiments/format/experiment/seed.h"
+#include "experiments/format/experiment/experiment_parse.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
