@@ -1,7 +1,10 @@
 #include "controller/plan/evaluate.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
+
+#include "results/verdict/expectations/interval.h"
 
 namespace zq {
 
@@ -38,29 +41,11 @@ class Evaluator {
     ZQ_TRY(double result, number(*arithmetic.operands.front()));
     for (std::size_t i = 1; i < arithmetic.operands.size(); ++i) {
       ZQ_TRY(const double operand, number(*arithmetic.operands[i]));
-      switch (arithmetic.op) {
-        case ArithmeticOp::kAdd:
-          result += operand;
-          break;
-        case ArithmeticOp::kSubtract:
-          result -= operand;
-          break;
-        case ArithmeticOp::kMultiply:
-          result *= operand;
-          break;
-        case ArithmeticOp::kDivide:
-          if (operand == 0) {
-            return fail(ErrorCode::kInput, "{}: division by zero in '{}'", where(node), expression_.text());
-          }
-          result /= operand;
-          break;
-        case ArithmeticOp::kMin:
-          result = std::min(result, operand);
-          break;
-        case ArithmeticOp::kMax:
-          result = std::max(result, operand);
-          break;
+      if (arithmetic.op == ArithmeticOp::kDivide && operand == 0) {
+        return fail(ErrorCode::kInput, "{}: division by zero in '{}'", where(node), expression_.text());
       }
+      // An overflow gives an unbounded interval, whose end evaluate_number() rejects.
+      result = zq::calculate(arithmetic.op, std::array{Interval::point(result), Interval::point(operand)}).high;
     }
     return result;
   }

@@ -42,4 +42,8 @@ inline constexpr std::size_t kNodesShown = 8;
 // Lists at most `limit` node names, as in "m1, m2, m3 and 4 more".
 [[nodiscard]] std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes, std::size_t limit);
 
+// Describes the faults for the stored plan.
+[[nodiscard]] std::vector<PlannedFault> describe_faults(const PlanInput& input,
+                                                        const std::vector<ResolvedFault>& faults);
+
 }  // namespace zq

@@ -17,7 +17,6 @@
 #include "controller/plan/flatten.h"
 #include "controller/plan/groups.h"
 #include "controller/plan/multicast.h"
-#include "controller/plan/planned_faults.h"
 #include "controller/plan/processes.h"
 #include "controller/plan/refutable.h"
 #include "experiments/format/refusal.h"

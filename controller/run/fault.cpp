@@ -375,10 +375,8 @@ class FaultPhases {
         return;
       }
       total += *bps;
-      samples.push_back({signals::kNetThroughput,
-                         {{"from", from.name}, {"to", to.name}, {"from_zone", from.zone}, {"to_zone", to.zone}},
-                         run_.clock.now(),
-                         *bps / 1e6});
+      samples.push_back({signals::kNetThroughput, path_labels(run_.cluster, path.key.from, path.key.to),
+                         run_.clock.now(), *bps / 1e6});
     }
     run_.hub.add(samples, kThroughputStale);
     const std::size_t senders = boundary.paths.size();

@@ -71,12 +71,7 @@ void describe_update(const RunContext& run, const PlannedFault& fault, FaultUpda
 std::string deliver_after(std::future<std::string> previous, FaultReceiver* receiver, const FaultUpdate& update,
                           MonoTime deadline, RunListener* listener) {
   std::string problem = previous.valid() ? previous.get() : "";
-  Status sent;
-  try {
-    sent = receiver->deliver(update, deadline);
-  } catch (const std::exception& error) {
-    sent = fail(ErrorCode::kInternal, "{}", error.what());
-  }
+  const Status sent = catch_exceptions([&] { return receiver->deliver(update, deadline); });
   if (!sent && problem.empty()) {
     problem = cannot_notify(receiver->notice(), sent.error().message);
     listener->step(problem);
