@@ -11,7 +11,6 @@
 #include "controller/check/rules.h"
 #include "controller/check/rules_network.h"
 #include "controller/check/rules_placement.h"
-#include "controller/check/rules_spread.h"
 #include "controller/check/rules_timeouts.h"
 #include "controller/systems/topology_labels.h"
 

@@ -5,9 +5,6 @@
 
 namespace zq::rules {
 
-// Returns whether there are apps to check. Adds what is unknown about them to the result.
-bool runs_apps_here(const CheckInput& input, CheckResult& result);
-
 void zone_tags(const CheckInput& input, CheckResult& result);             // P-01
 void zone_level_resources(const CheckInput& input, CheckResult& result);  // P-03
 void spare_capacity(const CheckInput& input, CheckResult& result);        // P-04
@@ -15,5 +12,10 @@ void scheduler_place(const CheckInput& input, CheckResult& result);       // P-0
 void quorum_placement(const CheckInput& input, CheckResult& result);      // P-05
 void scheduler_quorum(const CheckInput& input, CheckResult& result);      // P-06
 void masters_in_zones(const CheckInput& input, CheckResult& result);      // P-07
+
+// The checks of how pods are spread over zones. They apply only to Kubernetes.
+void spread(const CheckInput& input, CheckResult& result);       // P-13
+void webhooks(const CheckInput& input, CheckResult& result);     // P-14
+void cluster_dns(const CheckInput& input, CheckResult& result);  // P-15
 
 }  // namespace zq::rules

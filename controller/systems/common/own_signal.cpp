@@ -8,7 +8,6 @@
 
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "controller/systems/common/endpoint.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/text.h"
 

@@ -5,7 +5,6 @@
 #include <filesystem>
 
 #include "agent/base/list.h"
-#include "agent/base/text.h"
 #include "controller/systems/common/system_adapter.h"
 #include "controller/systems/registry.h"
 

@@ -4,7 +4,6 @@
 #include <filesystem>
 
 #include "agent/base/list.h"
-#include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "controller/systems/common/zone_labels.h"
 #include "controller/systems/described/adapter.h"

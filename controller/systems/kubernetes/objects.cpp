@@ -1,6 +1,5 @@
 #include "controller/systems/kubernetes/objects.h"
 
-#include "agent/base/text.h"
 #include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {

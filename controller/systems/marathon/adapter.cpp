@@ -14,7 +14,6 @@
 #include "controller/systems/marathon/app_names.h"
 #include "controller/systems/marathon/bounds.h"
 #include "controller/systems/marathon/deploy.h"
-#include "controller/systems/marathon/members.h"
 #include "controller/systems/system_kind.h"
 
 namespace zq::marathon {
@@ -87,8 +86,25 @@ class MarathonAdapter final : public SystemAdapter {
 
   std::optional<NodeId> leader() const override { return leader_of_most(believed_leader_, nodes_.size()); }
 
+  // Returns the schedulers that respond, and the hosts of tasks with the region and zone of their Mesos fault domains.
   std::vector<Member> members() const override {
-    return members_of(nodes_, answering_, all_.value_or(std::vector<MarathonApp>()), hosts_);
+    std::vector<Member> members;
+    for (const SystemNode& node : nodes_) {
+      if (!answering_.contains(node.id)) continue;
+      members.push_back(
+          {.node = node.id, .name = node.name, .addresses = node.addresses, .roles = {"scheduler"}, .where = {}});
+    }
+    if (!all_) return members;
+    std::set<std::string> known;
+    for (const MarathonApp& app : *all_) {
+      for (const MarathonTask& task : app.tasks) {
+        if (task.host.empty() || !known.insert(task.host).second) continue;
+        Member& member = members.emplace_back(hosts_.member({task.host}, {"agent"}));
+        if (task.zone.empty() && task.region.empty()) continue;
+        member.where.push_back({.by = "fault domain", .zone = task.zone, .region = task.region});
+      }
+    }
+    return members;
   }
 
   void add_facts(Facts& facts) const override {

@@ -29,8 +29,57 @@ class MesosLaunches final : public LaunchWorkload {
         from_(std::move(from)),
         every_(std::max(every, Nanos(1ms))) {}
 
-  [[nodiscard]] std::vector<NodeProbe> probes() const override;
-  std::vector<Sample> interpret(const Answer& answer) override;
+  std::vector<NodeProbe> probes() const override {
+    std::vector<NodeProbe> probes;
+    for (const SystemNode& launcher : from_) {
+      NodeProbe& probe = probes.emplace_back(new_probe(launcher, system_ + "/launch", every_, kLaunchTimeout));
+      zonequake::WorkloadProbe& launch = *probe.probe.mutable_workload();
+      const std::vector<std::string> arguments{"launch", fmt::format("--name={}", kName),
+                                               fmt::format("--task-seconds={}", kTaskSeconds),
+                                               fmt::format("--interval-ms={}", probe.probe.interval_ms())};
+      *launch.mutable_arguments() = {arguments.begin(), arguments.end()};
+      const auto hosts_of = [](const SystemNode& node) {
+        std::string hosts = node.name;
+        for (const IpAddress& address : node.addresses) hosts += "," + address.to_string();
+        return hosts;
+      };
+      int agents = 0;
+      for (std::size_t i = 0; i < nodes_.size(); ++i) {
+        const SystemNode& node = nodes_[i];
+        if (!node.has_role("agent") || node.zone != launcher.zone || agents == kMostAgents) continue;
+        ++agents;
+        launch.add_arguments("--agent=" + hosts_of(node));
+        post_json(address_to(*launch.add_requests(), agents_[i], "/api/v1"), kGetTasks);
+      }
+      // List the nearest master first: during a partition it may be the only reachable one.
+      const auto distance = [&](const SystemNode& node) {
+        return node.id == launcher.id ? 0 : node.zone == launcher.zone ? 1 : 2;
+      };
+      for (int far = 0; far <= 2; ++far) {
+        for (std::size_t i = 0; i < nodes_.size(); ++i) {
+          if (!nodes_[i].has_role("master") || distance(nodes_[i]) != far) continue;
+          launch.add_arguments("--master=" + hosts_of(nodes_[i]));
+          address_to(*launch.add_requests(), masters_[i], "");
+        }
+      }
+    }
+    return probes;
+  }
+
+  std::vector<Sample> interpret(const Answer& answer) override {
+    const SystemNode* const node = find_node(from_, answer.node);
+    if (node == nullptr || answer.probe != system_ + "/launch") return {};
+    std::optional<double> accepts, started, untracked;
+    if (answer.observation.outcome() == zonequake::Observation::ANSWER) {
+      const nlohmann::json root = parse_json(answer.observation.body());
+      if (const auto taken = json_bool(root, {"accepts"})) accepts = *taken ? 1 : 0;
+      started = json_number(root, {"started"});
+      untracked = json_number(root, {"untracked"});
+    }
+    return series_.settle(answer, {{node_series(signals::kLaunchAccepts, *node, system_), accepts},
+                                   {node_series(signals::kLaunchStarted, *node, system_), started},
+                                   {node_series(signals::kLaunchUntracked, *node, system_), untracked}});
+  }
 
  private:
   const std::string system_;
@@ -40,58 +89,6 @@ class MesosLaunches final : public LaunchWorkload {
   const Nanos every_;
   SeriesTracker series_;
 };
-
-std::vector<NodeProbe> MesosLaunches::probes() const {
-  std::vector<NodeProbe> probes;
-  for (const SystemNode& launcher : from_) {
-    NodeProbe& probe = probes.emplace_back(new_probe(launcher, system_ + "/launch", every_, kLaunchTimeout));
-    zonequake::WorkloadProbe& launch = *probe.probe.mutable_workload();
-    const std::vector<std::string> arguments{"launch", fmt::format("--name={}", kName),
-                                             fmt::format("--task-seconds={}", kTaskSeconds),
-                                             fmt::format("--interval-ms={}", probe.probe.interval_ms())};
-    *launch.mutable_arguments() = {arguments.begin(), arguments.end()};
-    const auto hosts_of = [](const SystemNode& node) {
-      std::string hosts = node.name;
-      for (const IpAddress& address : node.addresses) hosts += "," + address.to_string();
-      return hosts;
-    };
-    int agents = 0;
-    for (std::size_t i = 0; i < nodes_.size(); ++i) {
-      const SystemNode& node = nodes_[i];
-      if (!node.has_role("agent") || node.zone != launcher.zone || agents == kMostAgents) continue;
-      ++agents;
-      launch.add_arguments("--agent=" + hosts_of(node));
-      post_json(address_to(*launch.add_requests(), agents_[i], "/api/v1"), kGetTasks);
-    }
-    // List the nearest master first: during a partition it may be the only reachable one.
-    const auto distance = [&](const SystemNode& node) {
-      return node.id == launcher.id ? 0 : node.zone == launcher.zone ? 1 : 2;
-    };
-    for (int far = 0; far <= 2; ++far) {
-      for (std::size_t i = 0; i < nodes_.size(); ++i) {
-        if (!nodes_[i].has_role("master") || distance(nodes_[i]) != far) continue;
-        launch.add_arguments("--master=" + hosts_of(nodes_[i]));
-        address_to(*launch.add_requests(), masters_[i], "");
-      }
-    }
-  }
-  return probes;
-}
-
-std::vector<Sample> MesosLaunches::interpret(const Answer& answer) {
-  const SystemNode* const node = find_node(from_, answer.node);
-  if (node == nullptr || answer.probe != system_ + "/launch") return {};
-  std::optional<double> accepts, started, untracked;
-  if (answer.observation.outcome() == zonequake::Observation::ANSWER) {
-    const nlohmann::json root = parse_json(answer.observation.body());
-    if (const auto taken = json_bool(root, {"accepts"})) accepts = *taken ? 1 : 0;
-    started = json_number(root, {"started"});
-    untracked = json_number(root, {"untracked"});
-  }
-  return series_.settle(answer, {{node_series(signals::kLaunchAccepts, *node, system_), accepts},
-                                 {node_series(signals::kLaunchStarted, *node, system_), started},
-                                 {node_series(signals::kLaunchUntracked, *node, system_), untracked}});
-}
 
 }  // namespace
 
