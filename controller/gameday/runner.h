@@ -10,17 +10,33 @@
 #include <span>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "agent/base/error.h"
 #include "agent/base/time.h"
-#include "controller/gameday/cluster_use.h"
 #include "controller/gameday/windows.h"
 #include "controller/run/runner.h"
+#include "controller/verify/diagnosis.h"
 #include "experiments/format/gameday/gameday.h"
 #include "results/store/game_days.h"
 #include "results/store/store.h"
 
 namespace zq {
+
+// A halt by `zonequake halt`.
+struct ClusterHalt {
+  std::string why, by;
+  std::int64_t at_wall_ns = 0;  // on this machine's clock
+  bool is_lifted = false;
+};
+
+struct ClusterUse {
+  std::string holder;              // the run that uses nodes, and its operator; empty if none
+  std::vector<ClusterHalt> halts;  // the latest halt of each node that was ever halted
+};
+
+// Summarises the agents' replies. `now_wall_ns` is the time at which they replied.
+[[nodiscard]] ClusterUse cluster_use(std::span<const NodeDiagnosis> nodes, std::int64_t now_wall_ns);
 
 // An experiment of the game day, in the order of the file.
 struct ExpectedRun {

@@ -8,10 +8,24 @@
 #include <vector>
 
 #include "results/compare/comparison.h"
-#include "results/compare/failures.h"
+#include "results/compare/quantities.h"
 #include "results/store/store.h"
 
 namespace zq::comparison {
+
+// An invariant or an expectation that did not hold in some runs of one experiment on one side (group of runs).
+struct Failure {
+  std::string id;          // as Quantity::id
+  std::string text;        // what happened in the first of `runs`
+  bool fails_run = false;  // false if it is only reported, like a known deviation
+  std::vector<RunId> runs = {};
+  std::size_t of = 0;  // the number of runs that were searched
+  std::size_t side = 0;
+  std::string experiment = {};  // its title
+};
+
+// Returns the failures of the runs, invariants first. It leaves `side` and `experiment` to the caller.
+[[nodiscard]] std::vector<Failure> failures_of(std::span<const MeasuredRun> runs);
 
 // Runs of one side (the runs that one argument of `compare` selects) that are excluded for the same reason.
 struct ExcludedRuns {

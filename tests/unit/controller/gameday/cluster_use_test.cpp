@@ -1,6 +1,6 @@
-#include "controller/gameday/cluster_use.h"
-
 #include <gmock/gmock.h>
+
+#include "controller/gameday/runner.h"
 
 namespace zq {
 namespace {

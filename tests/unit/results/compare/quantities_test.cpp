@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "results/compare/failures.h"
+#include "results/compare/compared_runs.h"
 
 namespace zq::comparison {
 namespace {
