@@ -191,13 +191,8 @@ Result<Store> open_results(const std::string& db, std::span<const std::string> w
   if (!ResultsServer::is_address(db)) return open_file_to_read(db);
   ZQ_TRY(ResultsServer server, ResultsServer::connect(db));
   ZQ_TRY(const std::vector<RunRecord> all, server.runs());
-  std::map<RunId, RunRecord> chosen;  // a map removes duplicates
-  for (const std::string& text : wanted) {
-    ZQ_TRY(const std::vector<RunRecord> runs, comparison::select_runs(text, all));
-    for (const RunRecord& run : runs) chosen.emplace(run.id, run);
-  }
-  const auto runs = std::views::values(chosen);
-  return server.fetch(std::vector<RunRecord>(runs.begin(), runs.end()));
+  ZQ_TRY(const std::vector<RunRecord> chosen, comparison::select_any(wanted, all));
+  return server.fetch(chosen);
 }
 
 Result<std::vector<RunRecord>> list_runs(const std::string& db, const RunFilter& filter) {

@@ -20,74 +20,54 @@ double geometric_middle(double first, double second) {
   return std::round(middle * scale) / scale;
 }
 
-class Climber {
- public:
-  Climber(const Subject& subject, const std::vector<std::string>& sides, Lab& lab, Ladder& ladder)
-      : subject_(subject), sides_(sides), lab_(lab), ladder_(ladder) {}
-
-  Status run() {
-    for (const double value : ladder_.dimension.rungs) ZQ_RETURN_IF_ERROR(measure(value, 1));
-    std::set<double> settled;
-    while (const auto value = next_value(settled)) {
-      ZQ_RETURN_IF_ERROR(measure(*value, 2));
-      settled.insert(*value);
+std::optional<double> next_rung(const Ladder& ladder, const std::set<double>& settled) {
+  for (const auto& [from, to] : ladder.changes()) {
+    std::vector<double> values{from.value, to.value};
+    if (std::max(from.value / to.value, to.value / from.value) > ladder.dimension.resolution) {
+      // The middle may stay undecided, when it is right at the limit.
+      const double middle = geometric_middle(from.value, to.value);
+      values.insert(values.end(), {middle, geometric_middle(from.value, middle), geometric_middle(middle, to.value)});
     }
-    return {};
-  }
-
- private:
-  [[nodiscard]] std::optional<double> next_value(const std::set<double>& settled) const {
-    for (const auto& [from, to] : ladder_.changes()) {
-      std::vector<double> values{from.value, to.value};
-      if (std::max(from.value / to.value, to.value / from.value) > ladder_.dimension.resolution) {
-        // The middle may stay undecided, when it is right at the limit.
-        const double middle = geometric_middle(from.value, to.value);
-        values.insert(values.end(), {middle, geometric_middle(from.value, middle), geometric_middle(middle, to.value)});
-      }
-      for (const double value : values) {
-        if (!settled.contains(value)) return value;
-      }
-    }
-    return std::nullopt;
-  }
-
-  Status measure(double value, std::size_t agreeing) {
-    const Dimension& dimension = ladder_.dimension;
-    const TrialKey key{Purpose::kRung, fmt::format("{}/{:g}{}", dimension.name, value, dimension.suffix)};
-    while (true) {
-      LadderPoint point{value};
-      for (const TrialRecord& record : lab_.records()) {
-        if (record.key != key) continue;
-        ++(!record.met ? point.undecided : *record.met ? point.served : point.failed);
-        point.runs.push_back(record.run);
-      }
-      std::erase_if(ladder_.points, [value](const LadderPoint& candidate) { return candidate.value == value; });
-      if (!point.runs.empty()) ladder_.points.push_back(point);
-      std::ranges::sort(ladder_.points, {}, [&](const LadderPoint& candidate) {
-        return std::abs(candidate.value - dimension.rungs.front());
-      });
-      if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided) return {};
-      ZQ_RETURN_IF_ERROR(lab_.check(file(value)));
-      ZQ_RETURN_IF_ERROR(lab_.run(key, file(value), false));
+    for (const double value : values) {
+      if (!settled.contains(value)) return value;
     }
   }
+  return std::nullopt;
+}
 
-  [[nodiscard]] std::string file(double value) const {
-    const Dimension& dimension = ladder_.dimension;
-    FaultDraft fault{.kind = "impair", .sides = sides_};
-    fault.impairments[dimension.key] = fmt::format("{:g}{}", value, dimension.suffix);
-    ExperimentDraft draft{.title = fmt::format("A {} of {:g} {} between {}", dimension.name, value, dimension.unit,
-                                               fmt::join(sides_, ", "))};
-    draft.phases.push_back({.name = "impaired", .lasts = format_duration(rung_length(subject_)), .faults = {fault}});
-    draft.expectations.push_back({"clients-are-served", "impaired", subject_.serves, kToleratedPercent});
-    return experiment_file(subject_, draft);
+std::string rung_file(const Subject& subject, const std::vector<std::string>& sides, const Dimension& dimension,
+                      double value) {
+  FaultDraft fault{.kind = "impair", .sides = sides};
+  fault.impairments[dimension.key] = fmt::format("{:g}{}", value, dimension.suffix);
+  ExperimentDraft draft{.title = fmt::format("A {} of {:g} {} between {}", dimension.name, value, dimension.unit,
+                                             fmt::join(sides, ", "))};
+  draft.phases.push_back({.name = "impaired", .lasts = format_duration(rung_length(subject)), .faults = {fault}});
+  draft.expectations.push_back({"clients-are-served", "impaired", subject.serves, kToleratedPercent});
+  return experiment_file(subject, draft);
+}
+
+Status measure_rung(const Subject& subject, const std::vector<std::string>& sides, Lab& lab, Ladder& ladder,
+                    double value, std::size_t agreeing) {
+  const Dimension& dimension = ladder.dimension;
+  const TrialKey key{Purpose::kRung, fmt::format("{}/{:g}{}", dimension.name, value, dimension.suffix)};
+  const std::string file = rung_file(subject, sides, dimension, value);
+  while (true) {
+    LadderPoint point{value};
+    for (const TrialRecord& record : lab.records()) {
+      if (record.key != key) continue;
+      ++(!record.met ? point.undecided : *record.met ? point.served : point.failed);
+      point.runs.push_back(record.run);
+    }
+    std::erase_if(ladder.points, [value](const LadderPoint& candidate) { return candidate.value == value; });
+    if (!point.runs.empty()) ladder.points.push_back(point);
+    std::ranges::sort(ladder.points, {}, [&](const LadderPoint& candidate) {
+      return std::abs(candidate.value - dimension.rungs.front());
+    });
+    if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided) return {};
+    ZQ_RETURN_IF_ERROR(lab.check(file));
+    ZQ_RETURN_IF_ERROR(lab.run(key, file, false));
   }
-
-  const Subject& subject_;
-  const std::vector<std::string>& sides_;
-  Lab& lab_;
-  Ladder& ladder_;
-};
+}
 
 }  // namespace
 
@@ -119,7 +99,14 @@ std::string criterion_of(const Subject& subject) {
 }
 
 Status climb(const Subject& subject, const std::vector<std::string>& sides, Lab& lab, Ladder& ladder) {
-  return Climber(subject, sides, lab, ladder).run();
+  for (const double value : ladder.dimension.rungs)
+    ZQ_RETURN_IF_ERROR(measure_rung(subject, sides, lab, ladder, value, 1));
+  std::set<double> settled;
+  while (const auto value = next_rung(ladder, settled)) {
+    ZQ_RETURN_IF_ERROR(measure_rung(subject, sides, lab, ladder, *value, 2));
+    settled.insert(*value);
+  }
+  return {};
 }
 
 std::vector<std::pair<LadderPoint, LadderPoint>> Ladder::changes() const {
@@ -169,15 +156,11 @@ std::string Ladder::text(std::size_t width, bool color) const {
   return text;
 }
 
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LadderPoint, value, served, failed, undecided, runs)
+
 nlohmann::json Ladder::json() const {
   using Json = nlohmann::json;
-  Json all = Json::array(), changed = Json::array(), guide = Json::array();
-  for (const LadderPoint& point : points)
-    all.push_back({{"value", point.value},
-                   {"served", point.served},
-                   {"failed", point.failed},
-                   {"undecided", point.undecided},
-                   {"runs", point.runs}});
+  Json changed = Json::array(), guide = Json::array();
   for (const auto& [from, to] : changes())
     changed.push_back({{"from", from.value}, {"to", to.value}, {"recovers", *to.serves()}});
   for (const auto& [label, value] : dimension.guide) {
@@ -186,7 +169,7 @@ nlohmann::json Ladder::json() const {
     guide.push_back({{"label", label}, {"value", value}, {"serves", serves ? Json(*serves) : Json()}});
   }
   return {{"name", dimension.name}, {"unit", dimension.unit}, {"text", sentence()},
-          {"points", all},          {"changes", changed},     {"guide", guide}};
+          {"points", points},       {"changes", changed},     {"guide", guide}};
 }
 
 }  // namespace zq::explore

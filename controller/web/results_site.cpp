@@ -35,16 +35,6 @@ std::string exploration_of(const RunRecord& run) {
   return fmt::format("explore-{:x}.html", short_hash(run.setup_hash + name));
 }
 
-Result<std::vector<RunRecord>> selected(std::span<const std::string> selections, std::vector<RunRecord> runs) {
-  std::set<RunId> ids;
-  for (const std::string& text : selections) {
-    ZQ_TRY(const std::vector<RunRecord> some, comparison::select_runs(text, runs));
-    for (const RunRecord& run : some) ids.insert(run.id);
-  }
-  std::erase_if(runs, [&](const RunRecord& run) { return !ids.contains(run.id); });
-  return runs;
-}
-
 Result<json> standings_of(const Store& store, RunId id, std::span<const Deviation> deviations) {
   ZQ_TRY(const RunRecord run, store.run(id));
   ZQ_TRY(const Experiment experiment, parse_experiment(run.experiment_text, run.experiment_path, run.cluster_text));
@@ -69,7 +59,7 @@ Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std
     ZQ_TRY(site.days_, game_days(*site.store_, site.runs_));
   }
   if (!selections.empty()) {
-    ZQ_TRY(site.runs_, selected(selections, std::move(site.runs_)));
+    ZQ_TRY(site.runs_, comparison::select_any(selections, std::move(site.runs_)));
     // A game day links to all of its runs.
     std::erase_if(site.days_, [&](const GameDayRecord& day) {
       return std::ranges::any_of(day.experiments, [&](const GameDayExperimentRecord& experiment) {
@@ -197,7 +187,7 @@ Result<json> ResultsSite::exploration_page(const Runs& trials) {
 }
 
 Result<json> ResultsSite::comparison(const std::vector<std::string>& selections) {
-  ZQ_TRY(const Runs runs, selected(selections, runs_));
+  ZQ_TRY(const Runs runs, comparison::select_any(selections, runs_));
   ZQ_TRY(const Store* store, store_with(runs));
   ZQ_TRY(const auto found, comparison::compare_runs(*store, selections, /*strict=*/false));
   return parse_json(comparison::comparison_json(found));

@@ -181,4 +181,14 @@ Result<std::vector<RunRecord>> select_runs(std::string_view text, std::span<cons
   return chosen;
 }
 
+Result<std::vector<RunRecord>> select_any(std::span<const std::string> selections, std::vector<RunRecord> runs) {
+  std::set<RunId> ids;
+  for (const std::string& text : selections) {
+    ZQ_TRY(const std::vector<RunRecord> some, select_runs(text, runs));
+    for (const RunRecord& run : some) ids.insert(run.id);
+  }
+  std::erase_if(runs, [&](const RunRecord& run) { return !ids.contains(run.id); });
+  return runs;
+}
+
 }  // namespace zq::comparison

@@ -22,4 +22,7 @@ namespace zq::comparison {
 // Returns kInput if the text is malformed or selects no run. The message then lists the available values.
 Result<std::vector<RunRecord>> select_runs(std::string_view text, std::span<const RunRecord> all);
 
+// Keeps the runs that any of `selections` selects, in their order. Fails like select_runs().
+Result<std::vector<RunRecord>> select_any(std::span<const std::string> selections, std::vector<RunRecord> runs);
+
 }  // namespace zq::comparison
