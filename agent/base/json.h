@@ -2,6 +2,7 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string_view>
 
 namespace zq {
@@ -16,5 +17,10 @@ inline constexpr int kDeepestJson = 200;
 
 // Like parse_json(), but leaves strings unchanged. Journals need this to keep exact device and cgroup names.
 [[nodiscard]] nlohmann::json parse_exact_json(std::string_view text);
+
+template <class T>
+[[nodiscard]] nlohmann::json or_null(const std::optional<T>& value) {
+  return value ? nlohmann::json(*value) : nlohmann::json(nullptr);
+}
 
 }  // namespace zq

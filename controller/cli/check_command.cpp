@@ -1,7 +1,6 @@
 #include <unistd.h>
 
-#include <nlohmann/json.hpp>
-
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "controller/check/check.h"
 #include "controller/cli/commands.h"
@@ -72,11 +71,6 @@ nlohmann::json prediction_json(const ZonePrediction& loss) {
           {"predicted_waiting", loss.prediction.waiting()},
           {"unknown", loss.prediction.unknown},
           {"apps", std::move(apps)}};
-}
-
-template <class T>
-nlohmann::json or_null(const std::optional<T>& value) {
-  return value ? nlohmann::json(*value) : nlohmann::json(nullptr);
 }
 
 // Renders the report as text. With `table` (for a terminal), a one-line status of each check comes first.

@@ -7,7 +7,6 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
-#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"

@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <map>
+
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "results/report/table.h"
@@ -12,6 +14,19 @@ namespace {
 // Without a terminal, an unchanged status is repeated every 10 s, or less often to keep a phase to 60 lines.
 constexpr Nanos kPlainInterval = std::chrono::seconds(10);
 constexpr int kPlainLines = 60;
+
+// A summary of the latest signal values, for progress output.
+struct SignalCounts {
+  struct Count {
+    double sum = 0;
+    bool unknown = false;  // some time series lack data, so `sum` is a lower bound
+  };
+  std::map<std::string, Count> answers;                     // responding instances, by zone
+  std::map<std::string, std::vector<std::string>> leaders;  // "a1 in ZONE", by system
+  std::map<std::string, double> written, launched;          // by zone
+  // For each user-defined *.ok signal: how many of its time series are healthy, and how many it has.
+  std::map<std::string, std::pair<int, int>> own;
+};
 
 struct Summary {
   std::string state;  // status without counters: "answering a=1 b=2; zookeeper led by m1"
@@ -50,15 +65,6 @@ std::string label_of(const Series& series, const char* name) {
   return found == series.labels.end() ? std::string() : found->second;
 }
 
-}  // namespace
-
-void print_now(std::FILE* out, const std::string& text) {
-  std::fputs(text.c_str(), out);
-  std::fflush(out);
-}
-
-void print_paragraph(const std::string& text) { fmt::print("{}", hanging("", text, terminal_width())); }
-
 SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
   // Listing a system's leading scheduler beside its leading master would look like a split brain.
   std::vector<std::string> with_masters;
@@ -89,6 +95,15 @@ SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
   }
   return counts;
 }
+
+}  // namespace
+
+void print_now(std::FILE* out, const std::string& text) {
+  std::fputs(text.c_str(), out);
+  std::fflush(out);
+}
+
+void print_paragraph(const std::string& text) { fmt::print("{}", hanging("", text, terminal_width())); }
 
 TerminalListener::TerminalListener(std::FILE* out, std::string title)
     : out_(out), title_(std::move(title)), live_(::isatty(::fileno(out)) == 1), color_(wants_color(::fileno(out))) {}

@@ -2,9 +2,7 @@
 #pragma once
 
 #include <cstdio>
-#include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "controller/run/runner.h"
@@ -15,20 +13,6 @@ namespace zq {
 void print_now(std::FILE* out, const std::string& text);
 // Prints the text to stdout, wrapped to the terminal's width.
 void print_paragraph(const std::string& text);
-
-// A summary of the latest signal values, for progress output.
-struct SignalCounts {
-  struct Count {
-    double sum = 0;
-    bool unknown = false;  // some time series lack data, so `sum` is a lower bound
-  };
-  std::map<std::string, Count> answers;                     // responding instances, by zone
-  std::map<std::string, std::vector<std::string>> leaders;  // "a1 in ZONE", by system
-  std::map<std::string, double> written, launched;          // by zone
-  // For each user-defined *.ok signal: how many of its time series are healthy, and how many it has.
-  std::map<std::string, std::pair<int, int>> own;
-};
-[[nodiscard]] SignalCounts count_signals(const std::vector<Series>& series, MonoTime now);
 
 // Prints a run's progress. Without a terminal, prints a line periodically and when more than a counter changes.
 class TerminalListener final : public RunListener {

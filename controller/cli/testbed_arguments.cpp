@@ -1,6 +1,5 @@
 #include "controller/cli/testbed_arguments.h"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <cstdio>

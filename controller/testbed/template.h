@@ -4,7 +4,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "agent/base/error.h"
 #include "agent/toml/toml_reader.h"

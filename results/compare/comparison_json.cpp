@@ -2,17 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <nlohmann/json.hpp>
+#include "agent/base/json.h"
 
 namespace zq::comparison {
 namespace {
 
 using nlohmann::json;
-
-template <class T>
-json nullable(const std::optional<T>& value) {
-  return value ? json(*value) : json(nullptr);
-}
 
 json run_json(const RunRecord& run) {
   return {{"id", run.id},
@@ -44,7 +39,7 @@ json difference_json(const Difference& difference) {
       {"p_above", difference.probability.above},
       {"p_below", difference.probability.below},
       {"p_that_counts", difference.p},
-      {"p_adjusted", nullable(difference.adjusted)},
+      {"p_adjusted", or_null(difference.adjusted)},
       {"shift", difference.shift.median},
       {"low", difference.shift.low},
       {"high", difference.shift.high},
@@ -63,8 +58,8 @@ json quantity_json(const ComparedQuantity& compared, const std::vector<Side>& si
     for (std::size_t run = 0; run < sides[side].runs.size(); ++run) {
       const Value& value = compared.sides[side][run];
       values.push_back({{"run", sides[side].runs[run].id},
-                        {"value", nullable(value.value)},
-                        {"not_within", nullable(value.not_within)},
+                        {"value", or_null(value.value)},
+                        {"not_within", or_null(value.not_within)},
                         {"not_ended", value.value && value.record_ended}});
     }
     const Summary& summary = compared.summaries[side];
@@ -72,11 +67,11 @@ json quantity_json(const ComparedQuantity& compared, const std::vector<Side>& si
                         {"runs", summary.runs},
                         {"unknown", summary.unknown},
                         {"not_within", summary.not_within},
-                        {"median", nullable(summary.median)},
-                        {"least", nullable(summary.least)},
-                        {"most", nullable(summary.most)},
-                        {"lower_quartile", nullable(summary.lower_quartile)},
-                        {"upper_quartile", nullable(summary.upper_quartile)},
+                        {"median", or_null(summary.median)},
+                        {"least", or_null(summary.least)},
+                        {"most", or_null(summary.most)},
+                        {"lower_quartile", or_null(summary.lower_quartile)},
+                        {"upper_quartile", or_null(summary.upper_quartile)},
                         {"values", std::move(values)}});
   }
   for (const Difference& difference : compared.differences) {
@@ -92,7 +87,7 @@ json quantity_json(const ComparedQuantity& compared, const std::vector<Side>& si
                     : quantity.more_is_worse   ? "more"
                                                : "less"},
           {"smallest_relevant", {{"share", quantity.relative}, {"absolute", quantity.absolute}}},
-          {"limit", nullable(compared.limit)},
+          {"limit", or_null(compared.limit)},
           {"sides", std::move(of_sides)},
           {"differences", std::move(differences)}};
 }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "results/store/operations.h"
+#include "results/store/store.h"
 
 namespace zq {
 namespace {

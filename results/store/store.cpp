@@ -5,7 +5,6 @@
 #include "experiments/format/inline_secrets.h"
 #include "results/store/database.h"
 #include "results/store/identity.h"
-#include "results/store/liveness.h"
 #include "results/store/migrations.h"
 #include "results/store/record_sql.h"
 #include "results/store/run_maps.h"
@@ -20,6 +19,29 @@ constexpr std::string_view kHeaderColumns =
     "id, title, caveat, experiment_path, cluster_name, cluster_path, started_wall_ns, "
     "started_mono_ns, ended_wall_ns, fault_mono_ns, uncertainty_ns, verdict, reason, "
     "controller_pid, controller_start_ticks, boot_id, session, end_cause, setup_hash";
+
+// A controller that has recorded nothing for this long is presumed dead, because a running one writes every second.
+constexpr Nanos kSurelySilent = std::chrono::minutes(1);
+
+// Returns the time of the run's newest event or sample, in ns on the controller's monotonic clock, or nothing if it has
+// none. Events from judging the run again are ignored.
+std::optional<std::int64_t> newest_instant(SQLite::Database& database, RunId run) {
+  SQLite::Statement newest(
+      database,
+      "SELECT max(at) FROM (SELECT max(at_mono_ns) AS at FROM events WHERE run = ?1 AND kind <> ?2 UNION ALL "
+      "SELECT max(last_ns) FROM segments WHERE series IN (SELECT id FROM series WHERE run = ?1))");
+  bind_all(newest, run, EventKind::kJudged).executeStep();
+  return Row(newest).get<std::optional<std::int64_t>>();
+}
+
+// Returns whether the controller is gone. One that cannot be inspected counts as gone after a minute without records.
+bool lacks_controller(SQLite::Database& database, const RunRecord& run) {
+  const Life life = life_of({run.controller_pid, run.controller_start_ticks, run.boot_id});
+  if (life != Life::kUnknown) return life == Life::kGone;
+  const std::int64_t last = newest_instant(database, run.id).value_or(run.started_mono_ns);
+  const Nanos silent{wall_now_ns() - (run.started_wall_ns + last - run.started_mono_ns)};
+  return std::chrono::abs(silent) > kSurelySilent;
+}
 
 // Reads the columns of kHeaderColumns.
 RunRecord read_header_columns(SQLite::Database& database, Row& row) {
@@ -409,6 +431,19 @@ Result<std::vector<std::string>> Store::signals(RunId run) const {
 
 Result<std::vector<Series>> Store::series(RunId run, std::span<const std::string> signals) const {
   return impl_->read_checked([&]() -> Result<std::vector<Series>> { return impl_->series.read(run, signals); });
+}
+
+Status put_operations(Store& store, RunId run, std::span<const Operation> operations) {
+  return guarded("cannot write the operations", [&] {
+    SQLite::Transaction transaction(store.database());
+    insert_records(store.database(), run, operations);
+    transaction.commit();
+    return Status();
+  });
+}
+
+Result<std::vector<Operation>> recorded_operations(const Store& store, RunId run) {
+  return guarded("cannot read the operations", [&] { return read_records<Operation>(store.database(), run); });
 }
 
 }  // namespace zq

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/operation.h"
 #include "agent/base/time.h"
 #include "experiments/format/expression/signal.h"
 #include "results/records/records.h"
@@ -195,5 +196,10 @@ class Store {
   static Result<Store> of(const std::string& name, Snapshot opened);
   std::unique_ptr<Impl> impl_;
 };
+
+// Inserts the operations. One that was stored while in progress is replaced.
+Status put_operations(Store& store, RunId run, std::span<const Operation> operations);
+// Returns the operations of each client in order.
+Result<std::vector<Operation>> recorded_operations(const Store& store, RunId run);
 
 }  // namespace zq

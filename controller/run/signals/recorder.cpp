@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "controller/run/clock.h"
-#include "results/store/operations.h"
+#include "results/store/store.h"
 
 namespace zq {
 namespace {

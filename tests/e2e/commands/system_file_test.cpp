@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "agent/base/text.h"
-#include "results/store/operations.h"
+#include "results/store/store.h"
 #include "tests/support/zonequake.h"
 
 namespace zq::e2e {

@@ -7,7 +7,7 @@
 
 #include "results/records/gate_records.h"
 #include "results/store/database.h"
-#include "results/store/operations.h"
+#include "results/store/store.h"
 #include "tests/unit/results/results_fixture.h"
 
 namespace zq::test {
