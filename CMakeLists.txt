@@ -68,6 +68,9 @@ target_compile_options(zq_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -W
 # strings that are assigned (GCC bug 105651).
 target_compile_options(zq_options INTERFACE
                        $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict>)
+# clang 19 warns about libstdc++ 12's own std::stable_sort, and about the length of the embedded pages.
+target_compile_options(zq_options INTERFACE
+                       $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations -Wno-overlength-strings>)
 # This warning is meant for headers, and g++ takes every file that a unit includes for one.
 target_compile_options(zq_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 # g++ otherwise collects garbage from 128 MB on, which costs a tenth of the build time and saves little memory.

@@ -1,6 +1,6 @@
 # A release build compiles each library as one unit, so small folders share one. scripts/house-rules checks the
 # dependencies between folders.
-zq_library(zq_plan DIRS plan verify LINK zq_codec zq_verdict)
+zq_library(zq_plan DIRS plan verify LINK zq_codec zq_store)
 zq_library(zq_systems DIRS systems LINK zq_jq zq_plan)
 target_compile_definitions(zq_systems PRIVATE ZQ_DATA_DIR="${PROJECT_SOURCE_DIR}/experiments")
 zq_library(zq_cluster DIRS check fleet kubernetes testbed
