@@ -8,6 +8,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/result_files.h"
+#include "controller/cli/terminal.h"
 #include "controller/web/results_site.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/html.h"
@@ -35,8 +36,8 @@ Result<int> write_output(const ReportArguments& arguments, const std::string& de
     return kExitPassed;
   }
   ZQ_RETURN_IF_ERROR(write_results(file, text));
-  fmt::print("wrote {} to {}{}\n", what, file,
-             arguments.format == "html" ? " (self-contained HTML; open it in a browser)" : "");
+  print_paragraph(fmt::format("wrote {} to {}{}", what, file,
+                              arguments.format == "html" ? " (self-contained HTML; open it in a browser)" : ""));
   return kExitPassed;
 }
 
@@ -44,7 +45,7 @@ Result<int> write_csv_files(const Store& store, RunId run, const std::string& fo
   if (folder == "-") return fail(ErrorCode::kInput, "cannot print CSV: it is several files; pass --output DIR");
   ZQ_TRY(const std::vector<CsvFile> files, render_csv(store, run));
   for (const CsvFile& file : files) ZQ_RETURN_IF_ERROR(write_results(folder + "/" + file.name, file.text));
-  fmt::print("wrote run {} to {}: {}\n", run, folder, fmt::join(names_of(files), ", "));
+  print_paragraph(fmt::format("wrote run {} to {}: {}", run, folder, fmt::join(names_of(files), ", ")));
   return kExitPassed;
 }
 

@@ -178,7 +178,7 @@ Result<std::string> reason_to_lift(std::string reason) {
     std::getline(std::cin, reason);
   }
   if (reason.find_first_not_of(' ') != std::string::npos) return reason;
-  return fail(ErrorCode::kInput, "cannot lift the halt without a reason; pass --reason with why runs are safe again");
+  return fail(ErrorCode::kInput, "cannot lift the halt without a reason; pass --reason");
 }
 
 Result<int> lift_halt(const HaltArguments& arguments, const Cluster& cluster, FleetSession& fleet) {
