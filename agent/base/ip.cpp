@@ -3,10 +3,10 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <boost/endian/conversion.hpp>
 
-#include "agent/base/network.h"
 #include "agent/base/text.h"
 
 namespace zq {
@@ -111,6 +111,20 @@ bool IpPrefix::overlaps(const IpPrefix& other) const {
 std::string IpPrefix::to_string() const {
   if (is_host()) return address_.to_string();
   return fmt::format("{}/{}", address_.to_string(), length_);
+}
+
+IpPrefix network_around(const IpAddress& address, unsigned length) {
+  const IpAddress first = first_address(address, length + (address.is_v4() ? 96U : 0U));
+  const auto network = IpPrefix::parse(fmt::format("{}/{}", first.to_string(), length));
+  return network.value_or(IpPrefix::host(address));
+}
+
+IpAddress first_address(const IpAddress& address, unsigned length) {
+  std::array<std::uint8_t, 16> bytes = address.bytes();
+  for (unsigned bit = length; bit < 128; ++bit) {
+    bytes[bit / 8] &= static_cast<std::uint8_t>(~(0x80U >> (bit % 8)));
+  }
+  return IpAddress::from_bytes(bytes);
 }
 
 }  // namespace zq

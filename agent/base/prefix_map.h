@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "agent/base/ip.h"
-#include "agent/base/network.h"
 
 namespace zq {
 

@@ -62,4 +62,7 @@ template <class Integer>
 // Formats a share in [0, 1] as a percentage, for example "1%" or "0.125%".
 [[nodiscard]] std::string format_share(double share);
 
+// Returns the text as one shell argument, in single quotes if it is empty or contains special characters.
+[[nodiscard]] std::string shell_word(std::string_view text);
+
 }  // namespace zq

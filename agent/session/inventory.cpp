@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "agent/base/ip.h"
 #include "agent/base/list.h"
-#include "agent/base/network.h"
 #include "agent/dataplane/netlink/routes.h"
 #include "agent/dataplane/queues/shaping_devices.h"
 #include "agent/os/clocks.h"

@@ -6,7 +6,6 @@
 #include <ranges>
 #include <set>
 
-#include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"

@@ -12,7 +12,7 @@
 #include <cstring>
 #include <set>
 
-#include "agent/base/shell_word.h"
+#include "agent/base/text.h"
 #include "agent/toml/toml_reader.h"
 #include "controller/cli/inputs.h"
 #include "controller/systems/registry.h"

@@ -12,7 +12,6 @@
 #include <ranges>
 
 #include "agent/base/list.h"
-#include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/toml_document.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "agent/base/shell_word.h"
+#include "agent/base/text.h"
 #include "controller/gameday/schedule.h"
 #include "controller/gameday/windows.h"
 

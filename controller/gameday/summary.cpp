@@ -10,7 +10,7 @@
 #include <map>
 #include <optional>
 
-#include "agent/base/shell_word.h"
+#include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "controller/gameday/local_clock.h"
 #include "controller/gameday/windows.h"

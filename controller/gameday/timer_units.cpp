@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "controller/gameday/schedule.h"

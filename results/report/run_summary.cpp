@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "agent/toml/toml_document.h"
 #include "results/records/digest.h"

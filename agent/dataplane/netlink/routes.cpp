@@ -9,7 +9,7 @@
 #include <cerrno>
 #include <functional>
 
-#include "agent/base/network.h"
+#include "agent/base/ip.h"
 
 namespace zq {
 namespace {

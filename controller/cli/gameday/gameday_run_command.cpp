@@ -3,7 +3,7 @@
 
 #include <filesystem>
 
-#include "agent/base/shell_word.h"
+#include "agent/base/text.h"
 #include "agent/os/clocks.h"
 #include "agent/os/names.h"
 #include "controller/campaign/campaign.h"

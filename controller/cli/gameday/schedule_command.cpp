@@ -10,7 +10,6 @@
 #include <ranges>
 #include <vector>
 
-#include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/os/file.h"

@@ -3,7 +3,6 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "agent/base/mutex.h"
-#include "agent/base/shell_word.h"
+#include "agent/base/text.h"
 #include "agent/os/clocks.h"
 #include "agent/os/thread.h"
 #include "agent/toml/hint.h"

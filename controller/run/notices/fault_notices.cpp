@@ -6,7 +6,6 @@
 #include <filesystem>
 
 #include "agent/base/list.h"
-#include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "agent/os/names.h"
 

@@ -7,7 +7,7 @@
 #include "agent/api/arm_codec.h"
 #include "agent/api/process_codec.h"
 #include "agent/api/schedule_codec.h"
-#include "agent/base/network.h"
+#include "agent/base/ip.h"
 #include "tests/support/dice.h"
 
 namespace zq::test {

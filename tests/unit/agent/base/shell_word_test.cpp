@@ -1,10 +1,10 @@
-#include "agent/base/shell_word.h"
-
 #include <gtest/gtest.h>
 
 #include <array>
 #include <cstdio>
 #include <memory>
+
+#include "agent/base/text.h"
 
 namespace zq {
 namespace {
