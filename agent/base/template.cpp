@@ -7,10 +7,13 @@
 namespace zq {
 namespace {
 
+constexpr std::string_view kLiteralBraces = "{braces:";
+
 std::optional<Placeholder> placeholder_at(std::string_view text, std::size_t offset) {
   const std::string_view rest = text.substr(offset);
   const bool opens = rest.size() > 1 && rest[0] == '{' && std::isalpha(static_cast<unsigned char>(rest[1])) != 0;
-  if (!opens || text.substr(0, offset).ends_with('$')) return std::nullopt;
+  const std::string_view before = text.substr(0, offset);
+  if (!opens || before.ends_with('$') || before.ends_with('{')) return std::nullopt;
   int depth = 0;
   for (std::size_t at = 0; at < rest.size(); ++at) {
     if (rest[at] == '{') ++depth;
@@ -29,17 +32,14 @@ bool needs_brackets(std::string_view before, const std::string& value, std::stri
 
 std::string expand_template(std::string_view text, const PlaceholderLookup& value_of, TemplatePass pass) {
   std::string result;
-  int doubled = 0;  // the number of open "{{"; without one, "}}" is plain text, as in nested JSON
   for (std::size_t at = 0; at < text.size();) {
-    const std::string_view pair = text.substr(at, 2);
     const auto placeholder = placeholder_at(text, at);
-    if (const auto value = placeholder ? value_of(*placeholder) : std::nullopt) {
+    if (placeholder && placeholder->text.starts_with(kLiteralBraces)) {
+      result += pass == TemplatePass::kPartial ? kLiteralBraces : "{";
+      at += kLiteralBraces.size();
+    } else if (const auto value = placeholder ? value_of(*placeholder) : std::nullopt) {
       at += placeholder->text.size();
       result += needs_brackets(result, *value, text.substr(at)) ? "[" + *value + "]" : *value;
-    } else if (pair == "{{" || (pair == "}}" && doubled > 0)) {
-      doubled += pair == "{{" ? 1 : -1;
-      result += pass == TemplatePass::kPartial ? pair : pair.substr(1);
-      at += pair.size();
     } else {
       result += text[at++];
     }

@@ -1,8 +1,8 @@
 // The one syntax of placeholders, which cluster files, system files, recipes and definitions share:
 //
-//   - A '{' that is directly followed by a letter starts a placeholder, which ends at the matching '}'.
-//   - All other braces are plain text, such as those of JSON and of a shell's ${name}.
-//   - Doubled braces stand for single ones: "{{print}}" gives "{print}".
+//   - A single '{' that is directly followed by a letter starts a placeholder, which ends at the matching '}'.
+//   - All other braces are plain text, such as those of JSON, of Go's {{json .}} and of a shell's ${name}.
+//   - "{braces:print}" gives "{print}".
 //   - An IPv6 address gets brackets where a URL needs them: after "//" or before ':'.
 #pragma once
 
@@ -26,7 +26,7 @@ struct Placeholder {
 using PlaceholderLookup = std::function<std::optional<std::string>(const Placeholder&)>;
 using PlaceholderValues = std::map<std::string, std::string, std::less<>>;
 
-// Some texts get their values in several passes. All passes but one are kPartial, which keeps doubled braces.
+// Some texts get their values in several passes. All passes but one are kPartial, which keeps "{braces:".
 enum class TemplatePass { kMain, kPartial };
 
 // Both replace the placeholders that have a value, also inside those that have none. Values are not expanded again.

@@ -92,10 +92,10 @@ bool check_placeholders(const TomlString& text, const std::vector<std::string>& 
 }
 
 std::string describe_unknown(const Placeholder& placeholder, const std::vector<std::string>& known) {
-  if (placeholder.name.empty()) return "a '{' without its '}'; write a literal brace twice";
+  if (placeholder.name.empty()) return "a '{' without its '}'";
   // The message does not quote what is more than a name, as that may be a program's input with a password in it.
   if (placeholder.name.find_first_of("\"' =") != std::string_view::npos) {
-    return "a '{' before a letter starts a placeholder; write literal braces twice";
+    return "a '{' before a letter starts a placeholder; for a literal {TEXT}, write {braces:TEXT}";
   }
   return fmt::format("unknown placeholder '{}'{}", placeholder.text,
                      nearest_hint(placeholder.name, known, "known placeholders"));

@@ -18,9 +18,14 @@ TEST(ExpandTemplate, LeavesJsonAndShellSyntaxAlone) {
   for (const char* text : {"${name}", "f() { name; }", "{}", "}{", "a{2}", ""}) EXPECT_EQ(with_values(text), text);
 }
 
-TEST(ExpandTemplate, OnlyTheMainPassHalvesDoubledBraces) {
-  const std::string text = "{{name}} {{{name}}} {{{{.ID}}}}";
-  EXPECT_EQ(with_values(text), "{name} {m1} {{.ID}}");
+TEST(ExpandTemplate, LeavesGoTemplatesAlone) {
+  const std::string text = "{{.ID}} {{json .}} {{range .items}}{{name}}{{end}}";
+  EXPECT_EQ(expand_template(text + "{name}", [](const Placeholder&) { return "m1"; }), text + "m1");
+}
+
+TEST(ExpandTemplate, OnlyTheMainPassWritesLiteralBraces) {
+  const std::string text = "{braces:name} up{braces:node={name}}";
+  EXPECT_EQ(with_values(text), "{name} up{node=m1}");
   EXPECT_EQ(with_values(with_values(text, TemplatePass::kPartial)), with_values(text));
 }
 

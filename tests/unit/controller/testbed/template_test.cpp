@@ -76,9 +76,8 @@ TEST_F(Template, TakesTheFirstAndCounts) {
   EXPECT_EQ(ok("{count role:master} of {count all}"), "2 of 3");
 }
 
-TEST_F(Template, WritesDoubledBracesOnce) {
-  EXPECT_EQ(ok("{{{{.Task.ID}}}} on {name}"), "{{.Task.ID}} on m1");
-  EXPECT_EQ(ok("{{}}"), "{}");
+TEST_F(Template, KeepsLiteralBracesInsideALoop) {
+  EXPECT_EQ(ok("{each zone:b; ,; {{.Task.ID}} {braces:print} { {name} }}"), "{{.Task.ID}} {print} { w1 }");
 }
 
 TEST_F(Template, KnowsTheAppInItsStepsOnly) {
