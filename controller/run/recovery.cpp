@@ -35,6 +35,20 @@ bool is_decided(const RunContext& run, Watch& watch, const Plan& plan) {
   return history && all_is_decided(run.experiment, context, *history, run.hub.summary().workloads_complete);
 }
 
+// Returns whether a server that has been up is down on a node that had a process fault. It may still be starting.
+bool awaits_server(const RunContext& run, const Plan& plan) {
+  std::set<std::string> nodes;
+  for (const ProcessStep& step : plan.processes) {
+    for (const NodeId node : step.nodes) nodes.insert(run.cluster.nodes[node].name);
+  }
+  return std::ranges::any_of(run.hub.series().recent(), [&](const Series& series) {
+    if (series.signal != signals::kProcessUp || !nodes.contains(series.labels.at("node"))) return false;
+    const bool was_up =
+        std::ranges::any_of(series.segments, [](const Segment& segment) { return segment.value > 0.0; });
+    return was_up && series.at(run.clock.now()) != 1.0;
+  });
+}
+
 // Returns whether all writes are read back and all buffered observations have arrived.
 bool has_all(const RunContext& run, Watch& watch) {
   return run.hub.summary().workloads_complete && watch.disconnected().take_in();
@@ -107,6 +121,7 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least), progress));
   // An expected invariant may be violated until the cluster is steady.
   const auto may_end = [&] {
+    if (awaits_server(run, preparation.plan)) return false;
     return (has_settled || run.experiment.invariants.empty()) && is_decided(run, watch, preparation.plan);
   };
   while (run.clock.now() < until - kSettle && !may_end()) {
@@ -128,7 +143,8 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
     return needs_longer_recovery(run.experiment, run.judge_context_so_far(preparation.plan, phase.name),
                                  run.hub.series().recent());
   };
-  while ((!has_all(run, watch) || is_too_short()) && run.clock.now() < deadline) {
+  while ((!has_all(run, watch) || is_too_short() || awaits_server(run, preparation.plan)) &&
+         run.clock.now() < deadline) {
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSettle, progress));
   }
   return {};

@@ -151,6 +151,7 @@ class RunJudge {
   [[nodiscard]] std::vector<Invariant> required_invariants() const {
     std::vector<Invariant> required = experiment_.invariants;
     for (const Invariant code : undecided_) add_once(required, code);
+    for (const auto& [code, signs] : invariants_.doubts) add_once(required, code);
     // The run fails anyway, often for the same fact, and reports list all violations.
     if (ids_.contains(VerdictKind::kRefuted)) return required;
     for (const InvariantViolation& violation : invariants_.violations) {
@@ -182,7 +183,8 @@ class RunJudge {
       verdict.evidence = type_of(code).holds;
     } else {
       verdict.code = VerdictCode::kNoData;
-      verdict.evidence = "the run did not observe enough to decide this";
+      verdict.evidence = invariants_.doubts.contains(code) ? invariants_.doubts.at(code)
+                                                           : "the run did not observe enough to decide this";
     }
     verdict.kind = info_of(verdict.code).kind;
     ids_[verdict.kind].push_back(verdict.expectation);

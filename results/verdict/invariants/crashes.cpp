@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "agent/base/process_action.h"
+#include "results/verdict/expectations/judge.h"
+
 namespace zq::invariants {
 namespace {
 
@@ -111,6 +114,41 @@ std::vector<ServerExit> crashes_of(const Evaluation& run, const RecordedSystem& 
   return crashes;
 }
 
+// Returns when the run had undone all its steps on the node. It does not undo the kill of a plain cgroup, or some
+// hooks.
+std::optional<MonoTime> started_again(const ServerRecord& server) {
+  std::optional<MonoTime> last;
+  std::set<std::string> ended;  // targets
+  for (const ProcessRecord* step : server.steps) {
+    if (!step->done_mono_ns || !step->error.empty()) continue;
+    last = mono_from_ns(*step->done_mono_ns);
+    if (!step->heals && find_process_verb(step->step) != ProcessVerb::kRestart) {
+      ended.insert(step->target);
+    } else if (step->by_agent) {
+      ended.erase(step->target);
+    } else {
+      ended.clear();  // a testbed or a hook brings back the whole node
+    }
+  }
+  return ended.empty() ? last : std::nullopt;
+}
+
+// Checks that a server which a fault had ended, and which the run started again, is not down at the end.
+void check_return(Evaluation& run, const RecordedSystem& system, const std::string& node, const ServerRecord& server) {
+  const Stretches up = where(*server.up, is_up, run.whole), down = where(*server.up, is_down, run.whole);
+  if (up.empty() || down.empty() || down.back().from < up.back().from) return;
+  const std::optional<MonoTime> started = started_again(server);
+  if (!started) return;
+  const std::string text = fmt::format("The server of {} on {} was started again, but was down {}", system.name, node,
+                                       run.when(down.back().until));
+  const bool is_overdue = down.back().until > start_deadline(run, system, *started);
+  if (is_overdue && !was_short_of_cpu(run.recorded.series, *started, down.back().until)) {
+    run.add(Invariant::kProcessCrashed, text, {{*started, down.back().until}}, system).node = node;
+  } else {
+    run.doubts.emplace(Invariant::kProcessCrashed, text);
+  }
+}
+
 }  // namespace
 
 void check_crashes(Evaluation& run, const RecordedSystem& system) {
@@ -118,7 +156,10 @@ void check_crashes(Evaluation& run, const RecordedSystem& system) {
   for (const auto& [node, server] : servers_of(run, system)) {
     run.observed(Invariant::kProcessCrashed, server.up->at(run.whole.until - Nanos{1}) > 0.0);
     const std::vector<ServerExit> crashes = crashes_of(run, system, node, server);
-    if (crashes.empty()) continue;
+    if (crashes.empty()) {
+      check_return(run, system, node, server);
+      continue;
+    }
     const MonoTime at = crashes.front().seen;
     const std::string text =
         fmt::format("The server of {} on {} exited by itself, {}", system.name, node, run.when(at));

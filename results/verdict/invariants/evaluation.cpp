@@ -95,7 +95,7 @@ void Evaluation::observed(Invariant code, bool was_observed) {
 }
 
 Invariants Evaluation::result() && {
-  Invariants all{std::move(violations_), {}, std::move(decided_clients)};
+  Invariants all{std::move(violations_), {}, std::move(decided_clients), std::move(doubts)};
   std::ranges::stable_sort(all.violations, {}, [](const InvariantViolation& violation) {
     return std::pair(!violation.fails_run(), violation.code);
   });

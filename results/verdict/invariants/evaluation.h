@@ -39,6 +39,7 @@ class Evaluation {
   Stretch faulty;                  // From the first fault to the last heal; the whole run if there was no fault.
   std::vector<FaultProof> faults;  // Those that began, with sorted lists of nodes.
   std::multiset<ClientKind> decided_clients;  // See Invariants.
+  std::map<Invariant, std::string> doubts;    // Likewise.
 
  private:
   std::vector<InvariantViolation> violations_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <set>
 #include <span>
@@ -34,6 +35,8 @@ struct Invariants {
   std::set<Invariant> held;
   // A client is listed once for each system on which its history was decided, either way.
   std::multiset<ClientKind> decided_clients = {};
+  // Invariants that are undecided in spite of signs of a violation, with those signs. They prevent a pass.
+  std::map<Invariant, std::string> doubts = {};
 
   // Returns a violation of this invariant, an undocumented one if possible, or null.
   [[nodiscard]] const InvariantViolation* find(Invariant code) const;

@@ -628,6 +628,22 @@ TEST(WholeRun, FailsIfAKilledServerCrashesAfterItHasRecovered) {
   EXPECT_EQ(s.outcome.reason, "refuted: process-crashed");
 }
 
+TEST(WholeRun, WaitsForAKilledServerAndDoesNotPassWithoutIt) {
+  for (const bool returns : {true, false}) {
+    Scenario s;
+    s.in_testbed = true;
+    s.fault = "kind = 'kill'\nnodes = 'zone:b'";
+    s.does.later_by = 8200ms;  // just after its start
+    s.does.later = [&] {
+      EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"}));
+      s.does.later_by += 12s;
+      if (returns) s.does.later = [&s] { EXPECT_TRUE(static_cast<Site&>(*s.fleet).restart({"b1"})); };
+    };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, returns ? RunVerdict::kPassed : RunVerdict::kFailed) << s.outcome.reason;
+  }
+}
+
 TEST(WholeRun, AnOutageCountsOnlyIfItsInvariantIsExpected) {
   for (const auto& [expected, verdict] : {std::pair{"process-crashed", RunVerdict::kPassed},
                                           {"needless-election", RunVerdict::kFailed},

@@ -50,10 +50,12 @@ class InvariantsTest : public testing::Test {
     recorded.plan.systems = {system_};
     recorded.plan.steps = steps_;
     recorded.phases = {{"all", 0, 0, ns(-10), ns(99)}, {"recovery", 0, 0, ns(99), ns(100)}};
+    recorded.processes = processes_;
     recorded.operations = operations_;
     for (const auto& [name, series] : series_) recorded.series.push_back(series);
     const Invariants found = check_invariants(recorded, faults_);
     if (const auto* violation = found.find(code)) return violation->documented.empty() ? "violated" : "documented";
+    if (found.doubts.contains(code)) return "doubted";
     return found.held.contains(code) ? "held" : "undecided";
   }
 
@@ -61,6 +63,7 @@ class InvariantsTest : public testing::Test {
   static constexpr const char* kLeads = "coordinator.leads";
   std::map<std::string, std::string> versions_{{"s", "4.2"}};
   RecordedSystem system_{.name = "s", .voters = {"a", "b", "c"}};
+  std::vector<ProcessRecord> processes_;
   std::vector<RecordedStep> steps_;
   std::vector<FaultProof> faults_;
   std::vector<Operation> operations_;
@@ -196,6 +199,19 @@ TEST_F(InvariantsTest, AServerThatNeverServesAgainIsExcusedUntilItShouldHaveRejo
   EXPECT_EQ(state_of(kProcessCrashed), "violated");
   fault("kill", {{"b", "c"}}, 0, 60);
   EXPECT_EQ(state_of(kProcessCrashed), "held") << "it had no peers to join";
+}
+
+TEST_F(InvariantsTest, AServerThatWasStartedAgainMustComeBack) {
+  fault("kill", {{"a"}});
+  for (const Values& values : {Values{{0, 0}}, Values{{0, 0}, {30.2, 1}, {30.6, 0}}}) {
+    set("process.up", "a", 1, values);
+    processes_.clear();
+    EXPECT_EQ(state_of(kProcessCrashed), "undecided") << "nothing started it";
+    processes_.push_back({.node = "a", .step = "start", .target = "", .done_mono_ns = ns(30), .heals = true});
+    EXPECT_EQ(state_of(kProcessCrashed), "violated");
+    processes_.back().done_mono_ns = ns(90);
+    EXPECT_EQ(state_of(kProcessCrashed), "doubted");
+  }
 }
 
 TEST_F(InvariantsTest, AFaultExcusesOnlyItsOwnSystemAndNothingBeforeIt) {
