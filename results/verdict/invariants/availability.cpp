@@ -187,7 +187,12 @@ class Availability {
     const auto next = std::ranges::find_if(
         leads.segments, [&](const Segment& segment) { return segment.from >= led.until && segment.value; });
     const MonoTime known = std::min(run_.whole.until, next == leads.segments.end() ? MonoTime::max() : next->from);
-    const auto kept_majority = [&](MonoTime at) { return has_quorum(node, {std::min(at, led.until) - election, at}); };
+    const Series* const up = on_node(signals::kProcessUp, node);
+    const auto kept_majority = [&](MonoTime at) {
+      // Another probe may see the leader's exit a little later than the end of its lead.
+      if (up != nullptr && !where(*up, is_down, {std::min(at, led.until), at + up->stale_after}).empty()) return false;
+      return has_quorum(node, {std::min(at, led.until) - election, at});
+    };
     const Series* terms = on_node(signals::kCoordinatorTerm, node);
     if (known > led.until && kept_majority(known)) {
       run_.observed(Invariant::kNeedlessElection,

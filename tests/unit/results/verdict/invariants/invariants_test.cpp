@@ -138,6 +138,15 @@ TEST_F(InvariantsTest, ALeaderThatDoesNotAnswerForAWhileHidesNoElection) {
   EXPECT_EQ(state_of(kNeedlessElection), "held");
 }
 
+TEST_F(InvariantsTest, ALeadersCrashJustifiesAnElection) {
+  set(kLeads, "a", 1, {{12, 0}});
+  set(kLeads, "b", 0, {{13, 1}});
+  set("process.up", "a", 1, {{12.2, 0}});
+  EXPECT_EQ(state_of(kNeedlessElection), "held");
+  set("process.up", "a", 1, {{20, 0}});
+  EXPECT_EQ(state_of(kNeedlessElection), "violated");
+}
+
 TEST_F(InvariantsTest, ACrashedServerIsNoPartOfAMajority) {
   fault("partition", {{"c"}, {"a", "b"}});
   set(kServes, "abc", 1, {{1, 0}, {30, 1}});
@@ -211,6 +220,8 @@ TEST_F(InvariantsTest, AServerThatWasStartedAgainMustComeBack) {
     EXPECT_EQ(state_of(kProcessCrashed), "violated");
     processes_.back().done_mono_ns = ns(90);
     EXPECT_EQ(state_of(kProcessCrashed), "doubted");
+    processes_.push_back({.node = "a", .step = "kill", .target = "cgroup", .done_mono_ns = ns(91)});
+    EXPECT_EQ(state_of(kProcessCrashed), "undecided");
   }
 }
 
