@@ -1,9 +1,12 @@
 // How a run's findings change the verdicts of its expectations.
 #include "controller/run/judging.h"
 
+#include <SQLiteCpp/Database.h>
 #include <gmock/gmock.h>
 
 #include "controller/systems/files.h"
+#include "results/store/inventory.h"
+#include "results/store/operations.h"
 #include "tests/unit/results/results_fixture.h"
 
 namespace zq {
@@ -94,6 +97,28 @@ TEST_F(Judging, EachWorkloadMustDecideItsOwnHistory) {
     ASSERT_TRUE(add(run, {"write.lost", {{"system", system}}, mono_from_ns(10'000'000'000), 0}));
   }
   EXPECT_EQ(judge_recorded(store(), run, *experiment, {})->verdict, RunVerdict::kPassed);
+}
+
+TEST_F(Judging, ARunStaysFailedIfItLosesTheOperationsThatFailedIt) {
+  const Experiment experiment =
+      parse_experiment(std::string(kExperiment) + "[[workload]]\nsystem = 'db'", "x.toml").value();
+  const RunId run = begin_planned();
+  const std::vector<PhaseRecord> phases{{"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
+  ASSERT_TRUE(store().put_phases(run, phases));
+  for (int second = 1; second < 12; ++second) ASSERT_TRUE(add(run, sample(second, 1)));
+  ASSERT_TRUE(add(run, {"write.lost", {{"system", "db"}}, mono_from_ns(10'000'000'000), 0}));
+  const std::vector<Operation> lost_write{
+      {.system = "db", .key = "k", .value = "v", .outcome = OperationOutcome::kOk},
+      {.system = "db", .sequence = 1, .kind = OperationKind::kRead, .key = "k", .outcome = OperationOutcome::kOk}};
+  ASSERT_TRUE(put_operations(store(), run, lost_write));
+  const auto verdict = [&] { return judge_recorded(store(), run, experiment, {}).value().verdict; };
+  ASSERT_EQ(verdict(), RunVerdict::kFailed);
+  ASSERT_TRUE(take_inventory(store(), run));
+  ASSERT_TRUE(store().finish_run(run, RunVerdict::kFailed, ""));
+  for (const char* damage : {"DELETE FROM operations WHERE op = 'read'", "DELETE FROM operations"}) {
+    store().database().exec(damage);
+    EXPECT_EQ(verdict(), RunVerdict::kFailed) << damage;
+  }
 }
 
 // The reports would print "Not proven" under PASSED.
