@@ -100,7 +100,7 @@ std::string render_lines(const RunReport& report, std::vector<Line> lines, std::
     }
     text += first + "\n";
     for (std::size_t i = 1; i < titles.size(); ++i) text += std::string(kMarks) + titles[i] + "\n";
-    if (line.observed == nullptr || observation_lines == 0) continue;
+    if (line.observed == nullptr) continue;
     for (const std::string& part :
          in_lines(report, *line.observed, text_width(report) - kMarks.size(), observation_lines)) {
       text += std::string(kMarks) + styled(part, Style::kFaint, report.color) + "\n";
@@ -156,9 +156,11 @@ std::string render_expectations(const RunReport& report, const ReportModel& mode
       if (line_count(text) <= room) return text;
     }
   }
+  // The first failure keeps its evidence, even if the summary gets too long.
+  for (std::size_t i = 1; i < open.size(); ++i) open[i].observed = nullptr;
   std::size_t shown = open.size();
-  while (shown > 1 && line_count(attempt(shown, 0, 0)) > room) --shown;
-  return attempt(shown, 0, 0);
+  while (shown > 1 && line_count(attempt(shown, 0, 1)) > room) --shown;
+  return attempt(shown, 0, 1);
 }
 
 std::string headline(const RunReport& report) {

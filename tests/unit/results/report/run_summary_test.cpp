@@ -298,6 +298,13 @@ TEST_F(SummaryTest, ARunThatArmedNoNodeHasNothingToSayOfNetworks) {
   EXPECT_THAT(fault_summary_of(run), HasSubstr("was not verified on a1, a2 and b1."));
 }
 
+TEST_F(SummaryTest, AFailureKeepsItsEvidenceOnAFullScreen) {
+  RunReport run = report(RunVerdict::kFailed);
+  run.run.title = std::string(80 * kSummaryLines, 'x');
+  for (VerdictRecord& stored : run.verdicts) stored.evidence = "the-evidence";
+  EXPECT_THAT(render_summary(run, {}), HasSubstr("the-evidence"));
+}
+
 TEST_F(SummaryTest, AnExperimentMayHaveNoExpectations) {
   RunReport run = report(RunVerdict::kPassed);
   run.verdicts.clear();
