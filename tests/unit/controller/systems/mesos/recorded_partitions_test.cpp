@@ -120,20 +120,24 @@ class Judged {
     context_.phases.push_back({name, cut.from + from_seconds(after), cut.until});
   }
 
-  Verdict always(const std::string& phase, const std::string& text) {
-    return judge(phase, text, Temporal::kAlways, "");
+  Verdict always(const std::string& phase, const std::string& text, double tolerate = 0) {
+    return judge(phase, text, Temporal::kAlways, tolerate, "");
   }
-  Verdict never(const std::string& phase, const std::string& text) { return judge(phase, text, Temporal::kNever, ""); }
+  Verdict never(const std::string& phase, const std::string& text, double tolerate = 0) {
+    return judge(phase, text, Temporal::kNever, tolerate, "");
+  }
   Verdict eventually(const std::string& phase, const std::string& text, const std::string& within) {
-    return judge(phase, text, Temporal::kEventually, within);
+    return judge(phase, text, Temporal::kEventually, 0, within);
   }
 
  private:
-  Verdict judge(const std::string& phase, const std::string& text, Temporal temporal, const std::string& within) {
+  Verdict judge(const std::string& phase, const std::string& text, Temporal temporal, double tolerate,
+                const std::string& within) {
     Expectation expectation;
     expectation.id = text;
     expectation.during = phase;
     expectation.temporal = temporal;
+    expectation.tolerate.time = from_seconds(tolerate);
     auto condition = Expression::parse_condition(text, {"test", 1, 1});
     EXPECT_TRUE(condition) << (condition ? "" : condition.error().message);
     if (!condition) return {};
