@@ -156,14 +156,14 @@ TEST_F(Kubernetes, TheCountsFollowEventsOfPodsAndSlicesInAnyOrder) {
 TEST_F(Kubernetes, APodOnAnUnknownNodeMayBeInAnyZone) {
   list_all();
   const Labels running{{"zone", "c"}, {"state", "running"}};
-  json pod = recorded_item("pods", kPodOnC1);
+  json pod = recorded_item("pods", "cjlls");  // a ready endpoint in zone b
   pod["spec"]["nodeName"] = "elsewhere";
   event("pods/web", "MODIFIED", pod);
   EXPECT_EQ(value_of(state(), "app.instances", running), std::nullopt);
   EXPECT_EQ(value_of(state(), "app.endpoints", {{"zone", "c"}}), std::nullopt);
   EXPECT_EQ(value_of(state(), "app.instances", {{"zone", "c"}, {"state", "terminating"}}), 0);
   event("pods/web", "DELETED", pod);
-  EXPECT_EQ(value_of(state(), "app.instances", running), 0);
+  EXPECT_EQ(value_of(state(), "app.instances", running), 1);
 }
 
 TEST_F(Kubernetes, AChangedPodChangesOnlyItsNodesProbe) {

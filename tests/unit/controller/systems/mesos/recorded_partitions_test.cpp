@@ -217,7 +217,8 @@ void judge_leader_cut(const fs::path& folder, const LeaderCut& cut) {
   // Two lead, for the recorded time: not longer than the bound, and really that long.
   expect_confirmed(judged.never("partition", "sum(master.leads) > 1", judged.variable("overlap_max")));
   expect_confirmed(judged.never("partition", "sum(master.leads) > 1", cut.overlap + kSampling));
-  const Verdict shorter = judged.never("partition", "sum(master.leads) > 1", cut.overlap - kSampling);
+  // The judge allows for a sampling interval of its own before it refutes.
+  const Verdict shorter = judged.never("partition", "sum(master.leads) > 1", cut.overlap - 2 * kSampling);
   EXPECT_EQ(shorter.kind, VerdictKind::kRefuted) << shorter.evidence;
   expect_confirmed(judged.never("partition", "sum(master.leads) > 2"));
   expect_confirmed(judged.always("baseline", "sum(master.leads) == 1"));

@@ -325,7 +325,7 @@ TEST_F(SwarmTest, IgnoresAnswersThatAreNotItsOwn) {
 }
 
 TEST_F(SwarmTest, AnInstanceOnAnUnknownNodeMayBeInAnyZone) {
-  disguise_node(cluster_, "a1");
+  disguise_node(cluster_, "m1");  // which runs the recorded tasks
   adapter_ = adapter_of(cluster_);
   introduce();
   const auto samples = adapter_->interpret(answer(kSwarmM1, "swarm/tasks", fixture("swarm-tasks.json")));

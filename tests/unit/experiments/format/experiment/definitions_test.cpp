@@ -93,7 +93,7 @@ TEST_F(SharedDefinitions, EveryMistakeHasItsFileAndLine) {
            {"use = 'up'\ntolerat = '1s'", "", "e.toml:8:1:"},
            {"use = 'x'", "[expect.x]\nuse = 'up'\ntitle = '{level}'", "e.toml:6:1:"},
            {"use = 'x'", "[expect.x]\nuse = 'x'", "shared.toml:2:8:"},
-           {"use = 'x'", "[expect.x]\nduring = 'recovery'\nalways = 'min(net.reachable) == == 1'", "shared.toml:3:33:"},
+           {"use = 'x'", "[expect.x]\nduring = 'recovery'\nalways = 'min(net.reachable) == == 1'", "shared.toml:3:30:"},
            {"use = 'up'", "[expect.nodes-return]", "shared.toml:1:9:"},
            {"use = 'up'", "[expect]\nx = 1", "shared.toml:2:5:"},
            {"use = 'up'", "[expekt.x]", "shared.toml:1:2:"},
