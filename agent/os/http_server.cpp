@@ -54,13 +54,12 @@ struct HttpServer::Impl {
   // either listens, so the port is reserved only once listen() succeeds.
   boost::system::error_code try_port(const tcp::endpoint& endpoint) {
     boost::system::error_code error;
-    if (acceptor.is_open()) acceptor.close(error);
+    if (acceptor.is_open()) (void)acceptor.close(error);
     error = open_acceptor(endpoint.protocol());
     if (error) return error;
     if (acceptor.set_option(tcp::acceptor::reuse_address(true), error)) return error;
     if (acceptor.bind(endpoint, error)) return error;
-    acceptor.listen(asio::socket_base::max_listen_connections, error);
-    return error;
+    return acceptor.listen(asio::socket_base::max_listen_connections, error);
   }
 
   asio::awaitable<void> accept() {
@@ -71,7 +70,7 @@ struct HttpServer::Impl {
       UniqueFd client = accept_client();
       if (!client && (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED)) continue;
       tcp::socket socket(io);
-      if (client) socket.assign(acceptor.local_endpoint(error).protocol(), client.get(), error);
+      if (client) (void)socket.assign(acceptor.local_endpoint(error).protocol(), client.get(), error);
       if (client && !error) {
         (void)client.release();
         if (clients == kMostClients) continue;  // closes the connection
@@ -101,7 +100,7 @@ struct HttpServer::Impl {
       co_await http::async_write(stream, response, asio::redirect_error(asio::use_awaitable, error));
       if (error) break;
     }
-    stream.socket().shutdown(tcp::socket::shutdown_send, error);
+    (void)stream.socket().shutdown(tcp::socket::shutdown_send, error);
   }
 
   http::response<http::string_body> respond(const http::request<http::string_body>& request) {

@@ -126,7 +126,7 @@ struct ChildSetup {
 // child that changes its user or cgroup must not share the parent's memory, though, so it gets fork().
 [[gnu::noinline]] pid_t fork_child(const ChildSetup& setup) {
   const bool is_separate = setup.options.as_nobody || setup.options.cgroup >= 0;
-  const pid_t pid = is_separate ? ::fork() : ::vfork();  // NOLINT(*vfork)
+  const pid_t pid = is_separate ? ::fork() : ::vfork();  // NOLINT(*vfork,bugprone-unsafe-functions)
   if (pid != 0) return pid;
   setup.become_program();  // NOLINT(*Vfork)
   ::_exit(kCannotStart);
