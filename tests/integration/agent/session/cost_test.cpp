@@ -11,6 +11,8 @@ namespace {
 
 #ifdef __SANITIZE_THREAD__
 constexpr int kSanitizerThreads = 1;
+#elif defined(__clang__)
+constexpr int kSanitizerThreads = __has_feature(thread_sanitizer);
 #else
 constexpr int kSanitizerThreads = 0;
 #endif
