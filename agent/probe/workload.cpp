@@ -158,7 +158,7 @@ std::vector<WorkloadReport> WorkloadProcess::advance() {
 }
 
 // Parses one report line, "TIME JSON".
-void WorkloadProcess::take_line(std::string line, std::vector<WorkloadReport>& reports) {
+void WorkloadProcess::take_line(const std::string& line, std::vector<WorkloadReport>& reports) {
   const std::size_t blank = line.find(' ');
   const auto at = parse_integer<std::int64_t>(std::string_view(line).substr(0, blank));
   if (!at || blank == std::string::npos) {

@@ -54,7 +54,7 @@ class WorkloadProcess {
  private:
   WorkloadProcess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors, std::string settings);
   void send_settings();
-  void take_line(std::string line, std::vector<WorkloadReport>& reports);
+  void take_line(const std::string& line, std::vector<WorkloadReport>& reports);
 
   Subprocess child_;
   UniqueFd input_, output_, errors_;
