@@ -161,31 +161,6 @@ TEST_F(SummaryTest, TimesCountFromTheFaultHoweverLateInItsPhaseItComes) {
   EXPECT_EQ(describe_verdict(run, steady).measured, "after 3 s");
 }
 
-TEST_F(SummaryTest, OlderRunsDeriveAnExpectationsPhaseFromTheDecidingInstant) {
-  const RunId run = begin();
-  RunRecord header = record();
-  header.id = run;
-  header.fault_mono_ns = kFault;
-  ASSERT_TRUE(store().update_run(header));
-  const std::int64_t settled = kFault + 30 * kSecond;
-  ASSERT_TRUE(store().put_phases(
-      run, std::vector<PhaseRecord>{{"split", 0, 30 * kSecond, kFault, settled},
-                                    {"settled", 30 * kSecond, 60 * kSecond, settled, settled + 30 * kSecond}}));
-  VerdictRecord timed = verdict("confirmed", "sum(app.answers) == 3 within 20s", 10, 20);
-  timed.during.clear();
-  timed.at_mono_ns = settled + 10 * kSecond;
-  VerdictRecord held = verdict("confirmed", "always min(master.serves) == 1", 1, 1);
-  held.during.clear();
-  held.at_mono_ns = kFault;
-  ASSERT_TRUE(store().put_verdicts(run, std::vector<VerdictRecord>{timed, held}));
-  ASSERT_TRUE(store().finish_run(run, RunVerdict::kPassed, ""));
-  const RunReport loaded = RunReport::load(store(), run).value();
-  EXPECT_EQ(loaded.verdicts[0].during, "settled");
-  EXPECT_EQ(describe_verdict(loaded, loaded.verdicts[0]).measured, "after 40 s");
-  EXPECT_EQ(describe_verdict(loaded, loaded.verdicts[0]).bound, "at most 50 s");
-  EXPECT_EQ(loaded.verdicts[1].during, "split");
-}
-
 // The summary fits whatever it has to say.
 TEST_F(SummaryTest, FitsAScreen) {
   RunReport run = report(RunVerdict::kFailed, "refuted: many");

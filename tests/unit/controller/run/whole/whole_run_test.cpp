@@ -375,7 +375,7 @@ TEST_P(WholeRunWith, HasItsFindingAndVerdict) {
   EXPECT_EQ(s.record.end_cause, test_case.ends == Ends::kAsPlanned ? std::nullopt : std::optional(test_case.code));
   EXPECT_EQ(s.record.fault_mono_ns.has_value(), test_case.ends != Ends::kBeforeFault);
   EXPECT_EQ(s.outcome.unfit, test_case.code == kExperimentUnfit);
-  EXPECT_EQ(s.outcome.reason.ends_with("[phase-length]"), test_case.code == kExperimentUnfit);
+  EXPECT_EQ(s.outcome.reason.ends_with("[never-refutable]"), test_case.code == kExperimentUnfit);
   EXPECT_EQ(s.outcome.guard, test_case.code == kGuardBroken ? "shop" : "");
   if (test_case.ends == Ends::kBeforeFault) return;
   EXPECT_GE(s.healed_after(), test_case.ends == Ends::kInFault ? 3s : 8s);
@@ -622,7 +622,9 @@ TEST(WholeRun, FailsIfAKilledServerCrashesAfterItHasRecovered) {
   Scenario s;
   s.in_testbed = true;
   s.fault = "kind = 'kill'\nnodes = 'zone:b'";
-  s.does.later_by = 13s;
+  // This keeps the recovery from ending before the crash.
+  s.expects += "\n[[expect]]\nid = 'stays'\ntitle = 'it stayed up'\nduring = 'recovery'\nalways = 'min(shop.ok) == 1'";
+  s.does.later_by = 12s;
   s.does.later = [&s] { EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"})); };
   ASSERT_NO_FATAL_FAILURE(s.run());
   EXPECT_EQ(s.outcome.reason, "refuted: process-crashed");
