@@ -68,7 +68,8 @@ PerAgent<Reply> SimulatedFleet::call(const std::string& command, Nanos timeout,
 }
 
 void SimulatedFleet::step() {
-  if (does_.later && fault_at_ && time_.now() >= *fault_at_ + does_.later_by) {
+  const std::optional<MonoTime> from = does_.later_from ? does_.later_from : fault_at_;
+  if (does_.later && from && time_.now() >= *from + does_.later_by) {
     std::exchange(does_.later, nullptr)();
   }
   for (std::size_t i = 0; i < nodes_.size(); ++i) {

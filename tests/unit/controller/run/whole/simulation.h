@@ -67,6 +67,7 @@ struct Misbehaviour {
   // Is called once, `later_by` after the fault's start.
   std::function<void()> later = {};
   Nanos later_by = std::chrono::seconds(3);
+  std::optional<MonoTime> later_from;  // replaces the fault's start, which the fleet knows only if it gets a schedule
 };
 
 struct SimulatedNode {

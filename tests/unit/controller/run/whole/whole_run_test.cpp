@@ -622,9 +622,8 @@ TEST(WholeRun, FailsIfAKilledServerCrashesAfterItHasRecovered) {
   Scenario s;
   s.in_testbed = true;
   s.fault = "kind = 'kill'\nnodes = 'zone:b'";
-  // This keeps the recovery from ending before the crash.
-  s.expects += "\n[[expect]]\nid = 'stays'\ntitle = 'it stayed up'\nduring = 'recovery'\nalways = 'min(shop.ok) == 1'";
-  s.does.later_by = 12s;
+  s.phases.on_recovery = [&s] { s.does.later_from = s.clock.now(); };
+  s.does.later_by = 5s;
   s.does.later = [&s] { EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"})); };
   ASSERT_NO_FATAL_FAILURE(s.run());
   EXPECT_EQ(s.outcome.reason, "refuted: process-crashed");
@@ -635,7 +634,8 @@ TEST(WholeRun, WaitsForAKilledServerAndDoesNotPassWithoutIt) {
     Scenario s;
     s.in_testbed = true;
     s.fault = "kind = 'kill'\nnodes = 'zone:b'";
-    s.does.later_by = 8200ms;  // just after its start
+    s.phases.on_recovery = [&s] { s.does.later_from = s.clock.now(); };
+    s.does.later_by = 200ms;  // just after its start
     s.does.later = [&] {
       EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"}));
       s.does.later_by += 12s;
