@@ -42,7 +42,7 @@ std::vector<json> take_messages(std::string& received) {
       stream >> message;
       messages.push_back(std::move(message));
     }
-  } catch (const json::parse_error&) {  // the rest of the message has yet to arrive
+  } catch (const json::parse_error&) {  // NOLINT(bugprone-empty-catch): the rest of the message has yet to arrive
   }
   received.erase(0, taken);
   return messages;
@@ -72,7 +72,7 @@ class EtcdTarget : public WriteTarget {
       case OperationKind::kCas:
         return write(key, operation);
       case OperationKind::kRead:
-        return get(key, settings_.serializable).map([&](auto value) { operation.value = value; });
+        return get(key, settings_.serializable).map([&](const auto& value) { operation.value = value; });
       case OperationKind::kEvent:
         return next_event(key, operation);
       case OperationKind::kLock:

@@ -49,7 +49,7 @@ Result<std::string> text_property(sd_bus* bus, const std::string& path, const ch
 struct FreeStrings {
   void operator()(char** strings) const {
     for (char** word = strings; *word != nullptr; ++word) std::free(*word);
-    std::free(strings);
+    std::free(static_cast<void*>(strings));
   }
 };
 
@@ -126,7 +126,7 @@ Result<Units> Units::connect() {
   if (!bus) return tl::unexpected(std::move(bus).error());
   Units units(std::move(*bus));
   // sd-bus connects asynchronously, so make a first request to detect a failure now.
-  ZQ_TRY(const std::string ignored, units.version());
+  ZQ_RETURN_IF_ERROR(units.version());
   return units;
 }
 
