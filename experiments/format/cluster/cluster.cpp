@@ -98,7 +98,7 @@ std::string Exemption::to_string() const {
 }
 
 Result<NodeSet> voters_of(const Cluster& cluster, const SystemSpec& system) {
-  ZQ_TRY(const NodeSet nodes, system.nodes.resolve(cluster, {}, nullptr));
+  ZQ_TRY(NodeSet nodes, system.nodes.resolve(cluster, {}, nullptr));
   if (system.traits.voters == Voters::kAll) return nodes;
   if (system.traits.voters == Voters::kNone) return NodeSet{};
   NodeSet masters = nodes;

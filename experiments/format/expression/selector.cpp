@@ -221,7 +221,7 @@ class Resolver {
 
   Result<NodeSet> share_of_voters(const Term& term) const {
     ZQ_TRY(const SystemSpec* spec, system(term));
-    ZQ_TRY(const NodeSet voters, voters_of(cluster_, *spec));
+    ZQ_TRY(NodeSet voters, voters_of(cluster_, *spec));
     if (voters.empty()) return voters;
     const auto boundary = std::next(voters.begin(), static_cast<std::ptrdiff_t>(voters.size() / 2 + 1));
     return term.kind == Kind::kMajority ? NodeSet(voters.begin(), boundary) : NodeSet(boundary, voters.end());
