@@ -6,7 +6,6 @@
 
 #include "controller/systems/files.h"
 #include "results/store/inventory.h"
-#include "results/store/operations.h"
 #include "tests/unit/results/results_fixture.h"
 
 namespace zq {
