@@ -444,7 +444,7 @@ FaultInForce set_fault(const RunContext& run, const Preparation& preparation, Ba
 Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparation, FaultInForce& fault) {
   FaultPhases sustained(run, watch, preparation, fault);
   for (int postponed = 0;; ++postponed) {
-    const Status loaded = sustained.load(fault.at, "the fault starts");
+    Status loaded = sustained.load(fault.at, "the fault starts");
     if (loaded) break;
     if (loaded.error().code != ErrorCode::kTimeout || postponed == kMostPostponements) return loaded;
     if (run.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");

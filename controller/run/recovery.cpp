@@ -222,7 +222,7 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
         const MonoTime drained =
             healed + std::max(Nanos{0}, Nanos{replies[i]->drained_mono_ns() - replies[i]->healed_mono_ns()});
         drained_at = std::max(drained_at.value_or(drained), drained);
-      } else if (!run.fleet.has_agent(i) || run.fleet.streams().is_away(i)) {
+      } else if (!run.fleet.has_agent(i) || run.fleet.streams().is_away(i)) {  // NOLINT(bugprone-branch-clone)
         unhealed[i].clear();
       } else if (completed ? churn.excuse(i, replies[i].error()) : churn.has_excused(i) && !churn.may_enforce(i)) {
         unhealed[i].clear();  // its fault schedule or its lease has ended

@@ -86,10 +86,10 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
       return prober->probes();
     }
   };
-  Interpreter interpret = [prober](const Answer& answer) { return prober->interpret(answer); };
+  Interpreter interpret;
   if constexpr (std::is_same_v<Prober, OwnSignal>) {
     // The reason is published before the sample, which may abort the run.
-    interpret = [this, prober](const Answer& answer) {
+    interpret = [this, prober = std::move(prober)](const Answer& answer) {
       std::vector<Sample> samples = prober->interpret(answer);
       const MutexLock lock(published_mutex_);
       own_troubles_.erase({prober->name(), answer.node});
@@ -97,6 +97,8 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
         own_troubles_[{prober->name(), answer.node}] = std::move(trouble);
       return samples;
     };
+  } else {
+    interpret = [prober = std::move(prober)](const Answer& answer) { return prober->interpret(answer); };
   }
   sources_.push_back({probes, access, user, access.revision()});
   for (const NodeProbe& probe : probes(false)) {
