@@ -16,7 +16,6 @@ namespace zq {
 namespace {
 
 constexpr std::array<std::string_view, 6> kOfTheTable{"credentials", "auth", "ca", "unit", "kubeconfig", "context"};
-constexpr std::string_view kVerify = "tls_verify";  // setting written as a boolean, not a string
 
 std::string or_to_fill_in(const std::string& text) {
   return toml_string(text.empty() ? kToFillIn : std::string_view(text));
@@ -74,7 +73,7 @@ std::string system_table(const Draft& draft, const DraftSystem& system) {
   if (!source.endpoint.empty()) text += fmt::format("endpoint = {}\n", toml_string(source.endpoint));
   std::vector<std::string> options;
   for (const auto& [key, value] : source.settings) {
-    if (key == kVerify) {
+    if (key == "tls_verify") {  // a boolean
       text += fmt::format("{} = {}\n", key, value);
     } else if (contains(kOfTheTable, key)) {
       text += fmt::format("{} = {}\n", key, toml_string(value));

@@ -29,10 +29,6 @@ constexpr const char* kUnnamed = "the node";
 // Placeholder for a machine whose address is unknown, from the documentation range of RFC 5737.
 constexpr const char* kNoAddress = "192.0.2.1";
 
-std::string endpoint_of_agent(const std::string& address) {
-  return address.starts_with('/') ? "unix:" + address : address;
-}
-
 // Returns whether the endpoint is local to each node: a Unix socket or a command.
 bool is_on_node(const SystemSource& source) {
   return source.endpoint.starts_with("unix:") || source.endpoint.starts_with("exec:");
@@ -60,7 +56,7 @@ Result<std::vector<AgentNode>> describe_agents(const std::vector<std::string>& a
                                                std::vector<std::string>& notes) {
   Cluster unknown;
   std::vector<std::string> addresses;
-  for (const std::string& agent : agents) addresses.push_back(endpoint_of_agent(agent));
+  for (const std::string& agent : agents) addresses.push_back(agent.starts_with('/') ? "unix:" + agent : agent);
   for (std::string& name : names_of_agents(addresses, kSurveyTimeout)) {
     unknown.nodes.emplace_back().name = name.empty() ? kUnnamed : std::move(name);
   }

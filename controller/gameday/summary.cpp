@@ -65,14 +65,10 @@ std::string describe_refuted(const std::vector<std::string>& refuted, const Game
 // Counts the verdicts: "3 passed, 1 failed, 1 not run".
 std::string counted(const GameDayRecord& day) {
   std::map<RunVerdict, std::size_t> verdicts;
-  std::size_t not_run = 0;
   for (const GameDayExperimentRecord& experiment : day.experiments) {
-    if (experiment.verdict) {
-      ++verdicts[*experiment.verdict];
-    } else {
-      ++not_run;
-    }
+    if (experiment.verdict) ++verdicts[*experiment.verdict];
   }
+  const auto not_run = std::ranges::count_if(day.experiments, [](const auto& listed) { return !listed.verdict; });
   std::vector<std::string> parts;
   for (const auto& [verdict, count] : verdicts) {
     parts.push_back(fmt::format("{} {}", count, to_string(verdict)));
@@ -86,10 +82,8 @@ std::vector<std::string> expectations_with(const ReportModel& model, std::string
   std::vector<std::string> found;
   for (const auto& [verdict, words] : model.expectations) {
     if (verdict.verdict != wanted) continue;
-    std::vector<std::string> numbers;
-    for (const std::string& part : {words.measured, words.bound}) {
-      if (!part.empty()) numbers.push_back(part);
-    }
+    std::vector<std::string> numbers{words.measured, words.bound};
+    std::erase(numbers, "");
     found.push_back(numbers.empty() ? words.title : fmt::format("{}: {}", words.title, fmt::join(numbers, ", ")));
   }
   return found;
