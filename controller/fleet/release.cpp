@@ -79,7 +79,7 @@ Result<HelmRelease> read_release(kubernetes::Client client, const std::string& n
   const auto file = std::filesystem::path(audit_path())
                         .replace_filename(fmt::format("release-{:016x}.json",
                                                       short_hash(context.server + context.ca_pem + name_space)));
-  const auto saved = read_file(file).map(saved_release);
+  auto saved = read_file(file).map(saved_release);
   if (saved) client.set_timeout(kTimeoutWithCopy);
   auto release = fetch_release(client, name_space);
   if (release) {

@@ -61,7 +61,7 @@ Result<nlohmann::json> run_plugin(const Context& context, const std::stop_token&
 }  // namespace
 
 Result<std::shared_ptr<const Credentials>> Credentials::make(Context context) {
-  const std::shared_ptr<Credentials> made(new Credentials(std::move(context)));
+  std::shared_ptr<Credentials> made(new Credentials(std::move(context)));
   const auto wait = made->renew({});
   if (!wait) {
     return fail(ErrorCode::kInput, "cannot get the credentials for {}: {}", made->context_.server,

@@ -33,7 +33,7 @@ Status remove_below(const std::string& directory) {
 
 Result<std::string> create_cgroup(const std::string& path) {
   ZQ_TRY(const std::string root, cgroup2_mount());
-  const std::string directory = root + "/" + path;
+  std::string directory = root + "/" + path;
   ZQ_RETURN_IF_ERROR(make_directories(directory));
   if (!path_exists(directory + "/cgroup.kill")) {
     return fail(ErrorCode::kKernel, "{} has no cgroup.kill; a testbed needs Linux 5.14 or later", directory);

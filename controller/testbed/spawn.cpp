@@ -113,7 +113,7 @@ std::optional<std::string> find_in_bin_dir(const std::string& names, const std::
 }
 
 std::optional<std::string> find_program(const std::string& names, const std::string& bin_dir) {
-  const std::string name = names.substr(names.rfind('|') + 1);
+  std::string name = names.substr(names.rfind('|') + 1);
   if (!name.starts_with('/') && name.find('/') != std::string::npos) return std::nullopt;
   if (auto given = find_in_bin_dir(names, bin_dir)) return given;
   if (name.starts_with('/')) return name;
