@@ -122,7 +122,7 @@ TEST_F(OwnSignals, ExplainWhyTheyAreUnhealthyToConditionsThatUseThem) {
 TEST_F(OwnSignals, ThatAnAgentKeptCountForTheWholeTime) {
   const Labels labels{{"node", "a1"}, {"zone", "a"}};
   const MonoTime begun = mono_now();
-  const auto after = [&](int seconds) { return begun + std::chrono::seconds(seconds); };
+  const auto after = [&](int count) { return begun + std::chrono::seconds(count); };
   zonequake::ObservationBatch batch;
   auto& seen = *batch.add_observations();
   seen.set_probe("[[signal]]/shop");
