@@ -1,12 +1,11 @@
 // Renders a comparison: each difference between versions, next to the runs that it is based on. With only one side, it
 // renders a series of runs.
-import { h, hintLine, runLink, s, tint, tooltip, useZones, verdictLine, warningLine } from './dom';
+import { footer, h, hintLine, listItem, runLink, s, tint, tooltip, useZones, verdictLine, warningLine } from './dom';
 import { count, list, number, upper } from './words';
 
 export interface Difference {
   from: string;
   to: string;
-  trend: boolean;
   word: string;
   shift: number;
   low: number;
@@ -286,9 +285,7 @@ function experimentSection(experiment: Experiment, comparison: Comparison): HTML
       ...which(runs),
     ]);
     const { argument } = comparison.sides.find(other => other.side === side.side)!;
-    return h(
-      'li',
-      {},
+    return listItem(
       h('b', { class: tint(side.side) }, single ? argument : `${side.side} ${argument}`),
       ': ',
       ...verdicts(side.runs),
@@ -419,9 +416,9 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
         'section',
         {},
         h('h2', {}, single ? 'Excluded' : 'Not compared'),
-        h('ul', {}, ...comparison.not_compared.map(skipped => h('li', {}, `${skipped.title}: ${skipped.why}.`))),
+        h('ul', {}, ...comparison.not_compared.map(skipped => listItem(`${skipped.title}: ${skipped.why}.`))),
       )) ||
       '',
-    h('footer', {}, `Made by zonequake ${comparison.zonequake_version}. This file needs no network and sends nothing.`),
+    footer(`zonequake ${comparison.zonequake_version}`),
   );
 }

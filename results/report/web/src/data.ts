@@ -12,7 +12,6 @@ export interface Segment {
 export interface Plan {
   groups: { group: number; nodes: string[]; schedule: { direction: string; peer: number; segments: Segment[] }[] }[];
   impairments: { text: string }[];
-  phases: { name: string; from_ns: number; until_ns: number }[];
   processes: {
     what: string;
     nodes: string[];
@@ -22,7 +21,6 @@ export interface Plan {
     at_ns: number;
     undo_at_ns: number;
   }[];
-  selections: Record<string, string[]>;
 }
 
 export interface Verdict {
@@ -135,9 +133,7 @@ export interface Path {
   expected_cut: boolean | number;
   sent: number;
   received: number;
-  sent_in_window: number;
   rtt_p50_ns: number;
-  allowed_loss: number;
 }
 
 export interface Document {

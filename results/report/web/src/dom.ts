@@ -23,6 +23,12 @@ export const s = <K extends keyof SVGElementTagNameMap>(tag: K, attributes: Attr
 export const paragraph = (...children: Child[]) => h('p', {}, ...children);
 export const hintLine = (...children: Child[]) => h('p', { class: 'hint' }, ...children);
 export const warningLine = (text: string) => h('p', { class: 'warning' }, text);
+export const listItem = (...children: Child[]) => h('li', {}, ...children);
+export const tableRow = (...cells: Child[]) => h('tr', {}, ...cells);
+export const disclosure = (summary: Child, ...body: Child[]) => h('details', {}, h('summary', {}, summary), ...body);
+export const footer = (by: string) => h('footer', {}, `Made by ${by}. This file needs no network and sends nothing.`);
+export const actionButton = (text: string, attributes: Attributes, onclick: () => void) =>
+  Object.assign(h('button', { type: 'button', ...attributes }, text), { onclick });
 export const tooltip = (text: string) => s('title', {}, text);
 // Renders the first line of a page.
 export const verdictLine = (verdict: string, ...rest: Child[]) =>
@@ -36,14 +42,14 @@ export const scrollRegion = (label: string, ...body: Child[]) =>
 // Renders a table with a row of column headings. `numeric` matches the headings of the columns that hold numbers.
 export function headedTable(style: string, heads: string[], rows: HTMLElement[], numeric?: RegExp): HTMLElement {
   const head = (text: string) => h('th', { scope: 'col', class: numeric && (numeric.test(text) ? 'num' : '') }, text);
-  return h('table', { class: style }, h('thead', {}, h('tr', {}, ...heads.map(head))), h('tbody', {}, ...rows));
+  return h('table', { class: style }, h('thead', {}, tableRow(...heads.map(head))), h('tbody', {}, ...rows));
 }
 
 // Renders the first `shown` items as table rows, and a button that adds the others.
 export function foldedRows<T>(items: T[], shown: number, what: string, row: (item: T) => HTMLElement): HTMLElement[] {
   if (items.length <= shown) return items.map(row);
   const button = h('button', { type: 'button' }, `Show ${number(items.length - shown)} ${shown ? 'more ' : ''}${what}`);
-  const line = h('tr', {}, h('td', { colspan: 8 }, button));
+  const line = tableRow(h('td', { colspan: 8 }, button));
   button.onclick = () => line.replaceWith(...items.slice(shown).map(row));
   return [...items.slice(0, shown).map(row), line];
 }
@@ -66,7 +72,7 @@ export function showPage(into: HTMLElement, { verdict, failed, title, meta, ende
   fill(into, { class: failed && 'failed' }, [
     h('header', {}, top, h('h1', {}, title), ended && warningLine(`Ended: ${ended}`)),
     ...body,
-    h('footer', {}, 'Made by zonequake. This file needs no network and sends nothing.'),
+    footer('zonequake'),
   ]);
 }
 
@@ -86,10 +92,10 @@ export const rich = (text: Rich): Child[] =>
 let context: CanvasRenderingContext2D | null = null;
 const widths = new Map<string, number>(); // a cache; each redraw measures the same texts
 // report.css has the same size for the timeline's texts.
-export const kTextSize = 14;
+const kTextSize = 14;
 // Returns the width of a timeline text in pixels.
-export function wide(text: string, bold = false, size = kTextSize): number {
-  const font = `${bold ? '600 ' : ''}${size}px `,
+export function wide(text: string, bold = false): number {
+  const font = `${bold ? '600 ' : ''}${kTextSize}px `,
     key = font + text;
   let width = widths.get(key);
   if (width === undefined) {

@@ -15,13 +15,7 @@ export interface Fault extends Span {
   oneWay: boolean; // only packets sent by `hit` (or by `others`, if `reversed`) were affected
   reversed: boolean;
   what: string; // "", or "on TCP port 5050", "in network 2", "delay 50ms", "kill"
-  steps: Step[]; // a ramp has several
   repeats: boolean; // the fault is flapping
-}
-
-interface Step {
-  at: number;
-  text: string; // the impairment, such as "delay 50ms, loss 1%"
 }
 
 // Returns whether the fault is a complete partition: all packets, both directions, without interruption.
@@ -63,10 +57,10 @@ function clock(phases: Document['phases'], zero: number) {
 interface Boundary {
   segment: Segment;
   edges: Set<string>; // "sender>receiver", groups
-  steps: Step[];
+  steps: string[]; // the impairments, such as "delay 50ms, loss 1%"; a ramp has several
 }
 
-const withoutNumbers = (steps: Step[]) => steps.at(-1)!.text.replace(/[\d.]+/g, '');
+const withoutNumbers = (steps: string[]) => steps.at(-1)!.replace(/[\d.]+/g, '');
 
 // Groups the segments before `over` that have the same treatment and time, and merges the steps of a ramp.
 function boundaries(plan: Plan, actual: (ns: number) => number, over: number): Boundary[] {
@@ -74,8 +68,7 @@ function boundaries(plan: Plan, actual: (ns: number) => number, over: number): B
   for (const group of plan.groups)
     for (const entry of group.schedule)
       for (const segment of entry.segments) {
-        const at = actual(segment.from_ns);
-        if (at >= over) continue;
+        if (actual(segment.from_ns) >= over) continue;
         const key = JSON.stringify([
           segment.treatment,
           segment.impairment,
@@ -86,8 +79,7 @@ function boundaries(plan: Plan, actual: (ns: number) => number, over: number): B
         ]);
         let boundary = found.get(key);
         const text = (plan.impairments[segment.impairment ?? -1]?.text ?? '').replaceAll('+-', '±');
-        if (!boundary)
-          found.set(key, (boundary = { segment: { ...segment }, edges: new Set(), steps: [{ at, text }] }));
+        if (!boundary) found.set(key, (boundary = { segment: { ...segment }, edges: new Set(), steps: [text] }));
         boundary.edges.add(
           entry.direction === 'egress' ? `${group.group}>${entry.peer}` : `${entry.peer}>${group.group}`,
         );
@@ -149,7 +141,7 @@ export function readFaults(document: Document, overNs: number): Fault[] {
     const even = parts.length !== 2 && size(parts[0]) === size(parts.at(1) ?? parts[0]);
     const directed = [...edges].map(edge => edge.split('>').map(Number));
     const oneWay = directed.every(([a, b]) => !edges.has(`${b}>${a}`));
-    const texts = steps.map(step => step.text).filter(Boolean);
+    const texts = steps.filter(Boolean);
     const ramp = texts.length > 1 ? `${texts[0]}, in ${texts.length} steps to ${texts.at(-1)}` : (texts[0] ?? '');
     return {
       from: actual(segment.from_ns),
@@ -162,7 +154,6 @@ export function readFaults(document: Document, overNs: number): Fault[] {
       oneWay,
       reversed: oneWay && parts[0].includes(plan.groups[directed[0][0]].nodes[0]),
       what: [ramp, scope(segment)].filter(Boolean).join(' '),
-      steps,
       repeats: Boolean(segment.period_ns),
     };
   });
@@ -181,7 +172,6 @@ export function readFaults(document: Document, overNs: number): Fault[] {
       oneWay: false,
       reversed: false,
       what,
-      steps: [{ at: from, text: '' }],
       repeats: false,
     });
   }

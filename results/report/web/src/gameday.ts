@@ -1,5 +1,5 @@
 // Renders one game day, as game_day_json() in controller/gameday/summary.h writes it.
-import { badge, h, hintLine, paragraph, runLink, showPage } from './dom';
+import { badge, h, hintLine, listItem, paragraph, runLink, showPage } from './dom';
 
 export interface GameDay {
   format: 'zonequake-gameday';
@@ -31,9 +31,7 @@ export const entry = (day: GameDay, { verdict, run, title }: GameDay['experiment
 export function showGameDay(day: GameDay, into: HTMLElement) {
   const failed = day.experiments.filter(experiment => experiment.verdict === 'failed').length;
   const experiments = day.experiments.map(experiment =>
-    h(
-      'li',
-      {},
+    listItem(
       ...entry(day, experiment),
       experiment.hypothesis && hintLine(`Expected: ${experiment.hypothesis}`),
       ...(experiment.refuted.length ? experiment.refuted : [experiment.reason]).map(text => text && paragraph(text)),

@@ -1,5 +1,5 @@
 // Renders the result of `zonequake explore limits`: for each kind of impairment, the share of runs that served.
-import { h, headedTable, hintLine, paragraph, s, showPage, tooltip } from './dom';
+import { h, headedTable, hintLine, listItem, paragraph, s, showPage, tableRow, tooltip } from './dom';
 import { number, sentence, upper } from './words';
 
 export interface Ladder {
@@ -84,7 +84,7 @@ function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement
 function ladderSection(ladder: Ladder): HTMLElement {
   const amount = (value: number) => `${number(value)} ${ladder.unit}`;
   const rows = ladder.points.map(({ value, served, failed, undecided, runs }) =>
-    h('tr', {}, ...[amount(value), served, failed, undecided, runs.join(', ')].map(cell => h('td', {}, String(cell)))),
+    tableRow(...[amount(value), served, failed, undecided, runs.join(', ')].map(cell => h('td', {}, String(cell)))),
   );
   return h(
     'section',
@@ -96,17 +96,13 @@ function ladderSection(ladder: Ladder): HTMLElement {
       'ul',
       {},
       ...ladder.changes.map(({ from, to, recovers }) =>
-        h(
-          'li',
-          {},
+        listItem(
           h('i', { class: recovers ? 'serves' : 'fails' }),
           `${recovers ? 'Serves again' : 'Stops serving'} between ${number(from)} and ${amount(to)}`,
         ),
       ),
       ...ladder.guide.map(({ label, value, serves }, i) =>
-        h(
-          'li',
-          {},
+        listItem(
           h('i', {}, letter(i)),
           `DC/OS guide, ${label} (${amount(value)}): `,
           h(

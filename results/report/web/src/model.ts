@@ -67,12 +67,7 @@ export class Run {
     this.bySignal = groupBy(series, ({ data }) => data.signal);
     this.start = this.seconds(Math.min(...times));
     this.end = Math.max(this.start + 1, this.seconds(Math.max(...times)));
-    this.faults = faults.map(fault => ({
-      ...fault,
-      from: fault.from - this.late,
-      until: fault.until - this.late,
-      steps: fault.steps.map(step => ({ ...step, at: step.at - this.late })),
-    }));
+    this.faults = faults.map(fault => ({ ...fault, from: fault.from - this.late, until: fault.until - this.late }));
     const healed = Math.max(0, ...this.faults.map(fault => fault.until));
     this.heal = faults.length ? Math.min(this.end, healed) : this.end;
     const all = [...this.nodes.keys()],

@@ -1,30 +1,44 @@
 // Renders the report of one run: its summary, fault proofs, invariant violations, timeline and expectations.
 import type { Violation } from './data';
 import {
+  actionButton,
+  disclosure,
   foldedRows,
+  footer,
   h,
   headedTable,
   hintLine,
+  listItem,
   paragraph,
   rich,
   scrollRegion,
+  tableRow,
   titledSection,
   useZones,
   verdictLine,
 } from './dom';
 import { done } from './done';
 import { unreachable, leaders, leadersAt, nodesWhere } from './facts';
+import type { Span } from './line';
 import { map } from './map';
 import { ownSignalRows } from './measures';
 import { plain, type Run } from './model';
 import { expectations } from './expectations';
 import { nodeTable, proof, reachability } from './proof';
-import { moments, summary, type Sentence } from './story';
+import { moments, summary } from './story';
 import { Timeline } from './timeline';
 import { witness } from './witness';
 import { span } from './words';
 
-function header(run: Run, show: (sentence: Sentence) => HTMLElement | string): HTMLElement {
+function showButton(timeline: Timeline, what: string, look: Span): HTMLElement {
+  return actionButton('show', { class: 'see', 'aria-label': `Show this in the timeline: ${what}` }, () => {
+    timeline.show(look);
+    const still = matchMedia('(prefers-reduced-motion: reduce)').matches;
+    timeline.element.scrollIntoView({ behavior: still ? 'auto' : 'smooth', block: 'start' });
+  });
+}
+
+function header(run: Run, timeline: Timeline): HTMLElement {
   const record = run.document.run;
   const started = new Date(record.started_wall_ns / 1e6);
   const day = started.toLocaleString('en-GB', {
@@ -72,7 +86,13 @@ function header(run: Run, show: (sentence: Sentence) => HTMLElement | string): H
             'ol',
             { class: 'story' },
             ...sentences.map(sentence =>
-              h('li', { class: sentence.bad ? 'bad' : '' }, ...rich(sentence.text), ' ', show(sentence)),
+              h(
+                'li',
+                { class: sentence.bad ? 'bad' : '' },
+                ...rich(sentence.text),
+                ' ',
+                showButton(timeline, plain(sentence.text), sentence.look!),
+              ),
             ),
           ),
       ),
@@ -81,7 +101,7 @@ function header(run: Run, show: (sentence: Sentence) => HTMLElement | string): H
   );
 }
 
-function violations(run: Run, show: (sentence: Sentence) => HTMLElement | string): HTMLElement | string {
+function violations(run: Run, timeline: Timeline): HTMLElement | string {
   const { violations: found, invariants_held: held } = run.document.report;
   const extent = run.isOpen ? ' up to the end of the record' : '';
   const lead = `${found.length ? 'Invariants that held' : 'No invariant violations'}${extent}: `;
@@ -90,9 +110,7 @@ function violations(run: Run, show: (sentence: Sentence) => HTMLElement | string
   const fails = (violation: Violation) => violation.class === 'safety' && !violation.documented;
   const item = (violation: Violation) => {
     const look = { from: run.seconds(violation.from_mono_ns) - 3, until: run.seconds(violation.until_mono_ns) + 3 };
-    return h(
-      'li',
-      {},
+    return listItem(
       `${violation.text}. `,
       fails(violation) && run.document.run.verdict === 'failed' && h('strong', {}, 'This fails the run. '),
       h(
@@ -103,7 +121,7 @@ function violations(run: Run, show: (sentence: Sentence) => HTMLElement | string
         h('code', {}, violation.code),
         ' ',
       ),
-      show({ at: look.from, weight: 0, text: [violation.text], look }),
+      showButton(timeline, violation.text, look),
       violation.documented && paragraph(h('b', {}, 'Documented: '), violation.documented),
       witness(violation.witness, -run.seconds(0) * 1e9),
     );
@@ -127,9 +145,7 @@ function table(run: Run): HTMLElement {
   const marked = (at: number) =>
     named(nodesWhere(members, at, v => v > 0)) || (nodesWhere(members, at, Number.isNaN).length ? 'unknown' : 'none');
   const rows = moments(run).map(({ at, label }) =>
-    h(
-      'tr',
-      {},
+    tableRow(
       h('th', { scope: 'row' }, Math.abs(at) < 0.05 ? '0 s' : run.when(at)),
       h('td', {}, label),
       role && h('td', {}, leadersAt(role, at)),
@@ -148,7 +164,7 @@ function table(run: Run): HTMLElement {
     members.length > 0 && 'marked unreachable',
   ].filter(head => typeof head === 'string');
   const ownRows = foldedRows(ownSignalRows(run), run.isLarge ? 0 : Infinity, 'series', ([name, ...cells]) =>
-    h('tr', {}, h('th', { scope: 'row' }, name), ...cells.map(text => h('td', {}, text))),
+    tableRow(h('th', { scope: 'row' }, name), ...cells.map(text => h('td', {}, text))),
   );
   return h(
     'details',
@@ -166,12 +182,9 @@ function files(run: Run): HTMLElement {
   const { run: record, events, setup = [], zonequake_version } = run.document;
   const pairs = (object: Record<string, string>) =>
     Object.entries(object).flatMap(([name, value], i) => [i ? ' · ' : '', `${name} `, h('b', {}, value)]);
-  const file = (path: string, text: string) =>
-    text && h('details', {}, h('summary', {}, path), h('pre', { tabindex: 0 }, text));
+  const file = (path: string, text: string) => text && disclosure(path, h('pre', { tabindex: 0 }, text));
   const log = events.map(event =>
-    h(
-      'tr',
-      {},
+    tableRow(
       h('td', { class: 'num' }, run.when(run.seconds(event.at_mono_ns))),
       h('td', {}, event.node),
       h('td', { class: 'long' }, event.text),
@@ -190,19 +203,12 @@ function files(run: Run): HTMLElement {
       ...setup.map(part => file(`${part.kind} ${part.name}`, part.text)),
       file(`Setup ${record.setup_hash}`, setup.map(part => `${part.kind} ${part.name} = ${part.value}`).join('\n')),
       log.length > 0 &&
-        h(
-          'details',
-          {},
-          h('summary', {}, `Event log, ${log.length} lines`),
+        disclosure(
+          `Event log, ${log.length} lines`,
           h('div', { class: 'scroll' }, h('table', { class: 'rows' }, h('tbody', {}, ...log))),
         ),
     ),
-    h(
-      'footer',
-      {},
-      `Made by zonequake ${zonequake_version ?? ''} from run ${record.id}. ` +
-        `This file needs no network and sends nothing.`,
-    ),
+    footer(`zonequake ${zonequake_version ?? ''} from run ${record.id}`),
   );
 }
 
@@ -212,26 +218,12 @@ export function showRun(run: Run, into: HTMLElement) {
   const which = [record.caveat, `run ${record.id}`].filter(Boolean).join(', ');
   document.title = `${run.verdict}: ${record.title} (${which})`;
   const timeline = new Timeline(run, moments(run));
-  const show = (sentence: Sentence) => {
-    if (!sentence.look) return '';
-    const button = h(
-      'button',
-      { type: 'button', class: 'see', 'aria-label': `Show this in the timeline: ${plain(sentence.text)}` },
-      'show',
-    );
-    button.onclick = () => {
-      timeline.show(sentence.look!);
-      const still = matchMedia('(prefers-reduced-motion: reduce)').matches;
-      timeline.element.scrollIntoView({ behavior: still ? 'auto' : 'smooth', block: 'start' });
-    };
-    return button;
-  };
   into.className = record.verdict;
   const reach = reachability(run),
     beside = reach && !reach.classList.contains('broad');
   into.replaceChildren(
-    header(run, show),
-    violations(run, show),
+    header(run, timeline),
+    violations(run, timeline),
     timeline.element,
     beside ? h('div', { class: 'two' }, reach, expectations(run)) : expectations(run),
     ...(reach && !beside ? [reach] : []),

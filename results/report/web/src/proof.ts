@@ -1,6 +1,6 @@
 // Renders the evidence that each fault was in force, affected only the planned paths, and was cleaned up.
 import type { Node, Path, Proof } from './data';
-import { foldedRows, h, headedTable, hintLine, scrollRegion, tint, titledSection } from './dom';
+import { disclosure, foldedRows, h, headedTable, hintLine, scrollRegion, tableRow, tint, titledSection } from './dom';
 import { isWhole, type Fault } from './faults';
 import { groupBy, has, median } from './groups';
 import type { Run } from './model';
@@ -147,11 +147,11 @@ export function reachability(run: Run): HTMLElement | null {
       'table',
       {},
       h('caption', {}, title),
-      h('thead', {}, h('tr', {}, h('td'), ...names.map(name => head(name, 'col')))),
+      h('thead', {}, tableRow(h('td'), ...names.map(name => head(name, 'col')))),
       h(
         'tbody',
         {},
-        ...names.map(from => h('tr', {}, head(from, 'row'), ...names.map(to => cell(between(from, to), from, to)))),
+        ...names.map(from => tableRow(head(from, 'row'), ...names.map(to => cell(between(from, to), from, to)))),
       ),
     ),
   );
@@ -195,9 +195,7 @@ export function nodeTable(run: Run): HTMLElement {
     const node = all.length === 1 && all[0];
     const states = groupBy(all, afterwards);
     const clocks = all.filter(node => !node.agentless).map(node => node.clock_uncertainty_ns);
-    return h(
-      'tr',
-      {},
+    return tableRow(
       h('th', { scope: 'row', class: 't' + tint(all[0].zone) }, node ? node.name : count(all.length, 'node')),
       h('td', {}, all[0].zone),
       h('td', {}, [...new Set(all.flatMap(node => node.roles.split(/, */)))].filter(Boolean).join(', ')),
@@ -208,9 +206,7 @@ export function nodeTable(run: Run): HTMLElement {
         'td',
         { class: states.has('changed') ? 'bad' : '' },
         [...states].map(([state, own]) => (states.size > 1 ? `${number(own.length)} ${state}` : state)).join(', '),
-        node &&
-          node.difference.length > 0 &&
-          h('details', {}, h('summary', {}, 'diff'), h('pre', {}, node.difference.join('\n'))),
+        node && node.difference.length > 0 && disclosure('diff', h('pre', {}, node.difference.join('\n'))),
       ),
       h('td', { class: 'num' }, clocks.length > 0 && `${node ? '' : '≤ '}${uncertainty(Math.max(...clocks))}`),
     );

@@ -1,6 +1,6 @@
 // Draws the timeline: all rows over one axis, with the important moments above it. It is SVG, so that it prints sharply
 // and follows the report's colour scheme.
-import { fit, h, s, tint, wide, wrap } from './dom';
+import { actionButton, fit, h, s, tint, wide, wrap } from './dom';
 import type { Span } from './line';
 import type { Run } from './model';
 import { Pen } from './pen';
@@ -51,19 +51,12 @@ export class Timeline {
     this.view = this.whole = { from: run.start, until: run.end };
     const zoom = h('span', { class: 'zoom', role: 'group', 'aria-label': 'Zoom' });
     for (const [words, view] of this.places()) {
-      const button = h('button', { type: 'button' }, words);
-      button.onclick = () => this.show(view);
+      const button = actionButton(words, {}, () => this.show(view));
       this.buttons.push({ button, view });
       zoom.append(button);
     }
-    for (const [words, name, by] of [
-      ['−', 'Zoom out', 2],
-      ['+', 'Zoom in', 0.5],
-    ] as const) {
-      const button = h('button', { type: 'button', 'aria-label': name }, words);
-      button.onclick = () => this.zoom(by);
-      zoom.append(button);
-    }
+    zoom.append(actionButton('−', { 'aria-label': 'Zoom out' }, () => this.zoom(2)));
+    zoom.append(actionButton('+', { 'aria-label': 'Zoom in' }, () => this.zoom(0.5)));
     this.element = h(
       'section',
       { 'aria-labelledby': 'h-time', id: 'time' },

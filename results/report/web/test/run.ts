@@ -48,9 +48,7 @@ export function plan(groups: string[][], links: [number, number, Segment[]][]): 
         .map(([, peer, segments]) => ({ direction: 'egress', peer, segments })),
     })),
     impairments: [{ text: 'delay 50ms' }, { text: 'delay 100ms' }],
-    phases: [],
     processes: [],
-    selections: {},
   };
 }
 const bothWays = (a: number, b: number, segments: Segment[]): [number, number, Segment[]][] => [
@@ -115,9 +113,7 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
     expected_cut: cut,
     sent: 100,
     received: cut ? 0 : 100,
-    sent_in_window: cut ? 100 : 0,
     rtt_p50_ns: 3e5,
-    allowed_loss: 0,
   });
   const verdict = (title: string, more: object) => ({
     expectation: title.replaceAll(' ', '-'),
