@@ -98,8 +98,8 @@ class TimerCalls : public testing::Test {
     std::vector<std::string> reasons;
     const auto store = Store::open(std::getenv("ZONEQUAKE_DB"));
     if (!store) return {store.error().message};
-    const auto days = game_days(*store);
-    for (const GameDayRecord& day : *days) {
+    const auto all_days = game_days(*store);
+    for (const GameDayRecord& day : *all_days) {
       EXPECT_EQ(day.path, path);
       reasons.push_back(day.reason);
     }
