@@ -28,6 +28,7 @@ std::uint32_t line_of_difference(const std::string& from, const std::string& to)
   other.path = "other.toml";
   other.text = kRecorded;
   if (!from.empty()) replace_all(other.text, from, to);
+  other.written_text = other.text;
   EXPECT_EQ(other.text == kRecorded, from == to) << from;
   const auto place = find_action_difference(kRecorded, other);
   if (!place) return 0;
