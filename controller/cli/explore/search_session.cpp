@@ -116,7 +116,7 @@ Status SearchSession::load_recorded() {
   const auto newest = std::ranges::find_if(runs, says_something, &RunRecord::verdict);
   if (newest == runs.end())
     return fail(ErrorCode::kInput, "cannot report: no trial has the label {}; check --db and --name", selection);
-  const RunRecord chosen = *newest;
+  const RunRecord chosen = *newest;  // NOLINT(*-copy-initialization): erase_if() moves the original
   const auto others = std::erase_if(runs, [&](const RunRecord& run) { return run.setup_hash != chosen.setup_hash; });
   if (others > 0)
     print_now(stderr, fmt::format("zonequake: left out {} with another setup\n", plural(others, "trial")));
