@@ -61,8 +61,9 @@ class WrittenResults : public testing::Test {
  protected:
   // Writes the results of a `zonequake run OPTION PATH` that made no run.
   static Status write_of_run(const std::string& option, const std::string& path) {
-    const ResultFiles files = requested(option, path);
+    ResultFiles files = requested(option, path);
     ZQ_RETURN_IF_ERROR(files.check());
+    files.add(Error{ErrorCode::kInput, "no such experiment"});
     return files.write();
   }
   static ResultFiles requested(const std::string& option, const std::string& path) {
@@ -80,7 +81,7 @@ class WrittenResults : public testing::Test {
   };
   const std::vector<Writer> writers_{{"text", [](const std::string& path) { return write_results(path, "text\n"); }},
                                      {"<?xml", [](const std::string& path) { return write_of_run("--junit", path); }},
-                                     {"\n", [](const std::string& path) { return write_of_run("--markdown", path); }}};
+                                     {"#", [](const std::string& path) { return write_of_run("--markdown", path); }}};
   const test::TemporaryDirectory folder_;
 };
 
