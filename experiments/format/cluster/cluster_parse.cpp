@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "agent/base/list.h"
@@ -118,9 +119,10 @@ class ClusterReader {
     node.zone = zone.name;
     node.region = zone.region;
     node.name = read_name(table, "name", NameRule::kHost, "node", node_names_);
+    std::set<std::string> roles;
     for (const TomlString& role : table.strings("roles")) {
       check_name(role, NameRule::kPlain, "role", report_);
-      if (node.has_role(role.value)) {
+      if (!roles.insert(role.value).second) {
         report_.add(role.position, "role '{}' is listed twice", role.value);
       }
       node.roles.push_back(role.value);
