@@ -13,6 +13,10 @@ std::string with_counts(SQLite::Database& database) {
       SELECT 'series of ' || signal, count(*) FROM series WHERE run = ?1 GROUP BY signal
       UNION ALL SELECT 'samples of ' || signal, sum((SELECT count(*) FROM segments WHERE segments.series = series.id))
         FROM series WHERE run = ?1 GROUP BY signal
+      UNION ALL SELECT 'values of ' || signal, count(value) FROM series JOIN segments ON segments.series = series.id
+        WHERE run = ?1 GROUP BY signal
+      UNION ALL SELECT 'times of the phases', count(from_mono_ns) + count(until_mono_ns) FROM phases WHERE run = ?1
+      UNION ALL SELECT 'the start of the faults', count(fault_mono_ns) FROM runs WHERE id = ?1
       UNION ALL SELECT 'values of the plan', count(*)
         FROM json_tree((SELECT plan_json FROM runs WHERE id = ?1 AND json_valid(plan_json)))
       UNION ALL SELECT 'events', count(*) FROM events WHERE run = ?1 AND kind <> 'judged')";
@@ -37,8 +41,11 @@ Status take_inventory(Store& store, RunId run) {
 
 Result<std::vector<std::string>> missing_data(const Store& store, RunId run) {
   return guarded("cannot read the run's inventory", [&]() -> Result<std::vector<std::string>> {
+    // Every version that stores a setup also takes an inventory.
     constexpr const char* kSelect = R"(SELECT key FROM json_each((SELECT inventory FROM runs WHERE id = ?1))
-        LEFT JOIN counts ON part = key WHERE coalesce(size, 0) < value)";
+        LEFT JOIN counts ON part = key WHERE coalesce(size, 0) < value
+        UNION ALL SELECT 'its inventory' FROM runs
+        WHERE id = ?1 AND inventory IS NULL AND setup_hash <> '' AND verdict NOT IN ('running', 'interrupted'))";
     SQLite::Statement select(store.database(), with_counts(store.database()) + kSelect);
     bind_all(select, run);
     std::vector<std::string> parts;

@@ -8,7 +8,7 @@ namespace zq {
 
 // Counts the run's data, and stores the result with the run.
 Status take_inventory(Store& store, RunId run);
-// Returns the parts that have shrunk since, such as "series of process.up". Returns none if the run has no inventory.
+// Returns the parts that have shrunk since, such as "series of process.up". Runs of older versions have none.
 Result<std::vector<std::string>> missing_data(const Store& store, RunId run);
 
 // Returns the tables that have a column `run`, so those of later migrations too. SQLite exceptions propagate.

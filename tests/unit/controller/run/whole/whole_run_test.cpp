@@ -693,6 +693,10 @@ std::vector<std::string> all_damages(SQLite::Database& database) {
         FROM segments GROUP BY series HAVING count(*) > 1
       UNION SELECT printf('UPDATE runs SET plan_json = json_remove(plan_json, %Q)', fullkey)
         FROM runs, json_tree(plan_json) WHERE typeof(key) = 'text'
+      UNION SELECT 'UPDATE segments SET value = NULL WHERE series = ' || series FROM segments WHERE value IS NOT NULL
+      UNION SELECT 'UPDATE phases SET until_mono_ns = NULL'
+      UNION SELECT 'UPDATE runs SET fault_mono_ns = NULL WHERE end_cause IS NULL'
+      UNION SELECT 'UPDATE runs SET inventory = NULL'
       UNION SELECT 'UPDATE runs SET plan_json = substr(plan_json, 1, 100)')sql");
   std::vector<std::string> statements;
   while (select.executeStep()) statements.push_back(select.getColumn(0).getString());
