@@ -1,6 +1,7 @@
 #include "controller/campaign/cluster_target.h"
 
 #include <filesystem>
+#include <ranges>
 
 #include "controller/discover/current_nodes.h"
 #include "controller/run/abandoned.h"
@@ -8,9 +9,19 @@
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
 #include "controller/testbed/setup.h"
+#include "controller/testbed/spawn.h"
 
 namespace zq {
 namespace {
+
+// Adds a command's program and its first argument, which may be a script, if they are readable files on this machine.
+void add_programs(const std::vector<std::string>& command, RunSetup& setup) {
+  for (const std::string& word : command | std::views::take(2)) {
+    const std::string path = testbed::find_program(word, "").value_or(word);
+    if (std::error_code missing; !std::filesystem::is_regular_file(path, missing)) continue;
+    if (const auto part = testbed::identify_file(path)) setup.insert(*part);
+  }
+}
 
 Result<RunSetup> setup_without_testbed(const Cluster& cluster) {
   ZQ_TRY(SetupPart controller, testbed::identify_file("/proc/self/exe"));
@@ -18,6 +29,10 @@ Result<RunSetup> setup_without_testbed(const Cluster& cluster) {
   RunSetup setup{controller, {SetupKind::kCluster, cluster.name, digest_of(cluster.text)}};
   // In the portable archive, the program is a launcher that hardly changes.
   setup.insert({SetupKind::kVersion, "zonequake", ZQ_VERSION});
+  for (const HookSpec& hook : cluster.hooks) {
+    for (const auto* command : {&hook.run, &hook.undo, &hook.witness}) add_programs(*command, setup);
+  }
+  for (const SignalSpec& signal : cluster.signals) add_programs(signal.command, setup);
   for (const SystemSpec& system : cluster.systems) {
     ZQ_TRY(const SystemKind* kind, require_kind(system.kind));
     if (kind->file == nullptr) continue;

@@ -23,6 +23,9 @@ process = [{ name = "server", on = "role:master", command = ["{bin:/bin/true}", 
 before_run = [{ name = "fill", on = "role:master", command = ["/bin/sh", "-c", "'{recipe_dir}/fill' now"] }]
 )";
     cluster.testbed->recipe = folder.file("recipe.toml");
+    cluster.hooks.emplace_back().run = {folder.file("hook")};
+    cluster.hooks.back().undo = {"sh", folder.file("undo.sh")};
+    cluster.signals.emplace_back().command = {folder.file("check")};
   }
 
   [[nodiscard]] RunSetup setup() const {
@@ -32,8 +35,9 @@ before_run = [{ name = "fill", on = "role:master", command = ["/bin/sh", "-c", "
     return target.value()->setup();
   }
 
-  static constexpr std::array kNames{"recipe.toml", "included.toml", "server.conf",     "fill",
-                                     "bin/true",    "bin/helper",    "zonequake-agent", "zonequake-load"};
+  static constexpr std::array kNames{"recipe.toml", "included.toml",   "server.conf",    "fill", "bin/true",
+                                     "bin/helper",  "zonequake-agent", "zonequake-load", "hook", "undo.sh",
+                                     "check"};
   test::TemporaryDirectory folder;
   Cluster cluster = load_cluster(shipped_files("clusters").at("etcd-3")).value();
 };
