@@ -48,7 +48,7 @@ TEST_F(PodProcesses, AStoppedPodOfTheSystemdDriverShutsDownFirst) {
   node_.add(deaf.process().pid(), pod_ + "/deaf");
   check(act(ProcessVerb::kStop));
   EXPECT_THAT(app.output(), testing::HasSubstr("bye"));
-  EXPECT_EQ(node_.processes(), 0U);
+  EXPECT_TRUE(wait_until([&] { return node_.processes() == 0; }));  // SIGKILL takes effect asynchronously
   EXPECT_TRUE(is_held());
   check(act(ProcessVerb::kResume));
   EXPECT_FALSE(is_held());
