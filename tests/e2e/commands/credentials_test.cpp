@@ -37,7 +37,7 @@ class GuardedEtcd {
     ++(known ? let_in_ : turned_away_);
     // An answer that repeats what it was sent must not carry it into the store either.
     return {known ? 200 : 401, R"({"header":{"member_id":"1"},"leader":"1","version":"3.4.23","health":"true",)"
-                               R"("members":[{"ID":"1","name":"a1"}],"echo":")" +
+                               R"("raftTerm":"2","raftIndex":"9","members":[{"ID":"1","name":"a1"}],"echo":")" +
                                    std::string(known ? kEncoded : "") + R"("})"};
   }
 
