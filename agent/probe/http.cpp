@@ -313,7 +313,7 @@ ProbeResult HttpTransfer::time_out() {
   const char* why = status() != 0      ? "only a part of the answer came in time"
                     : connected_us > 0 ? "connected, but no answer came in time"
                                        : "no connection in time";
-  return {.outcome = Observation::TIMED_OUT, .error = why};
+  return {.outcome = Observation::TIMED_OUT, .error = why, .was_accepted = connected_us > 0};
 }
 
 HttpClient::HttpClient(ConnectRule rule) : rule_(std::move(rule)) {

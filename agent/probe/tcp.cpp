@@ -155,7 +155,7 @@ ProbeResult TcpExchange::time_out() {
   const char* why = !socket_            ? "no connection in time"
                     : received_.empty() ? "connected, but no answer came in time"
                                         : "only a part of the answer came in time";
-  return {.outcome = Observation::TIMED_OUT, .error = why};
+  return {.outcome = Observation::TIMED_OUT, .error = why, .was_accepted = connected()};
 }
 
 std::unique_ptr<Attempt> start_tcp(const zonequake::TcpProbe& probe, const PinnedNames& names) {

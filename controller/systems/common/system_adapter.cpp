@@ -95,6 +95,11 @@ std::vector<Sample> SystemAdapter::make_samples(
   return series_.settle(answer, others, unnamed);
 }
 
+std::optional<double> SystemAdapter::listens(const SystemNode& node, const zonequake::Observation& seen) {
+  if (seen.was_accepted()) return processes_[node.id].is_down ? std::optional(1.0) : std::nullopt;
+  return seen.outcome() == Outcome::TIMED_OUT ? std::nullopt : answers(seen);
+}
+
 SeriesValues SystemAdapter::process_series(const SystemNode& node, std::optional<double> up) {
   ServerProcess& process = processes_[node.id];
   if (up == 1 && process.is_down) ++process.restarts;
@@ -166,11 +171,6 @@ std::optional<double> answers(const zonequake::Observation& seen) {
     default:
       return std::nullopt;
   }
-}
-
-std::optional<double> listens(const zonequake::Observation& seen) {
-  if (seen.was_accepted()) return std::nullopt;
-  return seen.outcome() == Outcome::TIMED_OUT ? std::nullopt : answers(seen);
 }
 
 std::optional<double> succeeds(const zonequake::Observation& seen) {

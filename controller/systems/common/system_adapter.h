@@ -63,6 +63,9 @@ class SystemAdapter : public Adapter {
                                    std::initializer_list<std::pair<const char*, std::optional<double>>> signals,
                                    SeriesValues others = {}, Unnamed unnamed = Unnamed::kUnknown);
 
+  // Returns 1 for any response and 0 for a refused connection. A connection without a response shows a new process if
+  // the port was closed before, and otherwise nothing: a proxy or a socket unit may hold the port of a dead server.
+  [[nodiscard]] std::optional<double> listens(const SystemNode& node, const zonequake::Observation& seen);
   // Returns the node's process.up and process.restarts series. Call it from only one probe per node. `up` is the result
   // of listens(). A server has restarted if it listens again after being down, or if its identity has changed.
   [[nodiscard]] SeriesValues process_series(const SystemNode& node, std::optional<double> up);
@@ -129,9 +132,6 @@ template <class Parse>
 }
 // Returns 1 for any response, 0 for a refused connection or a timeout, and nullopt (unknown) otherwise.
 [[nodiscard]] std::optional<double> answers(const zonequake::Observation& seen);
-// Returns 1 for any response, 0 for a refused connection, and nullopt otherwise: a server that hangs, or closes a
-// connection, has not exited.
-[[nodiscard]] std::optional<double> listens(const zonequake::Observation& seen);
 // Returns 1 if the probe's command succeeded, 0 if it failed or timed out, and nullopt if it could not run.
 [[nodiscard]] std::optional<double> succeeds(const zonequake::Observation& seen);
 

@@ -173,7 +173,8 @@ Result<json> DescribedAdapter::result_of(const Reading& reading, const Turn& tur
   if (refused || seen.outcome() == Observation::TIMED_OUT) {
     const JqText& own = refused ? reading.refused : reading.timed_out;
     if (!own.value.empty()) return evaluate(own, input);
-    if (is_zero_in_silence(reading) && (listens(seen) == 0 || reading.name != signals::kProcessUp)) return json(false);
+    const std::optional<double> value = reading.name == signals::kProcessUp ? listens(turn.node, seen) : 0;
+    if (value && is_zero_in_silence(reading)) return json(*value > 0);
   }
   return fail(ErrorCode::kUnavailable, "no answer: {}", first_line(seen.error()));
 }

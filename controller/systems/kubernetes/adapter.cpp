@@ -278,7 +278,7 @@ class KubernetesAdapter final : public SystemAdapter {
     const auto text = json_string(parse_json(answer.observation.body()), {"gitVersion"});
     if (text && text->starts_with('v')) versions_.insert(text->substr(1));
     return make_samples(answer, server.node, {{signals::kMasterUp, answers(answer.observation)}},
-                        process_series(server.node, listens(answer.observation)));
+                        process_series(server.node, listens(server.node, answer.observation)));
   }
 
   Samples take_readyz(Server& server, const Answer& answer) {
@@ -293,7 +293,7 @@ class KubernetesAdapter final : public SystemAdapter {
 
   Samples take_kubelet(const Answer& answer, const SystemNode& node) {
     if (node.has_role("master")) return {};  // there, process.up is about the API server
-    return series_.settle(answer, process_series(node, listens(answer.observation)));
+    return series_.settle(answer, process_series(node, listens(node, answer.observation)));
   }
 
   Samples take_health(Server& server, const ElectedComponent& component, const Answer& answer) {

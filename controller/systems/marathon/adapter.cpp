@@ -188,7 +188,7 @@ class MarathonAdapter final : public SystemAdapter {
         if (named != nullptr) believed_leader_[node.id] = named->id;
       }
     }
-    const std::optional<double> up = leads ? listens(seen) : std::nullopt;
+    const std::optional<double> up = leads ? listens(node, seen) : std::nullopt;
     return make_samples(answer, node, {{signals::kSchedulerLeads, leads}}, process_series(node, up));
   }
 

@@ -178,7 +178,7 @@ class MesosAdapter final : public SystemAdapter {
 
   std::vector<Sample> health(const Answer& answer, const SystemNode& node) {
     return make_samples(answer, node, {{signals::kMasterUp, answers(answer.observation)}},
-                        process_series(node, listens(answer.observation)));
+                        process_series(node, listens(node, answer.observation)));
   }
 
   std::vector<Sample> leadership(const Answer& answer, const SystemNode& node) {

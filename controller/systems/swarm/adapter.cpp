@@ -257,7 +257,8 @@ class SwarmAdapter final : public SystemAdapter {
 
   std::vector<Sample> containers(const Answer& answer, const SystemNode& node) {
     const auto list = read_answer(answer, parse_swarm_containers);
-    SeriesValues values = process_series(node, list ? std::optional(1.0) : zero_if(listens(answer.observation) == 0));
+    SeriesValues values =
+        process_series(node, list ? std::optional(1.0) : zero_if(listens(node, answer.observation) == 0));
     for (const std::string& app : apps_) {
       values[instance_series(app, node.zone, "running", "node", node)] = zero_if(list.has_value());
     }

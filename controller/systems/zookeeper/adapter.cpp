@@ -158,7 +158,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
     if (outcome == Outcome::TIMED_OUT) serves = 0;
     const bool answers = outcome == Outcome::ANSWER;
     return take_state(answer, node, answers ? parse_zookeeper_srvr(answer.observation.body()) : std::nullopt, serves,
-                      leads, listens(answer.observation));
+                      leads, listens(node, answer.observation));
   }
 
   // If Exhibitor does not respond, the server's state is unknown.

@@ -67,27 +67,39 @@ MonoTime start_deadline(const Evaluation& run, const RecordedSystem& system, Mon
   return healed + allowed;
 }
 
-// Returns when the server was healthy again after a fault, or else `deadline`.
-MonoTime healthy_again(const ServerRecord& server, Stretch fault, MonoTime deadline) {
-  // The old process may answer until a slow stop or restart is done, and its last answer counts for a while.
+// Returns when the last step of a fault was done. The old process may answer until a slow stop or restart is done.
+MonoTime steps_done(const ServerRecord& server, Stretch fault) {
   MonoTime done = fault.until;
   for (const ProcessRecord* step : server.steps) {
     if (step->done_mono_ns && mono_from_ns(step->planned_mono_ns) <= fault.until + kStepSlack)
       done = std::max(done, mono_from_ns(*step->done_mono_ns));
   }
-  const Series& health = server.serves != nullptr ? *server.serves : *server.up;
-  const Stretches healthy = where(health, is_up, {done + std::max(health.stale_after, kStepSlack), deadline});
-  return healthy.empty() ? deadline : healthy.front().from;
+  return done;
 }
 
-// Returns the time in which a kill, stop, restart or hook excuses the server's exits.
-Stretch excused_time(const ServerRecord& server, std::span<const ServerExit> exits, Stretch fault, MonoTime deadline) {
-  Stretch excused{fault.from, healthy_again(server, fault, deadline)};
-  // A restart between two polls shows only when a slower probe finds the new process.
+// The exits that a kill, stop, restart or hook explains.
+struct ExitExcuse {
+  MonoTime from;
+  MonoTime replaced;  // a process that is up after this is not one that the fault ends
+  MonoTime healthy;   // until then, a server that stays up may restart its parts, as Patroni does to rewind PostgreSQL
+
+  [[nodiscard]] bool covers(const ServerExit& exit) const {
+    return from <= exit.seen && exit.last_up <= (exit.is_back ? healthy : std::min(replaced, healthy));
+  }
+};
+
+ExitExcuse excuse_of(const ServerRecord& server, std::span<const ServerExit> exits, Stretch fault, MonoTime deadline) {
+  const Series& health = server.serves != nullptr ? *server.serves : *server.up;
+  // The old process's last answer counts for a while.
+  const MonoTime done = steps_done(server, fault) + std::max(health.stale_after, kStepSlack);
+  const Stretches healthy = where(health, is_up, {done, deadline});
+  ExitExcuse excuse{fault.from, done, healthy.empty() ? deadline : healthy.front().from};
   const auto first = std::ranges::lower_bound(exits, fault.from, {}, &ServerExit::seen);
-  if (first != exits.end() && first->is_back && first->seen <= deadline)
-    excused.until = std::max(excused.until, first->seen);
-  return excused;
+  if (first == exits.end()) return excuse;
+  excuse.replaced = std::max(done, first->seen);
+  // A restart between two polls shows only when a slower probe finds the new process.
+  if (first->is_back && first->seen <= deadline) excuse.healthy = std::max(excuse.healthy, first->seen);
+  return excuse;
 }
 
 std::vector<ServerExit> crashes_of(const Evaluation& run, const RecordedSystem& system, const std::string& node,
@@ -106,9 +118,8 @@ std::vector<ServerExit> crashes_of(const Evaluation& run, const RecordedSystem& 
       std::erase_if(crashes,
                     [&](const ServerExit& exit) { return fault.from <= exit.seen && exit.seen <= fault.until; });
     } else {
-      const Stretch excused = excused_time(server, exits, fault, start_deadline(run, system, fault.until));
-      std::erase_if(crashes,
-                    [&](const ServerExit& exit) { return excused.from <= exit.seen && exit.last_up <= excused.until; });
+      const ExitExcuse excuse = excuse_of(server, exits, fault, start_deadline(run, system, fault.until));
+      std::erase_if(crashes, [&](const ServerExit& exit) { return excuse.covers(exit); });
     }
   }
   return crashes;

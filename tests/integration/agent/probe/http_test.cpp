@@ -149,6 +149,7 @@ TEST(TimedHttpProbe, AcceptsAndHangs) {
   const Observation result = first_result(http_probe(server.url(), 300));
   EXPECT_EQ(result.outcome(), Observation::TIMED_OUT);
   EXPECT_EQ(result.error(), "connected, but no answer came in time");
+  EXPECT_TRUE(result.was_accepted());
   EXPECT_GE(Nanos(result.took_ns()), 300ms);
   EXPECT_LT(Nanos(result.took_ns()), 300ms + kSlack);
 }

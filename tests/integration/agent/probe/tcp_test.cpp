@@ -112,6 +112,7 @@ TEST(TimedFourLetterProbe, SilenceIsTimedOut) {
   const Observation hangs = first_result(word_probe(silent.port()));
   EXPECT_EQ(hangs.outcome(), Observation::TIMED_OUT);
   EXPECT_EQ(hangs.error(), "connected, but no answer came in time");
+  EXPECT_TRUE(hangs.was_accepted());
   EXPECT_LT(Nanos(hangs.took_ns()), 300ms + kSlack);
 }
 

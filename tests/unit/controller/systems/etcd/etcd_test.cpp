@@ -75,6 +75,17 @@ TEST_F(EtcdTest, CountsEachRestartOnceAlsoIfNoProbeWasRefused) {
   EXPECT_EQ(process(status(0, "leader")), State(1, 2));
 }
 
+TEST_F(EtcdTest, APortThatOpensAgainShowsANewProcessBeforeItAnswers) {
+  const auto is_up = [&](const Answer& seen) { return value_of(adapter_->interpret(seen), "process.up", {}); };
+  for (const auto outcome : {kTimedOut, kRefused}) {
+    Answer accepted = silence(0, "etcd/status", outcome);
+    accepted.observation.set_was_accepted(true);
+    EXPECT_EQ(is_up(silence(0, "etcd/status", kRefused)), 0);
+    EXPECT_EQ(is_up(silence(0, "etcd/status", kTimedOut)), std::nullopt) << "there was no connection";
+    EXPECT_EQ(is_up(accepted), 1);
+  }
+}
+
 TEST_F(EtcdTest, ARisingCommitIndexIsContactWithTheLeaderAndAStaleViewIsNone) {
   const auto follow = [&](int second, const std::string& index) {
     std::string body = fixture("etcd-status-follower.json");

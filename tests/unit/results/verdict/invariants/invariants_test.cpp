@@ -186,13 +186,13 @@ TEST_F(InvariantsTest, AnExitIsACrashUnlessAFaultOrTheDesignExplainsIt) {
 TEST_F(InvariantsTest, AKillExcusesExitsOnlyUntilTheServerServesAgain) {
   fault("kill", {{"a"}});
   set(kServes, "a", 1, {{0, 0}, {38, 1}});
-  set("process.up", "a", 1, {{0, 0}, {31, 1}, {35, 0}, {36, 1}});
+  set("process.up", "a", 1, {{0, 0}, {31, 1}});
   set("process.restarts", "a", 0, {{31, 1}, {36, 2}});
-  EXPECT_EQ(state_of(kProcessCrashed), "held") << "it needed two attempts";
+  EXPECT_EQ(state_of(kProcessCrashed), "held") << "it restarted a part of itself to rejoin";
   set("process.restarts", "a", 0, {{31, 1}, {36, 2}, {40, 3}});
   EXPECT_EQ(state_of(kProcessCrashed), "violated");
   set("process.restarts", "a", 0, {{31, 1}});
-  for (const double crash : {40, 90}) {
+  for (const double crash : {35, 40, 90}) {
     set("process.up", "a", 1, {{0, 0}, {31, 1}, {crash, 0}});
     EXPECT_EQ(state_of(kProcessCrashed), "violated") << crash;
   }
@@ -204,10 +204,21 @@ TEST_F(InvariantsTest, AServerThatNeverServesAgainIsExcusedUntilItShouldHaveRejo
   set("process.up", "a", 1, {{0, 0}, {60, std::nullopt}, {62, 0}, {70, 1}});
   set("process.restarts", "a", 0, {{70, 1}});
   EXPECT_EQ(state_of(kProcessCrashed), "held") << "a slow start is no exit";
-  set("process.up", "a", 1, {{0, 0}, {31, 1}, {55, 0}, {70, 1}});
+  set("process.up", "a", 1, {{0, 0}, {31, 1}});
+  set("process.restarts", "a", 0, {{31, 1}, {55, 2}});
   EXPECT_EQ(state_of(kProcessCrashed), "violated");
   fault("kill", {{"b", "c"}}, 0, 60);
   EXPECT_EQ(state_of(kProcessCrashed), "held") << "it had no peers to join";
+}
+
+TEST_F(InvariantsTest, ANewProcessThatExitsHasCrashedAlthoughItNeverServed) {
+  fault("kill", {{"a"}});
+  fault("partition", {{"a"}, {"b", "c"}}, 30, 60);
+  set(kServes, "a", 1, {{0, 0}, {62, 1}});
+  set("process.up", "a", 1, {{0, 0}, {33, 1}, {34, std::nullopt}, {61, 1}});
+  EXPECT_EQ(state_of(kProcessCrashed), "held");
+  set("process.up", "a", 1, {{0, 0}, {33, 1}, {34, std::nullopt}, {36, 0}, {61, 1}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
 }
 
 TEST_F(InvariantsTest, AServerThatWasStartedAgainMustComeBack) {
