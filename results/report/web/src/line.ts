@@ -1,6 +1,6 @@
 // A time series as a step function. Times are seconds since the fault, and NaN means unknown.
 
-export const kCountedEach = 1; // seconds from one report of a workload to the next
+const kCountedEach = 1; // seconds from one report of a workload to the next
 
 export class Line {
   // The value v[i] applies from t[i] until t[i + 1], and was last observed at seen[i].
@@ -62,13 +62,6 @@ export class Line {
     const values: number[] = [];
     for (let i = Math.max(0, this.index(from)); i < this.t.length && this.t[i] < until; i++) values.push(this.v[i]);
     return values.filter(Number.isFinite);
-  }
-
-  // Returns the line without its unknown steps, so that a counter keeps its last value.
-  get known(): Line {
-    const kept = Array.from(this.v.keys()).filter(i => !Number.isNaN(this.v[i]));
-    const pick = (from: Float64Array) => Float64Array.from(kept, i => from[i]);
-    return new Line(pick(this.t), pick(this.v), pick(this.seen));
   }
 
   // Returns a counter's increase per second between consecutive samples.

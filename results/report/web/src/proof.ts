@@ -1,7 +1,7 @@
 // Renders the evidence that each fault was in force, affected only the planned paths, and was cleaned up.
 import type { Node, Path, Proof } from './data';
 import { disclosure, foldedRows, h, headedTable, hintLine, scrollRegion, tableRow, tint, titledSection } from './dom';
-import { isWhole, type Fault } from './faults';
+import type { Fault } from './faults';
 import { groupBy, has, median } from './groups';
 import type { Run } from './model';
 import { count, list, number, some, span, upper } from './words';
@@ -22,12 +22,6 @@ export function isProven(run: Run, fault: Fault): boolean {
   });
   return own.length > 0 && own.every(proof => proof.status === 'proven');
 }
-
-// Returns whether these nodes were completely partitioned from all others by a proven fault.
-export const isCutOff = (run: Run, nodes: string[]) =>
-  run.faults.some(
-    fault => isWhole(fault) && nodes.every(node => has(fault.hit, node)) && isProven(run, fault),
-  );
 
 // The style and the heading of each status, the worst first.
 const kStatus: Record<Proof['status'], [string, string]> = {

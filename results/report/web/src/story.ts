@@ -2,11 +2,11 @@
 // report model; this file only chooses what to show.
 import type { Milestone } from './data';
 import { label } from './done';
+import { ownSignals } from './facts';
 import { together } from './faults';
-import type { Span } from './line';
-import { network, ownService, writes } from './measures';
+import { length, type Span } from './line';
 import { plain, strong, type Rich, type Run } from './model';
-import { some, upper } from './words';
+import { list, some, span, upper } from './words';
 
 export interface Sentence {
   at: number;
@@ -107,9 +107,28 @@ function firstRefutation(run: Run): Sentence | undefined {
   return { at: first.at, weight: 100, bad: true, text };
 }
 
+function ownService(run: Run): Sentence | undefined {
+  const bad = ownSignals(run)
+    .filter(own => own.yesOrNo)
+    .map(own => ({ ...own, spans: own.line.spans(v => v === 0, run.start, run.end) }))
+    .filter(check => check.spans.length);
+  if (!bad.length) return;
+  const all = bad.flatMap(check => check.spans).sort((a, b) => a.from - b.from);
+  const names = bad.length > 4 ? `${bad.length} signals` : list(bad.map(check => check.name)).join('');
+  return {
+    at: all[0].from,
+    weight: 85,
+    text: [
+      strong('Your own service was unhealthy'),
+      `: ${names}, first ${run.when(all[0].from)}, for up to ${span(Math.max(...all.map(length)))}.`,
+    ],
+    look: { from: all[0].from - 3, until: all.at(-1)!.until + 3 },
+  };
+}
+
 // Returns the most important sentences in time order.
 export function summary(run: Run): Sentence[] {
-  const all = [firstRefutation(run), ownService(run), writes(run), network(run), ...milestoneSentences(run)];
+  const all = [firstRefutation(run), ownService(run), ...milestoneSentences(run)];
   if (run.signals.every(name => /^(net|testbed)\./.test(name)))
     all.push({ at: 0, weight: 1, text: ['Only the network was observed.'] });
   return all

@@ -3,8 +3,9 @@ import { test } from 'node:test';
 import type { Document, Segment } from '../src/data';
 import { plain, Run } from '../src/model';
 import { done, label } from '../src/done';
+import { isWhole } from '../src/faults';
 import { map } from '../src/map';
-import { isCutOff } from '../src/proof';
+import { isProven } from '../src/proof';
 import { moments } from '../src/story';
 import { cut, phase, plan, proofOf, recorded } from './run';
 
@@ -70,7 +71,7 @@ test('a port only', () => {
 });
 
 test('a part of the packets only, or a part of the time, is not cut off', () => {
-  assert.ok(isCutOff(new Run(recorded()), ['b1']));
+  assert.ok(isWhole(new Run(recorded()).faults[0]));
   const described = (more: Partial<Segment>) => {
     const made = recorded(document => {
       const part = [cut(0, 30, more)];
@@ -83,7 +84,7 @@ test('a part of the packets only, or a part of the time, is not cut off', () => 
     });
     const run = new Run(made);
     assert.equal(map(run), null);
-    assert.ok(!isCutOff(run, ['b1']));
+    assert.ok(!isWhole(run.faults[0]));
     return plain(done(run)[0]);
   };
   assert.match(described({ scope: { network: 2 } }), /partitioned from zones a and c in network 2\.$/);
@@ -279,7 +280,7 @@ test('only what is proven is stated as a fact', () => {
     const run = new Run(recorded(change));
     assert.match(plain(done(run)[0]), /^Planned, but not proven: for 30 s, /, why);
     assert.match(label(run, run.faults[0]), / \(not proven\)$/, why);
-    assert.ok(!isCutOff(run, ['b1']), why);
+    assert.ok(!isProven(run, run.faults[0]), why);
   }
 });
 

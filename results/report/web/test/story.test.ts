@@ -67,40 +67,6 @@ test('a node that is not marked unreachable is not called a member', () => {
 
 const checkout = (node: string, ...changes: Parameters<typeof steps>) => signal('checkout.ok', { node }, ...changes);
 
-// Ten a second, until then and from then on.
-const writes = (until: number, from: number) =>
-  signal(
-    'write.acknowledged',
-    { node: 'm1', system: 'etcd' },
-    ...Array.from({ length: 70 }, (_, i): [number, number] => [i - 10, i * 10]).filter(
-      ([at]) => at <= until || at >= from,
-    ),
-  );
-
-test('how long writes paused, also if none came after it', () => {
-  const described = (until: number, from: number) =>
-    story(({ series, milestones }) => {
-      milestones.length = 0;
-      series.splice(0, series.length, writes(until, from));
-    })
-      .join();
-  assert.equal(described(60, 60), 'Writes continued in zones a and c, never more than 1 s apart.');
-  assert.equal(described(5, 12), 'For 7 s no write was acknowledged in zones a and c, from 5 s on.');
-  assert.equal(described(5, 70), 'For 25 s no write was acknowledged in zones a and c, from 5 s on.');
-});
-
-test('the time of a count is not taken for that of the last write', () => {
-  const described = (last: number) =>
-    story(({ series, milestones }) => {
-      milestones.length = 0;
-      const counts = [-3, -2, -1, 0].map((before, i): [number, number] => [last + before, i * 10]);
-      series.splice(0, series.length, writes(60, 60), signal('write.acknowledged', { node: 'b1' }, ...counts));
-    })
-      .join();
-  assert.match(described(0.5), /stopped acknowledging within a second/);
-  assert.match(described(4.5), /acknowledged its last write after 4.5 s, or up to a second earlier/);
-});
-
 test('a rate changes only in the seconds in which its counter did', () => {
   // Ten a second but from 0 to 10, counted a little more often than once a second.
   const { rate } = read([-2.498, 0], [-1.499, 10], [-0.5, 20], [0.5, 25], [10.5, 30], [11.5, 40]);
