@@ -72,9 +72,12 @@ function(zq_test name)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
   endif()
-  if(ARG_LABELS AND ZQ_SANITIZE)  # one test per program, as each start takes a second
-    add_test(NAME ${name} COMMAND ${name} --gtest_filter=-${timed_suites})
-    set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT 1200)
+  if(ARG_LABELS AND ZQ_SANITIZE)  # a few shards per program, as each start takes a second
+    foreach(shard 0 1 2 3)
+      add_test(NAME ${name}.${shard} COMMAND ${name} --gtest_filter=-${timed_suites})
+      set_tests_properties(${name}.${shard} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT 1200
+                           ENVIRONMENT "${audit};GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${shard}")
+    endforeach()
   elseif(ARG_LABELS)
     gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 TEST_FILTER "-${timed_suites}"
                          PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT "${audit}")

@@ -46,22 +46,25 @@ std::set<std::string> names_that_run(const fs::path& file) {
 }
 
 TEST(Catalogue, EachExperimentIsPlannedOnAClusterOfOurs) {
-  std::map<std::string, std::vector<std::string>> why_not;
-  std::set<std::string> planned;
+  std::vector<Cluster> clusters;
   for (const fs::path& folder : {kShipped, kOurs, kCalibration}) {
     for (const auto& file : fs::directory_iterator(folder)) {
-      for (const CatalogueEntry& entry : catalogue_on(file.path())) {
-        if (entry.blast) planned.insert(entry.name);
-        if (entry.blast) continue;
-        ASSERT_THAT(entry.why_not, testing::Not(IsEmpty()));
-        why_not[entry.name].push_back(file.path().stem().string() + ": " + entry.why_not.front());
-      }
+      auto cluster = load_cluster(file.path().string());
+      ASSERT_TRUE(cluster) << cluster.error().message;
+      clusters.push_back(std::move(*cluster));
     }
   }
-  EXPECT_GT(planned.size(), 40U);
-  for (const auto& [name, reasons] : why_not) {
-    EXPECT_TRUE(planned.contains(name)) << name << " runs nowhere:\n  "
-                                        << fmt::format("{}", fmt::join(reasons, "\n  "));
+  const auto entries = read_catalogue({}, nullptr);
+  ASSERT_TRUE(entries) << entries.error().message;
+  EXPECT_GT(entries->size(), 40U);
+  for (const CatalogueEntry& entry : *entries) {
+    std::string why_not;
+    const auto runs_there = [&](const Cluster& cluster) {
+      const auto planned = plan_entry(entry.experiment, cluster);
+      if (!planned) why_not += fmt::format("\n  {}: {}", cluster.name, planned.error().message);
+      return planned.has_value();
+    };
+    EXPECT_TRUE(std::ranges::any_of(clusters, runs_there)) << entry.name << " runs nowhere:" << why_not;
   }
 }
 

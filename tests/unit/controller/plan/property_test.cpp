@@ -6,6 +6,7 @@
 #include <random>
 
 #include "tests/support/dice.h"
+#include "tests/support/sanitizers.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -205,7 +206,7 @@ bool reported_apart(const World& world, NodeId first, NodeId second) {
 
 TEST(PlanProperty, EveryPairGetsExactlyWhatTheFaultsSay) {
   std::size_t cut_worlds = 0;
-  for (unsigned seed = 1; seed <= 150; ++seed) {
+  for (unsigned seed = 1; seed <= case_count(150); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     const World world = random_world(seed);
     const auto plan = plan_of(world.cluster, world.experiment);
@@ -213,11 +214,11 @@ TEST(PlanProperty, EveryPairGetsExactlyWhatTheFaultsSay) {
     if (plan->blast.pairs_impaired > 0) ++cut_worlds;
     ASSERT_EQ(compare(world, *plan), 0U);
   }
-  EXPECT_GT(cut_worlds, 100U);
+  EXPECT_GT(cut_worlds, case_count(150) * 2 / 3);
 }
 
 TEST(PlanProperty, GroupsAreTheCoarsestPartition) {
-  for (unsigned seed = 1000; seed < 1150; ++seed) {
+  for (unsigned seed = 1000; seed < 1000 + case_count(150); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     const World world = random_world(seed);
     const auto plan = plan_of(world.cluster, world.experiment);

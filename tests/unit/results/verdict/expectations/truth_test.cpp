@@ -7,6 +7,7 @@
 #include <map>
 #include <random>
 
+#include "tests/support/sanitizers.h"
 #include "tests/unit/results/verdict/expectations/history.h"
 
 namespace zq::test::truth {
@@ -198,7 +199,7 @@ Verdict judged(const Case& c, Draw& draw) {
 }
 
 TEST(Truth, TheVerdictNeverContradictsATimelineThatProbesCanResolve) {
-  constexpr unsigned kCases = 100'000;
+  constexpr unsigned kCases = case_count(100'000);
   std::map<Temporal, std::map<VerdictKind, unsigned>> truths;
   unsigned resolvable = 0, without_gaps = 0, undecided = 0;
   for (unsigned seed = 0; seed < kCases; ++seed) {
@@ -222,8 +223,8 @@ TEST(Truth, TheVerdictNeverContradictsATimelineThatProbesCanResolve) {
   EXPECT_GE(resolvable, kCases / 2);
   EXPECT_LE(undecided * 20, without_gaps);
   for (auto& [temporal, kinds] : truths) {
-    EXPECT_GT(kinds[VerdictKind::kConfirmed], 1000) << static_cast<int>(temporal);
-    EXPECT_GT(kinds[VerdictKind::kRefuted], 1000) << static_cast<int>(temporal);
+    EXPECT_GT(kinds[VerdictKind::kConfirmed], kCases / 100) << static_cast<int>(temporal);
+    EXPECT_GT(kinds[VerdictKind::kRefuted], kCases / 100) << static_cast<int>(temporal);
   }
 }
 

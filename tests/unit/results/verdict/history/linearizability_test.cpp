@@ -6,6 +6,8 @@
 #include <random>
 #include <sstream>
 
+#include "tests/support/sanitizers.h"
+
 namespace zq::history {
 namespace {
 
@@ -58,7 +60,7 @@ std::string text_of(const Accesses& all) {
 }
 
 void compare_with_definition(bool unique, bool with_cas) {
-  constexpr int kHistories = 100'000;
+  constexpr int kHistories = test::case_count(100'000);
   std::mt19937 random(42);
   int violations = 0;
   for (int i = 0; i < kHistories; ++i) {
