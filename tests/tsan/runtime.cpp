@@ -35,7 +35,7 @@ extern "C" grpc_event grpc_completion_queue_next(grpc_completion_queue* cq, gpr_
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming)
 extern "C" const char* __tsan_default_options() {
   // Reports go to files, because tests do not read an agent's output. Some tests start threads in a child of fork().
-  return "log_path='" ZQ_BUILD_DIR "/race' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer-19";
+  return "log_path='" ZQ_BUILD_DIR "/report' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer-19";
 }
 
 // What gRPC and the libraries that it calls under its locks copy, compare and free.
