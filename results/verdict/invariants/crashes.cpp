@@ -89,14 +89,14 @@ struct ExitExcuse {
 };
 
 ExitExcuse excuse_of(const ServerRecord& server, std::span<const ServerExit> exits, Stretch fault, MonoTime deadline) {
-  const Series& health = server.serves != nullptr ? *server.serves : *server.up;
-  // The old process's last answer counts for a while.
-  const MonoTime done = steps_done(server, fault) + std::max(health.stale_after, kStepSlack);
-  const Stretches healthy = where(health, is_up, {done, deadline});
-  ExitExcuse excuse{fault.from, done, healthy.empty() ? deadline : healthy.front().from};
   const auto first = std::ranges::lower_bound(exits, fault.from, {}, &ServerExit::seen);
-  if (first == exits.end()) return excuse;
-  excuse.replaced = std::max(done, first->seen);
+  if (first == exits.end()) return {fault.from, fault.until, fault.until};
+  const Series& health = server.serves != nullptr ? *server.serves : *server.up;
+  // The old process's last answers count for a while after its exit.
+  const MonoTime done = steps_done(server, fault);
+  const MonoTime settled = std::max(done + kStepSlack, std::min(done, first->seen) + health.stale_after);
+  const Stretches healthy = where(health, is_up, {settled, deadline});
+  ExitExcuse excuse{fault.from, std::max(settled, first->seen), healthy.empty() ? deadline : healthy.front().from};
   // A restart between two polls shows only when a slower probe finds the new process.
   if (first->is_back && first->seen <= deadline) excuse.healthy = std::max(excuse.healthy, first->seen);
   return excuse;

@@ -221,6 +221,13 @@ TEST_F(InvariantsTest, ANewProcessThatExitsHasCrashedAlthoughItNeverServed) {
   EXPECT_EQ(state_of(kProcessCrashed), "violated");
 }
 
+TEST_F(InvariantsTest, TheAnswersOfALongDeadProcessDoNotProlongTheExcuse) {
+  fault("kill", {{"a"}});
+  set("process.up", "a", 1, {{0, 0}, {30.3, 1}, {32, 0}, {32.5, 1}});
+  series_.begin()->second.stale_after = std::chrono::seconds(4);
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+}
+
 TEST_F(InvariantsTest, AServerThatWasStartedAgainMustComeBack) {
   fault("kill", {{"a"}});
   for (const Values& values : {Values{{0, 0}}, Values{{0, 0}, {30.2, 1}, {30.6, 0}}}) {
