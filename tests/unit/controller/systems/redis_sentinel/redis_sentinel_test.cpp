@@ -26,8 +26,25 @@ class RedisSentinelTest : public ::testing::Test {
 
 TEST_F(RedisSentinelTest, ReportsTheEpochAndRestarts) {
   EXPECT_EQ(value_of(ask(0, "master", fixture("redis-sentinel-master.json")), "coordinator.term", {}), 0);
+  ask(0, "sentinel", "run_id:1");
   for (const char digit : {'a', 'a', 'b'}) ask(0, "info", "run_id:" + std::string(40, digit));
   EXPECT_EQ(value_of(ask(0, "role", fixture("redis-role-master.json")), "process.restarts", {}), 1);
+}
+
+TEST_F(RedisSentinelTest, TheExitOfASentinelCountsLikeThatOfItsServer) {
+  const auto poll = [&](const char* signal) {
+    ask(0, "info", "run_id:a");
+    return value_of(ask(0, "role", fixture("redis-role-master.json")), signal, {});
+  };
+  EXPECT_EQ(poll("process.up"), 1);
+  ask(0, "sentinel", "run_id:1");
+  EXPECT_EQ(poll("process.restarts"), 0);
+  ask(0, "sentinel", "run_id:2");
+  EXPECT_EQ(poll("process.restarts"), 1);
+  adapter_->interpret(silence(0, "redis-sentinel/sentinel", kRefused));
+  EXPECT_EQ(poll("process.up"), 0);
+  ask(0, "sentinel", "run_id:3");
+  EXPECT_EQ(poll("process.restarts"), 2);
 }
 
 TEST_F(RedisSentinelTest, AMasterLeadsWhateverItsPeersThink) {
