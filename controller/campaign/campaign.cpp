@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "agent/base/list.h"
+#include "results/store/inventory.h"
 
 namespace zq {
 namespace {
@@ -16,6 +17,12 @@ RunSetup whole_setup(const RunRequest& request) {
     setup.insert({SetupKind::kExperiment, path.filename(), digest_of(request.experiment.text)});
   }
   return setup;
+}
+
+bool is_pass_without_evidence(const Store& store, const RunRecord& run) {
+  if (run.verdict != RunVerdict::kPassed) return false;
+  const auto missing = missing_data(store, run.id);
+  return !missing || !missing->empty();
 }
 
 }  // namespace
@@ -83,6 +90,7 @@ Result<std::vector<RunRecord>> Campaign::recorded(const RunRequest& request) {
   const std::string hash = setup_hash(whole_setup(request));
   ZQ_TRY(std::vector<RunRecord> runs, context_.store.runs({request.options.labels, {}, RunFilter::kAll}));
   std::erase_if(runs, [&](const RunRecord& run) { return run.setup_hash != hash; });
+  std::erase_if(runs, [&](const RunRecord& run) { return is_pass_without_evidence(context_.store, run); });
   if (runs.empty()) return runs;
   if (!live_versions_.contains(&request.target)) {
     ZQ_TRY(live_versions_[&request.target], request.target.live_versions(context_, request.experiment));

@@ -2,6 +2,7 @@
 
 #include <absl/strings/str_split.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <openssl/evp.h>
 #include <unistd.h>
 
@@ -32,15 +33,28 @@ Result<std::string> digest_of_file(const std::string& path) {
   return fmt::format("{:02x}", fmt::join(buffer, ""));
 }
 
-// Adds the absolute paths in an argument, a script or a configuration file.
+// Adds a path, and what its wildcards match.
+void add_matches(const std::string& pattern, std::set<std::string>& paths) {
+  paths.insert(pattern);
+  glob_t found{};
+  const std::unique_ptr<glob_t, decltype(&::globfree)> owner(&found, ::globfree);
+  if (::glob(pattern.c_str(), 0, nullptr, &found) == 0) paths.insert(found.gl_pathv, found.gl_pathv + found.gl_pathc);
+}
+
+// Adds the paths in an argument, a script or a configuration file: absolute ones, and relative ones after a `cd`.
 void add_named_paths(const std::string& text, std::set<std::string>& paths) {
   // These hold the state of the machine or of a testbed, and no input.
   constexpr std::array kState{"/proc/",           "/sys/",  "/run/", "/var/run/", "/var/log/", "/etc/hosts",
                               "/etc/resolv.conf", kDataRoot};
-  const std::vector<std::string> words = absl::StrSplit(text, absl::ByAnyChar(" \t\n\"'=:;,()<"));
+  const std::vector<std::string> words = absl::StrSplit(text, absl::ByAnyChar(" \t\n\"'=:;,()<"), absl::SkipEmpty());
+  std::filesystem::path directory;
+  bool follows_cd = false;
   for (const std::string& word : words) {
-    const bool is_state = std::ranges::any_of(kState, [&](const char* prefix) { return word.starts_with(prefix); });
-    if (word.starts_with('/') && !is_state) paths.insert(word);
+    const std::string path = directory / word;
+    if (follows_cd) directory = path;
+    follows_cd = word == "cd";
+    const bool is_state = std::ranges::any_of(kState, [&](const char* prefix) { return path.starts_with(prefix); });
+    if (path.starts_with('/') && !is_state) add_matches(path, paths);
   }
 }
 

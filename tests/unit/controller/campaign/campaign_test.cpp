@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "results/report/run_json.h"
+#include "results/store/database.h"
 #include "tests/unit/controller/campaign/simulated_campaign.h"
 
 namespace zq {
@@ -67,6 +68,15 @@ TEST_F(Campaigns, ReuseOnlyRunsWithTheSameSetupLabelsAndVersions) {
   EXPECT_TRUE(reuses(same));
   targets_[0].versions = {{"etcd", "3.5"}};
   EXPECT_FALSE(reuses(same));
+}
+
+TEST_F(Campaigns, ReuseADamagedFailureButNoDamagedPass) {
+  const RunRequest request{targets_[0], experiments_[0]};
+  special_[2].verdict = RunVerdict::kFailed;
+  ASSERT_TRUE(new_campaign().run(request, nullptr));
+  ASSERT_TRUE(new_campaign().run(request, nullptr));
+  store().database().exec("DELETE FROM segments");
+  EXPECT_THAT(new_campaign().recorded(request).value(), testing::ElementsAre(testing::Field(&RunRecord::id, 2)));
 }
 
 TEST_F(Campaigns, GiveAllGeneratedExperimentsOneHash) {

@@ -21,6 +21,9 @@ struct TestbedFiles {
 parameters = { pre_vote = true }
 process = [{ name = "server", on = "role:master", command = ["{bin:/bin/true}", "--config={recipe_dir}/server.conf"] }]
 before_run = [{ name = "fill", on = "role:master", command = ["/bin/sh", "-c", "'{recipe_dir}/fill' now"] }]
+step = [{ name = "read", on = "role:master", command = [
+  "/bin/sh", "-c", "cat {recipe_dir}/*.env; cd {recipe_dir}; . ./near",
+] }]
 )";
     cluster.testbed->recipe = folder.file("recipe.toml");
     cluster.hooks.emplace_back().run = {folder.file("hook")};
@@ -35,9 +38,9 @@ before_run = [{ name = "fill", on = "role:master", command = ["/bin/sh", "-c", "
     return target.value()->setup();
   }
 
-  static constexpr std::array kNames{"recipe.toml", "included.toml",   "server.conf",    "fill", "bin/true",
-                                     "bin/helper",  "zonequake-agent", "zonequake-load", "hook", "undo.sh",
-                                     "check"};
+  static constexpr std::array kNames{
+      "recipe.toml",    "included.toml", "server.conf", "fill",  "bin/true", "bin/helper", "zonequake-agent",
+      "zonequake-load", "hook",          "undo.sh",     "check", "any.env",  "near"};
   test::TemporaryDirectory folder;
   Cluster cluster = load_cluster(shipped_files("clusters").at("etcd-3")).value();
 };

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "controller/campaign/series.h"
+#include "results/store/inventory.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
 namespace zq::test {
@@ -93,6 +94,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
     if (findings_.contains(runs_))
       ZQ_RETURN_IF_ERROR(store().add_event(runs_, finding_event(1, {findings_[runs_], "x"})));
     if (steps_.contains(runs_)) ZQ_RETURN_IF_ERROR(store().put_process(runs_, steps_[runs_]));
+    ZQ_RETURN_IF_ERROR(take_inventory(store(), runs_));
     if (run.end_cause == FindingCode::kStopped) stop_.request_stop();
     return RunOutcome{
         .id = runs_, .verdict = run.verdict, .reason = {}, .unfit = run.end_cause == FindingCode::kExperimentUnfit};
