@@ -55,10 +55,11 @@ endfunction()
 # .cpp below the directories, or of FILES. Tests that an earlier FILES has named are not taken again.
 # Suites whose name begins with Timed assert how long something takes, which no busy machine can keep:
 # they run on the virtual clock only, as the test vm.NAME.timed, which TIMED labels.
+# PURE marks the tests of pure functions, which start no thread that ThreadSanitizer could check.
 set(timed_suites "Timed*:*/Timed*")
 set(audit "XDG_STATE_HOME=${PROJECT_BINARY_DIR}/state")  # the controllers' audit logs are there
 function(zq_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT;TIMED" "DIRS;FILES;LINK;LABELS;APART" ${ARGN})
+  cmake_parse_arguments(ARG "PURE" "TIMEOUT;TIMED" "DIRS;FILES;LINK;LABELS;APART" ${ARGN})
   get_property(taken GLOBAL PROPERTY ZQ_TAKEN_TESTS)
   set(tests ${ARG_FILES})
   list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
@@ -66,6 +67,9 @@ function(zq_test name)
   add_executable(${name})
   zq_sources(${name} DIRS ${ARG_DIRS} FILES ${ARG_FILES} APART ${ARG_APART} EXCEPT ${taken})
   target_link_libraries(${name} PRIVATE ${ARG_LINK} zq_test_support GTest::gtest_main)
+  if(ARG_PURE AND ZQ_SANITIZE STREQUAL thread)
+    return()
+  endif()
   if(ARG_LABELS MATCHES "^(unit|integration)$")
     add_dependencies(basic_tests ${name})
   endif()
@@ -91,22 +95,22 @@ zq_test(base_test DIRS unit/agent/base unit/agent/jq unit/agent/os LINK zq_jq LA
 add_test(NAME base.dropped_result COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/unit/agent/base/dropped_result_test
                                           ${CMAKE_CXX_COMPILER})
 set_tests_properties(base.dropped_result PROPERTIES LABELS unit)
-zq_test(codec_test DIRS unit/agent/api LINK zq_codec LABELS unit)
+zq_test(codec_test PURE DIRS unit/agent/api LINK zq_codec LABELS unit)
 zq_test(processes_test DIRS unit/agent/processes unit/agent/session LINK zq_agent LABELS unit)
 zq_test(dataplane_unit_test DIRS unit/agent/dataplane LINK zq_dataplane LABELS unit)
-zq_test(experiments_test DIRS unit/experiments LINK zq_systems LABELS unit TIMED timed)
-zq_test(plan_test DIRS unit/controller/plan LINK zq_plan zq_systems LABELS unit TIMED timed
+zq_test(experiments_test PURE DIRS unit/experiments LINK zq_systems LABELS unit TIMED timed)
+zq_test(plan_test PURE DIRS unit/controller/plan LINK zq_plan zq_systems LABELS unit TIMED timed
         APART unit/controller/plan/property_test.cpp)  # has Dice and World of its own
-zq_test(judge_test DIRS unit/results/verdict/history unit/results/verdict/expectations
+zq_test(judge_test PURE DIRS unit/results/verdict/history unit/results/verdict/expectations
         LINK zq_judge zq_systems LABELS unit)
 # These process huge inputs. The linker keeps the first copy of a template, which must be the product's optimised one.
 target_link_options(experiments_test PRIVATE
                     LINKER:--whole-archive,$<TARGET_FILE:zq_experiments>,$<TARGET_FILE:zq_toml>,--no-whole-archive)
 target_link_options(judge_test PRIVATE LINKER:--whole-archive,$<TARGET_FILE:zq_judge>,--no-whole-archive)
-zq_test(check_test DIRS unit/controller/check LINK zq_cluster LABELS unit)
+zq_test(check_test PURE DIRS unit/controller/check LINK zq_cluster LABELS unit)
 zq_test(results_test DIRS unit/results/compare unit/results/report unit/results/store unit/results/verdict/invariants
         LINK zq_results zq_plan LABELS unit TIMED timed)
-zq_test(systems_test DIRS unit/controller/systems LINK zq_cluster zq_systems zq_judge LABELS unit)
+zq_test(systems_test PURE DIRS unit/controller/systems LINK zq_cluster zq_systems zq_judge LABELS unit)
 zq_test(fleet_test DIRS unit/controller/fleet LINK zq_cluster LABELS unit)
 zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controller/verify LINK zq_campaign LABELS unit
         APART unit/controller/verify/measure_test.cpp
