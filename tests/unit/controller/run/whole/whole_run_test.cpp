@@ -622,7 +622,9 @@ TEST(WholeRun, FailsIfAKilledServerCrashesAfterItHasRecovered) {
   Scenario s;
   s.in_testbed = true;
   s.fault = "kind = 'kill'\nnodes = 'zone:b'";
-  s.phases.on_recovery = [&s] { s.does.later_from = s.clock.now(); };
+  s.does.before_call = [&s](const std::string& command) {
+    if (command == "heal" && !s.does.later_from) s.does.later_from = s.clock.now();
+  };
   s.does.later_by = 5s;
   s.does.later = [&s] { EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"})); };
   ASSERT_NO_FATAL_FAILURE(s.run());
@@ -634,7 +636,9 @@ TEST(WholeRun, WaitsForAKilledServerAndDoesNotPassWithoutIt) {
     Scenario s;
     s.in_testbed = true;
     s.fault = "kind = 'kill'\nnodes = 'zone:b'";
-    s.phases.on_recovery = [&s] { s.does.later_from = s.clock.now(); };
+    s.does.before_call = [&s](const std::string& command) {
+      if (command == "heal" && !s.does.later_from) s.does.later_from = s.clock.now();
+    };
     s.does.later_by = 200ms;  // just after its start
     s.does.later = [&] {
       EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"}));
