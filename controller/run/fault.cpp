@@ -7,7 +7,7 @@
 #include "controller/plan/shortening.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/judging.h"
-#include "controller/run/limit_guard.h"
+#include "controller/run/monitors/limit_guard.h"
 #include "controller/run/settlement.h"
 #include "controller/verify/path_measure.h"
 #include "controller/verify/throughput.h"

@@ -1,8 +1,8 @@
 // Collects the data for assessing undeclared addresses (not in the cluster file), after a run and for `plan --live`.
 #pragma once
 
-#include "controller/run/address_follower.h"
 #include "controller/run/context.h"
+#include "controller/run/monitors/address_follower.h"
 #include "controller/verify/undeclared.h"
 
 namespace zq {

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "controller/run/address_follower.h"
-#include "controller/run/churn.h"
 #include "controller/run/context.h"
-#include "controller/run/disconnected.h"
+#include "controller/run/monitors/address_follower.h"
+#include "controller/run/monitors/churn.h"
+#include "controller/run/monitors/disconnected.h"
 #include "controller/run/own_machine.h"
 #include "controller/verify/clock_watch.h"
 #include "controller/verify/path_matrix.h"

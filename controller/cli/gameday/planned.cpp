@@ -10,7 +10,7 @@
 #include "agent/base/text.h"
 #include "controller/cli/inputs.h"
 #include "controller/plan/describe.h"
-#include "controller/run/limit_guard.h"
+#include "controller/run/monitors/limit_guard.h"
 #include "controller/run/offline_plan.h"
 #include "experiments/format/expression/label_check.h"
 #include "experiments/format/gameday/gameday_parse.h"

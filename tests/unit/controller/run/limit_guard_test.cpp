@@ -1,5 +1,5 @@
 // An experiment's `abort_if` and its game day's guards, which end a run.
-#include "controller/run/limit_guard.h"
+#include "controller/run/monitors/limit_guard.h"
 
 #include <gmock/gmock.h>
 

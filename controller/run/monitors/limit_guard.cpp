@@ -1,4 +1,4 @@
-#include "controller/run/limit_guard.h"
+#include "controller/run/monitors/limit_guard.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "controller/run/churn.h"
+#include "controller/run/monitors/churn.h"
 
 #include "agent/base/list.h"
 

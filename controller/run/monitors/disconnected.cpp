@@ -1,4 +1,4 @@
-#include "controller/run/disconnected.h"
+#include "controller/run/monitors/disconnected.h"
 
 #include <utility>
 

@@ -11,8 +11,8 @@
 #include "controller/kubernetes/client.h"
 #include "controller/plan/address_moves.h"
 #include "controller/plan/pod_tracker.h"
-#include "controller/run/churn.h"
 #include "controller/run/context.h"
+#include "controller/run/monitors/churn.h"
 
 namespace zq {
 

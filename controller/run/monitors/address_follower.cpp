@@ -1,4 +1,4 @@
-#include "controller/run/address_follower.h"
+#include "controller/run/monitors/address_follower.h"
 
 #include <algorithm>
 #include <utility>
