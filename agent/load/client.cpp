@@ -122,7 +122,7 @@ class ProgramClient final : public DescribedClient {
     const char* const opened = std::getenv(kClientVariable);
     if (opened != nullptr && ::access(child.argv[0].c_str(), X_OK) != 0) child.argv[0] = opened;
     return Coprocess::start(std::move(child)).map_error([](Error error) {
-      return std::move(error).with_context("must be executable for the user nobody");
+      return std::move(error).with_context("must be executable for all users");
     });
   }
 

@@ -227,7 +227,7 @@ int run(int argc, char** argv) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  // Cluster tasks also run as user `nobody`. They must not read this process's secrets or change its reports.
+  // Probes and client programs run as the same user. They must not read this process's secrets or change its reports.
   if (::prctl(PR_SET_DUMPABLE, 0) != 0) return kInternal;
   // The agent executes this program by file descriptor, which would name the process after the descriptor's number.
   (void)::prctl(PR_SET_NAME, "zonequake-load");

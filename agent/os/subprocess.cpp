@@ -25,7 +25,6 @@ namespace zq {
 namespace {
 
 constexpr int kReadsAtOnce = 128;  // enough to empty the largest pipe or reach any output limit
-constexpr int kCannotStart = 126;  // the shell's exit code for "cannot execute"
 constexpr Nanos kDeathTime = std::chrono::milliseconds(20);
 
 // Sets up a child between fork and exec. The child may only make system calls there, because other threads may have
@@ -91,8 +90,8 @@ struct ChildSetup {
   void drop_privileges() const {
     for (unsigned long capability = 0; ::prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) == 0;) ++capability;
     require(::syscall(SYS_setgroups, 0, nullptr) == 0, "setgroups: ");
-    require(::syscall(SYS_setresgid, kNobody, kNobody, kNobody) == 0, "setresgid: ");
-    require(::syscall(SYS_setresuid, kNobody, kNobody, kNobody) == 0, "setresuid: ");
+    require(::syscall(SYS_setresgid, kUnprivilegedId, kUnprivilegedId, kUnprivilegedId) == 0, "setresgid: ");
+    require(::syscall(SYS_setresuid, kUnprivilegedId, kUnprivilegedId, kUnprivilegedId) == 0, "setresuid: ");
     // Dropping root clears the other capability sets, but not the inheritable set.
     __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
     const __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {};
@@ -108,7 +107,8 @@ struct ChildSetup {
     require(options.group != Group::kNewSession || ::setsid() >= 0, "setsid: ");
     arrange_descriptors();
     require(options.directory.empty() || ::chdir(options.directory.c_str()) == 0, "chdir: ");
-    if (options.as_nobody) drop_privileges();
+    const int opened = options.unprivileged ? ::open(path.c_str(), O_PATH | O_CLOEXEC) : -1;
+    if (options.unprivileged) drop_privileges();
     die_with_parent(options.death_signal);  // set last: a change of user clears this signal
     for (int number = 1; number < NSIG; ++number) (void)::signal(number, SIG_DFL);
     const sigset_t none{};
@@ -118,6 +118,9 @@ struct ChildSetup {
       ::execve(path.c_str(), argv.data(), variables);
     else
       ::syscall(SYS_execveat, options.program, "", argv.data(), variables, AT_EMPTY_PATH);
+    // A descriptor needs no access to the folder. It stays open, because a script's interpreter reads it.
+    if (errno == EACCES && opened >= 0 && ::fcntl(opened, F_SETFD, 0) == 0)
+      ::syscall(SYS_execveat, opened, "", argv.data(), variables, AT_EMPTY_PATH);
     require(false, "");
   }
 };
@@ -125,7 +128,7 @@ struct ChildSetup {
 // Prefers vfork(): probes start commands many times a second, and each fork() causes page faults in all threads. A
 // child that changes its user or cgroup must not share the parent's memory, though, so it gets fork().
 [[gnu::noinline]] pid_t fork_child(const ChildSetup& setup) {
-  const bool is_separate = setup.options.as_nobody || setup.options.cgroup >= 0;
+  const bool is_separate = setup.options.unprivileged || setup.options.cgroup >= 0;
   const pid_t pid = is_separate ? ::fork() : ::vfork();  // NOLINT(*vfork,bugprone-unsafe-functions)
   if (pid != 0) return pid;
   setup.become_program();  // NOLINT(*Vfork)
@@ -180,6 +183,14 @@ std::string read_to_end(Pipe pipe) {
 
 }  // namespace
 
+SubprocessOptions unprivileged_child(std::vector<std::string> argv) {
+  return {.argv = std::move(argv),
+          .env = std::vector<std::string>{"PATH=/usr/local/bin:/usr/bin:/bin"},
+          .group = SubprocessOptions::Group::kNew,
+          .directory = "/",
+          .unprivileged = true};
+}
+
 Result<Pipe> pipe_from_child() { return make_pipe(&Pipe::read); }
 Result<Pipe> pipe_to_child() { return make_pipe(&Pipe::write); }
 
@@ -205,7 +216,7 @@ Result<Subprocess> Subprocess::start(const SubprocessOptions& options) {
                          .argv = pointers_to(options.argv),
                          .env = options.env ? pointers_to(*options.env) : std::vector<char*>(),
                          .parent = ::getpid(),
-                         .report = options.as_nobody ? STDERR_FILENO : report.write.get()};
+                         .report = options.unprivileged ? STDERR_FILENO : report.write.get()};
   // The parent's signal handlers must not run in the child.
   sigset_t all, before;
   ::sigfillset(&all);
@@ -216,7 +227,7 @@ Result<Subprocess> Subprocess::start(const SubprocessOptions& options) {
   if (child.pid_ < 0) return fail_errno(error, "cannot run " + name);
   child.handle_.reset(static_cast<int>(::syscall(SYS_pidfd_open, child.pid_, 0)));
   if (!child.handle_) return fail_errno(errno, "pidfd_open");
-  const std::string cause = options.as_nobody ? "" : read_to_end(std::move(report));
+  const std::string cause = options.unprivileged ? "" : read_to_end(std::move(report));
   if (!cause.empty()) return fail(ErrorCode::kKernel, "cannot run {}: {}", name, cause);
   return child;
 }

@@ -17,6 +17,10 @@
 namespace zq {
 
 inline constexpr unsigned kNobody = 65534;  // UID and GID of the user nobody on every Linux
+// The UID and GID of workloads and probes. They cannot be kNobody, because all processes of a user can read each
+// other's secrets in /proc. Neither Debian nor systemd assigns 65520 to 65533 (see systemd's UIDS-GIDS.md), and a
+// container with 16-bit IDs can use them. Popular images use 65532 and 65533.
+inline constexpr unsigned kUnprivilegedId = 65523;
 
 // Describes a child. The descriptors remain the caller's; -1 or an empty value means that the child inherits the
 // setting. Every child starts with default signal handling and has only the descriptors that are named here.
@@ -33,11 +37,18 @@ struct SubprocessOptions {
   int cgroup = -1;  // the open cgroup.procs of the cgroup to join
   int netns = -1;
   std::string hosts = {};  // a file to mount on /etc/hosts, for the child only
-  // Runs the child as kNobody without any capability. Other processes of that user could stop it before exec, so
-  // start() does not wait for that: a child that cannot start prints the cause and exits with code 126.
-  bool as_nobody = false;
+  // Runs the child as kUnprivilegedId without any capability. The program's folder may be closed to that user. Its
+  // other processes could stop the child before exec, so start() does not wait for that: a child that cannot start
+  // prints the cause and exits with kCannotStart.
+  bool unprivileged = false;
   int death_signal = 0;  // sent to the child when the starting thread ends
 };
+
+inline constexpr int kCannotStart = 126;  // the shell's exit code for "cannot execute"
+
+// Returns the options for an unprivileged child in its own process group. It gets neither the caller's directory nor
+// its environment, which may hold secrets.
+[[nodiscard]] SubprocessOptions unprivileged_child(std::vector<std::string> argv);
 
 // Owns a child process. The destructor kills its process group, unless the child was reaped or detached.
 class Subprocess {

@@ -37,7 +37,7 @@ Result<UniqueFd> copy_secret(const std::string& path) {
   if (!text && text.error().code == ErrorCode::kNotFound) return UniqueFd();
   if (!text) return tl::unexpected<Error>(text.error());
   ZQ_TRY(UniqueFd copy, memory_file("secret", *text));
-  if (::fchmod(copy.get(), 0400) != 0 || ::fchown(copy.get(), kNobody, kNobody) != 0)
+  if (::fchmod(copy.get(), 0400) != 0 || ::fchown(copy.get(), kUnprivilegedId, kUnprivilegedId) != 0)
     return fail_errno(errno, "copying " + real);
   return copy;
 }
@@ -66,15 +66,9 @@ Result<std::unique_ptr<WorkloadProcess>> WorkloadProcess::start(const std::strin
                 program, std::strerror(errno));
   }
   ZQ_TRY(std::string settings, settings_of(probe));
-  // Use a fresh environment, because the agent's may hold secrets. Execute by descriptor, because the unprivileged user
-  // may lack access to the program's directory. SIGTERM lets the workload clean up if the agent dies.
-  SubprocessOptions options{.argv = {"zonequake-load"},
-                            .env = std::vector<std::string>{"PATH=/usr/local/bin:/usr/bin:/bin"},
-                            .program = binary.get(),
-                            .group = SubprocessOptions::Group::kNew,
-                            .directory = "/",
-                            .as_nobody = true,
-                            .death_signal = SIGTERM};
+  SubprocessOptions options = unprivileged_child({"zonequake-load"});
+  options.program = binary.get();
+  options.death_signal = SIGTERM;  // lets the workload clean up if the agent dies
   for (const std::string& pin : names.texts()) options.argv.push_back("--pin=" + pin);
   options.argv.insert(options.argv.end(), probe.arguments().begin(), probe.arguments().end());
   std::map<std::string, UniqueFd> files;

@@ -35,11 +35,33 @@ TEST(WorkloadProcess, HasNoPrivilegeAndNothingOfTheAgent) {
                    kShell);
   EXPECT_EQ(seen.outcome(), Observation::ANSWER) << seen.error();
   EXPECT_EQ(seen.at_mono_ns(), 7) << "the time is the program's";
-  EXPECT_THAT(seen.body(), AllOf(HasSubstr("Uid: 65534 65534 65534 65534 Gid: 65534 65534 65534 65534 Groups: Cap"),
+  EXPECT_THAT(seen.body(), AllOf(HasSubstr("Uid: 65523 65523 65523 65523 Gid: 65523 65523 65523 65523 Groups: Cap"),
                                  HasSubstr("CapInh: 0000000000000000 CapPrm: 0000000000000000 CapEff: 0000000000000000 "
                                            "CapBnd: 0000000000000000 CapAmb: 0000000000000000 NoNewPrivs: 1"),
                                  HasSubstr("open: 0 1 2 3  environment: PATH=/usr/local/bin:/usr/bin:/bin")))
       << "3 is the listed directory itself";
+}
+
+// Many services and cluster tasks run as the user nobody.
+TEST(WorkloadProcess, HidesItsSecretsFromOtherUsers) {
+  const TempDir dir;
+  const std::string path = dir.path() / "secret";
+  std::ofstream(path) << "swordfish";
+  zonequake::Probe probe = report_of("/proc/$$/fd/${SECRET##*/}");
+  (*probe.mutable_workload()->mutable_secret_files())["SECRET"] = path;
+  Collector collector;
+  ProbeEngine engine(collector.sink(), kShell);
+  engine.set_probes(make_set({probe}));
+  const auto seen = collector.wait("load");
+  ASSERT_TRUE(seen);
+  const auto read_as = [&](unsigned user) {
+    const std::string id = std::to_string(user);
+    const SubprocessOptions cat{
+        .argv = {"setpriv", "--reuid", id, "--regid", id, "--clear-groups", "cat", seen->body()}};
+    return run_and_capture(cat, Capture::kOutput).value().text;
+  };
+  EXPECT_EQ(read_as(0), "swordfish");
+  EXPECT_EQ(read_as(kNobody), "");
 }
 
 TEST(WorkloadProcess, GetsSecretsOutOfSight) {
