@@ -24,8 +24,12 @@ constexpr std::size_t kMaxErrorText = 4096;  // bytes of stderr kept for error m
 
 class ExecAttempt : public Attempt {
  public:
-  ExecAttempt(Subprocess child, UniqueFd out, UniqueFd errors)
-      : child_(std::move(child)), out_(std::move(out)), errors_(std::move(errors)) {}
+  ExecAttempt(const zonequake::ExecProbe& probe, Subprocess child, UniqueFd out, UniqueFd errors)
+      : program_(probe.argv(0)),
+        unprivileged_(probe.unprivileged()),
+        child_(std::move(child)),
+        out_(std::move(out)),
+        errors_(std::move(errors)) {}
 
   void collect(std::vector<DescriptorWait>& waits) const override {
     waits.push_back({.fd = child_.handle()});
@@ -53,11 +57,15 @@ class ExecAttempt : public Attempt {
     child_.kill_group();
     ProbeResult result{.outcome = Observation::ANSWER, .body = std::move(output_)};
     result.status = child_.wait();
+    if (unprivileged_ && result.status == kCannotStart)
+      return failed_result(fmt::format("cannot run {} without privileges: {}", program_, error_text_));
     if (result.status != 0) result.error = std::move(error_text_);
     if (child_.killed_by() != 0) result.error = fmt::format("killed by signal {}", child_.killed_by());
     return result;
   }
 
+  const std::string program_;
+  const bool unprivileged_;
   Subprocess child_;
   UniqueFd out_;
   UniqueFd errors_;
@@ -65,28 +73,28 @@ class ExecAttempt : public Attempt {
   std::string error_text_;
 };
 
-Result<std::unique_ptr<Attempt>> start_command(const std::vector<std::string>& command_line) {
+Result<std::unique_ptr<Attempt>> start_command(const zonequake::ExecProbe& probe) {
+  const std::vector<std::string> command_line{probe.argv().begin(), probe.argv().end()};
   if (command_line.empty() || command_line.front().empty()) return fail(ErrorCode::kInput, "the probe has no command");
   ZQ_TRY(const UniqueFd input, open_file("/dev/null", O_RDONLY));
   ZQ_TRY(Pipe out, pipe_from_child());
   ZQ_TRY(Pipe errors, pipe_from_child());
-  const SubprocessOptions options{.argv = command_line,
-                                  .stdio = {input.get(), out.write.get(), errors.write.get()},
-                                  .group = SubprocessOptions::Group::kNew};
+  SubprocessOptions options{.argv = command_line, .group = SubprocessOptions::Group::kNew};
+  if (probe.unprivileged()) options = unprivileged_child(command_line);
+  options.stdio = {input.get(), out.write.get(), errors.write.get()};
   ZQ_TRY(Subprocess child, Subprocess::start(options));
-  return std::make_unique<ExecAttempt>(std::move(child), std::move(out.read), std::move(errors.read));
+  return std::make_unique<ExecAttempt>(probe, std::move(child), std::move(out.read), std::move(errors.read));
 }
 
-std::unique_ptr<Attempt> run_command(const std::vector<std::string>& command_line) {
-  auto attempt = start_command(command_line);
+std::unique_ptr<Attempt> run_command(const zonequake::ExecProbe& probe) {
+  auto attempt = start_command(probe);
   return attempt ? std::move(*attempt) : start_known(failed_result(attempt.error().message));
 }
 
-std::unique_ptr<Attempt> run_command_at(const zonequake::ExecProbe& probe, const IpAddress& address) {
-  std::vector<std::string> command_line{probe.argv().begin(), probe.argv().end()};
+std::unique_ptr<Attempt> run_command_at(zonequake::ExecProbe probe, const IpAddress& address) {
   const PlaceholderValues values{{"address", address.to_string()}};
-  for (std::string& word : command_line) word = expand_template(word, values, TemplatePass::kPartial);
-  return run_command(command_line);
+  for (std::string& word : *probe.mutable_argv()) word = expand_template(word, values, TemplatePass::kPartial);
+  return run_command(probe);
 }
 
 // Runs the command with the first of the host's addresses that accepts a connection. If none does, it uses the first
@@ -119,7 +127,7 @@ class ExecAtHost : public Attempt {
 }  // namespace
 
 std::unique_ptr<Attempt> start_exec(const zonequake::ExecProbe& probe, const PinnedNames& names) {
-  if (probe.host().empty()) return run_command({probe.argv().begin(), probe.argv().end()});
+  if (probe.host().empty()) return run_command(probe);
   const std::vector<IpAddress> addresses = names.addresses_of(probe.host());
   if (addresses.size() == 1) return run_command_at(probe, addresses.front());
   if (addresses.size() > 1) return std::make_unique<ExecAtHost>(probe, addresses.front(), names);

@@ -29,6 +29,8 @@ NodeLimits read_limits(TomlTable& table) {
                        "allow killing, stopping and pausing all units");
   }
   limits.commands = texts(table.strings("commands"));
+  limits.root_commands = texts(table.strings("root_commands"));
+  limits.secret_files = texts(table.strings("secret_files"));
   for (const TomlString& text : table.strings("spare")) {
     if (const auto prefix = IpPrefix::parse(text.value)) {
       limits.spared.push_back(*prefix);

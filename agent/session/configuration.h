@@ -22,9 +22,11 @@ struct NodeLimits {
   std::optional<Nanos> longest_fault = {};
   // Patterns like "mesos-*" for the units and cgroups that may be killed, stopped or paused. If empty, all may.
   std::vector<std::string> units = {};
-  // Allowlist for the probes of remote controllers. For the operator role: programs, writable Unix sockets and secret
-  // files. For the observer role: readable Unix sockets, and URLs for methods other than GET.
+  // Allowlists for the probes of remote controllers. For the operator role, `commands` has unprivileged programs and
+  // writable Unix sockets. For the observer role, it has readable Unix sockets, and URLs for methods other than GET.
   std::vector<std::string> commands = {};
+  std::vector<std::string> root_commands = {};  // programs that operators may run as root
+  std::vector<std::string> secret_files = {};   // files of which operators' workloads may get a copy
   // Protected addresses. The agent refuses a run whose faults could affect them, unless the cluster file exempts them.
   std::vector<IpPrefix> spared = {};
 };

@@ -63,10 +63,27 @@ std::string command_of(const zonequake::HttpProbe& request, Role role) {
   return is_observer && !is_reading(request) ? request.url() : "";
 }
 
-std::string not_let(const std::string& command) {
-  return fmt::format("this node does not let controllers use {}: add it to 'commands' under [limits] in its {}",
-                     command, kConfigurationPath);
-}
+// One of the node's allowlists, with its key under [limits].
+struct Allowlist {
+  const char* key;
+  std::vector<std::string> NodeLimits::* entries;
+};
+constexpr Allowlist kCommandList{"commands", &NodeLimits::commands};
+constexpr Allowlist kRootCommandList{"root_commands", &NodeLimits::root_commands};
+constexpr Allowlist kSecretFileList{"secret_files", &NodeLimits::secret_files};
+
+// A program, file, socket, URL or address that an allowlist must contain.
+struct NeededEntry {
+  std::string name;
+  Allowlist list = kCommandList;
+
+  // Returns why the node refuses its use, or an empty string.
+  [[nodiscard]] std::string refusal(const NodeLimits& limits) const {
+    if (contains(limits.*list.entries, name)) return "";
+    return fmt::format("this node does not let controllers use {}: add it to '{}' under [limits] in its {}", name,
+                       list.key, kConfigurationPath);
+  }
+};
 
 // Returns whether a ZooKeeper four-letter command only reads the server's state.
 bool is_harmless(const std::string& word) {
@@ -75,42 +92,39 @@ bool is_harmless(const std::string& word) {
   return contains(kWords, word);
 }
 
-// Returns what the node's `commands` allowlist must contain for the probe: its programs, files, sockets and URLs.
-std::vector<std::string> commands_of(const zonequake::Probe& probe, Role role) {
-  std::vector<std::string> commands;
+std::vector<NeededEntry> entries_needed_by(const zonequake::Probe& probe, Role role) {
+  std::vector<NeededEntry> needed;
   switch (probe.what_case()) {
     case zonequake::Probe::kExec:
-      commands.push_back(probe.exec().argv_size() > 0 ? probe.exec().argv(0) : "");
+      if (probe.exec().argv().empty()) break;
+      needed.push_back({probe.exec().argv(0), probe.exec().unprivileged() ? kCommandList : kRootCommandList});
       break;
     case zonequake::Probe::kHttp:
-      commands.push_back(command_of(probe.http(), role));
+      needed.push_back({command_of(probe.http(), role)});
       break;
     case zonequake::Probe::kStream:
-      commands.push_back(command_of(probe.stream().request(), role));
+      needed.push_back({command_of(probe.stream().request(), role)});
       break;
     case zonequake::Probe::kWorkload:
-      for (const auto& request : probe.workload().requests()) {
-        commands.push_back(command_of(request, role));
-      }
-      for (const auto& [variable, path] : probe.workload().secret_files()) commands.push_back(path);
-      if (const auto& program = probe.workload().client().command(); !program.empty()) commands.push_back(program[0]);
+      for (const auto& request : probe.workload().requests()) needed.push_back({command_of(request, role)});
+      for (const auto& [variable, path] : probe.workload().secret_files()) needed.push_back({path, kSecretFileList});
+      if (const auto& program = probe.workload().client().command(); !program.empty()) needed.push_back({program[0]});
       break;
     case zonequake::Probe::kFourLetter:
-      if (!is_harmless(probe.four_letter().word())) commands.push_back(probe.four_letter().word());
+      if (!is_harmless(probe.four_letter().word())) needed.push_back({probe.four_letter().word()});
       break;
     default:
       break;
   }
-  std::erase(commands, "");
-  return commands;
+  std::erase_if(needed, [](const NeededEntry& entry) { return entry.name.empty(); });
+  return needed;
 }
 
 const zonequake::HttpProbe& request_of(const zonequake::Probe& probe) {
   return probe.has_stream() ? probe.stream().request() : probe.http();
 }
 
-// Returns what the probe does that only operators may do, or an empty string. Programs run as root with the caller's
-// arguments.
+// Returns what the probe does that only operators may do, or an empty string. Programs get the caller's arguments.
 std::string_view operator_only_action(const zonequake::Probe& probe) {
   if (probe.has_workload()) return "run a workload";
   if (probe.has_exec()) return "run a program";
@@ -178,7 +192,7 @@ std::vector<std::string> audit_entries_of(const zonequake::ProbeSet& probes) {
     const zonequake::HttpProbe& request = request_of(probe);
     if (!is_reading(request)) add_once(deeds, describe_request(request, probe.as_client() ? PinnedNames() : names));
     if (!request.unix_socket().empty()) add_once(deeds, request.unix_socket());
-    for (const std::string& command : commands_of(probe, Role::kOperator)) add_once(deeds, command);
+    for (const NeededEntry& entry : entries_needed_by(probe, Role::kOperator)) add_once(deeds, entry.name);
   }
   return deeds;
 }
@@ -248,9 +262,8 @@ Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probe
                   "permission denied: {} has the read-only role 'observer', and the agent requires an operator to {}",
                   caller.identity.name, deed);
     }
-    for (const std::string& command : commands_of(probe, caller.identity.role)) {
-      if (contains(limits->commands, command)) continue;
-      return fail(ErrorCode::kRefused, "{}", not_let(command));
+    for (const NeededEntry& entry : entries_needed_by(probe, caller.identity.role)) {
+      if (const std::string why = entry.refusal(*limits); !why.empty()) return fail(ErrorCode::kRefused, "{}", why);
     }
   }
   return {};
@@ -261,8 +274,7 @@ ConnectRule Permissions::connect_rule(const Caller& caller) const {
   const bool is_observer = !caller.is_operator();
   return [this, is_observer](const IpAddress& address) -> std::string {
     if (!is_cloud_metadata_address(address) && !(is_observer && address.means_this_machine())) return {};
-    if (contains(limits()->commands, address.to_string())) return {};
-    return not_let(address.to_string());
+    return NeededEntry{address.to_string()}.refusal(*limits());
   };
 }
 

@@ -16,7 +16,7 @@ agent:
   port: 7667
   # Allows killing, stopping and pausing pods. This makes the agents privileged, with the host's PIDs and cgroups.
   processFaults: false
-  # Allows [[workload]] tables. This adds the capabilities to start zonequake-load as an unprivileged user.
+  # Allows [[workload]] tables and the `commands` of probes. This adds the capabilities to run them as another user.
   workloads: false
   # The agents' configuration file; see `zonequake help agent`.
   config: |

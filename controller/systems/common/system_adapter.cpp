@@ -66,8 +66,10 @@ void SystemAdapter::leave_out(std::string_view name) {
 
 void SystemAdapter::add_tcp_rto_probes(const std::vector<SystemNode>& nodes) {
   for (const SystemNode& node : nodes) {
-    set_command(add_probe(node, "tcp", std::chrono::seconds(30), std::chrono::seconds(3), &SystemAdapter::tcp),
-                {"/bin/cat", "/proc/sys/net/ipv4/tcp_rto_max_ms"});
+    zonequake::Probe& probe =
+        add_probe(node, "tcp", std::chrono::seconds(30), std::chrono::seconds(3), &SystemAdapter::tcp);
+    set_command(probe, {"/bin/cat", "/proc/sys/net/ipv4/tcp_rto_max_ms"});
+    probe.mutable_exec()->set_unprivileged(true);
   }
 }
 

@@ -116,6 +116,7 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
       ZQ_TRY(*probe.mutable_http(), evaluator_.request(spec.http, node, evaluator_.context(node)));
     } else {
       for (const std::string& word : spec.command) probe.mutable_exec()->add_argv(evaluator_.expand(word, node));
+      probe.mutable_exec()->set_unprivileged(!spec.as_root);
       if (!spec.http.endpoint.empty()) ZQ_RETURN_IF_ERROR(connect(*probe.mutable_exec(), spec.http.endpoint));
     }
   }

@@ -217,6 +217,7 @@ class SystemFileReader {
     probe.command = read_command(table, table.has("endpoint") ? Names{"address"} : Names{});
     if (table.has("http")) probe.http = read_http(table, {});
     if (table.has("command")) probe.http.endpoint = with_placeholders(table.string("endpoint"), {});
+    if (table.has("command")) probe.as_root = table.boolean("root").value_or(false);
     if (int{table.has("http")} + int{!probe.tcp.empty()} + int{!probe.command.empty()} != 1)
       report_.add(table.position(), "a probe needs exactly one of 'http', 'tcp' and 'command'");
     probe.when = expression(table, "when");

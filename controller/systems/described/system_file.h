@@ -41,6 +41,7 @@ struct ProbeSpec {
   HttpTemplate http;
   std::string tcp;
   std::vector<std::string> command;
+  bool as_root = false;  // for `command`
   JqText when;
   std::vector<Reading> readings;
   bool uses_kept = false;  // its results depend on other answers

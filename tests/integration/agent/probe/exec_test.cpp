@@ -64,6 +64,20 @@ TEST(ExecProbe, MissingCommandIsFailed) {
   EXPECT_EQ(first_result(exec_probe({})).outcome(), Observation::FAILED);
 }
 
+TEST(ExecProbe, RunsAScriptInAPrivateFolderWithoutPrivileges) {
+  const TempDir dir;
+  std::filesystem::permissions(dir.path(), std::filesystem::perms::owner_all);
+  const std::string script = dir.path() / "script";
+  zonequake::Probe probe = exec_probe({script});
+  probe.mutable_exec()->set_unprivileged(true);
+  EXPECT_EQ(first_result(probe).outcome(), Observation::FAILED) << "a missing program says nothing about the system";
+  std::ofstream(script) << "#!/bin/sh\necho $(id -u) $(id -G) ${HOME-none}\n";
+  std::filesystem::permissions(script, std::filesystem::perms::owner_all);
+  EXPECT_EQ(first_result(probe).outcome(), Observation::FAILED);
+  std::filesystem::permissions(script, std::filesystem::perms{0755});
+  EXPECT_EQ(first_result(probe).body(), "65523 65523 none\n");
+}
+
 TEST(ExecProbe, OutputOfAMebibytePassesMoreFails) {
   const Observation fits = first_result(exec_probe({"head", "-c", "1048576", "/dev/zero"}));
   EXPECT_EQ(fits.outcome(), Observation::ANSWER) << fits.error();

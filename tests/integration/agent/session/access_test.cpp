@@ -56,7 +56,7 @@ TEST_F(Access, ObeysTheControllersThatItNames) {
 TEST_F(Access, RunsOnlyProgramsThatTheNodeNames) {
   EXPECT_THAT(observe(connect(Role::kOperator, "alice"), "/bin/true").error_message(),
               HasSubstr("does not let controllers use /bin/true"));
-  start("[limits]\ncommands = [\"/bin/true\"]\n");
+  start("[limits]\nroot_commands = [\"/bin/true\"]\n");
   EXPECT_TRUE(observe(connect(Role::kOperator, "alice"), "/bin/true").ok());
   EXPECT_FALSE(observe(connect(Role::kOperator, "alice"), "/bin/false").ok());
   EXPECT_TRUE(audited(R"(probe: /bin/true","run":")" + fleet_.run().run() + R"(","came_of_it":"done")"));
@@ -223,7 +223,7 @@ TEST_F(Access, ReleasesTheRunOfAnOperatorWhoIsNoLongerAuthorised) {
 
 // Its caller reads nothing, and sends nothing more.
 TEST_F(Access, EndsProbesThatTheNodeAllowsNoLonger) {
-  const std::string shell = "[limits]\ncommands = [\"/bin/sh\"]\n";
+  const std::string shell = "[limits]\nroot_commands = [\"/bin/sh\"]\n";
   const std::string path = dir_.path() + "/pid";
   zonequake::ProbeSet set;
   *set.mutable_run() = fleet_.run();

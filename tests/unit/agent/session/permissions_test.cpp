@@ -102,7 +102,10 @@ TEST(Permissions, LetObserversOnlyRead) {
 // With arguments of its own choice nearly any program reads and writes all files, and so does Docker's socket.
 TEST(Permissions, MakeNoObserverRootByWhatTheNodeNames) {
   const std::vector<std::string> named{"/usr/bin/redis-cli", "/run/docker.sock"};
-  const auto program = [&](zonequake::Probe& probe) { probe.mutable_exec()->add_argv(named[0]); };
+  const auto program = [&](zonequake::Probe& probe) {
+    probe.mutable_exec()->add_argv(named[0]);
+    probe.mutable_exec()->set_unprivileged(true);
+  };
   const auto request = [&](const std::string& method, bool streams) {
     return [=](zonequake::Probe& probe) {
       auto& http = streams ? *probe.mutable_stream()->mutable_request() : *probe.mutable_http();
@@ -120,12 +123,25 @@ TEST(Permissions, MakeNoObserverRootByWhatTheNodeNames) {
   }
 }
 
-TEST(Permissions, AClientProgramMustBeListed) {
-  const auto client = [](zonequake::Probe& probe) {
-    probe.mutable_workload()->mutable_client()->add_command("/bin/client");
+TEST(Permissions, EachListAllowsOnlyItsOwnUseOfAPath) {
+  const std::string path = "/bin/client";
+  zonequake::ProbeSet client, query, as_root, secret;
+  client.add_probes()->mutable_workload()->mutable_client()->add_command(path);
+  as_root.add_probes()->mutable_exec()->add_argv(path);
+  query = as_root;
+  query.mutable_probes(0)->mutable_exec()->set_unprivileged(true);
+  (*secret.add_probes()->mutable_workload()->mutable_secret_files())["LOGIN"] = path;
+  const auto allowed = [&](const NodeLimits& limits) {
+    const Caller alice{.identity = {Role::kOperator, "alice"}, .address = "ipv4:10.0.0.9:1"};
+    std::vector<bool> all;
+    for (const auto* set : {&client, &query, &as_root, &secret})
+      all.push_back(Permissions(limits).check(alice, *set).has_value());
+    return all;
   };
-  EXPECT_THAT(used(Role::kOperator, client), HasSubstr("/bin/client"));
-  EXPECT_EQ(used(Role::kOperator, client, {"/bin/client"}), "");
+  EXPECT_EQ(allowed({}), (std::vector{false, false, false, false}));
+  EXPECT_EQ(allowed({.commands = {path}}), (std::vector{true, true, false, false}));
+  EXPECT_EQ(allowed({.root_commands = {path}}), (std::vector{false, false, true, false}));
+  EXPECT_EQ(allowed({.secret_files = {path}}), (std::vector{false, false, false, true}));
 }
 
 TEST(Permissions, LetNoCallerReadFilesThroughASocketThatIsNotForThat) {
@@ -230,6 +246,8 @@ listen = ["unix:/run/a.sock", "[::]:7667"]
 longest_fault = "15m"
 units = ["mesos-*"]
 commands = ["/usr/bin/redis-cli"]
+root_commands = ["/usr/bin/docker"]
+secret_files = ["~/.pgpass"]
 spare = ["10.0.0.5", "fd00::/64"]
 [[controller]]
 name = "alice"
@@ -239,6 +257,8 @@ role = "operator"
   EXPECT_EQ(whole->node, "m1");
   EXPECT_EQ(whole->listen.size(), 2U);
   EXPECT_EQ(whole->limits.longest_fault, std::chrono::minutes(15));
+  EXPECT_EQ(whole->limits.root_commands, std::vector<std::string>{"/usr/bin/docker"});
+  EXPECT_EQ(whole->limits.secret_files, std::vector<std::string>{"~/.pgpass"});
   EXPECT_EQ(whole->limits.spared.size(), 2U);
   EXPECT_EQ(whole->limits.controllers, (std::vector<Identity>{{Role::kOperator, "alice"}}));
 
