@@ -171,6 +171,8 @@ std::string describe_blast(const CatalogueEntry& entry) {
   if (cuts) text += ", partitions " + where;
   if (!others.empty()) text += fmt::format(", {}", fmt::join(others, ", "));
   if (!cuts && !blast.zones_cut.empty()) text += " in " + where;
+  if (!blast.nodes_killed.empty()) text += fmt::format(", {} down", plural(blast.nodes_killed.size(), "whole node"));
+  if (!blast.evicting.empty()) text += ", evicts pods";
   if (!blast.quorum_at_risk.empty()) {
     text += fmt::format(", quorum of {} lost", fmt::join(blast.quorum_at_risk, " "));
   }
@@ -201,6 +203,8 @@ nlohmann::json as_json(const CatalogueEntry& entry, bool with_cluster) {
   if (entry.blast) {
     document["zones_cut"] = entry.blast->zones_cut;
     document["nodes_impaired"] = entry.blast->nodes_impaired.size();
+    document["nodes_killed"] = entry.blast->nodes_killed.size();
+    document["evicting"] = entry.blast->evicting;
     document["quorum_at_risk"] = entry.blast->quorum_at_risk;
   }
   return document;

@@ -108,7 +108,9 @@ Result<Cluster> with_last_nodes(const std::string& text, const std::string& path
 
 Result<Cluster> refresh_nodes(const Cluster& cluster) {
   if (!has_nodes_from(cluster.text)) return cluster;
-  return with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path);
+  ZQ_TRY(Cluster current, with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path));
+  current.limits = cluster.limits;  // with the command's flags
+  return current;
 }
 
 }  // namespace zq

@@ -10,7 +10,6 @@
 
 #include "agent/base/text.h"
 #include "controller/plan/processes.h"
-#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -22,15 +21,73 @@ std::set<std::string> zones_of(const Cluster& cluster, const NodeSet& nodes) {
   return zones;
 }
 
-std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<ResolvedFault>& faults) {
+// Returns the network faults that count as a partition at some time.
+std::set<const Fault*> partitioning_faults(const FaultDemands& demands) {
+  std::set<const Fault*> faults;
+  for (const auto& [pair, list] : demands) {
+    for (const FaultDemand& demand : list) {
+      if (demand.partitions) faults.insert(demand.fault);
+    }
+  }
+  return faults;
+}
+
+// Returns for how long in total some node may be unable to report to the system's control plane. The faults add up,
+// because a node need not recover in a pause between them.
+Nanos time_with_lost_nodes(const SystemSpec& system, const Plan& plan, const FaultDemands& demands) {
+  std::set<Window> windows;
+  for (const auto& [pair, list] : demands) {
+    for (const FaultDemand& demand : list) {
+      if (demand.cuts_connections()) windows.insert(demand.window);
+    }
+  }
+  for (const ProcessStep& step : plan.processes) {
+    if (!step.system.empty() && step.system != system.name) continue;
+    const bool hits_node_daemon = step.component != nullptr && !step.component->votes;
+    if (step.part.empty() || hits_node_daemon) windows.insert(Window{step.at, step.undo_at});
+  }
+  Nanos total{}, counted_until{};
+  for (const Window& window : windows) {
+    if (window.until <= counted_until) continue;
+    total += window.until - std::max(window.from, counted_until);
+    counted_until = window.until;
+  }
+  return total;
+}
+
+// Returns how soon after the loss of a node its pods can be evicted.
+Nanos time_to_eviction(const std::map<std::string, double>& bounds) {
+  // The defaults of Kubernetes, in seconds: a grace period of 40 less a renewal interval, and tolerationSeconds.
+  constexpr double kUsualDetection = 30, kUsualToleration = 300;
+  const auto bound = [&](const char* name, double usual) { return bounds.contains(name) ? bounds.at(name) : usual; };
+  // reschedule_max includes the toleration, and stands in for it in a plan whose bounds are only assumed.
+  const double toleration = bound("toleration", bound("reschedule_max", kUsualToleration));
+  return from_seconds(bound("unreachable_min", kUsualDetection) + std::min(toleration, kUsualToleration));
+}
+
+std::vector<std::string> evicting_systems(const PlanInput& input, const Plan& plan, const FaultDemands& demands) {
+  std::vector<std::string> names;
+  for (const SystemSpec& system : input.cluster.systems) {
+    if (system.traits.pods && time_with_lost_nodes(system, plan, demands) > time_to_eviction(input.variables))
+      names.push_back(system.name);
+  }
+  return names;
+}
+
+std::vector<NodeId> killed_nodes(const Plan& plan) {
+  NodeSet killed;
+  for (const PlannedPhase& phase : plan.phases) killed.insert(phase.down.begin(), phase.down.end());
+  return {killed.begin(), killed.end()};
+}
+
+std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
+                                   const FaultDemands& demands) {
+  const std::set<const Fault*> partitioning = partitioning_faults(demands);
   std::set<std::string> cut;
   for (const ResolvedFault& fault : faults) {
-    const bool cuts = fault.fault->kind != FaultKind::kImpair ||
-                      std::ranges::any_of(fault.fault->impairments,
-                                          [](const Impairment& impairment) { return impairment.missing_share() >= 1; });
-    if (!cuts) continue;
+    if (!fault.fault->of_processes() && !partitioning.contains(fault.fault)) continue;
     // All sides of the fault but the largest count as cut off. On a tie, the last one is the largest.
-    std::size_t largest = fault.fault->of_processes() ? fault.sides.size() : 0;
+    std::size_t largest = fault.fault->of_processes() || fault.fault->inside ? fault.sides.size() : 0;
     std::vector<std::pair<std::size_t, std::size_t>> sizes;
     for (std::size_t i = 0; i < fault.sides.size(); ++i) {
       // The fault's side `outside` (addresses outside the cluster) counts as larger than any set of nodes.
@@ -127,7 +184,9 @@ bool loses_quorum(const SystemSpec& system, const std::vector<NodeId>& voters, c
 Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
                                   const FaultDemands& demands) {
   BlastRadius blast;
-  blast.zones_cut = zones_cut(input.cluster, faults);
+  blast.zones_cut = zones_cut(input.cluster, faults, demands);
+  blast.nodes_killed = killed_nodes(plan);
+  blast.evicting = evicting_systems(input, plan, demands);
 
   std::vector<bool> impaired(plan.group_count(), false);
   for (const auto& [pair, list] : demands) {
@@ -161,25 +220,6 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, cons
     blast.quorum_at_risk.emplace_back("role:master");
   }
   return blast;
-}
-
-Status check_limits(const PlanInput& input, const BlastRadius& blast) {
-  const Experiment& experiment = input.experiment;
-  const Limits& limits = experiment.limits;
-  if (limits.max_zones_cut && blast.zones_cut.size() > *limits.max_zones_cut) {
-    return fail(RefusalCode::kTooManyZones,
-                "{}: the faults cut off {} ({}), but [limits] max_zones_cut allows {}; affect "
-                "fewer zones, or set max_zones_cut = {} if that is intended",
-                experiment.path, plural(blast.zones_cut.size(), "zone"), fmt::join(blast.zones_cut, ", "),
-                *limits.max_zones_cut, blast.zones_cut.size());
-  }
-  if (!limits.quorum_loss && !blast.quorum_at_risk.empty()) {
-    return fail(RefusalCode::kQuorumAtRisk,
-                "{}: the faults leave no majority of {} alive and connected; isolate, stop or kill fewer "
-                "voters, or set quorum_loss = true in [limits] if that is intended",
-                experiment.path, fmt::join(blast.quorum_at_risk, ", "));
-  }
-  return {};
 }
 
 }  // namespace zq

@@ -1,4 +1,4 @@
-// Computes an experiment's blast radius, including lost quorums, and checks it against [limits].
+// Computes an experiment's blast radius, including lost quorums.
 #pragma once
 
 #include <vector>
@@ -12,8 +12,5 @@ namespace zq {
 // Computes the blast radius. The plan's groups, its nodes' schedules, its phases and processes must exist.
 Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
                                   const FaultDemands& demands);
-
-// Fails with kRefused if the blast radius exceeds [limits]. The message names the limit and how to raise it.
-Status check_limits(const PlanInput& input, const BlastRadius& blast);
 
 }  // namespace zq

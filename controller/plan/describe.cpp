@@ -13,6 +13,7 @@
 #include "agent/base/wan_links.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/faults.h"
+#include "controller/plan/limits.h"
 #include "controller/plan/scopes.h"
 #include "experiments/format/experiment/workload_nodes.h"
 
@@ -241,6 +242,10 @@ std::string describe_radius(const BlastRadius& blast, const Cluster& cluster) {
   if (blast.pairs_total > 0) {
     text += fmt::format("  ordered pairs of nodes impaired: {} of {}\n", blast.pairs_impaired, blast.pairs_total);
   }
+  if (!blast.nodes_killed.empty())
+    text += fmt::format("  whole nodes killed: {}\n", list_nodes(cluster, blast.nodes_killed, kNodesShown));
+  if (!blast.evicting.empty())
+    text += fmt::format("  evictions: {} can evict all pods of the lost nodes\n", join_or_none(blast.evicting));
   return text + fmt::format("  systems that lose their quorum: {}\n", join_or_none(blast.quorum_at_risk));
 }
 
@@ -308,6 +313,15 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
 
   text += "\nBlast radius\n" + describe_radius(plan.blast, cluster);
   text += fmt::format("  every fault ends by {}\n", describe_instant(plan.fault_end()));
+  text += fmt::format("\nLimits of the cluster\n  {}\n", describe_limits(cluster));
+  if (!plan.impairments.empty()) {
+    const PartitionThreshold& threshold = plan.threshold;
+    text += fmt::format(
+        "  an impairment counts as a partition from {} loss, a rate of {}, or a delay of {} (an eighth of the live "
+        "election_max, and at most {})\n",
+        format_share(threshold.loss), format_rate(threshold.rate_bps), format_duration(threshold.delay),
+        format_duration(PartitionThreshold().delay));
+  }
   return text;
 }
 

@@ -165,23 +165,41 @@ class Collector {
   bool is_enforced_ = false;  // some packet filter enforces the fault being added
 };
 
+// Finds the impairments of one pair of groups that count as a partition. Several mild ones can add up to that.
+void mark_severe(std::vector<FaultDemand>& demands, const PartitionThreshold& threshold) {
+  std::vector<FaultDemand*> mild;
+  for (FaultDemand& demand : demands) {
+    if (demand.treatment != Treatment::kImpair) continue;
+    demand.partitions = threshold.is_reached_by({&demand.impairment});
+    if (!demand.partitions) mild.push_back(&demand);
+  }
+  for (FaultDemand* latest : mild) {
+    const Nanos at = latest->window.from;
+    std::vector<const Impairment*> active;
+    for (const FaultDemand* demand : mild) {
+      if (demand->window.from <= at && at < demand->window.until) active.push_back(&demand->impairment);
+    }
+    latest->partitions = threshold.is_reached_by(active);
+  }
+}
+
 }  // namespace
+
+bool FaultDemand::cuts_connections() const { return partitions && scope.pod_set == 0 && carries_connections(scope); }
 
 Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan) {
   Collector collector(cluster, plan);
   for (const ResolvedFault& fault : faults) ZQ_RETURN_IF_ERROR(collector.add(fault));
-  return collector.take();
+  FaultDemands demands = collector.take();
+  for (auto& [pair, list] : demands) mark_severe(list, plan.threshold);
+  return demands;
 }
 
 bool cuts_connections(const FaultDemands& demands, GroupId from, GroupId to, Nanos at) {
   const auto found = demands.find({from, to});
   if (found == demands.end()) return false;
   return std::ranges::any_of(found->second, [&](const FaultDemand& demand) {
-    // A gray failure drops only a share of the connections, but those may be the ones that a quorum needs.
-    const bool all =
-        demand.treatment != Treatment::kImpair || demand.impairment.missing_share() >= 1 || demand.impairment.gray > 0;
-    return all && demand.window.from <= at && at < demand.window.until && demand.scope.pod_set == 0 &&
-           carries_connections(demand.scope);
+    return demand.cuts_connections() && demand.window.from <= at && at < demand.window.until;
   });
 }
 

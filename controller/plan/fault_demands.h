@@ -17,6 +17,11 @@ struct FaultDemand {
   Scope scope = {};  // which packets, from sender group to receiver group
   Treatment treatment = Treatment::kDrop;
   Impairment impairment = {};  // for kImpair; the rate is per node
+  // It drops or rejects, or it reaches Plan::threshold together with the impairments that are active at its start.
+  bool partitions = true;
+
+  // Returns whether it can break the connections between the nodes themselves.
+  [[nodiscard]] bool cuts_connections() const;
 };
 
 // Maps (sender group, receiver group) to what each fault does to those packets. Its size does not depend on the
@@ -27,8 +32,8 @@ using FaultDemands = std::map<std::pair<GroupId, GroupId>, std::vector<FaultDema
 // place_externals(), and with kInput if neither group of a pair has an agent or a node's share of a rate is too low.
 Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan);
 
-// Returns whether connections between the groups can break at that instant, because a fault drops, rejects or loses all
-// packets of some port. A flapping fault counts as always active.
+// Returns whether connections between the groups can break at that instant, because a fault counts as a partition
+// of some port. A flapping fault counts as always active.
 [[nodiscard]] bool cuts_connections(const FaultDemands& demands, GroupId from, GroupId to, Nanos at);
 
 }  // namespace zq

@@ -16,6 +16,7 @@
 #include "controller/plan/faults.h"
 #include "controller/plan/flatten.h"
 #include "controller/plan/groups.h"
+#include "controller/plan/limits.h"
 #include "controller/plan/multicast.h"
 #include "controller/plan/processes.h"
 #include "controller/plan/refutable.h"
@@ -158,6 +159,7 @@ Nanos Plan::fault_end() const {
 
 Result<Plan> make_plan(const PlanInput& input) {
   Plan plan;
+  plan.threshold = partition_threshold(input.variables);
   ZQ_TRY(std::vector<PhaseTargets> targets, resolve_selections(input));
   ZQ_TRY(plan.phases, plan_phases(input));
   ZQ_RETURN_IF_ERROR(check_refutable(input.experiment, plan.phases, input.cluster.signals));

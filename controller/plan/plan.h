@@ -16,6 +16,7 @@
 #include "agent/base/time.h"
 #include "controller/plan/address_map.h"
 #include "controller/plan/pods.h"
+#include "controller/plan/severity.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
 
@@ -77,6 +78,7 @@ struct PlannedFault {
   std::vector<NodeSet> sides = {};
 };
 
+// An impairment that reaches Plan::threshold counts as a partition here.
 struct BlastRadius {
   // The zones that are cut off or have process faults, in the cluster's order. A partition counts the zones of all its
   // sides except the largest (most zones, then most nodes, then named last). With three or more sides it counts all of
@@ -91,6 +93,8 @@ struct BlastRadius {
   // flapping fault. The nodes with the role "master" count as one more system, named "role:master", unless each of
   // them already votes in a system.
   std::vector<std::string> quorum_at_risk;
+  std::vector<NodeId> nodes_killed = {};   // as a whole, and not only one of their systems
+  std::vector<std::string> evicting = {};  // the systems that lose nodes for long enough to evict their pods
 };
 
 // A pair of groups between which a fault cannot be fully enforced for multicast and broadcast packets, because the
@@ -132,6 +136,7 @@ struct Plan {
   // Pairs of node groups, sender first, whose fault does not affect undeclared addresses. A proxy at such an
   // address could therefore carry their traffic past the fault.
   std::set<std::pair<GroupId, GroupId>> bypassable = {};
+  PartitionThreshold threshold = {};
 
   [[nodiscard]] GroupId group_count() const { return static_cast<GroupId>(groups.size() + externals.size()); }
   [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }

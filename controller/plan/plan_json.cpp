@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "controller/plan/flatten.h"
+#include "controller/plan/limits.h"
 
 namespace zq {
 
@@ -170,6 +171,17 @@ json phases_json(const Plan& plan, const Cluster& cluster) {
   return list;
 }
 
+json limits_json(const Plan& plan, const Cluster& cluster) {
+  const EffectiveLimits limits = limits_of(cluster);
+  const PartitionThreshold& threshold = plan.threshold;
+  return {{"max_zones_cut", limits.max_zones_cut},
+          {"quorum_loss", limits.quorum_loss},
+          {"node_kills", limits.node_kills},
+          {"evictions", limits.evictions},
+          {"partition_threshold",
+           {{"loss", threshold.loss}, {"rate_bps", threshold.rate_bps}, {"delay_ns", threshold.delay.count()}}}};
+}
+
 }  // namespace
 
 std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
@@ -231,7 +243,10 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
                      {"nodes_impaired", names(cluster, blast.nodes_impaired)},
                      {"pairs_impaired", blast.pairs_impaired},
                      {"pairs_total", blast.pairs_total},
+                     {"nodes_killed", names(cluster, blast.nodes_killed)},
+                     {"evicting", blast.evicting},
                      {"quorum_at_risk", blast.quorum_at_risk}}}};
+  document["limits"] = limits_json(plan, cluster);
   if (plan.seed) document["seed"] = *plan.seed;
   return document.dump(2, ' ', false, json::error_handler_t::replace);
 }

@@ -7,11 +7,17 @@ ZQ_REFUSAL(kNeedsNotMet, "needs-not-met", kInput,
   "The cluster does not meet the experiment's `needs`, or lacks a node, system, signal or hook that the experiment names.",
   "Correct the name, or list the experiments that fit with `zonequake catalogue --cluster FILE`.")
 ZQ_REFUSAL(kTooManyZones, "too-many-zones", kRefused,
-  "The faults cut off more zones than max_zones_cut in [limits] allows.",
+  "The faults cut off more zones than max_zones_cut of the cluster or of the experiment allows.",
   "Affect fewer zones, or raise the limit if that is intended.")
 ZQ_REFUSAL(kQuorumAtRisk, "quorum-at-risk", kRefused,
   "The faults leave no majority of a system's voters alive and connected.",
-  "Affect fewer voters, or set quorum_loss = true in [limits] if that is intended.")
+  "Affect fewer voters, or set quorum_loss = true in [limits] of both the experiment and the cluster file.")
+ZQ_REFUSAL(kNodeKillsForbidden, "node-kills-forbidden", kRefused,
+  "A fault takes whole nodes down, which the cluster's limits do not allow.",
+  "Limit the fault to one `system`, or set node_kills = true in [limits] of the cluster file.")
+ZQ_REFUSAL(kEvictionsForbidden, "evictions-forbidden", kRefused,
+  "The faults last long enough for pods to be evicted, which the cluster's limits do not allow.",
+  "Shorten the faults, or set evictions = true in [limits] of the cluster file.")
 ZQ_REFUSAL(kControllerAffected, "controller-affected", kRefused,
   "A fault could stop the controller, or cut its path to the agents.",
   "Run the controller on a machine or node that the faults spare.")

@@ -78,6 +78,13 @@ Result<std::vector<Candidates>> group(const Store& store, const std::vector<std:
   return result;
 }
 
+// The limits count a severely impaired zone as cut off, but what its clients see still belongs in a comparison.
+std::set<std::string> zones_left_out_as_isolated(const RecordedPlan& plan) {
+  const auto impairs = [](const RecordedFault& fault) { return !fault.requests.empty(); };
+  if (!plan.faults.empty() && std::ranges::all_of(plan.faults, impairs)) return {};
+  return plan.zones_cut;
+}
+
 Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
   const RunRecord& run = report.run;
   std::vector<std::string> signals = general_signals();
@@ -85,7 +92,8 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
   std::ranges::copy_if(recorded, std::back_inserter(signals),
                        [](const std::string& name) { return own_signal(name).has_value(); });
   ZQ_TRY(const std::vector<Series> series, store.series(run.id, signals));
-  MeasuredRun measured = measure_run(recorded_context(run, report.phases), report.plan.zones_cut, report.nodes, series);
+  MeasuredRun measured =
+      measure_run(recorded_context(run, report.phases), zones_left_out_as_isolated(report.plan), report.nodes, series);
   if (!measured.own.empty()) measured.more_is_worse = own_directions(run.cluster_text);
   measured.id = run.id;
   measured.invariants = check_invariants(report, prove_faults(report));

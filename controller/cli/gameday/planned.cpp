@@ -54,11 +54,13 @@ Status foresee_guards(PlannedGameDay& planned, const CatalogueEntry& entry) {
 
 // Returns the union of all blast radii. It omits the count of impaired node pairs, as experiments run one at a time.
 BlastRadius blast_of_all(const std::vector<CatalogueEntry>& experiments, const Cluster& cluster) {
-  std::set<std::string> zones, systems;
-  std::set<NodeId> nodes;
+  std::set<std::string> zones, systems, evicting;
+  std::set<NodeId> nodes, killed;
   for (const CatalogueEntry& experiment : experiments) {
     zones.insert(experiment.blast->zones_cut.begin(), experiment.blast->zones_cut.end());
     nodes.insert(experiment.blast->nodes_impaired.begin(), experiment.blast->nodes_impaired.end());
+    killed.insert(experiment.blast->nodes_killed.begin(), experiment.blast->nodes_killed.end());
+    evicting.insert(experiment.blast->evicting.begin(), experiment.blast->evicting.end());
     systems.insert(experiment.blast->quorum_at_risk.begin(), experiment.blast->quorum_at_risk.end());
   }
   BlastRadius blast;
@@ -67,6 +69,8 @@ BlastRadius blast_of_all(const std::vector<CatalogueEntry>& experiments, const C
   }
   blast.nodes_impaired.assign(nodes.begin(), nodes.end());
   blast.quorum_at_risk.assign(systems.begin(), systems.end());
+  blast.nodes_killed.assign(killed.begin(), killed.end());
+  blast.evicting.assign(evicting.begin(), evicting.end());
   return blast;
 }
 

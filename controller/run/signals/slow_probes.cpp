@@ -24,7 +24,10 @@ std::set<std::string> spared_nodes(const Cluster& cluster, const Plan& plan) {
   std::set<GroupId> impaired;
   for (const NodeSchedule& schedule : plan.schedules) {
     for (const ScheduleEntry& entry : schedule.entries) {
-      if (is_cut(schedule.node) || (entry.peer < is_all_cut.size() && is_all_cut[entry.peer])) continue;
+      const bool is_of_cut_zone = is_cut(schedule.node) || (entry.peer < is_all_cut.size() && is_all_cut[entry.peer]);
+      // A severe impairment also counts as cutting a zone off, but it slows both of its sides.
+      if (is_of_cut_zone && std::ranges::count(entry.segments, Treatment::kImpair, &FaultSegment::treatment) == 0)
+        continue;
       impaired.insert({schedule.group, entry.peer});
     }
   }

@@ -52,6 +52,11 @@ std::string SystemSpec::unit_on(const Node& node) const {
   return traits.pods && cgroup.empty() ? "kubelet.service" : "";
 }
 
+bool Cluster::is_real() const {
+  return !testbed ||
+         std::ranges::any_of(nodes, [](const Node& node) { return node.has_agent() && !node.agent.empty(); });
+}
+
 const Node* Cluster::find_node(const std::string& node) const {
   const auto found = std::ranges::find(nodes, node, &Node::name);
   return found == nodes.end() ? nullptr : &*found;

@@ -211,6 +211,15 @@ struct TestbedSpec {
   std::map<std::string, std::string> parameters{};  // values for the recipe's parameters
 };
 
+// The table [limits]: what the cluster's owner allows any experiment to do. A limit without a value is strict on a real
+// cluster and absent on a testbed; see controller/plan/limits.h.
+struct ClusterLimits {
+  std::optional<unsigned> max_zones_cut = {};
+  std::optional<bool> quorum_loss = {};
+  std::optional<bool> node_kills = {};  // see BlastRadius::nodes_killed
+  std::optional<bool> evictions = {};   // see BlastRadius::evicting
+};
+
 struct Cluster {
   std::string name;
   std::string path;  // as given, for messages
@@ -227,7 +236,10 @@ struct Cluster {
   std::vector<NoticeSpec> notices = {};
   std::optional<TestbedSpec> testbed;
   std::vector<std::string> warnings = {};  // about the nodes that `nodes_from` found
+  ClusterLimits limits = {};               // the file's, and the command's flags where the file is silent
 
+  // Returns whether faults can reach machines outside of a testbed, as they can with the address of any agent.
+  [[nodiscard]] bool is_real() const;
   [[nodiscard]] const Node* find_node(const std::string& name) const;
   [[nodiscard]] const SystemSpec* find_system(const std::string& name) const;
   [[nodiscard]] std::vector<std::string> roles() const;  // those of all nodes, sorted

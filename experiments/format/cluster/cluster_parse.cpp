@@ -60,6 +60,7 @@ class ClusterReader {
     read_systems(root, nodes_known);
     read_apps(root);
     read_exemptions(root);
+    if (auto limits = root.table("limits")) read_limits(*limits);
     const std::filesystem::path folder = std::filesystem::path(cluster_.path).parent_path();
     cluster_.hooks = read_hooks(root, folder);
     cluster_.signals = read_signals(root, cluster_, folder, nodes_known);
@@ -78,6 +79,15 @@ class ClusterReader {
     const std::filesystem::path whole = std::filesystem::absolute(path, error);
     cluster_.testbed = TestbedSpec{(error ? path : whole).lexically_normal(), {}, recipe->position};
     cluster_.testbed->parameters = std::move(parameters);
+  }
+
+  void read_limits(TomlTable& table) {
+    ClusterLimits& limits = cluster_.limits;
+    limits.max_zones_cut = table.integer("max_zones_cut", {0, 1000});
+    limits.quorum_loss = table.boolean("quorum_loss");
+    limits.node_kills = table.boolean("node_kills");
+    limits.evictions = table.boolean("evictions");
+    table.finish();
   }
 
   void read_regions(TomlTable& root) {

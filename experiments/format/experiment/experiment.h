@@ -136,6 +136,7 @@ struct Expectation {
   [[nodiscard]] const std::string& last_phase() const { return through.empty() ? during : through; }
 };
 
+// What the experiment allows itself. The cluster's limits apply as well.
 struct Limits {
   std::optional<unsigned> max_zones_cut;
   bool quorum_loss = false;  // allows the faults to break a system's quorum

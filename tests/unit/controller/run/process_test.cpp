@@ -191,7 +191,7 @@ TEST(ProcessSchedule, UncontrollableNodesAreRefused) {
   const auto nameless = schedule_processes(unnamed, plan, false, targets_of_systems(unnamed));
   ASSERT_FALSE(nameless) << "a system that went on would not be down";
   EXPECT_THAT(message_with_code(nameless.error()),
-              test::is_refusal(RefusalCode::kFaultNotEnforceable, "unit = ", "'store'", "cluster.toml:8:1"));
+              test::is_refusal(RefusalCode::kFaultNotEnforceable, "unit = ", "'store'", "cluster.toml:9:1"));
   plan.processes = {hook_step({1})};
   EXPECT_TRUE(schedule_processes(cluster, plan, false, targets_of_systems(cluster)));
   plan.processes[0].hook = "nothing";

@@ -130,7 +130,7 @@ TEST_F(GameDayCommand, RefusesWindowsThatAreTooShort) {
 // systemd takes 2 for a success of the service, so no notification would be sent.
 TEST_F(GameDayCommand, ResultsThatAreLockedAreNoVerdict) {
   std::ofstream(folder_.file("production.toml"))
-      << "name = \"production\"\n[[region]]\nname = \"r\"\n"
+      << "name = \"production\"\nlimits.max_zones_cut = 2\n[[region]]\nname = \"r\"\n"
          "[[region.zone]]\nname = \"a\"\n"
          "node = [{ name = \"a1\", addresses = [\"10.66.1.1\"], agent = \"unix:/a1\" }]\n"
          "[[region.zone]]\nname = \"b\"\n"
@@ -164,6 +164,7 @@ TEST_F(GameDayCommand, SaysWhenItStartsByItself) {
 
 TEST_F(GameDayCommand, IsScheduledOnlyIfItsServiceCanReadEverySecret) {
   std::ofstream(folder_.file("production.toml")) << R"(name = "production"
+limits.max_zones_cut = 2
 [[region]]
 name = "r"
 zone = [{ name = "a", node = [{ name = "a1", addresses = ["10.66.1.1"], agent = "unix:/a1" }] },

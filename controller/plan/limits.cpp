@@ -1,0 +1,118 @@
+#include "controller/plan/limits.h"
+
+#include <fmt/ranges.h>
+
+#include "agent/base/text.h"
+#include "controller/plan/faults.h"
+#include "experiments/format/refusal.h"
+
+namespace zq {
+namespace {
+
+struct ExceededLimit {
+  RefusalCode code;
+  std::string effect;         // completes "the faults ..."
+  std::string setting, flag;  // either would allow it
+  bool is_set;                // so the flag does not help
+};
+
+std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRadius& blast) {
+  const EffectiveLimits allowed = limits_of(cluster);
+  const ClusterLimits& given = cluster.limits;
+  std::vector<ExceededLimit> exceeded;
+  if (!allowed.quorum_loss && !blast.quorum_at_risk.empty()) {
+    exceeded.push_back({RefusalCode::kQuorumAtRisk,
+                        fmt::format("take the quorum of {}", fmt::join(blast.quorum_at_risk, ", ")),
+                        "quorum_loss = true", "--quorum-loss", given.quorum_loss.has_value()});
+  }
+  if (const std::size_t zones = blast.zones_cut.size(); zones > allowed.max_zones_cut) {
+    exceeded.push_back({RefusalCode::kTooManyZones,
+                        fmt::format("cut off {} ({})", plural(zones, "zone"), fmt::join(blast.zones_cut, ", ")),
+                        fmt::format("max_zones_cut = {}", zones), fmt::format("--max-zones-cut {}", zones),
+                        given.max_zones_cut.has_value()});
+  }
+  if (!allowed.node_kills && !blast.nodes_killed.empty()) {
+    exceeded.push_back({RefusalCode::kNodeKillsForbidden,
+                        fmt::format("kill whole nodes ({})", list_nodes(cluster, blast.nodes_killed, kNodesShown)),
+                        "node_kills = true", "--node-kills", given.node_kills.has_value()});
+  }
+  if (!allowed.evictions && !blast.evicting.empty()) {
+    exceeded.push_back({RefusalCode::kEvictionsForbidden,
+                        fmt::format("last until {} evicts pods", fmt::join(blast.evicting, ", ")), "evictions = true",
+                        "--evictions", given.evictions.has_value()});
+  }
+  return exceeded;
+}
+
+}  // namespace
+
+EffectiveLimits limits_of(const Cluster& cluster) {
+  const ClusterLimits& given = cluster.limits;
+  const bool is_testbed = !cluster.is_real();
+  return {.max_zones_cut = given.max_zones_cut.value_or(is_testbed ? static_cast<unsigned>(cluster.zones.size()) : 1U),
+          .quorum_loss = given.quorum_loss.value_or(is_testbed),
+          .node_kills = given.node_kills.value_or(is_testbed),
+          .evictions = given.evictions.value_or(is_testbed)};
+}
+
+std::string describe_limits(const Cluster& cluster) {
+  const EffectiveLimits allowed = limits_of(cluster);
+  const auto no_unless = [](bool is_allowed) { return is_allowed ? "" : "no "; };
+  return fmt::format("at most {}, {}quorum loss, {}node kills, {}evictions", plural(allowed.max_zones_cut, "zone"),
+                     no_unless(allowed.quorum_loss), no_unless(allowed.node_kills), no_unless(allowed.evictions));
+}
+
+bool permits_quorum_loss(const Cluster& cluster, const Experiment& experiment) {
+  return experiment.limits.quorum_loss && limits_of(cluster).quorum_loss;
+}
+
+Status add_limit_flags(Cluster& cluster, const ClusterLimits& flags) {
+  const auto add = [&cluster](const char* key, auto& limit, const auto& flag) -> Status {
+    if (flag && limit && *flag > *limit) {
+      return fail(ErrorCode::kRefused,
+                  "cannot raise {0} with a flag: {1} sets {0} = {2}; remove the flag, or have the cluster's owner "
+                  "change the file",
+                  key, cluster.path, *limit);
+    }
+    if (flag) limit = flag;
+    return {};
+  };
+  ZQ_RETURN_IF_ERROR(add("max_zones_cut", cluster.limits.max_zones_cut, flags.max_zones_cut));
+  ZQ_RETURN_IF_ERROR(add("quorum_loss", cluster.limits.quorum_loss, flags.quorum_loss));
+  ZQ_RETURN_IF_ERROR(add("node_kills", cluster.limits.node_kills, flags.node_kills));
+  return add("evictions", cluster.limits.evictions, flags.evictions);
+}
+
+Status check_cluster_limits(const Cluster& cluster, const BlastRadius& blast, const std::string& source) {
+  const std::vector<ExceededLimit> exceeded = exceeded_limits(cluster, blast);
+  if (exceeded.empty()) return {};
+  std::vector<std::string> lines;
+  lines.reserve(exceeded.size());
+  for (const ExceededLimit& limit : exceeded) {
+    lines.push_back(
+        fmt::format("{}: the faults {}, which the limits of {} do not allow; that needs {} in [limits] of {}{}", source,
+                    limit.effect, cluster.name, limit.setting, cluster.path, limit.is_set ? "" : ", or " + limit.flag));
+  }
+  return fail(exceeded.front().code, "{}", fmt::join(lines, "\n"));
+}
+
+Status check_limits(const PlanInput& input, const BlastRadius& blast) {
+  const Experiment& experiment = input.experiment;
+  const Limits& limits = experiment.limits;
+  if (limits.max_zones_cut && blast.zones_cut.size() > *limits.max_zones_cut) {
+    return fail(RefusalCode::kTooManyZones,
+                "{}: the faults cut off {} ({}), but [limits] max_zones_cut allows {}; affect "
+                "fewer zones, or set max_zones_cut = {} if that is intended",
+                experiment.path, plural(blast.zones_cut.size(), "zone"), fmt::join(blast.zones_cut, ", "),
+                *limits.max_zones_cut, blast.zones_cut.size());
+  }
+  if (!limits.quorum_loss && !blast.quorum_at_risk.empty()) {
+    return fail(RefusalCode::kQuorumAtRisk,
+                "{}: the faults leave no majority of {} alive and connected; isolate, stop or kill fewer "
+                "voters, or set quorum_loss = true in [limits] if that is intended",
+                experiment.path, fmt::join(blast.quorum_at_risk, ", "));
+  }
+  return check_cluster_limits(input.cluster, blast, experiment.path);
+}
+
+}  // namespace zq
