@@ -17,9 +17,9 @@ namespace zq {
 
 class Listener {
  public:
-  // Opens the addresses without serving yet: any number of "unix:/PATH" and at most one "HOST:PORT". TCP requires
-  // `identity` (see agent/api/tls.h), even on loopback. Returns kInput for an invalid or unusable address or a missing
-  // identity, and kRefused if another process listens there.
+  // Opens the addresses without serving yet: any number of "unix:/PATH" and at most one "HOST:PORT". The node need not
+  // have that IP address yet. TCP requires `identity` (see agent/api/tls.h), even on loopback. Returns kInput for an
+  // invalid address or a missing identity, kRefused if a Unix socket is in use, and kKernel if the TCP port is.
   static Result<std::unique_ptr<Listener>> open(const std::vector<std::string>& addresses, const std::string& identity);
   // Validates the addresses and the identity like open(), but opens nothing.
   static Status check(const std::vector<std::string>& addresses, const std::string& identity);
@@ -31,18 +31,17 @@ class Listener {
   Status serve(grpc::Service& service, int& port);
 
  private:
-  struct UnixSocket {
-    std::string path;
-    UniqueFd socket;
+  struct Socket {
+    std::string path;  // empty for TCP
+    UniqueFd fd;
+    std::shared_ptr<grpc::ServerCredentials> credentials;
+    std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor = nullptr;
   };
   Listener() = default;
-  // Accepts Unix socket connections from root and from the agent's own user, and passes them to gRPC.
+  // Passes connections to gRPC, which can neither check a Unix socket's peer nor listen on an address that comes later.
   void accept_connections(const std::stop_token& stop);
 
-  std::vector<UnixSocket> unix_sockets_;
-  std::string tcp_;                                                           // empty = none
-  std::shared_ptr<grpc::ServerCredentials> credentials_;                      // of tcp_
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;  // Unix sockets
+  std::vector<Socket> sockets_;
   std::unique_ptr<grpc::Server> server_;
   Thread accept_thread_;
 };

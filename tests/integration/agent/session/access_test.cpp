@@ -371,5 +371,13 @@ TEST_F(Access, OutlivesAThousandConnectionsThatSayNothing) {
   EXPECT_TRUE(describe(connect(Role::kOperator, "alice")).ok());
 }
 
+TEST_F(Access, ServesOnAnAddressThatComesAfterItsStart) {
+  fleet_[0].netns().ip("-4 address flush scope global");
+  start("");
+  EXPECT_TRUE(fleet_[0].describe().status.ok());
+  fleet_[0].netns().ip("address add 10.66.0.1/32 dev lo");
+  EXPECT_TRUE(describe(connect(Role::kOperator, "alice")).ok());
+}
+
 }  // namespace
 }  // namespace zq::test
