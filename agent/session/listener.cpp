@@ -1,5 +1,6 @@
 #include "agent/session/listener.h"
 
+#include <grpc/support/log.h>
 #include <grpcpp/security/tls_credentials_options.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -8,7 +9,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
+#include <cstdlib>
 
 #include "agent/api/identity.h"
 #include "agent/api/tls.h"
@@ -28,6 +31,7 @@ constexpr int kMaxRequestBytes = 64 << 20;  // fits a run with a million IP pref
 constexpr std::int64_t kLastAnswersMs = 500;
 constexpr int kUnacknowledgedMs = 20'000;  // TCP_USER_TIMEOUT, as gRPC sets it on its own sockets
 constexpr Nanos kAcceptAgainAfter = std::chrono::milliseconds(10);
+constexpr Nanos kTlsWarningEach = std::chrono::seconds(10);  // any host can cause one
 
 Status check_tcp(const std::string& address) {
   const std::string_view port = split(address, ':').back();
@@ -67,6 +71,15 @@ std::shared_ptr<grpc::ServerCredentials> credentials_of(const std::string& ident
   options.watch_identity_key_cert_pairs();
   options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
   return grpc::experimental::TlsServerCredentials(options);
+}
+
+// Receives gRPC's log, which is the only place where it reports a failed handshake.
+void log_tls_failure(gpr_log_func_args* entry) {
+  static std::atomic<MonoTime> next;
+  if (!std::string_view(entry->file).ends_with("ssl_transport_security.cc") || mono_now() < next.load()) return;
+  next = mono_now() + kTlsWarningEach;
+  spdlog::warn("cannot accept a TLS connection: {} Check this node's clock, and that one CA issued both certificates",
+               entry->message);
 }
 
 // `address` has passed check_tcp(). Both "[::]" and "0.0.0.0" stand for all addresses of both families.
@@ -136,6 +149,7 @@ Result<std::unique_ptr<Listener>> Listener::open(const std::vector<std::string>&
                                                  const std::string& identity) {
   ZQ_RETURN_IF_ERROR(check(addresses, identity));
   configure_grpc();
+  if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function(log_tls_failure);
   std::unique_ptr<Listener> listener(new Listener);
   for (const std::string& address : addresses) {
     if (const auto path = unix_path(address)) {

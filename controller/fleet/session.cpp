@@ -97,6 +97,18 @@ bool lacks_socket(const std::string& address) {
   return path && std::filesystem::status(*path, error).type() == std::filesystem::file_type::not_found;
 }
 
+// Explains the failure of a first call over TCP, if the agent accepted the connection and then ended it. gRPC has one
+// status code for all connection failures, and drops the TLS alert.
+void explain_rejection(Error& error) {
+  const auto says = [&error](const char* text) { return error.message.find(text) != std::string::npos; };
+  if (error.code != ErrorCode::kUnavailable) return;
+  if (!says("Socket closed") && !says("reset by peer") && !says("Broken pipe") && !says("handshake failed")) return;
+  error.code = ErrorCode::kRefused;
+  error.message +=
+      "; the TLS handshake failed: check the clocks of both machines, and that both certificates are valid and from "
+      "one CA";
+}
+
 }  // namespace
 
 class FleetSession::Streams final : public AgentStreams {
@@ -574,6 +586,10 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
   }
   // A call without wait-for-ready reports why the connection fails, such as a rejected certificate.
   Connection::call_some(connections_, timed_out, kDescribe, to_all(request), {kAnswerTime}, replies);
+  for (const std::size_t i : timed_out) {
+    if (!replies[i] && connector_->forwarding_failure(connections_[i].node).empty())
+      explain_rejection(replies[i].error());
+  }
   if (is_large && !pushed_)
     pushed_ = std::make_unique<PushedPaths>(cluster_, mono_now(), beat_interval(connections_.size()));
   auto nodes = diagnose(cluster_, addresses, std::move(replies));

@@ -71,7 +71,7 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
       record.agent_version = kNoAgent;
       continue;
     }
-    if (!run.fleet.has_agent(i))
+    if (described[i].address.empty())
       unfit.push_back({node.name + ": the cluster file has no address for its agent", node.name});
     const zonequake::DescribeReply& reply = described[i].reply;
     if (reply.version().empty()) continue;  // it did not answer

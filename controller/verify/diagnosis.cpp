@@ -161,6 +161,7 @@ std::vector<NodeDiagnosis> diagnose(const Cluster& cluster, const std::vector<st
     if (!replies[i]) {
       node.error = replies[i].error().message;
       node.timed_out = replies[i].error().code == ErrorCode::kTimeout;
+      node.is_silent = node.timed_out || replies[i].error().code == ErrorCode::kUnavailable;
       continue;
     }
     node.reply = std::move(*replies[i]);

@@ -18,6 +18,7 @@ struct NodeDiagnosis {
   zonequake::DescribeReply reply;
   bool timed_out = false;  // no reply in time: the agent may be slow rather than down
   std::string zone = {};
+  bool is_silent = false;  // nothing answered at `address`, not even with a refusal
 
   // Returns one message for each problem that prevents any run.
   [[nodiscard]] std::vector<std::string> obstacles() const;

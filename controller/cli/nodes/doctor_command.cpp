@@ -52,10 +52,8 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
   for (const NodeDiagnosis& node : nodes) {
     complete = complete && node.problems().empty();
     if (node.error.empty()) continue;
-    // Without a client certificate no TCP agent was contacted, and the error already says so.
-    const bool was_queried = fleet.has_agent(static_cast<std::size_t>(&node - nodes.data()));
     const std::string hint = fmt::format("; is its agent running, and is {} its address?", node.address);
-    errors.push_back({node.error + (was_queried ? hint : ""), node.node});
+    errors.push_back({node.error + (node.is_silent ? hint : ""), node.node});
   }
   for (const std::string& error : Digest(cluster.nodes).texts(errors)) fmt::print(stderr, "zonequake: {}\n", error);
   if (own && own->days_left() < kFewDays) {

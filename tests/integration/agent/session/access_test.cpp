@@ -379,5 +379,10 @@ TEST_F(Access, ServesOnAnAddressThatComesAfterItsStart) {
   EXPECT_TRUE(describe(connect(Role::kOperator, "alice")).ok());
 }
 
+TEST_F(Access, LogsAFailedHandshake) {
+  EXPECT_FALSE(describe(connect(identity(Role::kOperator, "alice", days(-1)))).ok());
+  EXPECT_TRUE(wait_until([&] { return fleet_[0].process().output().find("TLS connection") != std::string::npos; }));
+}
+
 }  // namespace
 }  // namespace zq::test
