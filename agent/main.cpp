@@ -169,7 +169,8 @@ void add_serve(CLI::App& app, Arguments& arguments) {
                        .load_program = arguments.load_program,
                        .netns = arguments.netns};
       if (!arguments.configured_by.empty()) {
-        ZQ_TRY(all.configuration, read_configuration(arguments.configured_by));
+        ZQ_TRY(all.from_file, read_configuration(arguments.configured_by));
+        all.configuration = all.from_file;
       }
       if (!arguments.node.empty()) all.configuration.node = arguments.node;
       if (!arguments.listen.empty()) all.configuration.listen = arguments.listen;

@@ -31,26 +31,37 @@ std::string host_name() {
   return plain.empty() ? own_host_name() : plain;
 }
 
+void warn_of_restart(const std::string& path, const Configuration& before, const Configuration& now) {
+  std::vector<std::string> keys;
+  if (now.node != before.node) keys.emplace_back("node");
+  if (now.listen != before.listen) keys.emplace_back("listen");
+  if (now.identity != before.identity) keys.emplace_back("identity");
+  if (now.state_dir != before.state_dir) keys.emplace_back("state_dir");
+  if (!keys.empty()) spdlog::warn("{}: cannot reload '{}'; restart the agent", path, fmt::join(keys, "', '"));
+}
+
 // Reloads the safety limits and the authorised controllers. The other settings take effect only when the agent starts.
-void read_limits_again(const std::string& path, Permissions& permissions) {
+void read_limits_again(const ServeOptions& options, Permissions& permissions) {
+  const std::string& path = options.configured_by;
   auto configuration = read_configuration(path);
   if (!configuration) {
     spdlog::error("cannot reload the configuration, keeping the previous one: {}", configuration.error().message);
     return;
   }
+  warn_of_restart(path, options.from_file, *configuration);
   permissions.replace(std::move(configuration->limits));
   spdlog::info("{}: reloaded limits and controllers", path);
 }
 
 // Returns upon SIGTERM or SIGINT.
-void wait_for_end(const UniqueFd& signals, const std::string& configured_by, Permissions& permissions) {
+void wait_for_end(const UniqueFd& signals, const ServeOptions& options, Permissions& permissions) {
   pollfd polled{signals.get(), POLLIN, 0};
   signalfd_siginfo signal{};
   while (true) {
     if (::poll(&polled, 1, -1) < 1) continue;
     if (::read(signals.get(), &signal, sizeof signal) != sizeof signal) continue;
     if (signal.ssi_signo != SIGHUP) return;
-    if (!configured_by.empty()) read_limits_again(configured_by, permissions);
+    if (!options.configured_by.empty()) read_limits_again(options, permissions);
   }
 }
 
@@ -111,7 +122,7 @@ Status serve(const ServeOptions& options) {
   ZQ_RETURN_IF_ERROR(listener->serve(*service, port));
   spdlog::info("node {}: zonequake-agent {} listens on {}", node, ZQ_VERSION, fmt::join(configuration.listen, " and "));
 
-  wait_for_end(signals, options.configured_by, *permissions);
+  wait_for_end(signals, options, *permissions);
   spdlog::info("node {}: shutting down", node);
   session->release("the agent was stopped");
   listener.reset();  // the listener uses the service and the session, so destroy it first

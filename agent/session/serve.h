@@ -12,9 +12,10 @@ namespace zq {
 
 struct ServeOptions {
   Configuration configuration;
-  std::string configured_by;  // configuration file, reloaded on SIGHUP; empty = none
-  std::string load_program;   // path of zonequake-load
-  std::string netns;          // the entered namespace, as for open_netns(); empty = none
+  std::string configured_by;     // configuration file, reloaded on SIGHUP; empty = none
+  std::string load_program;      // path of zonequake-load
+  std::string netns;             // the entered namespace, as for open_netns(); empty = none
+  Configuration from_file = {};  // `configuration` before the command line overrode it
 };
 
 // Serves in the calling thread's network namespace until SIGTERM or SIGINT, then heals the node and detaches the gate.

@@ -384,5 +384,10 @@ TEST_F(Access, LogsAFailedHandshake) {
   EXPECT_TRUE(wait_until([&] { return fleet_[0].process().output().find("TLS connection") != std::string::npos; }));
 }
 
+TEST_F(Access, NamesTheKeysThatAReloadCannotApply) {
+  reload("node = 'other'\nlisten = ['[::]:7000']\n");
+  EXPECT_TRUE(wait_until([&] { return fleet_[0].process().output().find("'node', 'listen';") != std::string::npos; }));
+}
+
 }  // namespace
 }  // namespace zq::test
