@@ -53,7 +53,7 @@ void judge_path(const CheckInput& input, CheckResult& result, const PathFacts& p
     return;
   }
   if (missing > kSlackProbes + kLoss * static_cast<double>(path.sent)) {
-    blame(result, fmt::format("{}: {} of {} probes were not answered, {:.2g}% (at most 0.1% may be lost)", name,
+    blame(result, fmt::format("{}: {} of {} probes were not answered, {:.3g}% (at most 0.1% may be lost)", name,
                               path.sent - path.received, path.sent, 100 * missing / static_cast<double>(path.sent)));
   }
   if (!path.rtt_p99_ms) {
