@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <functional>
@@ -16,6 +18,8 @@ namespace {
 constexpr std::string_view kUnix = "unix:";
 constexpr const char* kAgentSocket = "/run/zonequake/agent.sock";  // on every node
 constexpr const char* kArchive = "zonequake-agent.tar.gz";
+// On a node, the identity waits here until `setup` has accepted the installation.
+constexpr const char* kStagedIdentity = "/run/zonequake-identity.pem";
 // Prefix of every remote command: sets $as_root to sudo unless the user is root. Works in any POSIX login shell.
 constexpr const char* kAsRoot = "as_root=; [ $(id -u) = 0 ] || as_root='sudo -n'; ";
 
@@ -29,20 +33,20 @@ bool has_tcp(const Node& node) { return !node.agent.starts_with(kUnix); }
 std::string identity_in(const std::string& folder, const Node& node) { return folder + "/" + node.name + ".pem"; }
 std::string take_identity(const Node& node) {
   if (!has_tcp(node)) return "true";
-  return "$as_root sh -c 'mkdir -p /etc/zonequake && umask 077 && cat >/etc/zonequake/identity.pem'";
+  return fmt::format("$as_root sh -c 'umask 077 && cat >{}'", kStagedIdentity);
 }
 
 // Returns the install command. The agent listens on its IP address, or on all addresses if the file has a host name.
 std::string install_on(const Node& node) {
   std::string listen;
   if (const auto agent = split_host_port(node.agent); agent && has_tcp(node)) {
-    listen =
-        fmt::format(" --listen '{}'", IpAddress::parse(agent->host) ? node.agent : fmt::format("[::]:{}", agent->port));
+    listen = fmt::format(" --identity {} --listen '{}'", kStagedIdentity,
+                         IpAddress::parse(agent->host) ? node.agent : fmt::format("[::]:{}", agent->port));
   }
   return fmt::format(
       "dir=$(mktemp -d) && tar -xzf - -C $dir && $as_root sh $dir/zonequake-agent/setup install --node {}{}; "
-      "code=$?; rm -rf $dir; exit $code",
-      node.name, listen);
+      "code=$?; rm -rf $dir; $as_root rm -f {}; exit $code",
+      node.name, listen, kStagedIdentity);
 }
 // Returns the command of --dry-run, which prints the node's kernel and the version of the installed agent.
 std::string inspect_node(const Node& /*node*/) {
@@ -53,6 +57,8 @@ std::string inspect_node(const Node& /*node*/) {
 std::string no_input(const Node& /*node*/) { return {}; }
 std::string remove_from(const Node& /*node*/) {
   return "if [ -e /opt/zonequake-agent ]; then $as_root sh /opt/zonequake-agent/setup remove && echo removed; "
+         "elif [ -e /usr/bin/zonequake-agent ]; then "
+         "echo 'cannot remove the agent: a package installed it; run apt purge zonequake-agent there'; exit 1; "
          "else echo no agent was installed; fi";
 }
 
