@@ -158,6 +158,35 @@ Result<int> remove_agents(const SshArguments& arguments) {
   return run_on_all(arguments, arguments.dry_run ? inspect_node : remove_from);
 }
 
+Status make_socket_folder(const std::string& socket) {
+  const std::string folder = std::filesystem::path(socket).parent_path();
+  std::error_code ignored;  // access() decides
+  std::filesystem::create_directories(folder, ignored);
+  if (::access(folder.c_str(), W_OK) == 0) return {};
+  return fail(ErrorCode::kInput,
+              "cannot create the socket {}: you may not write to {}; run this as root, or name sockets in a directory "
+              "of your own in the cluster file",
+              socket, folder);
+}
+
+// sshd opens the agent's socket as the user who logged in, so sudo does not help. A failed login is no error here,
+// because the forwarding reports it and tries again.
+Status check_root_logins(const std::vector<Forward>& forwards, const std::string& config) {
+  std::vector<SshCommand> commands;
+  for (const Forward& forward : forwards) commands.push_back({forward.target, "id -u"});
+  const auto outputs = run_by_ssh(commands, config, interrupt_token());
+  for (std::size_t i = 0; i < outputs.size(); ++i) {
+    const std::string output = outputs[i].value_or("");
+    const std::vector<std::string_view> lines = lines_of(output);
+    if (lines.empty() || parse_integer<unsigned>(lines.back()).value_or(0U) == 0U) continue;
+    return fail(ErrorCode::kInput,
+                "cannot forward the agent's socket of {}: only root may open it, and SSH logs in as another user; pass "
+                "--user root, or let the agents listen on TCP (see 'zonequake help agent')",
+                forwards[i].target.host);
+  }
+  return {};
+}
+
 Result<int> connect_agents(const SshArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const auto nodes, wanted_nodes(cluster, arguments.nodes));
@@ -169,14 +198,14 @@ Result<int> connect_agents(const SshArguments& arguments) {
       fmt::print("{} is this machine, whose own agent listens on {}; no SSH tunnel needed\n", node->name, here);
       continue;
     }
-    std::error_code error;
-    std::filesystem::create_directories(std::filesystem::path(here).parent_path(), error);
+    ZQ_RETURN_IF_ERROR(make_socket_folder(here));
     forwards.push_back({target_of(*node, arguments), here, kAgentSocket});
   }
   if (forwards.empty()) {
     return fail(ErrorCode::kInput,
                 "{}: no other node has agent = \"unix:/PATH\", so there is no Unix socket to forward", cluster.path);
   }
+  ZQ_RETURN_IF_ERROR(check_root_logins(forwards, arguments.config));
   fmt::print("forwarding {} sockets to agents; press Ctrl-C to stop\n", forwards.size());
   std::fflush(stdout);
   forward_by_ssh(forwards, arguments.config, interrupt_token(), [&](std::size_t place, const std::string& why) {
@@ -189,7 +218,8 @@ void add_ssh_options(CLI::App* verb, SshArguments& arguments) {
   verb->add_option("--cluster,-c", arguments.cluster, "Cluster file")->required();
   verb->add_option("--node", arguments.nodes, "Only this node; may be repeated");
   verb->add_option("--user", arguments.user,
-                   "SSH user, who must be root or have passwordless sudo; default: from the SSH configuration");
+                   "SSH user, who must be root or, except for 'connect', have passwordless sudo; default: from the SSH "
+                   "configuration");
   verb->add_option("--ssh-config", arguments.config, "SSH configuration file to use instead of ~/.ssh/config")
       ->check(CLI::ExistingFile);
   verb->footer(
