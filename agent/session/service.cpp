@@ -123,6 +123,7 @@ class AgentService final : public zonequake::Agent::Service {
     }
     reply->set_protocol(kProtocol);
     reply->set_node(settings_.node);
+    reply->set_read_only(!settings_.permissions->admit(*context, Role::kOperator));
     session_.name_holder(*reply);
     if (const auto halt = session_.last_halt()) {
       if (!halt->is_lifted) reply->set_halted(halt->to_string());

@@ -111,10 +111,12 @@ class AnyAgent final : public grpc::experimental::ExternalCertificateVerifier {
 
 }  // namespace
 
+std::string identity_in_home(const std::string& home) { return home + "/.config/zonequake/identity.pem"; }
+
 std::string identity_path() {
   if (const char* named = std::getenv("ZONEQUAKE_IDENTITY"); named != nullptr) return named;
   const char* const home = std::getenv("HOME");
-  const std::string own = fmt::format("{}/.config/zonequake/identity.pem", home == nullptr ? "" : home);
+  const std::string own = identity_in_home(home == nullptr ? "" : home);
   std::error_code hidden;  // an inaccessible folder counts as having no identity
   return !std::filesystem::exists(own, hidden) && std::filesystem::exists(kSystemWide, hidden) ? kSystemWide : own;
 }

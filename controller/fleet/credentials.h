@@ -19,6 +19,8 @@ namespace zq {
 // Returns the path of the identity file: $ZONEQUAKE_IDENTITY if set, otherwise ~/.config/zonequake/identity.pem, or
 // /etc/zonequake/identity.pem if only that one exists.
 std::string identity_path();
+// Returns the usual path of the identity file of the user with that home directory.
+std::string identity_in_home(const std::string& home);
 // Reads the certificate at identity_path(). Fails with kInput if it is missing, expired or belongs to an agent.
 Result<Certificate> own_certificate();
 

@@ -12,10 +12,10 @@
 
 #include "agent/base/text.h"
 #include "agent/base/time.h"
-#include "agent/os/file.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
+#include "controller/cli/gameday/service_access.h"
 #include "controller/cli/gameday/timer_calls.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/terminal.h"
@@ -119,30 +119,27 @@ struct ScheduleArguments {
   std::string file, database = default_db(), environment_file;
   bool remove = false, list = false, dry_run = false, json = false;
   bool due = false, ended = false;  // called by the service
+  bool connect = false;             // called by check_service_access()
 };
 
 // Returns the environment variables to copy into the service. Unit files are world-readable, so none is a secret.
 std::map<std::string, std::string> kept_environment(const ScheduleArguments& arguments) {
   std::map<std::string, std::string> kept{{"ZONEQUAKE_DB", fs::absolute(arguments.database)}};
   for (const char* const name :
-       {"HOME", "PATH", "SUDO_GID", "SUDO_UID", "SUDO_USER", "TZ", "TZDIR", "XDG_STATE_HOME"}) {
+       {"HOME", "KUBECONFIG", "PATH", "SUDO_GID", "SUDO_UID", "SUDO_USER", "TZ", "TZDIR", "XDG_STATE_HOME"}) {
     if (const char* const value = std::getenv(name)) kept.emplace(name, value);
   }
   for (const char* const name : {"ZONEQUAKE_DATA", "ZONEQUAKE_IDENTITY"}) {
     if (const char* const path = std::getenv(name)) kept.emplace(name, fs::absolute(path));
   }
+  if (const auto identity = identity_of_sudo_user()) kept.emplace("ZONEQUAKE_IDENTITY", *identity);
   return kept;
 }
 
 Status check_secrets(const PlannedGameDay& planned, const std::string& environment_file) {
-  std::string text;
-  if (!environment_file.empty()) {
-    ZQ_TRY(text, read_file(environment_file));
-  }
-  const std::vector<std::string_view> lines = lines_of(text);
+  ZQ_TRY(const auto given, read_environment_file(environment_file));
   for (const auto& [name, position] : secret_variables(planned.cluster, planned.day.notices)) {
-    const bool given = std::ranges::any_of(lines, [&](std::string_view line) { return line.starts_with(name + "="); });
-    if (given) continue;
+    if (given.contains(name)) continue;
     return fail(ErrorCode::kInput,
                 "{}: the systemd service cannot read the secret in variable {}; refer to it as \"file:/PATH\", or pass "
                 "--environment-file FILE with a line {}=...",
@@ -209,6 +206,8 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
                fold(starts, width));
     return kExitPassed;
   }
+  // A testbed has agents only while it is up, and they need no identity.
+  if (!planned.cluster.testbed) ZQ_RETURN_IF_ERROR(check_service_access(caller, path));
   // Log the timer's installation first: only game day starts scheduled after the logged time count as due.
   ZQ_RETURN_IF_ERROR(record_start(arguments.database, record));
   ZQ_RETURN_IF_ERROR(install_timer(units, path));
@@ -237,6 +236,7 @@ Result<int> work_on_schedule(const ScheduleArguments& arguments) {
     return fail(ErrorCode::kInput, "no game day file given; run 'zonequake gameday schedule {}FILE', or use --list",
                 arguments.remove ? "--remove " : "");
   }
+  if (arguments.connect) return connect_as_service(path);
   if (arguments.due) return begin_scheduled(path);
   if (arguments.ended) return end_scheduled(path);
   return arguments.remove ? unschedule_game_day(arguments, path) : schedule_game_day(arguments, path);
@@ -249,9 +249,10 @@ void add_schedule_command(CLI::App& gameday, int& exit_code) {
   CLI::App* command = gameday.add_subcommand(
       "schedule", "Install a systemd timer that starts a game day on its schedule; requires root");
   command->footer(
-      "Installs a systemd timer and service, and prints the next start times. The file's `schedule` key sets the "
+      "Connects to the agents as the service will, installs a systemd timer and service, and prints the next start "
+      "times. The file's `schedule` key sets the "
       "times, its windows still apply, and `missed` decides whether a missed start is skipped or run later.\n"
-      "Exit code: 0 done, 2 systemd is not running (the message gives an alternative), 64 bad input.\n\n"
+      "Exit code: 0 done, 2 the service would not reach an agent, or systemd is not running, 64 bad input.\n\n"
       "Examples:\n"
       "zonequake gameday schedule quarterly.toml\n"
       "zonequake gameday schedule --list");
@@ -272,6 +273,7 @@ void add_schedule_command(CLI::App& gameday, int& exit_code) {
   // Hidden options that the systemd service passes before and after a game day.
   command->add_flag("--due", arguments->due)->group("");
   command->add_flag("--ended", arguments->ended)->group("");
+  command->add_flag("--connect", arguments->connect)->group("");  // see service_access.h
   on_call(command, arguments, exit_code, work_on_schedule);
 }
 

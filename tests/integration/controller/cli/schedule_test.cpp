@@ -23,12 +23,12 @@ constexpr const char* kTarget = "[Unit]\nDefaultDependencies=no\n";
 class ScheduledGameDay : public testing::Test {
  protected:
   // Due every second, and without a cluster that would answer. `more`: lines of the file.
-  void write_day(const std::string& more) const {
+  void write_day(const std::string& more, const std::string& cluster = "bare-3x2") const {
     std::filesystem::create_directories(folder_);
     std::ofstream(file_) << fmt::format(
-        "title = \"Day\"\ncluster = \"bare-3x2\"\ntimezone = \"UTC\"\nschedule = \"*:*:*\"\n{}"
+        "title = \"Day\"\ncluster = \"{}\"\ntimezone = \"UTC\"\nschedule = \"*:*:*\"\n{}"
         "[[experiment]]\nrun = \"{}/experiments/examples/reject.toml\"\n",
-        more, e2e::source_dir());
+        cluster, more, e2e::source_dir());
   }
   [[nodiscard]] Finished call(const std::vector<std::string>& command) const {
     std::vector<std::string> words{"env", "XDG_STATE_HOME=" + dir_.path()};
@@ -96,6 +96,24 @@ TEST_F(ScheduledGameDay, RecordsThatItsFolderIsGone) {
   std::filesystem::remove_all(folder_);
   EXPECT_TRUE(wait_until([&] { return count_in_log(StartEvent::kSkipped) > 0; }, seconds(60)))
       << listed() << systemd_.output();
+}
+
+TEST_F(ScheduledGameDay, IsRefusedIfItsServiceWouldNotReachTheAgents) {
+  write_day("", "./real.toml");
+  std::string cluster = "name = 'real'\n[[region]]\nname = 'r'\n";
+  for (const char zone : {'a', 'b', 'c'}) {
+    cluster += fmt::format(
+        "[[region.zone]]\nname = '{0}'\n"
+        "node = [{{ name = '{0}1', addresses = ['fd66::{0}'], agent = '[fd66::{0}]:7667' }}]\n",
+        zone);
+  }
+  std::ofstream(folder_ + "/real.toml") << cluster;
+  std::ofstream(folder_ + "/environment") << "ZONEQUAKE_IDENTITY=\"/of-the-service.pem\"\n";
+  const Finished refused =
+      schedule({"--db", dir_.path() + "/results.db", "--environment-file", folder_ + "/environment"});
+  EXPECT_EQ(refused.exit_code, 2) << refused.err;
+  EXPECT_THAT(refused.err, HasSubstr("/of-the-service.pem"));
+  EXPECT_THAT(listed(), IsEmpty());
 }
 
 }  // namespace
