@@ -110,7 +110,7 @@ Status add_virtual_machines(const std::vector<Uplink>& uplinks, const std::vecto
 void postpone_capability_tests() { next_capability_test = mono_now() + kTryAgainAfter; }
 
 Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& peers, const std::string& load_program,
-                                               Nanos listen) {
+                                               Nanos listen, const std::set<std::uint32_t>& exempt_ports) {
   zonequake::DescribeReply reply;
   utsname name{};
   if (::uname(&name) != 0) return fail_errno(errno, "uname");
@@ -142,7 +142,7 @@ Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& pee
   *reply.mutable_inventory() = to_wire(inventory);
   reply.mutable_inventory()->clear_revision();
   if (listen > Nanos{0}) {
-    ZQ_TRY(const auto far_ends, listen_for_far_ends(uplinks, listen));
+    ZQ_TRY(const auto far_ends, listen_for_far_ends(uplinks, listen, exempt_ports));
     for (const IpAddress& address : far_ends) reply.add_talks_to(to_wire(address));
   }
   reply.set_mono_ns(to_ns(mono_now()));

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/endian/conversion.hpp>
 #include <cerrno>
 #include <optional>
 
@@ -21,7 +22,15 @@ namespace {
 constexpr Nanos kLongestListening = std::chrono::seconds(10);
 constexpr std::size_t kMostFarEnds = 4096;
 
-using IpHeader = std::array<std::uint8_t, 40>;
+using IpHeader = std::array<std::uint8_t, 64>;  // fits the longest IPv4 header and two ports
+
+bool has_tcp_port(const IpHeader& header, const std::set<std::uint32_t>& ports) {
+  const bool v4 = header[0] / 16 == 4;
+  if ((v4 ? header[9] : header[6]) != IPPROTO_TCP) return false;
+  const std::size_t tcp = v4 ? (header[0] % 16U) * 4U : 40U;
+  return ports.contains(boost::endian::load_big_u16(&header[tcp])) ||
+         ports.contains(boost::endian::load_big_u16(&header[tcp + 2]));
+}
 
 // Returns the remote address of a unicast IP packet.
 std::optional<IpAddress> far_end_of(const IpHeader& header, const sockaddr_ll& link) {
@@ -53,7 +62,8 @@ Result<std::set<std::uint32_t>> find_routed_groups(const ArmOrder& order) {
   return groups;
 }
 
-Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplinks, Nanos duration) {
+Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplinks, Nanos duration,
+                                                const std::set<std::uint32_t>& exempt_ports) {
   const UniqueFd fd(::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, htons(ETH_P_ALL)));
   if (!fd) return fail_errno(errno, "cannot capture packets on the node's interfaces");
   std::set<IpAddress> far_ends;
@@ -70,6 +80,7 @@ Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplin
         std::ranges::count(uplinks, static_cast<unsigned>(link.sll_ifindex), &Uplink::index) == 0) {
       continue;
     }
+    if (has_tcp_port(header, exempt_ports)) continue;
     if (const auto address = far_end_of(header, link)) far_ends.insert(*address);
   }
   return far_ends;

@@ -20,6 +20,8 @@ Result<std::set<std::uint32_t>> find_routed_groups(const ArmOrder& order);
 
 // Captures IP headers on the uplinks for `duration` (at most 10 s) and returns up to 4,096 remote unicast addresses. On
 // a busy node the result is a sample. Returns kKernel if the process lacks CAP_NET_RAW.
-Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplinks, Nanos duration);
+// TCP traffic from or to `exempt_ports` does not count.
+Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplinks, Nanos duration,
+                                                const std::set<std::uint32_t>& exempt_ports = {});
 
 }  // namespace zq

@@ -116,7 +116,9 @@ class AgentService final : public zonequake::Agent::Service {
       peers.push_back(*peer);
     }
     const std::chrono::milliseconds listen(request->listen_ms());
-    const auto describe = [&] { return describe_node(peers, settings_.load_program, listen); };
+    std::set<std::uint32_t> exempt_ports(request->exempt_ports().begin(), request->exempt_ports().end());
+    exempt_ports.insert(static_cast<std::uint32_t>(*settings_.control_port));
+    const auto describe = [&] { return describe_node(peers, settings_.load_program, listen, exempt_ports); };
     if (auto status = read_only(*context, describe, reply); !status.ok()) return status;
     if (const Status here = session_.network().check(); !here) {
       reply->add_missing(here.error().message);

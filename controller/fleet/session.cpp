@@ -97,6 +97,25 @@ bool lacks_socket(const std::string& address) {
   return path && std::filesystem::status(*path, error).type() == std::filesystem::file_type::not_found;
 }
 
+zonequake::DescribeRequest describe_request(const Cluster& cluster, std::chrono::milliseconds listen) {
+  zonequake::DescribeRequest request;
+  request.set_listen_ms(static_cast<std::uint32_t>(listen.count()));
+  request.set_protocol(kProtocol);
+  // A large cluster sends a sample from every zone. Arming checks the routes to all addresses.
+  const std::size_t stride = 1 + cluster.nodes.size() / kMostPeers;
+  std::map<std::string, std::size_t> in_zone;
+  for (const Node& node : cluster.nodes) {
+    if (in_zone[node.zone]++ % stride != 0) continue;
+    for (const bool v4 : {true, false}) {
+      if (const auto address = node.host(v4)) request.add_peers(to_wire(*address));
+    }
+  }
+  for (const Exemption& exemption : cluster.exempt) {
+    if (!exemption.prefix && exemption.protocol != "udp") request.add_exempt_ports(exemption.port);
+  }
+  return request;
+}
+
 // Explains the failure of a first call over TCP, if the agent accepted the connection and then ended it. gRPC has one
 // status code for all connection failures, and drops the TLS alert.
 void explain_rejection(Error& error) {
@@ -547,18 +566,7 @@ Result<ControlPath> FleetSession::control_path() const { return connector_->cont
 bool FleetSession::has_agent(std::size_t node) const { return connections_[node].stub != nullptr; }
 
 std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::milliseconds listen) {
-  zonequake::DescribeRequest request;
-  request.set_listen_ms(static_cast<std::uint32_t>(listen.count()));
-  request.set_protocol(kProtocol);
-  // A large cluster sends a sample from every zone. Arming checks the routes to all addresses.
-  const std::size_t stride = 1 + cluster_.nodes.size() / kMostPeers;
-  std::map<std::string, std::size_t> in_zone;
-  for (const Node& node : cluster_.nodes) {
-    if (in_zone[node.zone]++ % stride != 0) continue;
-    for (const bool v4 : {true, false}) {
-      if (const auto address = node.host(v4)) request.add_peers(to_wire(*address));
-    }
-  }
+  const zonequake::DescribeRequest request = describe_request(cluster_, listen);
   std::vector<std::string> addresses;
   std::vector<bool> absent;  // agents without a socket, which are not worth waiting for
   for (const Connection& agent : connections_) {
