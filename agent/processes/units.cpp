@@ -255,4 +255,24 @@ Result<std::vector<std::string>> Units::users(const std::string& service) {
   return running_services(service, {"WantedBy", "RequiredBy", "BoundBy"});
 }
 
+Result<bool> Units::starts_at_boot(const std::string& unit) {
+  ZQ_RETURN_IF_ERROR(state(unit));
+  ZQ_TRY(const std::string default_path, object_path_of("default.target"));
+  ZQ_TRY(const std::string default_target, text_property(bus_.get(), default_path, kUnit, "Id"));
+  std::vector<std::string> starters{unit};
+  for (std::size_t next = 0; next < starters.size(); ++next) {
+    if (starters[next] == default_target) return true;
+    ZQ_TRY(const std::string path, object_path_of(starters[next]));
+    ZQ_TRY(const std::string file, text_property(bus_.get(), path, kUnit, "UnitFileState"));
+    if (file == "transient" || file == "enabled-runtime") continue;  // a boot empties /run
+    for (const char* const list : {"WantedBy", "RequiredBy", "BoundBy", "TriggeredBy"}) {
+      ZQ_TRY(const auto names, list_property(bus_.get(), path, list));
+      for (const std::string& name : names) {
+        if (!name.ends_with(".socket")) add_once(starters, name);
+      }
+    }
+  }
+  return false;
+}
+
 }  // namespace zq

@@ -51,6 +51,9 @@ class Units {
   [[nodiscard]] Result<std::vector<std::string>> dependants(const std::string& unit, bool stopped);
   // Returns the running services that want or require this one, whether or not they stop with it.
   [[nodiscard]] Result<std::vector<std::string>> users(const std::string& service);
+  // Returns whether the default target pulls the unit in, directly or through other units or a timer. A socket does not
+  // count, because it starts its service only for a client. Fails like state().
+  [[nodiscard]] Result<bool> starts_at_boot(const std::string& unit);
 
  private:
   using Bus = std::unique_ptr<sd_bus, FreedBy<sd_bus_flush_close_unref>>;

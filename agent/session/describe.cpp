@@ -30,6 +30,7 @@ namespace zq {
 namespace {
 
 constexpr Nanos kTryAgainAfter = std::chrono::seconds(10);
+constexpr int kMostUnitQueries = 64;  // for one request, which even an observer may send
 
 // `tried` describes the capability or why it is missing. `loss` is the consequence if it is missing.
 Capability capability_of(const char* name, const Result<std::string>& tried, std::string_view loss) {
@@ -147,6 +148,20 @@ Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& pee
   }
   reply.set_mono_ns(to_ns(mono_now()));
   return reply;
+}
+
+void describe_units(const zonequake::DescribeRequest& request, zonequake::DescribeReply& reply) {
+  if (request.units().empty()) return;
+  auto units = Units::connect();
+  if (!units) return;
+  for (int i = 0; i < std::min(request.units_size(), kMostUnitQueries); ++i) {
+    const std::string& name = request.units(i);
+    const Result<bool> starts = units->starts_at_boot(name);
+    if (!starts) continue;
+    zonequake::UnitAtBoot& unit = *reply.add_units();
+    unit.set_name(name);
+    unit.set_starts(*starts);
+  }
 }
 
 }  // namespace zq

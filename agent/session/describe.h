@@ -18,6 +18,9 @@ namespace zq {
 Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& peers, const std::string& load_program,
                                                Nanos listen = {}, const std::set<std::uint32_t>& exempt_ports = {});
 
+// Answers the request's questions about systemd units. What systemd does not report is left out.
+void describe_units(const zonequake::DescribeRequest& request, zonequake::DescribeReply& reply);
+
 // Delays the next test for missing capabilities, which takes about a second. Call it when a run ends: that run had all
 // that it needed, and the next of a series starts at once.
 void postpone_capability_tests();

@@ -123,6 +123,7 @@ class AgentService final : public zonequake::Agent::Service {
     if (const Status here = session_.network().check(); !here) {
       reply->add_missing(here.error().message);
     }
+    describe_units(*request, *reply);
     reply->set_protocol(kProtocol);
     reply->set_node(settings_.node);
     reply->set_read_only(!settings_.permissions->admit(*context, Role::kOperator));

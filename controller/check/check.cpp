@@ -163,6 +163,12 @@ const std::vector<Entry> kEntries{
      rules::cluster_dns,
      nullptr,
      "run the DNS pods in at least two zones, with a topology spread constraint"},
+    {"P-16",
+     "start at boot",
+     "",
+     {kT1, kT2, kT3, kT4},
+     rules::start_at_boot,
+     "enable these units with systemctl, or they stay down after a power failure"},
 };
 
 // Without masters in the cluster file, these checks would find nothing wrong.

@@ -1,5 +1,5 @@
 // Implements the recommendations of the DC/OS guide "Hybrid Cloud and Multi-Datacenter" as the checks P-01 to P-12.
-// P-13 to P-15 apply them to what is special about Kubernetes.
+// P-13 to P-15 apply them to what is special about Kubernetes. P-16 checks that a zone returns after a power failure.
 // The checks do no I/O: they evaluate the facts that cluster software and agents report (controller/systems/facts.h).
 #pragma once
 

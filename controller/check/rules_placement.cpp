@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "controller/check/rules.h"
 #include "controller/systems/topology_labels.h"
 
@@ -367,6 +368,26 @@ void webhooks(const CheckInput& input, CheckResult& result) {
 
 void cluster_dns(const CheckInput& input, CheckResult& result) {
   check_services(input, result, ServiceFacts::Kind::kDns);
+}
+
+void start_at_boot(const CheckInput& input, CheckResult& result) {
+  std::map<std::string, std::size_t> enabled;  // number of nodes by unit
+  for (const BootUnit& unit : input.facts.units) {
+    const std::string& node = input.cluster.nodes[unit.node].name;
+    if (unit.starts.value_or(false)) {
+      ++enabled[unit.name];
+    } else if (unit.starts.has_value()) {
+      blame(result, fmt::format("{}: a boot would not start {}", node, unit.name));
+    } else if (!unit.is_default) {
+      result.unknown.push_back(fmt::format("{}: no agent found the unit {} there", node, unit.name));
+    }
+  }
+  for (const auto& [unit, nodes] : enabled) {
+    result.seen.push_back(fmt::format("a boot starts {} on {}", unit, plural(nodes, "node")));
+  }
+  if (!result.seen.empty() || !result.unknown.empty()) return;
+  result.status = CheckStatus::kNotApplicable;
+  result.seen.emplace_back("no [[system]] names a systemd unit");
 }
 
 }  // namespace zq::rules

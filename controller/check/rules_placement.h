@@ -12,6 +12,7 @@ void scheduler_place(const CheckInput& input, CheckResult& result);       // P-0
 void quorum_placement(const CheckInput& input, CheckResult& result);      // P-05
 void scheduler_quorum(const CheckInput& input, CheckResult& result);      // P-06
 void masters_in_zones(const CheckInput& input, CheckResult& result);      // P-07
+void start_at_boot(const CheckInput& input, CheckResult& result);         // P-16
 
 // The checks of how pods are spread over zones. They apply only to Kubernetes.
 void spread(const CheckInput& input, CheckResult& result);       // P-13

@@ -24,6 +24,7 @@
 #include "controller/fleet/batches.h"
 #include "controller/fleet/connection.h"
 #include "controller/fleet/credentials.h"
+#include "controller/verify/boot.h"
 
 namespace zq {
 namespace {
@@ -113,6 +114,9 @@ zonequake::DescribeRequest describe_request(const Cluster& cluster, std::chrono:
   for (const Exemption& exemption : cluster.exempt) {
     if (!exemption.prefix && exemption.protocol != "udp") request.add_exempt_ports(exemption.port);
   }
+  std::set<std::string> units;
+  for (const BootUnit& unit : boot_units(cluster, {})) units.insert(unit.name);
+  for (const std::string& unit : units) request.add_units(unit);
   return request;
 }
 

@@ -151,6 +151,7 @@ class Inspector {
 
   Status describe() {
     const auto nodes = fleet_.describe(kDescribe);
+    facts_.units = boot_units(cluster_, nodes);
     for (NodeId id = 0; id < nodes.size(); ++id) {
       const NodeDiagnosis& node = nodes[id];
       if (node.address.empty()) {

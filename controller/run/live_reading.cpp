@@ -52,15 +52,14 @@ NodeRecord record_of(const Node& node) {
   return record;
 }
 
-// Queries and records the agents, and returns each node's capabilities.
-Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run) {
+// Queries and records the agents, and returns their replies by node.
+Result<std::vector<NodeDiagnosis>> describe_nodes(const RunContext& run) {
   run.listener.step(fmt::format("querying the versions and capabilities of {} agents", run.cluster.nodes.size()));
   std::vector<NodeDiagnosis> described;
   for (int attempt = 0; attempt < kDescribeAttempts; ++attempt) {
     described = run.fleet.describe(kAgentsTimeout);
     if (run.stop.stop_requested() || std::ranges::none_of(described, &NodeDiagnosis::timed_out)) break;
   }
-  std::vector<std::set<std::string>> capabilities(described.size());
   std::vector<NodeMessage> unfit;
   std::set<std::string> agent_versions;
   std::vector<NodeRecord> nodes;
@@ -75,7 +74,6 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
       unfit.push_back({node.name + ": the cluster file has no address for its agent", node.name});
     const zonequake::DescribeReply& reply = described[i].reply;
     if (reply.version().empty()) continue;  // it did not answer
-    capabilities[i] = capability_names(reply);
     record.capabilities = capabilities_text(reply);
     record.kernel = reply.kernel();
     record.agent_version = reply.version();
@@ -90,7 +88,7 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
   if (!problems.empty()) {
     return fail(ErrorCode::kUnavailable, "{}", fmt::join(problems, "; "));
   }
-  return capabilities;
+  return described;
 }
 
 Status look_up_names(const RunContext& run) {
@@ -162,7 +160,9 @@ Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& 
 
 Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   LiveReading reading;
-  ZQ_TRY(reading.capabilities, describe_nodes(run));
+  ZQ_TRY(const std::vector<NodeDiagnosis> described, describe_nodes(run));
+  for (const NodeDiagnosis& node : described) reading.capabilities.push_back(capability_names(node.reply));
+  reading.units = boot_units(run.cluster, described);
   ZQ_RETURN_IF_ERROR(look_up_names(run));
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
   watch.observe();

@@ -12,6 +12,7 @@
 #include "controller/plan/pods.h"
 #include "controller/run/runner.h"
 #include "controller/testbed/testbed.h"
+#include "controller/verify/boot.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
 
@@ -29,6 +30,7 @@ struct LiveReading {
   Inventories inventories;
   PodReading pods = {};
   ControlPath control = {};
+  std::vector<BootUnit> units = {};
   // Set only for `plan --live`: the addresses that each node talks to, and those that probes connect to.
   std::vector<std::vector<IpAddress>> far_ends = {};
   std::map<IpAddress, std::string> targets = {};

@@ -98,6 +98,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   }
   run.hub.catch_up();
   if (set != nullptr) run.log.merge(run.hub.series().slow_probes(run.cluster, preparation->plan, set->at));
+  if (set != nullptr) run.log.merge(assess_boot_units(run.cluster, preparation->plan, preparation->units));
   settle(run, watch, *preparation, set, !early);
   notify_end();  // only now is it known whether the agents could restart their processes
   return {.has_signals = fault.has_value(), .early = std::move(early)};

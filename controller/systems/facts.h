@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "agent/base/ip.h"
+#include "controller/verify/boot.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {
@@ -147,6 +148,7 @@ struct Facts {
   std::vector<TopologyClaim> topology_labels;
   std::vector<PathFacts> paths;
   std::vector<PortFacts> ports;
+  std::vector<BootUnit> units;
   // (system, name) -> seconds: ping timeouts, session timeouts, tick times.
   std::map<std::pair<std::string, std::string>, double> bounds;
   std::map<NodeId, std::vector<IpAddress>> held;  // addresses on the node's interfaces

@@ -124,6 +124,9 @@ ZQ_FINDING(kNoProcessWitness, "no-process-witness", kUnproven, kProcesses,
 ZQ_FINDING(kNoHookWitness, "no-hook-witness", kUnproven, kProcesses,
   "A hook's command succeeded, but no system on the node stopped answering and no path of the node stopped passing probes.",
   "Add a `witness` command to the [[hook]] that exits with 0 once the hook has had its effect.")
+ZQ_FINDING(kUnitNotEnabled, "unit-not-enabled", kNote, kRun,
+  "The fault kills a whole node and starts its units again, but a boot would not start one of them. The run does not show that the node recovers from a power failure.",
+  "Enable the unit with systemctl, unless a cluster manager or an operator is meant to start it.")
 ZQ_FINDING(kStepsNotReported, "steps-not-reported", kInvalid, kProcesses,
   "An agent did not report the results of its process steps.",
   "Read that agent's log, and check that the node's services run.")

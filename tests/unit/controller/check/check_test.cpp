@@ -259,7 +259,7 @@ TEST(Checks, RecommendationsForOtherTopologiesAreNotApplicable) {
   const Facts facts = sound_facts(cluster);
   const auto report = run_checks({.cluster = cluster, .facts = facts, .topology = Topology::kT4}, {});
   ASSERT_TRUE(report);
-  ASSERT_EQ(report->checks.size(), 12U);
+  ASSERT_EQ(report->checks.size(), 13U);
   std::set<std::string> applicable;
   for (const CheckResult& result : report->checks) {
     if (result.status != CheckStatus::kNotApplicable) applicable.insert(result.id);
@@ -269,6 +269,19 @@ TEST(Checks, RecommendationsForOtherTopologiesAreNotApplicable) {
   }
   EXPECT_EQ(applicable, (std::set<std::string>{"P-08", "P-09", "P-11", "P-12"}));
   EXPECT_THAT(report->warnings, Contains(HasSubstr("typically not recommended")));
+}
+
+TEST(Checks, UnitsMustBeKnownToStartAtBoot) {
+  const Cluster cluster = one_zone();
+  const auto status = [&](std::optional<bool> starts) {
+    Facts facts;
+    facts.units = {{.node = 0, .name = "a.service", .starts = true},
+                   {.node = 1, .name = "a.service", .starts = starts}};
+    return run_one(cluster, facts, "P-16").status;
+  };
+  EXPECT_EQ(status(true), CheckStatus::kPassed);
+  EXPECT_EQ(status(false), CheckStatus::kFailed);
+  EXPECT_EQ(status(std::nullopt), CheckStatus::kUnknown);
 }
 
 TEST(Checks, UnknownIdsAreRefused) {

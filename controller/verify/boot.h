@@ -1,0 +1,30 @@
+// Says which of the systems' units a boot would start. `zone-down` starts a unit again even if a boot would not, so a
+// cluster can recover from it and still stay down after a real power failure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "experiments/format/cluster/cluster.h"
+#include "results/records/findings.h"
+
+namespace zq {
+
+struct NodeDiagnosis;
+struct Plan;
+
+struct BootUnit {
+  NodeId node = 0;
+  std::string name;
+  bool is_default = false;          // the cluster file does not name it, so the node may have no such unit
+  std::optional<bool> starts = {};  // unset if the node's agent did not report it
+};
+
+// Returns the systemd unit of each system on each of its nodes; a testbed has none. `described` is by node, or empty.
+[[nodiscard]] std::vector<BootUnit> boot_units(const Cluster& cluster, const std::vector<NodeDiagnosis>& described);
+
+// Returns a note for each unit that a boot would not start, on the nodes that the plan kills as a whole.
+[[nodiscard]] Findings assess_boot_units(const Cluster& cluster, const Plan& plan, const std::vector<BootUnit>& units);
+
+}  // namespace zq

@@ -1,0 +1,28 @@
+// What the agent reads about units, from a real systemd.
+#include "tests/integration/agent/processes/systemd_fixture.h"
+
+namespace zq::test {
+namespace {
+
+TEST(UnitFacts, ABootStartsWhatTheDefaultTargetPullsIn) {
+  const std::string unit = "[Unit]\nDefaultDependencies=no\n", service = "[Service]\nExecStart=/bin/sleep 1000\n";
+  const PrivateSystemd systemd({{"default.target", unit + "Wants=enabled.service\n"},
+                                {"enabled.service", unit + "Requires=required.service\n" + service},
+                                {"required.service", unit + service},
+                                {"manual.service", unit + "Wants=helper.service\n" + service},
+                                {"helper.service", unit + service}});
+  ::setenv("DBUS_SYSTEM_BUS_ADDRESS", ("unix:path=" + systemd.socket()).c_str(), 1);
+  EXPECT_TRUE(wait_until([] { return Units::connect().has_value(); }));
+  auto units = Units::connect();
+  ::unsetenv("DBUS_SYSTEM_BUS_ADDRESS");
+  ASSERT_TRUE(units);
+  check(units->start("manual.service"));
+  EXPECT_TRUE(value_of(units->starts_at_boot("enabled.service")));
+  EXPECT_TRUE(value_of(units->starts_at_boot("required.service")));
+  EXPECT_FALSE(value_of(units->starts_at_boot("manual.service")));
+  EXPECT_FALSE(value_of(units->starts_at_boot("helper.service")));
+  EXPECT_FALSE(units->starts_at_boot("absent.service").has_value());
+}
+
+}  // namespace
+}  // namespace zq::test
