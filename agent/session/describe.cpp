@@ -20,6 +20,7 @@
 #include "agent/os/cgroup.h"
 #include "agent/os/proc.h"
 #include "agent/probe/workload.h"
+#include "agent/processes/listening_service.h"
 #include "agent/processes/pods.h"
 #include "agent/processes/units.h"
 #include "agent/session/inventory.h"
@@ -151,9 +152,10 @@ Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& pee
 }
 
 void describe_units(const zonequake::DescribeRequest& request, zonequake::DescribeReply& reply) {
-  if (request.units().empty()) return;
+  if (request.units().empty() && request.socket().empty()) return;
   auto units = Units::connect();
   if (!units) return;
+  if (!request.socket().empty()) reply.set_service(find_listening_service(*units, request.socket()));
   for (int i = 0; i < std::min(request.units_size(), kMostUnitQueries); ++i) {
     const std::string& name = request.units(i);
     const Result<bool> starts = units->starts_at_boot(name);

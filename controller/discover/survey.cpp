@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <iterator>
 #include <map>
 #include <set>
@@ -10,6 +11,9 @@
 
 #include "agent/api/address_map_codec.h"
 #include "agent/api/protocol.h"
+#include "agent/base/text.h"
+#include "agent/base/url.h"
+#include "agent/os/unix_socket.h"
 #include "agent/toml/names.h"
 #include "controller/check/rules.h"
 #include "controller/discover/cluster_text.h"
@@ -158,6 +162,30 @@ Result<RollCall> query_system(SystemSource source, const std::vector<AgentNode>&
               source.kind, source.endpoint);
 }
 
+// Returns the endpoint's TCP port or the path of its Unix socket, or "" if it is a command.
+std::string socket_of_endpoint(std::string endpoint) {
+  if (const auto path = unix_path(endpoint)) return std::filesystem::path(*path).lexically_normal();
+  if (endpoint.starts_with("exec:")) return "";
+  for (const char* const placeholder : {"{ip}", "{name}"}) replace_all(endpoint, placeholder, "localhost");
+  return std::to_string(parse_url(endpoint).port);
+}
+
+// Sets the system's `unit` if the same service has its endpoint on all its nodes with an agent.
+void add_unit(const std::vector<DraftNode>& nodes, DraftSystem& system) {
+  const std::string socket = socket_of_endpoint(system.source.endpoint);
+  if (socket.empty() || system.source.settings.contains("unit")) return;
+  Cluster cluster;
+  std::vector<std::string> addresses;
+  for (const std::size_t node : system.nodes) {
+    if (nodes[node].agent.empty()) continue;
+    cluster.nodes.emplace_back().name = nodes[node].name;
+    addresses.push_back(nodes[node].agent);
+  }
+  const auto services = FleetSession(cluster, addresses, "discover").find_services(socket, kSurveyTimeout);
+  const std::set<std::string> units(services.begin(), services.end());
+  if (units.size() == 1 && !units.contains("")) system.source.settings["unit"] = *units.begin();
+}
+
 }  // namespace
 
 Result<Survey> survey(const std::vector<SystemSource>& systems, const std::vector<std::string>& agents,
@@ -175,6 +203,7 @@ Result<Survey> survey(const std::vector<SystemSource>& systems, const std::vecto
   }
   std::ranges::move(note_unknown_servers(single_servers), std::back_inserter(result.notes));
   result.draft = make_draft(nodes, listed, hints);
+  for (DraftSystem& system : result.draft.systems) add_unit(result.draft.nodes, system);
   std::ranges::move(result.draft.notes, std::back_inserter(result.notes));
   if (!result.draft.nodes.empty()) return result;
   return fail(ErrorCode::kUnavailable, "no agent or system reported a node: {}", fmt::join(result.notes, "; "));

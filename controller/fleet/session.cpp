@@ -614,6 +614,17 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
   return nodes;
 }
 
+std::vector<std::string> FleetSession::find_services(const std::string& socket, Nanos timeout) {
+  zonequake::DescribeRequest request;
+  request.set_protocol(kProtocol);
+  request.set_socket(socket);
+  std::vector<std::string> services;
+  for (const auto& reply : Connection::call_all(connections_, kDescribe, to_all(request), {timeout})) {
+    services.push_back(reply ? reply->service() : "");
+  }
+  return services;
+}
+
 PerAgent<zonequake::LookUpReply> FleetSession::look_up(const std::vector<std::vector<std::string>>& names,
                                                        Nanos timeout) {
   std::vector<zonequake::LookUpRequest> requests(names.size());

@@ -38,6 +38,8 @@ class FleetSession final : public Fleet {
   [[nodiscard]] Result<ControlPath> control_path() const override;
   void note(std::string_view what, std::string_view came_of_it) const override;
 
+  // Returns, by node, the systemd service that listens on a TCP port or a Unix socket's path; "" where it is unknown.
+  std::vector<std::string> find_services(const std::string& socket, Nanos timeout);
   // Sends all further requests as another session, whose controller has exited. Agents obey, as this session is newer.
   void speak_for(const std::string& run) { run_.set_run(run); }
   // Ends the faults of any run on every node, and makes the agents reject runs until resume(). It does not need hold().
