@@ -12,6 +12,9 @@ namespace zq {
 // agents of its own version, because another agent would silently ignore fields that it does not know.
 inline constexpr std::uint32_t kProtocol = 10;
 
+// The port on which armed agents receive each other's path probes (UDP) and bulk traffic (TCP).
+inline constexpr std::uint16_t kPathPort = 5799;
+
 // Limits of the lease duration and of the orphan timeout (how long an agent waits for a silent controller). A shorter
 // lease would end faults whenever a machine is busy.
 inline constexpr Nanos kShortestLease = std::chrono::milliseconds(200);

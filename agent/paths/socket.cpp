@@ -51,8 +51,8 @@ Result<UniqueFd> open_socket(const IpAddress& own, int type, int protocol, std::
                 "{}: this node does not have the address; correct the node's addresses in the cluster file", name);
   }
   if (errno == EADDRINUSE) {
-    return fail(ErrorCode::kRefused,
-                "{}: the port is in use; choose another port for path probes (test packets between nodes)", name);
+    return fail(ErrorCode::kRefused, "{}: the port is in use; free it for path probes (test packets between nodes)",
+                name);
   }
   return fail_errno(errno, name);
 }

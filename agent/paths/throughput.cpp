@@ -161,7 +161,7 @@ Result<UniqueFd> listen_on(const IpAddress& own, std::uint16_t port) {
   if (errno == EADDRINUSE || errno == EADDRNOTAVAIL) {
     return fail(
         ErrorCode::kRefused,
-        "{}: {}; choose another port for path probes (test traffic between nodes), or correct the node's addresses in "
+        "{}: {}; free the port for path probes (test traffic between nodes), or correct the node's addresses in "
         "the cluster file",
         name, std::strerror(errno));
   }

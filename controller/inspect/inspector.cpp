@@ -260,22 +260,12 @@ class Inspector {
     return {};
   }
 
-  // Returns a plan without faults, with one node group per zone, which is just enough to attach the packet filters.
   [[nodiscard]] Plan bare_plan() const {
-    Plan plan;
-    plan.groups.resize(cluster_.zones.size());
+    Plan plan = plan_without_faults(cluster_);
     const std::map<std::string, NodeId> first = first_of_zones(cluster_, facts_);
-    for (NodeId id = 0; id < cluster_.nodes.size(); ++id) {
-      const Node& node = cluster_.nodes[id];
-      const auto zone = std::ranges::find(cluster_.zones, node.zone, &Zone::name);
-      const auto group = static_cast<GroupId>(zone - cluster_.zones.begin());
-      for (const IpPrefix& prefix : node.addresses) plan.address_map.push_back({prefix, group});
-      NodeSchedule& schedule = plan.schedules.emplace_back();
-      schedule.node = id;
-      schedule.group = group;
-      if (!facts_.unchecked.contains(id)) schedule.path_targets = targets(id, first);
+    for (NodeSchedule& schedule : plan.schedules) {
+      if (!facts_.unchecked.contains(schedule.node)) schedule.path_targets = targets(schedule.node, first);
     }
-    std::ranges::sort(plan.address_map, {}, &MappedPrefix::prefix);
     return plan;
   }
 
@@ -384,6 +374,23 @@ class Inspector {
 };
 
 }  // namespace
+
+Plan plan_without_faults(const Cluster& cluster) {
+  Plan plan;
+  plan.groups.resize(cluster.zones.size());
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    const Node& node = cluster.nodes[id];
+    const auto zone = std::ranges::find(cluster.zones, node.zone, &Zone::name);
+    const auto group = static_cast<GroupId>(zone - cluster.zones.begin());
+    plan.groups[group].push_back(id);
+    for (const IpPrefix& prefix : node.addresses) plan.address_map.push_back({prefix, group});
+    NodeSchedule& schedule = plan.schedules.emplace_back();
+    schedule.node = id;
+    schedule.group = group;
+  }
+  std::ranges::sort(plan.address_map, {}, &MappedPrefix::prefix);
+  return plan;
+}
 
 Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed, const InspectOptions& options) {
   return Inspector(cluster, testbed, options).inspect();

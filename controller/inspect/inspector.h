@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "agent/api/protocol.h"
+#include "controller/plan/plan.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/facts.h"
 #include "controller/testbed/testbed.h"
@@ -18,10 +20,13 @@ struct InspectOptions {
   Nanos time_limit = std::chrono::seconds(20);  // wait for the systems' configuration
   Nanos paths = std::chrono::seconds(4);        // duration of path probes; 0 disables them
   double probe_rate = 100;                      // per second and target
-  std::uint16_t probe_port = 5799;
+  std::uint16_t probe_port = kPathPort;
   bool throughput = false;  // 3 s of TCP at full speed between each pair of zones
   std::stop_token stop;
 };
+
+// Returns a plan with one node group per zone and no path targets, which is just enough to attach the packet filters.
+[[nodiscard]] Plan plan_without_faults(const Cluster& cluster);
 
 // Collects the facts that the agents and systems report. Unreachable nodes and systems are listed in the result. Fails
 // with kInput if an adapter rejects its settings, kRefused if a run holds a node, or kCancelled on `stop`.

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/api/protocol.h"
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "controller/plan/plan.h"
@@ -37,7 +38,7 @@ inline constexpr double kProbeRate = 50;  // the default, except in large cluste
 
 struct ArmSettings {
   std::optional<double> probe_rate = {};  // path probes per second and target; see probe_rate.h
-  std::uint16_t probe_port = 5799;
+  std::uint16_t probe_port = kPathPort;
   Nanos lease = std::chrono::seconds(3);
   Nanos orphan = std::chrono::seconds(10);
 };

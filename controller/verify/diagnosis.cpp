@@ -38,6 +38,7 @@ std::string body_of(const NodeDiagnosis& node) {
     text += fmt::format("  {:<8}     {}{}{}\n", capability.present() ? "ok" : "MISSING", capability.name(),
                         capability.text().empty() ? "" : ": ", capability.text());
   }
+  for (const std::string& port : node.blocked_ports) text += "  PORT         " + port + "\n";
   for (const std::string& ahead : reply.ahead()) text += "  AHEAD        " + ahead + "\n";
   for (const std::string& program : reply.xdp()) {
     text += "  note         " + program +
@@ -140,6 +141,7 @@ std::vector<std::string> common_obstacles(const std::vector<NodeDiagnosis>& node
 std::vector<std::string> NodeDiagnosis::problems() const {
   std::vector<std::string> problems = obstacles();
   if (address.empty() || !error.empty()) return problems;
+  problems.insert(problems.end(), blocked_ports.begin(), blocked_ports.end());
   for (const zonequake::Capability& offered : reply.capabilities()) {
     // No experiment needs tcx.
     if (!offered.present() && offered.name() != capability::kTcx) {
@@ -208,10 +210,8 @@ std::string render_diagnosis(const std::vector<NodeDiagnosis>& nodes) {
   const auto troubled =
       std::ranges::count_if(nodes, [](const NodeDiagnosis& node) { return !node.problems().empty(); });
   if (troubled == 0) return text + "every experiment can run\n";
-  return text + fmt::format(
-                    "{} of {} nodes have problems; experiments that they affect are refused "
-                    "before any change is made\n",
-                    troubled, nodes.size());
+  return text + fmt::format("{} of {} nodes have problems; experiments that they affect inject no fault\n", troubled,
+                            nodes.size());
 }
 
 std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes) {
@@ -240,6 +240,7 @@ std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes) {
                     {"ahead", texts(node.reply.ahead())},
                     {"missing", texts(node.reply.missing())},
                     {"capabilities", std::move(capabilities)},
+                    {"blocked_ports", node.blocked_ports},
                     {"problems", node.problems()}});
   }
   const json document = {{"complete", complete}, {"note", kOffloadNote}, {"nodes", list}};

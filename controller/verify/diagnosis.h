@@ -18,11 +18,12 @@ struct NodeDiagnosis {
   zonequake::DescribeReply reply;
   bool timed_out = false;  // no reply in time: the agent may be slow rather than down
   std::string zone = {};
-  bool is_silent = false;  // nothing answered at `address`, not even with a refusal
+  bool is_silent = false;                       // nothing answered at `address`, not even with a refusal
+  std::vector<std::string> blocked_ports = {};  // see find_blocked_ports()
 
   // Returns one message for each problem that prevents any run.
   [[nodiscard]] std::vector<std::string> obstacles() const;
-  // Returns the problems that prevent any run, and the missing capabilities that only some experiments need.
+  // Returns the problems that prevent any run, and the missing capabilities and ports that only some experiments need.
   [[nodiscard]] std::vector<std::string> problems() const;
 };
 

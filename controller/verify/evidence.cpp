@@ -4,6 +4,7 @@
 #include <map>
 #include <tuple>
 
+#include "agent/api/protocol.h"
 #include "controller/plan/faults.h"
 #include "controller/plan/scopes.h"
 #include "controller/verify/path_matrix.h"
@@ -104,8 +105,9 @@ std::string describe_silence(const PathRecord& record) {
   if (record.received > 0 || record.tried.empty()) {
     return fmt::format(
         "{}: only {} of {} probes arrived on {}, which should be reachable; check the addresses in the "
-        "cluster file",
-        record.stage, record.received, record.sent, path_name(record));
+        "cluster file, and that firewalls pass {}",
+        record.stage, record.received, record.sent, path_name(record),
+        record.tried.empty() ? fmt::format("UDP port {}", kPathPort) : record.tried);
   }
   return fmt::format("{}: {} answered none of {} {} from {}, so a partition cannot be verified there; {}", record.stage,
                      record.to, record.sent, record.tried, record.from,

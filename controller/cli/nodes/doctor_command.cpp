@@ -9,6 +9,7 @@
 #include "controller/fleet/session.h"
 #include "controller/inspect/probe_once.h"
 #include "controller/inspect/roll_call.h"
+#include "controller/inspect/run_ports.h"
 #include "controller/systems/topology_labels.h"
 #include "controller/verify/diagnosis.h"
 #include "results/records/digest.h"
@@ -32,7 +33,7 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "doctor");
-  const auto nodes = fleet.describe(kTimeLimit);
+  std::vector<NodeDiagnosis> nodes = fleet.describe(kTimeLimit);
   ZQ_RETURN_IF_ERROR(check_claims(cluster, attribute_containers(cluster, reported_inventories(nodes))));
   const auto roll = call_roll(cluster, testbed.get(), [&](const std::vector<NodeProbe>& probes) {
     return probe_once(fleet, cluster, probes, interrupt_token());
@@ -44,6 +45,10 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
     }
   } else {
     fmt::print(stderr, "zonequake: cannot query the systems for the zones of their nodes: {}\n", roll.error().message);
+  }
+  if (common_obstacles(nodes).empty()) {
+    const auto blocked = find_blocked_ports(fleet, cluster, testbed.get(), interrupt_token());
+    for (std::size_t i = 0; i < nodes.size(); ++i) nodes[i].blocked_ports = blocked[i];
   }
   print(nodes, arguments.json);
   const auto own = own_certificate();
@@ -92,7 +97,8 @@ void add_doctor_command(CLI::App& app, int& exit_code) {
   CLI::App* doctor = app.add_subcommand("doctor", "Check that each node has what is needed to inject faults");
   doctor->footer(
       "With --cluster, queries every agent (a testbed must be up), and rejects the file if agents or systems "
-      "report different addresses or zones for its nodes. Without --cluster, checks this machine.\n"
+      "report different addresses or zones for its nodes. If all nodes are free, it tests the ports that a run needs, "
+      "for which it briefly attaches a BPF filter that drops nothing. Without --cluster, checks this machine.\n"
       "Exit code: 0 every experiment can run, 2 something is missing, 64 bad input, 70 internal error.");
   doctor->add_option("--cluster,-c", arguments->cluster, kClusterHelp);
   doctor->add_option("--agent", arguments->agent,

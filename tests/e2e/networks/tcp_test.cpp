@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <fstream>
 
+#include "agent/base/text.h"
 #include "tests/e2e/bare_experiments.h"
 #include "tests/support/agent_process.h"
 #include "tests/support/netns_fixture.h"
@@ -184,6 +185,28 @@ within     = "4s"
   EXPECT_EQ(
       run_to_end(on_first({"halt", "--lift", "--cluster", cluster_, "--reason", "it is over"}), seconds(30)).exit_code,
       0);
+}
+
+TEST_F(Tcp, DoctorNamesThePortsThatAreBlocked) {
+  make_identities();
+  start_agents();
+  const auto diagnosis = [&] {
+    return run_to_end(on_first({"agents", "doctor", "--cluster", cluster_, "--json"}), seconds(60)).out;
+  };
+  EXPECT_THAT(diagnosis(),
+              testing::AllOf(HasSubstr("blocked_ports"), testing::Not(ContainsRegex("cannot (reach|test)"))));
+  for (const auto& [protocol, other] : {std::pair("udp", "tcp"), std::pair("tcp", "udp")}) {
+    const std::string rules = fmt::format(
+        "flush ruleset; add table inet t; add chain inet t in {{ type filter hook input priority 0; }}; add rule inet "
+        "t in {} dport 5799 drop",
+        protocol);
+    ASSERT_EQ(
+        run_to_end({"/usr/bin/nsenter", "--net=/run/netns/" + netns_[2].name(), "nft", rules}, seconds(10)).exit_code,
+        0);
+    const std::string found = lower_case(diagnosis());
+    EXPECT_THAT(found, HasSubstr(fmt::format("{} by {} port 5799", address(2), protocol)));
+    EXPECT_THAT(found, testing::Not(HasSubstr(fmt::format("{} port 5799", other))));
+  }
 }
 
 }  // namespace

@@ -1,0 +1,139 @@
+#include "controller/inspect/run_ports.h"
+
+#include <algorithm>
+#include <set>
+
+#include "agent/api/protocol.h"
+#include "agent/base/url.h"
+#include "agent/os/clocks.h"
+#include "controller/inspect/inspector.h"
+#include "controller/inspect/probe_once.h"
+#include "controller/plan/groups.h"
+#include "controller/run/agent_messages.h"
+#include "controller/run/probe_rate.h"
+
+namespace zq {
+namespace {
+
+constexpr std::chrono::milliseconds kPortTimeout{4000};  // TCP sends its third SYN after 3 s
+constexpr Nanos kEchoPollInterval = std::chrono::milliseconds(250);
+
+// Returns the server that a probe connects to. Its port is 0 if there is none.
+HostPort server_of_probe(const zonequake::Probe& probe) {
+  const auto named_in = [](const auto& kind) { return HostPort{kind.host(), static_cast<std::uint16_t>(kind.port())}; };
+  if (probe.has_tcp()) return named_in(probe.tcp());
+  if (probe.has_four_letter()) return named_in(probe.four_letter());
+  if (probe.has_exec()) return named_in(probe.exec());
+  const zonequake::HttpProbe& request = probe.has_stream() ? probe.stream().request() : probe.http();
+  if (!request.unix_socket().empty()) return {};
+  const Url url = parse_http_url(request.url());
+  return {url.host, url.port};
+}
+
+std::string path_probe_kind(const PlannedPath& path) {
+  if (!path.agentless) return fmt::format("UDP port {}", kPathPort);
+  return path.tcp_port == 0 ? "ping" : fmt::format("TCP port {}", path.tcp_port);
+}
+
+class RunPortTest {
+ public:
+  RunPortTest(FleetSession& fleet, const Cluster& cluster, const std::stop_token& stop)
+      : fleet_(fleet), cluster_(cluster), stop_(stop), blocked_(cluster.nodes.size()) {}
+
+  std::vector<std::vector<std::string>> run(const Testbed* testbed) {
+    add_servers(testbed);
+    Plan plan = plan_without_faults(cluster_);
+    const auto targets = choose_path_targets(cluster_, plan.groups);
+    for (NodeSchedule& schedule : plan.schedules) schedule.path_targets = targets[schedule.node];
+    if (arm(plan)) {
+      const std::vector<PlannedPath> paths = planned_paths(cluster_, plan);
+      for (const PlannedPath& path : paths) {
+        if (!path.agentless) connections_.emplace(path.key.from, HostPort{path.address.to_string(), kPathPort});
+      }
+      test_path_probes(paths);
+      test_connections();
+    }
+    fleet_.faults().disarm();
+    return std::move(blocked_);
+  }
+
+ private:
+  void add_servers(const Testbed* testbed) {
+    const Experiment none;
+    const auto hub = SignalHub::make(cluster_, none, fleet_.run().run(), testbed);
+    if (!hub) {
+      for (auto& messages : blocked_) messages.push_back("cannot test the systems' ports: " + hub.error().message);
+      return;
+    }
+    const std::vector<zonequake::ProbeSet> sets = (*hub)->probe_sets(fleet_.run(), /*read_back=*/false);
+    for (NodeId node = 0; node < sets.size(); ++node) {
+      for (const zonequake::Probe& probe : sets[node].probes()) {
+        const HostPort server = server_of_probe(probe);
+        if (server.port != 0 && fleet_.has_agent(node)) connections_.emplace(node, server);
+      }
+    }
+  }
+
+  bool arm(const Plan& plan) {
+    fleet_.streams().hold();
+    const ArmRequests requests = arm_requests(cluster_, plan, fleet_.run(), {.probe_rate = kSparseProbeRate});
+    const auto replies = fleet_.faults().arm(requests, /*needs_all=*/true, stop_);
+    bool all = true;
+    for (std::size_t node = 0; node < replies.size(); ++node) {
+      if (replies[node] || !fleet_.has_agent(node)) continue;
+      blocked_[node].push_back("cannot test the ports: " + replies[node].error().message);
+      all = false;
+    }
+    return all;
+  }
+
+  void test_path_probes(std::vector<PlannedPath> silent) {
+    const MonoTime deadline = mono_now() + kPortTimeout;
+    while (!silent.empty() && mono_now() < deadline && sleep_unless_stopped(kEchoPollInterval, stop_)) {
+      const PathSnapshot counted = fleet_.meters().measure_paths(kPortTimeout);
+      std::erase_if(silent, [&](const PlannedPath& path) { return counted.at(path.key).echoed > 0; });
+    }
+    for (const PlannedPath& path : silent) {
+      blocked_[path.key.from].push_back(
+          fmt::format("cannot reach {} by {}: no answer", path.address.to_string(), path_probe_kind(path)));
+    }
+  }
+
+  void test_connections() {
+    std::vector<NodeProbe> probes;
+    for (const auto& [node, server] : connections_) {
+      NodeProbe& added = probes.emplace_back();
+      added.node = node;
+      added.probe.set_id(fmt::format("doctor/{}", probes.size()));
+      added.probe.set_timeout_ms(static_cast<std::uint32_t>(kPortTimeout.count()));
+      added.probe.mutable_tcp()->set_host(server.host);
+      added.probe.mutable_tcp()->set_port(server.port);
+    }
+    const auto results = probe_once(fleet_, cluster_, probes, stop_);
+    for (std::size_t i = 0; i < probes.size(); ++i) {
+      const zonequake::TcpProbe& server = probes[i].probe.tcp();
+      const Result<zonequake::Observation>& seen = results[i];
+      if (seen && seen->outcome() == zonequake::Observation::ANSWER) continue;
+      // A standby server may keep its port closed, but an armed agent listens, so a firewall has refused that.
+      if (seen && seen->outcome() == zonequake::Observation::REFUSED && server.port() != kPathPort) continue;
+      const std::string why = seen ? seen->error() : seen.error().message;
+      blocked_[probes[i].node].push_back(fmt::format("cannot reach {} by TCP port {}: {}", server.host(), server.port(),
+                                                     why.empty() ? "no answer" : why));
+    }
+  }
+
+  FleetSession& fleet_;
+  const Cluster& cluster_;
+  const std::stop_token& stop_;
+  std::set<std::pair<NodeId, HostPort>> connections_;  // the TCP connections to try, each from a node
+  std::vector<std::vector<std::string>> blocked_;      // by node
+};
+
+}  // namespace
+
+std::vector<std::vector<std::string>> find_blocked_ports(FleetSession& fleet, const Cluster& cluster,
+                                                         const Testbed* testbed, const std::stop_token& stop) {
+  return RunPortTest(fleet, cluster, stop).run(testbed);
+}
+
+}  // namespace zq
