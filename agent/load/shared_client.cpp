@@ -79,7 +79,7 @@ void SharedClient::use_register() {
 void SharedClient::watch() {
   Operation event{.kind = OperationKind::kEvent, .key = kRegisterKey, .client = kind_};
   const Status done = target_->perform(event);
-  if (!done) shared_.note_error(done.error());
+  if (!done || event.revision) shared_.note_result(kind_, done);
   if (!done || !event.revision) {
     // A long interval must not make the watch look slow.
     pause_until(mono_now() + (done ? std::min(shared_.interval, kStopCheck) : shared_.interval));
@@ -119,7 +119,7 @@ void SharedClient::flood() {
   Operation write{.kind = OperationKind::kWrite, .key = kFloodKey, .value = new_value()};
   const Status done = target_->perform(write);
   if (done) ++shared_.flooded;
-  if (!done) shared_.note_error(done.error());
+  shared_.note_result(kind_, done);
   pause_until(done ? next : next + shared_.interval);
 }
 
@@ -128,7 +128,9 @@ Operation SharedClient::perform(Operation operation) {
   shared_.history.begin(operation);
   const Status done = target_->perform(operation);
   shared_.history.finish(operation, done);
-  if (!done) shared_.note_error(done.error());
+  // A read alone does not show that the client works, but the answer that another node has the lock does.
+  const bool is_contended = kind_ == ClientKind::kLocks && operation.outcome == OperationOutcome::kFail;
+  if (!done || operation.kind != OperationKind::kRead) shared_.note_result(kind_, is_contended ? Status() : done);
   return operation;
 }
 

@@ -29,9 +29,9 @@ class SharedClient {
   struct SharedState {
     HistoryLog& history;
     WatchProgress& progress;
-    std::atomic<std::uint64_t>& flooded;           // acknowledged writes of the flood
-    std::function<void(const Error&)> note_error;  // called on the client's thread
-    std::string node;                              // begins each value
+    std::atomic<std::uint64_t>& flooded;                         // acknowledged writes of the flood
+    std::function<void(ClientKind, const Status&)> note_result;  // called on the client's thread
+    std::string node;                                            // begins each value
     Nanos interval;
   };
   // `target` has the key prefix that all nodes share.

@@ -9,6 +9,7 @@
 #include <deque>
 #include <functional>
 #include <list>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <random>
 #include <thread>
@@ -83,6 +84,12 @@ Result<std::vector<std::string>> sweep(const WriteOptions& options, WriteTarget&
   return cleaned;
 }
 
+std::map<ClientKind, std::string> all_untested(const std::vector<ClientKind>& shared) {
+  std::map<ClientKind, std::string> reasons{{ClientKind::kWrites, "it has not replied yet"}};
+  for (const ClientKind kind : shared) reasons[kind] = fmt::format("{}: no result yet", to_string(kind));
+  return reasons;
+}
+
 class Workload : public RunningWorkload {
  public:
   Workload(WriteOptions options, std::unique_ptr<WriteTarget> target, std::stop_source stop)
@@ -120,7 +127,7 @@ class Workload : public RunningWorkload {
     report["operations"] = history_.take_report();
     if (!reading_ && (successes_ > 0 || failed_in_a_row_ > 1)) report["succeeds"] = failed_in_a_row_ <= 1;
     report["flooded"] = flooded_.load();
-    if (!untested_.empty()) report["untested"] = untested_;
+    if (!untested_.empty()) report["untested"] = untested_.begin()->second;
     if (!broken_.empty()) report["broken"] = broken_;
     if (read_back_done_) {
       report["lost"] = lost_;
@@ -172,7 +179,7 @@ class Workload : public RunningWorkload {
     const SharedClient::SharedState shared{history_,
                                            watch_progress_,
                                            flooded_,
-                                           std::bind_front(&Workload::note_error, this),
+                                           std::bind_front(&Workload::note_result, this),
                                            std::string(path[path.size() - 2]),
                                            options_.interval};
     for (const ClientKind kind : options_.clients) {
@@ -244,6 +251,14 @@ class Workload : public RunningWorkload {
     stop_.request_stop();
   }
 
+  // The first success of a client is its test.
+  void note_result(ClientKind kind, const Status& done) {
+    if (!done) note_error(done.error());
+    const MutexLock lock(mutex_);
+    if (done) untested_.erase(kind);
+    if (untested_.contains(kind)) untested_[kind] = fmt::format("{}: {}", to_string(kind), done.error().message);
+  }
+
   // Records an operation on the key `name` as in progress.
   Operation begin(const std::string& name, Operation operation) {
     operation.key = options_.prefix.substr(is_described() ? 1 : 0) + name;
@@ -286,7 +301,7 @@ class Workload : public RunningWorkload {
   bool test_client(unsigned round) {
     const auto step = [&](const char* what, const Status& done) {
       const MutexLock lock(mutex_);
-      if (!done) untested_ = fmt::format("{} failed: {}", what, done.error().message);
+      if (!done) untested_[ClientKind::kWrites] = fmt::format("{} failed: {}", what, done.error().message);
       return done.has_value();
     };
     const auto expect = [&](const std::string& key, const std::optional<std::string>& wanted) -> Status {
@@ -305,9 +320,14 @@ class Workload : public RunningWorkload {
           !step("read after cas", expect(name, first + "-b")))
         return false;
     }
-    const MutexLock lock(mutex_);
-    untested_.clear();
+    note_result(ClientKind::kWrites, {});
     return true;
+  }
+
+  // Tests a built-in client with one of its writes, because a login may allow writes but not reads.
+  void test_with(const std::string& name, const Status& written) {
+    if (const MutexLock lock(mutex_); !untested_.contains(ClientKind::kWrites)) return;
+    note_result(ClientKind::kWrites, written ? target_->read(name).map([](const auto&) {}) : written);
   }
 
   void write_one() {
@@ -321,6 +341,7 @@ class Workload : public RunningWorkload {
     const MonoTime begun = mono_now();
     const Status written = put(name, value_of(name));
     const MonoTime now = mono_now();
+    test_with(name, written);
     const MutexLock lock(mutex_);
     failed_in_a_row_ = written ? 0 : failed_in_a_row_ + 1;
     if (!written) {
@@ -396,7 +417,7 @@ class Workload : public RunningWorkload {
   mutable Mutex mutex_;
   std::condition_variable_any changed_;
   bool reading_ ZQ_GUARDED_BY(mutex_) = false;
-  std::string untested_ ZQ_GUARDED_BY(mutex_) = is_described() ? "it has not replied yet" : "";
+  std::map<ClientKind, std::string> untested_ ZQ_GUARDED_BY(mutex_) = all_untested(options_.clients);  // and why
   std::string broken_ ZQ_GUARDED_BY(mutex_);
   std::vector<bool> acknowledged_ ZQ_GUARDED_BY(mutex_);  // one entry per attempted write, by sequence number
   std::uint64_t successes_ ZQ_GUARDED_BY(mutex_) = 0;

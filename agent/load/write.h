@@ -3,8 +3,8 @@
 // "acknowledged_in_last_s", "latency_ms" (the median of the last second, or null), "last_error", "first_ack_mono_ns",
 // "last_ack_mono_ns" and "read_back". After reading back it also has "lost", "lost_keys", "unexpected" and "cleaned".
 // "succeeds" says that one of the last two writes was acknowledged. "flooded" counts the writes of the flood.
-// "operations" is the result of HistoryLog::take_report(). With the client of a system file, "untested" is present
-// until the client has passed its test. "broken" is present once a client cannot be trusted.
+// "operations" is the result of HistoryLog::take_report(). "untested" has the latest error until every
+// client has succeeded once, which includes reading a write back. "broken" is present once a client cannot be trusted.
 #pragma once
 
 #include <poll.h>

@@ -102,7 +102,7 @@ Result<TryReport> try_live(const TryArguments& arguments, const std::string& pat
   tried.trial = try_answers(*adapter, tried.cluster, answers);
   tried.bounds = adapter->bounds();
   for (const ObserverProblem& problem : adapter->problems()) tried.problems.push_back(problem.text);
-  if (kind->file->client.client.operations().empty()) return tried;
+  if (kind->write_clients == nullptr) return tried;
   tried.client = "not tested; pass --write";
   if (arguments.write) ZQ_RETURN_IF_ERROR(test_client(tried, testbed.get(), system));
   return tried;

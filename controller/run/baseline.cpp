@@ -23,6 +23,7 @@ constexpr Nanos kFirstProbesEach = std::chrono::milliseconds(50);
 constexpr Nanos kSteadyEach = std::chrono::milliseconds(100);
 // An abort condition may be true briefly when the baseline ends, so it gets this long to clear.
 constexpr Nanos kAbortConditionGrace = std::chrono::seconds(5);
+constexpr Nanos kObserversTimeout = std::chrono::seconds(15);  // several attempts to connect or write
 constexpr Nanos kResultsTimeout = std::chrono::seconds(30);
 constexpr Nanos kLongestFirstLead = std::chrono::seconds(6);
 
@@ -124,6 +125,18 @@ Status wait_for_steady_state(const RunContext& run, Watch& watch, const Plan& pl
   if (conditions.empty()) return {};
   run.listener.step("waiting for the steady state");
   return wait_until_well(run, watch, plan, conditions, steady.hold_for, steady.timeout);
+}
+
+// Waits until all probes, clients and workloads work. Otherwise their errors would be blamed on the fault.
+Status require_working_observers(const RunContext& run, Watch& watch) {
+  const MonoTime deadline = run.clock.now() + kObserversTimeout;
+  while (true) {
+    const std::vector<ObserverProblem> problems = run.hub.summary().problems;
+    if (problems.empty()) return {};
+    if (run.clock.now() > deadline)
+      return run.log.end_with({FindingCode::kSystemNotReady, problems.front().text + "; no fault was injected"});
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSteadyEach, {}));
+  }
 }
 
 Status require_healthy_checks(const RunContext& run, MonoTime since) {
@@ -253,12 +266,14 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   watch.prefer_pushed_paths(preparation.plan);
   watch.follow_addresses(preparation.plan, preparation.inventories, preparation.pods.pods);
   ZQ_RETURN_IF_ERROR(watch.churn().begin(preparation.plan));
+  ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   baseline.flow_seed = flow_seed;
   // Check the zone labels again, because more members of the systems may have reported theirs since planning.
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   report_unlisted(run, preparation);
+  ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
   ZQ_RETURN_IF_ERROR(wait_until_well(run, watch, preparation.plan, limits_of(run), Nanos{0}, kAbortConditionGrace));
   ZQ_RETURN_IF_ERROR(look_up_leaders(run, preparation, 1));
   ZQ_RETURN_IF_ERROR(predict_waiting(run, preparation.plan));

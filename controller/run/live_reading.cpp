@@ -105,6 +105,12 @@ bool knows_all_clocks(const RunContext& run) {
   return true;
 }
 
+std::vector<ObserverProblem> problems_before_arming(const RunContext& run) {
+  std::vector<ObserverProblem> problems = run.hub.summary().problems;
+  std::erase_if(problems, [](const ObserverProblem& problem) { return problem.needs_arming; });
+  return problems;
+}
+
 // Waits until all systems have reported their timeouts, and those in `to_lead` have a leader.
 Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std::string>& to_lead) {
   if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
@@ -112,7 +118,7 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
     return std::ranges::find_if(to_lead, [&](const std::string& system) { return !run.hub.leader(system); });
   };
   const MonoTime deadline = run.clock.now() + kSystemsReadyTimeout;
-  while (!run.hub.not_ready().empty() || !run.hub.summary().problems.empty() || !knows_all_clocks(run) ||
+  while (!run.hub.not_ready().empty() || !problems_before_arming(run).empty() || !knows_all_clocks(run) ||
          leaderless() != to_lead.end()) {
     if (run.clock.now() <= deadline) {
       ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSystemsReadyInterval, {}));
@@ -125,8 +131,7 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
                       "and that its endpoint is correct",
                       fmt::join(missing, ", "), format_duration(kSystemsReadyTimeout)));
     }
-    if (const auto problems = run.hub.summary().problems; !problems.empty())
-      causes.push_back(problems.front().text + "; 'zonequake systems try' shows the answers");
+    if (const auto problems = problems_before_arming(run); !problems.empty()) causes.push_back(problems.front().text);
     if (!causes.empty())
       return run.log.end_with({FindingCode::kSystemNotReady, fmt::to_string(fmt::join(causes, ". "))});
     if (const auto system = leaderless(); system != to_lead.end()) {

@@ -59,7 +59,8 @@ struct Member {
 // A reason not to trust the signals of an adapter or a workload. A run injects no fault while there is one.
 struct ObserverProblem {
   std::string text;
-  bool is_final = false;  // more answers will not resolve it, and the run cannot pass
+  bool is_final = false;      // more answers will not resolve it, and the run cannot pass
+  bool needs_arming = false;  // it cannot resolve before the nodes are armed
 };
 
 class Adapter {

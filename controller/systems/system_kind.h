@@ -42,12 +42,13 @@ struct WriteClient {
 using FindWriteClients = Result<std::vector<WriteClient>>(const Cluster& cluster, const SystemSpec& system);
 
 // Launches tasks through the system throughout a run, and reports launch.accepts, launch.started and launch.untracked
-// for each launching node. Its two methods work like the Adapter methods of the same names.
+// for each launching node. Its methods work like the Adapter methods of the same names.
 class LaunchWorkload {
  public:
   virtual ~LaunchWorkload() = default;
   [[nodiscard]] virtual std::vector<NodeProbe> probes() const = 0;
   virtual std::vector<Sample> interpret(const Answer& answer) = 0;
+  [[nodiscard]] virtual std::vector<ObserverProblem> problems() const = 0;
 };
 // Creates a workload in which each node of `from` launches one task per `every` in its own zone. May fail with kInput.
 using MakeLaunches = Result<std::unique_ptr<LaunchWorkload>>(const Cluster& cluster, const SystemSpec& system,

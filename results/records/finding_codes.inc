@@ -181,8 +181,8 @@ ZQ_FINDING(kExperimentUnfit, "experiment-unfit", kInvalid, kRun,
   "The experiment could not be planned for the live cluster. No node was changed.",
   "Correct what the message names; `zonequake plan --live` checks it without a fault.")
 ZQ_FINDING(kSystemNotReady, "system-not-ready", kInvalid, kRun,
-  "A system of the cluster file did not report its version and timeouts, or had no leader, before the run; or an expression or the client of its system file did not work. No node was changed.",
-  "Check that the system runs, and that its endpoint can be reached from its own nodes.")
+  "A system of the cluster file did not report its version and timeouts, or had no leader, before the run; or a probe, a client or a workload did not work. No fault was injected.",
+  "Check that the system runs, and that its endpoint and login work on its own nodes. `zonequake systems try` shows the answers to a system file.")
 ZQ_FINDING(kRunError, "run-error", kInvalid, kFaults,
   "A step of the run failed, such as reaching the agents, querying a system or installing a node's packet filter.",
   "See the finding's message. `zonequake agents doctor` checks the agents and their nodes.")

@@ -86,6 +86,8 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
       return prober->probes();
     }
   };
+  if constexpr (!std::is_same_v<Prober, OwnSignal>)
+    problem_sources_.emplace_back([prober] { return prober->problems(); });
   Interpreter interpret;
   if constexpr (std::is_same_v<Prober, OwnSignal>) {
     // The reason is published before the sample, which may abort the run.
@@ -187,9 +189,9 @@ void SignalHub::read_back() {
 void SignalHub::publish_locked() {
   Summary summary;
   summary.dropped_observations = dropped_;
+  for (const auto& problems : problem_sources_) std::ranges::move(problems(), std::back_inserter(summary.problems));
   std::vector<Operation> operations;
   for (const auto& [name, user, adapter, access] : systems_) {
-    std::ranges::move(adapter->problems(), std::back_inserter(summary.problems));
     summary.leaders[name] = adapter->leader();
     summary.scheduler_leaders[name] = adapter->scheduler_leader();
     publish_probes(adapter->take_changed_probes(), access);
@@ -200,7 +202,6 @@ void SignalHub::publish_locked() {
       publish_probes(source.probes(reads_back_), source.access);
   }
   for (const auto& workload : workloads_) {
-    std::ranges::move(workload->problems(), std::back_inserter(summary.problems));
     std::ranges::move(workload->take_operations(), std::back_inserter(operations));
     summary.workloads_complete = summary.workloads_complete && workload->complete();
   }

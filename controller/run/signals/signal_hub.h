@@ -161,6 +161,7 @@ class SignalHub {
   SeriesCache series_;
   std::vector<System> systems_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<WriteWorkload>> workloads_;
+  std::vector<std::function<std::vector<ObserverProblem>()>> problem_sources_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<OwnSignal>> own_ ZQ_GUARDED_BY(mutex_);
   std::vector<Source> sources_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::vector<zonequake::HostName>> pinned_;  // resolved host names by node, if any

@@ -34,21 +34,32 @@ std::vector<NodeProbe> BulkTraffic::probes() const {
   return probes;
 }
 
-std::vector<Sample> BulkTraffic::interpret(const Answer& answer) const {
+std::vector<Sample> BulkTraffic::interpret(const Answer& answer) {
   std::vector<Sample> samples;
   for (const BulkFlow& flow : flows_) {
     if (flow.from != answer.node || probe_id(cluster_, flow) != answer.probe) continue;
-    std::optional<double> mbps;
-    if (answer.observation.outcome() == zonequake::Observation::ANSWER)
-      mbps = json_number(parse_json(answer.observation.body()), {"mbps"});
+    const bool is_report = answer.observation.outcome() == zonequake::Observation::ANSWER;
+    const nlohmann::json report = is_report ? parse_json(answer.observation.body()) : nlohmann::json();
+    const std::optional<double> mbps = json_number(report, {"mbps"});
     const Node& from = cluster_.nodes[flow.from];
     const Node& to = cluster_.nodes[flow.to];
     samples.push_back({signals::kNetThroughput,
                        {{"from", from.name}, {"to", to.name}, {"from_zone", from.zone}, {"to_zone", to.zone}},
                        answer.at,
                        mbps});
+    problems_.erase({flow.from, flow.to});
+    if (json_number(report, {"bytes"}) > 0 && json_number(report, {"streams"}) > 0) continue;
+    problems_[{flow.from, flow.to}] = fmt::format(
+        "cannot send bulk traffic from {} to {} at {}, TCP port {}: {}; check the nodes' firewalls", from.name, to.name,
+        flow.to_address.to_string(), port_, is_report ? text_at(report, {"last_error"}) : answer.observation.error());
   }
   return samples;
+}
+
+std::vector<ObserverProblem> BulkTraffic::problems() const {
+  std::vector<ObserverProblem> all;
+  for (const auto& [flow, text] : problems_) all.push_back({.text = text, .needs_arming = true});
+  return all;
 }
 
 }  // namespace zq

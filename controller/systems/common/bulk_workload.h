@@ -1,6 +1,7 @@
 // The bulk workload: sends TCP traffic between agents and reports the signal net.throughput_mbps.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,13 +17,16 @@ class BulkTraffic {
 
   [[nodiscard]] std::vector<NodeProbe> probes() const;
   // Returns samples of the TCP throughput during the second before the agent's report.
-  [[nodiscard]] std::vector<Sample> interpret(const Answer& answer) const;
+  std::vector<Sample> interpret(const Answer& answer);
+  // Returns the flows that carry no data, according to their latest reports.
+  [[nodiscard]] std::vector<ObserverProblem> problems() const;
 
  private:
   const Cluster& cluster_;
   std::vector<BulkFlow> flows_;
   std::string run_;
   std::uint16_t port_;
+  std::map<std::pair<NodeId, NodeId>, std::string> problems_;  // by sender and receiver
 };
 
 }  // namespace zq

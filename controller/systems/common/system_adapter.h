@@ -69,6 +69,8 @@ class SystemAdapter : public Adapter {
   // Returns the node's process.up and process.restarts series. Call it from only one probe per node. `up` is the result
   // of listens(). A server has restarted if it listens again after being down, or if its identity has changed.
   [[nodiscard]] SeriesValues process_series(const SystemNode& node, std::optional<double> up);
+  // Returns whether the node's process.up was 0 when it was last known.
+  [[nodiscard]] bool is_down(NodeId node) const { return processes_.contains(node) && processes_.at(node).is_down; }
   // Records a value that changes when the node's server restarts, such as its start time, so that a restart between two
   // polls is counted too. An empty identity is ignored.
   void identify_process(const SystemNode& node, const std::string& identity);

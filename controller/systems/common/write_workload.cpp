@@ -69,6 +69,7 @@ class SystemWorkload final : public WriteWorkload {
       if (attempted) read_back = lost ? 1 : 0;
       // The workload deletes its keys after reading them back, and the run must wait for that.
       if (lost && json_bool(root, {"cleaned"}).value_or(false)) done_.insert(node->id);
+      if (acknowledged == 0) lost.reset();  // losing none of no writes proves nothing
     }
     writer->second.owes_read_back = read_back == 0;
     SeriesValues values{{node_series(signals::kWriteAttempted, *node, system_), attempted},
@@ -92,6 +93,9 @@ class SystemWorkload final : public WriteWorkload {
       all.push_back({fmt::format("the client of {} on {} {}", system_, writer.client.node.name, writer.problem.text),
                      writer.problem.is_final});
     }
+    // One client cannot tell a lock that another node holds from one that the store never grants.
+    if (contains(settings_.clients, ClientKind::kLocks) && !was_locked_)
+      all.push_back({fmt::format("no client of {} has got the lock: {}", system_, lock_error_)});
     return all;
   }
 
@@ -133,6 +137,10 @@ class SystemWorkload final : public WriteWorkload {
         *operation->end_mono_ns += offset;
         writer.last_ended = *operation;
       }
+      if (operation->kind == OperationKind::kLock && operation->end_mono_ns) {
+        was_locked_ |= operation->outcome == OperationOutcome::kOk;
+        lock_error_ = operation->error;
+      }
       writer.begun = std::max(writer.begun, operation->sequence + 1);
       operations_.push_back(std::move(*operation));
     }
@@ -144,9 +152,11 @@ class SystemWorkload final : public WriteWorkload {
       writer.problem = {"is broken: " + *broken, true};
     } else if (const auto untested = json_string(report, {"untested"})) {
       writer.problem = {"has not passed its test: " + *untested};
+    } else if (json_bool(report, {"succeeds"}) == false) {
+      writer.problem = {"cannot write: " + text_at(report, {"last_error"})};
     } else if (report.is_object()) {
       writer.problem = {};
-    } else if (writer.begun == 0 && writer.client.settings.has_client()) {
+    } else if (writer.begun == 0) {
       // An agent never restarts a workload. The answer with which a run begins is not from an agent, and has no time.
       writer.problem = {"has not started: " + seen.error(), seen.at_mono_ns() != 0};
     }
@@ -159,6 +169,8 @@ class SystemWorkload final : public WriteWorkload {
   Workload settings_;
   SeriesTracker series_;
   std::set<NodeId> done_;
+  bool was_locked_ = false;
+  std::string lock_error_ = "no result yet";
 };
 
 }  // namespace

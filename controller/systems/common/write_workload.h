@@ -25,7 +25,7 @@ class WriteWorkload {
   // Moves out the operations reported since the last call, with times on the controller's clock. One that was in
   // progress comes again when it has ended.
   [[nodiscard]] virtual std::vector<Operation> take_operations() = 0;
-  // Returns the clients that have yet to pass their test or are broken, and gaps in the history.
+  // Returns the clients that have yet to pass their test, fail now or are broken, and gaps in the history.
   [[nodiscard]] virtual std::vector<ObserverProblem> problems() const = 0;
   // Describes each client that has yet to read its writes back. One whose reads succeed is itself to blame.
   [[nodiscard]] virtual Findings unfinished_read_backs() const = 0;

@@ -64,10 +64,25 @@ bool is_zero_in_silence(const Reading& reading) {
   return signals::is_liveness(reading.name) || signals::is_service(reading.name);
 }
 
+bool is_success(const ProbeSpec& probe, int status) {
+  return probe.http.path.empty() ? status == 0 : status / 100 == 2;
+}
+
+// Returns the server's or the command's own words for a query that went wrong. Returns an empty string after a success,
+// and after silence, which is a fact about the server.
+std::string error_in(const Observation& seen, const ProbeSpec& probe) {
+  const bool is_from_agent = seen.at_mono_ns() != 0;  // unlike the answer with which a run begins
+  if (seen.outcome() == Observation::FAILED && is_from_agent) return seen.error();
+  if (seen.outcome() != Observation::ANSWER || is_success(probe, seen.status())) return "";
+  const std::string text(first_line(seen.error().empty() ? seen.body() : seen.error()));
+  return fmt::format("{} {}: {:.200}", probe.http.path.empty() ? "exit code" : "HTTP", seen.status(),
+                     to_plain_text(text));
+}
+
 // An error's body lacks the fields that an expression compares, which would turn "unknown" into "false". Rejected
 // credentials say nothing about the system at all.
 bool reads_status(const Reading& reading, const ProbeSpec& probe, int status) {
-  if (probe.http.path.empty() ? status == 0 : status / 100 == 2) return true;
+  if (is_success(probe, status)) return true;
   if (status == 401 || status == 403) return false;
   return is_zero_in_silence(reading) || signals::is_acceptance(reading.name);
 }
@@ -139,6 +154,8 @@ std::vector<Sample> DescribedAdapter::read(Turn turn) {
   Result<json> usable = is_answer && !when.value.empty() ? evaluate(when, input) : json(true);
   if (usable && *usable != true) usable = fail(ErrorCode::kInput, "'when' is {:.100}", usable->dump());
   trace_.clear();
+  const std::string error = error_in(seen, turn.probe);
+  bool gave_signal = false;
   for (const Reading& reading : turn.probe.readings) {
     Result<json> result = usable ? result_of(reading, turn, input) : usable;
     if (const Status taken = take(reading, result.value_or(json()), turn); !taken) {
@@ -149,12 +166,43 @@ std::vector<Sample> DescribedAdapter::read(Turn turn) {
     Progress& progress = progress_.at(&reading);
     progress.has_value |= is_answer && result;
     progress.was_answered |= is_answer;
-    if (is_answer == progress.was_answered && !progress.has_value)
-      progress.why_not = turn.node.name + ": " + (result ? seen.error() : result.error().message);
+    if (is_answer == progress.was_answered && !progress.has_value) {
+      const std::string& cause = result ? seen.error() : result.error().message;
+      progress.why_not = turn.node.name + ": " + (error.empty() ? cause : error);
+    }
+    gave_signal |= reading.use == Use::kSignal && result;
     trace_.emplace_back(reading.name, std::move(result));
   }
+  note_error(turn, gave_signal);
   requested_[{turn.node.id, &turn.probe}] = turn.answer.at - Nanos{seen.took_ns()};
   return series_.settle(turn.answer, turn.values);
+}
+
+void DescribedAdapter::note_error(const Turn& turn, bool gave_signal) {
+  const bool owes_signal = std::ranges::any_of(
+      turn.probe.readings, [](const Reading& reading) { return reading.use == Use::kSignal && !reading.optional; });
+  const NodeProbeKey key{turn.node.id, &turn.probe};
+  errors_.erase(key);
+  if (gave_signal || !owes_signal) return;
+  if (std::string error = error_in(turn.answer.observation, turn.probe); !error.empty())
+    errors_[key] = std::move(error);
+}
+
+// A server that is down, or whose role is not to serve clients, cannot answer every probe.
+std::vector<ObserverProblem> DescribedAdapter::failing_probes() const {
+  if (errors_.empty()) return {};
+  std::set<std::optional<NodeId>> excused;
+  for (const Member& member : members()) {
+    if (!member.serves) excused.insert(member.node);
+  }
+  std::vector<ObserverProblem> all;
+  for (const auto& [key, error] : errors_) {
+    const auto& [node, probe] = key;
+    if (is_down(node) || excused.contains(node)) continue;
+    all.push_back({fmt::format("the probe '{}' of {} fails on {}: {}", probe->name, system_,
+                               find_node(nodes_, node)->name, error)});
+  }
+  return all;
 }
 
 Result<json> DescribedAdapter::evaluate(const JqText& expression, const std::string& input) {
@@ -405,6 +453,7 @@ bool DescribedAdapter::ready() const {
 std::vector<ObserverProblem> DescribedAdapter::problems() const {
   std::vector<ObserverProblem> all;
   for (const std::string& error : exceeded_) all.push_back({error, true});
+  std::ranges::move(failing_probes(), std::back_inserter(all));
   for (const ProbeSpec& probe : evaluator_.file.probes) {
     for (const Reading& reading : probe.readings) {
       const auto found = progress_.find(&reading);

@@ -50,6 +50,8 @@ class DescribedAdapter final : public SystemAdapter {
   DescribedAdapter(Evaluator evaluator, std::vector<std::string> apps);
   Status add_probes_on(const SystemNode& node);
   std::vector<Sample> read(Turn turn);
+  void note_error(const Turn& turn, bool gave_signal);
+  [[nodiscard]] std::vector<ObserverProblem> failing_probes() const;
   Result<Json> evaluate(const JqText& expression, const std::string& input);
   Result<Json> result_of(const Reading& reading, const Turn& turn, const std::string& input);
   // These get null for an unknown result. They fail if it has the wrong form.
@@ -71,6 +73,7 @@ class DescribedAdapter final : public SystemAdapter {
   std::map<const Reading*, Progress> progress_;
   std::set<std::string> exceeded_;  // the errors of expressions that exceeded a limit
   Trace trace_;
+  std::map<NodeProbeKey, std::string> errors_;  // of the latest answers that gave none of their signals
   Json kept_ = Json::object();
   std::map<std::string, std::map<NodeId, double>> timeouts_;  // seconds
   std::map<NodeId, std::optional<double>> leads_;

@@ -70,15 +70,26 @@ class MesosLaunches final : public LaunchWorkload {
     const SystemNode* const node = find_node(from_, answer.node);
     if (node == nullptr || answer.probe != system_ + "/launch") return {};
     std::optional<double> accepts, started, untracked;
+    std::string error = answer.observation.error();
     if (answer.observation.outcome() == zonequake::Observation::ANSWER) {
       const nlohmann::json root = parse_json(answer.observation.body());
       if (const auto taken = json_bool(root, {"accepts"})) accepts = *taken ? 1 : 0;
       started = json_number(root, {"started"});
       untracked = json_number(root, {"untracked"});
+      error = text_at(root, {"last_error"});
     }
+    errors_[node->name] = error.empty() ? "no Mesos agent has started one" : error;
+    if (started > 0) errors_.erase(node->name);
     return series_.settle(answer, {{node_series(signals::kLaunchAccepts, *node, system_), accepts},
                                    {node_series(signals::kLaunchStarted, *node, system_), started},
                                    {node_series(signals::kLaunchUntracked, *node, system_), untracked}});
+  }
+
+  std::vector<ObserverProblem> problems() const override {
+    std::vector<ObserverProblem> all;
+    for (const auto& [node, error] : errors_)
+      all.push_back({fmt::format("cannot launch tasks of {} from {}: {}", system_, node, error)});
+    return all;
   }
 
  private:
@@ -88,6 +99,7 @@ class MesosLaunches final : public LaunchWorkload {
   const std::vector<SystemNode> from_;
   const Nanos every_;
   SeriesTracker series_;
+  std::map<std::string, std::string> errors_;  // by the name of a node that has started no task
 };
 
 }  // namespace

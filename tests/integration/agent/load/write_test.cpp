@@ -88,6 +88,15 @@ TEST_P(WriteWorkloadTest, WhatWasAcknowledgedIsThereAndIsCleanedAway) {
   EXPECT_EQ(results.at(seen + 1).body(), results.at(seen).body());
 }
 
+TEST_P(WriteWorkloadTest, IsUntestedUntilAWriteSucceeds) {
+  store_->kill();
+  ProbeEngine engine(collector_.sink(), kLoadProgram);
+  engine.set_probes(make_set({probe(false)}));
+  EXPECT_TRUE(body_of(wait_at_least("failed", 1).value()).contains("untested"));
+  store_->start();
+  EXPECT_TRUE(collector_.wait("write", [](const Observation& o) { return !body_of(o).contains("untested"); }));
+}
+
 TEST_P(WriteWorkloadTest, FindsItsServerByAPinnedName) {
   std::string endpoint = store_->endpoint();
   const auto begin = endpoint.find("127.");

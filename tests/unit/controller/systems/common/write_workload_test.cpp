@@ -110,6 +110,35 @@ TEST_F(WriteWorkloadTest, LossIsUnknownUntilReadBack) {
   EXPECT_TRUE(workload_->complete());
 }
 
+TEST_F(WriteWorkloadTest, NoLossAmongNoWritesIsUnknown) {
+  const auto samples =
+      workload_->interpret(answer(0, "etcd/write", R"({"attempted":9,"acknowledged":0,"read_back":true,"lost":0})"));
+  EXPECT_EQ(value_of(samples, "write.lost", {}), std::nullopt);
+}
+
+TEST_F(WriteWorkloadTest, ABuiltInClientIsAProblemUnlessItWorks) {
+  workload_->interpret(silence(0, "etcd/write", kFailed));
+  EXPECT_EQ(workload_->problems().size(), 1U);
+  for (const char* body : {R"({"untested":"no space"})", R"({"succeeds":false,"last_error":"no space"})"}) {
+    const auto workload = make(cluster_);
+    workload->interpret(answer(0, "etcd/write", body));
+    EXPECT_THAT(workload->problems().at(0).text, testing::HasSubstr("no space"));
+    workload->interpret(answer(0, "etcd/write", R"({"succeeds":true})"));
+    EXPECT_TRUE(workload->problems().empty());
+  }
+}
+
+TEST_F(WriteWorkloadTest, SomeClientMustGetTheLock) {
+  Workload settings;
+  settings.clients = {ClientKind::kLocks};
+  const auto workload = make_write_workload(cluster_, cluster_.systems[0], "run7", settings).value();
+  for (const OperationOutcome outcome : {OperationOutcome::kFail, OperationOutcome::kOk}) {
+    const Operation lock{.kind = OperationKind::kLock, .value = "n1-1", .outcome = outcome, .end_mono_ns = 1};
+    workload->interpret(answer(0, "etcd/write", R"({"operations":[)" + report_operation(lock).dump() + "]}"));
+    EXPECT_EQ(workload->problems().empty(), outcome == OperationOutcome::kOk);
+  }
+}
+
 TEST_F(WriteWorkloadTest, LatencyIsUnknownWhileNothingIsAcknowledged) {
   const auto latency = [&](const char* body) {
     return value_of(workload_->interpret(answer(0, "etcd/write", body)), "write.latency_ms", {});

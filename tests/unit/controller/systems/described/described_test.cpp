@@ -110,6 +110,15 @@ TEST_F(SystemFileTest, AnExpressionIsAProblemUntilAnAnswerGivesItAValue) {
   EXPECT_THAT(adapter_->problems(), IsEmpty());
 }
 
+TEST_F(SystemFileTest, AProbeMustWorkOnEveryMemberThatServesClients) {
+  ASSERT_EQ(describe("signals.master.serves = 'true'\nmembers = '.body'"), "");
+  read(R"([{"node":"n2","votes":true}])");
+  read("bad token", 403, 1);
+  EXPECT_THAT(adapter_->problems().at(0).text, HasSubstr("bad token"));
+  read(R"([{"node":"n2","votes":false,"serves":false}])");
+  EXPECT_THAT(adapter_->problems(), IsEmpty());
+}
+
 TEST_F(SystemFileTest, AnEndlessExpressionIsAFinalProblem) {
   ASSERT_EQ(describe("signals.master.leads = '.body | until(.; .)'"), "");
   read("true");
