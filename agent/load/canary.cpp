@@ -11,17 +11,13 @@
 #include "agent/base/time.h"
 #include "agent/os/http_server.h"
 #include "agent/os/names.h"
+#include "agent/probe/login.h"
 
 namespace zq {
 namespace {
 
 constexpr int kExitBadOptions = 64;
 constexpr int kExitNoPort = 70;
-
-std::string from_environment(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
 
 std::string whoami_text(const nlohmann::json& document) {
   return document.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);

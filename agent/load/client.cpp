@@ -12,6 +12,7 @@
 #include "agent/jq/expressions.h"
 #include "agent/os/file.h"
 #include "agent/probe/cloud_secrets.h"
+#include "agent/probe/login.h"
 #include "agent/probe/workload.h"
 
 namespace zq {
@@ -116,9 +117,12 @@ class ProgramClient final : public DescribedClient {
     for (char** variable = environ; *variable != nullptr; ++variable) {
       const std::string_view path = split(*variable, '=').back();
       if (!path.starts_with(kDescriptorPath)) continue;
-      if (!std::string_view(*variable).starts_with(kClientVariable)) learn_secrets(std::string(path));
+      const std::string_view name = split(*variable, '=').front();
+      if (name != kClientVariable && name != kCaVariable) learn_secrets(std::string(path));
       child.kept.push_back(parse_integer<int>(path.substr(kDescriptorPath.size())).value_or(0));
     }
+    if (const std::string password = from_environment(kPasswordVariable); !password.empty())
+      add_once(secrets_, password);
     const char* const opened = std::getenv(kClientVariable);
     if (opened != nullptr && ::access(child.argv[0].c_str(), X_OK) != 0) child.argv[0] = opened;
     return Coprocess::start(std::move(child)).map_error([](Error error) {

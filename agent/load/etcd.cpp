@@ -12,6 +12,7 @@
 #include "agent/load/write.h"
 #include "agent/probe/cloud_secrets.h"
 #include "agent/probe/http.h"
+#include "agent/probe/login.h"
 
 namespace zq {
 namespace {
@@ -46,6 +47,14 @@ std::vector<json> take_messages(std::string& received) {
   }
   received.erase(0, taken);
   return messages;
+}
+
+// A token expires, and a restart of the member or a change of any user or role makes it invalid. The texts are those of
+// etcd's rpctypes/error.go, by which its own client recognises these errors too.
+bool asks_for_login(const std::string& error) {
+  return error.find("invalid auth token") != std::string::npos ||
+         error.find("revision of auth store is old") != std::string::npos ||
+         error.find("revision in header is old") != std::string::npos;
 }
 
 struct EtcdSettings {
@@ -207,6 +216,7 @@ class EtcdTarget : public WriteTarget {
   Status next_event(const std::string& key, Operation& operation) {
     constexpr std::int64_t kFarFuture = std::int64_t{1} << 50;
     if (events_.empty()) {
+      ZQ_RETURN_IF_ERROR(log_in(mono_now() + options_.timeout));
       receive(watches_[0], key, resume_at_);
       receive(watches_[1], key, kFarFuture);
     }
@@ -240,6 +250,7 @@ class EtcdTarget : public WriteTarget {
       }
       if (!result.value("canceled", false) && !result.contains("compact_revision")) continue;
       stream.transfer.reset();
+      if (asks_for_login(result.value("cancel_reason", ""))) token_.reset();
       // Only a compaction excuses a gap, and only up to its revision. Any other cancelled watch resumes where it was.
       const std::int64_t compacted = number_at(result, "/compact_revision");
       if (compacted <= std::max(revision, resume_at_)) continue;
@@ -254,16 +265,41 @@ class EtcdTarget : public WriteTarget {
     request.set_url(fmt::format("{}/{}/{}", options_.endpoint, settings_.api, what));
     request.set_method("POST");
     request.set_body(body.dump());
+    if (rejects_basic_) request.mutable_headers()->erase("Authorization");
+    if (token_ && !token_->empty()) (*request.mutable_headers())["Authorization"] = *token_;
     return request;
   }
 
   Result<json> call(const char* what, const json& body) { return call(what, body, mono_now() + options_.timeout); }
-  Result<json> call(const char* what, const json& body, MonoTime deadline) try {
+  Result<json> call(const char* what, const json& body, MonoTime deadline) {
+    const auto attempt = [&] { return log_in(deadline).and_then([&] { return post(what, body, deadline); }); };
+    Result<json> reply = attempt();
+    if (reply || !asks_for_login(reply.error().message)) return reply;
+    token_.reset();
+    return attempt();  // the rejected request had no effect
+  }
+
+  // A login needs the quorum, so a token is kept until etcd rejects it.
+  Status log_in(MonoTime deadline) {
+    const std::string user = from_environment(kUserVariable);
+    if (token_ || user.empty()) return {};
+    const auto reply =
+        post("auth/authenticate", {{"name", user}, {"password", from_environment(kPasswordVariable)}}, deadline);
+    // etcd takes a header for HTTP Basic for an invalid token, even in a login. The next attempt leaves it out.
+    if (!reply && asks_for_login(reply.error().message)) rejects_basic_ = true;
+    // If etcd needs no login, the credentials may be those of a proxy.
+    if (!reply && reply.error().message.find("authentication is not enabled") == std::string::npos)
+      return tl::unexpected(reply.error());
+    token_ = reply ? reply->value("token", "") : "";
+    return {};
+  }
+
+  Result<json> post(const char* what, const json& body, MonoTime deadline) try {
     ZQ_TRY(const ProbeResult result, http_exchange(client_, request_for(what, body), deadline, options_.stop));
     json reply = parse_json(result.body);
     if (result.status < 200 || result.status > 299)
-      return fail(ErrorCode::kUnavailable, "HTTP {}: {}", result.status,
-                  reply.is_object() ? reply.value("error", std::string()) : std::string());
+      return fail(ErrorCode::kUnavailable, "HTTP {}: {:.200}", result.status,
+                  reply.is_object() ? reply.value("error", result.body) : result.body);
     if (!reply.is_object()) return fail(ErrorCode::kUnavailable, "etcd's response is not a JSON object");
     return reply;
   } catch (const json::exception& error) {
@@ -274,6 +310,8 @@ class EtcdTarget : public WriteTarget {
   const EtcdSettings settings_;
   std::string lease_;  // the etcd lease of the written keys; empty = none yet
   HttpClient client_{refuse_cloud_secrets};
+  std::optional<std::string> token_;  // empty if etcd needs none
+  bool rejects_basic_ = false;
   std::string lock_lease_;
   std::array<WatchStream, 2> watches_;
   std::deque<Operation> events_;

@@ -12,6 +12,7 @@
 #include "agent/base/text.h"
 #include "agent/load/write.h"
 #include "agent/os/unique_fd.h"
+#include "agent/probe/login.h"
 
 namespace zq {
 namespace {
@@ -215,6 +216,18 @@ class PostgresTarget : public WriteTarget {
   PostgresConnection primary_;
 };
 
+// libpq takes the last value of a parameter that is not empty.
+void add_login(Settings& settings) {
+  // The client connects to addresses, which certificates rarely list, so "verify-full" is not the default.
+  if (const std::string tls = from_environment(kTlsVariable); !tls.empty())
+    settings.emplace(settings.begin(), "sslmode", tls == kTlsVerified ? "verify-ca" : "require");
+  settings.emplace_back("user", from_environment(kUserVariable));
+  settings.emplace_back("password", from_environment(kPasswordVariable));
+  settings.emplace_back("sslrootcert", from_environment(kCaVariable));
+  settings.emplace_back("sslcert", from_environment(kCertVariable));
+  settings.emplace_back("sslkey", from_environment(kCertVariable));
+}
+
 Result<std::unique_ptr<WriteTarget>> open_postgres(WriteTargetOptions options) {
   char* message = nullptr;
   const std::unique_ptr<PQconninfoOption, FreedBy<PQconninfoFree>> parsed(
@@ -237,6 +250,7 @@ Result<std::unique_ptr<WriteTarget>> open_postgres(WriteTargetOptions options) {
                 "the endpoint of PostgreSQL servers must be like 'host=10.0.0.1,10.0.0.2 "
                 "port=5432', not '{}'{}{}",
                 options.endpoint, error ? ": " : "", error ? first_line(error.get()) : "");
+  add_login(settings);
   return std::make_unique<PostgresTarget>(std::move(options), std::move(settings), std::move(hosts));
 }
 

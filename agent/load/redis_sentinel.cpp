@@ -14,11 +14,20 @@
 #include "agent/base/url.h"
 #include "agent/load/write.h"
 #include "agent/os/unique_fd.h"
+#include "agent/probe/login.h"
 
 namespace zq {
 namespace {
 
 constexpr std::size_t kBatch = 500;  // keys per command
+
+// The names of the environment variables with a login.
+struct RedisLogin {
+  const char* user;
+  const char* password;
+};
+constexpr RedisLogin kServerLogin{kUserVariable, kPasswordVariable};
+constexpr RedisLogin kSentinelLogin{"SENTINEL_USER", "SENTINEL_PASSWORD"};
 
 using RedisConnection = std::unique_ptr<redisContext, FreedBy<redisFree>>;
 using RedisReply = std::unique_ptr<redisReply, FreedBy<freeReplyObject>>;
@@ -36,7 +45,7 @@ class RedisTarget : public WriteTarget {
     deadline_ = mono_now() + options_.timeout;
     if (!server_) {
       ZQ_TRY(const HostPort address, query_master(sentinel_));
-      ZQ_TRY(server_, connect(address));
+      ZQ_TRY(server_, log_in(address, kServerLogin));
     }
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(kKeptFor).count();
     auto reply = call(server_, {"SET", options_.prefix + name, value, "EX", std::to_string(seconds)});
@@ -141,9 +150,23 @@ class RedisTarget : public WriteTarget {
     }
   }
 
+  // Like redis-cli, accepts a failed login where none is needed: sentinels often have no password.
+  Result<RedisConnection> log_in(const HostPort& server, const RedisLogin& login) const {
+    ZQ_TRY(RedisConnection connection, connect(server));
+    const std::string user = from_environment(login.user), password = from_environment(login.password);
+    if (password.empty()) return connection;
+    ZQ_TRY(const RedisReply reply, call(connection, {"AUTH", user.empty() ? "default" : user, password}));
+    if (reply->type != REDIS_REPLY_ERROR) return connection;
+    ZQ_TRY(const RedisReply pong, call(connection, {"PING"}));
+    if (pong->type != REDIS_REPLY_ERROR) return connection;
+    return fail(ErrorCode::kUnavailable, "Redis at {}:{}: {}", server.host, server.port, text_of(reply.get()));
+  }
+
   Result<HostPort> query_master(const HostPort& sentinel) const {
-    ZQ_TRY(const RedisConnection connection, connect(sentinel));
+    ZQ_TRY(const RedisConnection connection, log_in(sentinel, kSentinelLogin));
     ZQ_TRY(const RedisReply reply, call(connection, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master_}));
+    if (reply->type == REDIS_REPLY_ERROR)
+      return fail(ErrorCode::kUnavailable, "Redis Sentinel: {}", text_of(reply.get()));
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2)
       return fail(ErrorCode::kUnavailable, "the sentinel at {}:{} knows no master '{}'", sentinel.host, sentinel.port,
                   master_);
@@ -154,7 +177,7 @@ class RedisTarget : public WriteTarget {
 
   // Returns the node's own sentinel and the sentinels that it knows.
   Result<std::vector<HostPort>> all_sentinels() const {
-    ZQ_TRY(const RedisConnection connection, connect(sentinel_));
+    ZQ_TRY(const RedisConnection connection, log_in(sentinel_, kSentinelLogin));
     ZQ_TRY(const RedisReply reply, call(connection, {"SENTINEL", "SENTINELS", master_}));
     if (reply->type != REDIS_REPLY_ARRAY)
       return fail(ErrorCode::kUnavailable, "Redis Sentinel: {}", text_of(reply.get()));
@@ -183,7 +206,7 @@ class RedisTarget : public WriteTarget {
     }
     for (const auto& [master, count] : votes) {
       if (2 * count <= sentinels.size()) continue;
-      ZQ_TRY(server_, connect(master));
+      ZQ_TRY(server_, log_in(master, kServerLogin));
       ZQ_TRY(const RedisReply role, call(server_, {"ROLE"}));
       if (role->type == REDIS_REPLY_ARRAY && role->elements > 0 && text_of(role->element[0]) == "master") return {};
       server_.reset();

@@ -14,6 +14,7 @@
 #include "agent/base/url.h"
 #include "agent/load/write.h"
 #include "agent/os/unique_fd.h"
+#include "agent/probe/login.h"
 
 namespace zq {
 namespace {
@@ -243,12 +244,24 @@ class ZooKeeperTarget : public WriteTarget {
       zoo_deterministic_conn_order(1);  // try the addresses in the given order
       handle_.reset(zookeeper_init2(servers_.c_str(), on_session, kSessionMs, nullptr, &session_, 0, ignore_log));
       if (!handle_) return fail_errno(errno, fmt::format("cannot open a ZooKeeper session with {}", options_.endpoint));
+      ZQ_RETURN_IF_ERROR(log_in());
     }
     MutexLock lock(session_.mutex);
     if (session_.changed.wait_until(lock, options_.stop, deadline,
                                     [this]() ZQ_REQUIRES(session_.mutex) { return session_.connected; }))
       return {};
     return fail(ErrorCode::kUnavailable, "cannot connect to ZooKeeper at {}", options_.endpoint);
+  }
+
+  // The library repeats the login on each connection. Debian builds it without SASL, which leaves the scheme "digest".
+  Status log_in() {
+    const std::string user = from_environment(kUserVariable);
+    if (user.empty()) return {};
+    const std::string login = user + ":" + from_environment(kPasswordVariable);
+    const int code =
+        zoo_add_auth(handle_.get(), "digest", login.data(), static_cast<int>(login.size()), nullptr, nullptr);
+    if (code == ZOK) return {};
+    return fail_code(code);
   }
 
   // Starts an asynchronous call of the ZooKeeper client library.

@@ -12,6 +12,7 @@
 #include "agent/os/subprocess.h"
 #include "agent/os/unique_fd.h"
 #include "agent/probe/attempt.h"
+#include "agent/probe/login.h"
 #include "agent/probe/tcp.h"
 
 namespace zq {
@@ -80,7 +81,11 @@ Result<std::unique_ptr<Attempt>> start_command(const zonequake::ExecProbe& probe
   ZQ_TRY(Pipe out, pipe_from_child());
   ZQ_TRY(Pipe errors, pipe_from_child());
   SubprocessOptions options{.argv = command_line, .group = SubprocessOptions::Group::kNew};
-  if (probe.unprivileged()) options = unprivileged_child(command_line);
+  std::vector<UniqueFd> certificates;
+  if (probe.unprivileged()) {
+    options = unprivileged_child(command_line);
+    ZQ_TRY(certificates, pass_login(probe.login(), options));
+  }
   options.stdio = {input.get(), out.write.get(), errors.write.get()};
   ZQ_TRY(Subprocess child, Subprocess::start(options));
   return std::make_unique<ExecAttempt>(probe, std::move(child), std::move(out.read), std::move(errors.read));

@@ -4,7 +4,6 @@
 #include <google/protobuf/util/json_util.h>
 #include <pwd.h>
 #include <signal.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -14,6 +13,7 @@
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/probe/http.h"
+#include "agent/probe/login.h"
 
 namespace zq {
 namespace {
@@ -36,10 +36,7 @@ Result<UniqueFd> copy_secret(const std::string& path) {
   const auto text = read_file(real);
   if (!text && text.error().code == ErrorCode::kNotFound) return UniqueFd();
   if (!text) return tl::unexpected<Error>(text.error());
-  ZQ_TRY(UniqueFd copy, memory_file("secret", *text));
-  if (::fchmod(copy.get(), 0400) != 0 || ::fchown(copy.get(), kUnprivilegedId, kUnprivilegedId) != 0)
-    return fail_errno(errno, "copying " + real);
-  return copy;
+  return private_file(*text);
 }
 
 Result<std::string> settings_of(const zonequake::WorkloadProbe& probe) {
@@ -79,10 +76,9 @@ Result<std::unique_ptr<WorkloadProcess>> WorkloadProcess::start(const std::strin
     ZQ_TRY(files[kClientVariable], open_file(probe.client().command(0), O_PATH));
   }
   for (const auto& [variable, file] : files) {
-    if (!file) continue;
-    options.env->push_back(fmt::format("{}={}{}", variable, kDescriptorPath, file.get()));
-    options.kept.push_back(file.get());
+    if (file) pass_file(variable, file, options);
   }
+  ZQ_TRY(const auto certificates, pass_login(probe.login(), options));
   ZQ_TRY(Pipe input, pipe_to_child());
   ZQ_TRY(Pipe output, pipe_from_child());
   ZQ_TRY(Pipe errors, pipe_from_child());

@@ -14,8 +14,6 @@
 
 namespace zq {
 
-// A workload inherits files as descriptors. Its environment has their paths, which begin with this.
-inline constexpr std::string_view kDescriptorPath = "/proc/self/fd/";
 // The variable for a client program, whose folder may be closed to the workload's user.
 inline constexpr const char* kClientVariable = "ZONEQUAKE_CLIENT";
 
