@@ -42,6 +42,9 @@ ZQ_REFUSAL(kScheduleTooLarge, "schedule-too-large", kRefused,
 ZQ_REFUSAL(kScopeTooLarge, "scope-too-large", kInput,
   "The faults select more sets of pods or ranges of ports than a gate supports.",
   "Use fewer of them, or split the experiment.")
+ZQ_REFUSAL(kTlsUnsupported, "tls-unsupported", kInput,
+  "The cluster file has TLS settings for a kind of system whose client has no TLS.",
+  "Use a port without TLS, and remove the settings.")
 ZQ_REFUSAL(kAddressesOverlap, "addresses-overlap", kInput,
   "Two nodes of the cluster file have overlapping addresses.",
   "List every address for one node only.")

@@ -7,8 +7,10 @@
 
 #include "agent/base/base64.h"
 #include "agent/base/json.h"
+#include "agent/probe/login.h"
 #include "controller/run/clock.h"
 #include "controller/systems/common/json.h"
+#include "controller/systems/common/options.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "results/store/redact.h"
 
@@ -17,6 +19,8 @@ namespace {
 
 using nlohmann::json;
 
+// Masking a shorter one would damage versions and messages.
+constexpr std::size_t kShortestMaskedPassword = 4;
 constexpr Nanos kLoginTimeout = std::chrono::seconds(10);
 
 // Sends the request from the controller and returns the response, whatever its status. It does not follow redirects.
@@ -37,6 +41,12 @@ class AccessReader {
   // `position` and `whose`, such as "system 'x'", identify the settings in error messages.
   AccessReader(const AccessSpec& spec, const Position& position, std::string whose, const Login& login)
       : spec_(spec), position_(position), whose_(std::move(whose)), login_(login) {}
+
+  // Makes read() also keep the credentials for programs. `user` applies if they name none.
+  AccessReader& with_user(const std::string& user) {
+    access_.login_ = {{"user", user}, {"password", ""}};
+    return *this;
+  }
 
   // `words` are the table's secret_settings(). Errors name `key` for those that are not part of the AccessSpec.
   Result<Access> read(const char* key = "", const std::vector<std::string>& words = {}) {
@@ -94,16 +104,26 @@ class AccessReader {
                   "token, or JSON with uid, password and login_url",
                   spec.credentials);
     }
+    if (!access_.login_.empty()) access_.login_["password"] = secret;
     const bool has_colon = secret.find(':') != std::string::npos;
     if (spec.auth == "basic" || (spec.auth.empty() && has_colon)) {
       if (!has_colon) return fail(ErrorCode::kInput, "{} is not in the form USER:PASSWORD", spec.credentials);
       access_.authorization_ = "Basic " + to_base64(secret);
+      split_login(secret);
     } else if (spec.auth == "bearer") {
       access_.authorization_ = "Bearer " + secret;
     } else {
       access_.authorization_ = "token=" + secret;
     }
     return {};
+  }
+
+  void split_login(const std::string& secret) {
+    if (access_.login_.empty()) return;
+    const std::size_t colon = secret.find(':');
+    if (colon > 0) access_.login_["user"] = secret.substr(0, colon);
+    const std::string& password = access_.login_["password"] = secret.substr(colon + 1);
+    if (password.size() >= kShortestMaskedPassword) remember_secret(password);
   }
 
   Status log_in(const std::string& secret) {
@@ -136,19 +156,37 @@ class AccessReader {
   Access access_;
 };
 
+std::string Access::fill_in(const std::string& text) const {
+  if (!secret_reference_in(text).empty()) return secrets_.put_into(text);
+  return expand_template(text, login_, TemplatePass::kPartial);
+}
+
+void Access::attach(zonequake::Login& login) const {
+  auto& variables = *login.mutable_variables();
+  for (auto& [name, value] : variables) value = fill_in(value);
+  variables[kUserVariable] = login_.at("user");
+  variables[kPasswordVariable] = login_.at("password");
+  if (!ca_pem_.empty() || !cert_pem_.empty()) variables[kTlsVariable] = kTlsVerified;
+  if (insecure_) variables[kTlsVariable] = kTlsUnverified;
+  login.set_ca_pem(ca_pem_);
+  login.set_cert_pem(cert_pem_ + key_pem_);
+}
+
 void Access::attach(zonequake::Probe& probe) const {
   if (probe.has_http()) attach(*probe.mutable_http());
   if (probe.has_stream()) attach(*probe.mutable_stream()->mutable_request());
   if (probe.has_exec()) {
-    for (std::string& word : *probe.mutable_exec()->mutable_argv()) word = secrets_.put_into(word);
+    for (std::string& word : *probe.mutable_exec()->mutable_argv()) word = fill_in(word);
+    if (probe.exec().has_login() && !login_.empty()) attach(*probe.mutable_exec()->mutable_login());
   }
   if (!probe.has_workload()) return;
+  if (!login_.empty()) attach(*probe.mutable_workload()->mutable_login());
   for (zonequake::HttpProbe& request : *probe.mutable_workload()->mutable_requests()) attach(request);
 }
 
 void Access::attach(zonequake::HttpProbe& request) const {
   auto& headers = *request.mutable_headers();
-  for (auto& [name, value] : headers) value = secrets_.put_into(value);
+  for (auto& [name, value] : headers) value = fill_in(value);
   const bool has_one = std::any_of(headers.begin(), headers.end(), [](const auto& header) {
     return strcasecmp(header.first.c_str(), "authorization") == 0;
   });
@@ -163,6 +201,7 @@ void Access::attach(zonequake::HttpProbe& request) const {
 
 Result<Access> resolve_access(const SystemSpec& system, const Login& login) {
   return AccessReader(system.access, system.position, fmt::format("system '{}'", system.name), login)
+      .with_user(option_text(system, "user"))
       .read("options", secret_settings(system));
 }
 

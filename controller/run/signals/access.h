@@ -7,6 +7,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
+#include "agent/base/template.h"
 #include "agent/probe/attempt.h"
 #include "controller/kubernetes/credentials.h"
 #include "controller/run/signals/secrets.h"
@@ -20,7 +21,7 @@ class Access {
   Access() = default;
 
   // Adds the Authorization header and the TLS settings to a probe's HTTP requests, and fills in the secrets that its
-  // command and headers refer to. An existing Authorization header is kept, and other probes are unchanged.
+  // command and headers refer to. An existing Authorization header is kept. A system's programs get a zonequake::Login.
   // With a kubeconfig, a URL that is only a path goes to its server, and only HTTPS requests get credentials.
   void attach(zonequake::Probe& probe) const;
   void attach(zonequake::HttpProbe& request) const;
@@ -29,6 +30,11 @@ class Access {
 
  private:
   friend class AccessReader;
+  void attach(zonequake::Login& login) const;
+  // Replaces a reference to a secret, or else {user} and {password}.
+  [[nodiscard]] std::string fill_in(const std::string& text) const;
+
+  PlaceholderValues login_;    // "user" and "password"; only a system has them
   std::string authorization_;  // the header's value
   std::string ca_pem_, cert_pem_, key_pem_;
   bool insecure_ = false;

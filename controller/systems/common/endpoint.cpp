@@ -1,6 +1,7 @@
 #include "controller/systems/common/endpoint.h"
 
 #include "agent/base/template.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -63,6 +64,15 @@ Result<CommandEndpoint> parse_command_endpoint(const SystemSpec& system, const s
               "{}: the endpoint of system '{}' is '{}'; expected \"exec:\", or \"exec:/path\" with "
               "a wrapper program that runs its arguments in the system's environment",
               system.position.to_string(), system.name, endpoint);
+}
+
+Status refuse_tls(const SystemSpec& system) {
+  const AccessSpec& access = system.access;
+  if (access.ca.empty() && access.cert.empty() && access.tls_verify) return {};
+  return fail(RefusalCode::kTlsUnsupported,
+              "{}: cannot use TLS: the client for {} lacks it; use a port without TLS, and remove 'ca', 'cert', 'key' "
+              "and 'tls_verify'",
+              where(system), system.kind);
 }
 
 std::string host_of_address(std::string_view text) {

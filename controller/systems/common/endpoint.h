@@ -30,6 +30,9 @@ struct CommandEndpoint {
 };
 Result<CommandEndpoint> parse_command_endpoint(const SystemSpec& system, const std::string& endpoint);
 
+// Fails with the refusal kTlsUnsupported if the system has a TLS setting. For kinds whose clients have no TLS.
+Status refuse_tls(const SystemSpec& system);
+
 // Returns the host part of "master@10.0.1.5:5050", "slave(1)@[fd66::1]:5051", "//10.0.1.5:5050/state" or
 // "http://10.0.1.5:8080". Returns an empty string if there is none.
 std::string host_of_address(std::string_view text);

@@ -91,6 +91,7 @@ bool reads_status(const Reading& reading, const ProbeSpec& probe, int status) {
 
 Result<std::unique_ptr<DescribedAdapter>> DescribedAdapter::make(const Cluster& cluster, const SystemSpec& system) {
   ZQ_TRY(Evaluator evaluator, Evaluator::make(cluster, system));
+  if (!evaluator.file.has_tls) ZQ_RETURN_IF_ERROR(refuse_tls(system));
   std::unique_ptr<DescribedAdapter> adapter(new DescribedAdapter(std::move(evaluator), apps_of(cluster, system)));
   for (const SystemNode& node : adapter->nodes_) ZQ_RETURN_IF_ERROR(adapter->add_probes_on(node));
   return adapter;
@@ -132,6 +133,7 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
     } else {
       for (const std::string& word : spec.command) probe.mutable_exec()->add_argv(evaluator_.expand(word, node));
       probe.mutable_exec()->set_unprivileged(!spec.as_root);
+      if (!spec.as_root) *probe.mutable_exec()->mutable_login() = evaluator_.login(spec.env, node);
       if (!spec.http.endpoint.empty()) ZQ_RETURN_IF_ERROR(connect(*probe.mutable_exec(), spec.http.endpoint));
     }
   }

@@ -77,6 +77,7 @@ class CanaryClient final : public Scheduler {
 Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
   const ClientSpec& spec = evaluator.file.client;
   WriteClient writer{.node = node, .store = evaluator.system.kind, .endpoint = node.endpoint};
+  *writer.settings.mutable_login() = evaluator.login(spec.env, node);
   for (const auto& [variable, path] : spec.secret_files) {
     if (const std::string file = evaluator.expand(path, node); !file.empty())
       (*writer.settings.mutable_secret_files())[variable] = file;

@@ -104,6 +104,12 @@ std::string Evaluator::expand(const std::string& text, const SystemNode& node) c
   return expand_template(expand_template(text, of_options, TemplatePass::kPartial), value_of);
 }
 
+zonequake::Login Evaluator::login(const std::map<std::string, std::string>& env, const SystemNode& node) const {
+  zonequake::Login built;
+  for (const auto& [name, value] : env) (*built.mutable_variables())[name] = expand(value, node);
+  return built;
+}
+
 Result<zonequake::HttpProbe> Evaluator::relative_request(const HttpTemplate& http, const SystemNode& node,
                                                          const json& input) {
   zonequake::HttpProbe built;

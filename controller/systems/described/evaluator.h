@@ -29,6 +29,8 @@ class Evaluator {
   Result<nlohmann::json> evaluate(const JqText& expression, const std::string& input);
   // Replaces the placeholders that all texts may have.
   [[nodiscard]] std::string expand(const std::string& text, const SystemNode& node) const;
+  // Expands the `env` of a program. Access::attach() adds the secrets.
+  [[nodiscard]] zonequake::Login login(const std::map<std::string, std::string>& env, const SystemNode& node) const;
   // Builds a request whose URL is only the path. `input` is that of its `json`, which a null leaves out.
   Result<zonequake::HttpProbe> relative_request(const HttpTemplate& http, const SystemNode& node,
                                                 const nlohmann::json& input);

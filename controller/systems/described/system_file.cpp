@@ -38,6 +38,7 @@ class SystemFileReader {
     kind.endpoint = store(root.required_text("endpoint", "help for 'endpoint' in cluster files"));
     kind.notes = store(root.optional_text("notes", "help text"));
     read_classes(root);
+    file_.has_tls = root.boolean("tls").value_or(true);
     file_.functions = root.string("functions").value_or(JqText{});
     find_headers(file_.functions.value);
     for (TomlTable& table : root.tables("ports")) {
@@ -47,7 +48,7 @@ class SystemFileReader {
       table.finish();
     }
     for (TomlTable& table : root.tables("option")) read_option(table);
-    read_headers(root, {}, headers_);
+    read_texts(root, "headers", {}, headers_);
     if (root.lacks("probe")) root.add_missing("probe", "at least one [[probe]]");
     for (TomlTable& table : root.tables("probe")) read_probe(table);
     for (const TomlEntry& entry : entries_of(root.raw("bounds"), report_)) read_bound(entry);
@@ -177,10 +178,13 @@ class SystemFileReader {
     return command;
   }
 
-  void read_headers(TomlTable& table, const Names& more, std::map<std::string, std::string>& all) {
-    auto headers = table.table("headers");
-    if (!headers) return;
-    for (const auto& [name, value] : headers->named_strings()) all[name.value] = with_placeholders(value, more);
+  // Reads headers or variables. They may contain the password, unlike arguments, which all users of a node can see.
+  void read_texts(TomlTable& table, const char* key, Names more, std::map<std::string, std::string>& all) {
+    auto texts = table.table(key);
+    if (!texts) return;
+    more.emplace_back("user");
+    more.emplace_back("password");
+    for (const auto& [name, value] : texts->named_strings()) all[name.value] = with_placeholders(value, more);
   }
 
   HttpTemplate read_http(TomlTable& table, const Names& more) {
@@ -198,7 +202,7 @@ class SystemFileReader {
     if (table.has("json")) http.headers["Content-Type"] = "application/json";
     http.method = table.optional_text("method", "a method, like \"PUT\"");
     if (http.method.empty() && (table.has("body") || table.has("json"))) http.method = "POST";
-    read_headers(table, more, http.headers);
+    read_texts(table, "headers", more, http.headers);
     return http;
   }
 
@@ -214,10 +218,11 @@ class SystemFileReader {
     if (std::min(probe.every, probe.timeout) < 50ms || std::max(probe.every, probe.timeout) > 1h)
       report_.add(table.position(), "'every' and 'timeout' must be between 50ms and 1h");
     probe.tcp = with_placeholders(table.string("tcp"), {});
-    probe.command = read_command(table, table.has("endpoint") ? Names{"address"} : Names{});
+    probe.command = read_command(table, table.has("endpoint") ? Names{"address", "user"} : Names{"user"});
     if (table.has("http")) probe.http = read_http(table, {});
     if (table.has("command")) probe.http.endpoint = with_placeholders(table.string("endpoint"), {});
     if (table.has("command")) probe.as_root = table.boolean("root").value_or(false);
+    if (table.has("command") && !probe.as_root) read_texts(table, "env", {}, probe.env);
     if (int{table.has("http")} + int{!probe.tcp.empty()} + int{!probe.command.empty()} != 1)
       report_.add(table.position(), "a probe needs exactly one of 'http', 'tcp' and 'command'");
     probe.when = expression(table, "when");
@@ -313,6 +318,7 @@ class SystemFileReader {
     file_.kind.write_clients = write_clients;
     spec.role = table.optional_text("role", "a role, like \"master\"");
     spec.builtin = table.optional_text("builtin", "a store of zonequake-load");
+    read_texts(table, "env", {}, spec.env);
     spec.secret_files = table.scalars("secret_files");
     if (table.has("builtin")) {
       spec.endpoint = with_placeholders(table.required_string("endpoint", "its address"), {});

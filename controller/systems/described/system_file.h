@@ -41,7 +41,8 @@ struct ProbeSpec {
   HttpTemplate http;
   std::string tcp;
   std::vector<std::string> command;
-  bool as_root = false;  // for `command`
+  std::map<std::string, std::string> env;  // for `command`
+  bool as_root = false;                    // for `command`
   JqText when;
   std::vector<Reading> readings;
   bool uses_kept = false;  // its results depend on other answers
@@ -59,7 +60,7 @@ inline constexpr const char* kTcpRtoMaxName = "tcp_rto_max";
 struct ClientSpec {
   std::string role, builtin, endpoint;
   std::vector<std::string> options;  // for `builtin`, if the cluster file sets them
-  std::map<std::string, std::string> secret_files;
+  std::map<std::string, std::string> env, secret_files;
   zonequake::Client client;            // with placeholders, and without a context
   std::vector<HttpTemplate> requests;  // in the order of client.operations()
 };
@@ -76,6 +77,7 @@ struct SystemFile {
 
   std::string path, text;
   SystemKind kind{};
+  bool has_tls = true;
   JqText functions;
   std::vector<JqText> expressions;            // all others in the file
   std::vector<std::string> response_headers;  // those that the expressions name

@@ -230,6 +230,7 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
   if (const std::string& endpoint = options.text("exhibitor"); !endpoint.empty()) {
     ZQ_TRY(exhibitors, endpoints_of(cluster, system, endpoint, parse_http_endpoint));
   }
+  if (exhibitors.empty()) ZQ_RETURN_IF_ERROR(refuse_tls(system));  // Debian builds ZooKeeper's C client without TLS
   return std::make_unique<ZooKeeperAdapter>(cluster, system, options, servers, exhibitors);
 }
 

@@ -75,6 +75,24 @@ TEST_F(AccessTest, TheFormCanBeSaid) {
   EXPECT_THAT(authorization(), AllOf(HasSubstr("is not in the form USER:PASSWORD"), Not(HasSubstr(kSecret))));
 }
 
+TEST_F(AccessTest, AProgramGetsTheLoginInItsEnvironment) {
+  system_.kind = "redis-sentinel";
+  for (const auto& [secret, user, password] :
+       {std::tuple{"bob:x9:{user}", "bob", "x9:{user}"}, {kSecret, "default", kSecret}, {":x9", "default", "x9"}}) {
+    system_.access.credentials = file(secret);
+    zonequake::Probe probe;
+    zonequake::ExecProbe& command = *probe.mutable_exec();
+    command.set_unprivileged(true);
+    command.add_argv("{user}");
+    (*command.mutable_login()->mutable_variables())["CLI_AUTH"] = "{password}";
+    resolve_access(system_, login_).value().attach(probe);
+    EXPECT_EQ(command.argv(0), user);
+    EXPECT_EQ(command.login().variables().at("CLI_AUTH"), password);
+    EXPECT_EQ(command.login().variables().at("ZONEQUAKE_PASSWORD"), password);
+    EXPECT_FALSE(command.login().variables().contains("ZONEQUAKE_TLS"));
+  }
+}
+
 TEST_F(AccessTest, AVariableOfTheEnvironment) {
   system_.access.credentials = "env:ZQ_ACCESS_TEST";
   ::unsetenv("ZQ_ACCESS_TEST");

@@ -6,6 +6,7 @@
 #include "agent/os/file.h"
 #include "controller/systems/common/write_workload.h"
 #include "controller/systems/described/trial.h"
+#include "experiments/format/refusal.h"
 #include "tests/support/harness.h"
 #include "tests/unit/controller/systems/support.h"
 
@@ -51,6 +52,7 @@ TEST_F(SystemFileTest, MistakesHaveAPositionAndARemedy) {
            {"signals.coordinator.lead = '1'", "did you mean 'coordinator.leads'?"},
            {"signals.write.lost = '0'", "unknown signal 'write.lost'"},
            {"body = '{\"a\":\"{nmae}\"}'", "8:15: unknown placeholder '{nmae}'; did you mean 'name'?"},
+           {"[client]\ncommand = ['/bin/client', '{password}']", "unknown placeholder '{password}'"},
            {"tcp = '{ip}:1'", "exactly one of"},
            {"every = '0s'", "between 50ms and 1h"},
            {"[bounds]\na = 'b + 1s'\nb = '1s'", "unknown timeout or earlier bound 'b'"},
@@ -117,6 +119,16 @@ TEST_F(SystemFileTest, AProbeMustWorkOnEveryMemberThatServesClients) {
   EXPECT_THAT(adapter_->problems().at(0).text, HasSubstr("bad token"));
   read(R"([{"node":"n2","votes":false,"serves":false}])");
   EXPECT_THAT(adapter_->problems(), IsEmpty());
+}
+
+TEST(Tls, IsRefusedWhereTheClientLacksIt) {
+  for (const char* const kind : {"redis-sentinel", "zookeeper"}) {
+    Cluster cluster = coordinator_cluster(kind, "{ip}:1");
+    cluster.systems[0].access.ca = "/ca.pem";
+    const auto adapter = make_adapter(cluster, cluster.systems[0]);
+    ASSERT_FALSE(adapter) << kind;
+    EXPECT_EQ(adapter.error().refusal, RefusalCode::kTlsUnsupported);
+  }
 }
 
 TEST_F(SystemFileTest, AnEndlessExpressionIsAFinalProblem) {
