@@ -54,6 +54,11 @@ struct Member {
   std::vector<IpAddress> addresses;  // empty if the system lists only names
   std::vector<std::string> roles;    // role names as in cluster files
   std::vector<TopologyLabels> where;
+  std::string id = {};  // stays the same when the member moves; empty if the system has none
+  // False for all members of a list that does not show the quorum, for example because it omits those that are down.
+  bool votes = false;
+  bool serves = true;      // its role lets it serve clients, unlike a learner's or an arbiter's
+  bool is_probed = false;  // it has identified itself to the probes on `node`
 };
 
 // A reason not to trust the signals of an adapter or a workload. A run injects no fault while there is one.

@@ -339,7 +339,9 @@ Status DescribedAdapter::take_members(const json& list, const Turn& turn) {
     if (member.roles.empty()) member.roles = {"coordinator"};
     const TopologyLabels where{"label", text_at(entry, {"zone"}), text_at(entry, {"region"})};
     if (!where.zone.empty() || !where.region.empty()) member.where = {where};
-    all.push_back({std::move(member), id_in(entry), json_bool(entry, {"votes"}).value_or(true),
+    member.id = id_in(entry);
+    member.serves = json_bool(entry, {"serves"}).value_or(true);
+    all.push_back({std::move(member), json_bool(entry, {"votes"}), turn.answer.at,
                    member_nodes_.member(hosts_in(entry, "advertises"), {}).addresses});
   }
   listed_[{turn.node.id, &turn.probe}] = std::move(all);
@@ -363,22 +365,42 @@ void DescribedAdapter::take_contacts(const json& list, const Turn& turn) {
 std::vector<DescribedAdapter::ListedMember> DescribedAdapter::listed_members() const {
   std::vector<ListedMember> all;
   for (const auto& [source, list] : listed_) all.insert(all.end(), list.begin(), list.end());
+  std::ranges::stable_sort(all, {}, &ListedMember::at);
   for (ListedMember& listed : all) {
-    if (const SystemNode* const node = member_nodes_.of(listed.id)) listed.member.node = node->id;
+    const SystemNode* const node = member_nodes_.of(listed.member.id);
+    listed.member.is_probed = node != nullptr;
+    if (node != nullptr) listed.member.node = node->id;
   }
   return all;
 }
 
 std::vector<Member> DescribedAdapter::members() const {
   std::vector<Member> all;
-  using Identity = std::tuple<std::optional<NodeId>, std::string, std::vector<IpAddress>>;
-  std::map<Identity, std::size_t> index;
+  using Place = std::tuple<std::optional<NodeId>, std::string, std::vector<IpAddress>>;
+  std::map<Place, std::size_t> by_place;
+  std::map<std::string, std::size_t> by_id;
   for (const ListedMember& listed : listed_members()) {
     const Member& member = listed.member;
-    const Identity identity = member.node ? Identity{member.node, {}, {}} : Identity{{}, member.name, member.addresses};
-    const auto [known, is_new] = index.emplace(identity, all.size());
-    Member& merged = is_new ? all.emplace_back(member) : all[known->second];
+    const Place place = member.node ? Place{member.node, {}, {}} : Place{{}, member.name, member.addresses};
+    // Entries for the same place are one member, unless their IDs differ.
+    std::size_t index = by_place.contains(place) ? by_place.at(place) : all.size();
+    if (!member.id.empty()) {
+      if (index < all.size() && !all[index].id.empty()) index = all.size();
+      index = by_id.emplace(member.id, index).first->second;
+    }
+    by_place.emplace(place, index);
+    Member& merged = index == all.size() ? all.emplace_back(member) : all[index];
     for (const std::string& role : member.roles) add_once(merged.roles, role);
+    // The newest list counts, since a member may have moved or been promoted.
+    if (!member.id.empty()) {
+      merged.id = member.id;
+      merged.node = member.node;
+      merged.is_probed = member.is_probed;
+    }
+    if (listed.votes) {
+      merged.votes = *listed.votes;
+      merged.serves = member.serves;
+    }
   }
   return all;
 }
@@ -395,7 +417,7 @@ std::vector<VoterFacts> DescribedAdapter::voters() const {
     voter.node = node.id;
     for (const ListedMember& listed : entries) {
       if (listed.member.node != node.id) continue;
-      votes &= listed.votes;
+      votes = listed.votes.value_or(votes);
       for (const IpAddress& address : listed.advertised) add_once(voter.advertised, address);
     }
     if (votes) all.push_back(std::move(voter));

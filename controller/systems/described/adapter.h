@@ -35,8 +35,8 @@ class DescribedAdapter final : public SystemAdapter {
   };
   struct ListedMember {
     Member member;
-    std::string id;  // as JSON
-    bool votes = false;
+    std::optional<bool> votes;  // unset if the list does not say
+    MonoTime at;
     std::vector<IpAddress> advertised;
   };
   // The answer that is being read, and the series that result.
@@ -61,7 +61,7 @@ class DescribedAdapter final : public SystemAdapter {
   Status take_members(const Json& list, const Turn& turn);
   void take_contacts(const Json& list, const Turn& turn);
   [[nodiscard]] const SystemNode* node_in(const Json& entry) const;
-  // Returns the entries of all nodes' member lists.
+  // Returns the entries of all nodes' member lists, the oldest first.
   [[nodiscard]] std::vector<ListedMember> listed_members() const;
   [[nodiscard]] std::vector<VoterFacts> voters() const;
 

@@ -154,6 +154,7 @@ class KubernetesAdapter final : public SystemAdapter {
     for (const auto& [name, node] : best_view().nodes.objects()) {
       const bool is_master = node.labels.contains("node-role.kubernetes.io/control-plane");
       all.push_back(members_.member(node.hosts, {is_master ? "master" : "agent"}));
+      all.back().votes = is_master;
       ZoneLabels(options_, "label").read(node.labels, all.back());
     }
     return all;

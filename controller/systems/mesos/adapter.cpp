@@ -15,6 +15,7 @@
 
 #include "controller/systems/common/member_nodes.h"
 #include "controller/systems/common/system_adapter.h"
+#include "controller/systems/common/text.h"
 #include "controller/systems/marathon/app_names.h"
 #include "controller/systems/mesos/bounds.h"
 #include "controller/systems/mesos/launch_workload.h"
@@ -156,8 +157,13 @@ class MesosAdapter final : public SystemAdapter {
   }
 
   std::vector<Sample> master_flags(const Answer& answer, const SystemNode& node) {
-    if (auto flags = read_answer(answer, parse_mesos_flags)) settings_.masters[node.id] = *flags;
-    return {};
+    std::optional<double> voters;
+    if (const auto flags = read_answer(answer, parse_mesos_flags)) {
+      settings_.masters[node.id] = *flags;
+      // The masters do not list each other. This is the number of which --quorum is a majority.
+      if (const auto quorum = flags->read({"quorum"}, parse_decimal); quorum >= 1) voters = 2 * *quorum - 1;
+    }
+    return make_samples(answer, node, {{signals::kMemberVoters, voters}});
   }
 
   std::vector<Sample> agent_flags(const Answer& answer, const SystemNode& node) {

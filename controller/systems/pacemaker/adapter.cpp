@@ -49,8 +49,9 @@ class PacemakerAdapter final : public SystemAdapter {
 
   std::vector<Member> members() const override {
     std::vector<Member> members;
-    for (const std::string& name : listed_) {
-      members.push_back(members_.member({name}, {"master", "scheduler", "agent"}));
+    for (const PacemakerNode& node : listed_) {
+      members.push_back(members_.member({node.name}, {"master", "scheduler", "agent"}));
+      members.back().votes = node.votes;
     }
     return members;
   }
@@ -84,7 +85,7 @@ class PacemakerAdapter final : public SystemAdapter {
       serves = reported->quorum ? 1 : 0;
       leads = 0;
       if (!reported->version.empty()) versions_.insert(reported->version);
-      listed_ = names_of(reported->nodes);
+      listed_ = reported->nodes;
       for (const PacemakerNode& node : reported->nodes) {
         const SystemNode* const member = members_.find(node.name);
         if (member == nullptr) continue;
@@ -101,10 +102,12 @@ class PacemakerAdapter final : public SystemAdapter {
       values[member_series(signals::kMemberUnreachable, member, seen_by)] =
           healthy ? std::optional(1 - *healthy) : std::nullopt;
     }
-    return make_samples(
-        answer, seen_by,
-        {{signals::kMasterLeads, leads}, {signals::kSchedulerLeads, leads}, {signals::kMasterServes, serves}},
-        std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
+    return make_samples(answer, seen_by,
+                        {{signals::kMasterUp, reported ? std::optional(1.0) : zero_if(down)},
+                         {signals::kMasterLeads, leads},
+                         {signals::kSchedulerLeads, leads},
+                         {signals::kMasterServes, serves}},
+                        std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
   }
 
   // Counts the app instances that the node's partition reports, and separately those that run on the node itself.
@@ -137,7 +140,7 @@ class PacemakerAdapter final : public SystemAdapter {
 
   const std::vector<std::string> apps_;
   const MemberNodes members_;
-  std::vector<std::string> listed_;  // names of the nodes that are configured
+  std::vector<PacemakerNode> listed_;  // the nodes that are configured
   std::optional<CorosyncSettings> settings_;
   std::map<NodeId, NodeId> believed_dc_;  // quorate node -> its Designated Controller
 };

@@ -58,7 +58,8 @@ std::optional<PacemakerState> parse_crm_mon(const std::string& body) {
     state.nodes.push_back({.name = attribute(element, "name"),
                            .online = is_true(element, "online") && !is_true(element, "pending") &&
                                      !is_true(element, "unclean") && !is_true(element, "standby"),
-                           .leads = is_true(element, "is_dc")});
+                           .leads = is_true(element, "is_dc"),
+                           .votes = attribute(element, "type") != "remote"});
   }
   if (const auto resources = result->get_child_optional("resources")) {
     add_resources(*resources, state.resources);

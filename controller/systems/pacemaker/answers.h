@@ -12,6 +12,7 @@ struct PacemakerNode {
   std::string name;
   bool online = false;  // online, and not pending, unclean or in standby
   bool leads = false;   // is the Designated Controller (DC) of the queried partition
+  bool votes = true;    // false for remote nodes, which run no corosync
 };
 
 struct PacemakerResource {

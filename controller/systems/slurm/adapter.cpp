@@ -171,6 +171,7 @@ class SlurmAdapter final : public SystemAdapter {
     if (settings_) {
       for (const auto& [name, address] : settings_->controllers) {
         members.push_back(members_.member({name, address}, {"master", "scheduler"}));
+        members.back().votes = true;
       }
     }
     for (const std::string& worker : workers_) {

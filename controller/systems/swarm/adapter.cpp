@@ -74,13 +74,17 @@ class SwarmAdapter final : public SystemAdapter {
     }
     std::vector<Member> members;
     for (const SwarmMember& node : nodes) {
-      // A node that left and joined again is listed twice.
-      if (node.healthy == false && alive.contains(node.hostname)) continue;
+      // A node that left and joined again is listed twice. A manager keeps its vote until it is demoted.
+      const bool is_replaced = node.healthy == false && alive.contains(node.hostname);
+      if (is_replaced && !node.manager) continue;
       std::vector<std::string> hosts{node.hostname}, roles;
       for (const IpAddress& address : node.addresses) hosts.push_back(address.to_string());
       if (node.manager) roles = {"master", "scheduler"};
-      if (node.takes_tasks) roles.emplace_back("agent");
-      labels_.read(node.labels, members.emplace_back(members_.member(hosts, std::move(roles))));
+      if (node.takes_tasks && !is_replaced) roles.emplace_back("agent");
+      Member& member = members.emplace_back(members_.member(hosts, std::move(roles)));
+      member.id = node.id;
+      member.votes = node.manager;
+      if (!is_replaced) labels_.read(node.labels, member);
     }
     return members;
   }

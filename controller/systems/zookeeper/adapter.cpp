@@ -70,14 +70,14 @@ class ZooKeeperAdapter final : public SystemAdapter {
 
   std::vector<Member> members() const override {
     std::vector<Member> members;
-    std::set<std::string> listed;  // the first host of each server added so far
     for (const auto& [id, server] : servers()) {
-      if (server.hosts.empty()) {
-        if (server.node != nullptr) members.push_back(member_at(*server.node));
-      } else if (listed.insert(server.hosts.front()).second) {
-        members.push_back(members_.member(server.hosts, {"coordinator"}));
-        if (server.node != nullptr) members.back().node = server.node->id;
-      }
+      if (server.hosts.empty() && server.node == nullptr) continue;
+      Member& member = members.emplace_back(server.hosts.empty() ? member_at(*server.node)
+                                                                 : members_.member(server.hosts, {"coordinator"}));
+      member.id = id;
+      member.votes = server.votes;
+      member.is_probed = server.node != nullptr;
+      if (member.is_probed) member.node = server.node->id;
     }
     // A standalone server lists no servers, not even itself.
     for (const auto& [node, conf] : confs_) {

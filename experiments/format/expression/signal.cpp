@@ -35,7 +35,8 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
      "(member.state 0) without being marked",
      1},
     {signals::kMemberVoters, kNodeLabels,
-     "number of voters that the node's server knows, in a system that removes failed ones by itself"},
+     "number of voters that the node's server knows, in a system that removes failed ones by itself or does not list "
+     "them"},
     {signals::kMemberTainted, kTaintLabels,
      "1 while the node is tainted as unreachable, not ready or out of service with that effect "
      "(NoSchedule or NoExecute), as reported by node seen_by, else 0",

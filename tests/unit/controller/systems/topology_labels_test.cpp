@@ -190,7 +190,9 @@ TEST(Members, OfASwarmAreItsNodesWithTheirLabels) {
   nodes.push_back(left);
   adapter->interpret(answer(0, "swarm/nodes", nodes.dump()));
   EXPECT_THAT(described(adapter->members()),
-              ElementsAre("m1 10.98.0.1 master scheduler agent label:r1/a", "m2 10.98.1.2 master scheduler"));
+              ElementsAre("m1 10.98.0.1 master scheduler agent label:r1/a", "m2 10.98.1.2 master scheduler",
+                          "m1 10.98.0.1 master scheduler"));
+  EXPECT_TRUE(adapter->members().back().votes) << "it keeps its vote, but not its labels";
   EXPECT_EQ(adapter->members()[0].node, 0U);
 }
 
@@ -200,7 +202,8 @@ TEST(Members, OfCoordinatorsAreThoseThatTheyAreConfiguredWith) {
   EXPECT_THAT(described(etcd->members()), ElementsAre("n2 127.0.0.1 coordinator", "n1 127.0.0.1 coordinator"));
   const auto zookeeper = adapter_of(coordinator_cluster("zookeeper", "{ip}:2181"));
   zookeeper->interpret(answer(0, "zookeeper/conf", fixture("zookeeper-conf.txt")));
-  EXPECT_THAT(described(zookeeper->members()), ElementsAre(" 10.66.1.1 coordinator", " 127.0.0.1 coordinator"));
+  EXPECT_THAT(described(zookeeper->members()),
+              ElementsAre(" 10.66.1.1 coordinator", " 10.66.1.1 coordinator", " 127.0.0.1 coordinator"));
   const auto redis = adapter_of(coordinator_cluster("redis-sentinel", "{ip}:26379"));
   redis->interpret(answer(0, "redis-sentinel/master", fixture("redis-sentinel-master.json"), 0));
   redis->interpret(answer(0, "redis-sentinel/replicas", fixture("redis-sentinel-replicas.json"), 0));

@@ -153,6 +153,10 @@ void SimulatedFleet::observe(std::size_t node) {
     } else if (probe.has_tcp() ? does_.service_is_down : does_.etcd_is_down || !here.server_is_up) {
       seen.set_outcome(zonequake::Observation::REFUSED);
       seen.set_error("connection refused");
+    } else if (probe.id() == "etcd/members") {
+      seen.set_status(200);
+      seen.set_body(
+          R"({"members": [{"ID": "1", "name": "a1"}, {"ID": "2", "name": "b1"}, {"ID": "3", "name": "c1"}]})");
     } else if (probe.has_http()) {
       seen.set_status(200);
       seen.set_body(!probe.id().ends_with("/status")
