@@ -26,7 +26,7 @@ std::string name_of(const CheckInput& input, const MemberFacts& member) {
   return member.hostname.empty() ? member.id : member.hostname;
 }
 
-// Returns each system's voters: those that it reports, and those that the cluster file lists.
+// Returns each system's voters: its member list, or else those that have answered and those of the cluster file.
 std::map<std::string, std::vector<NodeId>> voters_by_system(const CheckInput& input) {
   std::map<std::string, std::vector<NodeId>> systems;
   for (const VoterFacts& voter : input.facts.voters) systems[voter.system].push_back(voter.node);
@@ -37,6 +37,7 @@ std::map<std::string, std::vector<NodeId>> voters_by_system(const CheckInput& in
     auto& known = systems[system.name];
     // Add the voters from the cluster file: one that is down still counts towards the quorum size.
     for (const NodeId id : *voters) add_once(known, id);
+    if (input.facts.voter_nodes.contains(system.name)) known = input.facts.voter_nodes.at(system.name);
   }
   return systems;
 }

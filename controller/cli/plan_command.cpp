@@ -172,6 +172,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
     }
     given.inventories = reading.inventories;
     given.pods = reading.pods;
+    given.voters = reading.voters;
   }
   ZQ_TRY(const OfflinePlan offline, plan_offline(experiment, cluster, given));
   ZQ_RETURN_IF_ERROR(check_control_path(cluster, offline.plan, reading.control));

@@ -4,12 +4,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <functional>
-#include <map>
 #include <set>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "controller/plan/processes.h"
+#include "controller/plan/quorum.h"
 
 namespace zq {
 
@@ -112,71 +111,12 @@ std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<Res
   return ordered;
 }
 
-struct VoterGroup {
-  GroupId group = 0;
-  std::size_t voters = 0;
-};
-
-// Searches for a set of mutually connected groups with at least `majority` voters. After kMaxSteps, which no real
-// cluster comes near, it gives the safe answer that there is none.
-class MajoritySearch {
- public:
-  MajoritySearch(std::size_t majority, std::function<bool(GroupId, GroupId)> connected)
-      : majority_(majority), connected_(std::move(connected)) {}
-
-  bool found(const std::vector<VoterGroup>& candidates, std::size_t held) {
-    if (held >= majority_) return true;
-    std::size_t left = 0;
-    for (const VoterGroup& candidate : candidates) left += candidate.voters;
-    for (std::size_t i = 0; i < candidates.size(); ++i) {
-      if (held + left < majority_ || ++steps_ > kMaxSteps) return false;
-      std::vector<VoterGroup> rest;
-      for (std::size_t j = i + 1; j < candidates.size(); ++j) {
-        if (connected_(candidates[i].group, candidates[j].group)) rest.push_back(candidates[j]);
-      }
-      if (found(rest, held + candidates[i].voters)) return true;
-      left -= candidates[i].voters;
-    }
-    return false;
-  }
-
- private:
-  static constexpr std::size_t kMaxSteps = 200'000;
-  std::size_t majority_;
-  std::function<bool(GroupId, GroupId)> connected_;
-  std::size_t steps_ = 0;
-};
-
-bool has_majority(const std::vector<NodeId>& voters, const NodeSet& down, Nanos at, const FaultDemands& demands,
-                  const Plan& plan) {
-  std::map<GroupId, std::size_t> alive;
-  for (const NodeId voter : voters) {
-    if (!down.contains(voter)) ++alive[plan.schedules[voter].group];
-  }
-  std::vector<VoterGroup> candidates;
-  candidates.reserve(alive.size());
-  for (const auto& [group, count] : alive) candidates.push_back({group, count});
-  std::ranges::stable_sort(candidates, std::greater{}, &VoterGroup::voters);
-  MajoritySearch search(voters.size() / 2 + 1, [&](GroupId first, GroupId second) {
-    return !cuts_connections(demands, first, second, at) && !cuts_connections(demands, second, first, at);
+// Returns whether the nodes are neither observed nor harmed. Network faults need an agent at one end.
+bool is_out_of_reach(const Cluster& cluster, const Plan& plan, const NodeSet& nodes) {
+  return std::ranges::none_of(nodes, [&](NodeId node) {
+    const auto hits_it = [node](const ProcessStep& step) { return contains(step.nodes, node); };
+    return cluster.nodes[node].has_agent() || std::ranges::any_of(plan.processes, hits_it);
   });
-  return search.found(candidates, 0);
-}
-
-// Returns whether, at some instant, no majority of the voters is alive and connected in both directions. Returns false
-// without voters. The system's ports are unknown here, so blocking any TCP or UDP port counts as a partition.
-bool loses_quorum(const SystemSpec& system, const std::vector<NodeId>& voters, const Plan& plan,
-                  const FaultDemands& demands) {
-  if (voters.empty()) return false;
-  // A quorum can be lost only at an instant when a phase or a fault begins.
-  std::set<Nanos> instants;
-  for (const PlannedPhase& phase : plan.phases) instants.insert(phase.from);
-  for (const ProcessStep& step : plan.processes) instants.insert(step.at);
-  for (const auto& [pair, list] : demands) {
-    for (const FaultDemand& demand : list) instants.insert(demand.window.from);
-  }
-  return std::ranges::any_of(
-      instants, [&](Nanos at) { return !has_majority(voters, dead_nodes(plan, system, at), at, demands, plan); });
 }
 
 }  // namespace
@@ -205,18 +145,23 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, cons
 
   NodeSet known_voters;
   for (const SystemSpec& system : input.cluster.systems) {
-    ZQ_TRY(const NodeSet voters, voters_of(input.cluster, system));
+    if (system.traits.voters == Voters::kNone) continue;
+    ZQ_TRY(NodeSet voters, voters_of(input.cluster, system));
+    for (const NodeId node : nodes_of_voters(plan.voters.at(system.name))) voters.insert(node);
     known_voters.insert(voters.begin(), voters.end());
-    if (loses_quorum(system, {voters.begin(), voters.end()}, plan, demands)) {
+    if (is_out_of_reach(input.cluster, plan, voters)) {
+      blast.quorum_not_counted.push_back(system.name);
+    } else if (loses_quorum(plan, system, plan.voters.at(system.name))) {
       blast.quorum_at_risk.push_back(system.name);
     }
   }
   // A node with the role "master" that votes in no [[system]] runs software that zonequake has no adapter for.
-  std::vector<NodeId> masters;
+  NodeSet masters;
   for (NodeId node = 0; node < input.cluster.nodes.size(); ++node) {
-    if (input.cluster.nodes[node].has_role("master")) masters.push_back(node);
+    if (input.cluster.nodes[node].has_role("master")) masters.insert(node);
   }
-  if (!std::ranges::includes(known_voters, masters) && loses_quorum(SystemSpec{}, masters, plan, demands)) {
+  if (!std::ranges::includes(known_voters, masters) && !is_out_of_reach(input.cluster, plan, masters) &&
+      loses_quorum(plan, SystemSpec{}, voters_on(input.cluster, masters))) {
     blast.quorum_at_risk.emplace_back("role:master");
   }
   return blast;

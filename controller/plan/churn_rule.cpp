@@ -59,9 +59,8 @@ Result<ChurnRule> ChurnRule::make(const Cluster& cluster, const Experiment& expe
   const auto need = [&rule](const NodeSet& nodes, const char* why) {
     for (const NodeId node : nodes) rule.needed_.emplace(node, why);
   };
-  for (const SystemSpec& system : cluster.systems) {
-    ZQ_TRY(const NodeSet voters, voters_of(cluster, system));
-    need(voters, "it is a voter");
+  for (const auto& [system, voters] : plan.voters) {
+    for (const NodeId node : nodes_of_voters(voters)) need({node}, "it is a voter");
   }
   for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
     if (cluster.nodes[node].has_role("master")) need({node}, "it is a voter");

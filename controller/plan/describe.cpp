@@ -230,6 +230,24 @@ std::string join_or_none(const std::vector<std::string>& names) {
   return names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", "));
 }
 
+std::string describe_blast_and_limits(const Plan& plan, const Cluster& cluster) {
+  std::string text = "\nBlast radius\n" + describe_radius(plan.blast, cluster);
+  for (const auto& [system, voters] : plan.voters) {
+    if (!are_all_up(voters)) text += fmt::format("  {} has {}\n", system, describe_voters(cluster, voters));
+  }
+  text += fmt::format("  every fault ends by {}\n", describe_instant(plan.fault_end()));
+  text += fmt::format("\nLimits of the cluster\n  {}\n", describe_limits(cluster));
+  if (!plan.impairments.empty()) {
+    const PartitionThreshold& threshold = plan.threshold;
+    text += fmt::format(
+        "  an impairment counts as a partition from {} loss, a rate of {}, or a delay of {} (an eighth of the live "
+        "election_max, and at most {})\n",
+        format_share(threshold.loss), format_rate(threshold.rate_bps), format_duration(threshold.delay),
+        format_duration(PartitionThreshold().delay));
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string describe_seed(std::uint32_t seed) {
@@ -246,6 +264,9 @@ std::string describe_radius(const BlastRadius& blast, const Cluster& cluster) {
     text += fmt::format("  whole nodes killed: {}\n", list_nodes(cluster, blast.nodes_killed, kNodesShown));
   if (!blast.evicting.empty())
     text += fmt::format("  evictions: {} can evict all pods of the lost nodes\n", join_or_none(blast.evicting));
+  if (!blast.quorum_not_counted.empty())
+    text +=
+        fmt::format("  not counted, as no fault reaches their voters: {}\n", join_or_none(blast.quorum_not_counted));
   return text + fmt::format("  systems that lose their quorum: {}\n", join_or_none(blast.quorum_at_risk));
 }
 
@@ -311,18 +332,7 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
         list_nodes(cluster, plan.felt, kNodesShown));
   }
 
-  text += "\nBlast radius\n" + describe_radius(plan.blast, cluster);
-  text += fmt::format("  every fault ends by {}\n", describe_instant(plan.fault_end()));
-  text += fmt::format("\nLimits of the cluster\n  {}\n", describe_limits(cluster));
-  if (!plan.impairments.empty()) {
-    const PartitionThreshold& threshold = plan.threshold;
-    text += fmt::format(
-        "  an impairment counts as a partition from {} loss, a rate of {}, or a delay of {} (an eighth of the live "
-        "election_max, and at most {})\n",
-        format_share(threshold.loss), format_rate(threshold.rate_bps), format_duration(threshold.delay),
-        format_duration(PartitionThreshold().delay));
-  }
-  return text;
+  return text + describe_blast_and_limits(plan, cluster);
 }
 
 std::vector<std::string> find_late_bounds(const Plan& plan, const Experiment& experiment,

@@ -195,12 +195,4 @@ Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<R
   return demands;
 }
 
-bool cuts_connections(const FaultDemands& demands, GroupId from, GroupId to, Nanos at) {
-  const auto found = demands.find({from, to});
-  if (found == demands.end()) return false;
-  return std::ranges::any_of(found->second, [&](const FaultDemand& demand) {
-    return demand.cuts_connections() && demand.window.from <= at && at < demand.window.until;
-  });
-}
-
 }  // namespace zq

@@ -32,8 +32,4 @@ using FaultDemands = std::map<std::pair<GroupId, GroupId>, std::vector<FaultDema
 // place_externals(), and with kInput if neither group of a pair has an agent or a node's share of a rate is too low.
 Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan);
 
-// Returns whether connections between the groups can break at that instant, because a fault counts as a partition
-// of some port. A flapping fault counts as always active.
-[[nodiscard]] bool cuts_connections(const FaultDemands& demands, GroupId from, GroupId to, Nanos at);
-
 }  // namespace zq

@@ -176,7 +176,11 @@ std::vector<ResolvedFault> with_any_leader(const PlanInput& input, const std::ve
       }
       return input.live->leader(system);
     }};
-    const PlanInput other{.cluster = input.cluster, .experiment = input.experiment, .variables = {}, .live = &live};
+    const PlanInput other{.cluster = input.cluster,
+                          .experiment = input.experiment,
+                          .variables = {},
+                          .live = &live,
+                          .voters = input.voters};
     auto there = resolve_selections(other);
     if (!there) continue;  // [select] cannot be resolved if this node leads
     if (auto more = resolve_faults(other, phases, *there)) std::ranges::move(*more, std::back_inserter(faults));

@@ -138,6 +138,23 @@ class ScheduleMaker {
   std::vector<std::vector<ScheduleEntry>> entries_;  // by group
 };
 
+void note_partitions(const FaultDemands& demands, Plan& plan) {
+  for (const auto& [groups, list] : demands) {
+    for (const FaultDemand& demand : list) {
+      if (demand.cuts_connections()) plan.partitions[groups].push_back(demand.window);
+    }
+  }
+}
+
+Result<SystemVoters> voters_to_plan_with(const PlanInput& input) {
+  SystemVoters voters = input.voters;
+  for (const SystemSpec& system : input.cluster.systems) {
+    ZQ_TRY(const NodeSet assumed, voters_of(input.cluster, system));
+    voters.emplace(system.name, voters_on(input.cluster, assumed));
+  }
+  return voters;
+}
+
 }  // namespace
 
 std::vector<const FaultSegment*> Plan::segments() const {
@@ -185,6 +202,8 @@ Result<Plan> make_plan(const PlanInput& input) {
   ZQ_TRY(plan.address_map, make_address_map(input.cluster, group_of, reported, external_addresses(plan)));
 
   ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan));
+  note_partitions(demands, plan);
+  ZQ_TRY(plan.voters, voters_to_plan_with(input));
   ZQ_TRY(plan.blast, measure_blast(input, plan, faults, demands));
   ZQ_RETURN_IF_ERROR(check_limits(input, plan.blast));
   ZQ_RETURN_IF_ERROR(plan_disconnection(input, demands, plan));

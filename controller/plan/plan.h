@@ -17,6 +17,7 @@
 #include "controller/plan/address_map.h"
 #include "controller/plan/pods.h"
 #include "controller/plan/severity.h"
+#include "controller/plan/voters.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
 
@@ -87,7 +88,7 @@ struct BlastRadius {
   std::vector<NodeId> nodes_impaired;  // nodes with a network or process fault
   std::size_t pairs_impaired = 0;      // ordered node pairs with a network fault
   std::size_t pairs_total = 0;
-  // The systems in which, at some instant, no majority of the voters (see voters_of()) is alive and connected. A
+  // The systems in which, at some instant, no majority of Plan::voters is up and connected. A
   // restarted node counts as down until the end of that phase. Paused nodes and targets of hooks count as down. Two
   // nodes count as partitioned if any TCP or UDP port, any network or any share of connections is blocked, even by a
   // flapping fault. The nodes with the role "master" count as one more system, named "role:master", unless each of
@@ -95,6 +96,8 @@ struct BlastRadius {
   std::vector<std::string> quorum_at_risk;
   std::vector<NodeId> nodes_killed = {};   // as a whole, and not only one of their systems
   std::vector<std::string> evicting = {};  // the systems that lose nodes for long enough to evict their pods
+  // The systems whose voters have no agents and no faults, such as a managed control plane.
+  std::vector<std::string> quorum_not_counted = {};
 };
 
 // A pair of groups between which a fault cannot be fully enforced for multicast and broadcast packets, because the
@@ -137,6 +140,9 @@ struct Plan {
   // address could therefore carry their traffic past the fault.
   std::set<std::pair<GroupId, GroupId>> bypassable = {};
   PartitionThreshold threshold = {};
+  // When the faults can break connections from one group to another.
+  std::map<std::pair<GroupId, GroupId>, std::vector<Window>> partitions = {};
+  SystemVoters voters = {};  // of every system
 
   [[nodiscard]] GroupId group_count() const { return static_cast<GroupId>(groups.size() + externals.size()); }
   [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }
@@ -162,6 +168,7 @@ struct PlanInput {
   std::optional<NodeId> controller = {};  // the node that runs the controller, if any
   PodReading pods = {};
   std::map<std::string, Nanos> lengths = {};  // of the phases that Phase::until has ended, by name
+  SystemVoters voters = {};                   // for a system that is missing here, voters_of() is assumed
 };
 
 // Computes the plan. Fails with kInput for an empty selection, an unknown variable, overlapping sides or addresses,

@@ -121,7 +121,7 @@ json faults_json(const Plan& plan, const Cluster& cluster) {
 }
 
 // The invariants of a stored run must not depend on the system files of the machine that reads it.
-json systems_json(const Cluster& cluster) {
+json systems_json(const Plan& plan, const Cluster& cluster) {
   json list = json::array();
   for (const SystemSpec& system : cluster.systems) {
     const Promises& promises = system.traits.promises;
@@ -136,8 +136,12 @@ json systems_json(const Cluster& cluster) {
       documented.push_back(
           {{"code", to_string(weakness.invariant)}, {"reason", weakness.reason}, {"versions", versions}});
     }
+    std::vector<Voter> voters = plan.voters.contains(system.name) ? plan.voters.at(system.name) : std::vector<Voter>();
+    const std::size_t unobserved =
+        std::erase_if(voters, [](const Voter& voter) { return voter.state == Voter::State::kUnobserved; });
     list.push_back({{"name", system.name},
-                    {"voters", names(cluster, voters_of(cluster, system).value_or(NodeSet()))},
+                    {"voters", names(cluster, nodes_of_voters(voters))},
+                    {"unobserved_voters", unobserved},
                     {"consistency", kConsistencyNames[static_cast<std::size_t>(promises.consistency)]},
                     {"watches", kWatchesNames[static_cast<std::size_t>(promises.watches)]},
                     {"exits_by_design", promises.exits_by_design},
@@ -232,7 +236,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
                    {"exempt", std::move(exempt)},
                    {"phases", phases_json(plan, cluster)},
                    {"faults", faults_json(plan, cluster)},
-                   {"systems", systems_json(cluster)},
+                   {"systems", systems_json(plan, cluster)},
                    {"processes", processes_json(plan, cluster)},
                    {"selections", selections_json(plan.selections, cluster)},
                    {"environment", std::move(environment)},
@@ -245,6 +249,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
                      {"pairs_total", blast.pairs_total},
                      {"nodes_killed", names(cluster, blast.nodes_killed)},
                      {"evicting", blast.evicting},
+                     {"quorum_not_counted", blast.quorum_not_counted},
                      {"quorum_at_risk", blast.quorum_at_risk}}}};
   document["limits"] = limits_json(plan, cluster);
   if (plan.seed) document["seed"] = *plan.seed;

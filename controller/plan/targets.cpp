@@ -122,7 +122,7 @@ Result<std::vector<PhaseTargets>> resolve_selections(const PlanInput& input) { r
 Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t phase, const Selector& selector,
                                           PhaseTargets& targets) {
   // The leader is queried once per phase, so that all faults of the phase target the same node.
-  const LiveCluster live{.leader = [&](const std::string& system) -> Result<NodeId> {
+  LiveCluster live{.leader = [&](const std::string& system) -> Result<NodeId> {
     if (const auto known = targets.leaders.find(system); known != targets.leaders.end()) {
       return known->second;
     }
@@ -132,6 +132,7 @@ Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t ph
     targets.leaders.emplace(system, leader);
     return leader;
   }};
+  for (const auto& [name, voters] : input.voters) live.voters[name] = nodes_of_voters(voters);
   const LiveCluster* const leaders = input.live == nullptr ? nullptr : &live;
   ResolvedSelector found;
   ZQ_TRY(found.nodes, selector.resolve(input.cluster, targets.selections, leaders));

@@ -11,6 +11,7 @@
 #include "controller/run/agent_messages.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/names.h"
+#include "controller/run/signals/voter_reader.h"
 #include "controller/run/undeclared.h"
 #include "controller/run/watch.h"
 #include "controller/systems/topology_labels.h"
@@ -22,6 +23,8 @@ namespace {
 constexpr Nanos kAgentsTimeout = std::chrono::seconds(10);
 constexpr int kDescribeAttempts = 3;  // an agent may be slow to test its kernel's features
 constexpr Nanos kSystemsReadyTimeout = std::chrono::seconds(60);
+// A system is ready before all its members have answered. The others get this long to identify themselves.
+constexpr Nanos kLastMembersTimeout = std::chrono::seconds(5);
 constexpr Nanos kSystemsReadyInterval = std::chrono::milliseconds(100);
 
 // Returns the systems whose leader a selector of the experiment refers to.
@@ -146,6 +149,27 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
   return {};
 }
 
+// See LiveReading::voters.
+Result<SystemVoters> read_voters(const RunContext& run, Watch& watch) {
+  VoterReader reader(run.cluster, run.hub, /*waits=*/true);
+  const MonoTime deadline = run.clock.now() + kLastMembersTimeout;
+  SystemVoters all = reader.read(run.clock.now());
+  while (run.clock.now() < deadline && !std::ranges::all_of(all, are_all_up, &SystemVoters::value_type::second)) {
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSystemsReadyInterval, {}));
+    all = reader.read(run.clock.now());
+  }
+  for (auto& [system, voters] : all) {
+    if (are_all_up(voters)) continue;
+    const std::string text = fmt::format("{} has {}", system, describe_voters(run.cluster, voters));
+    run.log.event(EventKind::kNote, text);
+    run.listener.step(text);
+    for (Voter& voter : voters) {
+      if (voter.state != Voter::State::kUnobserved) voter.state = Voter::State::kUp;
+    }
+  }
+  return all;
+}
+
 Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& reading) {
   ZQ_TRY(ControlPath path, run.fleet.control_path());
   if (path.through_api) {
@@ -172,6 +196,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
   watch.observe();
   ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, systems_to_lead(run.experiment)));
+  ZQ_TRY(reading.voters, read_voters(run, watch));
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   reading.variables = run.hub.systems().variables();
   reading.versions = run.hub.systems().versions();
@@ -215,6 +240,7 @@ Result<LiveReading> read_live(const Experiment& experiment, const Cluster& clust
   ZQ_TRY(LiveReading reading, read_live(run, watch));
   // The health checks keep running, so that the addresses they connect to are observed too.
   ZQ_TRY(reading.far_ends, listen_to_nodes(run));
+  reading.voters = VoterReader(cluster, *hub, /*waits=*/true).read(run.clock.now());
   reading.targets = find_probe_targets(run);
   ZQ_RETURN_IF_ERROR(run.exceptions.status());
   return reading;

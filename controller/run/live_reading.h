@@ -10,6 +10,7 @@
 #include "agent/base/error.h"
 #include "controller/plan/control_path.h"
 #include "controller/plan/pods.h"
+#include "controller/plan/voters.h"
 #include "controller/run/runner.h"
 #include "controller/testbed/testbed.h"
 #include "controller/verify/boot.h"
@@ -31,6 +32,8 @@ struct LiveReading {
   PodReading pods = {};
   ControlPath control = {};
   std::vector<BootUnit> units = {};
+  // For a run, those that can be observed are assumed to be up: they have until the end of the baseline to start.
+  SystemVoters voters = {};
   // Set only for `plan --live`: the addresses that each node talks to, and those that probes connect to.
   std::vector<std::vector<IpAddress>> far_ends = {};
   std::map<IpAddress, std::string> targets = {};

@@ -20,7 +20,7 @@ using FindLeader = std::function<Result<NodeId>(const std::string& system)>;
 
 Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& cluster,
                               std::map<std::string, double> variables, FindLeader leader,
-                              const Inventories& inventories = {}, const PodReading& pods = {}) {
+                              const PlanAssumptions& given = {}) {
   for (const AppSpec& app : cluster.apps) {
     const SystemKind* const kind = find_kind(cluster.find_system(app.system)->kind);
     if (kind == nullptr || kind->file == nullptr || !uses_predicted_waiting(experiment)) continue;
@@ -41,9 +41,10 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
                                  .experiment = experiment,
                                  .variables = std::move(variables),
                                  .live = &live,
-                                 .inventories = inventories,
-                                 .controller = own_node(inventories),
-                                 .pods = pods}));
+                                 .inventories = given.inventories,
+                                 .controller = own_node(given.inventories),
+                                 .pods = given.pods,
+                                 .voters = given.voters}));
   return result;
 }
 
@@ -112,7 +113,7 @@ Status check_bound_names(const std::map<std::string, double>& given, const std::
 Result<OfflinePlan> plan_offline(const Experiment& experiment, const Cluster& cluster, const PlanAssumptions& given) {
   return plan_with(
       experiment, cluster, given.timers,
-      [&](const std::string& system) { return named_leader(cluster, given, system); }, given.inventories, given.pods);
+      [&](const std::string& system) { return named_leader(cluster, given, system); }, given);
 }
 
 Result<OfflinePlan> plan_for_any_leader(const Experiment& experiment, const Cluster& cluster,

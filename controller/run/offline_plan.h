@@ -20,6 +20,7 @@ struct PlanAssumptions {
   std::map<std::string, std::string> leaders;  // system -> node
   Inventories inventories = {};
   PodReading pods = {};
+  SystemVoters voters = {};
 };
 
 struct OfflinePlan {

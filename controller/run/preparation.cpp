@@ -41,7 +41,8 @@ PlanInput plan_input(const RunContext& run, const Preparation& preparation, cons
                   .inventories = preparation.inventories,
                   .controller = own_node(preparation.inventories),
                   .pods = preparation.pods,
-                  .lengths = preparation.lengths};
+                  .lengths = preparation.lengths,
+                  .voters = preparation.voters};
   for (std::size_t i = 0; i < phase; ++i) {
     input.leaders.push_back(preparation.plan.phases[i].leaders);
   }
@@ -146,6 +147,11 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
   const Attribution reported = attribute_containers(run.cluster, result.inventories);
   for (const std::string& text : describe_differences(run.cluster, reported)) {
     run.log.event(EventKind::kAddress, text);
+  }
+  for (const std::string& system : result.plan.blast.quorum_not_counted) {
+    const std::string text = fmt::format("the quorum of {} is not counted, as no fault reaches its voters", system);
+    run.log.event(EventKind::kNote, text);
+    run.listener.step(text);
   }
   if (result.plan.seed) {
     run.log.event(EventKind::kFault, describe_seed(*result.plan.seed));

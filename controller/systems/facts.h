@@ -142,6 +142,8 @@ struct TopologyClaim {
 struct Facts {
   std::vector<MemberFacts> members;
   std::vector<VoterFacts> voters;
+  // The node of each voter, even if it is down, for the systems whose voters are all in the cluster file.
+  std::map<std::string, std::vector<NodeId>> voter_nodes;
   std::vector<SchedulerFacts> schedulers;
   std::vector<AppFacts> apps;
   std::vector<ServiceFacts> services;

@@ -91,6 +91,8 @@ DocumentedWeakness read_weakness(const PlanObject& stored) {
 RecordedSystem read_system(const PlanObject& stored) {
   RecordedSystem system{.name = stored.get("name")};
   stored.read("voters", system.voters);
+  // Runs that took their voters from the cluster file lack this key.
+  if (stored.object.contains("unobserved_voters")) stored.read("unobserved_voters", system.unobserved_voters);
   stored.read_enum("consistency", system.promises.consistency, kConsistencyNames);
   stored.read_enum("watches", system.promises.watches, kWatchesNames);
   stored.read("exits_by_design", system.promises.exits_by_design);

@@ -32,7 +32,8 @@ struct RecordedStep {
 
 struct RecordedSystem {
   std::string name;
-  std::vector<std::string> voters = {};
+  std::vector<std::string> voters = {};  // the nodes of those that the probes observe
+  std::size_t unobserved_voters = 0;
   Promises promises = {};                           // without `documented`
   std::vector<DocumentedWeakness> documented = {};  // those that apply to its options
 };

@@ -239,7 +239,7 @@ std::vector<Member> SignalHub::members(const std::string& system, bool waits) {
   queue_.post([this, system]() ZQ_REQUIRES(mutex_) {
     auto listed = std::ranges::find(systems_, system, &System::name)->adapter->members();
     const MutexLock lock(published_mutex_);
-    members_[system].swap(listed);
+    if (!listed.empty()) members_[system].swap(listed);  // a system without a quorum may list none
   });
   if (waits) queue_.catch_up();
   const MutexLock lock(published_mutex_);

@@ -5,6 +5,7 @@
 
 #include "controller/check/rules.h"
 #include "controller/systems/common/bounds.h"
+#include "controller/systems/member_roles.h"
 #include "controller/systems/topology_labels.h"
 
 namespace zq {
@@ -50,7 +51,11 @@ void SystemsView::add_facts(Facts& facts) const {
   const MutexLock lock(mutex_);
   for (const System& system : systems_) {
     system.adapter->add_facts(facts);
-    std::ranges::move(claims_of(system.name, system.adapter->members()), std::back_inserter(facts.topology_labels));
+    const std::vector<Member> members = system.adapter->members();
+    std::ranges::move(claims_of(system.name, members), std::back_inserter(facts.topology_labels));
+    const std::vector<Voter> voters = voters_among(cluster_, *cluster_.find_system(system.name), members);
+    if (auto nodes = nodes_of_voters(voters); nodes.size() == voters.size())
+      facts.voter_nodes[system.name] = std::move(nodes);
   }
 }
 

@@ -250,8 +250,8 @@ struct Cluster {
 // "coordinator"), so that an experiment fits many clusters. The error message has no file position.
 Result<const SystemSpec*> find_system_by(const Cluster& cluster, const std::string& name_or_kind);
 
-// Returns the nodes that count towards the system's quorum. Depending on its traits, these are all its nodes, those
-// with the role master (all if none has it), or none.
+// Returns the nodes that are assumed to vote until the system lists its members. Depending on its traits, these are
+// all its nodes, those with the role master (all if none has it), or none.
 Result<NodeSet> voters_of(const Cluster& cluster, const SystemSpec& system);
 
 // Reads a cluster file. The error lists every problem, one "FILE:LINE:COLUMN: message" per line. Each system's kind

@@ -221,9 +221,11 @@ class Resolver {
 
   Result<NodeSet> share_of_voters(const Term& term) const {
     ZQ_TRY(const SystemSpec* spec, system(term));
-    ZQ_TRY(NodeSet voters, voters_of(cluster_, *spec));
-    if (voters.empty()) return voters;
-    const auto boundary = std::next(voters.begin(), static_cast<std::ptrdiff_t>(voters.size() / 2 + 1));
+    ZQ_TRY(const NodeSet assumed, voters_of(cluster_, *spec));
+    std::vector<NodeId> voters(assumed.begin(), assumed.end());
+    if (live_ != nullptr && live_->voters.contains(spec->name)) voters = live_->voters.at(spec->name);
+    if (voters.empty()) return NodeSet{};
+    const auto boundary = std::ranges::upper_bound(voters, voters[voters.size() / 2]);
     return term.kind == Kind::kMajority ? NodeSet(voters.begin(), boundary) : NodeSet(boundary, voters.end());
   }
 

@@ -1,5 +1,5 @@
 // Selectors name sets of nodes, like "zone:b & role:agent" or "zone_of(leader(master))". `zonequake help` lists their
-// forms. voters_of() in cluster.h defines the nodes that majority() and minority() choose from.
+// forms.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,8 @@ using NodeSet = std::set<std::uint32_t>;  // elements are NodeIds
 struct LiveCluster {
   // Returns the node that currently leads the system.
   std::function<Result<std::uint32_t>(const std::string& system)> leader;
+  // The node of each voter by system, sorted, for majority() and minority(). Otherwise they use voters_of().
+  std::map<std::string, std::vector<std::uint32_t>> voters = {};
 };
 
 // The addresses that a selector covers in addition to its nodes.

@@ -172,12 +172,14 @@ class Availability {
     const auto reaches = [&](const std::string& voter) {
       const Series* up = on_node(signals::kProcessUp, voter);
       if (up != nullptr && !where(*up, is_down, time).empty()) return false;
+      if (up != nullptr && where(*up, is_up, {before_faults(), time.until}).empty()) return false;  // it hangs
       return std::ranges::none_of(run_.faults, [&](const FaultProof& fault) {
         return run_.lingering(fault, system_).from < time.until && time.from < run_.lingering(fault, system_).until &&
                separates(fault, node, voter);
       });
     };
-    return 2 * std::ranges::count_if(system_.voters, reaches) > std::ssize(system_.voters);
+    const auto reached = static_cast<std::size_t>(std::ranges::count_if(system_.voters, reaches));
+    return 2 * reached > system_.voters.size() + system_.unobserved_voters;
   }
 
   // Returns when a leader that had kept its majority was first seen to have lost its lead or its term.

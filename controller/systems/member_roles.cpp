@@ -1,0 +1,49 @@
+#include "controller/systems/member_roles.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace zq {
+namespace {
+
+// Returns the member that the node's probes and clients talk to, or null. If none has identified itself, it is the
+// one that promises the least.
+const Member* member_at_endpoint(NodeId node, const std::vector<Member>& members) {
+  const auto rank = [](const Member& member) {
+    const bool is_worker = member.roles == std::vector<std::string>{"agent"};  // it may be listed besides a master
+    return std::tuple(!member.is_probed, is_worker, member.votes, member.serves);
+  };
+  const Member* best = nullptr;
+  for (const Member& member : members) {
+    if (member.node == node && (best == nullptr || rank(member) < rank(*best))) best = &member;
+  }
+  return best;
+}
+
+std::string voter_name(const Cluster& cluster, const Member& member) {
+  if (member.node) return cluster.nodes[*member.node].name;
+  return member.name.empty() && !member.addresses.empty() ? member.addresses.front().to_string() : member.name;
+}
+
+}  // namespace
+
+std::vector<Voter> voters_among(const Cluster& cluster, const SystemSpec& system, const std::vector<Member>& members) {
+  if (system.traits.voters == Voters::kNone) return {};
+  std::vector<Voter> voters;
+  for (const Member& member : members) {
+    if (!member.votes) continue;
+    const bool is_observed =
+        member.node && cluster.nodes[*member.node].has_agent() && member_at_endpoint(*member.node, members) == &member;
+    voters.push_back(
+        {voter_name(cluster, member), member.node, is_observed ? Voter::State::kUp : Voter::State::kUnobserved});
+  }
+  // The parser of the cluster file has rejected a selector that cannot be resolved.
+  return voters.empty() ? voters_on(cluster, voters_of(cluster, system).value_or(NodeSet())) : voters;
+}
+
+bool takes_clients(const Cluster& cluster, NodeId node, const std::vector<Member>& members) {
+  const Member* const member = member_at_endpoint(node, members);
+  return cluster.nodes[node].has_agent() && (member == nullptr || member->serves);
+}
+
+}  // namespace zq

@@ -1,0 +1,19 @@
+// Decides from the members that a system lists which of them vote, and which nodes get its clients.
+#pragma once
+
+#include <vector>
+
+#include "controller/plan/voters.h"
+#include "controller/systems/adapter.h"
+
+namespace zq {
+
+// Returns the members that vote, or voters_of() if the list does not say. Each is either unobserved or assumed to be
+// up.
+[[nodiscard]] std::vector<Voter> voters_among(const Cluster& cluster, const SystemSpec& system,
+                                              const std::vector<Member>& members);
+
+// Returns whether the node has an agent, and the member behind its endpoint has a role that serves clients.
+[[nodiscard]] bool takes_clients(const Cluster& cluster, NodeId node, const std::vector<Member>& members);
+
+}  // namespace zq
