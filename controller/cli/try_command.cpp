@@ -16,6 +16,7 @@
 #include "controller/plan/evaluate.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/described/trial.h"
+#include "controller/systems/member_roles.h"
 #include "controller/systems/registry.h"
 #include "results/report/table.h"
 #include "results/store/redact.h"
@@ -71,8 +72,12 @@ Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* te
   return answers;
 }
 
-Status test_client(TryReport& tried, const Testbed* testbed, const SystemSpec& system) {
+Status test_client(TryReport& tried, const Testbed* testbed, const SystemSpec& system,
+                   const std::vector<Member>& members) {
   ZQ_TRY(const auto workload, make_write_workload(tried.cluster, system, "try", {.every = std::chrono::seconds(1)}));
+  for (const NodeProbe& probe : workload->probes(false)) {
+    if (!takes_clients(tried.cluster, probe.node, members)) workload->leave_out(probe.node);
+  }
   std::vector<NodeProbe> probes = workload->probes(false);
   for (NodeProbe& probe : probes) probe.probe.set_timeout_ms(kClientTestMs);
   ZQ_TRY(std::vector<Answer> reports, query_once(tried.cluster, testbed, system, probes));
@@ -104,7 +109,7 @@ Result<TryReport> try_live(const TryArguments& arguments, const std::string& pat
   for (const ObserverProblem& problem : adapter->problems()) tried.problems.push_back(problem.text);
   if (kind->write_clients == nullptr) return tried;
   tried.client = "not tested; pass --write";
-  if (arguments.write) ZQ_RETURN_IF_ERROR(test_client(tried, testbed.get(), system));
+  if (arguments.write) ZQ_RETURN_IF_ERROR(test_client(tried, testbed.get(), system, adapter->members()));
   return tried;
 }
 

@@ -116,7 +116,6 @@ std::vector<ObserverProblem> problems_before_arming(const RunContext& run) {
 
 // Waits until all systems have reported their timeouts, and those in `to_lead` have a leader.
 Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std::string>& to_lead) {
-  if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
   const auto leaderless = [&] {
     return std::ranges::find_if(to_lead, [&](const std::string& system) { return !run.hub.leader(system); });
   };
@@ -195,8 +194,11 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   ZQ_RETURN_IF_ERROR(look_up_names(run));
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
   watch.observe();
-  ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, systems_to_lead(run.experiment)));
+  if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
+  ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, {}));
   ZQ_TRY(reading.voters, read_voters(run, watch));
+  run.hub.start_clients(run.clock.now());
+  ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, systems_to_lead(run.experiment)));
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   reading.variables = run.hub.systems().variables();
   reading.versions = run.hub.systems().versions();

@@ -138,11 +138,15 @@ void Watch::update_probes() {
   for (NodeProbe& probe : run_.hub.take_changed_probes()) {
     const auto replace_in = [&](auto& probes) {
       const auto old = std::ranges::find(probes, probe.probe.id(), &zonequake::Probe::id);
-      if (old == probes.end()) return;  // the node has no agent
-      *old = std::move(probe.probe);
-      changed.insert(probe.node);
+      if (old != probes.end()) *old = probe.probe;
+      return old != probes.end();
     };
-    probe.node == kController ? replace_in(own_probes_) : replace_in(*probes_[probe.node].mutable_probes());
+    if (probe.node == kController) {
+      replace_in(own_probes_);
+    } else if (!replace_in(*probes_[probe.node].mutable_probes())) {
+      *probes_[probe.node].add_probes() = std::move(probe.probe);
+    }
+    changed.insert(probe.node);
   }
   if (changed.erase(kController) > 0) own_machine_->update(own_probes_);
   for (const NodeId node : changed) run_.fleet.streams().update_probes(node, probes_[node]);

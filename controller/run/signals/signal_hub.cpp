@@ -7,6 +7,7 @@
 #include "controller/run/signals/names.h"
 #include "controller/systems/common/bulk_workload.h"
 #include "controller/systems/common/canary.h"
+#include "controller/systems/member_roles.h"
 #include "experiments/format/experiment/workload_nodes.h"
 #include "experiments/format/expression/leader_name.h"
 #include "results/store/redact.h"
@@ -25,6 +26,14 @@ namespace {
 
 constexpr std::size_t kTroublesShown = 3;
 constexpr Nanos kMostLagForLeader = std::chrono::seconds(2);
+
+Answer not_queried(NodeId node, const std::string& probe, MonoTime now) {
+  Answer answer{.node = node, .probe = probe, .at = now, .observation = {}};
+  answer.observation.set_probe(probe);
+  answer.observation.set_outcome(zonequake::Observation::FAILED);
+  answer.observation.set_error("not queried yet");
+  return answer;
+}
 
 }  // namespace
 
@@ -61,17 +70,16 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
     if (workload.kind == WorkloadKind::kBulk) continue;
     ZQ_TRY(const SystemSpec* spec, find_system_by(cluster, workload.system));
     const SystemSpec system = with_dir(*spec, testbed);
-    const Access& access = std::ranges::find(hub->systems_, spec->name, &System::name)->access;
+    const auto index = static_cast<std::size_t>(spec - cluster.systems.data());
     if (workload.kind == WorkloadKind::kLaunches) {
       ZQ_TRY(const NodeSet from, workload_nodes(cluster, experiment, workload.from, "from"));
       ZQ_TRY(const SystemKind* kind, require_kind(system.kind));
       ZQ_TRY(std::shared_ptr<LaunchWorkload> launches, kind->make_launches(cluster, system, from, workload.every));
-      hub->add_source(std::move(launches), access, user_of(*spec));
+      hub->add_source(std::move(launches), hub->systems_[index].access, user_of(*spec));
       continue;
     }
     ZQ_TRY(std::shared_ptr<WriteWorkload> writer, make_write_workload(cluster, system, run, workload));
-    hub->add_source(writer, access, user_of(*spec));
-    hub->workloads_.push_back(std::move(writer));
+    hub->waiting_workloads_.emplace_back(index, std::move(writer));
   }
   hub->publish_locked();
   return hub;
@@ -150,24 +158,45 @@ std::vector<zonequake::Probe> SignalHub::own_probes() const {
 std::vector<std::set<SignalHub::UsedName>> SignalHub::used_names() const {
   const MutexLock lock(mutex_);
   std::vector<std::set<UsedName>> names(cluster_.nodes.size());
-  for (const Source& source : sources_) {
-    if (source.user.empty()) continue;  // its probes use no host names
-    for (const NodeProbe& probe : source.probes(false)) {
+  const auto add_names = [&](const std::vector<NodeProbe>& probes, const std::string& user) {
+    for (const NodeProbe& probe : probes) {
       if (!is_made_by_agent(probe)) continue;
-      for (const std::string& name : names_used(probe)) names[probe.node].insert({name, source.user});
+      for (const std::string& name : names_used(probe)) names[probe.node].insert({name, user});
     }
+  };
+  for (const Source& source : sources_) {
+    if (!source.user.empty()) add_names(source.probes(false), source.user);  // the others use no host names
   }
+  for (const auto& [index, workload] : waiting_workloads_) add_names(workload->probes(false), systems_[index].user);
   return names;
 }
 
 void SignalHub::seed(MonoTime now) {
   const MutexLock lock(mutex_);
-  for (auto& [key, state] : probes_) {
-    Answer answer{.node = key.first, .probe = key.second, .at = now, .observation = {}};
-    answer.observation.set_probe(key.second);
-    answer.observation.set_outcome(zonequake::Observation::FAILED);
-    answer.observation.set_error("not queried yet");
-    answer_locked(state, answer);
+  for (auto& [key, state] : probes_) answer_locked(state, not_queried(key.first, key.second, now));
+  // Without these series, "all members serve" would hold while such a member is down.
+  for (const System& system : systems_) {
+    for (const NodeProbe& probe : system.adapter->probes()) {
+      if (probe.node == kController || is_made_by_agent(probe)) continue;
+      add(system.adapter->interpret(not_queried(probe.node, probe.probe.id(), now)), probe.stale_after());
+    }
+  }
+  publish_locked();
+}
+
+void SignalHub::start_clients(MonoTime now) {
+  const MutexLock lock(mutex_);
+  for (const auto& [index, workload] : std::exchange(waiting_workloads_, {})) {
+    const System& system = systems_[index];
+    const std::vector<Member> listed = system.adapter->members();
+    for (const NodeProbe& probe : workload->probes(false)) {
+      if (!takes_clients(cluster_, probe.node, listed)) workload->leave_out(probe.node);
+    }
+    add_source(workload, system.access, system.user);
+    workloads_.push_back(workload);
+    for (const NodeProbe& probe : workload->probes(false))
+      answer_locked(probes_.at({probe.node, probe.probe.id()}), not_queried(probe.node, probe.probe.id(), now));
+    publish_probes(workload->probes(false), system.access);
   }
   publish_locked();
 }
@@ -204,6 +233,7 @@ void SignalHub::publish_locked() {
   for (const auto& workload : workloads_) {
     std::ranges::move(workload->take_operations(), std::back_inserter(operations));
     summary.workloads_complete = summary.workloads_complete && workload->complete();
+    summary.unfinished_read_backs.merge(workload->unfinished_read_backs());
   }
   const MutexLock lock(published_mutex_);
   summary_ = std::move(summary);
@@ -380,13 +410,6 @@ std::vector<std::pair<std::string, std::string>> SignalHub::own_signals(
       all.emplace_back(node == kController ? "" : cluster_.nodes[node].name, redact_line(why));
     }
   }
-  return all;
-}
-
-Findings SignalHub::unfinished_read_backs() const {
-  const MutexLock lock(mutex_);
-  Findings all;
-  for (const auto& workload : workloads_) all.merge(workload->unfinished_read_backs());
   return all;
 }
 

@@ -62,8 +62,11 @@ class SignalHub {
   [[nodiscard]] std::vector<std::set<UsedName>> used_names() const;  // by node
   // Sets the resolved addresses of host names, by node. probe_sets() passes them to the agents.
   void pin_names(std::vector<std::vector<zonequake::HostName>> names) { pinned_ = std::move(names); }
-  // Starts every probe's series with an unknown value.
+  // Starts every probe's series with an unknown value. Those of a member without an agent stay unknown.
   void seed(MonoTime now);
+  // Adds the write workloads on the nodes whose members serve clients; see take_changed_probes(). Call it once the
+  // systems have listed their members.
+  void start_clients(MonoTime now);
   // Waits until all batches that have arrived so far are processed and published.
   void catch_up() { queue_.catch_up(); }
 
@@ -81,7 +84,6 @@ class SignalHub {
   // querying node (empty for the controller) and the reason: "errors: connection refused".
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> own_signals(
       std::map<NodeId, std::string> (OwnSignal::*which)() const) const;
-  [[nodiscard]] Findings unfinished_read_backs() const;
   [[nodiscard]] const SystemsView& systems() const { return view_; }
 
   // The following functions do not wait for an adapter. They queue work, or read what the adapters last published.
@@ -94,7 +96,7 @@ class SignalHub {
   void expect_fault(MonoTime at);
   // Changes the write workloads' probes, so that they stop and read their writes back.
   void read_back();
-  // Returns the probes whose requests or credentials have changed since the last call, oldest first.
+  // Returns the probes that are new, or whose requests or credentials have changed since the last call, oldest first.
   [[nodiscard]] std::vector<NodeProbe> take_changed_probes();
   // Moves out the path probe counts that these nodes buffered while disconnected, on the controller's clock. Returns
   // nothing until all of them have sent their whole buffer.
@@ -115,6 +117,7 @@ class SignalHub {
     std::vector<ObserverProblem> problems;  // of all adapters and workloads, the final ones first
     std::map<std::string, std::optional<NodeId>> leaders, scheduler_leaders;  // see leader()
     bool workloads_complete = true;
+    Findings unfinished_read_backs;
     std::uint64_t dropped_observations = 0;  // by the agents
   };
   [[nodiscard]] Summary summary() const;
@@ -160,6 +163,8 @@ class SignalHub {
   LivenessLog liveness_;
   SeriesCache series_;
   std::vector<System> systems_ ZQ_GUARDED_BY(mutex_);
+  // By the index of their system, until start_clients() moves them to `workloads_`.
+  std::vector<std::pair<std::size_t, std::shared_ptr<WriteWorkload>>> waiting_workloads_;
   std::vector<std::shared_ptr<WriteWorkload>> workloads_;
   std::vector<std::function<std::vector<ObserverProblem>()>> problem_sources_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<OwnSignal>> own_ ZQ_GUARDED_BY(mutex_);

@@ -22,6 +22,8 @@ class SystemWorkload final : public WriteWorkload {
     for (const WriteClient& client : clients) writers_.emplace(client.node.id, Writer{client});
   }
 
+  void leave_out(NodeId node) override { writers_.erase(node); }
+
   std::vector<NodeProbe> probes(bool read_back) const override {
     std::vector<NodeProbe> probes;
     for (const auto& [id, writer] : writers_) {
@@ -88,6 +90,8 @@ class SystemWorkload final : public WriteWorkload {
 
   std::vector<ObserverProblem> problems() const override {
     std::vector<ObserverProblem> all;
+    if (writers_.empty())
+      all.push_back({fmt::format("cannot write to {}: no member that serves clients has an agent", system_), true});
     for (const auto& [id, writer] : writers_) {
       if (writer.problem.text.empty()) continue;
       all.push_back({fmt::format("the client of {} on {} {}", system_, writer.client.node.name, writer.problem.text),

@@ -18,6 +18,8 @@ namespace zq {
 class WriteWorkload {
  public:
   virtual ~WriteWorkload() = default;
+  // Removes the client of a node. Call it before the clients start.
+  virtual void leave_out(NodeId node) = 0;
   [[nodiscard]] virtual std::vector<NodeProbe> probes(bool read_back) const = 0;
   virtual std::vector<Sample> interpret(const Answer& answer) = 0;
   // Returns true once all nodes have read back and deleted their writes.

@@ -109,7 +109,15 @@ class KubernetesAdapter final : public SystemAdapter {
     }
     for (const SystemNode& node : nodes_) {
       zones_[node.zone] += 1;
-      if (cluster.nodes[node.id].has_agent()) add_node_probes(node);
+      if (cluster.nodes[node.id].has_agent()) {
+        add_node_probes(node);
+      } else if (node.has_role("master") && !servers_.front().is_remote()) {
+        // No agent runs this probe. It only makes the master unknown, so that it is not taken for healthy.
+        add(new_probe(node, system_ + "/readyz", {}, {}), [this, &node](const Answer& answer) {
+          return make_samples(answer, node,
+                              {{signals::kMasterUp, std::nullopt}, {signals::kMasterServes, std::nullopt}});
+        });
+      }
     }
   }
 
