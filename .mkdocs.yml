@@ -44,6 +44,7 @@ nav:
       - explanation/proof.md
       - explanation/unknown.md
       - Safety: explanation/safety.md
+      - explanation/quorum.md
       - explanation/churn.md
       - explanation/scale.md
       - Other fault mechanisms: explanation/rivals.md

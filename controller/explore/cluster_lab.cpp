@@ -29,6 +29,7 @@ Result<RecordedSearch> read_search(const Store& store, RunId survey, std::span<c
                                    Subject& subject) {
   ZQ_TRY(const RunRecord record, store.run(survey));
   ZQ_TRY(const std::vector<Series> series, store.series(survey));
+  take_voters(subject, record.plan_json);
   ZQ_RETURN_IF_ERROR(take_survey(subject, record.variables, series));
   RecordedSearch search{record.versions, {}};
   for (auto run = runs.rbegin(); run != runs.rend(); ++run) {

@@ -35,17 +35,9 @@ std::string phase_table(const PhaseDraft& phase) {
   return text + "\n";
 }
 
-std::string limits_table(const Subject& subject, const ExperimentDraft& draft) {
+std::string limits_table(const Subject& subject) {
   std::string text = fmt::format("[limits]\nquorum_loss = {}\n", subject.allowed.quorum_loss);
   if (const auto most = subject.allowed.max_zones_cut) text += fmt::format("max_zones_cut = {}\n", *most);
-  // The planner's check of the quorum assumes that no server is down, other than by the fault.
-  if (!subject.allowed.quorum_loss && subject.sees_crashes) {
-    const bool kills = std::ranges::any_of(draft.phases, [](const PhaseDraft& phase) {
-      return std::ranges::count(phase.faults, "kill", &FaultDraft::kind) > 0;
-    });
-    text += fmt::format("abort_if = \"count(known process.up{{system={}}} == 0) > {}\"\n", subject.system,
-                        kills ? (subject.voters - 1) / 2 : 0);
-  }
   return text + "\n";
 }
 
@@ -66,7 +58,7 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
     for (const auto& [name, selector] : draft.select) text += fmt::format("{:9} = \"{}\"\n", name, selector);
     text += "\n";
   }
-  text += limits_table(subject, draft);
+  text += limits_table(subject);
   text += "[steady]\nholds = [\n";
   for (const std::string& condition : subject.steady) text += fmt::format("  {},\n", toml_string(condition));
   text += fmt::format("]\nfor     = \"{}\"\ntimeout = \"{}s\"\n\n", format_duration(subject.steady_for),

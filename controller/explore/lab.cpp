@@ -24,9 +24,9 @@ std::string find_damage(const RunReport& report, const Invariants& found) {
     if (violation.code == Invariant::kProcessCrashed || type_of(violation.code).of == InvariantClass::kDamage)
       return violation.text;
   }
-  constexpr std::array kSigns{FindingCode::kNotSteady,  FindingCode::kSystemNotReady,
-                              FindingCode::kHealFailed, FindingCode::kNotRestored,
-                              FindingCode::kAgentLost,  FindingCode::kWritersStoppedEarly};
+  constexpr std::array kSigns{
+      FindingCode::kNotSteady, FindingCode::kSystemNotReady,      FindingCode::kHealFailed,   FindingCode::kNotRestored,
+      FindingCode::kAgentLost, FindingCode::kWritersStoppedEarly, FindingCode::kQuorumNotSeen};
   const Findings findings = findings_in(report.events);
   for (const RunFinding& finding : findings.all()) {
     if (contains(kSigns, finding.code)) return finding.text;

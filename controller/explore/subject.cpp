@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "controller/systems/registry.h"
+#include "results/records/recorded_plan.h"
 
 namespace zq::explore {
 
@@ -57,16 +58,23 @@ Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::
   }
   if (subject.traits.writes) subject.serves = "min(write.succeeds) == 1";
   if (signals.contains(signals::kMemberState)) steady.emplace_back("min(known member.state) == 1");
-  // Otherwise a fault on one node could break the quorum of those that are left from the previous trial.
+  // The previous trial may have made the system remove a voter.
   if (signals.contains(signals::kMemberVoters))
     steady.push_back(fmt::format("min(member.voters) >= {}", subject.voters));
   if (subject.bounds.contains("replicas")) steady.emplace_back("sum(app.answers) == replicas");
   for (const std::string& signal : signals) {
     if (signals::is_health_check(signal)) steady.push_back(fmt::format("min({}) == 1", signal));
   }
-  subject.sees_crashes = signals.contains(signals::kProcessUp) && !subject.traits.promises.exits_by_design;
   if (subject.steady.empty()) subject.steady = std::move(steady);
   return {};
+}
+
+void take_voters(Subject& subject, const std::string& plan_json) {
+  const RecordedPlan plan = RecordedPlan::parse(plan_json);
+  const auto system = std::ranges::find(plan.systems, subject.system, &RecordedSystem::name);
+  if (system == plan.systems.end() || system->voters.size() < 2) return;
+  subject.has_workers |= system->voters.size() + system->unobserved_voters < subject.voters;
+  subject.voters = system->voters.size();
 }
 
 }  // namespace zq::explore

@@ -33,7 +33,6 @@ struct Subject {
   std::map<std::string, double> bounds = {};  // in seconds
   std::vector<std::string> steady = {};       // the conditions of a healthy cluster
   std::string serves = {};                    // the condition that all clients are served
-  bool sees_crashes = false;
 
   // Returns the signal that says who leads, with `matcher` ("node!=lead") in addition to the system.
   [[nodiscard]] std::string leads(const std::string& matcher = "") const;
@@ -45,5 +44,7 @@ Result<Subject> choose_subject(const Cluster& cluster, const std::string& system
 // Completes the subject from the survey. It keeps conditions that are already in `steady`. Fails with kInput if the
 // system lacks a necessary bound.
 Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::span<const Series> series);
+// Replaces the voters that the cluster file suggests with those in the plan of a recorded run.
+void take_voters(Subject& subject, const std::string& plan_json);
 
 }  // namespace zq::explore

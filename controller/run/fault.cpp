@@ -8,6 +8,7 @@
 #include "controller/run/agent_messages.h"
 #include "controller/run/judging.h"
 #include "controller/run/monitors/limit_guard.h"
+#include "controller/run/monitors/quorum_guard.h"
 #include "controller/run/settlement.h"
 #include "controller/verify/path_measure.h"
 #include "controller/verify/throughput.h"
@@ -108,6 +109,7 @@ class FaultPhases {
                   .every = kCountersEach + kCheckPauseFactor * fan_out_,
                   .due = fault_.at + kFirstCounters + kCheckPauseFactor * fan_out_},
                  {.check = [this](const Watch::Turn&) { return follow_leaders(); }},
+                 {.check = [this](const Watch::Turn&) { return quorum_.check(fault_.at); }, .in_polls = true},
                  {.check = [this](const Watch::Turn&) { return leave_disconnected(); }},
                  {.check = [this](const Watch::Turn& turn) { return check_limits(turn.progress.phase); },
                   .every = kLimitsEach}});
@@ -398,6 +400,7 @@ class FaultPhases {
   // The least time in which a phase can be ended: for loading new schedules and for the last measurement.
   const Nanos until_end_ = run_.options.lead + kMeasureTail + 2 * fan_out_;
   std::vector<LimitGuard> limits_;
+  QuorumGuard quorum_{run_, plan_};
   std::size_t current_ = 0;  // index of the phase
   std::size_t next_ = 0;     // next phase that may target a leader
   bool looked_up_ = false;   // whether the leaders for phase `next_` were looked up

@@ -168,6 +168,7 @@ Result<json> ResultsSite::exploration_page(const Runs& trials) {
   ZQ_TRY(const RunRecord run, store->run(valid->id));
   ZQ_TRY(const Cluster cluster, parse_cluster_offline(run.cluster_text, run.cluster_path));
   ZQ_TRY(explore::Subject subject, explore::choose_subject(cluster, label_value(run, explore::kSubjectLabel)));
+  take_voters(subject, run.plan_json);
   ZQ_RETURN_IF_ERROR(take_survey(subject, run.variables, {}));
   std::vector<explore::TrialRecord> records;
   for (const RunRecord& trial : trials) {

@@ -147,6 +147,9 @@ ZQ_FINDING(kWritersStoppedEarly, "writers-stopped-early", kNote, kRun,
 ZQ_FINDING(kNoticeFailed, "notice-failed", kNote, kRun,
   "A receiver in a [[notice]] table did not accept a message, an annotation or a silence for a fault in time. The fault went on as planned.",
   "Check the receiver's address and credentials, and that the fault does not separate it from the controller.")
+ZQ_FINDING(kQuorumNotSeen, "quorum-not-seen", kInvalid, kRun,
+  "The fault would have left no majority of a system's voters that were seen to be up, so it was not injected.",
+  "Restore the voters that the message names.")
 ZQ_FINDING(kNotSteady, "not-steady", kInvalid, kRun,
   "The cluster did not reach its steady state, or a guard did not hold, so no fault was injected.",
   "Repair the cluster, or correct the condition that the message names.")
@@ -192,6 +195,9 @@ ZQ_FINDING(kUnknownFinding, "unknown-finding", kUnproven, kFaults,
 ZQ_FINDING(kStopped, "stopped", kAborted, kRun,
   "A user stopped the run with Ctrl-C, a signal or `zonequake halt`.",
   "Run the experiment again; after a halt, lift it first.")
+ZQ_FINDING(kQuorumLost, "quorum-lost", kAborted, kRun,
+  "A further voter was lost, so that the faults left no majority of a system. They were healed early.",
+  "Read the log of the voter that the message names: the fault may have caused its loss.")
 ZQ_FINDING(kAbortLimit, "abort-limit", kAborted, kRun,
   "The experiment's abort_if condition was true for longer than it allows, or had no data. The faults were healed early.",
   "Treat it as a result: the fault did more harm than the experiment allows. If the condition had no data, repair its signal.")

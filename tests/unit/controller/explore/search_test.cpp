@@ -194,16 +194,15 @@ TEST(Explore, KeepsToItsLimitsEvenWhenItShrinks) {
   EXPECT_FALSE(search(lab.subject, {.time = 1h, .only = {{{"leader", "kill", "2s"}}}}, lab));
 }
 
-TEST(Explore, NoKindOfFaultAndNoCrashMayCostAProtectedQuorum) {
+TEST(Explore, NoKindOfFaultMayCostAProtectedQuorum) {
   SimulatedLab lab;
   lab.subject.allowed.quorum_loss = false;
-  lab.subject.sees_crashes = true;
   for (const char* kind : {"drop", "reject", "flap", "delay", "loss", "rate", "gray"}) {
     EXPECT_FALSE(check_allowed(lab.subject, lab, {{"all", kind, "long"}})) << kind;
     const Trial mild{{"follower", kind, "long"}};
     const Status allowed = check_allowed(lab.subject, lab, mild);
     EXPECT_TRUE(allowed) << allowed.error().message;
-    EXPECT_THAT(trial_file(lab.subject, mild, lab.code), HasSubstr("== 0) > 0"));
+    EXPECT_THAT(trial_file(lab.subject, mild, lab.code), HasSubstr("quorum_loss = false"));
   }
 }
 

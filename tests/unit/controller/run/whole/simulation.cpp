@@ -166,6 +166,7 @@ void SimulatedFleet::observe(std::size_t node) {
                                       node + 1, does_.leader + 1, here.raft_index,
                                       std::string(std::exchange(does_.padding, 0), 'x')));
     }
+    does_.edit_answer(node, seen);
   }
   // A disconnected agent keeps its path counters of each second, and of the instants that it was sent.
   const Nanos since_start = time_on(node) - here.schedule.start;

@@ -60,6 +60,7 @@ struct Misbehaviour {
   // These change the victim's health, and the replies of all agents.
   std::function<void(AgentHealth&)> edit_health = [](auto&) {};
   std::function<void(std::vector<AgentHealth>&)> edit_all_health = [](auto&) {};
+  std::function<void(std::size_t node, zonequake::Observation&)> edit_answer = [](auto, auto&) {};
   std::function<void(zonequake::EvidenceReply&)> edit_evidence = [](auto&) {};
   std::function<void(zonequake::ProcessResult&)> edit_step = [](auto&) {};
   std::function<void(zonequake::DisarmReply&)> edit_disarm = [](auto&) {};

@@ -111,6 +111,7 @@ Store empty_store() {
 struct Scenario {
   std::string settings, lasts = "8s", fault = kCutB, expects = "always = 'min(shop.ok) == 1'";
   std::string cluster_text = kThreeNodes;
+  std::function<void(Cluster&)> edit_cluster = [](auto&) {};
   bool in_testbed = false;
   RunOptions options;
   Misbehaviour does;
@@ -136,6 +137,7 @@ struct Scenario {
     auto parsed = parse_cluster(cluster_text, "cluster.toml");
     ASSERT_TRUE(parsed) << parsed.error().message;
     cluster = std::move(*parsed);
+    edit_cluster(cluster);
     const auto experiment =
         parse_experiment(fmt::format(kExperimentForm, settings, lasts, fault, expects), "experiment.toml");
     ASSERT_TRUE(experiment) << experiment.error().message;
@@ -194,6 +196,21 @@ void throw_on_another_thread() {
   Thread([] { throw std::runtime_error("a bug"); }).join();
 }
 
+void crash_all_servers(Scenario& s) {
+  s.settings = "limits.quorum_loss = true";
+  s.edit_cluster = [](Cluster& cluster) { cluster.limits.quorum_loss = true; };
+  s.does.later = [&s] { s.does.etcd_is_down = true; };
+}
+
+// From now on, the queries of c1's etcd have this outcome. With an answer, it runs but does not serve.
+void break_third_voter(Scenario& s, zonequake::Observation::Outcome outcome) {
+  s.does.edit_answer = [outcome](std::size_t node, zonequake::Observation& seen) {
+    if (node != 2 || !seen.probe().starts_with("etcd/")) return;
+    seen.set_outcome(outcome);
+    if (seen.probe() == "etcd/health") seen.set_body(R"({"health": "false"})");
+  };
+}
+
 void edit_windows(Scenario& s, void (*edit)(zonequake::WindowEvidence&)) {
   s.does.edit_evidence = [edit](zonequake::EvidenceReply& reply) {
     std::ranges::for_each(*reply.mutable_windows(), edit);
@@ -236,6 +253,10 @@ const Case kCases[] = {
     {"LoadingFails", kRunError, Ends::kBeforeFault, [](Scenario& s) { s.does.fails["load"] = ErrorCode::kKernel; }},
     {"StoppedAtOnce", kStopped, Ends::kBeforeFault, [](Scenario& s) { s.stop.request_stop(); }},
     {"SystemIsDown", kSystemNotReady, Ends::kBeforeFault, [](Scenario& s) { s.does.etcd_is_down = true; }},
+    {"VoterIsDown", kQuorumNotSeen, Ends::kBeforeFault,
+     [](Scenario& s) { break_third_voter(s, zonequake::Observation::REFUSED); }},
+    {"VoterDoesNotServe", kQuorumNotSeen, Ends::kBeforeFault,
+     [](Scenario& s) { break_third_voter(s, zonequake::Observation::ANSWER); }},
     {"PhaseIsTooShort", kExperimentUnfit, Ends::kBeforeFault, [](Scenario& s) { s.lasts = "election_timeout"; }},
     {"NeverSteady", kNotSteady, Ends::kBeforeFault,
      [](Scenario& s) {
@@ -273,6 +294,10 @@ const Case kCases[] = {
        s.does.later = [&s] { s.does.service_is_down = true; };
      },
      3800ms},
+    {"VoterDies", kQuorumLost, Ends::kInFault,
+     [](Scenario& s) { s.does.later = [&s] { break_third_voter(s, zonequake::Observation::REFUSED); }; }, 3600ms},
+    {"VoterHangs", kQuorumLost, Ends::kInFault,
+     [](Scenario& s) { s.does.later = [&s] { break_third_voter(s, zonequake::Observation::TIMED_OUT); }; }, 5500ms},
     {"GuardBreaks", kGuardBroken, Ends::kInFault,
      [](Scenario& s) {
        s.add_guard();
@@ -611,9 +636,40 @@ TEST(WholeRun, APhaseEndsAtItsEvent) {
   EXPECT_LT(s.healed_after(), 8s);
 }
 
+TEST(WholeRun, AnOutageIsALostQuorumUnlessItBeginsWithAPartition) {
+  const std::string mild = "kind = 'impair'\nbetween = ['zone:a', 'zone:b', 'zone:c']\ndelay = '10ms'";
+  const std::tuple<std::string, Nanos, bool> cases[] = {{mild, 1s, true}, {kCutB, 10s, true}, {kCutB, 1s, false}};
+  for (const auto& [fault, begins, is_lost] : cases) {
+    Scenario s;
+    s.fault = fault;
+    s.lasts = "25s";
+    s.does.later_by = begins;
+    s.does.later = [&s] {
+      s.does.edit_answer = [](std::size_t, zonequake::Observation& seen) {
+        if (seen.probe() == "etcd/health") seen.set_status(503);
+      };
+    };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    ASSERT_EQ(s.record.end_cause, is_lost ? std::optional(kQuorumLost) : std::nullopt) << s.outcome.reason;
+    const Nanos due = is_lost ? begins + from_seconds(s.record.variables.at("election_max")) : Nanos{25s};
+    EXPECT_GE(s.healed_after(), due);
+    EXPECT_LE(s.healed_after(), due + 1s);
+  }
+}
+
+TEST(WholeRun, AnExitByDesignIsNoLossWithinItsBound) {
+  Scenario s;
+  s.edit_cluster = [](Cluster& cluster) { cluster.systems[0].traits.promises.exits_by_design = true; };
+  s.lasts = "25s";
+  s.does.later = [&s] { break_third_voter(s, zonequake::Observation::REFUSED); };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.record.end_cause, kQuorumLost);
+  EXPECT_NEAR(to_seconds(s.healed_after()), 3.5 + s.record.variables.at("start_max"), 0.5);
+}
+
 TEST(WholeRun, FailsOnACrashWithoutAnExpectation) {
   Scenario s;
-  s.does.later = [&s] { s.does.etcd_is_down = true; };
+  crash_all_servers(s);
   ASSERT_NO_FATAL_FAILURE(s.run());
   EXPECT_EQ(s.outcome.reason, "refuted: process-crashed");
 }
@@ -715,7 +771,7 @@ Judgement judged_again(const Scenario& s) {
 TEST(DamagedRun, NeverPassesAndKeepsItsFailure) {
   const std::pair<RunVerdict, void (*)(Scenario&)> cases[] = {
       {RunVerdict::kPassed, [](Scenario& s) { s.fault = kPauseB; }},
-      {RunVerdict::kFailed, [](Scenario& s) { s.does.later = [&s] { s.does.etcd_is_down = true; }; }},
+      {RunVerdict::kFailed, [](Scenario& s) { crash_all_servers(s); }},
       {RunVerdict::kFailed, [](Scenario& s) { s.expects = "always = 'min(net.reachable{from_zone=a}) == 1'"; }},
       {RunVerdict::kInconclusive, [](Scenario& s) { s.does.dropped_observations = 1; }},
       {RunVerdict::kInconclusive, [](Scenario& s) { s.fault += "protocol = 'tcp'\nside_ports = ['2380', '']"; }},
@@ -744,7 +800,7 @@ TEST(DamagedRun, NeverPassesAndKeepsItsFailure) {
 // The inventory cannot notice a renamed key or value.
 TEST(DamagedRun, WithAnUnknownWordInItsPlanStaysFailed) {
   Scenario s;
-  s.does.later = [&s] { s.does.etcd_is_down = true; };
+  crash_all_servers(s);
   ASSERT_NO_FATAL_FAILURE(s.run());
   for (const char* word : {"exits_by_design", "systems", "faults", "sides", "linearizable", "complete"}) {
     const SQLite::Transaction rolled_back(s.store.database());
