@@ -274,6 +274,17 @@ TEST(Processes, ANodeIsActedUponByOneFaultAtATime) {
   EXPECT_EQ(twice->processes.size(), 1U);
 }
 
+TEST(Processes, VotersWithoutAgentsAreNotUpUnlessNoFaultCanReachAnyVoter) {
+  Cluster cluster = three_zones();
+  add_system(cluster, "zk", "role:master");  // a1, b1, c1
+  const auto blast = [&] { return plan_of(cluster, during({fault(ProcessVerb::kPause, "node:a2")})).value().blast; };
+  cluster.nodes[0].agent = cluster.nodes[2].agent = kNoAgent;
+  EXPECT_THAT(blast().quorum_at_risk, testing::ElementsAre("zk"));
+  cluster.nodes[4].agent = kNoAgent;
+  EXPECT_THAT(blast().quorum_at_risk, testing::IsEmpty());
+  EXPECT_THAT(blast().quorum_not_counted, testing::ElementsAre("zk"));
+}
+
 TEST(Processes, TheDeadDoNotVote) {
   Cluster cluster = three_zones();
   add_system(cluster, "zk", "role:master");  // a1, b1, c1

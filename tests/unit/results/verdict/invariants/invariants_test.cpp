@@ -90,6 +90,17 @@ TEST_F(InvariantsTest, AMajorityMayFailForOneElectionInTotal) {
   EXPECT_EQ(state_of(kNeedlessOutage), "held");
 }
 
+TEST_F(InvariantsTest, AVoterThatWasNotSeenMakesNoMajority) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  set(kServes, "abc", 1, {{0, 0}, {31, 1}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "violated");
+  system_.unobserved_voters = 1;
+  EXPECT_EQ(state_of(kNeedlessOutage), "held");
+  system_.unobserved_voters = 0;
+  set("process.up", "c", 1, {{-5, std::nullopt}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "held");
+}
+
 TEST_F(InvariantsTest, TheClientsResultsOutrankTheSystemsOwnSignals) {
   fault("partition", {{"a"}, {"c"}});
   set(kServes, "abc", 1);
