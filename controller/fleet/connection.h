@@ -31,6 +31,7 @@ struct CallOptions {
   Nanos timeout;                // see also fan_out_time()
   bool wait_for_ready = false;  // wait for an agent that is still starting, instead of failing
   std::stop_token stop = {};
+  std::function<void()> meanwhile = nullptr;  // runs on the calling thread once the requests are sent
 };
 
 inline constexpr const char* kStopped = "stopped by the user";
@@ -129,6 +130,7 @@ struct FleetSession::Connection {
       const std::stop_callback give_up(options.stop, [&slots] {
         for (Slot& slot : slots) slot.context.TryCancel();
       });
+      if (options.meanwhile) trap_exceptions(options.meanwhile);  // the slots must outlive the calls
       open.wait();
     }
     for (std::size_t i = 0; i < nodes.size(); ++i) {

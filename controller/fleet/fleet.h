@@ -111,7 +111,8 @@ class FaultControl {
   virtual PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change,
                                                                   const std::string& hash, Nanos timeout) = 0;
   virtual PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) = 0;
-  virtual PerAgent<zonequake::HealReply> heal() = 0;
+  // Calls `meanwhile` after it has sent the requests and before it waits for any agent.
+  virtual PerAgent<zonequake::HealReply> heal(const std::function<void()>& meanwhile = nullptr) = 0;
   // Disarms all nodes; an unreachable agent disarms itself. Faults end on all nodes at once, but nodes where disarming
   // drops packets are disarmed in small batches.
   virtual PerAgent<zonequake::DisarmReply> disarm(Nanos timeout = kDisarmTimeout) = 0;

@@ -385,10 +385,10 @@ class FleetSession::Faults final : public FaultControl {
     return session_.noted("load faults", Connection::call_all(connections_, kLoad, to_each(requests), {timeout}));
   }
 
-  PerAgent<zonequake::HealReply> heal() override {
+  PerAgent<zonequake::HealReply> heal(const std::function<void()>& meanwhile) override {
     session_.decider_.give(kHealTimeout);
     auto replies = Connection::call_all(connections_, kHeal, to_all(request_of<zonequake::HealRequest>(session_.run_)),
-                                        {kHealTimeout});
+                                        {.timeout = kHealTimeout, .meanwhile = meanwhile});
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (replies[i] || !session_.has_agent(i)) session_.decider_.end_fault(i);
     }
@@ -401,7 +401,7 @@ class FleetSession::Faults final : public FaultControl {
     const auto drops_packets = [](const Connection& agent) { return agent.arming_drops_packets && agent.may_be_armed; };
     if (std::ranges::any_of(connections_, drops_packets)) {
       // An agent that does not answer the heal is disarmed in the parallel call, so that it does not delay the others.
-      const auto healed = heal();
+      const auto healed = heal(/*meanwhile=*/nullptr);
       for (std::size_t i = 0; i < healed.size(); ++i) {
         if (drops_packets(connections_[i]) && healed[i]) in_turn.push_back(i);
       }

@@ -59,7 +59,9 @@ class FaultPhases {
   Status load(MonoTime needed, const std::string& instant) {
     const bool impairs =
         std::ranges::any_of(plan_.schedules, [](const auto& schedule) { return !schedule.entries.empty(); });
-    if (!impairs && preparation_.steps.agents.empty() && !has_loaded_) return {};
+    // Hooks load empty schedules, so that the short timeouts of a fault apply to them too.
+    const bool has_steps = !preparation_.steps.agents.empty() || !preparation_.steps.controller.empty();
+    if (!impairs && !has_steps && !has_loaded_) return {};
     ZQ_ASSERT(run_.fleet.faults().may_be_armed() && fault_.clocks.size() == plan_.schedules.size());
     const bool replaces = std::exchange(has_loaded_, true);
     run_.listener.step(fmt::format("{} in {}", instant, format_duration(needed - run_.clock.now())));
@@ -104,15 +106,17 @@ class FaultPhases {
   // Waits for the fault's start and then until the last fault phase ends.
   Status run_phases() {
     const Watch::During monitors(
-        watch_, {{.check = [this](const Watch::Turn& turn) { return fault_.steps->take_due(turn.now); }},
-                 {.check = [this](const Watch::Turn&) { return record_counters(); },
-                  .every = kCountersEach + kCheckPauseFactor * fan_out_,
-                  .due = fault_.at + kFirstCounters + kCheckPauseFactor * fan_out_},
-                 {.check = [this](const Watch::Turn&) { return follow_leaders(); }},
-                 {.check = [this](const Watch::Turn&) { return quorum_.check(fault_.at); }, .in_polls = true},
-                 {.check = [this](const Watch::Turn&) { return leave_disconnected(); }},
-                 {.check = [this](const Watch::Turn& turn) { return check_limits(turn.progress.phase); },
-                  .every = kLimitsEach}});
+        watch_,
+        {{.check = [this](const Watch::Turn& turn) { return fault_.steps->take_due(turn.now); }, .in_polls = true},
+         {.check = [this](const Watch::Turn&) { return record_counters(); },
+          .every = kCountersEach + kCheckPauseFactor * fan_out_,
+          .due = fault_.at + kFirstCounters + kCheckPauseFactor * fan_out_},
+         {.check = [this](const Watch::Turn&) { return follow_leaders(); }},
+         {.check = [this](const Watch::Turn&) { return quorum_.check(fault_.at); }, .in_polls = true},
+         {.check = [this](const Watch::Turn&) { return leave_disconnected(); }},
+         {.check = [this](const Watch::Turn&) { return check_limits(plan_.phases[current_].name); },
+          .every = kLimitsEach,
+          .in_polls = true}});
     const PlannedPhase baseline = plan_.phases.front();
     ZQ_RETURN_IF_ERROR(watch_.wait(fault_.at, {baseline.name, fault_.before.from, baseline.until - baseline.from}));
     run_.records.put_phase(baseline, fault_.before.from, fault_.at);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 #include <cstdlib>
 #include <iterator>
 
@@ -20,6 +21,8 @@ constexpr Nanos kPoll = std::chrono::milliseconds(20);
 constexpr Nanos kEndTimeout = std::chrono::seconds(2);
 // A hook or testbed action is recorded before it runs. It is skipped if that write takes longer than this.
 constexpr Nanos kRecordTimeout = std::chrono::seconds(2);
+// How long a hook's command gets to exit after each of SIGTERM and SIGKILL, while its undo waits.
+constexpr Nanos kExitGrace = std::chrono::milliseconds(250);
 constexpr std::size_t kOutputKept = 2000;
 
 // Returns the command as a shell line, with references instead of secrets.
@@ -133,33 +136,50 @@ Status ProcessSteps::take_due(MonoTime now) {
   return first;
 }
 
-void ProcessSteps::undo_all() {
-  std::vector<State*> due;
+void ProcessSteps::end_commands() {
+  std::vector<State*> running;
   for (State& state : states_) {
-    if (state.recorded_at && !state.begun && !state.done) {
-      skip(state, "skipped because the faults had already ended");
-    }
-    // Kill a command that is still checking a hook's effect: it must not observe or delay the hook's undo command.
-    if (state.step.trial && state.child && !state.done) {
-      state.child->kill_group();
-      end(state, "");
-    }
-    if (state.step.undo && !state.begun && wanted(state)) due.push_back(&state);
+    if (state.begun && !state.done) poll_hook(state);
+    if (state.child && !state.done && !state.step.undo) running.push_back(&state);
   }
-  const auto goes_on = [&] {
-    return !due.empty() || std::ranges::any_of(states_, [](const State& state) { return state.begun && !state.done; });
-  };
-  while (goes_on()) {
-    for (State& state : states_) {
-      if (state.begun && !state.done) poll_hook(state);
+  // sudo passes SIGTERM on to a command that this process may not signal.
+  for (const int signal : {SIGTERM, SIGKILL}) {
+    for (const State* state : running) state->child->signal_group(signal);
+    const MonoTime deadline = real_clock.now() + kExitGrace;
+    for (const State* state : running) (void)state->child->has_ended(deadline);
+  }
+  for (State* state : running) {
+    if (!state->child->wait_until(real_clock.now())) {
+      problems_.push_back(fmt::format("cannot end {} on {}; wait for process {}, and then check the node",
+                                      state->record.step, state->record.node, state->child->pid()));
     }
-    // Each undo waits only for its own step, because another step may hang until its timeout.
-    std::erase_if(due, [this](State* undo) {
-      if (undo->step.undoes && !states_[*undo->step.undoes].done) return false;
-      begin(*undo);
-      return true;
-    });
-    if (goes_on()) clock_.sleep_for(kPoll);
+    end(*state, state->step.trial ? "" : "it still ran when the faults ended, and was killed");
+  }
+}
+
+void ProcessSteps::begin_undo() {
+  end_commands();
+  for (State& state : states_) {
+    if (state.begun || state.done) continue;
+    if (state.recorded_at) skip(state, "skipped because the faults had already ended");
+    if (state.step.undo && !state.step.verb && wanted(state)) begin(state);
+  }
+}
+
+void ProcessSteps::undo_all(const std::function<void()>& pause) {
+  begin_undo();
+  // A testbed's restarts block, so they come after the hooks.
+  std::vector<State*> restarts;
+  for (State& state : states_) {
+    if (state.step.undo && !state.begun && wanted(state)) restarts.push_back(&state);
+  }
+  for (State* state : restarts) begin(*state);
+  const auto is_running = [](const State& state) { return state.begun && !state.done; };
+  while (std::ranges::any_of(states_, is_running)) {
+    pause();
+    for (State& state : states_) {
+      if (is_running(state)) poll_hook(state);
+    }
   }
 }
 

@@ -39,8 +39,10 @@ class ProcessSteps {
   // Starts the steps that are due and polls the running commands. Returns the first failure of a step; failures of undo
   // steps go to take_problems().
   Status take_due(MonoTime now);
-  // Undoes every step that the controller or an agent may have started, each as soon as it is done, and waits for all.
-  void undo_all();
+  // Ends the hooks' commands that still run, and then starts their undo commands. It blocks for less than a second.
+  void begin_undo();
+  // Undoes every step that the controller or an agent may have started, and waits for all. `pause` passes a short time.
+  void undo_all(const std::function<void()>& pause);
   // Returns the records of all steps, including those that have not begun.
   [[nodiscard]] std::vector<ProcessRecord> records() const;
   // Returns and clears the messages about failed undo steps, which the user must run manually.
@@ -64,6 +66,8 @@ class ProcessSteps {
   void skip(State& state, const std::string& why);
   void begin(State& state);
   void begin_hook(State& state);
+  // Ends all running commands except undo commands, with the processes that they have started.
+  void end_commands();
   // Finishes a hook if its command has exited or timed out.
   void poll_hook(State& state);
   void end(State& state, const std::string& error);

@@ -209,8 +209,11 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
   const MonoTime began = run.clock.now();
   std::optional<MonoTime> healed_at, drained_at;
   std::vector<std::string> unhealed(run.cluster.nodes.size(), "no heal request was sent");
+  const auto undo_hooks = [fault] {
+    if (fault != nullptr) fault->steps->begin_undo();
+  };
   for (int attempt = 0; attempt < kHealAttempts; ++attempt) {
-    const auto replies = run.fleet.faults().heal();
+    const auto replies = run.fleet.faults().heal(undo_hooks);
     bool again = false;
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (unhealed[i].empty()) continue;  // healed by an earlier attempt
@@ -249,7 +252,7 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
   }
   run.log.event(EventKind::kFault, "healed");
   if (fault != nullptr) {
-    fault->steps->undo_all();
+    fault->steps->undo_all([&] { watch.pause(run.clock.now() + kPause); });
     for (const std::string& problem : fault->steps->take_problems())
       run.log.invalidate({FindingCode::kStepFailed, problem});
     call_disconnected(run, watch, fault->at + plan.phases.back().from, completed, healed);

@@ -44,6 +44,14 @@ ClockEstimate clock_by_arrival(const zonequake::ObservationBatch& batch, MonoTim
   return {.offset = mono_from_ns(newest) - now, .uncertainty = kUnknownClock};
 }
 
+// Fails with kCancelled if a user has halted a node.
+Status check_halts(const std::vector<AgentHealth>& health) {
+  for (const AgentHealth& agent : health) {
+    if (agent.error && agent.error->code == ErrorCode::kCancelled) return tl::unexpected(*agent.error);
+  }
+  return {};
+}
+
 }  // namespace
 
 Watch::Watch(const RunContext& run) : run_(run) {
@@ -97,7 +105,10 @@ Status Watch::check_findings(const Turn&) {
 
 Status Watch::poll_if_due(const Turn& turn) {
   take_pushed_paths();
-  if (!pushed_from_ && run_.fleet.faults().may_be_armed() && turn.now >= last_poll_at_ + kPollInterval) poll_paths();
+  if (pushed_from_ || !run_.fleet.faults().may_be_armed() || turn.now < last_poll_at_ + kPollInterval) return {};
+  // An earlier monitor may have waited for the same dead agent for which the poll is going to wait.
+  ZQ_RETURN_IF_ERROR(check_halts(run_.fleet.streams().health()));
+  poll_paths();
   return {};
 }
 
@@ -196,6 +207,7 @@ Nanos Watch::allow(Nanos timeout) const {
 Status Watch::check_agents(const Turn& turn) {
   const std::vector<AgentHealth>& health = turn.health;
   ZQ_ASSERT(health.size() == run_.cluster.nodes.size());
+  ZQ_RETURN_IF_ERROR(check_halts(health));
   // Faults expire unless the agent renews them, which it does for `arm.orphan` after it loses the controller.
   const auto& arm = run_.options.arm;
   const std::string lapses = fmt::format("{}, or {} if the agent is still running", format_duration(arm.lease),
@@ -216,7 +228,6 @@ Status Watch::check_agents(const Turn& turn) {
     if (!agent.violations.empty()) {
       return end(FindingCode::kAgentViolation, fmt::format("{}: {}", node, fmt::join(agent.violations, "; ")));
     }
-    if (agent.error && agent.error->code == ErrorCode::kCancelled) return tl::unexpected(*agent.error);
     // An agent that the run can spare gets the short timeout in all phases, so that no call keeps waiting for it.
     const auto is_silent_for = [&](Nanos limit) {
       return agent.last_reply && turn.now - *agent.last_reply > limit && turn.now > silence_ignored_until_;

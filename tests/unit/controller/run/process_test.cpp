@@ -12,6 +12,7 @@
 #include "controller/run/process_steps.h"
 #include "controller/systems/files.h"
 #include "tests/support/refusal.h"
+#include "tests/support/zonequake.h"
 
 namespace zq {
 namespace {
@@ -220,12 +221,14 @@ class Hooks : public ::testing::Test {
                           .is_written = [this] { return disk_writes_; }});
   }
 
+  static void pause() { std::this_thread::sleep_for(milliseconds(5)); }
+
   Status run_until_reported(ProcessSteps& steps, std::size_t records) {
     const MonoTime deadline = mono_now() + seconds(20);
     Status status;
     while (status && reported_.size() < records && mono_now() < deadline) {
       status = steps.take_due(mono_now());
-      std::this_thread::sleep_for(milliseconds(5));
+      pause();
     }
     if (status) status = steps.take_due(mono_now());
     return status;
@@ -319,13 +322,13 @@ TEST_F(Hooks, RunWithTheNodesNamesAndAreUndoneEarlyToo) {
   EXPECT_EQ(reported_[0].undo, "/bin/sh -c echo on a1");
   EXPECT_EQ(reported_[1].output, "a1 10.66.1.1 a real off");
   EXPECT_EQ(reported_[1].error, "");
-  hooks->undo_all();
+  hooks->undo_all(pause);
   ASSERT_THAT(reported_, SizeIs(4));
   EXPECT_TRUE(reported_[3].heals);
   EXPECT_EQ(reported_[3].step, "hook power undo");
   EXPECT_EQ(reported_[3].output, "on a1");
   EXPECT_THAT(hooks->take_problems(), IsEmpty());
-  hooks->undo_all();  // once is enough
+  hooks->undo_all(pause);  // once is enough
   EXPECT_THAT(reported_, SizeIs(4));
 }
 
@@ -334,29 +337,26 @@ TEST_F(Hooks, OneThatHangsIsKilledWithWhatItStarted) {
   const Status status = run_until_reported(*hooks, 2);
   ASSERT_FALSE(status);
   EXPECT_THAT(status.error().message, HasSubstr("timed out after 300ms and was killed"));
-  hooks->undo_all();
+  hooks->undo_all(pause);
   EXPECT_EQ(reported_.back().step, "hook power undo");
 }
 
-TEST_F(Hooks, OneThatHangsKeepsNoOtherNodeFromBeingPutBack) {
-  cluster_ = two_nodes();
-  cluster_.hooks[0].run = {"/bin/sh", "-c", "[ {name} = a2 ] || sleep 1000"};
-  cluster_.hooks[0].undo = {"/bin/echo", "on", "{name}"};
-  cluster_.hooks[0].timeout = seconds(2);
-  Plan plan;
-  plan.processes = {hook_step({0, 1})};
-  auto schedule = schedule_processes(cluster_, plan, false, targets_of_systems(cluster_));
-  ASSERT_TRUE(schedule) << schedule.error().message;
-  ProcessSteps hooks(
-      cluster_, real_clock, site_, std::move(schedule->controller), mono_now() - seconds(1),
-      {.put = [this](const ProcessRecord& record) { reported_.push_back(record); }, .is_written = [] { return true; }});
-  ASSERT_TRUE(hooks.take_due(mono_now()));
-  hooks.undo_all();
-  std::vector<std::string> ended;
-  for (const ProcessRecord& record : reported_) {
-    if (record.done_mono_ns) ended.push_back(record.node + " " + record.step);
+TEST_F(Hooks, OneThatStillRunsIsEndedBeforeItsUndoStarts) {
+  const std::string file = fmt::format("{}zq-hook-{}", testing::TempDir(), ::getpid());
+  for (const std::string prelude : {"", "trap '' TERM; "}) {
+    reported_.clear();
+    const auto hooks = steps({"/bin/sh", "-c", prelude + "echo $$ >$0.new; mv $0.new $0; sleep 1000", file},
+                             {"/bin/sh", "-c", "! kill -0 $(cat $0)", file}, std::chrono::hours(1));
+    ASSERT_TRUE(hooks->take_due(mono_now()));
+    ASSERT_TRUE(e2e::eventually(seconds(20), [&] { return std::filesystem::exists(file); }));
+    hooks->begin_undo();
+    ASSERT_THAT(reported_, SizeIs(3));
+    EXPECT_NE(reported_[1].error, "") << "a hook that did not finish proves nothing";
+    EXPECT_TRUE(reported_[2].heals);
+    hooks->undo_all(pause);
+    EXPECT_THAT(hooks->take_problems(), IsEmpty());
+    std::filesystem::remove(file);
   }
-  EXPECT_THAT(ended, ElementsAre("a2 hook power", "a2 hook power undo", "a1 hook power", "a1 hook power undo"));
 }
 
 TEST_F(Hooks, FailuresAreReportedAndAFailedUndoSaysWhatToDo) {
@@ -364,7 +364,7 @@ TEST_F(Hooks, FailuresAreReportedAndAFailedUndoSaysWhatToDo) {
   const Status status = run_until_reported(*hooks, 2);
   ASSERT_FALSE(status);
   EXPECT_THAT(status.error().message, HasSubstr("exit code 3"));
-  hooks->undo_all();
+  hooks->undo_all(pause);
   EXPECT_THAT(hooks->take_problems(), ElementsAre(HasSubstr("run it manually: /nowhere/power a1 on")));
 }
 
@@ -377,7 +377,7 @@ TEST_F(Hooks, NoneIsTakenBeforeItsRecordIsOnDisk) {
   const Status status = hooks->take_due(mono_now() + seconds(3));
   ASSERT_FALSE(status);
   EXPECT_THAT(status.error().message, HasSubstr("skipped because"));
-  hooks->undo_all();
+  hooks->undo_all(pause);
   ASSERT_THAT(reported_, SizeIs(2));
   EXPECT_FALSE(reported_[1].began_mono_ns);
 }
@@ -397,7 +397,7 @@ TEST_F(Hooks, AreUndoneWhileTheDiskHangs) {
   const auto hooks = steps({"/bin/true"}, {"/bin/echo", "on"});
   ASSERT_TRUE(run_until_reported(*hooks, 2));
   disk_writes_ = false;
-  hooks->undo_all();
+  hooks->undo_all(pause);
   ASSERT_THAT(reported_, SizeIs(4));
   EXPECT_EQ(reported_[3].output, "on");
 }
@@ -419,18 +419,19 @@ TEST_F(Hooks, OthersInTheirPlaceLeaveWhatHasBegun) {
   ASSERT_TRUE(hooks->take_due(mono_now()));
   EXPECT_THAT(reported_, SizeIs(2)) << "it is not taken again";
   ASSERT_TRUE(hooks->take_due(mono_now() + std::chrono::minutes(61)));
-  hooks->undo_all();
+  ASSERT_TRUE(run_until_reported(*hooks, 4));
+  hooks->undo_all(pause);
   std::vector<std::string> outputs;
   for (const ProcessRecord& record : reported_) {
     if (record.done_mono_ns) outputs.push_back(record.output);
   }
-  EXPECT_THAT(outputs, ElementsAre("a1", "a2", "on a1", "on a2"));
+  EXPECT_THAT(outputs, testing::UnorderedElementsAre("a1", "a2", "on a1", "on a2"));
   EXPECT_THAT(hooks->take_problems(), IsEmpty());
 }
 
 TEST_F(Hooks, WhatNeverBeganIsNotUndone) {
   const auto hooks = steps({"/bin/true"}, {"/bin/true"});
-  hooks->undo_all();
+  hooks->undo_all(pause);
   EXPECT_THAT(reported_, IsEmpty());
 }
 

@@ -68,8 +68,7 @@ PerAgent<Reply> SimulatedFleet::call(const std::string& command, Nanos timeout,
 }
 
 void SimulatedFleet::step() {
-  const std::optional<MonoTime> from = does_.later_from ? does_.later_from : fault_at_;
-  if (does_.later && from && time_.now() >= *from + does_.later_by) {
+  if (does_.later && fault_at_ && time_.now() >= *fault_at_ + does_.later_by) {
     std::exchange(does_.later, nullptr)();
   }
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -331,7 +330,8 @@ void SimulatedFleet::heal_node(std::size_t node, zonequake::HealReply& reply) {
   reply.set_drained_mono_ns(to_ns(time_on(node)));
 }
 
-PerAgent<zonequake::HealReply> SimulatedFleet::heal() {
+PerAgent<zonequake::HealReply> SimulatedFleet::heal(const std::function<void()>& meanwhile) {
+  if (meanwhile) meanwhile();
   return call<zonequake::HealReply>("heal", kHealTimeLimit,
                                     [this](std::size_t i, auto& reply) { heal_node(i, reply); });
 }

@@ -68,7 +68,6 @@ struct Misbehaviour {
   // Is called once, `later_by` after the fault's start.
   std::function<void()> later = {};
   Nanos later_by = std::chrono::seconds(3);
-  std::optional<MonoTime> later_from;  // replaces the fault's start, which the fleet knows only if it gets a schedule
 };
 
 struct SimulatedNode {
@@ -137,7 +136,7 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange&, const std::string&,
                                                           Nanos timeout) override;
   PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) override;
-  PerAgent<zonequake::HealReply> heal() override;
+  PerAgent<zonequake::HealReply> heal(const std::function<void()>& meanwhile) override;
   PerAgent<zonequake::DisarmReply> disarm(Nanos timeout) override;
   bool may_be_faulty() const override;
   bool may_be_armed() const override { return may_be_armed_; }

@@ -678,10 +678,7 @@ TEST(WholeRun, FailsIfAKilledServerCrashesAfterItHasRecovered) {
   Scenario s;
   s.in_testbed = true;
   s.fault = "kind = 'kill'\nnodes = 'zone:b'";
-  s.does.before_call = [&s](const std::string& command) {
-    if (command == "heal" && !s.does.later_from) s.does.later_from = s.clock.now();
-  };
-  s.does.later_by = 5s;
+  s.does.later_by = 8s + 5s;
   s.does.later = [&s] { EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"})); };
   ASSERT_NO_FATAL_FAILURE(s.run());
   EXPECT_EQ(s.outcome.reason, "refuted: process-crashed");
@@ -692,10 +689,7 @@ TEST(WholeRun, WaitsForAKilledServerAndDoesNotPassWithoutIt) {
     Scenario s;
     s.in_testbed = true;
     s.fault = "kind = 'kill'\nnodes = 'zone:b'";
-    s.does.before_call = [&s](const std::string& command) {
-      if (command == "heal" && !s.does.later_from) s.does.later_from = s.clock.now();
-    };
-    s.does.later_by = 200ms;  // just after its start
+    s.does.later_by = 8s + 200ms;  // just after its start
     s.does.later = [&] {
       EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"}));
       s.does.later_by += 12s;
