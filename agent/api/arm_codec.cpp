@@ -155,6 +155,7 @@ zonequake::ArmRequest to_wire(const ArmOrder& order) {
   request.set_probe_rate(order.probe_rate);
   request.set_probe_port(order.probe_port);
   request.set_flow_seed(order.flow_seed);
+  request.set_rejoins(order.rejoins);
   request.set_lease_ms(to_ms(order.lease));
   request.set_orphan_ms(to_ms(order.orphan));
   request.set_group(order.group);
@@ -195,6 +196,7 @@ Result<ArmOrder> read_arm(const zonequake::ArmRequest& request) {
                 order.groups - 1);
   }
   order.flow_seed = request.flow_seed();
+  order.rejoins = request.rejoins();
   ZQ_TRY(order.address_map, read_either_address_map(request));
   ZQ_TRY(order.exempt, read_exemptions(request));
   ZQ_RETURN_IF_ERROR(read_probes(request, order));

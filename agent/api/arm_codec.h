@@ -29,6 +29,7 @@ struct ArmOrder {
   std::uint32_t group = 0;
   std::vector<IpAddress> own;  // addresses that peers probe
   std::vector<PathTarget> targets;
+  std::uint32_t rejoins = 0;  // see ArmRequest
   bool operator==(const ArmOrder&) const = default;
 };
 

@@ -105,8 +105,10 @@ PathSender::PathSender(const ArmOrder& order, std::string node, std::vector<Targ
       tick_(tick_of(order)),
       sockets_(sockets),
       targets_(std::move(targets)) {
+  // The peers remember the numbers from before a rejoin, and would take the same ones for duplicates.
+  const std::uint64_t first = std::uint64_t{order.rejoins} << 32;
   // Different initial sequence numbers spread the echoes of the targets over time.
-  for (std::size_t i = 0; i < targets_.size(); ++i) targets_[i].sequence = i;
+  for (std::size_t i = 0; i < targets_.size(); ++i) targets_[i].sequence = first + i;
 }
 
 PathSender::~PathSender() = default;

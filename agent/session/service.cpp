@@ -17,6 +17,7 @@
 #include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "agent/os/names.h"
+#include "agent/os/proc.h"
 #include "agent/os/thread.h"
 #include "agent/probe/engine.h"
 #include "agent/session/allowance.h"
@@ -118,7 +119,12 @@ class AgentService final : public zonequake::Agent::Service {
     const std::chrono::milliseconds listen(request->listen_ms());
     std::set<std::uint32_t> exempt_ports(request->exempt_ports().begin(), request->exempt_ports().end());
     exempt_ports.insert(static_cast<std::uint32_t>(*settings_.control_port));
-    const auto describe = [&] { return describe_node(peers, settings_.load_program, listen, exempt_ports); };
+    const auto describe = [&]() -> Result<zonequake::DescribeReply> {
+      if (!request->brief()) return describe_node(peers, settings_.load_program, listen, exempt_ports);
+      zonequake::DescribeReply brief;
+      brief.set_boot_id(current_boot_id().value_or(""));
+      return brief;
+    };
     if (auto status = read_only(*context, describe, reply); !status.ok()) return status;
     if (const Status here = session_.network().check(); !here) {
       reply->add_missing(here.error().message);

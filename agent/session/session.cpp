@@ -165,7 +165,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
           "first",
           order.run, node_);
     }
-    if (last_ && last_->run == order.run && last_->epoch == order.epoch && !last_->disarmed) {
+    if (last_ && last_->run == order.run && last_->epoch == order.epoch && !last_->disarmed && order.rejoins == 0) {
       return fail(ErrorCode::kRefused, "run {} has already ended on node {}: {}; start a new run", order.run, node_,
                   last_->ended);
     }

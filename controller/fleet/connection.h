@@ -14,6 +14,7 @@
 
 #include "agent.grpc.pb.h"
 #include "agent/os/thread.h"
+#include "controller/fleet/agent_poller.h"
 #include "controller/fleet/credentials.h"
 #include "controller/fleet/session.h"
 #include "controller/fleet/streams.h"
@@ -48,10 +49,11 @@ struct FleetSession::Connection {
   std::string unusable = {};                               // why the agent cannot be contacted
   std::unique_ptr<HeartbeatStream> heartbeat = nullptr;
   std::unique_ptr<ObserveStream> observe = nullptr;
-  zonequake::ProbeSet probes = {};  // the latest probe set
-  bool away = false;                // disconnected; see AgentStreams::hang_up()
-  bool dropped = false;             // see AgentStreams::drop()
-  Thread disarming = {};            // of an agent that was dropped
+  zonequake::ProbeSet probes = {};                // the latest probe set
+  bool away = false;                              // disconnected; see AgentStreams::hang_up()
+  bool dropped = false;                           // see AgentStreams::drop()
+  bool awaited = false;                           // dropped until it returns; see AgentStreams::expect_return()
+  std::unique_ptr<AgentPoller> poller = nullptr;  // while it is dropped
 
   void use(std::shared_ptr<grpc::Channel> opened) {
     stub = zonequake::Agent::NewStub(opened);

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <set>
 
 #include "agent/api/tls.h"
@@ -175,6 +176,7 @@ struct Connector::Kubernetes {
   Result<HelmRelease> release =
       client.and_then([this](const kubernetes::Client& api) { return read_release(api, name_space); });
   std::unique_ptr<PortForwarder> forwarder = nullptr;
+  std::map<std::string, std::string> forwarded = {};  // the local address for each node
 
   // Returns the node's agent pod, or why there is none.
   [[nodiscard]] Result<AgentPod> pod_on(const std::string& node) const {
@@ -256,6 +258,7 @@ Result<ControlPath> Connector::control_path() const {
 
 Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& node, const std::string& address) {
   configure_grpc();
+  const MutexLock lock(connecting_);
   grpc::ChannelArguments arguments = channel_arguments();
   if (unix_path(address)) {
     arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, node);  // as with TLS
@@ -269,7 +272,11 @@ Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& nod
     ZQ_TRY(const AgentPod pod, kubernetes_->pod_on(node));
     std::string target = address;
     if (const auto endpoint = split_host_port(address); endpoint && kubernetes_->forwarder) {
-      ZQ_TRY(target, kubernetes_->forwarder->forward(pod.path, endpoint->port));
+      std::string& local = kubernetes_->forwarded[node];
+      if (local.empty()) {
+        ZQ_TRY(local, kubernetes_->forwarder->forward(pod.path, endpoint->port));
+      }
+      target = local;
     }
     const std::string& own = kubernetes_->release->identity_pem;
     return grpc::CreateCustomChannel(target, grpc::SslCredentials({pod.trusted_pem, own, own}), arguments);

@@ -11,6 +11,7 @@
 
 #include "agent/api/identity.h"
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "controller/plan/control_path.h"
 
@@ -40,7 +41,7 @@ class Connector {
   ~Connector();  // breaks the channels through the API server
 
   // Connects to the agent of `node` at "unix:/PATH" or "HOST:PORT". Over TCP, the agent's certificate must name the
-  // node, and the call fails with kInput if the controller has no valid identity.
+  // node, and the call fails with kInput if the controller has no valid identity. Thread-safe.
   Result<std::shared_ptr<grpc::Channel>> connect(const std::string& node, const std::string& address);
 
   // Returns why the API server did not forward the latest connection to the node, as "; CAUSE"; else an empty string.
@@ -53,8 +54,9 @@ class Connector {
   // Returns whether one of the release's agents completes a handshake at its address.
   bool reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses);
 
-  std::unique_ptr<Kubernetes> kubernetes_;         // null for other clusters
-  std::shared_ptr<grpc::ChannelCredentials> tls_;  // created for the first TCP channel
+  std::unique_ptr<Kubernetes> kubernetes_;  // null for other clusters
+  Mutex connecting_;
+  std::shared_ptr<grpc::ChannelCredentials> tls_ ZQ_GUARDED_BY(connecting_);  // created for the first TCP channel
 };
 
 // Returns the node name in the certificate of the agent at each "HOST:PORT"; the controller's CA must have signed it. A

@@ -58,6 +58,12 @@ struct AgentHealth {
   std::string blind = {};  // why the observation stream is broken; empty if it works
 };
 
+// An agent that was lost, and has been armed again.
+struct RejoinedAgent {
+  std::string boot_id;
+  std::string dump;  // see ArmReply
+};
+
 // One result per node, in the cluster's order. The error is kNotFound where no agent was queried.
 template <class Reply>
 using PerAgent = std::vector<Result<Reply>>;
@@ -74,8 +80,14 @@ class AgentStreams {
   // Stops the heartbeats to one agent, which heals its node after ArmRequest::orphan_ms without a heartbeat.
   virtual void let_go(std::size_t node) = 0;
   // Like let_go(), and also ends the agent's observations and tries to disarm it in the background.
-  // All later calls to it fail at once with kUnavailable.
+  // All later calls to it fail at once with kUnavailable. Its health still shows if a user halts the node.
   virtual void drop(std::size_t node) = 0;
+  // Like drop(), for a machine that may be switched off. The agent is "away" (see has_hung_up()), and is armed again in
+  // the background as soon as it answers. It then has no fault schedule, and may have a new clock.
+  virtual void expect_return(std::size_t node) = 0;
+  // Resumes the streams of such an agent with these probes, or fails with the reason why it stays away. It does not
+  // wait, so call it repeatedly, until disarm().
+  virtual Result<RejoinedAgent> rejoin(std::size_t node, const zonequake::ProbeSet& probes) = 0;
   [[nodiscard]] virtual std::vector<AgentHealth> health() const = 0;
   // Returns the estimate of one agent's clock. Sinks may call it.
   [[nodiscard]] virtual std::optional<ClockEstimate> clock(std::size_t node) const = 0;
@@ -94,8 +106,8 @@ class AgentStreams {
   // no requests and its health shows no errors. Fails with kUnavailable if the connection broke first.
   virtual Result<bool> has_hung_up(std::size_t node) = 0;
   [[nodiscard]] virtual bool is_away(std::size_t node) const = 0;
-  // Reconnects to the agents that are away and heals them. An agent that answers resumes its streams and sends its
-  // buffered observations (see ObservationBatch); the others stay away. Nodes that were not away get kNotFound.
+  // Reconnects to the agents that have hung up and heals them. An agent that answers resumes its streams and sends its
+  // buffered observations (see ObservationBatch); the others stay away. Other nodes get an error.
   virtual PerAgent<zonequake::HealReply> call_back(Nanos timeout) = 0;
 };
 
@@ -107,6 +119,8 @@ class FaultControl {
   // remaining batches, as does a `stop` request. Skipped nodes get kCancelled.
   virtual PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool needs_all,
                                             const std::stop_token& stop) = 0;
+  // The kernel's BPF verifier needs 0.1 s for our packet filter, and far longer on an emulated or busy machine.
+  static constexpr Nanos kArmTimeout = std::chrono::seconds(60);
   // Sends every agent the changes since arming to the address map, which assigns IP addresses to node groups.
   virtual PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change,
                                                                   const std::string& hash, Nanos timeout) = 0;

@@ -56,8 +56,6 @@ constexpr std::size_t kMostPeers = 250;
 constexpr std::size_t kArmBatch = 1000;
 // The controller's CPU time for a TLS connection is about half of this.
 constexpr Nanos kConnectTime = std::chrono::milliseconds(8);
-// The kernel's BPF verifier needs 0.1 s for our packet filter, and far longer on an emulated or busy machine.
-constexpr Nanos kArmTimeout = std::chrono::seconds(60);
 constexpr Nanos kAnswerTime = std::chrono::seconds(3);
 constexpr Nanos kHealTimeout = std::chrono::seconds(3);
 // Extra time for a throughput measurement, to connect and to drain the queues.
@@ -167,20 +165,34 @@ class FleetSession::Streams final : public AgentStreams {
     session_.decider_.end_fault(node);
   }
 
-  void drop(std::size_t node) override {
-    let_go(node);
+  void drop(std::size_t node) override { begin_polling(node, std::nullopt); }
+
+  void expect_return(std::size_t node) override {
+    zonequake::ArmRequest& own = session_.arming_.own[node];
+    own.set_rejoins(own.rejoins() + 1);
+    zonequake::ArmRequest request = session_.arming_.common;
+    request.MergeFrom(own);
+    connections_[node].awaited = true;
+    begin_polling(node, std::move(request));
+  }
+
+  Result<RejoinedAgent> rejoin(std::size_t node, const zonequake::ProbeSet& probes) override {
     Connection& agent = connections_[node];
-    agent.dropped = true;
-    if (agent.observe) agent.observe->cancel();
-    // If only the connection broke, the agent would keep its faults until its orphan timeout.
-    agent.disarming = Thread([channel = agent.channel, run = session_.run_](const std::stop_token& stop) {
-      grpc::ClientContext context;
-      context.set_wait_for_ready(true);
-      context.set_deadline(std::chrono::system_clock::now() + FaultControl::kDisarmTimeout);
-      const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
-      zonequake::DisarmReply reply;
-      (void)zonequake::Agent::NewStub(channel)->Disarm(&context, request_of<zonequake::DisarmRequest>(run), &reply);
-    });
+    ZQ_TRY(const AgentPoller::Armed armed, agent.poller->result());
+    if (agent.channel != armed.channel) {
+      agent.use(armed.channel);
+      if (agent.observe) agent.observe->wait_done();  // its last batches need the old clock
+      agent.heartbeat->wait_done();
+      replace_heartbeat(agent, std::make_unique<HeartbeatStream>(settings_of(node)));
+    }
+    const AgentHealth health = agent.heartbeat->health();
+    if (!health.clock && !health.error) return fail(ErrorCode::kUnavailable, "no reply to a heartbeat");
+    agent.poller.reset();
+    agent.dropped = false;
+    agent.awaited = false;
+    agent.probes = probes;
+    open_observations(node, /*resumes=*/false);
+    return armed.agent;
   }
 
   std::vector<AgentHealth> health() const override {
@@ -189,13 +201,16 @@ class FleetSession::Streams final : public AgentStreams {
     result.reserve(connections_.size());
     for (const Connection& agent : connections_) {
       AgentHealth& health = result.emplace_back(agent.heartbeat ? agent.heartbeat->health() : AgentHealth{});
-      if (agent.away) {
+      if (agent.away || agent.awaited) {
         health.last_reply.reset();
         health.error.reset();
       } else if (agent.observe && agent.observe->is_broken()) {
         const auto end = agent.observe->end();
         health.blind = end && !end->ok() ? end->error_message() : "cannot parse a message from the agent";
       }
+      if (!agent.poller) continue;
+      const auto polled = agent.poller->result();
+      if (!polled && polled.error().code == ErrorCode::kCancelled) health.error = polled.error();
     }
     return result;
   }
@@ -250,7 +265,7 @@ class FleetSession::Streams final : public AgentStreams {
     return true;
   }
 
-  bool is_away(std::size_t node) const override { return connections_[node].away; }
+  bool is_away(std::size_t node) const override { return connections_[node].away || connections_[node].awaited; }
 
   PerAgent<zonequake::HealReply> call_back(Nanos timeout) override {
     session_.decider_.give(timeout);
@@ -277,11 +292,7 @@ class FleetSession::Streams final : public AgentStreams {
       }
       session_.decider_.end_fault(node);
       agent.heartbeat->wait_done();
-      auto next = start_beating(agent, std::make_unique<HeartbeatStream>(settings_of(node), *agent.heartbeat));
-      {
-        const MutexLock lock(calling_back_);
-        std::swap(next, agent.heartbeat);
-      }
+      replace_heartbeat(agent, std::make_unique<HeartbeatStream>(settings_of(node), *agent.heartbeat));
       agent.observe->wait_done();
       open_observations(node, /*resumes=*/true);
     }
@@ -289,6 +300,22 @@ class FleetSession::Streams final : public AgentStreams {
   }
 
  private:
+  void begin_polling(std::size_t node, std::optional<zonequake::ArmRequest> arming) {
+    let_go(node);
+    Connection& agent = connections_[node];
+    agent.dropped = true;
+    if (agent.observe) agent.observe->cancel();
+    const auto connect = std::bind_front(&Connector::connect, session_.connector_.get(), agent.node, agent.address);
+    agent.poller = std::make_unique<AgentPoller>(connect, session_.run_, std::move(arming));
+  }
+
+  // The previous stream must be done.
+  void replace_heartbeat(Connection& agent, std::unique_ptr<HeartbeatStream> stream) {
+    auto next = start_beating(agent, std::move(stream));
+    const MutexLock lock(calling_back_);
+    std::swap(next, agent.heartbeat);
+  }
+
   void send_heartbeats(const std::stop_token& stop) {
     const std::size_t nodes = connections_.size();
     const std::size_t steps = nodes < kLargeFleet ? 1 : kBeatSteps;
@@ -344,7 +371,8 @@ class FleetSession::Faults final : public FaultControl {
 
   PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool needs_all, const std::stop_token& stop) override {
     armed_ = true;
-    zonequake::ArmRequest shared = requests.common;
+    session_.arming_ = requests;
+    zonequake::ArmRequest& shared = session_.arming_.common;
     if (session_.pushed_) compress_address_map(shared);  // only a large fleet's map is worth it
     const auto request_for = [&, common = grpc::Slice(shared.SerializeAsString())](std::size_t node) {
       return buffer_of({common, requests.own[node].SerializeAsString()});
@@ -396,6 +424,9 @@ class FleetSession::Faults final : public FaultControl {
   }
 
   PerAgent<zonequake::DisarmReply> disarm(Nanos timeout) override {
+    for (Connection& agent : connections_) {
+      if (agent.awaited) agent.poller.reset();  // it must not arm the node after this
+    }
     const RequestFor request = to_all(request_of<zonequake::DisarmRequest>(session_.run_));
     std::vector<std::size_t> in_turn;
     const auto drops_packets = [](const Connection& agent) { return agent.arming_drops_packets && agent.may_be_armed; };

@@ -61,6 +61,7 @@ class FleetSession final : public Fleet {
   zonequake::RunRef run_;
   const std::unique_ptr<Connector> connector_;
   std::vector<Connection> connections_;  // by node
+  ArmRequests arming_;                   // kept for the agents that rejoin
   LifeSigns decider_;
   std::unique_ptr<PushedPaths> pushed_;  // null unless the agents push their path counters
   const std::unique_ptr<AgentStreams> streams_;

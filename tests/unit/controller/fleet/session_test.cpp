@@ -40,6 +40,9 @@ class ArmedAgent final : public test::BeatingAgent {
     reply->set_protocol(request->protocol());
     reply->set_node("a1");
     reply->set_holder(holder());
+    reply->set_holder_run(holder());
+    reply->set_boot_id("boot");
+    if (is_halted) reply->set_halted("halted by ann");
     return grpc::Status::OK;
   }
   grpc::Status Arm(grpc::ServerContext*, const zonequake::ArmRequest* request, zonequake::ArmReply*) override {
@@ -74,6 +77,8 @@ class ArmedAgent final : public test::BeatingAgent {
     const std::lock_guard lock(mutex_);
     return holder_;
   }
+
+  std::atomic<bool> is_halted = false;
 
  private:
   std::mutex mutex_;
@@ -120,6 +125,41 @@ TEST_F(FleetSessionTest, DisarmsADroppedAgentThatIsStillAlive) {
   ASSERT_TRUE(session.faults().arm({.common = {}, .own = {request}}, true, {}).front());
   session.streams().drop(0);
   EXPECT_TRUE(e2e::eventually(std::chrono::seconds(30), [&] { return agent_.holder().empty(); }));
+}
+
+TEST_F(FleetSessionTest, LearnsOfAHaltFromADroppedAgent) {
+  FleetSession session(cluster_, {address_}, "test");
+  session.streams().drop(0);
+  EXPECT_FALSE(session.streams().health()[0].error);
+  agent_.is_halted = true;
+  ASSERT_TRUE(
+      e2e::eventually(std::chrono::seconds(30), [&] { return session.streams().health()[0].error.has_value(); }));
+  EXPECT_EQ(session.streams().health()[0].error->code, ErrorCode::kCancelled);
+}
+
+TEST_F(FleetSessionTest, ArmsAnAgentThatReturnsAndMeasuresItsNewClock) {
+  FleetSession session(cluster_, {address_}, "test");
+  AgentStreams& streams = session.streams();
+  zonequake::ArmRequest request;
+  *request.mutable_run() = session.run();
+  ASSERT_TRUE(session.faults().arm({.common = {}, .own = {request}}, true, {}).front());
+  streams.hold();
+  streams.start_observing(std::vector<zonequake::ProbeSet>(1), [](std::size_t, const zonequake::ObservationBatch&) {});
+  streams.expect_return(0);
+  agent_.ahead = std::chrono::hours(2);
+  EXPECT_TRUE(streams.is_away(0));
+  EXPECT_FALSE(session.faults().heal().front());
+
+  RejoinedAgent rejoined;
+  ASSERT_TRUE(e2e::eventually(std::chrono::seconds(30), [&] {
+    if (streams.is_away(0)) rejoined = streams.rejoin(0, {}).value_or(RejoinedAgent{});
+    return !streams.is_away(0);
+  }));
+  EXPECT_EQ(rejoined.boot_id, "boot");
+  EXPECT_EQ(agent_.holder(), session.run().run());
+  EXPECT_GT(streams.clock(0).value().offset, std::chrono::hours(1));
+  EXPECT_EQ(streams.health()[0].jumped, Nanos{0});
+  EXPECT_TRUE(session.faults().heal().front());
 }
 
 TEST_F(FleetSessionTest, FollowsAClockThatJumps) {

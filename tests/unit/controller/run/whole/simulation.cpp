@@ -211,6 +211,7 @@ std::vector<NodeDiagnosis> SimulatedFleet::describe(Nanos timeout, std::chrono::
   const auto answer = [&](std::size_t i, zonequake::DescribeReply& reply) {
     reply.set_protocol(kProtocol);
     reply.set_version("simulated");
+    reply.set_boot_id(std::to_string(nodes_[i].boots));
     reply.set_node(cluster_.nodes[i].name);
   };
   return diagnose(cluster_, std::vector<std::string>(nodes_.size(), "simulated"),
@@ -228,7 +229,8 @@ std::vector<AgentHealth> SimulatedFleet::health() const {
     if (!nodes_[i].is_away) all[i].last_reply = nodes_[i].last_reply;
   }
   for (const auto& [node, agent] : does_.lost) {
-    if (agent == Misbehaviour::Agent::kDead) all[node].error = Error{ErrorCode::kUnavailable, "connection reset"};
+    if (agent == Misbehaviour::Agent::kDead && !nodes_[node].is_away)
+      all[node].error = Error{ErrorCode::kUnavailable, "connection reset"};
   }
   AgentHealth& victim = all[Misbehaviour::kVictim];
   victim.jumped = does_.clock_moved;
@@ -250,6 +252,24 @@ void SimulatedFleet::start_observing(std::vector<zonequake::ProbeSet> probes, co
 
 void SimulatedFleet::update_probes(std::size_t node, const zonequake::ProbeSet& probes) {
   nodes_[node].probes = probes;
+}
+
+void SimulatedFleet::boot(std::size_t node, bool starts_server) {
+  ++nodes_[node].boots;
+  nodes_[node].offset = -time_.now().time_since_epoch();
+  nodes_[node].server_is_up = starts_server;
+}
+
+Result<RejoinedAgent> SimulatedFleet::rejoin(std::size_t node, const zonequake::ProbeSet& probes) {
+  if (does_.lost.contains(node)) return fail(ErrorCode::kUnavailable, "no answer");
+  SimulatedNode& here = nodes_[node];
+  here.is_away = false;
+  here.is_dropped = false;
+  here.last_reply = time_.now();
+  here.healed_at = time_.now();
+  here.probes = probes;
+  here.unsent = {};
+  return RejoinedAgent{.boot_id = std::to_string(here.boots), .dump = "link eth0 mtu 1500\n"};
 }
 
 PerAgent<zonequake::HealReply> SimulatedFleet::call_back(Nanos timeout) {

@@ -56,6 +56,7 @@ struct Misbehaviour {
   std::map<std::size_t, Agent> lost;  // by node; their gates are open, and they send no path probes
   std::string roster = R"(["a0"])";   // see tests/support/systems/roster.toml
   std::function<void(const std::string& command)> before_call = [](auto&) {};
+  std::function<void(std::string_view what, std::string_view result)> on_note = [](auto, auto) {};  // see Fleet::note()
 
   // These change the victim's health, and the replies of all agents.
   std::function<void(AgentHealth&)> edit_health = [](auto&) {};
@@ -86,6 +87,7 @@ struct SimulatedNode {
   zonequake::ProbeSet probes = {};
   zonequake::ObservationBatch unsent = {};
   std::uint64_t raft_index = 0;
+  int boots = 0;
 };
 
 // It is also a testbed, which a run may use as its site.
@@ -98,6 +100,8 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   [[nodiscard]] bool is_held() const { return is_held_; }
   // Returns the start of the last fault that was loaded, on the controller's clock.
   [[nodiscard]] std::optional<MonoTime> fault_at() const { return fault_at_; }
+  // Gives the node a new boot ID and a new clock.
+  void boot(std::size_t node, bool starts_server);
 
   AgentStreams& streams() override { return *this; }
   FaultControl& faults() override { return *this; }
@@ -106,7 +110,7 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   bool has_agent(std::size_t) const override { return true; }
   std::vector<NodeDiagnosis> describe(Nanos timeout, std::chrono::milliseconds) override;
   PerAgent<zonequake::LookUpReply> look_up(const std::vector<std::vector<std::string>>&, Nanos timeout) override;
-  void note(std::string_view, std::string_view) const override {}
+  void note(std::string_view what, std::string_view result) const override { does_.on_note(what, result); }
 
  private:
   bool is_testbed() const override { return true; }
@@ -122,6 +126,11 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
     let_go(node);
     nodes_[node].is_dropped = true;
   }
+  void expect_return(std::size_t node) override {
+    drop(node);
+    nodes_[node].is_away = true;
+  }
+  Result<RejoinedAgent> rejoin(std::size_t node, const zonequake::ProbeSet& probes) override;
   std::vector<AgentHealth> health() const override;
   std::optional<ClockEstimate> clock(std::size_t node) const override;
   void start_observing(std::vector<zonequake::ProbeSet> probes, const ObservationSink& sink) override;
