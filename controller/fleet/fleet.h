@@ -58,6 +58,11 @@ struct AgentHealth {
   std::string blind = {};  // why the observation stream is broken; empty if it works
 };
 
+// Returns whether a call or a stream has failed for lack of an agent, and not because the agent reported an error.
+inline bool means_agent_is_lost(const Error& error) {
+  return error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kTimeout;
+}
+
 // An agent that was lost, and has been armed again.
 struct RejoinedAgent {
   std::string boot_id;

@@ -63,6 +63,7 @@ class FaultPhases {
     const bool has_steps = !preparation_.steps.agents.empty() || !preparation_.steps.controller.empty();
     if (!impairs && !has_steps && !has_loaded_) return {};
     ZQ_ASSERT(run_.fleet.faults().may_be_armed() && fault_.clocks.size() == plan_.schedules.size());
+    ZQ_RETURN_IF_ERROR(watch_.hook_targets().check_plan());
     const bool replaces = std::exchange(has_loaded_, true);
     run_.listener.step(fmt::format("{} in {}", instant, format_duration(needed - run_.clock.now())));
     // Keep a third of the time until `needed`: if one agent is slow, the fault must be postponed on all others.
@@ -75,9 +76,9 @@ class FaultPhases {
     const auto replies = run_.fleet.faults().load(requests, timeout);
     Status slow;
     for (std::size_t i = 0; i < replies.size(); ++i) {
-      if (!run_.fleet.has_agent(i)) continue;
+      if (!run_.fleet.has_agent(i) || watch_.hook_targets().was_away(i)) continue;
       if (!replies[i]) {
-        if (watch_.churn().excuse(i, replies[i].error())) continue;
+        if (watch_.excuse(i, replies[i].error())) continue;
         const bool is_slow = replies[i].error().code == ErrorCode::kTimeout;
         slow = fail(is_slow ? ErrorCode::kTimeout : ErrorCode::kUnavailable, "cannot load the fault schedule: {}",
                     replies[i].error().message);
@@ -221,6 +222,8 @@ class FaultPhases {
     stage.window = PathStage::Inside{
         .from = t + window.begin, .until = t + window.end, .from_t = window.begin, .until_t = window.end};
     stage.flow_seed = fault_.before.flow_seed;
+    for (const AgentSilence& silence : watch_.hook_targets().silences())
+      stage.lost_nodes.insert(run_.cluster.nodes[silence.node].name);  // it may still be booting
     if (!watch_.disconnected().keep_stage(stage, first, last, window.from, window.until)) {
       run_.take_stage(preparation_.plan, fault_.before.reference, stage, first, last);
     }
@@ -462,6 +465,7 @@ Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparati
     fault = set_fault(run, preparation, std::move(fault.before));
   }
   watch.excuse_silence();
+  watch.hook_targets().begin(preparation.plan, preparation.steps, fault.at);
   return sustained.run_phases();
 }
 

@@ -20,6 +20,8 @@ constexpr Nanos kReadBackAfter = std::chrono::seconds(2);
 // Writers stop at the latest when this much of the recovery phase is left, or a quarter of the phase if that is more.
 constexpr Nanos kTimeToReadBack = std::chrono::seconds(5);
 constexpr Nanos kReadBackTimeout = std::chrono::seconds(30);
+// How long after the planned end of the recovery a run still waits for the machines that a hook has switched off.
+constexpr Nanos kLateBoot = std::chrono::seconds(30);
 // Timeout of one attempt to reconnect to the disconnected nodes. Each attempt uses a new connection.
 constexpr Nanos kCallTimeout = std::chrono::seconds(2);
 // A run that ends early waits at most this long for disconnected nodes, whose faults it cannot end.
@@ -115,9 +117,14 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
                .every = pace.recheck / 4}});
   // Packets that were delayed when the faults ended are in flight until `drained`.
   ZQ_RETURN_IF_ERROR(watch.wait(healed.drained + kSettle, progress));
-  PathSnapshot before = watch.begin_stage(healed.drained + kReadBackAfter);
+  MonoTime whole = healed.drained;  // from when all paths must work
+  while (!watch.hook_targets().are_back() && whole < until + kLateBoot) {
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSettle, progress));
+    whole = run.clock.now();
+  }
+  PathSnapshot before = watch.begin_stage(whole + kReadBackAfter);
   const Nanos at_least = std::min(kReadBackAfter, pace.paths_after);
-  ZQ_RETURN_IF_ERROR(watch.wait(healed.drained + at_least, progress));
+  ZQ_RETURN_IF_ERROR(watch.wait(whole + at_least, progress));
   ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least), progress));
   // An expected invariant may be violated until the cluster is steady.
   const auto may_end = [&] {
@@ -225,7 +232,8 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
         const MonoTime drained =
             healed + std::max(Nanos{0}, Nanos{replies[i]->drained_mono_ns() - replies[i]->healed_mono_ns()});
         drained_at = std::max(drained_at.value_or(drained), drained);
-      } else if (!run.fleet.has_agent(i) || run.fleet.streams().is_away(i)) {  // NOLINT(bugprone-branch-clone)
+      } else if (!run.fleet.has_agent(i) || run.fleet.streams().is_away(i) ||
+                 watch.hook_targets().excuse(i, replies[i].error())) {  // NOLINT(bugprone-branch-clone)
         unhealed[i].clear();
       } else if (completed ? churn.excuse(i, replies[i].error()) : churn.has_excused(i) && !churn.may_enforce(i)) {
         unhealed[i].clear();  // its fault schedule or its lease has ended

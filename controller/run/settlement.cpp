@@ -75,7 +75,7 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
       unattributed.add(name, *replies[i]);
       run.log.merge(assess_counters(name, *replies[i]));
     } else if (run.fleet.has_agent(i) && !watch.has_lost(name) && !was_halted(replies[i]) && fault != nullptr &&
-               !watch.churn().excuse(i, replies[i].error())) {
+               !watch.excuse(i, replies[i].error())) {
       run.log.invalidate({FindingCode::kCountersMissing,
                           fmt::format("cannot read the packet counters of {}: {}", name, replies[i].error().message),
                           name});
@@ -143,12 +143,13 @@ std::vector<ProcessRecord> take_process_steps(const RunContext& run, const Watch
   return all;
 }
 
-void take_witnesses(const RunContext& run, const Plan& plan, const FaultInForce& fault,
+void take_witnesses(const RunContext& run, const Plan& plan, const FaultInForce& fault, const HookTargets& targets,
                     std::vector<ProcessRecord> steps) {
   std::ranges::move(fault.steps->records(), std::back_inserter(steps));
   ProcessEvidence evidence{
       .fault_at = fault.at, .clock_uncertainty = Nanos{run.records.run().uncertainty_ns}, .steps = std::move(steps)};
   run.hub.liveness().add_to(evidence);
+  evidence.silent_agents = targets.silences();
   ProcessWitnesses found = find_process_witnesses(plan, run.cluster, evidence);
   for (const auto& [node, text] : found.witnesses) run.log.event(EventKind::kProcess, text, node);
   run.log.merge(std::move(found.findings));
@@ -182,7 +183,7 @@ void disarm(const RunContext& run, Watch& watch) {
     NodeRecord& node = nodes[i];
     if (node.agentless()) continue;
     if (!disarmed[i]) {
-      // The node was never armed, or it is disconnected, which heal() has already reported.
+      // The node was never armed, or it is away, which has already been reported.
       if (node.dump_before.empty() || run.fleet.streams().is_away(i)) continue;
       if (watch.churn().excuse(i, disarmed[i].error())) continue;
       run.log.invalidate({FindingCode::kHealFailed,
@@ -248,10 +249,11 @@ void settle(const RunContext& run, Watch& watch, const Preparation& preparation,
   take_evidence(run, watch, preparation.plan, fault, completed);
   if (fault != nullptr) {
     auto steps = take_process_steps(run, watch, preparation.steps.agents, fault->at, completed);
-    if (completed) take_witnesses(run, preparation.plan, *fault, std::move(steps));
+    if (completed) take_witnesses(run, preparation.plan, *fault, watch.hook_targets(), std::move(steps));
   }
   watch.take_pushed_paths();
   find_dead_processes(run);
+  watch.hook_targets().report_missing(completed);
   disarm(run, watch);
 }
 

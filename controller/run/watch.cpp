@@ -64,6 +64,7 @@ Watch::Watch(const RunContext& run) : run_(run) {
       // The run is valid only while the testbed's emulated network between the zones is up.
       {.check = [this](const Turn&) { return run_.site.environment_alive(); }, .in_polls = true},
       {.check = call(&Watch::follow_probes), .in_pauses = true},
+      {.check = call(&Watch::rejoin_agents), .in_polls = true, .in_pauses = true},
       {.check = call(&Watch::check_observers)},
       {.check = call(&Watch::check_churn), .every = kChurnInterval},
       {.check = call(&Watch::check_findings)},
@@ -83,6 +84,11 @@ Status Watch::check_addresses(const Turn& turn) {
 
 Status Watch::follow_probes(const Turn&) {
   update_probes();
+  return {};
+}
+
+Status Watch::rejoin_agents(const Turn&) {
+  for (const NodeId node : hook_targets_.rejoin(probes_)) clocks_[node] = {};
   return {};
 }
 
@@ -147,6 +153,7 @@ void Watch::update_probes() {
   if (probes_.empty()) return;  // before observe()
   std::set<NodeId> changed;
   for (NodeProbe& probe : run_.hub.take_changed_probes()) {
+    if (probe.probe.has_workload() && hook_targets_.was_away(probe.node)) continue;  // see HookTargets::rejoin()
     const auto replace_in = [&](auto& probes) {
       const auto old = std::ranges::find(probes, probe.probe.id(), &zonequake::Probe::id);
       if (old != probes.end()) *old = probe.probe;
@@ -219,7 +226,7 @@ Status Watch::check_agents(const Turn& turn) {
     const AgentHealth& agent = health[i];
     const std::string& node = run_.cluster.nodes[i].name;
     const auto end = [&](FindingCode code, const std::string& text) {
-      return run_.log.end_with({code, text + churn_.refusal(i), node});
+      return run_.log.end_with({code, text + churn_.refusal(i) + hook_targets_.refusal(i), node});
     };
     const auto lose = [&](const std::string& why) {
       lost_.insert(node);
@@ -236,7 +243,7 @@ Status Watch::check_agents(const Turn& turn) {
       Error why = agent.error.value_or(Error{ErrorCode::kUnavailable, agent.blind.empty() ? "no answer" : agent.blind});
       // An agent that shuts down with its node first refuses the run's heartbeats.
       if (why.code == ErrorCode::kRefused) why.code = ErrorCode::kUnavailable;
-      if (churn_.excuse(i, why)) continue;
+      if (excuse(i, why)) continue;
     }
     if (agent.error) return lose(fmt::format("lost the agent of {} ({})", node, agent.error->message));
     if (!agent.blind.empty()) {
@@ -294,7 +301,7 @@ PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage, std::optiona
     std::vector<NodeId> missing;
     for (NodeId i = 0; i < run_.cluster.nodes.size(); ++i) {
       if (run_.cluster.nodes[i].has_agent() && !snapshot.answered(i) && !run_.fleet.streams().is_away(i) &&
-          !churn_.has_excused(i))
+          !churn_.has_excused(i) && !hook_targets_.may_be_off(i))
         missing.push_back(i);
     }
     return missing;

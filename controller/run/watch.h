@@ -14,6 +14,7 @@
 #include "controller/run/monitors/address_follower.h"
 #include "controller/run/monitors/churn.h"
 #include "controller/run/monitors/disconnected.h"
+#include "controller/run/monitors/hook_targets.h"
 #include "controller/run/own_machine.h"
 #include "controller/verify/clock_watch.h"
 #include "controller/verify/path_matrix.h"
@@ -92,6 +93,11 @@ class Watch {
   [[nodiscard]] const std::optional<AddressFollower>& addresses() const { return addresses_; }
   [[nodiscard]] DisconnectedAgents& disconnected() { return disconnected_; }
   [[nodiscard]] Churn& churn() { return churn_; }
+  [[nodiscard]] HookTargets& hook_targets() { return hook_targets_; }
+  // Returns whether the run goes on although an agent has failed with `error`, because of a hook or of max_churn.
+  bool excuse(std::size_t node, const Error& error) {
+    return hook_targets_.excuse(node, error) || churn_.excuse(node, error);
+  }
 
   // Restarts the agents' heartbeat timeout, because they were allowed to be slow until now.
   void excuse_silence();
@@ -111,6 +117,7 @@ class Watch {
   Status check_agents(const Turn& turn);
   Status check_addresses(const Turn& turn);
   Status follow_probes(const Turn& turn);
+  Status rejoin_agents(const Turn& turn);
   Status check_observers(const Turn& turn);
   Status check_churn(const Turn& turn);
   Status check_findings(const Turn& turn);
@@ -139,6 +146,7 @@ class Watch {
   std::optional<Error> found_in_poll_;  // an error for the next wait() to return
   std::optional<AddressFollower> addresses_;
   Churn churn_{run_};
+  HookTargets hook_targets_{run_};
   DisconnectedAgents disconnected_{run_};
   std::vector<zonequake::ProbeSet> probes_;  // by node
   std::vector<zonequake::Probe> own_probes_;

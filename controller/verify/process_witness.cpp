@@ -118,6 +118,13 @@ class WitnessSearch {
     if (hook == cluster_.hooks.end() || hook->undo.empty() || has_other_step(step, node)) {
       return false;
     }
+    if (const AgentSilence* off = power_off(step, node);
+        off != nullptr && *off->booted_at < evidence_.fault_at + step.undo_at) {
+      add_finding(FindingCode::kTargetStillAnswers, step, node,
+                  fmt::format("{} had booted again {} after hook {}, before its undo command ran",
+                              cluster_.nodes[node].name, since_start(step, *off->booted_at), step.hook));
+      return true;
+    }
     for (const auto& [system, probes] : probes_[node]) {
       for (const LivenessProbe* probe : probes) {
         const ProbeView view = view_of(*probe, step, evidence_.fault_at + step.at);
@@ -144,6 +151,11 @@ class WitnessSearch {
 
   void check_hook(const ProcessStep& step, NodeId node) {
     if (ended_early(step, node)) return;
+    if (const AgentSilence* off = power_off(step, node); off != nullptr && !has_other_step(step, node)) {
+      return add_witness(step, node,
+                         fmt::format("the agent was silent after {}, and had a new boot ID after {}",
+                                     since_start(step, off->noticed_at), since_start(step, *off->booted_at)));
+    }
     const std::string command = fmt::format("hook {}{}", step.hook, ProcessRecord::kHookWitness);
     for (const ProcessRecord* record : records_of(step, node)) {
       if (record->step != command || !record->done_mono_ns || !record->error.empty()) continue;
@@ -168,11 +180,22 @@ class WitnessSearch {
                             step.hook, cluster_.nodes[node].name));
   }
 
+  // Returns the agent's silence during the hook if it ended with a boot, or null. Without one, only the agent was down.
+  [[nodiscard]] const AgentSilence* power_off(const ProcessStep& step, NodeId node) const {
+    const auto found = std::ranges::find_if(evidence_.silent_agents, [&](const AgentSilence& silence) {
+      const bool is_in_time = silence.noticed_at < evidence_.fault_at + step.undo_at;  // or the undo may have caused it
+      return silence.node == node && silence.hook_at == step.at && is_in_time && silence.booted_at.has_value();
+    });
+    return found == evidence_.silent_agents.end() ? nullptr : &*found;
+  }
+
   [[nodiscard]] bool is_silenced_by(const ProcessStep& step, NodeId node, const SilentPath& path) const {
     const Nanos at = path.at - evidence_.fault_at;
     const auto from = names_.find(path.from), to = names_.find(path.to);
     if (at < step.at || at > step.undo_at || !from || !to) return false;
     if (*from != node && *to != node) return false;
+    // The probes also stop if only the agent does.
+    if (std::ranges::count(evidence_.silent_agents, node, &AgentSilence::node) > 0) return false;
     const NodeId peer = *from == node ? *to : *from;
     if (std::ranges::binary_search(step.nodes, peer) || has_other_step(step, peer) || has_other_step(step, node)) {
       return false;

@@ -33,6 +33,15 @@ struct SilentPath {
   std::optional<MonoTime> back_at = {};  // when the path was seen to work again
 };
 
+// An agent stopped answering while a hook acted on its node.
+struct AgentSilence {
+  NodeId node = 0;
+  std::string hook;
+  Nanos hook_at{};  // ProcessStep::at
+  MonoTime noticed_at;
+  std::optional<MonoTime> booted_at = {};  // when it answered again with a new boot ID
+};
+
 // All instants are on the controller's clock.
 struct ProcessEvidence {
   MonoTime fault_at;
@@ -40,6 +49,7 @@ struct ProcessEvidence {
   std::vector<ProcessRecord> steps = {};  // from the agents and the controller
   std::vector<LivenessProbe> probes = {};
   std::vector<SilentPath> silent_paths = {};
+  std::vector<AgentSilence> silent_agents = {};
 };
 
 struct ProcessWitnesses {
@@ -56,8 +66,8 @@ struct ProcessWitnesses {
 // run is invalid. The exit or freeze of the processes is enough only if no probe has ever answered, or if the fault is
 // too short for the probes.
 //
-// A hook's witness is its `witness` command, a system on the node that stops answering, or a path of the node that
-// becomes unreachable, unless another fault explains these.
+// A hook's witness is an agent that falls silent and returns with a new boot ID, its `witness` command, a system on the
+// node that stops answering, or a path of the node that becomes unreachable, unless another fault explains these.
 [[nodiscard]] ProcessWitnesses find_process_witnesses(const Plan& plan, const Cluster& cluster,
                                                       const ProcessEvidence& evidence);
 

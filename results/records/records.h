@@ -59,6 +59,8 @@ struct ProcessRecord {
   bool heals = false;     // it is a start, a resume or the undo of a hook
 
   static constexpr std::string_view kHookWitness = " witness";  // ends the name of a step that checks a hook's effect
+  // The step that says when a machine was back with a new boot ID after a hook. It counts as healing.
+  static constexpr std::string_view kBoot = "boot";
 };
 
 }  // namespace zq

@@ -80,7 +80,7 @@ bool begins_with_heal(const RunReport& report, const std::string& name) {
     }
   }
   for (const ProcessRecord& process : report.processes) {
-    if (!process.heals) continue;
+    if (!process.heals || process.step == ProcessRecord::kBoot) continue;
     if (process.planned_mono_ns > from + kSameInstant) return false;
     ended = ended || process.planned_mono_ns > from - kSameInstant;
   }

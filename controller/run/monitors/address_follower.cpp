@@ -116,9 +116,8 @@ Status AddressFollower::update_gates(const Churn& churn) {
     if (replies[i] || !run_.fleet.has_agent(i) || run_.fleet.streams().is_away(i) || churn.has_excused(i)) continue;
     all = false;
     const Error& error = replies[i].error();
-    const bool may_come = error.code == ErrorCode::kTimeout || error.code == ErrorCode::kUnavailable;
     const Nanos limit = run_.fleet.faults().may_be_faulty() ? kReportTimeLimit : kUpdateTimeoutWithoutFault;
-    if (may_come && now - *updating_since_ < limit) continue;
+    if (means_agent_is_lost(error) && now - *updating_since_ < limit) continue;
     return fail(ErrorCode::kUnavailable,
                 "cannot update the packet filter of {} after the nodes' IP addresses changed: {}",
                 run_.cluster.nodes[i].name, error.message);

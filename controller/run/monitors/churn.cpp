@@ -22,9 +22,7 @@ Status Churn::reset_rule() {
 
 bool Churn::excuse(std::size_t node, const Error& error) {
   if (has_excused(node)) return true;
-  // An agent that reports another error is not lost.
-  const bool is_lost = error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kTimeout;
-  if (!rule_ || !is_lost || !run_.fleet.has_agent(node)) return false;
+  if (!rule_ || !means_agent_is_lost(error) || !run_.fleet.has_agent(node)) return false;
   if (const Status allowed = rule_->lose(static_cast<NodeId>(node)); !allowed) {
     refusals_[node] = allowed.error().message;
     return false;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "results/records/rounded.h"
 
@@ -65,7 +66,15 @@ Nanos Evaluation::time_to_rejoin(const RecordedSystem& system, bool must_start) 
 }
 
 Stretch Evaluation::lingering(const FaultProof& fault, const RecordedSystem& system) const {
-  return {in_force(fault).from, in_force(fault).until + time_to_rejoin(system, fault.processes)};
+  Stretch stretch = in_force(fault);
+  // A server cannot start before its machine has booted.
+  std::set<std::string> booting(fault.nodes.begin(), fault.nodes.end());
+  for (const ProcessRecord& step : recorded.processes) {
+    const MonoTime at = mono_from_ns(step.planned_mono_ns);
+    if (step.step == ProcessRecord::kBoot && at > stretch.from && booting.erase(step.node) > 0)
+      stretch.until = std::max(stretch.until, at);
+  }
+  return {stretch.from, stretch.until + time_to_rejoin(system, fault.processes)};
 }
 
 std::string Evaluation::when(MonoTime at) const {
