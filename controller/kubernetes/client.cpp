@@ -29,8 +29,9 @@ const SystemSpec* pod_system(const Cluster& cluster) {
   return found == cluster.systems.end() ? nullptr : &*found;
 }
 
-Result<Client> Client::connect(const std::string& kubeconfig, const std::string& context) {
-  ZQ_TRY(auto credentials, load_context(kubeconfig, context).and_then(Credentials::make));
+Result<Client> Client::connect(const std::string& kubeconfig, const std::string& context, const std::stop_token& stop) {
+  ZQ_TRY(Context loaded, load_context(kubeconfig, context));
+  ZQ_TRY(auto credentials, Credentials::log_in(std::move(loaded), stop));
   return Client(std::move(credentials));
 }
 

@@ -19,8 +19,9 @@ namespace zq::kubernetes {
 // 422) or kUnavailable, and the message has the server's reason.
 class Client {
  public:
-  // Loads the credentials, and sends no request yet; see load_context(). Fails with kInput.
-  static Result<Client> connect(const std::string& kubeconfig, const std::string& context);
+  // Loads the credentials, and sends no request yet; see load_context(). Fails with kInput. `stop` ends a login.
+  static Result<Client> connect(const std::string& kubeconfig, const std::string& context,
+                                const std::stop_token& stop = {});
   // Connects to the pod_system() of the cluster. `site` may be null. In a testbed, the requests come from the network
   // namespace of the first node.
   static Result<Client> connect(const Cluster& cluster, const Site* site);

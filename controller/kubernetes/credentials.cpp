@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 
 #include "agent/base/base64.h"
 #include "agent/base/text.h"
@@ -20,6 +21,8 @@ namespace {
 
 // How often a token file is read, and the shortest time between two runs of a plugin.
 constexpr Nanos kShortestRenewal = std::chrono::seconds(2);
+constexpr Nanos kPluginPoll = std::chrono::milliseconds(20);
+constexpr std::size_t kMostPluginOutput = 1 << 20;
 
 std::vector<std::string> plugin_environment(const Context& context) {
   nlohmann::json request{
@@ -40,29 +43,48 @@ std::vector<std::string> plugin_environment(const Context& context) {
   return env;
 }
 
-// Returns the ExecCredential that the plugin prints. Its messages, such as a login URL, go to standard error.
-Result<nlohmann::json> run_plugin(const Context& context, const std::stop_token& stop) {
+// Unlike run_and_capture(), this depends neither on the plugin obeying SIGTERM nor on its children closing the pipe.
+Result<CapturedOutput> capture_plugin(const Context& context, const std::stop_token& stop) {
+  using Group = SubprocessOptions::Group;
   const ExecPlugin& plugin = *context.plugin;
   ZQ_TRY(const UniqueFd input, open_file("/dev/null", O_RDONLY));
-  const auto output =
-      run_and_capture({.argv = plugin.argv, .env = plugin_environment(context), .stdio = {input.get(), -1, -1}},
-                      Capture::kOutput, stop);
-  if (!output) {
-    return fail(ErrorCode::kInput, "{}; {}", output.error().message,
+  ZQ_TRY(Pipe output, pipe_from_child());
+  // A group of its own lets us end the plugin's children too, but could not prompt on a terminal.
+  auto child = Subprocess::start({.argv = plugin.argv,
+                                  .env = plugin_environment(context),
+                                  .stdio = {input.get(), output.write.get(), -1},
+                                  .group = ::isatty(STDERR_FILENO) == 1 ? Group::kInherit : Group::kNew,
+                                  .death_signal = SIGKILL});
+  if (!child) {
+    return fail(ErrorCode::kInput, "{}; {}", child.error().message,
                 plugin.install_hint.empty() ? "install it" : trim(plugin.install_hint));
   }
-  nlohmann::json reply = parse_json(output->text);
+  std::string text;
+  const MonoTime deadline = mono_now() + plugin.timeout;
+  while (mono_now() < deadline && !stop.stop_requested()) {
+    const std::optional<int> exit_code = child->wait_until(mono_now() + kPluginPoll);
+    drain(output.read, text, kMostPluginOutput);
+    if (exit_code) return CapturedOutput{*exit_code, std::move(text)};
+  }
+  return fail(ErrorCode::kInput, "{} did not finish in time; log in until `kubectl get nodes` works",
+              plugin.argv.front());
+}
+
+// Returns the ExecCredential that the plugin prints. Its messages, such as a login URL, go to standard error.
+Result<nlohmann::json> run_plugin(const Context& context, const std::stop_token& stop) {
+  ZQ_TRY(const CapturedOutput output, capture_plugin(context, stop));
+  nlohmann::json reply = parse_json(output.text);
   auto status = json_texts(reply, {"status"});
-  if (output->exit_code == 0 && !(status["token"].empty() && status["clientKeyData"].empty())) return reply;
+  if (output.exit_code == 0 && !(status["token"].empty() && status["clientKeyData"].empty())) return reply;
   return fail(ErrorCode::kInput, "{} exited with {} and printed no credentials; log in until `kubectl get nodes` works",
-              plugin.argv.front(), output->exit_code);
+              context.plugin->argv.front(), output.exit_code);
 }
 
 }  // namespace
 
-Result<std::shared_ptr<const Credentials>> Credentials::make(Context context) {
+Result<std::shared_ptr<const Credentials>> Credentials::log_in(Context context, const std::stop_token& stop) {
   std::shared_ptr<Credentials> made(new Credentials(std::move(context)));
-  const auto wait = made->renew({});
+  const auto wait = made->renew(stop);
   if (!wait) {
     return fail(ErrorCode::kInput, "cannot get the credentials for {}: {}", made->context_.server,
                 wait.error().message);

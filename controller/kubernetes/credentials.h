@@ -18,7 +18,9 @@ namespace zq::kubernetes {
 class Credentials {
  public:
   // Reads the token file or runs the plugin for the first time. Fails with kInput.
-  static Result<std::shared_ptr<const Credentials>> make(Context context);
+  static Result<std::shared_ptr<const Credentials>> make(Context context) { return log_in(std::move(context), {}); }
+  // Like make(). A stop request ends the plugin.
+  static Result<std::shared_ptr<const Credentials>> log_in(Context context, const std::stop_token& stop);
 
   [[nodiscard]] const Context& context() const { return context_; }
   [[nodiscard]] ClientIdentity current() const;

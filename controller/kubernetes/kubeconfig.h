@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/time.h"
 
 namespace zq::kubernetes {
 
@@ -15,7 +16,8 @@ struct ExecPlugin {
   std::vector<std::string> env;  // "NAME=value", in addition to zonequake's own environment
   std::string api_version;
   std::string install_hint;
-  bool wants_cluster = false;  // provideClusterInfo
+  bool wants_cluster = false;               // provideClusterInfo
+  Nanos timeout = std::chrono::minutes(1);  // of each call; enough for a login in a browser
 };
 
 // What a client presents to the API server. All members are secrets or empty.

@@ -145,6 +145,18 @@ TEST_F(Kubeconfig, RejectsAPluginWithoutCredentials) {
   EXPECT_THAT(missing.error().message, HasSubstr("run gcloud"));
 }
 
+// This test hangs if a call waits for the plugin or for its child.
+TEST_F(Kubeconfig, EndsAPluginThatHangs) {
+  write("plugin", "#!/bin/sh\ntrap '' TERM\nsleep 1000\n");
+  Context context = parse(config("exec: {command: ./plugin}")).value();
+  context.plugin->timeout = std::chrono::milliseconds(100);
+  EXPECT_FALSE(Credentials::make(context));
+  context.plugin->timeout = std::chrono::hours(1);
+  std::stop_source stop;
+  stop.request_stop();
+  EXPECT_FALSE(Credentials::log_in(context, stop.get_token()));
+}
+
 TEST_F(Kubeconfig, KeepsAnExpiringTokenUntilThePluginWorksAgain) {
   write("reply", R"({"status": {"token": "old.example", "expirationTimestamp": "2020-01-01T00:00:00Z"}})");
   const auto credentials = with_plugin("cat reply && rm reply || touch failed").value();
