@@ -50,12 +50,18 @@ Result<NodeSource> read_node_source(const std::string& text, const std::string& 
   return source;
 }
 
-Result<Draft> query_nodes(const NodeSource& source, bool is_urgent) {
-  ZQ_TRY(auto client, kubernetes::Client::connect(source.access.kubeconfig, source.access.context));
+Result<Draft> query_nodes(const NodeSource& source, bool is_urgent, const std::stop_token& stop = {}) {
+  ZQ_TRY(auto client, kubernetes::Client::connect(source.access.kubeconfig, source.access.context, stop));
   if (is_urgent) client.set_timeout(kUrgentTimeout);
   ZQ_TRY(kubernetes::Listing listing, kubernetes::list_nodes(client, source.name_space));
   if (!is_urgent) kubernetes::find_api(client, listing);
   return kubernetes::draft_of(listing, source.hints, source.externals);
+}
+
+Result<Cluster> list_urgently(const std::string& text, const std::string& path, const std::stop_token& stop) {
+  ZQ_TRY(const NodeSource source, read_node_source(text, path));
+  ZQ_TRY(const Draft draft, query_nodes(source, /*is_urgent=*/true, stop));
+  return parse_cluster_offline(text + kListedHeading + topology_text(draft), path);
 }
 
 std::string saved_nodes_path(const std::string& path) {
@@ -87,23 +93,22 @@ Result<Cluster> with_current_nodes(const std::string& text, const std::string& p
 }
 
 Result<Cluster> with_last_nodes(const std::string& text, const std::string& path) {
-  ZQ_TRY(const NodeSource source, read_node_source(text, path));
-  Result<Cluster> current = query_nodes(source, /*is_urgent=*/true).and_then([&](const Draft& draft) {
-    return parse_cluster(text + kListedHeading + topology_text(draft), path);
-  });
-  if (current) return current;
-  const std::string saved_path = saved_nodes_path(path);
-  const auto saved = read_text_file(saved_path);
-  if (!saved) {
-    return fail(ErrorCode::kUnavailable,
-                "{}\nThis machine has no saved nodes of {}. To heal without the API, repeat the command as the user "
-                "and on the machine that started the run, or end that run's zonequake process (in a pod: `crictl "
-                "stop` on its node). Every node then heals itself.",
-                current.error().message, path);
+  if (const auto saved = read_text_file(saved_nodes_path(path))) {
+    if (Result<Cluster> last = parse_cluster_offline(*saved, path)) return last;
   }
-  ZQ_TRY(Cluster cluster, parse_cluster_offline(*saved, path));
-  cluster.warnings.push_back(fmt::format("using the nodes saved in {}: {}", saved_path, current.error().message));
-  return cluster;
+  Result<Cluster> current = list_urgently(text, path, {});
+  if (current) return current;
+  return fail(ErrorCode::kUnavailable,
+              "{}\nThis machine has no saved nodes of {}. To heal without the API, repeat the command as the user "
+              "and on the machine that started the run, or end that run's zonequake process (in a pod: `crictl "
+              "stop` on its node). Every node then heals itself.",
+              current.error().message, path);
+}
+
+Result<Cluster> relist_nodes(const Cluster& last, const std::stop_token& stop) {
+  if (!has_nodes_from(last.text)) return last;
+  ZQ_TRY(const std::string text, read_text_file(last.path));
+  return list_urgently(text, last.path, stop);
 }
 
 Result<Cluster> refresh_nodes(const Cluster& cluster) {

@@ -2,6 +2,7 @@
 // file's text, so that a stored run needs no API and the positions in messages stay right.
 #pragma once
 
+#include <stop_token>
 #include <string>
 
 #include "experiments/format/cluster/cluster.h"
@@ -15,9 +16,12 @@ namespace zq {
 // with kInput for mistakes in the file.
 Result<Cluster> with_current_nodes(const std::string& text, const std::string& path);
 
-// Like with_current_nodes(), for commands that must work during a fault. If the API does not respond within 2 s, it
-// uses the saved nodes and adds a warning.
+// Like with_current_nodes(), for commands that must work during a fault. It returns the saved nodes at once, and
+// queries the API only if there are none.
 Result<Cluster> with_last_nodes(const std::string& text, const std::string& path);
+// Reads the file of such a cluster again, and lists its nodes with a timeout of 2 s. `stop` ends a login. Returns a
+// copy of any other cluster.
+Result<Cluster> relist_nodes(const Cluster& last, const std::stop_token& stop);
 
 // Lists the nodes again if the cluster takes them from Kubernetes, and otherwise returns a copy. Reads no cluster file.
 Result<Cluster> refresh_nodes(const Cluster& cluster);

@@ -170,11 +170,10 @@ std::string audit_path() {
 }
 
 struct Connector::Kubernetes {
-  Result<kubernetes::Client> client;
   std::string name_space;
   std::set<std::uint16_t> agent_ports;
-  Result<HelmRelease> release =
-      client.and_then([this](const kubernetes::Client& api) { return read_release(api, name_space); });
+  Result<kubernetes::Client> client = fail(ErrorCode::kUnavailable, "not logged in");
+  Result<HelmRelease> release = {};
   std::unique_ptr<PortForwarder> forwarder = nullptr;
   std::map<std::string, std::string> forwarded = {};  // the local address for each node
 
@@ -196,7 +195,7 @@ struct Connector::Kubernetes {
   }
 };
 
-Connector::Connector(const Cluster& cluster, const std::vector<std::string>& addresses) {
+Connector::Connector(const Cluster& cluster, const std::vector<std::string>& addresses, const ApiUse& api) {
   const SystemSpec* const system = kubernetes::pod_system(cluster);
   std::set<std::uint16_t> ports;
   for (const std::string& address : addresses) {
@@ -204,8 +203,19 @@ Connector::Connector(const Cluster& cluster, const std::vector<std::string>& add
   }
   if (system == nullptr || ports.empty()) return;
   const auto named = system->options.find("namespace");
-  kubernetes_.reset(new Kubernetes{kubernetes::Client::connect(cluster, nullptr),
-                                   named == system->options.end() ? kOwnNamespace : named->second, std::move(ports)});
+  const std::string name_space = named == system->options.end() ? kOwnNamespace : named->second;
+  kubernetes_.reset(new Kubernetes{name_space, std::move(ports)});
+  const AccessSpec& access = system->access;
+  if (!api.is_allowed) {
+    kubernetes_->release =
+        kubernetes::load_context(access.kubeconfig, access.context).and_then([&](const kubernetes::Context& context) {
+          return saved_release(context, name_space);
+        });
+    return;
+  }
+  kubernetes_->client = kubernetes::Client::connect(access.kubeconfig, access.context, api.stop);
+  kubernetes_->release =
+      kubernetes_->client.and_then([&](const kubernetes::Client& client) { return read_release(client, name_space); });
   if (!kubernetes_->release || kubernetes_->release->agents.empty()) return;
   const kubernetes::Credentials& credentials = kubernetes_->client->credentials();
   const bool is_service_account = credentials.context().name.empty();

@@ -13,6 +13,7 @@
 #include "agent/base/error.h"
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
+#include "controller/fleet/api_use.h"
 #include "controller/plan/control_path.h"
 
 namespace zq {
@@ -37,7 +38,7 @@ class Connector {
  public:
   // If the cluster runs pods and has agents on TCP, this reads zonequake's Helm release (see release.h). If none of the
   // release's agents answers at its address within 2 s, their channels go through the API server.
-  Connector(const Cluster& cluster, const std::vector<std::string>& addresses);
+  Connector(const Cluster& cluster, const std::vector<std::string>& addresses, const ApiUse& api);
   ~Connector();  // breaks the channels through the API server
 
   // Connects to the agent of `node` at "unix:/PATH" or "HOST:PORT". Over TCP, the agent's certificate must name the

@@ -15,7 +15,7 @@ namespace {
 using nlohmann::json;
 
 constexpr std::chrono::days kOperatorValid{7};
-// How long an emergency stop waits for the API before it uses the saved copy.
+// How long a command waits for the API before it uses the saved copy.
 constexpr Nanos kTimeoutWithCopy = std::chrono::seconds(3);
 
 Result<HelmRelease> fetch_release(const kubernetes::Client& client, const std::string& name_space) {
@@ -28,6 +28,11 @@ Result<HelmRelease> fetch_release(const kubernetes::Client& client, const std::s
   return HelmRelease{std::move(identity), agent_pods(pods)};
 }
 
+std::filesystem::path release_file(const kubernetes::Context& context, const std::string& name_space) {
+  return std::filesystem::path(audit_path())
+      .replace_filename(fmt::format("release-{:016x}.json", short_hash(context.server + context.ca_pem + name_space)));
+}
+
 void save_release(const std::filesystem::path& file, const HelmRelease& release) {
   json copy{{"identity", release.identity_pem}};
   for (const auto& [node, pod] : release.agents)
@@ -37,7 +42,7 @@ void save_release(const std::filesystem::path& file, const HelmRelease& release)
   (void)replace_file(file, copy.dump(), Durable::kNo);
 }
 
-HelmRelease saved_release(const std::string& text) {
+HelmRelease parse_release(const std::string& text) {
   const json copy = parse_json(text);
   HelmRelease release{text_at(copy, {"identity"}), {}};
   for (const json& agent : json_list(copy, {"agents"})) {
@@ -74,16 +79,19 @@ ControllerPod controller_pod(const json& pod) {
   return {.node = text_at(pod, {"spec", "nodeName"}), .tolerates_node_loss = tolerates_node_loss(pod)};
 }
 
+Result<HelmRelease> saved_release(const kubernetes::Context& context, const std::string& name_space) {
+  const auto text = read_file(release_file(context, name_space));
+  if (!text) return fail(ErrorCode::kUnavailable, "this machine has no saved certificate");
+  return parse_release(*text);
+}
+
 Result<HelmRelease> read_release(kubernetes::Client client, const std::string& name_space) {
   const kubernetes::Context& context = client.credentials().context();
-  const auto file = std::filesystem::path(audit_path())
-                        .replace_filename(fmt::format("release-{:016x}.json",
-                                                      short_hash(context.server + context.ca_pem + name_space)));
-  auto saved = read_file(file).map(saved_release);
+  auto saved = saved_release(context, name_space);
   if (saved) client.set_timeout(kTimeoutWithCopy);
   auto release = fetch_release(client, name_space);
   if (release) {
-    save_release(file, *release);
+    save_release(release_file(context, name_space), *release);
   } else if (saved && release.error().code == ErrorCode::kUnavailable) {
     return saved;
   }

@@ -24,8 +24,10 @@ struct HelmRelease {
 };
 
 // Reads the release and saves it in the user's state directory. While the API is unavailable, it returns the saved
-// copy, so that `zonequake halt` works during a fault. Fails like the client.
+// copy. Fails like the client.
 Result<HelmRelease> read_release(kubernetes::Client client, const std::string& name_space);
+// Returns that copy, which needs no login.
+Result<HelmRelease> saved_release(const kubernetes::Context& context, const std::string& name_space);
 
 // Returns the agents in an array of Pods, by node. It skips pods that have not published a certificate or have ended.
 [[nodiscard]] std::map<std::string, AgentPod> agent_pods(const nlohmann::json& pods);

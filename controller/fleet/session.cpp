@@ -552,10 +552,11 @@ class FleetSession::Meters final : public FaultMeters {
   const NodeIndex nodes_;
 };
 
-FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string>& addresses, const std::string& name)
+FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string>& addresses, const std::string& name,
+                           const ApiUse& api)
     : cluster_(cluster),
       audit_(audit_path()),
-      connector_(std::make_unique<Connector>(cluster, addresses)),
+      connector_(std::make_unique<Connector>(cluster, addresses, api)),
       streams_(std::make_unique<Streams>(*this)),
       faults_(std::make_unique<Faults>(*this)),
       meters_(std::make_unique<Meters>(*this)) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -17,11 +18,18 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/discover/current_nodes.h"
 #include "controller/fleet/session.h"
+#include "controller/kubernetes/client.h"
 #include "results/records/digest.h"
 
 namespace zq {
 namespace {
+
+// How long the agents get to answer before a halt also logs in to Kubernetes.
+constexpr Nanos kHaltHeadStart = std::chrono::milliseconds(250);
+// How much longer that login may take once a node is halted, which ends the run on all of them.
+constexpr Nanos kHaltLoginGrace = std::chrono::seconds(2);
 
 struct HaltArguments {
   std::string cluster, why;
@@ -103,6 +111,7 @@ class HaltProgress {
   void heard(const std::string& node, const zonequake::HaltReply& reply) {
     const MutexLock lock(mutex_);
     silent_.erase(node);
+    if (!heard_.insert(node).second && reply.run().empty()) return;  // it was reached in both ways
     const NodeMessage message{fmt::format("{}: {}", node, what_was_halted(reply)), node, reply.run()};
     // No store records what a halt could not revert, so each such node keeps its line.
     if (digest_.is_large() && reply.left().empty() && reply.dead().empty()) {
@@ -110,6 +119,10 @@ class HaltProgress {
     } else {
       print_merged(digest_, {message});
     }
+  }
+  [[nodiscard]] std::set<std::string> halted() {
+    const MutexLock lock(mutex_);
+    return heard_;
   }
 
  private:
@@ -126,20 +139,78 @@ class HaltProgress {
   const Digest& digest_;
   Mutex mutex_;
   std::set<std::string> silent_ ZQ_GUARDED_BY(mutex_);
+  std::set<std::string> heard_ ZQ_GUARDED_BY(mutex_);
   std::vector<NodeMessage> unprinted_ ZQ_GUARDED_BY(mutex_);
   Thread printer_;
 };
 
-Result<int> halt(const HaltArguments& arguments, const Cluster& cluster, FleetSession& fleet) {
-  const auto began = std::chrono::system_clock::now();
-  const Digest digest = arguments.digest(cluster);
-  auto waiting = std::make_unique<HaltProgress>(cluster, digest);
-  const std::string why = arguments.why.empty() ? "no reason was given" : arguments.why;
+// The replies of a cluster's nodes to a halt.
+struct HaltRound {
+  Cluster cluster;
+  PerAgent<zonequake::HaltReply> replies;
+};
+
+// Halts the nodes that have not answered yet.
+HaltRound halt_nodes(const Cluster& cluster, const Testbed* testbed, const ApiUse& api, const std::string& why,
+                     HaltProgress& progress) {
+  std::vector<std::string> addresses = agent_addresses(cluster, testbed);
+  const std::set<std::string> halted = progress.halted();
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    if (halted.contains(cluster.nodes[i].name)) addresses[i].clear();
+  }
+  FleetSession fleet(cluster, addresses, "halt", api);
   // Take each reply as it arrives, so that unreachable nodes do not delay the others.
-  const auto replies = fleet.halt(why, [&](std::size_t node, const zonequake::HaltReply& reply) {
-    waiting->heard(cluster.nodes[node].name, reply);
+  const auto take = [&](std::size_t node, const zonequake::HaltReply& reply) {
+    progress.heard(cluster.nodes[node].name, reply);
+  };
+  return {cluster, fleet.halt(why, take)};
+}
+
+// Returns the cluster with the nodes that Kubernetes lists now, or else with the saved ones.
+Cluster with_listed_nodes(const Cluster& last, const std::stop_token& stop) {
+  Result<Cluster> current = relist_nodes(last, stop);
+  if (current) return std::move(*current);
+  fmt::print(stderr, "zonequake: warning: using only the saved nodes: {}\n", current.error().message);
+  return last;
+}
+
+// Returns whether `reply` says more about a node than `other` does. kInput means that the agent was not even called.
+bool says_more(const Result<zonequake::HaltReply>& reply, const Result<zonequake::HaltReply>& other) {
+  if (reply) return !other || other->run().empty();
+  return !other && other.error().code == ErrorCode::kInput && reply.error().code != ErrorCode::kInput;
+}
+
+// Halts the nodes with what this machine has saved, because a fault may have taken the Kubernetes API or its login
+// away. Meanwhile it tries the API, for new nodes, new agent pods and agents that only port forwarding reaches.
+HaltRound halt_everywhere(const Cluster& cluster, const Testbed* testbed, const std::string& why,
+                          const Digest& digest) {
+  HaltProgress progress(cluster, digest);
+  const auto halt_directly = [&] { return halt_nodes(cluster, testbed, {.is_allowed = false}, why, progress); };
+  if (testbed != nullptr || kubernetes::pod_system(cluster) == nullptr) return halt_directly();
+  std::stop_source head_start, login;
+  auto through_api = std::async(std::launch::async, [&] {
+    (void)sleep_unless_stopped(kHaltHeadStart, head_start.get_token());
+    return halt_nodes(with_listed_nodes(cluster, login.get_token()), nullptr, {.stop = login.get_token()}, why,
+                      progress);
   });
-  waiting.reset();
+  const HaltRound direct = halt_directly();
+  head_start.request_stop();
+  if (!progress.halted().empty() && through_api.wait_for(kHaltLoginGrace) == std::future_status::timeout)
+    login.request_stop();
+  HaltRound all = through_api.get();
+  const NodeIndex current(all.cluster);
+  for (std::size_t i = 0; i < direct.replies.size(); ++i) {
+    const std::optional<NodeId> node = current.find(cluster.nodes[i].name);
+    if (node && says_more(direct.replies[i], all.replies[*node])) all.replies[*node] = direct.replies[i];
+  }
+  return all;
+}
+
+Result<int> halt(const HaltArguments& arguments, const Cluster& cluster, const Testbed* testbed) {
+  const auto began = std::chrono::system_clock::now();
+  const std::string why = arguments.why.empty() ? "no reason was given" : arguments.why;
+  const HaltRound round = halt_everywhere(cluster, testbed, why, arguments.digest(cluster));
+  const auto& replies = round.replies;
   const auto disconnected = disconnected_nodes(replies);
   const Nanos unheard = longest_unheard(replies);
   const auto otherwise = [&](const std::string& node) -> std::string {
@@ -160,7 +231,7 @@ Result<int> halt(const HaltArguments& arguments, const Cluster& cluster, FleetSe
         "Then run 'zonequake halt' again",
         format_duration(std::chrono::ceil<std::chrono::seconds>(found->second)));
   };
-  int exit_code = name_silent(cluster, digest, replies, otherwise);
+  int exit_code = name_silent(round.cluster, arguments.digest(round.cluster), replies, otherwise);
   const auto leaves_something = [](const auto& reply) { return reply && reply->left_size() + reply->dead_size() > 0; };
   if (std::ranges::any_of(replies, leaves_something)) exit_code = kExitUndecided;
   if (std::ranges::none_of(replies, [](const auto& reply) { return reply.has_value(); })) {
@@ -181,8 +252,9 @@ Result<std::string> reason_to_lift(std::string reason) {
   return fail(ErrorCode::kInput, "cannot lift the halt without a reason; pass --reason");
 }
 
-Result<int> lift_halt(const HaltArguments& arguments, const Cluster& cluster, FleetSession& fleet) {
+Result<int> lift_halt(const HaltArguments& arguments, const Cluster& cluster, const Testbed* testbed) {
   ZQ_TRY(const std::string why, reason_to_lift(arguments.why));
+  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "halt");
   const auto replies = fleet.resume(why);
   std::vector<NodeMessage> resumed;
   for (std::size_t i = 0; i < replies.size(); ++i) {
@@ -199,8 +271,8 @@ Result<int> lift_halt(const HaltArguments& arguments, const Cluster& cluster, Fl
 Result<int> halt_or_lift(const HaltArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "halt");
-  return arguments.lift ? lift_halt(arguments, cluster, fleet) : halt(arguments, cluster, fleet);
+  if (arguments.lift) return lift_halt(arguments, with_listed_nodes(cluster, {}), testbed.get());
+  return halt(arguments, cluster, testbed.get());
 }
 
 }  // namespace
