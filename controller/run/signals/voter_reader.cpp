@@ -15,6 +15,7 @@ constexpr double kMostReportedVoters = 1000;  // bounds the memory that a wrong 
 
 // Each is in the order of preference. master.up comes last, because it is also 0 after a single slow answer.
 constexpr std::array kVoterRuns{signals::kProcessUp, signals::kMasterUp};
+constexpr std::array kVoterVotes{signals::kCoordinatorUp};
 constexpr std::array kVoterServes{signals::kCoordinatorServes, signals::kMasterServes};
 constexpr std::array kVoterLeads{signals::kCoordinatorLeads, signals::kMasterLeads};
 
@@ -58,6 +59,9 @@ struct VoterSignals {
     if (value(runs) == 0) {
       voter.state = Voter::State::kExited;
       voter.since = ceased_at(runs);
+    } else if (const Series* const votes = find(kVoterVotes, node); votes != nullptr && value(votes) != 1) {
+      voter.state = value(votes) ? Voter::State::kExited : Voter::State::kSilent;
+      voter.since = ceased_at(votes);
     } else if (value(serves) == 1) {
       voter.state = Voter::State::kUp;
     } else if (value(runs) == 1 || value(find(kVoterLeads, node))) {

@@ -62,6 +62,7 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
      "1 while the node's scheduler accepts changes (an active no-op update succeeds), else 0", 1},
     {signals::kSchedulerLease, kMemberLabels,
      "1 while the leader lease of the schedulers names the node, as reported by node seen_by, else 0", 1},
+    {signals::kCoordinatorUp, kNodeLabels, "1 while a separate voting process, such as a sentinel, answers, else 0", 1},
     {signals::kCoordinatorServes, kNodeLabels, "1 while the node's coordinator serves clients, else 0", 1},
     {signals::kCoordinatorLeads, kNodeLabels, "1 while the node's coordinator is the leader, else 0", 1},
     {signals::kCoordinatorTerm, kNodeLabels,

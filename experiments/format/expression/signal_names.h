@@ -25,6 +25,7 @@ inline constexpr const char* kSchedulerUp = "scheduler.up";
 inline constexpr const char* kSchedulerLeads = "scheduler.leads";
 inline constexpr const char* kSchedulerAccepts = "scheduler.accepts";
 inline constexpr const char* kSchedulerLease = "scheduler.lease";
+inline constexpr const char* kCoordinatorUp = "coordinator.up";
 inline constexpr const char* kCoordinatorServes = "coordinator.serves";
 inline constexpr const char* kCoordinatorLeads = "coordinator.leads";
 inline constexpr const char* kCoordinatorTerm = "coordinator.term";
