@@ -2,7 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 
 #include "agent/base/text.h"
@@ -69,21 +71,42 @@ class Tcp : public testing::Test {
                        "--cluster", cluster_, "--reason", "checkout is slow"},
                       seconds(60));
   }
+  // Starts the node's agent, as an argument of the command `argv` if there is one.
+  void start_agent(std::size_t node, std::vector<std::string> argv = {}) {
+    const std::string name = fmt::format("{}1", zone(node));
+    argv.insert(argv.end(), {test::kAgent, "serve", "--node", name, "--netns", netns_[node].name(), "--listen",
+                             address(node) + ":7667", "--identity", file("pki/agents/" + name + ".pem"), "--state-dir",
+                             file(name)});
+    agents_[node] = std::make_unique<Running>(argv);
+    ASSERT_TRUE(agents_[node]->wait_for_output("listens on", seconds(30))) << agents_[node]->output();
+  }
   void start_agents() {
-    for (std::size_t i = 0; i < kNodes; ++i) {
-      const std::string name = fmt::format("{}1", zone(i));
-      agents_.push_back(std::make_unique<Running>(std::vector<std::string>{
-          test::kAgent, "serve", "--node", name, "--netns", netns_[i].name(), "--listen", address(i) + ":7667",
-          "--identity", file("pki/agents/" + name + ".pem"), "--state-dir", file(name)}));
-      ASSERT_TRUE(agents_.back()->wait_for_output("listens on", seconds(30))) << agents_.back()->output();
-    }
+    for (std::size_t i = 0; i < kNodes; ++i) start_agent(i);
+  }
+  // Returns the command of a run whose hook on c1 creates the file "off", and whose undo removes it.
+  [[nodiscard]] std::vector<std::string> hook_run(const std::string& lasts, const std::string& then) const {
+    const std::string hook = fmt::format(
+        "[[hook]]\nname = 'power'\nrun = ['sh', '-c', 'touch {0}; {1}']\nundo = ['rm', '{0}']\ntimeout = '10m'\n",
+        file("off"), then);
+    const std::string experiment = fmt::format(R"(title = "Power"
+phase = [{{ name = "baseline", lasts = "3s" }},
+         {{ name = "off", lasts = "{}", fault = [{{ kind = "hook", hook = "power", nodes = "zone:c" }}] }},
+         {{ name = "recovery", lasts = "40s" }}]
+expect = [{{ id = "back", during = "recovery", eventually = "min(net.reachable) == 1", within = "35s" }}]
+)",
+                                               lasts);
+    return on_first({"run", file("power.toml", experiment), "--node-kills", "--cluster",
+                     file("hooked.toml", test::read_file(cluster_) + hook), "--db", file("results.db")});
+  }
+  [[nodiscard]] bool await_hook(bool is_off) const {
+    return eventually(seconds(60), [&] { return std::filesystem::exists(file("off")) == is_off; });
   }
 
   test::TempDir dir_;
   test::TestNetns core_;
   std::array<test::TestNetns, kNodes> netns_;
   std::string cluster_;
-  std::vector<std::unique_ptr<Running>> agents_;
+  std::array<std::unique_ptr<Running>, kNodes> agents_;
 };
 
 TEST_F(Tcp, AClusterIsCutOverItsOwnNetwork) {
@@ -185,6 +208,70 @@ within     = "4s"
   EXPECT_EQ(
       run_to_end(on_first({"halt", "--lift", "--cluster", cluster_, "--reason", "it is over"}), seconds(30)).exit_code,
       0);
+}
+
+TEST_F(Tcp, AnAgentRejoinsAfterAHookAndOnlyANewBootIdProvesIt) {
+  make_identities();
+  start_agents();
+  const std::string boot_id = file("boot_id", "00000000-0000-4000-8000-000000000000\n");
+  const std::vector<std::string> after_boot{"/usr/bin/unshare",
+                                            "--mount",
+                                            "sh",
+                                            "-c",
+                                            R"(mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@")",
+                                            boot_id};
+  for (const bool boots : {false, true}) {
+    Running run(hook_run("5s", "true"));
+    ASSERT_TRUE(await_hook(true)) << run.output();
+    agents_[2]->signal(SIGTERM);
+    agents_[2]->wait(seconds(30));
+    ASSERT_TRUE(await_hook(false)) << run.output();
+    start_agent(2, boots ? after_boot : std::vector<std::string>{});
+    run.wait(seconds(120));
+    const RunRecord record = value_of(value_of(Store::open_to_read(file("results.db"))).run(boots ? 2 : 1));
+    EXPECT_EQ(record.verdict, boots ? RunVerdict::kPassed : RunVerdict::kInconclusive) << run.output();
+  }
+}
+
+TEST_F(Tcp, HaltWaitsForNoLoginNoDeadAgentAndNoHook) {
+  make_identities();
+  start_agents();
+  Running run(hook_run("5m", "sleep 1000"));
+  ASSERT_TRUE(await_hook(true)) << run.output();
+  agents_[2]->signal(SIGSTOP);
+  const std::string kubeconfig = file("kubeconfig", R"(current-context: c
+contexts: [{name: c, context: {cluster: c, user: u}}]
+clusters: [{name: c, cluster: {server: "https://10.66.7.99:6443"}}]
+users: [{name: u, user: {exec: {command: sleep, args: ["1000"]}}}]
+)");
+  const std::string system =
+      fmt::format("[[system]]\nname = 'k'\nkind = 'kubernetes'\nnodes = 'all'\nkubeconfig = '{}'\n", kubeconfig);
+  Running halting(on_first({"halt", "--cluster", file("kubernetes.toml", test::read_file(cluster_) + system)}));
+  ASSERT_TRUE(await_hook(false)) << halting.output();
+  EXPECT_THAT(halting.output(), testing::Not(HasSubstr("--lift"))) << "the undo began only when halt had ended";
+  agents_[2]->signal(SIGCONT);
+  EXPECT_EQ(halting.wait(seconds(40)).exit_code, 0) << halting.output();
+  EXPECT_EQ(run.wait(seconds(60)).exit_code, 3) << run.output();
+}
+
+TEST_F(Tcp, HaltingANodeThatWasLostEndsTheRun) {
+  make_identities();
+  start_agents();
+  const std::string cluster = test::read_file(cluster_);
+  const std::size_t b = cluster.find("[[region.zone]]\nname = \"b\""),
+                    c = cluster.find("[[region.zone]]\nname = \"c\"");
+  // c1 joins zone b, which then keeps an agent.
+  const std::string two_zones = cluster.substr(0, c) + cluster.substr(cluster.find("[[region.zone.node]]", c));
+  const std::string only_b1 = cluster.substr(0, cluster.find("[[region.zone]]")) + cluster.substr(b, c - b);
+  Running run(on_first({"run", file("e.toml", partition_experiment("5m", "max_churn = '50%'")), "--cluster",
+                        file("two.toml", two_zones), "--db", file("results.db")}));
+  ASSERT_TRUE(run.wait_for_output("partition for", seconds(60))) << run.output();
+  agents_[1]->signal(SIGTERM);
+  agents_[1]->wait(seconds(30));
+  start_agent(1);
+  cluster_ = file("b1.toml", only_b1);
+  EXPECT_EQ(halt(2).exit_code, 0);
+  EXPECT_EQ(run.wait(seconds(60)).exit_code, 3) << run.output();
 }
 
 TEST_F(Tcp, DoctorNamesThePortsThatAreBlocked) {

@@ -68,6 +68,7 @@ PerAgent<Reply> SimulatedFleet::call(const std::string& command, Nanos timeout,
 }
 
 void SimulatedFleet::step() {
+  does_.each_step();
   if (does_.later && fault_at_ && time_.now() >= *fault_at_ + does_.later_by) {
     std::exchange(does_.later, nullptr)();
   }

@@ -66,6 +66,7 @@ struct Misbehaviour {
   std::function<void(zonequake::ProcessResult&)> edit_step = [](auto&) {};
   std::function<void(zonequake::DisarmReply&)> edit_disarm = [](auto&) {};
 
+  std::function<void()> each_step = [] {};  // see FakeClock::kStep
   // Is called once, `later_by` after the fault's start.
   std::function<void()> later = {};
   Nanos later_by = std::chrono::seconds(3);

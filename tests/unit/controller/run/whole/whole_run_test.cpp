@@ -2,9 +2,11 @@
 #include <SQLiteCpp/Database.h>
 #include <SQLiteCpp/Transaction.h>
 #include <gmock/gmock.h>
+#include <sys/wait.h>
 
 #include <algorithm>
 #include <fstream>
+#include <iterator>
 #include <latch>
 #include <memory>
 #include <set>
@@ -112,6 +114,7 @@ struct Scenario {
   std::string settings, lasts = "8s", fault = kCutB, expects = "always = 'min(shop.ok) == 1'";
   std::string cluster_text = kThreeNodes;
   std::function<void(Cluster&)> edit_cluster = [](auto&) {};
+  std::function<void(std::string&)> edit_experiment = [](auto&) {};
   bool in_testbed = false;
   RunOptions options;
   Misbehaviour does;
@@ -138,8 +141,9 @@ struct Scenario {
     ASSERT_TRUE(parsed) << parsed.error().message;
     cluster = std::move(*parsed);
     edit_cluster(cluster);
-    const auto experiment =
-        parse_experiment(fmt::format(kExperimentForm, settings, lasts, fault, expects), "experiment.toml");
+    std::string text = fmt::format(kExperimentForm, settings, lasts, fault, expects);
+    edit_experiment(text);
+    const auto experiment = parse_experiment(text, "experiment.toml");
     ASSERT_TRUE(experiment) << experiment.error().message;
     const Status fits = check_against(*experiment, cluster);
     ASSERT_TRUE(fits) << fits.error().message;
@@ -198,7 +202,6 @@ void throw_on_another_thread() {
 
 void crash_all_servers(Scenario& s) {
   s.settings = "limits.quorum_loss = true";
-  s.edit_cluster = [](Cluster& cluster) { cluster.limits.quorum_loss = true; };
   s.does.later = [&s] { s.does.etcd_is_down = true; };
 }
 
@@ -699,6 +702,150 @@ TEST(WholeRun, WaitsForAKilledServerAndDoesNotPassWithoutIt) {
     EXPECT_EQ(s.outcome.verdict, returns ? RunVerdict::kPassed : RunVerdict::kFailed) << s.outcome.reason;
   }
 }
+
+// A hook switches c1 off for 8 s, and its undo switches it on.
+class PowerOff : public testing::Test {
+ protected:
+  static constexpr std::size_t kNode = 2;
+
+  PowerOff() {
+    s_.cluster_text += "[[hook]]\nname = 'power'\nrun = ['/bin/true']\nundo = ['/bin/true']\n";
+    s_.fault = "kind = 'hook'\nhook = 'power'\nnodes = 'zone:c'\n";
+    s_.expects = "always = 'min(net.reachable{from=a1, to=b1}) == 1'";
+    s_.edit_experiment = [](std::string& text) {
+      text.replace(text.rfind("3s"), 2, "45s");  // the deadline for the paths
+      text.replace(text.rfind("6s"), 2, "50s");  // the recovery
+    };
+    s_.does.on_note = [this](std::string_view step, std::string_view result) { follow_hook(step, result); };
+    s_.does.each_step = [this] { await_hook(); };
+  }
+
+  void run(RunVerdict verdict, std::optional<FindingCode> code = {}) {
+    ASSERT_NO_FATAL_FAILURE(s_.run());
+    EXPECT_EQ(s_.outcome.verdict, verdict) << s_.outcome.reason;
+    EXPECT_TRUE(code ? std::ranges::count(s_.findings, *code) > 0 : s_.findings.empty()) << s_.outcome.reason;
+  }
+
+  void switch_on() {
+    if (boots_) s_.fleet->boot(kNode, starts_etcd_);
+    s_.does.lost.erase(kNode);
+  }
+
+  Scenario s_;
+  std::optional<Agent> while_off_ = Agent::kSilent;
+  Nanos boot_time_ = 3s;
+  bool boots_ = true, starts_etcd_ = true;
+  Nanos undone_after_ = 1h;  // from the fault's start
+
+ private:
+  static std::set<id_t> children() {
+    std::ifstream list("/proc/thread-self/children");
+    return {std::istream_iterator<id_t>(list), std::istream_iterator<id_t>()};
+  }
+
+  // The commands are real, so the fake clock has to wait for them.
+  void await_hook() const {
+    if (!other_children_) return;
+    for (const id_t child : children()) {
+      siginfo_t ended{};
+      if (!other_children_->contains(child)) ::waitid(P_PID, child, &ended, WEXITED | WNOWAIT);
+    }
+  }
+
+  void follow_hook(std::string_view step, std::string_view result) {
+    other_children_.reset();
+    if (result != "due") return;
+    other_children_ = children();
+    if (step == "hook power on c1" && while_off_) s_.does.lost[kNode] = *while_off_;
+    if (step != "hook power undo on c1") return;
+    undone_after_ = s_.clock.now() - s_.fleet->fault_at().value();
+    s_.does.later_by = undone_after_ + boot_time_;
+    if (s_.does.lost.contains(kNode)) s_.does.later = [this] { switch_on(); };
+  }
+
+  std::optional<std::set<id_t>> other_children_;  // set while a command runs
+};
+
+TEST_F(PowerOff, PassesWhenTheServerReturns) { run(RunVerdict::kPassed); }
+
+TEST_F(PowerOff, PassesAfterAShutdownAndASlowBoot) {
+  while_off_ = Agent::kDead;
+  boot_time_ = 35s;
+  run(RunVerdict::kPassed);
+}
+
+TEST_F(PowerOff, FailsWhenTheServerDoesNotStart) {
+  starts_etcd_ = false;
+  run(RunVerdict::kFailed);
+}
+
+TEST_F(PowerOff, IsInvalidWhenTheMachineStaysOff) {
+  boot_time_ = 1h;
+  run(RunVerdict::kInvalid, kNotRestored);
+}
+
+TEST_F(PowerOff, IsUnprovenIfNothingWentOff) {
+  while_off_.reset();
+  run(RunVerdict::kInconclusive, kNoHookWitness);
+}
+
+TEST_F(PowerOff, IsUnprovenIfOnlyTheAgentWasDown) {
+  boots_ = false;
+  run(RunVerdict::kInconclusive, kNoHookWitness);
+}
+
+TEST_F(PowerOff, IsUnprovenIfTheMachineWentOffOnlyWithTheUndo) {
+  while_off_.reset();
+  s_.does.later_by = 7900ms;
+  s_.does.later = [this] { s_.does.lost[kNode] = Agent::kSilent; };
+  run(RunVerdict::kInconclusive, kNoHookWitness);
+}
+
+TEST_F(PowerOff, IsInvalidIfTheMachineIsBackBeforeTheUndo) {
+  s_.does.later_by = 5s;
+  s_.does.later = [this] { switch_on(); };
+  run(RunVerdict::kInvalid, kTargetStillAnswers);
+}
+
+TEST_F(PowerOff, ExcusesNoOtherAgent) {
+  boot_time_ = 1h;
+  s_.does.later = [this] { s_.does.agent = Agent::kDead; };
+  run(RunVerdict::kInvalid, kAgentLost);
+}
+
+TEST_F(PowerOff, ExcusesNoAgentThatEnforcesAFault) {
+  boot_time_ = 1h;
+  s_.fault += "[[phase.fault]]\nkind = 'partition'\nbetween = ['zone:c', '!zone:c']";
+  run(RunVerdict::kInvalid, kAgentLost);
+}
+
+// The parameter is when the run must stop, in ms: while it waits for the machine that went off, or later.
+class EmergencyStop : public PowerOff, public testing::WithParamInterface<int> {
+ protected:
+  void expect_undo_in_time(FindingCode code) {
+    const std::chrono::milliseconds at(GetParam());
+    s_.does.later_by = at;
+    boot_time_ = 1h;
+    ASSERT_NO_FATAL_FAILURE(run(RunVerdict::kAborted, code));
+    EXPECT_LE(undone_after_, at + 2s);
+    EXPECT_LE(s_.healed_after(), at + 2s);
+  }
+};
+
+TEST_P(EmergencyStop, ByHaltWaitsForNoDeadAgent) {
+  s_.does.later = [this] {
+    s_.does.agent = Agent::kSilent;
+    s_.does.edit_all_health = [](auto& all) { all[0].error = Error{ErrorCode::kCancelled, "halted"}; };
+  };
+  expect_undo_in_time(kStopped);
+}
+
+TEST_P(EmergencyStop, ByAbortIfWaitsForNoDeadAgent) {
+  s_.settings = "[limits]\nabort_if = 'min(shop.ok{zone=a}) < 1'";
+  s_.does.later = [this] { s_.does.service_is_down = true; };
+  expect_undo_in_time(kAbortLimit);
+}
+INSTANTIATE_TEST_SUITE_P(After, EmergencyStop, testing::Values(300, 900, 1500, 2100, 5000));
 
 TEST(WholeRun, AnOutageCountsOnlyIfItsInvariantIsExpected) {
   for (const auto& [expected, verdict] : {std::pair{"process-crashed", RunVerdict::kPassed},
