@@ -36,7 +36,7 @@ Result<RunOutcome> Campaign::run(const RunRequest& request, RunListener* listene
   RunListener silent;
   ZQ_TRY(RunOutcome outcome,
          request.target.run(context_, request.experiment, options, listener != nullptr ? *listener : silent));
-  look_for_damage(outcome.id);
+  unchecked_ = LastRun{outcome, request.is_generated, request.log_folder};
   return outcome;
 }
 
@@ -53,37 +53,55 @@ Status Campaign::prepare(RunTarget& target, bool is_silent) {
   return {};
 }
 
-void Campaign::look_for_damage(RunId run) {
-  // A failed step may be a restart or the undo of a hook. A failed store may have lost any of the other findings.
-  constexpr std::array kSigns{FindingCode::kHealFailed, FindingCode::kNotRestored, FindingCode::kStepFailed,
-                              FindingCode::kStoreFailed};
-  const auto events = context_.store.events(run);
-  if (!events) return report_damage(run, events.error().message);
-  const Findings findings = findings_in(*events);
-  for (const RunFinding& finding : findings.all()) {
-    if (contains(kSigns, finding.code)) return report_damage(run, finding.text);
-  }
-  // A run that ended early has no findings about its agents' steps.
-  const auto steps = context_.store.processes(run);
-  if (!steps) return report_damage(run, steps.error().message);
-  for (const ProcessRecord& step : *steps) {
-    if (step.heals && !step.error.empty())
-      return report_damage(run, fmt::format("the step '{}' on {} failed: {}", step.step, step.node, step.error));
-  }
-}
-
-void Campaign::report_damage(RunId run, const std::string& cause) {
-  damage_ = fmt::format("run {} may have damaged {}: {}", run, last_->cluster().name, cause);
-}
-
 Status Campaign::restore() {
-  if (damage_.empty()) return {};
-  if (!last_->is_disposable())
-    return fail(ErrorCode::kUnavailable, "cannot inject a further fault: {}; check the cluster first", damage_);
-  context_.print("replacing the testbed, because " + damage_);
-  ZQ_RETURN_IF_ERROR(last_->discard());
-  damage_.clear();
+  if (!unchecked_) return {};
+  const Aftermath left = read_aftermath(context_.store, unchecked_->outcome.id);
+  ZQ_RETURN_IF_ERROR(check_may_go_on(*unchecked_, left));
+  const std::string& damage = left.unhealed.empty() ? left.damage : left.unhealed;
+  if (last_->is_disposable() && !damage.empty()) ZQ_RETURN_IF_ERROR(replace_testbed(*unchecked_, damage));
+  unchecked_.reset();
   return {};
+}
+
+Status Campaign::check_may_go_on(const LastRun& last, const Aftermath& left) const {
+  const RunOutcome& outcome = last.outcome;
+  const Cluster& cluster = last_->cluster();
+  const bool is_replaceable = last_->is_disposable() && !cluster.is_real();
+  if (!left.unhealed.empty() && !is_replaceable) {
+    return fail(ErrorCode::kUnavailable,
+                "cannot inject a further fault: run {} may not have healed {}: {}; check the cluster first", outcome.id,
+                cluster.name, left.unhealed);
+  }
+  ZQ_TRY(const RunRecord record, context_.store.run(outcome.id));
+  if (record.end_cause == FindingCode::kStopped) return fail(ErrorCode::kCancelled, "{}", outcome.reason);
+  if (keeps_going_ || is_replaceable) return {};
+
+  const auto refuse = [&](ErrorCode code, const char* what, const std::string& why) {
+    return fail(code,
+                "cannot inject a further fault into {}: run {} {}: {}; check the cluster first, or pass --keep-going",
+                cluster.name, outcome.id, what, why);
+  };
+  if (cluster.is_real() && outcome.verdict == RunVerdict::kAborted)
+    return refuse(ErrorCode::kCancelled, "was aborted", outcome.reason);
+  if (cluster.is_real() && !left.violation.empty())
+    return refuse(ErrorCode::kUnavailable, "violated safety", left.violation);
+  // A search also ends on a testbed that it cannot replace, because it would blame its later trials for the damage.
+  if ((cluster.is_real() || last.is_generated) && !left.damage.empty())
+    return refuse(ErrorCode::kUnavailable, "left it unhealthy", left.damage);
+  return {};
+}
+
+Status Campaign::replace_testbed(const LastRun& last, const std::string& damage) {
+  std::string text =
+      fmt::format("replacing the testbed, because run {} may have damaged it: {}", last.outcome.id, damage);
+  if (!last.log_folder.empty()) {
+    // The logs go with the testbed, and are the only evidence of why a server crashed.
+    const std::string logs = fmt::format("{}/logs-of-run-{}", last.log_folder, last.outcome.id);
+    last_->save_logs(logs);
+    text += "; its logs are in " + logs;
+  }
+  context_.print(text);
+  return last_->discard();
 }
 
 Result<std::vector<RunRecord>> Campaign::recorded(const RunRequest& request) {

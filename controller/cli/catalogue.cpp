@@ -13,6 +13,7 @@
 #include "agent/toml/hint.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/plan/evaluate.h"
 #include "controller/run/offline_plan.h"
@@ -215,6 +216,7 @@ namespace {
 struct CatalogueArguments {
   std::string cluster, topology;
   std::vector<std::string> select, timers;
+  ClusterLimits limits;
   bool page = false, json = false;
 };
 
@@ -301,7 +303,7 @@ Result<int> print_catalogue(const CatalogueArguments& arguments) {
   ZQ_TRY(const auto given, parse_bounds(arguments.timers));
   std::optional<Cluster> cluster;
   if (!arguments.cluster.empty()) {
-    ZQ_TRY(cluster, find_cluster(arguments.cluster));
+    ZQ_TRY(cluster, find_limited_cluster(arguments.cluster, arguments.limits));
     ZQ_RETURN_IF_ERROR(check_systems(*cluster));
   }
   const Cluster* const on = cluster ? &*cluster : nullptr;
@@ -344,6 +346,7 @@ void add_catalogue_command(CLI::App& app, int& exit_code) {
   catalogue->add_option("--bound", arguments->timers, kBoundHelp)->allow_extra_args(false);
   catalogue->add_flag("--guide", arguments->page, "List the statements of the DC/OS guide and what tests each");
   catalogue->add_flag("--json", arguments->json, "Print as a JSON array");
+  add_limit_options(*catalogue, arguments->limits);
   on_call(catalogue, arguments, exit_code, print_catalogue);
 }
 

@@ -7,6 +7,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
+#include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/plan/describe.h"
 #include "controller/plan/evaluate.h"
@@ -29,6 +30,7 @@ namespace {
 struct PlanArguments {
   std::string experiment, cluster;
   std::vector<std::string> timers, leaders;
+  ClusterLimits limits;
   std::optional<std::uint32_t> seed;
   bool json = false, live = false, expanded = false;
 };
@@ -144,7 +146,7 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
 }
 
 Result<int> print_plan(const PlanArguments& arguments) {
-  ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
+  ZQ_TRY(const Cluster cluster, find_limited_cluster(arguments.cluster, arguments.limits));
   ZQ_TRY(const Experiment experiment, read_experiment(arguments.experiment, arguments.seed));
   if (arguments.expanded) {
     fmt::print("{}", experiment.text);
@@ -216,6 +218,7 @@ void add_plan_command(CLI::App& app, int& exit_code) {
   plan->add_flag("--expanded", arguments->expanded,
                  "Print only the experiment file, with shared definitions written out")
       ->excludes("--json");
+  add_limit_options(*plan, arguments->limits);
   on_call(plan, arguments, exit_code, print_plan);
 }
 

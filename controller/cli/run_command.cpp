@@ -8,6 +8,7 @@
 #include "agent/api/protocol.h"
 #include "agent/base/json.h"
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -15,11 +16,11 @@
 #include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
 #include "controller/cli/result_files.h"
+#include "controller/cli/safety_arguments.h"
 #include "controller/cli/series_screen.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/cli/variants.h"
 #include "controller/run/offline_plan.h"
-#include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/experiment/experiment_parse.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/run_json.h"
@@ -33,6 +34,7 @@ struct RunArguments {
   std::string testbed_name;
   std::string db = default_db();
   TestbedArguments testbed;
+  SafetyArguments safety;
   VariantArguments variants;
   std::vector<std::string> labels, select;
   ListenArguments listen;
@@ -53,28 +55,28 @@ struct RunArguments {
 struct Part {
   Variant variant;
   Cluster cluster;
-  std::vector<Experiment> experiments;
+  std::vector<CatalogueEntry> experiments;
+  std::size_t left_out = 0;  // the selected experiments of the catalogue that exceed its limits or do not fit it
   std::unique_ptr<ClusterTarget> target;  // null if it has no experiments
 };
 
-Result<std::vector<Experiment>> load_named(const RunArguments& arguments, const Cluster& cluster) {
-  std::vector<Experiment> experiments;
+Result<std::vector<CatalogueEntry>> load_named(const RunArguments& arguments, const Cluster& cluster) {
+  std::vector<CatalogueEntry> experiments;
   for (const std::string& name : arguments.experiments) {
     ZQ_TRY(Experiment experiment, read_experiment(name, arguments.seed));
     if (!is_selected(experiment, arguments.select)) continue;
-    ZQ_RETURN_IF_ERROR(check_against(experiment, cluster));
     // It is enough that the plan is valid for one possible leader: the run plans again with the actual leader.
-    ZQ_RETURN_IF_ERROR(plan_for_any_leader(experiment, cluster, {}));
-    experiments.push_back(std::move(experiment));
+    ZQ_TRY(CatalogueEntry entry, plan_entry(std::move(experiment), cluster));
+    experiments.push_back(std::move(entry));
   }
   return experiments;
 }
 
 // Returns the selected catalogue experiments that can run on the cluster and are not in `taken`, and adds them to it.
 // Adds those that cannot run there to `unfit`.
-Result<std::vector<Experiment>> load_catalogue(const RunArguments& arguments, const Cluster& cluster,
-                                               std::set<std::string>& taken, std::vector<CatalogueEntry>& unfit) {
-  std::vector<Experiment> experiments;
+Result<std::vector<CatalogueEntry>> load_catalogue(const RunArguments& arguments, const Cluster& cluster,
+                                                   std::set<std::string>& taken, std::vector<CatalogueEntry>& unfit) {
+  std::vector<CatalogueEntry> experiments;
   ZQ_TRY(std::vector<CatalogueEntry> entries, read_catalogue({}, &cluster));
   ZQ_RETURN_IF_ERROR(check_selection(entries, arguments.select));
   for (CatalogueEntry& entry : entries) {
@@ -83,7 +85,7 @@ Result<std::vector<Experiment>> load_catalogue(const RunArguments& arguments, co
       unfit.push_back(std::move(entry));
     } else if (taken.insert(entry.name).second) {
       if (arguments.seed) set_seed(entry.experiment, *arguments.seed);
-      experiments.push_back(std::move(entry.experiment));
+      experiments.push_back(std::move(entry));
     }
   }
   return experiments;
@@ -131,12 +133,14 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
   for (const Variant& variant : variants) {
     Part& part = parts.emplace_back();
     part.variant = variant;
-    ZQ_TRY(part.cluster, find_cluster(variant.cluster));
+    ZQ_TRY(part.cluster, find_limited_cluster(variant.cluster, arguments.safety.limits));
     if (part.cluster.testbed) part.cluster.testbed->name = arguments.testbed_name;
+    const std::size_t unfit_before = unfit.size();
     ZQ_TRY(part.experiments, arguments.from_catalogue() ? load_catalogue(arguments, part.cluster, taken, unfit)
                                                         : load_named(arguments, part.cluster));
     ZQ_RETURN_IF_ERROR(check_systems(part.cluster));
-    for (const Experiment& experiment : part.experiments) chosen.push_back(&experiment);
+    part.left_out = unfit.size() - unfit_before;
+    for (const CatalogueEntry& entry : part.experiments) chosen.push_back(&entry.experiment);
   }
   ZQ_RETURN_IF_ERROR(check_all_selected_run(arguments.select, arguments.clusters, chosen, unfit));
   for (Part& part : parts) {
@@ -147,6 +151,26 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
     ZQ_TRY(part.target, std::move(target));
   }
   return parts;
+}
+
+std::string describe_intent(const Part& part, unsigned repeat) {
+  std::string text = fmt::format("{} of each of these experiments on {}:\n", plural(repeat, "run"), part.cluster.name);
+  for (const CatalogueEntry& entry : part.experiments)
+    text += fmt::format("  {}\n    {} ({})\n", entry.name, entry.experiment.title, describe_blast(entry));
+  if (part.left_out == 0) return text;
+  return text +
+         fmt::format("Left out: {} beyond the limits or unfit; see `zonequake catalogue --cluster`\n", part.left_out);
+}
+
+// A single run of an experiment that the user has named needs no further consent.
+Status obtain_series_consent(const RunArguments& arguments, const std::list<Part>& parts) {
+  if (arguments.experiments.size() == 1 && parts.size() == 1 && arguments.repeat == 1) return {};
+  for (const Part& part : parts) {
+    if (part.experiments.empty()) continue;
+    ZQ_RETURN_IF_ERROR(
+        arguments.safety.obtain_consent(part.cluster, describe_intent(part, arguments.repeat), arguments.out()));
+  }
+  return {};
 }
 
 Result<Nanos> duration_up_to(Nanos most, const std::string& text, std::string_view option) {
@@ -174,7 +198,7 @@ std::vector<SeriesEntry> series_entries(const RunArguments& arguments, const std
   std::size_t side = 0;
   for (const Part& part : parts) {
     for (std::size_t position = 0; position < part.experiments.size(); ++position) {
-      RunRequest request{*part.target, part.experiments[position], options};
+      RunRequest request{*part.target, part.experiments[position].experiment, options};
       if (arguments.variants.given()) request.options.labels[kVariantLabel] = part.variant.name;
       if (const auto seed = request.experiment.seed; seed && arguments.seed)
         request.options.setup.insert({SetupKind::kOption, "--seed", fmt::to_string(*seed)});
@@ -206,10 +230,11 @@ Status print_series_json(const RunArguments& arguments, const RunSeries& series,
 Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   ZQ_TRY(const RunOptions options, run_options(arguments));
   ZQ_TRY(const std::list<Part> parts, plan_parts(arguments));
+  ZQ_RETURN_IF_ERROR(obtain_series_consent(arguments, parts));
   ZQ_TRY(Store store, open_store(arguments.db));
   // It must be destroyed before the experiments in `parts`.
   ZQ_TRY(const auto page, WebServer::open_live(arguments.listen, arguments.db, arguments.out()));
-  Campaign campaign(store, interrupt_token(), printing_to(arguments.out()));
+  Campaign campaign(store, interrupt_token(), printing_to(arguments.out()), arguments.safety.keep_going);
   const SeriesPlan plan{.repeat = arguments.repeat,
                         .resume = arguments.resume,
                         .skips_unfit = arguments.from_catalogue(),
@@ -220,8 +245,8 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   ZQ_RETURN_IF_ERROR(screen.start());
   Status ended = series.run(screen);
   if (!ended && ended.error().code == ErrorCode::kCancelled) {
-    ended = fail(ErrorCode::kCancelled, "stopped after {} of {} runs; repeat the command with --resume to continue",
-                 series.done(), series.planned());
+    ended = fail(ErrorCode::kCancelled, "stopped after {} of {} runs: {}. Repeat the command with --resume to continue",
+                 series.done(), series.planned(), ended.error().message);
   }
 
   if (plan.compares) {
@@ -261,8 +286,9 @@ void add_run_command(CLI::App& app, int& exit_code) {
   run->footer(fmt::format(
       "Exit code: 0 passed, 1 failed, 2 invalid or inconclusive, 3 aborted, 64 bad input or the experiment "
       "exceeds its limits, 70 internal error; several runs exit with the worst, in the order {}.\n"
-      "Several runs end with a table of their verdicts, even if they are interrupted. If a run cannot restore the "
-      "cluster, no further run starts; with --testbed, the next gets a new testbed.\n"
+      "Several runs end with a table of their verdicts, even if they are interrupted. On a real cluster, they are "
+      "listed and need a confirmation, and end after an abort, damage, a violation of safety or a failed heal. With "
+      "--testbed, a damaged testbed is replaced.\n"
       "Ctrl-C heals every node and records the run as aborted. Nodes that the experiment disconnects from the "
       "controller heal automatically at the planned end, which is printed.",
       fmt::join(kWorstFirst, ", ")));
@@ -278,6 +304,8 @@ void add_run_command(CLI::App& app, int& exit_code) {
          "Only experiments with this topology (T2), caveat of the DC/OS guide (T2-C6) or tag. May be repeated; each "
          "value must match an experiment that can run. Without experiment names, selects from the catalogue")
       ->allow_extra_args(false);
+
+  arguments->safety.add_options(*run);
 
   run->option_defaults()->group("Testbed");
   arguments->testbed.add_options(*run);

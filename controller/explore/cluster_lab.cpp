@@ -1,7 +1,6 @@
 #include "controller/explore/cluster_lab.h"
 
 #include "controller/explore/draft.h"
-#include "controller/plan/evaluate.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
@@ -19,11 +18,6 @@ constexpr RunPace kBriskPace{.paths_before = 400ms, .paths_after = 1s, .steady_a
 constexpr RunPace kCarefulPace{.paths_after = 2s, .steady_again = 1s, .recheck = 250ms};
 
 }  // namespace
-
-bool is_real(const Cluster& cluster) {
-  const auto is_given = [](const std::string& address) { return !address.empty(); };
-  return !cluster.testbed || std::ranges::any_of(agent_addresses(cluster, nullptr), is_given);
-}
 
 Result<RecordedSearch> read_search(const Store& store, RunId survey, std::span<const RunRecord> runs,
                                    Subject& subject) {
@@ -58,8 +52,8 @@ Status ClusterLab::start() {
 Status ClusterLab::check(const std::string& file) const {
   ZQ_TRY(const Experiment experiment, parse_experiment(file, "trial"));
   ZQ_RETURN_IF_ERROR(check_against(experiment, target_.cluster()));
-  std::map<std::string, double> bounds;
-  for (const std::string& name : bounds_of(experiment)) bounds[name] = subject_.bounds.at(name);
+  std::map<std::string, double> bounds = subject_.bounds;
+  bounds.erase("replicas");  // the planner counts them itself
   return plan_for_any_leader(experiment, target_.cluster(), bounds).map([](const auto&) {});
 }
 
@@ -73,8 +67,8 @@ Result<RunOutcome> ClusterLab::run_file(const TrialKey& key, const std::string& 
   options.labels[kSubjectLabel] = subject_.system;
   options.arm.probe_rate = kTrialProbeRate;
   options.pace = brisk ? kBriskPace : kCarefulPace;
-  if (brisk && !is_real(target_.cluster())) options.lead = kBriskLead;
-  return campaign_.run({target_, experiment, std::move(options), /*is_generated=*/true}, nullptr);
+  if (brisk && !target_.cluster().is_real()) options.lead = kBriskLead;
+  return campaign_.run({target_, experiment, std::move(options), /*is_generated=*/true, settings_.folder}, nullptr);
 }
 
 Status ClusterLab::run(const TrialKey& key, const std::string& file, bool brisk) {
@@ -82,27 +76,13 @@ Status ClusterLab::run(const TrialKey& key, const std::string& file, bool brisk)
   ZQ_TRY(const TrialRecord record, read_trial(campaign_.store(), outcome.id));
   search_.trials.push_back(record);
   settings_.show(record);
-  if (outcome.verdict != RunVerdict::kAborted && outcome.guard.empty()) return check_cluster(record);
-  if (record.damage.empty()) return fail(ErrorCode::kCancelled, "{}", outcome.reason);
-  return fail(ErrorCode::kCancelled, "{}. {}; check the cluster before you resume", outcome.reason, record.damage);
-}
-
-Status ClusterLab::check_cluster(const TrialRecord& record) {
+  if (!outcome.guard.empty()) {
+    return fail(ErrorCode::kCancelled, "{}{}", outcome.reason,
+                record.damage.empty() ? "" : fmt::format(". {}; check the cluster before you resume", record.damage));
+  }
   unusable_in_a_row_ = record.unusable.empty() ? 0 : unusable_in_a_row_ + 1;
   if (unusable_in_a_row_ == kMostUnusableInARow)
     return fail(ErrorCode::kUnavailable, "{} trials in a row were unusable: {}", kMostUnusableInARow, record.unusable);
-  std::string damage = record.damage;
-  for (const auto& [signature, violation] : record.violations) {
-    if (is_real(target_.cluster()) && type_of(violation.code).of == InvariantClass::kSafety) damage = violation.text;
-  }
-  if (damage.empty()) return {};
-  if (target_.is_disposable()) {
-    // The logs go with the testbed, and are the only evidence of why a server crashed.
-    const std::string logs = fmt::format("{}/logs-of-run-{}", settings_.folder, record.run);
-    target_.save_logs(logs);
-    damage += "; its logs are in " + logs;
-  }
-  campaign_.report_damage(record.run, damage);
   return campaign_.restore();
 }
 

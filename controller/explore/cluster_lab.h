@@ -7,9 +7,6 @@
 
 namespace zq::explore {
 
-// Returns whether faults can reach machines outside of a testbed, as they can with the address of any agent.
-[[nodiscard]] bool is_real(const Cluster& cluster);
-
 struct RecordedSearch {
   std::map<std::string, std::string> versions;
   std::vector<TrialRecord> trials;  // oldest first
@@ -40,8 +37,6 @@ class ClusterLab final : public Lab {
 
  private:
   Result<RunOutcome> run_file(const TrialKey& key, const std::string& file, bool brisk);
-  // Fails if the search must not go on after this trial.
-  Status check_cluster(const TrialRecord& record);
 
   Campaign& campaign_;
   RunTarget& target_;

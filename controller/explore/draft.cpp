@@ -35,12 +35,6 @@ std::string phase_table(const PhaseDraft& phase) {
   return text + "\n";
 }
 
-std::string limits_table(const Subject& subject) {
-  std::string text = fmt::format("[limits]\nquorum_loss = {}\n", subject.allowed.quorum_loss);
-  if (const auto most = subject.allowed.max_zones_cut) text += fmt::format("max_zones_cut = {}\n", *most);
-  return text + "\n";
-}
-
 }  // namespace
 
 std::string experiment_file(const Subject& subject, const ExperimentDraft& draft) {
@@ -58,7 +52,7 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
     for (const auto& [name, selector] : draft.select) text += fmt::format("{:9} = \"{}\"\n", name, selector);
     text += "\n";
   }
-  text += limits_table(subject);
+  text += "[limits]\nquorum_loss = true  # if the cluster's limits allow it\n\n";
   text += "[steady]\nholds = [\n";
   for (const std::string& condition : subject.steady) text += fmt::format("  {},\n", toml_string(condition));
   text += fmt::format("]\nfor     = \"{}\"\ntimeout = \"{}s\"\n\n", format_duration(subject.steady_for),

@@ -1,6 +1,7 @@
 #include "controller/explore/lab.h"
 
 #include "agent/base/list.h"
+#include "controller/campaign/aftermath.h"
 #include "results/report/report.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
@@ -17,21 +18,6 @@ std::string why_unusable(const RunReport& report, std::span<const FaultProof> pr
   if (!doubts.empty()) return doubts.front();
   if (std::ranges::count(proofs, ProofStatus::kUnproven, &FaultProof::status) > 0) return "a fault is unproven";
   return ran_short_of_cpu(report.run, report.phases, report.series) ? "the testbed was short of CPU" : "";
-}
-
-std::string find_damage(const RunReport& report, const Invariants& found) {
-  for (const InvariantViolation& violation : found.violations) {
-    if (violation.code == Invariant::kProcessCrashed || type_of(violation.code).of == InvariantClass::kDamage)
-      return violation.text;
-  }
-  constexpr std::array kSigns{
-      FindingCode::kNotSteady, FindingCode::kSystemNotReady,      FindingCode::kHealFailed,   FindingCode::kNotRestored,
-      FindingCode::kAgentLost, FindingCode::kWritersStoppedEarly, FindingCode::kQuorumNotSeen};
-  const Findings findings = findings_in(report.events);
-  for (const RunFinding& finding : findings.all()) {
-    if (contains(kSigns, finding.code)) return finding.text;
-  }
-  return "";
 }
 
 }  // namespace
@@ -58,7 +44,7 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
                      .took = Nanos{report.run.ended_wall_ns.value_or(started) - started},
                      .unusable = why_unusable(report, proofs),
                      .held = found.held,
-                     .damage = find_damage(report, found)};
+                     .damage = find_damage(findings_in(report.events), found)};
   // The history of a broken client may have gaps, and an interrupted run may not have stored all of it.
   if (report.run.is_cut_short() || contains(findings_in(report.events).codes(), FindingCode::kObserverBroken))
     return record;

@@ -164,12 +164,6 @@ Status check_allowed(const Subject& subject, const Lab& lab, const Trial& trial)
   }
   if (const Nanos length = length_of(subject, trial); length > allowed.longest_fault)
     return fail(ErrorCode::kRefused, "it lasts {}, more than --longest-fault", format_duration(length));
-  // These impairments are severe enough to act like partitions, but the planner's limits do not count them.
-  Trial worst = trial;
-  for (Step& step : worst) {
-    if (impairs({step})) step.kind = "drop";
-  }
-  if (worst != trial) ZQ_RETURN_IF_ERROR(lab.check(trial_file(subject, worst, Invariant::kNotRecovered)));
   return lab.check(trial_file(subject, trial, Invariant::kNotRecovered));
 }
 

@@ -11,9 +11,8 @@
 
 namespace zq::explore {
 
+// Narrows a search further than the cluster's limits do.
 struct Allowance {
-  std::optional<unsigned> max_zones_cut = {};
-  bool quorum_loss = true;
   Nanos longest_fault = Nanos::max();   // of all steps of a trial together
   std::vector<std::string> kinds = {};  // all, if it is empty
 };

@@ -8,6 +8,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/explore/draft.h"
+#include "controller/plan/severity.h"
 
 namespace zq::explore {
 namespace {
@@ -79,9 +80,10 @@ FaultDraft fault_on(const Subject& subject, const Step& step, const Shape& shape
                    .reject = step.kind == "reject"};
   const double election = subject.bounds.at("election_max");
   if (impairs({step})) fault.kind = "impair";
-  if (step.kind == "delay") fault.impairments["delay"] = fmt::format("{:.0f}ms", std::min(election / 8, 1.0) * 1000);
-  if (step.kind == "loss") fault.impairments["loss"] = "30%";
-  if (step.kind == "rate") fault.impairments["rate"] = "500kbit";
+  const PartitionThreshold severe = partition_threshold(subject.bounds);
+  if (step.kind == "delay") fault.impairments["delay"] = fmt::format("{:.0f}ms", to_seconds(severe.delay) * 1000);
+  if (step.kind == "loss") fault.impairments["loss"] = fmt::format("{:.0f}%", severe.loss * 100);
+  if (step.kind == "rate") fault.impairments["rate"] = fmt::format("{}kbit", severe.rate_bps / 1000);
   if (step.kind == "gray") fault.impairments["gray"] = "50%";
   if (step.kind == "flap") fault.flap_period = std::min(from_seconds(election), length_of(subject, {step}) / 2);
   return fault;

@@ -1,3 +1,5 @@
+#include <fmt/ranges.h>
+
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
@@ -17,23 +19,15 @@ struct ExploreArguments {
   LabArguments lab;
   std::string time = "30m", shard = "1/1", until;
   std::vector<std::string> only, kinds;
-  std::optional<unsigned> max_zones_cut;
   std::uint32_t seed = 1;
   bool report = false;
 };
 
 Result<explore::SearchOptions> search_options(const ExploreArguments& arguments, SearchSession& session) {
-  if (session.is_real() &&
-      (!arguments.max_zones_cut || arguments.lab.longest_fault.empty() || arguments.kinds.empty())) {
-    return fail(ErrorCode::kInput,
-                "cannot explore {} without limits, because it is a real cluster; add for example --max-zones-cut 1 "
-                "--longest-fault 30s --kinds drop,delay",
-                session.cluster().name);
-  }
-  session.subject().allowed.max_zones_cut = arguments.max_zones_cut;
   session.subject().allowed.kinds = arguments.kinds;
-  explore::SearchOptions options{
-      .seed = arguments.seed, .until = find_invariant(arguments.until), .may_damage = !session.is_real()};
+  explore::SearchOptions options{.seed = arguments.seed,
+                                 .until = find_invariant(arguments.until),
+                                 .may_damage = !session.cluster().is_real() || arguments.lab.safety.keep_going};
   ZQ_TRY(options.time, parse_duration_of("--for", arguments.time));
   const std::vector<std::string_view> numbers = split(arguments.shard, '/');
   const std::size_t shard = parse_integer<unsigned>(numbers.front()).value_or(0);
@@ -45,6 +39,16 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
     ZQ_TRY(options.only.emplace_back(), explore::parse_trial(session.subject(), name));
   }
   return options;
+}
+
+std::string describe_search(const ExploreArguments& arguments, const explore::Subject& subject) {
+  std::vector<std::string> faults = arguments.only.empty() ? arguments.kinds : arguments.only;
+  if (faults.empty()) faults.assign(explore::kKinds.begin(), explore::kKinds.end());
+  const std::string& longest = arguments.lab.longest_fault;
+  return fmt::format(
+      "For {}, the search injects these faults into {}, as far as the limits allow: {}. Each lasts {}.\n",
+      arguments.time, subject.system, fmt::join(faults, ", "),
+      longest.empty() ? "as long as the system's timeouts require" : "at most " + longest);
 }
 
 int exploration_exit_code(const explore::Summary& summary, bool needs_faults) {
@@ -65,7 +69,7 @@ Result<int> run_exploration(const ExploreArguments& arguments) {
     ZQ_RETURN_IF_ERROR(session.load_recorded());
   } else {
     ZQ_TRY(const explore::SearchOptions options, search_options(arguments, session));
-    ZQ_RETURN_IF_ERROR(session.start());
+    ZQ_RETURN_IF_ERROR(session.start(describe_search(arguments, session.subject())));
     ended = explore::search(session.subject(), options, session.lab());
     if (session.search().trials.empty()) ZQ_RETURN_IF_ERROR(ended);
   }
@@ -99,11 +103,7 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       ->option_text("DURATION")
       ->capture_default_str();
   arguments->lab.add_options(*command);
-  command->add_option("--max-zones-cut", arguments->max_zones_cut,
-                      "Most zones that a trial may cut off; required on a real cluster");
-  command
-      ->add_option("--kinds", arguments->kinds,
-                   "Kinds of faults to use, separated by commas; required on a real cluster")
+  command->add_option("--kinds", arguments->kinds, "Kinds of faults to use, separated by commas (default: all)")
       ->delimiter(',')
       ->check(CLI::IsMember(std::vector<std::string>(explore::kKinds.begin(), explore::kKinds.end())))
       ->option_text("KINDS");

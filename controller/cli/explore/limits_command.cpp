@@ -1,3 +1,5 @@
+#include <fmt/ranges.h>
+
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
@@ -6,6 +8,7 @@
 #include "controller/cli/explore/search_session.h"
 #include "controller/explore/findings.h"
 #include "controller/explore/ladder.h"
+#include "controller/plan/limits.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -26,13 +29,15 @@ Result<std::vector<std::string>> start_limits(const LimitsArguments& arguments, 
   if (sides.size() < 2)
     return fail(ErrorCode::kInput, "cannot impair the links between {}: {} has only one", between,
                 session.cluster().name);
-  if (session.is_real() && (!arguments.lab.quorum_loss || arguments.lab.longest_fault.empty())) {
-    return fail(ErrorCode::kInput,
-                "cannot measure the limits of the real cluster {}: that takes its service down; add --quorum-loss and "
-                "--longest-fault if you intend that",
-                session.cluster().name);
-  }
-  ZQ_RETURN_IF_ERROR(session.start({SetupPart{SetupKind::kOption, "--between", between}}));
+  // The last rung of each ladder is as severe as a partition between all sides.
+  BlastRadius worst;
+  for (const Zone& zone : session.cluster().zones) worst.zones_cut.push_back(zone.name);
+  worst.quorum_at_risk = {session.subject().system};
+  ZQ_RETURN_IF_ERROR(check_cluster_limits(session.cluster(), worst, "explore limits"));
+  const std::string intent =
+      fmt::format("The search worsens the {} of all links between the {} until {} serves no clients.\n",
+                  fmt::join(arguments.of, ", "), between, session.subject().system);
+  ZQ_RETURN_IF_ERROR(session.start(intent, {SetupPart{SetupKind::kOption, "--between", between}}));
   const explore::Subject& subject = session.subject();
   if (subject.serves.empty())
     return fail(ErrorCode::kInput, "cannot tell whether {} serves clients; add a [client] to its system file",

@@ -50,10 +50,8 @@ void LabArguments::add_options(CLI::App& command) {
   command.add_option("--timeout", timeout, "Timeout of each operation of a client")
       ->option_text("DURATION")
       ->capture_default_str();
-  command
-      .add_option("--longest-fault", longest_fault, "Longest time of faults in one trial; required on a real cluster")
-      ->option_text("DURATION");
-  command.add_flag("--quorum-loss", quorum_loss, "On a real cluster: allow faults that can leave no working majority");
+  command.add_option("--longest-fault", longest_fault, "Longest time of faults in one trial")->option_text("DURATION");
+  safety.add_options(command);
   add_list("--guard", guards, "A condition that ends the search when it is false, like 'min(shop.ok) == 1 for 5s'");
   add_list("--steady", steady, "A condition of a healthy cluster, instead of the derived ones");
   command.add_flag("--json", json, "Print the result as JSON on stdout, progress on stderr");
@@ -64,11 +62,10 @@ std::string SearchSession::folder() const {
 }
 
 Status SearchSession::prepare() {
-  ZQ_TRY(cluster_, find_cluster(arguments_.cluster));
+  ZQ_TRY(cluster_, find_limited_cluster(arguments_.cluster, arguments_.safety.limits));
   if (cluster_.testbed) cluster_.testbed->name = arguments_.testbed_name;
   ZQ_TRY(subject_, explore::choose_subject(cluster_, arguments_.system));
-  subject_.allowed.quorum_loss = arguments_.quorum_loss || !is_real();
-  if (is_real()) subject_.steady_for = kSteadyForReal;
+  if (cluster_.is_real()) subject_.steady_for = kSteadyForReal;
   if (!arguments_.longest_fault.empty()) {
     ZQ_TRY(subject_.allowed.longest_fault, parse_duration_of("--longest-fault", arguments_.longest_fault));
   }
@@ -90,15 +87,16 @@ Status SearchSession::prepare() {
   return {};
 }
 
-Status SearchSession::start(RunSetup options) {
+Status SearchSession::start(const std::string& intent, RunSetup options) {
   ZQ_TRY(target_, open_target(arguments_.testbed, cluster_));
+  ZQ_RETURN_IF_ERROR(arguments_.safety.obtain_consent(cluster_, intent, out()));
   std::error_code error;
   if (std::filesystem::create_directories(folder(), error); error)
     return fail(ErrorCode::kInput, "cannot create {}: {}; choose another --out", folder(), error.message());
   ZQ_TRY(store_, open_store(arguments_.db));
   options_.setup = std::move(options);
   const PrintLine print = printing_to(out());
-  campaign_.emplace(*store_, interrupt_token(), print);
+  campaign_.emplace(*store_, interrupt_token(), print, arguments_.safety.keep_going);
   const auto show = [this](const explore::TrialRecord& record) { print_progress(record); };
   lab_.emplace(*campaign_, *target_, subject_, explore::ClusterLab::Settings{options_, folder(), show});
   print("surveying the cluster's timeouts and signals");

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "controller/cli/safety_arguments.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/explore/cluster_lab.h"
 
@@ -14,7 +15,8 @@ struct LabArguments {
   std::string db = default_db(), timeout = "1s";
   TestbedArguments testbed;
   std::vector<std::string> labels, guards, steady;
-  bool quorum_loss = false, json = false;
+  SafetyArguments safety;
+  bool json = false;
 
   void add_options(CLI::App& command);
 };
@@ -27,8 +29,9 @@ class SearchSession {
 
   // Reads the cluster file and the options, without contacting the cluster. Fails with kInput.
   Status prepare();
-  // Starts the lab. `options` are those of this command that belong to the setup of its trials.
-  Status start(RunSetup options = {});
+  // Obtains consent to `intent`, and starts the lab. `options` are those of this command that belong to the setup of
+  // its trials.
+  Status start(const std::string& intent, RunSetup options = {});
   // Loads the recorded trials that belong to the newest one, instead of start().
   Status load_recorded();
   // Removes the testbed, writes the web page, and prints the text or the JSON. `ended` is the result of the search.
@@ -38,7 +41,6 @@ class SearchSession {
   [[nodiscard]] const explore::RecordedSearch& search() const { return lab_ ? lab_->search() : recorded_; }
   [[nodiscard]] explore::Subject& subject() { return subject_; }
   [[nodiscard]] const Cluster& cluster() const { return cluster_; }
-  [[nodiscard]] bool is_real() const { return explore::is_real(cluster_); }
   [[nodiscard]] std::string folder() const;  // of the result files
   [[nodiscard]] std::FILE* out() const { return arguments_.json ? stderr : stdout; }
 

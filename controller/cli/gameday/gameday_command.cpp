@@ -7,6 +7,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/gameday/history.h"
 #include "controller/gameday/history_text.h"
@@ -22,6 +23,7 @@ namespace {
 
 struct GameDayPlanArguments {
   std::string file;
+  ClusterLimits limits;
   bool json = false;
 };
 
@@ -40,7 +42,7 @@ Result<std::string> starts_of(const PlannedGameDay& planned, std::chrono::sys_se
 }
 
 Result<int> print_game_day(const GameDayPlanArguments& arguments) {
-  ZQ_TRY(const PlannedGameDay planned, plan_game_day(arguments.file));
+  ZQ_TRY(const PlannedGameDay planned, plan_game_day(arguments.file, arguments.limits));
   ZQ_RETURN_IF_ERROR(check_notices(planned.day, /*now=*/false));
   const auto now = this_second();
   ZQ_RETURN_IF_ERROR(check_lengths(planned, now));
@@ -93,6 +95,7 @@ void add_gameday_plan(CLI::App& gameday, int& exit_code) {
       "Exit code: 0 planned, 64 bad input or an experiment exceeds its limits, 70 internal error.");
   plan->add_option("file", arguments->file, "Game day file, or the name of a built-in one")->required();
   plan->add_flag("--json", arguments->json, "Print as JSON");
+  add_limit_options(*plan, arguments->limits);
   on_call(plan, arguments, exit_code, print_game_day);
 }
 

@@ -13,6 +13,7 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
+#include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/discover/current_nodes.h"
@@ -35,7 +36,8 @@ struct GameDayRunArguments {
   std::string file, db = default_db();
   TestbedArguments testbed;
   ListenArguments listen;
-  bool yes = false, waits = false, json = false;
+  SafetyArguments safety;
+  bool waits = false, json = false;
 };
 
 // Prints what happens between the runs, with the time of day.
@@ -106,7 +108,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
   options.labels["gameday"] = std::filesystem::path(planned.day.path).stem().string();
   GameDayProgress progress(out, planned.day.timezone);
   const PrintLine print = printing_to(out);
-  Campaign campaign(store, stop, print);
+  Campaign campaign(store, stop, print, arguments.safety.keep_going);
 
   std::vector<ExpectedRun> runs;
   for (const CatalogueEntry& experiment : planned.experiments) {
@@ -149,7 +151,7 @@ Status notify_recipients(const GameDay& day, GameDayRecord& record, Store& store
 }
 
 Result<int> run_file(const GameDayRunArguments& arguments) {
-  ZQ_TRY(const PlannedGameDay planned, plan_game_day(arguments.file));
+  ZQ_TRY(const PlannedGameDay planned, plan_game_day(arguments.file, arguments.safety.limits));
   const GameDay& day = planned.day;
   ZQ_RETURN_IF_ERROR(check_notices(day, /*now=*/true));
   ZQ_TRY(const auto target, open_target(arguments.testbed, planned.cluster));
@@ -167,8 +169,8 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   const bool begins = (window.open || arguments.waits || day.missed == MissedStart::kRun) &&
                       !(matters && day.interrupted == AfterInterruption::kStop);
   if (begins) {
-    ZQ_RETURN_IF_ERROR(confirm(arguments.yes, matters ? "The previous game day was interrupted. Continue?" : "Start?",
-                               "the game day was not started"));
+    const std::string intent = matters ? "The previous game day was interrupted, and will be continued.\n" : "";
+    ZQ_RETURN_IF_ERROR(arguments.safety.obtain_consent(planned.cluster, intent, out));
   }
   if (interrupted && arguments.testbed.make) {
     ZQ_RETURN_IF_ERROR(Testbed::down_by_name(planned.cluster.testbed_name()));  // left by the interruption
@@ -192,7 +194,7 @@ void add_gameday_run_command(CLI::App& gameday, int& exit_code) {
   auto arguments = std::make_shared<GameDayRunArguments>();
   CLI::App* run = gameday.add_subcommand("run", "Run the experiments of a game day in order");
   run->footer(fmt::format(
-      "Shows the plan and prompts once for confirmation. An experiment starts only if the file's time windows allow "
+      "Shows the plan, and on a real cluster prompts once. An experiment starts only if the file's time windows allow "
       "it and its guards hold. A violated guard ends the game day, and so do Ctrl-C and 'zonequake "
       "halt'. 'zonequake gameday history' shows the results.\n"
       "If the controller is killed, the nodes heal automatically and the next start reports the interruption. It "
@@ -203,7 +205,7 @@ void add_gameday_run_command(CLI::App& gameday, int& exit_code) {
       "sudo zonequake gameday run first --testbed",
       fmt::join(kWorstFirst, ", ")));
   run->add_option("file", arguments->file, "Game day file, or the name of a built-in one")->required();
-  run->add_flag("--yes,-y", arguments->yes, "Do not prompt for confirmation; required without a terminal");
+  arguments->safety.add_options(*run);
   run->add_flag("--wait", arguments->waits,
                 "Wait for the next [[allowed]] time window if none is open; by default the remaining experiments are "
                 "skipped, unless the "

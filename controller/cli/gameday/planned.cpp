@@ -9,6 +9,7 @@
 
 #include "agent/base/text.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/safety_arguments.h"
 #include "controller/plan/describe.h"
 #include "controller/run/monitors/limit_guard.h"
 #include "controller/run/offline_plan.h"
@@ -97,11 +98,11 @@ std::string game_day_file(const std::string& name) {
   return known == shipped.end() || fs::exists(name, error) ? name : known->second;
 }
 
-Result<PlannedGameDay> plan_game_day(const std::string& file) {
+Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimits& flags) {
   PlannedGameDay planned;
   ZQ_TRY(planned.day, read_game_day(game_day_file(file)));
   const GameDay& day = planned.day;
-  ZQ_TRY(planned.cluster, referred_from(day.path, find_cluster(seen_from(day, day.cluster))));
+  ZQ_TRY(planned.cluster, referred_from(day.path, find_limited_cluster(seen_from(day, day.cluster), flags)));
   ZQ_RETURN_IF_ERROR(check_systems(planned.cluster));
   ZQ_RETURN_IF_ERROR(check_guards(day, planned.cluster));
   for (const GameDayExperiment& listed : day.experiments) {

@@ -33,7 +33,7 @@ struct PlannedGameDay {
 
 // Loads and plans a game day without contacting the cluster. `file` is resolved by game_day_file(). Fails with kInput
 // or kRefused and the position of the mistake, which may be in a referenced file.
-Result<PlannedGameDay> plan_game_day(const std::string& file);
+Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimits& flags = {});
 
 // Returns the estimated duration of each experiment.
 [[nodiscard]] std::vector<Nanos> lengths_of(const PlannedGameDay& planned);

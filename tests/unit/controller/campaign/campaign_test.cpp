@@ -11,6 +11,7 @@ using test::failure_code;
 using Campaigns = test::SimulatedCampaign;
 
 TEST_F(Campaigns, InjectNoFaultAfterOneThatWasNotUndone) {
+  keeps_going_ = true;
   for (const FindingCode code :
        {FindingCode::kNotRestored, FindingCode::kHealFailed, FindingCode::kStepFailed, FindingCode::kStoreFailed}) {
     Campaign& campaign = new_campaign();
@@ -31,11 +32,45 @@ TEST_F(Campaigns, EndAfterAFailedRestartWithoutAFinding) {
   EXPECT_EQ(log_, "AA");
 }
 
+TEST_F(Campaigns, EndAfterHarmOnlyOnARealClusterUnlessTheyKeepGoing) {
+  const std::map<std::string, std::function<void(RunId)>> harms{
+      {"abort", [&](RunId run) { special_[run].verdict = RunVerdict::kAborted; }},
+      {"lost writes", [&](RunId run) { special_[run].lost = 3; }},
+      {"lost agent", [&](RunId run) { findings_[run] = FindingCode::kAgentLost; }}};
+  const auto expect_runs = [&](const std::string& expected) {
+    for (const auto& [name, harm] : harms) {
+      special_[runs_ + 1].verdict = RunVerdict::kFailed;  // a refuted expectation alone is no harm
+      harm(runs_ + 2);
+      EXPECT_EQ(series_of({.repeat = 3}, 1, 1).run(*this).has_value(), expected == "AAA") << name;
+      EXPECT_EQ(log_, expected) << name;
+    }
+  };
+  expect_runs("AAA");
+  targets_[0].make_real();
+  expect_runs("AA");
+  keeps_going_ = true;
+  expect_runs("AAA");
+}
+
+TEST_F(Campaigns, AlwaysEndAfterAHalt) {
+  keeps_going_ = targets_[0].disposable = true;
+  special_[1] = {.verdict = RunVerdict::kAborted, .end_cause = FindingCode::kStopped};
+  EXPECT_EQ(failure_code(series_of({.repeat = 2}, 1, 1).run(*this)), ErrorCode::kCancelled);
+  EXPECT_EQ(runs_, 1);
+}
+
+TEST_F(Campaigns, EndASearchOnADamagedTestbedThatTheyCannotReplace) {
+  findings_[1] = FindingCode::kNotSteady;
+  Campaign& campaign = new_campaign();
+  ASSERT_TRUE(campaign.run({targets_[0], experiments_[0], {}, true}, nullptr));
+  EXPECT_EQ(failure_code(campaign.restore()), ErrorCode::kUnavailable);
+}
+
 TEST_F(Campaigns, ReplaceOnlyADamagedTestbed) {
   targets_[0].disposable = true;
-  findings_ = {{1, FindingCode::kFaultNotHit}, {2, FindingCode::kNotRestored}};
-  ASSERT_TRUE(series_of({.repeat = 4}, 1, 1).run(*this));
-  EXPECT_EQ(log_, "(AA)(AA)");
+  findings_ = {{1, FindingCode::kFaultNotHit}, {2, FindingCode::kNotRestored}, {4, FindingCode::kNotSteady}};
+  ASSERT_TRUE(series_of({.repeat = 5}, 1, 1).run(*this));
+  EXPECT_EQ(log_, "(AA)(AA)(A)");
 }
 
 TEST_F(Campaigns, DoNotRunOnABusyTestbedOrWithABadRecipe) {

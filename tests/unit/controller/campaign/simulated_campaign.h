@@ -13,9 +13,11 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
    public:
     Target(SimulatedCampaign& test, const std::string& name) : test_(test) {
       cluster_.name = name;
+      cluster_.testbed = TestbedSpec{};
       parts.insert({SetupKind::kParameter, "side", name});
     }
 
+    void make_real() { cluster_.testbed.reset(); }
     const Cluster& cluster() const override { return cluster_; }
     RunSetup setup() const override { return parts; }
     Result<Versions> live_versions(const CampaignContext&, const Experiment&) override { return versions; }
@@ -56,8 +58,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
   // Begins the campaign of another command on the same store.
   Campaign& new_campaign() {
     log_.clear();
-    stop_ = {};
-    return campaign_.emplace(store(), stop_.get_token(), [](const std::string&) {});
+    return campaign_.emplace(store(), std::stop_token(), [](const std::string&) {}, keeps_going_);
   }
 
   // Opens a series of the first `experiments` on the first `sides` targets.
@@ -83,6 +84,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
   // The target of each run, in lower case for the second experiment. Parentheses enclose the life of a testbed.
   std::string log_;
   RunId runs_ = 0;
+  bool keeps_going_ = false;
 
  private:
   Result<RunOutcome> record_next(const Experiment& experiment, const RunOptions& options) {
@@ -95,12 +97,10 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
       ZQ_RETURN_IF_ERROR(store().add_event(runs_, finding_event(1, {findings_[runs_], "x"})));
     if (steps_.contains(runs_)) ZQ_RETURN_IF_ERROR(store().put_process(runs_, steps_[runs_]));
     ZQ_RETURN_IF_ERROR(take_inventory(store(), runs_));
-    if (run.end_cause == FindingCode::kStopped) stop_.request_stop();
     return RunOutcome{
         .id = runs_, .verdict = run.verdict, .reason = {}, .unfit = run.end_cause == FindingCode::kExperimentUnfit};
   }
 
-  std::stop_source stop_;
   std::optional<Campaign> campaign_;
 };
 

@@ -47,7 +47,8 @@ RunRecord record_of(const Experiment& experiment, const Cluster& cluster) {
 // Runs a catalogue of one experiment on a cluster whose agents do not exist, which records an invalid run.
 class RunWithoutAgents : public test::ResultsTest {
  protected:
-  test::Called run_catalogue(std::vector<std::string> arguments) {
+  test::Called run_catalogue(std::vector<std::string> arguments, bool consents = true) {
+    if (consents) arguments.emplace_back("--yes");
     const std::string cluster = data_.file("cluster.toml");
     std::ofstream(cluster) << R"(name = "gone"
 [[region]]
@@ -89,6 +90,15 @@ TEST_F(RunWithoutAgents, GivesTheSeedToTheCatalogueAndResumesOnlyWithIt) {
   EXPECT_THAT(read_file(junit).value_or(""), HasSubstr("<testsuite "));
   EXPECT_EQ(run_catalogue({"--seed", "8", "--resume"}).exit_code, kExitUndecided);
   EXPECT_EQ(store().runs({}).value().size(), 2U);
+}
+
+TEST_F(RunWithoutAgents, ListsTheExperimentsAndStartsNoneWithoutConsent) {
+  ASSERT_NE(std::freopen("/dev/null", "r", stdin), nullptr);
+  const test::Called refused = run_catalogue({}, /*consents=*/false);
+  EXPECT_EQ(refused.exit_code, kExitBadInput);
+  EXPECT_THAT(refused.out, HasSubstr("Any node"));
+  EXPECT_EQ(run_catalogue({"--max-zones-cut", "0"}).exit_code, kExitBadInput) << "consent raises no limit";
+  EXPECT_EQ(store().runs({}).value().size(), 0U);
 }
 
 using SeriesTable = test::SimulatedCampaign;

@@ -48,7 +48,7 @@ class SimulatedLab : public Lab {
     return {};
   }
   Status check(const std::string& file) const override {
-    if (subject.allowed.quorum_loss) return {};
+    if (!cluster.limits.quorum_loss.has_value()) return {};
     ZQ_TRY(const Experiment experiment, parse_experiment(file, "trial"));
     return plan_for_any_leader(experiment, cluster, subject.bounds).map([](const auto&) {});
   }
@@ -196,13 +196,12 @@ TEST(Explore, KeepsToItsLimitsEvenWhenItShrinks) {
 
 TEST(Explore, NoKindOfFaultMayCostAProtectedQuorum) {
   SimulatedLab lab;
-  lab.subject.allowed.quorum_loss = false;
+  lab.cluster.limits.quorum_loss = false;
   for (const char* kind : {"drop", "reject", "flap", "delay", "loss", "rate", "gray"}) {
     EXPECT_FALSE(check_allowed(lab.subject, lab, {{"all", kind, "long"}})) << kind;
     const Trial mild{{"follower", kind, "long"}};
     const Status allowed = check_allowed(lab.subject, lab, mild);
     EXPECT_TRUE(allowed) << allowed.error().message;
-    EXPECT_THAT(trial_file(lab.subject, mild, lab.code), HasSubstr("quorum_loss = false"));
   }
 }
 

@@ -311,11 +311,11 @@ TEST(Processes, TheDeadDoNotVote) {
   ports.scope.ports.clear();
   ports.scope.protocol = 1;
   EXPECT_FALSE(at_risk({ports, other}));
-  // A loss of everything is a partition.
+  // A severe loss is a partition.
   Impairment all;
   all.loss = {LossModel::Kind::kRandom, {1}};
   EXPECT_TRUE(at_risk({impair(all, "node:a1", "all & !node:a1"), other}));
-  all.loss.parameters[0] = 0.99;
+  all.loss.parameters[0] = 0.29;
   EXPECT_FALSE(at_risk({impair(all, "node:a1", "all & !node:a1"), other}));
 }
 

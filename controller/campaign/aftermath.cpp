@@ -1,0 +1,56 @@
+#include "controller/campaign/aftermath.h"
+
+#include "agent/base/list.h"
+#include "results/report/run_report.h"
+
+namespace zq {
+namespace {
+
+std::string text_of_first(const Findings& findings, const std::vector<FindingCode>& codes) {
+  for (const RunFinding& finding : findings.all()) {
+    if (contains(codes, finding.code)) return finding.text;
+  }
+  return "";
+}
+
+std::string find_unhealed(const Findings& findings, const std::vector<ProcessRecord>& steps) {
+  // A run that ended early has no findings about its agents' steps.
+  for (const ProcessRecord& step : steps) {
+    if (step.heals && !step.error.empty())
+      return fmt::format("the step '{}' on {} failed: {}", step.step, step.node, step.error);
+  }
+  // A failed step may be a restart or the undo of a hook. A failed store may have lost any of the other findings.
+  return text_of_first(findings, {FindingCode::kHealFailed, FindingCode::kNotRestored, FindingCode::kStepFailed,
+                                  FindingCode::kStoreFailed});
+}
+
+std::string find_safety_violation(const Invariants& invariants) {
+  for (const InvariantViolation& violation : invariants.violations) {
+    if (type_of(violation.code).of == InvariantClass::kSafety) return violation.text;
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string find_damage(const Findings& findings, const Invariants& invariants) {
+  for (const InvariantViolation& violation : invariants.violations) {
+    if (violation.code == Invariant::kProcessCrashed || type_of(violation.code).of == InvariantClass::kDamage)
+      return violation.text;
+  }
+  return text_of_first(findings, {FindingCode::kNotSteady, FindingCode::kSystemNotReady, FindingCode::kHealFailed,
+                                  FindingCode::kNotRestored, FindingCode::kAgentLost, FindingCode::kWritersStoppedEarly,
+                                  FindingCode::kQuorumNotSeen});
+}
+
+Aftermath read_aftermath(const Store& store, RunId run) {
+  const Result<RunReport> report = RunReport::load(store, run);
+  if (!report) return {.unhealed = report.error().message};
+  const Findings findings = findings_in(report->events);
+  const Invariants invariants = check_invariants(*report, prove_faults(*report));
+  return {.unhealed = find_unhealed(findings, report->processes),
+          .damage = find_damage(findings, invariants),
+          .violation = find_safety_violation(invariants)};
+}
+
+}  // namespace zq

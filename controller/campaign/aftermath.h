@@ -1,0 +1,22 @@
+// Reads what a run has left behind, from which its campaign decides whether to inject a further fault.
+#pragma once
+
+#include "results/store/store.h"
+#include "results/verdict/invariants/invariants.h"
+
+namespace zq {
+
+// Each text describes the first sign of its kind, and is empty if there is none.
+struct Aftermath {
+  std::string unhealed = {};   // a fault may still be in force
+  std::string damage = {};     // see find_damage()
+  std::string violation = {};  // of safety, such as a lost write
+};
+
+// A run that cannot be read counts as unhealed.
+[[nodiscard]] Aftermath read_aftermath(const Store& store, RunId run);
+
+// Returns why the cluster may not be as it was before the run, such as a crashed server, or an empty text.
+[[nodiscard]] std::string find_damage(const Findings& findings, const Invariants& invariants);
+
+}  // namespace zq

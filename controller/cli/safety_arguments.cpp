@@ -1,0 +1,47 @@
+#include "controller/cli/safety_arguments.h"
+
+#include "controller/cli/inputs.h"
+#include "controller/cli/terminal.h"
+#include "controller/plan/limits.h"
+#include "results/report/table.h"
+
+namespace zq {
+
+void add_limit_options(CLI::App& command, ClusterLimits& flags) {
+  constexpr const char* kGroup = "Limits, where the cluster file sets none";
+  const auto add_permission = [&](const char* name, std::optional<bool>& flag, const char* help) {
+    command.add_flag_callback(name, [&flag] { flag = true; }, help)->group(kGroup);
+  };
+  command
+      .add_option("--max-zones-cut", flags.max_zones_cut,
+                  "Most zones that a run may cut off (default on a real cluster: 1)")
+      ->group(kGroup);
+  add_permission("--quorum-loss", flags.quorum_loss, "Allow faults that leave no working majority");
+  add_permission("--node-kills", flags.node_kills, "Allow faults that take whole nodes down");
+  add_permission("--evictions", flags.evictions, "Allow faults that last until pods are evicted");
+}
+
+Result<Cluster> find_limited_cluster(const std::string& name, const ClusterLimits& flags) {
+  ZQ_TRY(Cluster cluster, find_cluster(name));
+  ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, flags));
+  return cluster;
+}
+
+void SafetyArguments::add_options(CLI::App& command) {
+  constexpr const char* kGroup = "On a real cluster";
+  command.add_flag("--yes,-y", yes, "Start several runs without a prompt; required without a terminal")->group(kGroup);
+  command.add_flag("--keep-going", keep_going, "Continue after an abort, damage or a violation of safety")
+      ->group(kGroup);
+  add_limit_options(command, limits);
+}
+
+Status SafetyArguments::obtain_consent(const Cluster& cluster, const std::string& intent, std::FILE* out) const {
+  if (!cluster.is_real()) return {};
+  const std::string text =
+      fmt::format("{}Limits: {}\nThe runs end after {}.\n", intent, describe_limits(cluster),
+                  keep_going ? "a failed heal" : "an abort, damage, a violation of safety or a failed heal");
+  print_now(out, fold(text, terminal_width(::fileno(out))) + "\n");
+  return confirm(yes, fmt::format("Start on the real cluster {}?", cluster.name), "no run was started");
+}
+
+}  // namespace zq
