@@ -157,7 +157,7 @@ std::string describe_fault_kinds(const Experiment& experiment) {
     kinds.push_back(zones == 0 ? "partitions" : "partitions up to " + plural(zones, "zone"));
   }
   kinds.insert(kinds.end(), others.begin(), others.end());
-  if (experiment.limits.quorum_loss) kinds.emplace_back("causes quorum loss");
+  if (experiment.limits.quorum_loss) kinds.emplace_back("allows quorum loss");
   return kinds.empty() ? "nothing" : fmt::format("{}", fmt::join(kinds, ", "));
 }
 
@@ -172,7 +172,6 @@ std::string describe_blast(const CatalogueEntry& entry) {
   if (cuts) text += ", partitions " + where;
   if (!others.empty()) text += fmt::format(", {}", fmt::join(others, ", "));
   if (!cuts && !blast.zones_cut.empty()) text += " in " + where;
-  if (!blast.nodes_killed.empty()) text += fmt::format(", {} down", plural(blast.nodes_killed.size(), "whole node"));
   if (!blast.evicting.empty()) text += ", evicts pods";
   if (!blast.quorum_at_risk.empty()) {
     text += fmt::format(", quorum of {} lost", fmt::join(blast.quorum_at_risk, " "));

@@ -42,7 +42,7 @@ Result<CatalogueEntry> plan_entry(Experiment experiment, const Cluster& cluster)
 // Fails with kInput if an element of `selection` selects no entry, and suggests the closest valid value.
 Status check_selection(const std::vector<CatalogueEntry>& entries, const std::vector<std::string>& selection);
 
-// Summarises the faults and limits of an experiment: "partitions up to 1 zone, kills, causes quorum loss".
+// Summarises the faults and limits of an experiment: "partitions up to 1 zone, kills, allows quorum loss".
 [[nodiscard]] std::string describe_fault_kinds(const Experiment& experiment);
 // Summarises the blast radius, which `entry` must have: "3 nodes, partitions a if m1 leads, kills".
 [[nodiscard]] std::string describe_blast(const CatalogueEntry& entry);

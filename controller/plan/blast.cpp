@@ -76,6 +76,9 @@ std::vector<std::string> evicting_systems(const PlanInput& input, const Plan& pl
 std::vector<NodeId> killed_nodes(const Plan& plan) {
   NodeSet killed;
   for (const PlannedPhase& phase : plan.phases) killed.insert(phase.down.begin(), phase.down.end());
+  for (const ProcessStep& step : plan.processes) {
+    if (!step.hook.empty()) killed.insert(step.nodes.begin(), step.nodes.end());  // it may switch them off
+  }
   return {killed.begin(), killed.end()};
 }
 

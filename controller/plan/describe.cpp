@@ -261,7 +261,7 @@ std::string describe_radius(const BlastRadius& blast, const Cluster& cluster) {
     text += fmt::format("  ordered pairs of nodes impaired: {} of {}\n", blast.pairs_impaired, blast.pairs_total);
   }
   if (!blast.nodes_killed.empty())
-    text += fmt::format("  whole nodes killed: {}\n", list_nodes(cluster, blast.nodes_killed, kNodesShown));
+    text += fmt::format("  whole nodes that can go down: {}\n", list_nodes(cluster, blast.nodes_killed, kNodesShown));
   if (!blast.evicting.empty())
     text += fmt::format("  evictions: {} can evict all pods of the lost nodes\n", join_or_none(blast.evicting));
   if (!blast.quorum_not_counted.empty())

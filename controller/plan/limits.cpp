@@ -33,7 +33,7 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
   }
   if (!allowed.node_kills && !blast.nodes_killed.empty()) {
     exceeded.push_back({RefusalCode::kNodeKillsForbidden,
-                        fmt::format("kill whole nodes ({})", list_nodes(cluster, blast.nodes_killed, kNodesShown)),
+                        fmt::format("can kill whole nodes ({})", list_nodes(cluster, blast.nodes_killed, kNodesShown)),
                         "node_kills = true", "--node-kills", given.node_kills.has_value()});
   }
   if (!allowed.evictions && !blast.evicting.empty()) {

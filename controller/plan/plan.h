@@ -94,7 +94,7 @@ struct BlastRadius {
   // flapping fault. The nodes with the role "master" count as one more system, named "role:master", unless each of
   // them already votes in a system.
   std::vector<std::string> quorum_at_risk;
-  std::vector<NodeId> nodes_killed = {};   // as a whole, and not only one of their systems
+  std::vector<NodeId> nodes_killed = {};   // with all their systems, or possibly by a hook
   std::vector<std::string> evicting = {};  // the systems that lose nodes for long enough to evict their pods
   // The systems whose voters have no agents and no faults, such as a managed control plane.
   std::vector<std::string> quorum_not_counted = {};

@@ -20,8 +20,9 @@ bool PartitionThreshold::is_reached_by(const std::vector<const Impairment*>& imp
 PartitionThreshold partition_threshold(const std::map<std::string, double>& bounds) {
   using std::chrono::milliseconds;
   PartitionThreshold threshold;
-  if (const auto election = bounds.find("election_max"); election != bounds.end()) {
-    const Nanos eighth = std::chrono::floor<milliseconds>(from_seconds(election->second / 8));
+  for (const auto& [name, seconds] : bounds) {
+    if (name != "election_max" && !name.ends_with(".election_max")) continue;
+    const Nanos eighth = std::chrono::floor<milliseconds>(from_seconds(seconds / 8));
     threshold.delay = std::clamp<Nanos>(eighth, milliseconds(1), threshold.delay);
   }
   return threshold;

@@ -20,7 +20,7 @@ struct PartitionThreshold {
   [[nodiscard]] bool is_reached_by(const std::vector<const Impairment*>& impairments) const;
 };
 
-// Lowers the default delay to an eighth of the bound election_max, if `bounds` (in seconds) has it.
+// Lowers the default delay to an eighth of the shortest election_max of any system in `bounds` (in seconds).
 [[nodiscard]] PartitionThreshold partition_threshold(const std::map<std::string, double>& bounds);
 
 }  // namespace zq

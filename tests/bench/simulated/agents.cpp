@@ -62,7 +62,7 @@ constexpr const char* kRoster = "system_folders = ['" ZQ_SOURCE_DIR
                                 "system = [{ name = 'roster', kind = 'roster', nodes = 'all', endpoint = '{ip}:1' }]\n";
 
 std::string cluster_file(std::size_t agents, const auto& address_of, bool with_joins) {
-  std::string text = "name = \"simulated\"\n[[region]]\nname = \"east\"\n";
+  std::string text = "name = \"simulated\"\nlimits.max_zones_cut = 2\n[[region]]\nname = \"east\"\n";
   if (with_joins) text.insert(0, kRoster);
   for (std::size_t zone = 0; zone < 3; ++zone) {
     text += fmt::format("[[region.zone]]\nname = \"{}\"\n", "abc"[zone]);

@@ -24,7 +24,7 @@ std::string bring_up(const Workspace& work) {
   std::string text = value_of(read_file(work.cluster_file()));
   const std::string none = "agent = \"none\"";
   text.replace(text.find(none), none.size(), fmt::format("agent = \"unix:{}/tap.sock\"", folder_of(work)));
-  return work.file("struck.toml", text);
+  return work.file("struck.toml", "limits = { max_zones_cut = 2, quorum_loss = true, node_kills = true }\n" + text);
 }
 
 // Returns standard output only, since ip complains about namespaces that have just vanished.

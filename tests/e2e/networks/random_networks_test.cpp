@@ -112,7 +112,7 @@ within     = "4s"
   }
 
   [[nodiscard]] std::string cluster() const {
-    std::string text = "name = \"random\"\n[[region]]\nname = \"r\"\n";
+    std::string text = "name = \"random\"\nlimits.max_zones_cut = 3\n[[region]]\nname = \"r\"\n";
     for (std::size_t node = 0; node < RandomNetwork::kNodes.size(); ++node) {
       const std::string name = RandomNetwork::kNodes[node].name;
       if (node == 0 || RandomNetwork::kNodes[node - 1].name[0] != name[0]) {

@@ -1,6 +1,7 @@
+#include "controller/plan/limits.h"
+
 #include <gmock/gmock.h>
 
-#include "controller/plan/blast.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
@@ -39,10 +40,10 @@ TEST(Blast, ZonesCutAreThoseOfTheSmallerSide) {
       ElementsAre("a", "b"));
   Fault lossy = fault(FaultKind::kImpair, "zone:a", "zone:b | zone:c");
   lossy.impairments.resize(1);
-  lossy.impairments[0].loss = {LossModel::Kind::kRandom, {0.99}};
+  lossy.impairments[0].loss = {LossModel::Kind::kRandom, {0.29}};
   EXPECT_THAT(zones_cut({lossy}), IsEmpty());
-  lossy.impairments[0].loss = {LossModel::Kind::kRandom, {1}};
-  EXPECT_THAT(zones_cut({lossy}), ElementsAre("a")) << "nothing arrives";
+  lossy.impairments[0].loss = {LossModel::Kind::kRandom, {0.3}};
+  EXPECT_THAT(zones_cut({lossy}), ElementsAre("a"));
 }
 
 TEST(Blast, OfThreeEqualSidesAllAreCut) {
@@ -88,6 +89,91 @@ TEST(Blast, TooManyZonesAreRefusedWithTheWayOut) {
   experiment.limits.max_zones_cut = 0;
   EXPECT_THAT(message_with_code(plan_of(cluster, experiment).error()),
               test::is_refusal(RefusalCode::kTooManyZones, "1 zone (a)"));
+}
+
+// A real cluster, whose experiments allow themselves everything.
+class OwnersLimits : public testing::Test {
+ protected:
+  OwnersLimits() {
+    cluster_.testbed.reset();
+    add_system(cluster_, "zk", "role:master");
+    cluster_.systems[0].units[""] = "zookeeper.service";
+  }
+  [[nodiscard]] std::optional<RefusalCode> refusal(std::vector<Fault> faults) const {
+    const auto plan = plan_of(cluster_, cut_once(std::move(faults)), bounds_);
+    return plan ? std::nullopt : std::optional(plan.error().refusal.value());
+  }
+  static Fault between_all_zones(const std::function<void(Impairment&)>& set) {
+    Fault impaired = fault(FaultKind::kImpair, "zone:a", "zone:b");
+    impaired.more = {selector("zone:c")};
+    set(impaired.impairments.emplace_back());
+    return impaired;
+  }
+
+  Cluster cluster_ = three_zones();
+  std::map<std::string, double> bounds_{{"election_max", 30}, {"zk.election_max", 4}};
+};
+
+TEST_F(OwnersLimits, EachNeedsItsOwnPermission) {
+  EXPECT_EQ(refusal({fault(FaultKind::kPartition, "zone:a", "!zone:a")}), std::nullopt);
+  const Fault kill_two = fault(ProcessVerb::kKill, "node:a1 | node:b1");
+  EXPECT_EQ(refusal({kill_two}), RefusalCode::kQuorumAtRisk);
+  EXPECT_FALSE(permits_quorum_loss(cluster_, cut_once({})));
+  ASSERT_TRUE(add_limit_flags(cluster_, {.quorum_loss = true}));
+  EXPECT_TRUE(permits_quorum_loss(cluster_, cut_once({})));
+  EXPECT_EQ(refusal({kill_two}), RefusalCode::kTooManyZones);
+  ASSERT_TRUE(add_limit_flags(cluster_, {.max_zones_cut = 2U}));
+  EXPECT_EQ(refusal({kill_two}), RefusalCode::kNodeKillsForbidden);
+  Fault of_one_system = kill_two;
+  of_one_system.system = "zk";
+  EXPECT_EQ(refusal({of_one_system}), std::nullopt);
+  ASSERT_TRUE(add_limit_flags(cluster_, {.node_kills = true}));
+  EXPECT_EQ(refusal({kill_two}), std::nullopt);
+}
+
+TEST_F(OwnersLimits, NoFlagRaisesThoseOfTheFile) {
+  cluster_.limits = {.max_zones_cut = 2U, .quorum_loss = false, .node_kills = false, .evictions = false};
+  EXPECT_FALSE(add_limit_flags(cluster_, {.max_zones_cut = 3U}));
+  EXPECT_FALSE(add_limit_flags(cluster_, {.quorum_loss = true}));
+  EXPECT_FALSE(add_limit_flags(cluster_, {.node_kills = true}));
+  EXPECT_FALSE(add_limit_flags(cluster_, {.evictions = true}));
+  ASSERT_TRUE(add_limit_flags(cluster_, {.max_zones_cut = 1U}));
+  EXPECT_EQ(limits_of(cluster_).max_zones_cut, 1U);
+}
+
+TEST_F(OwnersLimits, ATestbedHasNoneUnlessItNamesAnAgent) {
+  Cluster testbed = three_zones();
+  EXPECT_TRUE(limits_of(testbed).quorum_loss);
+  testbed.nodes[0].agent = "10.66.1.1:7667";
+  EXPECT_FALSE(limits_of(testbed).quorum_loss);
+}
+
+TEST_F(OwnersLimits, AnImpairmentIsAPartitionFromItsThreshold) {
+  using std::chrono::milliseconds;
+  // Each sets a value that is `short_by` steps milder than the threshold.
+  const std::vector<std::function<void(Impairment&, unsigned short_by)>> kinds{
+      [](Impairment& it, unsigned short_by) { it.loss = {LossModel::Kind::kRandom, {(30 - short_by) / 100.0}}; },
+      [](Impairment& it, unsigned short_by) { it.corrupt = (30 - short_by) / 100.0; },
+      [](Impairment& it, unsigned short_by) { it.rate_bps = 500'000 + short_by; },
+      [](Impairment& it, unsigned short_by) { it.delay = milliseconds(500 - short_by); }};
+  for (const auto& set : kinds) {
+    EXPECT_EQ(refusal({between_all_zones([&](Impairment& it) { set(it, 1); })}), std::nullopt);
+    EXPECT_EQ(refusal({between_all_zones([&](Impairment& it) { set(it, 0); })}), RefusalCode::kQuorumAtRisk);
+  }
+  const Fault half = between_all_zones([](Impairment& it) { it.delay = milliseconds(250); });
+  EXPECT_EQ(refusal({half, half}), RefusalCode::kQuorumAtRisk);
+}
+
+TEST_F(OwnersLimits, AFaultThatOutlastsATolerationEvicts) {
+  cluster_.systems[0].traits.pods = true;
+  const Fault cut = fault(FaultKind::kPartition, "zone:a", "!zone:a");
+  EXPECT_EQ(refusal({cut}), std::nullopt);
+  bounds_ = {{"unreachable_min", 2}, {"toleration", 3}};
+  EXPECT_EQ(refusal({cut}), std::nullopt);
+  bounds_["toleration"] = 2;
+  EXPECT_EQ(refusal({cut}), RefusalCode::kEvictionsForbidden);
+  cluster_.limits.evictions = true;
+  EXPECT_EQ(refusal({cut}), std::nullopt);
 }
 
 TEST(Quorum, OneOfThreeZonesMayGo) {
@@ -178,8 +264,7 @@ TEST(Quorum, LossIsRefusedUnlessItIsMeant) {
 TEST(Quorum, EndsEvenWhenEveryVoterIsAGroupOfItsOwn) {
   // 30 pairs of voters that do not hear each other: 30 of 60 is the most that are connected, in
   // 2^30 ways. A search without bounds would not come back.
-  Cluster cluster;
-  cluster.name = "clique";
+  Cluster cluster = empty_testbed("clique");
   add_zone(cluster, "a");
   for (unsigned i = 0; i < 60; ++i) {
     add_node(cluster, fmt::format("n{}", i), "a", {"master"}, {fmt::format("10.66.0.{}", i + 1)});

@@ -190,6 +190,7 @@ TEST(Capabilities, OfProcessesOutsideATestbed) {
   using namespace capability;  // NOLINT(google-build-using-namespace)
   Cluster cluster = three_zones();
   cluster.testbed.reset();
+  cluster.limits = {.max_zones_cut = 3U, .quorum_loss = true, .node_kills = true};
   add_system(cluster, "zk", "role:master");
   cluster.systems[0].units = {{"", "zookeeper.service"}};
   const Fault pause = fault(ProcessVerb::kPause, "node:b1");

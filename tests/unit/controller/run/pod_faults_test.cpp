@@ -18,6 +18,7 @@ class PodFaults : public testing::Test {
 
   PodFaults() {
     cluster_.testbed.reset();
+    cluster_.limits = {.max_zones_cut = 3U, .node_kills = true};
     test::add_system(cluster_, "kubernetes", "all");
     cluster_.systems[0].traits = known_kinds().at("kubernetes");
     cut_.pods = kill_.pods = shop_;

@@ -28,6 +28,7 @@ using ::testing::SizeIs;
 
 Cluster two_nodes() {
   auto cluster = parse_cluster(R"(name = "real"
+limits = { max_zones_cut = 9, quorum_loss = true, node_kills = true }
 [[region]]
 name = "r"
 [[region.zone]]
@@ -118,6 +119,7 @@ TEST(ProcessSchedule, AKillOfOneSystemSparesTheNodesContainers) {
 // Masters and agents of Mesos are different services on DC/OS.
 TEST(ProcessSchedule, AUnitCanDependOnTheNodesRole) {
   const auto cluster = parse_cluster(R"(name = "real"
+limits = { max_zones_cut = 9, quorum_loss = true, node_kills = true }
 [[region]]
 name = "r"
 [[region.zone]]

@@ -34,6 +34,7 @@ using testing::IsEmpty;
 using Agent = Misbehaviour::Agent;
 
 constexpr const char* kThreeNodes = R"(name = "simulated"
+limits = { max_zones_cut = 9, quorum_loss = true, node_kills = true }
 [[region]]
 name = "local"
 [[region.zone]]
@@ -227,6 +228,7 @@ void allow_churn(Scenario& s, bool for_joins = false, std::size_t nodes = 10, co
   s.cluster_text = "system_folders = ['" ZQ_SOURCE_DIR
                    "/tests/support/systems']\n"
                    R"(name = "simulated"
+limits = { max_zones_cut = 9, quorum_loss = true, node_kills = true }
 system = [{ name = "roster", kind = "roster", nodes = "all", endpoint = "{ip}:1" }]
 signal = [{ name = "shop", tcp = "{ip}:8080" }]
 [[region]]
