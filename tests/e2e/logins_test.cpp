@@ -1,0 +1,132 @@
+// Runs experiments on real stores that demand a login and TLS, and on stores that reject their clients.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+
+#include "agent/base/text.h"
+#include "agent/os/file.h"
+#include "tests/support/zonequake.h"
+
+namespace zq::e2e {
+namespace {
+
+// The shipped testbed of a kind of system, as tests/support/require-login changes it.
+class StoreWithLogin {
+ public:
+  explicit StoreWithLogin(const std::string& kind) : work_(kind + "-3.toml") {
+    const auto done = run_to_end({source_dir() + "/tests/support/require-login", work_.cluster_file()}, kTimeout);
+    EXPECT_EQ(done.exit_code, 0) << done.err;
+  }
+
+  void edit(const std::string& file, const std::string& from, const std::string& to) {
+    std::string text = read(file);
+    EXPECT_THAT(text, testing::HasSubstr(from));
+    replace_all(text, from, to);
+    (void)work_.file(file, text);
+  }
+
+  RunRecord run(const std::string& experiment = "t2-c6-coordinator-leader-zone") {
+    const auto done = run_to_end(work_.run_command(experiment), kTimeout);
+    fmt::print("{}{}", done.out, done.err);
+    const std::string login = read("login"), password = login.substr(login.find(':') + 1);
+    EXPECT_EQ((done.out + done.err + read("results.db")).find(password), std::string::npos);
+    EXPECT_THAT(work_.leftovers(), testing::IsEmpty());
+    return value_of(work_.store().run(1));
+  }
+
+  [[nodiscard]] std::string verdict_of(const std::string& expectation) const {
+    for (const VerdictRecord& verdict : value_of(work_.store().verdicts(1))) {
+      if (verdict.expectation == expectation) return verdict.verdict;
+    }
+    return "";
+  }
+
+  void expect_no_fault(const RunRecord& record, const std::string& error) const {
+    EXPECT_EQ(record.verdict, RunVerdict::kInvalid);
+    EXPECT_THAT(record.reason, testing::HasSubstr(error));
+    for (const PhaseRecord& phase : value_of(work_.store().phases(1))) EXPECT_FALSE(phase.from_mono_ns);
+  }
+
+ private:
+  static constexpr std::chrono::seconds kTimeout{500};
+
+  [[nodiscard]] std::string read(const std::string& file) const {
+    return value_of(read_file(std::filesystem::path(work_.db()).replace_filename(file).string()));
+  }
+
+  Workspace work_;
+};
+
+class Logins : public testing::TestWithParam<std::string> {};
+
+TEST_P(Logins, TheLeadersZonePasses) { EXPECT_EQ(StoreWithLogin(GetParam()).run().verdict, RunVerdict::kPassed); }
+
+std::string name_of_store(const testing::TestParamInfo<std::string>& store) { return store.param; }
+
+INSTANTIATE_TEST_SUITE_P(Catalogue, Logins, testing::Values("etcd", "zookeeper"), name_of_store);
+INSTANTIATE_TEST_SUITE_P(Files, Logins, testing::Values("consul", "mongodb", "nats", "rabbitmq"), name_of_store);
+
+TEST(Nomad, ReschedulesWithALogin) {
+  StoreWithLogin nomad("nomad");
+  nomad.run("t2-c5-follower-zone");
+  EXPECT_EQ(nomad.verdict_of("rescheduled-elsewhere"), "confirmed");
+}
+
+TEST(WithLogin, SynchronousPatroniPasses) {
+  StoreWithLogin patroni("patroni");
+  patroni.edit("recipe.toml", "{label:synchronous|false}", "true");
+  EXPECT_EQ(patroni.run().verdict, RunVerdict::kPassed);
+}
+
+TEST(WithLogin, APrimaryThatCannotRewindNeverServesAgain) {
+  StoreWithLogin patroni("patroni");
+  patroni.edit("recipe.toml", ": true", ": false");
+  EXPECT_EQ(patroni.run().verdict, RunVerdict::kFailed);
+  EXPECT_EQ(patroni.verdict_of("all-serve-again"), "refuted");
+}
+
+TEST(WithLogin, RedisLosesWritesAsWithoutOne) {
+  StoreWithLogin redis("redis-sentinel");
+  EXPECT_EQ(redis.run().verdict, RunVerdict::kFailed);
+  EXPECT_EQ(redis.verdict_of("nothing-acknowledged-is-lost"), "refuted");
+  EXPECT_EQ(redis.verdict_of("all-serve-again"), "confirmed");
+}
+
+TEST(WithLogin, ARedisMasterWithoutMasterauthNeverServesAgain) {
+  StoreWithLogin redis("redis-sentinel");
+  redis.edit("recipe.toml", "echo masterauth", "[ {name} = r1 ] || echo masterauth");
+  EXPECT_EQ(redis.run().verdict, RunVerdict::kFailed);
+  EXPECT_EQ(redis.verdict_of("all-serve-again"), "refuted");
+}
+
+TEST(NoFaultBegins, WithAWrongPassword) {
+  StoreWithLogin etcd("etcd");
+  etcd.edit("login", ":", ":wrong");
+  etcd.expect_no_fault(etcd.run(), "invalid user ID or password");
+}
+
+TEST(NoFaultBegins, IfTheStoreRejectsAllWrites) {
+  StoreWithLogin redis("redis-sentinel");
+  redis.edit("recipe.toml", "appendonly yes", "maxmemory 100kb");
+  redis.expect_no_fault(redis.run(), "OOM");
+}
+
+TEST(NoFaultBegins, IfTheLoginMayWriteButNotRead) {
+  StoreWithLogin redis("redis-sentinel");
+  redis.edit("recipe.toml", "echo \"$known replicas",
+             "redis-cli -a $(sed -n 's/^masterauth //p' {data}/redis.conf) "
+             "ACL SETUSER default -@read; echo \"$known replicas");
+  redis.expect_no_fault(redis.run(), "NOPERM");
+}
+
+TEST(NoFaultBegins, IfAFirewallDropsTheBulkTraffic) {
+  StoreWithLogin etcd("etcd");
+  etcd.edit("recipe.toml", "isolate =",
+            "setup = ['nft \"table ip t { chain c { type filter hook input priority 0; tcp dport 5799 drop; }; }\"']\n"
+            "isolate =");
+  etcd.expect_no_fault(etcd.run("t2-c4-coordinator-bandwidth"), "5799");
+}
+
+}  // namespace
+}  // namespace zq::e2e
