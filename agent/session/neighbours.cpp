@@ -10,6 +10,7 @@
 #include <array>
 #include <boost/endian/conversion.hpp>
 #include <cerrno>
+#include <map>
 #include <optional>
 
 #include "agent/dataplane/netlink/netlink.h"
@@ -60,6 +61,28 @@ Result<std::set<std::uint32_t>> find_routed_groups(const ArmOrder& order) {
     if (!routed) groups.erase(entry.group);
   }
   return groups;
+}
+
+Result<std::vector<NextHop>> find_next_hops(const ArmOrder& order, const std::set<IpAddress>& undeclared) {
+  std::map<std::uint32_t, std::set<IpAddress>> by_group;
+  by_group[order.groups] = undeclared;
+  for (const PathTarget& target : order.targets) by_group[target.group].insert(target.address);
+  for (const MappedPrefix& entry : order.address_map) {
+    if (order.external.first != 0 && entry.group >= order.external.first)
+      by_group[entry.group].insert(entry.prefix.address());
+  }
+  ZQ_TRY(auto socket, NetlinkSocket::open());
+  std::vector<NextHop> hops;
+  for (const auto& [group, destinations] : by_group) {
+    std::set<IpAddress> known;
+    for (const IpAddress& destination : destinations) {
+      ZQ_TRY(const std::set<IpAddress> gateways, find_gateways(socket, destination, order.own));
+      for (const IpAddress& gateway : gateways) {
+        if (known.insert(gateway).second) hops.push_back({gateway, destination});
+      }
+    }
+  }
+  return hops;
 }
 
 Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplinks, Nanos duration,

@@ -18,6 +18,13 @@ namespace zq {
 // router. Link-local multicast and broadcast packets cannot reach them.
 Result<std::set<std::uint32_t>> find_routed_groups(const ArmOrder& order);
 
+struct NextHop {
+  IpAddress gateway, destination;
+};
+// Returns the gateways that lead to the probed nodes, the external groups and the `undeclared` addresses. Each gateway
+// appears once for each group behind it, and once for all undeclared addresses.
+Result<std::vector<NextHop>> find_next_hops(const ArmOrder& order, const std::set<IpAddress>& undeclared);
+
 // Captures IP headers on the uplinks for `duration` (at most 10 s) and returns up to 4,096 remote unicast addresses. On
 // a busy node the result is a sample. Returns kKernel if the process lacks CAP_NET_RAW.
 // TCP traffic from or to `exempt_ports` does not count.

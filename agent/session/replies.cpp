@@ -2,6 +2,7 @@
 
 #include "agent/api/address_codec.h"
 #include "agent/session/held_run.h"
+#include "agent/session/neighbours.h"
 
 namespace zq {
 namespace {
@@ -72,10 +73,11 @@ zonequake::Unattributed to_wire(const UnattributedPackets& traffic) {
   message.set_hidden_protocol(static_cast<std::uint32_t>(traffic.hidden_protocol));
   message.set_tunnelled_packets(traffic.tunnelled_packets);
   message.set_undeclared_packets(traffic.undeclared_packets);
-  for (const auto& [address, packets, sent, received] : traffic.undeclared_peers) {
+  for (const auto& [address, packets, sent, received, only_sent_to_nodes] : traffic.undeclared_peers) {
     zonequake::Unattributed::UndeclaredPeer& undeclared_peer = *message.add_undeclared_peers();
     undeclared_peer.set_address(to_wire(address));
     undeclared_peer.set_packets(packets);
+    undeclared_peer.set_only_sent_to_nodes(only_sent_to_nodes);
     undeclared_peer.mutable_sent()->Add(sent.begin(), sent.end());
     undeclared_peer.mutable_received()->Add(received.begin(), received.end());
   }
@@ -99,7 +101,17 @@ Result<zonequake::EvidenceReply> make_evidence_reply(HeldRun& run) {
   ZQ_TRY(const auto queues, run.gate.queues());
   for (const auto& queue : queues) *reply.add_queues() = to_wire(queue);
   ZQ_TRY(const auto unattributed, run.gate.unattributed());
-  for (const auto& traffic : unattributed) *reply.add_unattributed() = to_wire(traffic);
+  std::set<IpAddress> undeclared;
+  for (const auto& traffic : unattributed) {
+    *reply.add_unattributed() = to_wire(traffic);
+    for (const auto& peer : traffic.undeclared_peers) undeclared.insert(peer.address);
+  }
+  ZQ_TRY(const std::vector<NextHop> hops, find_next_hops(run.order, undeclared));
+  for (const NextHop& hop : hops) {
+    zonequake::EvidenceReply::NextHop& message = *reply.add_next_hops();
+    message.set_gateway(to_wire(hop.gateway));
+    message.set_destination(to_wire(hop.destination));
+  }
   reply.mutable_routed_groups()->Add(run.routed_groups.begin(), run.routed_groups.end());
   ZQ_TRY(const auto exempted, run.gate.exempted());
   for (std::uint32_t i = 0; i < exempted.size(); ++i) {

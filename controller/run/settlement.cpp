@@ -11,6 +11,7 @@
 #include "controller/verify/evidence.h"
 #include "controller/verify/exempted.h"
 #include "controller/verify/fresh_contact.h"
+#include "controller/verify/gateways.h"
 #include "controller/verify/impairment_witness.h"
 #include "controller/verify/process_witness.h"
 #include "controller/verify/unattributed.h"
@@ -96,6 +97,7 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
     run.log.merge(find_undeclared(run, plan, *addresses, counters));
     run.log.merge(assess_shared_addresses(plan, run.cluster, addresses->shared(), counters));
   }
+  if (fault != nullptr) run.log.merge(assess_gateways(run.cluster, plan, counters));
   run.log.merge(assess_queues(counted.queues));
   if (fault != nullptr && completed) {
     run.log.merge(assess_gates(plan, run.cluster, fault->at, counted.evidence, run.log.paths(),

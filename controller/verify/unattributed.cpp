@@ -60,6 +60,7 @@ void UnattributedTraffic::add_uplink(const std::string& node, const zonequake::U
   for (const zonequake::Unattributed::UndeclaredPeer& undeclared_peer : reported.undeclared_peers()) {
     if (const auto address = read_address(undeclared_peer.address(), "undeclared address")) {
       undeclared_peers_[*address].add(place, undeclared_peer.packets());
+      if (!undeclared_peer.only_sent_to_nodes()) unfiltered_peers_.insert(*address);
     }
   }
 }
@@ -101,9 +102,13 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
     if (hidden_homes.find(home.address()) == nullptr) hidden_homes.set(home, home);
   }
   std::map<IpPrefix, PacketTally> of_homes;
+  const bool all_have_gates = std::ranges::all_of(cluster.nodes, &Node::has_agent);
   for (const auto& [address, counted] : undeclared_peers_) {
     const IpPrefix* const home = hidden_homes.find(address);
     if (home == nullptr) continue;
+    // Masquerading lets some packets out with a container's own address. The sender's gate has applied the faults to
+    // them, because it knew their destination.
+    if (all_have_gates && !unfiltered_peers_.contains(address)) continue;
     for (const auto& [packets, place] : counted.places) of_homes[*home].add(place, packets);
   }
   for (const auto& [home, counted] : of_homes) {

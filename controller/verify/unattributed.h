@@ -49,6 +49,7 @@ class UnattributedTraffic {
   std::map<std::string, SentToMany> to_many_;  // multicast and broadcast, by sending node
   PacketTally tunnelled_;
   std::map<IpAddress, PacketTally> undeclared_peers_;
+  std::set<IpAddress> unfiltered_peers_;  // those that did not only send to the addresses of nodes
   std::uint64_t of_undeclared_peers_ = 0;
 };
 

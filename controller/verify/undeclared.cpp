@@ -18,6 +18,8 @@ constexpr std::size_t kUndeclaredShown = 8;
 using PayloadNodes = std::map<std::uint64_t, std::map<GroupId, NodeId>>;
 
 bool is_request(std::uint64_t fingerprint) { return (fingerprint & 1U) == 0; }
+// A fingerprint of sequence numbers does not tell a client from a server.
+bool is_client_payload(std::uint64_t fingerprint) { return is_request(fingerprint) && fingerprint >> 63U == 0; }
 
 // Returns a node of `from` and one of `to` that a fault separates.
 std::optional<std::pair<NodeId, NodeId>> find_separated(const Plan& plan, const std::map<GroupId, NodeId>& from,
@@ -55,13 +57,13 @@ bool are_on_different_sides(const Plan& plan, GroupId first, GroupId second) {
   });
 }
 
+}  // namespace
+
 PrefixMap<GroupId> groups_by_address(const Plan& plan) {
   PrefixMap<GroupId> groups;
   for (const MappedPrefix& entry : plan.address_map) groups.set(entry.prefix, entry.group);
   return groups;
 }
-
-}  // namespace
 
 void UndeclaredTraffic::add(NodeId node, const zonequake::EvidenceReply& reply) {
   for (const zonequake::Unattributed& uplink : reply.unattributed()) {
@@ -118,7 +120,7 @@ std::vector<UndeclaredAddress> UndeclaredTraffic::clients_of_isolated_nodes(cons
     std::optional<NodeId> server;
     for (const auto& [node, talk] : talks) {
       nodes.emplace(plan.schedules[node].group, node);
-      if (is_isolated(node) && std::ranges::any_of(talk.received, is_request)) server = node;
+      if (is_isolated(node) && std::ranges::any_of(talk.received, is_client_payload)) server = node;
     }
     if (server && !find_separated(plan, nodes, nodes)) found.push_back({address, *server, *server});
   }
@@ -154,7 +156,8 @@ Findings assess_undeclared(const Cluster& cluster, const std::vector<UndeclaredA
     const auto target = targets.find(found.address);
     const char* const remedy = "declare it as [[external]] in the cluster file";
     if (found.relays) {
-      findings.add({FindingCode::kUndeclaredRelay, fmt::format("{} relayed traffic from {} to {} around the fault; {}",
+      findings.add({FindingCode::kUndeclaredRelay, fmt::format("{0} relayed traffic from {1} to {2} around the fault; "
+                                                               "{3}, or as an address of {2} if a router translates it",
                                                                address, first, second, remedy)});
     } else if (target != targets.end()) {
       findings.add(

@@ -11,6 +11,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/ip.h"
+#include "agent/base/prefix_map.h"
 #include "controller/plan/plan.h"
 #include "results/records/findings.h"
 
@@ -18,6 +19,9 @@ namespace zq {
 
 // Maps the addresses that checks and systems' probes connect to onto their use: "the target of check 'shop'".
 using ProbeTargets = std::map<IpAddress, std::string>;
+
+// Returns the group of each declared address.
+[[nodiscard]] PrefixMap<GroupId> groups_by_address(const Plan& plan);
 
 struct UndeclaredAddress {
   IpAddress address;

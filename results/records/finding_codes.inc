@@ -71,6 +71,9 @@ ZQ_FINDING(kUndeclaredTarget, "undeclared-target", kInconclusive, kPackets,
 ZQ_FINDING(kUndeclaredRelay, "undeclared-relay", kUnproven, kPackets,
   "A payload that one side of a fault sent to an undeclared address reached the other side from that address.",
   "Declare the address as [[external]], or add its subnet to a zone. If both sides should still reach it, set externals = \"reachable\" in the fault.")
+ZQ_FINDING(kGatewayNotLost, "gateway-not-lost", kInconclusive, kPackets,
+  "A node's route leads through a gateway on the other side of a partition, which kept forwarding its packets. A real failure would have stopped them.",
+  "Put the destination on the gateway's side of the fault, such as `outside` for all undeclared addresses.")
 ZQ_FINDING(kExternalsNotSeparated, "externals-not-separated", kNote, kRun,
   "The target of a check and other addresses without an agent were on different sides of a fault. No packet filter sees the packets between them, so the check may have been answered from the other side.",
   "If the target forwards requests to those addresses, run an agent there and list them as nodes.")

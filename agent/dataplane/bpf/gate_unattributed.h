@@ -18,6 +18,9 @@
 #define FEWEST_PIECES 2
 #define MOST_PIECES 8
 
+#define ECHO_REQUEST_V4 8
+#define ECHO_REQUEST_V6 128
+
 // Returns the device's counters of packets that the gate cannot attribute to a group, or NULL while no fault is active.
 static __always_inline struct zq_unattributed* find_unattributed(const struct __sk_buff* skb) {
   if (faults_until_ns == 0) return NULL;
@@ -116,21 +119,17 @@ static __always_inline bool may_leave_link(struct __sk_buff* skb, const struct p
   return !read_bytes(skb, packet->start, packet->header + at, &hops, sizeof hops) || hops > 1;
 }
 
-// Returns a hash of the TCP or UDP payload, or 0 if the payload cannot identify a message. A relay or a NAT gateway
-// changes addresses and ports but not the payload. Call read_transport() first.
-__attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_ref lent) {
-  const struct packet* packet = packet_at(lent);
-  if (!packet || !packet->has_ports || packet->later_fragment) return 0;
-  __u8 words = 2 << 4;  // transport header length, encoded like TCP's data offset
-  if (packet->protocol == IPPROTO_TCP) {
-    if (!read_bytes(skb, packet->start, packet->payload + 12, &words, sizeof words)) return 0;
-  } else if (packet->protocol != IPPROTO_UDP) {
-    return 0;
-  }
+static __always_inline __u64 mix_into(__u64 hash, __u64 value) {
+  hash = (hash ^ value) * 0x9e3779b97f4a7c15ULL;
+  return hash ^ hash >> 32;
+}
+
+// Returns a hash of what follows `header_bytes` of transport header, or 0 if that cannot identify a message.
+static __always_inline __u64 hash_payload(struct __sk_buff* skb, const struct packet* packet, __u32 header_bytes) {
   __u16 ip_length = 0;
   if (!read_bytes(skb, packet->start, packet->header + (packet->v4 ? 2 : 4), &ip_length, sizeof ip_length)) return 0;
   const __u32 end = packet->header + bpf_ntohs(ip_length) + (packet->v4 ? 0 : sizeof(struct ipv6hdr));
-  const __u32 length = end - packet->payload - (words >> 4) * 4U;
+  const __u32 length = end - packet->payload - header_bytes;
   if (length < FEWEST_PIECES * PIECE_BYTES || length > skb->len) return 0;
   const __u32 from = skb->len - length;
   __u64 hash = length;
@@ -140,13 +139,47 @@ __attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_r
     // Unrelated programs send the same "HTTP/1.1 200", HTTP/2 preface "PRI " and "SSH-" banner.
     const __u32 word = (__u32)(bpf_be64_to_cpu(piece[0]) >> 32);
     if (i == 0 && (word == 0x48545450 || word == 0x50524920 || word == 0x5353482d)) return 0;
-    for (int half = 0; half < 2; ++half) {
-      hash = (hash ^ bpf_be64_to_cpu(piece[half])) * 0x9e3779b97f4a7c15ULL;
-      hash ^= hash >> 32;
-    }
+    hash = mix_into(mix_into(hash, bpf_be64_to_cpu(piece[0])), bpf_be64_to_cpu(piece[1]));
   }
-  const bool is_response = bpf_ntohs(packet->port[0]) < bpf_ntohs(packet->port[1]);
-  return (hash & ~ZQ_OF_RESPONSE) | (is_response ? ZQ_OF_RESPONSE : 0);
+  return hash & ~(ZQ_OF_HEADER | ZQ_OF_RESPONSE);
+}
+
+// Returns how many bytes after the IP header a relay or a NAT gateway may change, or -1 if that is unknown.
+static __always_inline int rewritten_bytes(struct __sk_buff* skb, const struct packet* packet) {
+  __u8 byte = 0;
+  switch (packet->protocol) {
+    case IPPROTO_TCP:
+      return read_bytes(skb, packet->start, packet->payload + 12, &byte, sizeof byte) ? (byte >> 4) * 4 : -1;
+    case IPPROTO_UDP:
+      return 8;
+    case IPPROTO_ICMP:
+    case IPPROTO_ICMPV6:
+      if (!read_bytes(skb, packet->start, packet->payload, &byte, sizeof byte)) return -1;
+      return byte == (packet->v4 ? ECHO_REQUEST_V4 : ECHO_REQUEST_V6) ? 6 : -1;  // all before the sequence number
+    case IPPROTO_ESP:
+    case IPPROTO_GRE:
+    case IPPROTO_IPIP:
+      return 0;
+    default:
+      return -1;
+  }
+}
+
+// Returns a value by which another gate recognises the packet behind a relay or a NAT gateway, or 0 if there is none.
+// Both keep the payload, and a gateway also keeps TCP's sequence numbers. Call read_transport() first.
+__attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_ref lent) {
+  const struct packet* packet = packet_at(lent);
+  if (!packet || packet->truncated || packet->later_fragment) return 0;
+  const int header_bytes = rewritten_bytes(skb, packet);
+  if (header_bytes < 0) return 0;
+  const __u64 hash = hash_payload(skb, packet, (__u32)header_bytes);
+  if (hash != 0) return bpf_ntohs(packet->port[0]) < bpf_ntohs(packet->port[1]) ? hash | ZQ_OF_RESPONSE : hash;
+  if (packet->protocol != IPPROTO_TCP) return 0;
+  // Only the two numbers together are unique. A SYN or a reset has just one of them.
+  __u32 numbers[2];
+  if (!read_bytes(skb, packet->start, packet->payload + 4, numbers, sizeof numbers)) return 0;
+  if (numbers[0] == 0 || numbers[1] == 0) return 0;
+  return (mix_into(mix_into(0, bpf_ntohl(numbers[0])), bpf_ntohl(numbers[1])) & ~ZQ_OF_RESPONSE) | ZQ_OF_HEADER;
 }
 
 // Counts a packet whose remote address is undeclared, multicast or broadcast.
@@ -178,8 +211,10 @@ __attribute__((noinline)) int count_undeclared_peer(struct __sk_buff* skb, packe
     if (weight == 0) weight = 1;
   }
   if (weight != 0) __sync_fetch_and_add(&talk->packets, weight);
+  if (!talk->unfiltered && (direction == ZQ_EGRESS || find_near_place(packet, false) == NO_GROUP)) talk->unfiltered = 1;
   const __u64 fingerprint = take_fingerprint(skb, ref_of(packet));
+  if (fingerprint == 0) return 0;
   __u64* kept = &talk->fingerprints[direction & 1][(fingerprint >> 1) % ZQ_FINGERPRINTS];
-  if (fingerprint > *kept) *kept = fingerprint;
+  if (*kept == 0 || (fingerprint ^ ZQ_OF_HEADER) > (*kept ^ ZQ_OF_HEADER)) *kept = fingerprint;
   return 0;
 }

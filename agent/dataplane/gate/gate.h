@@ -70,6 +70,7 @@ struct UnattributedPackets : zq_unattributed {
     IpAddress address;
     std::uint64_t packets = 0;
     std::vector<std::uint64_t> sent = {}, received = {};  // payload fingerprints
+    bool only_sent_to_nodes = false;
   };
   std::string device;
   std::vector<UndeclaredPeer> undeclared_peers;  // by descending packet count

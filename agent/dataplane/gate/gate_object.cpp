@@ -393,7 +393,8 @@ Result<std::vector<UnattributedPackets>> GateObject::unattributed(const std::vec
       traffic.undeclared_peers.push_back({.address = from_kernel(undeclared_peers[i].address),
                                           .packets = talks[i].packets,
                                           .sent = fingerprints_of(talks[i], ZQ_EGRESS),
-                                          .received = fingerprints_of(talks[i], ZQ_INGRESS)});
+                                          .received = fingerprints_of(talks[i], ZQ_INGRESS),
+                                          .only_sent_to_nodes = talks[i].unfiltered == 0});
     }
     const auto shown = std::min(traffic.undeclared_peers.size(), UnattributedPackets::kUndeclaredPeersNamed);
     std::ranges::partial_sort(traffic.undeclared_peers,

@@ -20,10 +20,10 @@ bool names_gateway(const RouteAttributes& attributes) {
   return attributes[RTA_GATEWAY] != nullptr || attributes[RTA_VIA] != nullptr;
 }
 
-// Calls `take` for each next hop of a route, with its device and whether it has a gateway.
-void for_each_hop(const RouteAttributes& route, const std::function<void(unsigned, bool)>& take) {
+// Calls `take` for each next hop of a route, with its device and its attributes.
+void for_each_hop(const RouteAttributes& route, const std::function<void(unsigned, const RouteAttributes&)>& take) {
   if (const std::uint32_t device = route.u32(RTA_OIF); device != 0) {
-    take(device, names_gateway(route));
+    take(device, route);
   }
   nlattr* multipath = route[RTA_MULTIPATH];
   if (multipath == nullptr) return;
@@ -33,7 +33,7 @@ void for_each_hop(const RouteAttributes& route, const std::function<void(unsigne
     RouteAttributes attributes;
     nla_parse(attributes.by_type, RTA_MAX, reinterpret_cast<nlattr*>(const_cast<rtnexthop*>(hop + 1)),
               static_cast<int>(hop->rtnh_len - sizeof *hop), nullptr);
-    take(static_cast<unsigned>(hop->rtnh_ifindex), names_gateway(attributes));
+    take(static_cast<unsigned>(hop->rtnh_ifindex), attributes);
     const std::size_t step = std::min<std::size_t>(RTNH_ALIGN(hop->rtnh_len), left);
     left -= step;
     hop = reinterpret_cast<const rtnexthop*>(reinterpret_cast<const char*>(hop) + step);
@@ -85,7 +85,9 @@ Result<std::vector<Route>> list_routes(NetlinkSocket& socket) {
         const auto destination = attributes.address(RTA_DST);     // absent for a default route
         if (destination && destination->is_link_local()) return;  // every device has such a route
         const bool one_host = route->rtm_dst_len == (v4 ? 32 : 128);
-        for_each_hop(attributes, [&](unsigned device, bool gateway) { routes.push_back({device, gateway, one_host}); });
+        for_each_hop(attributes, [&](unsigned device, const RouteAttributes& hop) {
+          routes.push_back({device, names_gateway(hop), one_host});
+        });
       });
   ZQ_RETURN_IF_ERROR(answer.status("cannot list routes"));
   return routes;
@@ -120,7 +122,7 @@ Result<std::vector<IpPrefix>> list_local_networks(NetlinkSocket& socket) {
 Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& address, const WaySearch& search) {
   std::set<unsigned> devices;
   ZQ_RETURN_IF_ERROR(look_up(socket, address, search, [&](const RouteAttributes& route) {
-    for_each_hop(route, [&](unsigned device, bool /*gateway*/) { devices.insert(device); });
+    for_each_hop(route, [&](unsigned device, const RouteAttributes& /*hop*/) { devices.insert(device); });
   }));
   return devices;
 }
@@ -128,16 +130,33 @@ Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& add
 Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address) {
   std::set<bool> hops;
   ZQ_RETURN_IF_ERROR(look_up(socket, address, {}, [&](const RouteAttributes& route) {
-    for_each_hop(route, [&](unsigned /*device*/, bool gateway) { hops.insert(gateway); });
+    for_each_hop(route, [&](unsigned /*device*/, const RouteAttributes& hop) { hops.insert(names_gateway(hop)); });
   }));
   return hops == std::set<bool>{true};
+}
+
+Result<std::set<IpAddress>> find_gateways(NetlinkSocket& socket, const IpAddress& address,
+                                          const std::vector<IpAddress>& own) {
+  std::set<IpAddress> gateways;
+  const auto take = [&](const RouteAttributes& route) {
+    for_each_hop(route, [&](unsigned /*device*/, const RouteAttributes& hop) {
+      if (const auto gateway = hop.address(RTA_GATEWAY)) gateways.insert(*gateway);
+    });
+  };
+  ZQ_RETURN_IF_ERROR(look_up(socket, address, {}, take));
+  for (const IpAddress& source : own) {
+    if (source.is_v4() != address.is_v4() || source.is_link_local()) continue;
+    const WaySearch from_source{.vrf = 0, .source = source};
+    ZQ_RETURN_IF_ERROR(look_up(socket, address, from_source, take));
+  }
+  return gateways;
 }
 
 Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links, const IpAddress& address) {
   std::string text = "none";
   ZQ_RETURN_IF_ERROR(look_up(socket, address, {}, [&](const RouteAttributes& route) {
     std::vector<std::string> devices;
-    for_each_hop(route, [&](unsigned device, bool /*gateway*/) {
+    for_each_hop(route, [&](unsigned device, const RouteAttributes& /*hop*/) {
       const Link* const link = find_link(links, device);
       devices.push_back(link == nullptr ? "?" : link->name);
     });

@@ -17,6 +17,18 @@ constexpr const char* kIsolateZoneB = "kind = 'partition'\nbetween = ['zone:b', 
 constexpr const char* kOutsiderCheck = "[[signal]]\nname = 'shop'\ntcp = '10.66.9.9:8080'\n";
 constexpr const char* kOutsiderDeclared = "[[external]]\nname = 'lb'\naddresses = ['10.66.9.9']\n";
 
+// Listens on port 8080. The kernel completes the connections by itself.
+UniqueFd listen_in(const test::TestNetns& netns, const char* host) {
+  return netns.run([host] {
+    UniqueFd fd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const test::SocketAddress address(host, 8080);
+    if (::bind(fd.get(), address.get(), address.size) != 0 || ::listen(fd.get(), 4096) != 0) {
+      throw std::runtime_error("cannot listen");
+    }
+    return fd;
+  });
+}
+
 class OutsideRun {
  public:
   explicit OutsideRun(const std::string& more, const char* cluster = "bare-3x2.toml")
@@ -25,15 +37,7 @@ class OutsideRun {
         run_to_end({zonequake(), "testbed", "up", "--cluster", work_.cluster_file()}, std::chrono::seconds(60));
     if (up.exit_code != 0) throw std::runtime_error(up.out + up.err);
     netns("core").ip(std::string("address add ") + kOutsider + " dev lo");
-    // The kernel completes the checks' connections by itself.
-    listener_ = netns("core").run([] {
-      UniqueFd fd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-      const test::SocketAddress address(kOutsider, 8080);
-      if (::bind(fd.get(), address.get(), address.size) != 0 || ::listen(fd.get(), 4096) != 0) {
-        throw std::runtime_error("cannot listen");
-      }
-      return fd;
-    });
+    listener_ = listen_in(netns("core"), kOutsider);
   }
   [[nodiscard]] test::TestNetns netns(const std::string& node) const { return test::TestNetns(work_.netns(node)); }
   // Runs the fault. Calls `meanwhile` again and again until the fault heals.
@@ -124,6 +128,36 @@ TEST(Outside, ARelayPreventsAPassAndAServerThatOnlyAnswersIsListed) {
   const Finished relayed = run("10.66.2.1");
   EXPECT_EQ(relayed.exit_code, 2) << relayed.out;
   EXPECT_THAT(relayed.out, testing::HasSubstr("10.66.9.9 relayed traffic from a1 to b1"));
+}
+
+TEST(Outside, AGatewayInTheLostZonePreventsAPass) {
+  const OutsideRun lab(std::string(kOutsiderCheck) +
+                       "from = 'node:a1'\n[[external]]\nname = 'nat'\naddresses = ['10.66.2.200']\nzone = 'b'\n");
+  lab.netns("core").ip("address add 10.66.2.200 dev lo");
+  lab.netns("a1").ip(fmt::format("route add {} via 10.66.2.200 dev eth0 onlink", kOutsider));
+  const Finished bypassed = lab.run(kIsolateZoneB, "min(shop.ok) == 1");
+  EXPECT_EQ(bypassed.exit_code, 2) << bypassed.out;
+  EXPECT_THAT(bypassed.out, testing::HasSubstr("gateway-not-lost"));
+  const Finished lost = lab.run("kind = 'partition'\nbetween = ['zone:b | outside', '!zone:b']", "min(shop.ok) == 1");
+  EXPECT_EQ(lost.exit_code, 1) << lost.out;
+}
+
+TEST(Outside, TranslatedAddressesPreventAPass) {
+  const OutsideRun lab("");
+  const auto in = [&](const char* node, const char* command) {
+    test::shell(fmt::format("ip netns exec {} {} >/dev/null", lab.netns(node).name(), command));
+  };
+  in("core", R"(nft 'add table floating
+add chain floating in { type nat hook prerouting priority -100; }
+add chain floating out { type nat hook postrouting priority 100; }
+add rule floating in ip daddr 10.70.0.2 dnat to 10.66.2.1
+add rule floating out ct status dnat snat to 10.70.0.1')");
+  const UniqueFd server = listen_in(lab.netns("b1"), "10.66.2.1");
+  for (const char* client : {"ping -c1 10.70.0.2", "socat -u /dev/null TCP:10.70.0.2:8080"}) {
+    const Finished done = lab.run(kIsolateZoneB, "max(net.reachable) == 1", [&] { in("a1", client); });
+    EXPECT_EQ(done.exit_code, 2) << client << done.out;
+    EXPECT_THAT(done.out, testing::HasSubstr("undeclared-relay")) << client;
+  }
 }
 
 // Zone b has no agents, only answers, and is behind a router.

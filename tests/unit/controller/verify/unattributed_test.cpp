@@ -63,6 +63,21 @@ TEST(UnattributedTraffic, AnAddressOutsideTheAddressMapLeavesTheFaultOpen) {
 }
 
 // A worker that joined after the file was written: a partition of its zone does not stop it.
+TEST(UnattributedTraffic, APacketThatEscapesMasqueradingHasPassedItsSendersGate) {
+  const std::set<IpPrefix> left_out{*IpPrefix::parse("10.69.0.0/24")};
+  zonequake::EvidenceReply reply;
+  zonequake::Unattributed& reported = by_device(reply, "eth0");
+  add_undeclared_peer(reported, "10.69.0.2", 5);
+  reported.mutable_undeclared_peers(0)->set_only_sent_to_nodes(true);
+  UnattributedTraffic traffic;
+  traffic.add("c1", reply);
+  Cluster cluster;
+  cluster.nodes.resize(2);
+  EXPECT_THAT(traffic.findings({}, cluster, left_out).codes(), IsEmpty());
+  cluster.nodes[0].agent = kNoAgent;
+  EXPECT_THAT(traffic.findings({}, cluster, left_out).codes(), ElementsAre(FindingCode::kAmbiguousAddress));
+}
+
 TEST(UnattributedTraffic, AMemberMissingFromTheFileLeavesTheFaultOpen) {
   Cluster cluster;
   cluster.path = "prod.toml";

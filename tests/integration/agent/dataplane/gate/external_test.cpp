@@ -127,6 +127,18 @@ TEST_F(ExternalGate, ARelayedPayloadKeepsItsFingerprint) {
   EXPECT_NE(talk_of(kCustomer).received, talk_of(kCustomer).sent);
 }
 
+TEST_F(ExternalGate, KnowsAnAddressThatOnlySentToNodes) {
+  drop({1});
+  const auto only_sent_to_nodes = [&] { return counted().undeclared_peers.at(0).only_sent_to_nodes; };
+  ASSERT_TRUE(arrives(nodes_.b, kCustomer, nodes_.a, TwoNodes::kA4));
+  EXPECT_TRUE(only_sent_to_nodes());
+  ASSERT_TRUE(arrives(nodes_.a, TwoNodes::kA4, nodes_.b, kCustomer));
+  EXPECT_FALSE(only_sent_to_nodes());
+  // The sender's gate applies the fault to such a packet.
+  add_address(nodes_.a, "lo", "10.69.0.2/32");
+  EXPECT_FALSE(arrives(nodes_.a, "10.69.0.2", nodes_.b, TwoNodes::kB4));
+}
+
 TEST_F(ExternalGate, OnlyRoutableMulticastCanLeaveTheLink) {
   nodes_.a.ip("route add 224.0.0.0/4 dev up0");
   drop({1});

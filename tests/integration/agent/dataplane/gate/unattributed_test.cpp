@@ -102,7 +102,7 @@ TEST(Unattributed, EachUplinkHasItsOwnCounts) {
   const auto of = [&](std::size_t uplink) {
     const UnattributedPackets traffic = counted()[uplink];
     std::string text = fmt::format("{}: {} unreadable", traffic.device, traffic.unreadable_packets);
-    for (const auto& [address, packets, sent, received] : traffic.undeclared_peers) {
+    for (const auto& [address, packets, sent, received, only_sent_to_nodes] : traffic.undeclared_peers) {
       if (address.is_v4()) text += fmt::format(", {} {}", address.to_string(), packets);
     }
     return text;
