@@ -22,6 +22,7 @@
 #include "controller/cli/variants.h"
 #include "controller/run/offline_plan.h"
 #include "experiments/format/experiment/experiment_parse.h"
+#include "experiments/format/refusal.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/run_json.h"
 
@@ -60,13 +61,32 @@ struct Part {
   std::unique_ptr<ClusterTarget> target;  // null if it has no experiments
 };
 
+// Offline, every node of a system counts as a voter. If learners could make that a needless refusal, which takes more
+// than three nodes, the run decides with the live members instead.
+Result<CatalogueEntry> plan_named(const Experiment& experiment, const Cluster& cluster) {
+  Result<CatalogueEntry> strict = plan_entry(experiment, cluster);
+  if (strict || strict.error().refusal != RefusalCode::kQuorumAtRisk || experiment.limits.quorum_loss) return strict;
+  const auto may_have_learners = [&](const SystemSpec& system) {
+    return voters_of(cluster, system).value_or(NodeSet()).size() > 3;
+  };
+  if (std::ranges::none_of(cluster.systems, may_have_learners)) return strict;
+  Experiment permitted = experiment;
+  Cluster permitting = cluster;
+  permitted.limits.quorum_loss = true;
+  permitting.limits.quorum_loss = true;
+  ZQ_TRY(CatalogueEntry entry, plan_entry(std::move(permitted), permitting));
+  entry.experiment.limits.quorum_loss = false;
+  entry.blast->quorum_at_risk.clear();
+  return entry;
+}
+
 Result<std::vector<CatalogueEntry>> load_named(const RunArguments& arguments, const Cluster& cluster) {
   std::vector<CatalogueEntry> experiments;
   for (const std::string& name : arguments.experiments) {
     ZQ_TRY(Experiment experiment, read_experiment(name, arguments.seed));
     if (!is_selected(experiment, arguments.select)) continue;
     // It is enough that the plan is valid for one possible leader: the run plans again with the actual leader.
-    ZQ_TRY(CatalogueEntry entry, plan_entry(std::move(experiment), cluster));
+    ZQ_TRY(CatalogueEntry entry, plan_named(experiment, cluster));
     experiments.push_back(std::move(entry));
   }
   return experiments;
