@@ -285,7 +285,8 @@ Result<std::string> read_text_file(const std::string& path) {
     return fail(ErrorCode::kInput, "{}: is a directory; expected a TOML file", path);
   }
   // Reject devices, because reading one like /dev/zero never ends.
-  if (std::filesystem::is_character_file(path, error) && path != "/dev/null" && path != "/dev/stdin") {
+  if ((std::filesystem::is_character_file(path, error) || std::filesystem::is_block_file(path, error)) &&
+      path != "/dev/null" && path != "/dev/stdin") {
     return fail(ErrorCode::kInput, "{}: is a device; expected a file", path);
   }
   auto text = read_file(path);

@@ -1,21 +1,16 @@
 #include "controller/cli/defaults.h"
 
-#include <grp.h>
-#include <pwd.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
+#include <filesystem>
 #include <set>
 
 #include "agent/base/text.h"
 #include "agent/toml/toml_reader.h"
 #include "controller/cli/inputs.h"
 #include "controller/systems/registry.h"
+#include "controller/systems/trusted_files.h"
 #include "results/server/server.h"
 
 namespace zq {
@@ -23,18 +18,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Many distributions give each user a Unix group of their own, so write access for that group is not a risk.
-bool has_private_group(const struct stat& file) {
-  const passwd* const owner = ::getpwuid(file.st_uid);
-  const group* const owners = ::getgrgid(file.st_gid);
-  return owner != nullptr && owners != nullptr && *owners->gr_mem == nullptr &&
-         std::strcmp(owner->pw_name, owners->gr_name) == 0;
-}
-
 // Checks the directory too: a user who can write to it can replace zonequake.toml, or create a file that it names.
 Status check_with_directory(const fs::path& file) {
-  ZQ_RETURN_IF_ERROR(check_trusted(fs::absolute(file).parent_path()));
-  return check_trusted(file);
+  ZQ_RETURN_IF_ERROR(check_trusted(fs::absolute(file).parent_path(), FileChoice::kDefault));
+  return check_trusted(file, FileChoice::kDefault);
 }
 
 // Returns the path of the defaults file, or an empty path if there is none.
@@ -72,12 +59,12 @@ Result<Defaults> read_defaults() {
   ZQ_RETURN_IF_ERROR(report.status());
   for (const TomlString& folder : folders) ZQ_RETURN_IF_ERROR(add_trusted_systems(file.parent_path() / folder.value));
   if (!found.db.empty() && !ResultsServer::is_address(found.db)) found.db = file.parent_path() / found.db;
-  // A built-in name becomes a path too, so that a file of that name in the current directory cannot replace it.
   const auto built_in = shipped_files("clusters");
   if (built_in.contains(found.cluster)) {
     found.cluster = built_in.at(found.cluster);
   } else if (!found.cluster.empty()) {
     found.cluster = file.parent_path() / found.cluster;
+    if (!names_a_file(found.cluster)) found.cluster.insert(0, "./");
   }
   return found;
 }
@@ -92,7 +79,7 @@ Status take_cluster(CLI::Option& option) {
                 kDefaultsFile);
   }
   fmt::print(stderr, "zonequake: using cluster {} from {}\n", found.cluster, found.file);
-  if (!found.cluster.starts_with(data_dir() + "/clusters/")) ZQ_RETURN_IF_ERROR(check_with_directory(found.cluster));
+  ZQ_RETURN_IF_ERROR(check_with_directory(found.cluster));
   option.add_result(found.cluster)->run_callback();
   return {};
 }
@@ -131,23 +118,6 @@ Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) 
 const Result<Defaults>& defaults() {
   static const Result<Defaults> once = read_defaults();
   return once;
-}
-
-Status check_trusted(const fs::path& path) {
-  struct stat file{};
-  if (::stat(path.c_str(), &file) != 0)
-    return fail(ErrorCode::kInput, "cannot read {}: {}", path.string(), std::strerror(errno));
-  const char* const caller = ::geteuid() == 0 ? std::getenv("SUDO_UID") : nullptr;
-  if (file.st_uid != 0 && file.st_uid != ::geteuid() && (caller == nullptr || std::to_string(file.st_uid) != caller)) {
-    return fail(ErrorCode::kRefused,
-                "cannot take defaults from {}: it belongs to user {}, who is neither root nor you; "
-                "change its owner, or pass --cluster and --db",
-                path.string(), file.st_uid);
-  }
-  if ((file.st_mode & S_IWOTH) == 0 && ((file.st_mode & S_IWGRP) == 0 || has_private_group(file))) return {};
-  return fail(
-      ErrorCode::kRefused, "cannot take defaults from {}: other users can write to it; {}", path.string(),
-      (file.st_mode & S_ISVTX) != 0 ? "use a directory of your own" : "run: chmod go-w " + shell_word(path.string()));
 }
 
 void use_defaults(CLI::App& app) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
-#include <filesystem>
 #include <string>
 
 #include "agent/base/error.h"
@@ -19,12 +18,8 @@ struct Defaults {
 };
 
 // Returns the defaults from the current directory or, if it has no such file, from $XDG_CONFIG_HOME (~/.config). The
-// file is read once. Fails with kInput if it is invalid, and with kRefused if another user can change it.
+// file is read once. Fails with kInput if it is invalid, or if another user can change it.
 const Result<Defaults>& defaults();
-
-// Fails with kRefused if a user other than root, the current user and the caller of sudo can write to the file or
-// directory. A cluster file can run commands as root, so zonequake does not pick one up from such a place.
-Status check_trusted(const std::filesystem::path& path);
 
 // Lets every required --cluster option below `app` fall back to the defaults, unless an option that excludes it is
 // given, and reports the fallback on stderr. Parsing throws CLI::ValidationError if a command needs a default from a

@@ -19,6 +19,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/discover/current_nodes.h"
 #include "controller/systems/files.h"
+#include "controller/systems/trusted_files.h"
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/refusal.h"
@@ -31,10 +32,12 @@ namespace zq {
 
 namespace fs = std::filesystem;
 
+bool names_a_file(const std::string& name) { return name.find('/') != std::string::npos || name.ends_with(".toml"); }
+
 Result<std::string> find_experiment(const std::string& name) {
   std::error_code error;
-  if (fs::is_regular_file(name, error)) return name;
-  if (name.find('/') != std::string::npos || name.ends_with(".toml")) {
+  if (names_a_file(name)) {
+    if (fs::is_regular_file(name, error)) return name;
     return fail(ErrorCode::kInput, "there is no experiment file {}", name);
   }
   const auto known = shipped_files("catalogue");
@@ -45,12 +48,13 @@ Result<std::string> find_experiment(const std::string& name) {
                        [&](const std::string& stem) { return stem.find(name) != std::string::npos; });
   if (near.size() == 1) return known.at(near.front());
   if (near.empty()) near.assign(all.begin(), all.end());
+  if (fs::is_regular_file(name, error)) near = {"./" + name};
   if (fs::is_regular_file(name + ".toml", error)) near = {name + ".toml"};
   const std::string_view meant = near.size() == 1 ? near.front() : nearest_name(name, near);
   const std::string hint = !meant.empty()     ? fmt::format("; did you mean '{}'?", meant)
                            : near.size() < 10 ? fmt::format("; candidates: {}", join_or(near))
                                               : "; `zonequake catalogue` lists them";
-  return fail(ErrorCode::kInput, "'{}' is neither a file nor an experiment of the catalogue{}", name, hint);
+  return fail(ErrorCode::kInput, "'{}' is neither a path nor an experiment of the catalogue{}", name, hint);
 }
 
 Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed) {
@@ -68,20 +72,24 @@ Result<Cluster> find_cluster(const std::string& name, HostNames names) {
     return cluster;
   };
   std::error_code error;
-  if (fs::is_regular_file(name, error)) {
+  if (names_a_file(name) && fs::is_regular_file(name, error)) {
     const bool is_urgent = names == HostNames::kLeaveOpen;
+    // A halt runs no command of the file, and must work with that of a colleague.
+    if (!is_urgent) ZQ_RETURN_IF_ERROR(check_trusted(name));
     ZQ_TRY(std::string text, is_urgent ? read_text_file(name) : read_file_without_secrets(name));
     if (has_nodes_from(text))
       return (is_urgent ? with_last_nodes(text, name) : with_current_nodes(text, name)).map(warn);
     if (is_urgent) return parse_cluster_offline(std::move(text), name).map(warn);
   }
-  if (fs::is_regular_file(name, error) || name.find('/') != std::string::npos || name.ends_with(".toml")) {
+  if (names_a_file(name)) {
     return load_cluster(name, shipped_files("recipes")).map(warn);
   }
   const auto known = shipped_files("clusters");
   if (const auto shipped = known.find(name); shipped != known.end()) {
     return load_cluster(shipped->second);
   }
+  if (fs::is_regular_file(name, error))
+    return fail(ErrorCode::kInput, "there is no built-in cluster '{0}'; for the file of that name, write ./{0}", name);
   const auto all = std::views::keys(known);
   return fail(ErrorCode::kInput, "'{}' is neither a cluster file nor the name of one in {}/clusters{}", name,
               data_dir(), nearest_hint(name, std::vector<std::string>(all.begin(), all.end()), "built-in clusters"));

@@ -22,6 +22,9 @@
 
 namespace zq {
 
+// Returns whether an argument has a slash or ends with ".toml". Any other is a built-in name, whatever files exist,
+// because another user may be able to create files in the current directory.
+[[nodiscard]] bool names_a_file(const std::string& name);
 // Returns the path of an experiment. `name` is a path, a catalogue name ("t1-c2-agent-zone-partitioned") or a unique
 // substring of one. Fails with kInput and lists the candidates.
 Result<std::string> find_experiment(const std::string& name);

@@ -14,6 +14,7 @@
 #include "controller/cli/defaults.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/systems/trusted_files.h"
 
 namespace zq {
 namespace {
@@ -59,7 +60,7 @@ struct SetupArguments {
 
 Result<int> write_first_files(const SetupArguments& /*arguments*/) {
   constexpr std::array kFiles{"cluster.toml", "experiment.toml", kDefaultsFile};
-  ZQ_RETURN_IF_ERROR(check_trusted(fs::current_path()));
+  ZQ_RETURN_IF_ERROR(check_trusted(fs::current_path(), FileChoice::kDefault));
   std::error_code error;
   for (const char* const name : kFiles) {
     if (!fs::exists(fs::symlink_status(name, error))) continue;

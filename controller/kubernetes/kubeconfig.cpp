@@ -10,6 +10,8 @@
 #include "agent/base/url.h"
 #include "agent/os/file.h"
 #include "agent/toml/hint.h"
+#include "agent/toml/toml_document.h"
+#include "controller/systems/trusted_files.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq::kubernetes {
@@ -38,7 +40,7 @@ struct Section {
   // Returns the value of KEY-data, or else the contents of the file that KEY names.
   Result<std::string> pem(const std::string& key) const {
     std::string encoded = text(key + "-data");
-    if (encoded.empty()) return path(key).empty() ? Result<std::string>() : read_file(path(key));
+    if (encoded.empty()) return path(key).empty() ? Result<std::string>() : read_text_file(path(key));
     std::erase_if(encoded, [](char c) { return c == '\n' || c == '\r'; });
     std::string decoded = from_base64(encoded);
     if (to_base64(decoded) == encoded) return decoded;
@@ -170,7 +172,7 @@ std::vector<std::string> kubeconfig_paths(const std::string& kubeconfig) {
 Result<Context> load_context(const std::string& kubeconfig, const std::string& name) {
   std::vector<KubeconfigFile> files;
   for (const std::string& path : kubeconfig_paths(kubeconfig)) {
-    Result<std::string> text = read_file(path);
+    Result<std::string> text = read_trusted_file(path);
     if (!text) return fail(ErrorCode::kInput, "cannot read the kubeconfig: {}", text.error().message);
     files.push_back({path, std::move(*text)});
   }

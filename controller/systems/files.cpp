@@ -4,6 +4,7 @@
 
 #include "agent/toml/toml_reader.h"
 #include "controller/systems/registry.h"
+#include "controller/systems/trusted_files.h"
 #include "experiments/format/cluster/cluster_parse.h"
 #include "experiments/format/experiment/experiment_parse.h"
 
@@ -68,6 +69,7 @@ std::map<std::string, std::string> shipped_files(const std::string& folder) {
 }
 
 Result<Cluster> load_cluster(const std::string& path, const std::map<std::string, std::string>& recipes) {
+  ZQ_RETURN_IF_ERROR(check_trusted(path));
   std::error_code error;  // a pipe can be read only once
   const std::string text = fs::is_regular_file(path, error) ? read_text_file(path).value_or("") : "";
   ZQ_TRY(const KnownKinds kinds, kinds_from_folders(text, path));
@@ -90,6 +92,7 @@ Result<Cluster> parse_cluster_offline(std::string text, const std::string& path)
 }
 
 Result<Experiment> load_experiment(const std::string& path) {
+  ZQ_RETURN_IF_ERROR(check_trusted(path));
   std::vector<std::string> definitions;
   for (const auto& [name, file] : shipped_files("definitions")) definitions.push_back(file);
   return load_experiment(path, known_kinds(), definitions);

@@ -8,6 +8,7 @@
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/files.h"
 #include "controller/systems/topology_labels.h"
+#include "controller/systems/trusted_files.h"
 
 // One line per system, sorted by name. Each names a folder in this directory that defines zq::FOLDER::kKind.
 #define ZQ_SYSTEMS(SYSTEM) \
@@ -42,7 +43,7 @@ class Registry {
   }
 
   Result<const SystemKind*> add(const std::string& path) {
-    const auto file = read_text_file(path).and_then(
+    const auto file = read_trusted_file(path).and_then(
         [&](std::string text) { return described::parse_system_file(std::move(text), path); });
     const MutexLock lock(mutex_);
     if (file) files_.push_back(*file);

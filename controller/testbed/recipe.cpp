@@ -8,6 +8,7 @@
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "controller/systems/files.h"
+#include "controller/systems/trusted_files.h"
 
 namespace zq::testbed {
 namespace {
@@ -287,7 +288,7 @@ Status read_recipe_file(const std::string& text, const std::string& path, Recipe
   reader.read_parameters(root);
   for (const TomlString& name : root.strings("include")) {
     const std::string other = find_included(file, name.value);
-    if (const auto included = read_text_file(other)) {
+    if (const auto included = read_trusted_file(other)) {
       ZQ_RETURN_IF_ERROR(read_recipe_file(*included, other, draft));
     } else {
       report.add(name.position, "cannot include '{}': {}", name.value, included.error().message);
@@ -318,7 +319,7 @@ Result<Recipe> parse_recipe(const std::string& text, const std::string& path, co
 }
 
 Result<Recipe> load_recipe(const std::string& path, const Parameters& given) {
-  ZQ_TRY(const std::string text, read_text_file(path));
+  ZQ_TRY(const std::string text, read_trusted_file(path));
   return parse_recipe(text, path, given);
 }
 

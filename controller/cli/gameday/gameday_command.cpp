@@ -69,7 +69,7 @@ Result<int> print_history(const GameDayHistoryArguments& arguments) {
   ZQ_TRY(const Nanos overdue, parse_age_of("--overdue", arguments.overdue));
   std::error_code error;
   if (!arguments.file.empty() && !std::filesystem::exists(arguments.db, error)) {
-    ZQ_TRY(const GameDay day, read_game_day(game_day_file(arguments.file)));
+    ZQ_TRY(const GameDay day, read_trusted_game_day(game_day_file(arguments.file)));
     print_paragraph(fmt::format("{} has not been run yet, or its results are not in {}", day.title, arguments.db));
     return kExitPassed;
   }

@@ -13,6 +13,7 @@
 #include "controller/plan/describe.h"
 #include "controller/run/monitors/limit_guard.h"
 #include "controller/run/offline_plan.h"
+#include "controller/systems/trusted_files.h"
 #include "experiments/format/expression/label_check.h"
 #include "experiments/format/gameday/gameday_parse.h"
 
@@ -84,23 +85,23 @@ std::string describe_window(const WindowAnswer& window, const GameDay& day) {
 }  // namespace
 
 std::string seen_from(const GameDay& day, const std::string& name) {
-  const fs::path beside = fs::path(day.path).parent_path() / name;
-  std::error_code error;
-  const bool is_path =
-      name.find('/') != std::string::npos || name.ends_with(".toml") || fs::is_regular_file(beside, error);
-  return is_path ? beside.string() : name;
+  return names_a_file(name) ? (fs::path(day.path).parent_path() / name).string() : name;
 }
 
 std::string game_day_file(const std::string& name) {
   const auto shipped = shipped_files("gamedays");
   const auto known = shipped.find(name);
-  std::error_code error;
-  return known == shipped.end() || fs::exists(name, error) ? name : known->second;
+  return known == shipped.end() ? name : known->second;
+}
+
+Result<GameDay> read_trusted_game_day(const std::string& path) {
+  ZQ_RETURN_IF_ERROR(check_trusted(path));
+  return read_game_day(path);
 }
 
 Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimits& flags) {
   PlannedGameDay planned;
-  ZQ_TRY(planned.day, read_game_day(game_day_file(file)));
+  ZQ_TRY(planned.day, read_trusted_game_day(game_day_file(file)));
   const GameDay& day = planned.day;
   ZQ_TRY(planned.cluster, referred_from(day.path, find_limited_cluster(seen_from(day, day.cluster), flags)));
   ZQ_RETURN_IF_ERROR(check_systems(planned.cluster));

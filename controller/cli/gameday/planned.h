@@ -25,8 +25,10 @@ struct PlannedGameDay {
   std::vector<std::string> self_defeating;
 };
 
-// Returns the path of the built-in game day `name` ("first"), or `name` itself if it is a file or not built in.
+// Returns the path of the built-in game day `name` ("first"), or `name` itself if it is not built in.
 [[nodiscard]] std::string game_day_file(const std::string& name);
+// Reads a game day file, if it passes check_trusted().
+Result<GameDay> read_trusted_game_day(const std::string& path);
 
 // Resolves a path in a game day file relative to that file's directory. Returns built-in names unchanged.
 [[nodiscard]] std::string seen_from(const GameDay& day, const std::string& name);

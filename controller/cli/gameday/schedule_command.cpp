@@ -90,7 +90,7 @@ Result<int> list_scheduled(const std::string& only, bool as_json) {
   for (const std::string& path : scheduled_game_days()) {
     if (!only.empty() && path != only) continue;
     ZQ_TRY(const std::vector<StartRecord> before, recorded_starts(timer_database(path), path));
-    const auto day = read_game_day(path);
+    const auto day = read_trusted_game_day(path);
     const NextStart next = day ? next_start(*day, path, before) : NextStart{{}, "never: " + day.error().message};
     const std::string title = day ? day->title : "";
     const std::string last = day ? last_start(*day, path, before) : "";

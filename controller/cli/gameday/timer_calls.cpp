@@ -212,7 +212,7 @@ Result<int> begin_or_not(const Result<GameDay>& file, const GameDay& day, const 
 }  // namespace
 
 Result<int> begin_scheduled(const std::string& path) {
-  const Result<GameDay> file = read_game_day(path);
+  const Result<GameDay> file = read_trusted_game_day(path);
   const GameDay day = file ? *file : unread_day(path);
   Result<int> code = begin_or_not(file, day, path);
   if (code) return code;
@@ -241,7 +241,7 @@ Result<int> end_scheduled(const std::string& path) {
   if (!end.exit_code) end.why = status.empty() ? result : fmt::format("{}, {}", result, status);
   ZQ_RETURN_IF_ERROR(record_start(default_db(), end));
   if (result == "success") return kExitPassed;
-  const Result<GameDay> file = read_game_day(path);
+  const Result<GameDay> file = read_trusted_game_day(path);
   if (!file) report_error(file.error());
   notify_of_death(file ? *file : unread_day(path), path, start->at,
                   end.exit_code ? fmt::format("exit code {}", *end.exit_code) : end.why);

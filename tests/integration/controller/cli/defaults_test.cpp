@@ -61,6 +61,10 @@ TEST_F(DefaultsFile, ALocalFileCannotReplaceABuiltInCluster) {
   write("../.config/zonequake.toml", "cluster = 'bare-3x2'\n");
   write_cluster("bare-3x2", "planted");
   EXPECT_THAT(plan().out, HasSubstr("on cluster bare-3x2"));
+  EXPECT_THAT(plan("", "-c bare-3x2").out, HasSubstr("on cluster bare-3x2"));
+  EXPECT_THAT(plan("", "-c ./bare-3x2").out, HasSubstr("on cluster planted"));
+  write("control-coordinator", "not TOML");
+  EXPECT_EQ(shell("zonequake plan control-coordinator -c etcd-3 --expanded").exit_code, kExitPassed);
 }
 
 TEST_F(DefaultsFile, AnOptionalClusterGetsNoDefault) {
@@ -108,6 +112,35 @@ TEST_F(DefaultsFile, FilesThatOthersCanChangeAreRefused) {
     EXPECT_EQ(plan(fmt::format("chmod g-w {0} && chown 4321 {0} && SUDO_UID=4321", path)).exit_code, kExitPassed);
     ASSERT_EQ(shell("chown 0:0 " + path).exit_code, 0);
   }
+}
+
+TEST_F(DefaultsFile, NamedFilesOfOtherUsersAreRefused) {
+  write("c.toml",
+        "name = 'c'\n[testbed]\nrecipe = './file.toml'\n[[region]]\nname = 'r'\n"
+        "zone = [{ name = 'a', node = [{ name = 'a1', addresses = ['10.66.1.1'] }] }]\n");
+  for (const std::string command :
+       {"catalogue -c file.toml", "plan file.toml -c bare-3x2", "gameday run file.toml", "testbed up -c c.toml",
+        "systems try file.toml -c bare-3x2", "discover kubernetes --kubeconfig file.toml"}) {
+    SCOPED_TRACE(command);
+    // A trusted file gets as far as its parser, which rejects it.
+    const auto is_refused = [&](const std::string& change) {
+      const e2e::Finished finished =
+          shell(fmt::format("chown 0 . && rm -f file.toml && echo [ >file.toml && {} zonequake {}", change, command));
+      EXPECT_EQ(finished.exit_code, kExitBadInput);
+      return finished.err.find("cannot trust") != std::string::npos;
+    };
+    EXPECT_TRUE(is_refused("chown 4321 file.toml &&"));
+    EXPECT_TRUE(is_refused("chmod o+w file.toml &&"));
+    EXPECT_FALSE(is_refused("chown 4321 file.toml && SUDO_UID=4321"));
+    EXPECT_FALSE(is_refused("chown 4321 . file.toml &&")) << "root in another user's checkout";
+  }
+}
+
+TEST_F(DefaultsFile, BuiltInFilesMayHaveAnyOwner) {
+  const e2e::Finished finished = shell("cp -r " ZQ_SOURCE_DIR
+                                       "/experiments data && chown -R 4321 data && "
+                                       "ZONEQUAKE_DATA=data zonequake catalogue -c etcd-3");
+  EXPECT_EQ(finished.exit_code, kExitPassed) << finished.err;
 }
 
 }  // namespace

@@ -70,6 +70,7 @@ TEST_F(Kubeconfig, MergesFilesAndTheFirstDefinitionWins) {
   EXPECT_EQ(kubeconfig_paths(kDefaultKubeconfig).size(), 3U);
   EXPECT_FALSE(load_context(kDefaultKubeconfig, "two"));
   EXPECT_FALSE(load_context(path("missing"), ""));
+  EXPECT_FALSE(load_context("/dev/zero", ""));
 }
 
 TEST_F(Kubeconfig, ANamedContextNeverFallsBackToTheServiceAccount) {
