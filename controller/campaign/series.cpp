@@ -83,8 +83,12 @@ Status RunSeries::run(SeriesListener& listener) {
 Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener) {
   const MonoTime began = mono_now();
   ZQ_TRY(const RunOutcome outcome, campaign_.run(entry.request, listener.begins(entry)));
-  ZQ_TRY(const RunRecord record, campaign_.store().run(outcome.id));
-  ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), record));
+  const Result<RunRecord> record = campaign_.store().run(outcome.id);
+  if (!record || record->goes_on()) {
+    return fail(ErrorCode::kUnavailable, "cannot store that run {} is {} ({}); later commands list it as interrupted",
+                outcome.id, to_string(outcome.verdict), outcome.reason);
+  }
+  ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), *record));
   run.outcome = outcome;
   run.took = mono_now() - began;  // with the testbed's start, which an estimate must include
   entry.is_skipped = outcome.unfit && plan_.skips_unfit;

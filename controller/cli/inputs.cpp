@@ -148,7 +148,8 @@ Status report_interrupted(const Store& store, const std::vector<RunRecord>& inte
   for (const RunRecord& run : interrupted) {
     fmt::print(
         stderr,
-        "zonequake: run {} ({}) was interrupted: its controller died. The nodes heal automatically within the "
+        "zonequake: run {} ({}) was interrupted: its controller died, or could not store its end. The nodes heal "
+        "automatically within the "
         "run's --lease and --orphan timeouts, or when the next run starts on them. The data recorded so far is kept.\n",
         run.id, run.caveat.empty() ? run.title : run.caveat + " " + run.title);
     ZQ_TRY(const std::vector<std::string> undos, undos_due(store, run.id));

@@ -279,7 +279,8 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   }
   screen.show_table();
   if (series.done() == 0) ZQ_RETURN_IF_ERROR(ended);
-  ZQ_RETURN_IF_ERROR(print_series_json(arguments, series, store, nullptr));
+  const Status printed = print_series_json(arguments, series, store, nullptr);
+  if (ended) ZQ_RETURN_IF_ERROR(printed);  // a store that has failed may be what ended the series
   // The error that ends a series must not hide a failed run before it.
   if (!ended) files.add(ended.error());
   int code = ended ? kExitPassed : report_error(ended.error());

@@ -69,7 +69,9 @@ Result<int> write_first_files(const SetupArguments& /*arguments*/) {
   for (const char* const name : kFiles) {
     const fs::path source = fs::path(data_dir()) / "init" / name;
     if (fs::copy_file(source, name, error)) fs::permissions(name, kReadableByAll, error);
-    if (error) return fail(ErrorCode::kInput, "cannot copy {} here: {}", source.string(), error.message());
+    if (!error) continue;
+    for (const char* const written : kFiles) ::unlink(written);  // a leftover would make the next try fail
+    return fail(ErrorCode::kInput, "cannot copy {} here: {}", source.string(), error.message());
   }
   const std::string program = own_invocation(default_db()).program;
   fmt::print(R"(Wrote three files:

@@ -68,7 +68,8 @@ RunRecord read_header_columns(SQLite::Database& database, Row& row) {
   if (record.goes_on() && lacks_controller(database, record)) {
     record.verdict = RunVerdict::kInterrupted;
     record.reason = fmt::format(
-        "the controller (pid {}) exited without finishing the run; its nodes heal automatically "
+        "the controller (pid {}) exited without finishing the run, or could not store its end; its nodes heal "
+        "automatically "
         "when the controller's heartbeats time out",
         record.controller_pid);
   }

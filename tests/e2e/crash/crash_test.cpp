@@ -174,7 +174,7 @@ TEST_F(Crash, HungControllerLeavesNodesThatHeal) {
 }
 
 // A run that cannot be recorded proves nothing, so that its fault must end at once.
-TEST_F(Crash, AFullDiskEndsTheFault) {
+void expect_full_disk_to_end_the_fault(Workspace& work, bool stays_full) {
   const std::string disk = std::filesystem::path(work.db()).parent_path() / "disk";
   std::filesystem::create_directory(disk);
   ASSERT_EQ(::mount("none", disk.c_str(), "tmpfs", 0, "size=8m"), 0) << std::strerror(errno);
@@ -188,13 +188,16 @@ TEST_F(Crash, AFullDiskEndsTheFault) {
     }
     EXPECT_TRUE(eventually(seconds(20), [&] { return ping(work, "a1", "10.66.2.1"); }));
     filler.close();  // a file that is open keeps its space
-    std::filesystem::remove(disk + "/filler");
+    if (!stays_full) std::filesystem::remove(disk + "/filler");
     const auto done = faulted.run.wait(seconds(60));
     EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
-    EXPECT_THAT(value_of(work.store().run(1)).reason, HasSubstr("cannot store"));
+    EXPECT_THAT(stays_full ? done.out + done.err : value_of(work.store().run(1)).reason, HasSubstr("cannot store"));
   }
   EXPECT_EQ(::umount2(disk.c_str(), MNT_DETACH), 0) << std::strerror(errno);
 }
+
+TEST_F(Crash, AFullDiskEndsTheFault) { expect_full_disk_to_end_the_fault(work, false); }
+TEST_F(Crash, ADiskThatStaysFullIsNoInternalError) { expect_full_disk_to_end_the_fault(work, true); }
 
 // Whether the fault's start or the heal comes first, the record must not show a partition that never happened.
 TEST_F(Crash, CtrlCJustBeforeTheCutLeavesNoEvidenceOfOne) {

@@ -50,6 +50,11 @@ TEST_F(FirstUse, GoldenInitAndThePlanThatItSuggests) {
   EXPECT_EQ(parse_json(plan.out)["groups"].size(), 3U);
 }
 
+TEST_F(FirstUse, InitLeavesNothingIfItCannotWrite) {
+  EXPECT_EQ(shell("(trap '' XFSZ; ulimit -f 0; zonequake init 2>/dev/null)").exit_code, kExitBadInput);
+  EXPECT_EQ(shell("ls").out, "");
+}
+
 TEST_F(FirstUse, InitWritesNothingIfOneFileExists) {
   for (const std::string name : {"cluster.toml", "experiment.toml", "zonequake.toml"}) {
     write(name, "# mine\n");
