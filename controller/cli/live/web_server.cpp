@@ -1,10 +1,13 @@
 #include "controller/cli/live/web_server.h"
 
 #include <curl/curl.h>
+#include <fmt/ranges.h>
 #include <openssl/crypto.h>
+#include <openssl/rand.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <array>
 #include <nlohmann/json.hpp>
 
 #include "agent/base/base64.h"
@@ -51,6 +54,18 @@ Result<std::string> read_token(const std::string& reference, const std::string& 
               kShortestToken);
 }
 
+// Returns "/" and a random name. Unlike a cookie, a path is not sent to other users' servers on the same host.
+Result<std::string> random_folder() {
+  std::array<unsigned char, kShortestToken> bytes{};
+  if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1)
+    return fail(ErrorCode::kInternal, "cannot generate a random address; pass --token");
+  return fmt::format("/{:02x}", fmt::join(bytes, ""));
+}
+
+bool equals_secret(std::string_view given, std::string_view secret) {
+  return given.size() == secret.size() && CRYPTO_memcmp(given.data(), secret.data(), secret.size()) == 0;
+}
+
 // Accepts a bearer token, and basic authentication with any user name, for which browsers have a dialog.
 bool has_token(const std::string& authorization, const std::string& token) {
   std::string given = authorization.substr(authorization.find(' ') + 1);
@@ -58,7 +73,7 @@ bool has_token(const std::string& authorization, const std::string& token) {
     given = from_base64(given);
     given.erase(0, given.find(':') + 1);
   }
-  return given.size() == token.size() && CRYPTO_memcmp(given.data(), token.data(), token.size()) == 0;
+  return equals_secret(given, token);
 }
 
 std::string query_value(std::string_view query, const std::string& name) {
@@ -113,9 +128,13 @@ Result<std::unique_ptr<WebServer>> WebServer::open(const ListenArguments& argume
   ZQ_TRY(std::vector<Deviation> deviations, known_deviations());
   std::unique_ptr<WebServer> web(new WebServer(std::move(db), std::move(deviations)));
   ZQ_TRY(web->token_, read_token(arguments.token, place.address));
+  if (web->token_.empty()) {
+    ZQ_TRY(web->folder_, random_folder());
+  }
   ZQ_TRY(web->server_, HttpServer::listen(place, std::bind_front(&WebServer::answer, web.get())));
   const bool v6 = place.address.find(':') != std::string::npos;
-  web->url_ = fmt::format("http://{}{}{}:{}/", v6 ? "[" : "", place.address, v6 ? "]" : "", web->server_->port());
+  web->url_ = fmt::format("http://{}{}{}:{}{}/", v6 ? "[" : "", place.address, v6 ? "]" : "", web->server_->port(),
+                          web->folder_);
   web->thread_ = Thread([self = web.get()] {
     (void)::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNice);
     self->server_->serve();
@@ -145,9 +164,12 @@ HttpAnswer WebServer::answer(const IncomingRequest& requested) {
   if (!token_.empty() && !has_token(requested.authorization, token_))
     return {.status = 401, .body = "Enter the token as the password, with any user name.\n"};
   const std::size_t mark = requested.path.find('?');
-  const std::string path = requested.path.substr(0, mark);
+  const bool has_folder = equals_secret(requested.path.substr(0, folder_.size() + 1), folder_ + "/");
+  const std::string path = requested.path.substr(0, mark).substr(has_folder ? folder_.size() : 0);
   const std::string query = mark == std::string::npos ? "" : requested.path.substr(mark + 1);
+  // Prometheus needs a fixed address, and the metrics have nothing of earlier commands' runs.
   if (path == "/metrics") return {.type = kMetricsType, .body = metrics()};
+  if (!has_folder) return {.status = 403, .body = "Open the whole address that zonequake has printed.\n"};
   constexpr const char* kHtml = "text/html; charset=utf-8";
   const bool is_poll = path == "/live.json";
   Result<std::string> body = is_poll ? live(parse_integer<RunId>(query_value(query, "run")))

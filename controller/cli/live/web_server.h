@@ -66,6 +66,7 @@ class WebServer {
   const std::string db_;
   const std::vector<Deviation> deviations_;
   std::string token_, url_;
+  std::string folder_;  // without a token: the secret start of all paths, which keeps other local users out
   std::map<RunId, CachedStandings> standings_;
   LiveRuns runs_;
   std::map<std::optional<RunId>, CachedAnswer> live_;

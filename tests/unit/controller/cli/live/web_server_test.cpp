@@ -172,6 +172,17 @@ TEST_F(WebServerTest, NoRequestChangesTheStoreOrNamesAFile) {
   EXPECT_EQ(shell(checksum), before);
 }
 
+TEST_F(WebServerTest, ShowsResultsOnlyAtItsRandomAddress) {
+  const auto folder_of = [](const std::string& url) { return url.substr(url.find('/', url.rfind(':'))); };
+  const std::string guessed = folder_of(WebServer::open({}, path()).value()->url());
+  for (const char* page : {"", "live.json", "run-1.html", "compare.html"}) {
+    EXPECT_EQ(status("", std::string("--request-target /") + page), "403") << page;
+    EXPECT_EQ(status("", "--request-target " + guessed + page), "403") << page;
+  }
+  EXPECT_EQ(status("", "--request-target " + folder_of(page_->url())), "200");
+  EXPECT_EQ(status("", "--request-target /metrics"), "200");
+}
+
 TEST_F(WebServerTest, NeedsATokenBeyondLoopbackAndThenDemandsItEverywhere) {
   for (const char* address : {"0.0.0.0", "::", "10.66.0.1:1", "::ffff:0.0.0.0"})
     EXPECT_THAT(WebServer::open({address}, path()).error().message, HasSubstr("without a token"));
