@@ -5,13 +5,13 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "agent/os/file.h"
 #include "agent/toml/hint.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
+#include "controller/cli/result_files.h"
 #include "controller/inspect/probe_once.h"
 #include "controller/plan/evaluate.h"
 #include "controller/run/signals/signal_hub.h"
@@ -210,7 +210,7 @@ void print_answers(const TryReport& tried, bool full) {
 
 void print_summary(const TryReport& tried) {
   const auto row = [](const std::string& name, const std::string& text) {
-    fmt::print("{}", hanging(fmt::format("  {:<28}  ", name), text, terminal_width()));
+    fmt::print("{}", hanging(fmt::format("  {:<28}  ", name), redact_remembered(text), terminal_width()));
   };
   const auto title = [](const char* text, Style style = Style::kStrong) {
     fmt::print("\n{}\n", styled(text, style, wants_color(STDOUT_FILENO)));
@@ -248,13 +248,14 @@ Result<int> try_system(const TryArguments& arguments) {
   ZQ_RETURN_IF_ERROR(compare_with_catalogue(tried, *kind));
   for (std::string& problem : tried.problems) problem = redact_line(problem);
   json document = test_case_json(tried.cluster, tried.trial);
-  if (!arguments.save.empty()) ZQ_RETURN_IF_ERROR(replace_file(arguments.save, document.dump(1) + "\n"));
+  if (!arguments.save.empty())
+    ZQ_RETURN_IF_ERROR(write_results(arguments.save, redact_remembered(document.dump(1)) + "\n"));
   if (arguments.json) {
     const json output{{"answers", document["answers"]},
                       {"facts", tried.trial.facts},
                       {"lacking", tried.lacking},
                       {"problems", tried.problems}};
-    fmt::print("{}\n", output.dump(2));
+    fmt::print("{}\n", redact_remembered(output.dump(2)));
   } else {
     print_answers(tried, arguments.full);
     print_summary(tried);
@@ -278,8 +279,9 @@ void add_try_command(CLI::App& systems, int& exit_code) {
   command->add_option("--testbed-name", arguments->testbed_name, "Name of the testbed (default: the cluster's name)");
   auto* const write = command->add_flag("--write", arguments->write,
                                         "Also test the client and the probe \"update\", which change the system");
-  command->add_option("--save", arguments->save,
-                      "Save the unmasked answers and their results in this file, as a test case");
+  command->add_option(
+      "--save", arguments->save,
+      "Save the answers and their results in this file, as a test case. Only the cluster file's secrets are masked");
   command->add_option("--answers", arguments->answers, "Replay this test case, and compare the results")
       ->excludes(cluster, write);
   command->add_flag("--full", arguments->full, "Do not shorten answers and results");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
@@ -32,14 +33,23 @@ std::string redact_inline(std::string_view text, bool only_urls) {
 }  // namespace
 
 void remember_secret(const std::string& value) {
+  if (value.empty()) return;
+  const std::string quoted = nlohmann::json(value).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   const MutexLock lock(remembered_mutex);
-  if (!value.empty()) remembered_secrets.emplace(value.size(), value);
+  remembered_secrets.emplace(value.size(), value);
+  remembered_secrets.emplace(quoted.size() - 2, quoted.substr(1, quoted.size() - 2));
 }
 
-std::string redact_line(std::string_view text) {
+std::string redact_remembered(std::string_view text) {
   std::string line(text);
   const MutexLock lock(remembered_mutex);
   for (const auto& [whole, secret] : remembered_secrets) replace_all(line, secret, kRedacted);
+  return line;
+}
+
+std::string redact_line(std::string_view text) {
+  std::string line = redact_remembered(text);
+  const MutexLock lock(remembered_mutex);
   for (const auto& [whole, secret] : remembered_secrets) {
     for (std::size_t size = std::min(whole - 1, line.size()); size >= kShortestFragment; --size) {
       if (line.starts_with(secret.substr(whole - size))) line.replace(0, size, kRedacted);

@@ -231,7 +231,10 @@ void SignalHub::publish_locked() {
       publish_probes(source.probes(reads_back_), source.access);
   }
   for (const auto& workload : workloads_) {
-    std::ranges::move(workload->take_operations(), std::back_inserter(operations));
+    for (Operation& operation : workload->take_operations()) {
+      if (!operation.error.empty()) operation.error = redact_line(operation.error);
+      operations.push_back(std::move(operation));
+    }
     summary.workloads_complete = summary.workloads_complete && workload->complete();
     summary.unfinished_read_backs.merge(workload->unfinished_read_backs());
   }

@@ -7,6 +7,7 @@
 #include "controller/systems/common/bounds.h"
 #include "controller/systems/member_roles.h"
 #include "controller/systems/topology_labels.h"
+#include "results/store/redact.h"
 
 namespace zq {
 
@@ -40,7 +41,8 @@ std::map<std::string, std::string> SystemsView::versions() const {
   const MutexLock lock(mutex_);
   std::map<std::string, std::string> result;
   for (const System& system : systems_) {
-    if (std::string version = system.adapter->version(); !version.empty()) {
+    // Adapters get the answers unmasked: with a password like "leader", masking them would change signals.
+    if (std::string version = redact_remembered(system.adapter->version()); !version.empty()) {
       result[system.name] = std::move(version);
     }
   }

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "agent/base/text.h"
+#include "agent/os/file.h"
 #include "results/store/store.h"
 #include "tests/support/zonequake.h"
 
@@ -77,6 +78,40 @@ TEST(OwnSystem, PassesOnlyWhileAllItsExpressionsEnd) {
   call(run, 64);
   call({zonequake(), "judge", "1", "--db", work.db()}, 0);
   call({zonequake(), "testbed", "down", "-c", work.cluster_file()}, 0);
+}
+
+TEST(OwnSystem, ASecretThatAnAnswerRepeatsIsInNoOutput) {
+  ::setenv("ZQ_REPEATED", "sword\"fish", 1);
+  const Workspace work("etcd-3.toml", [](std::string& cluster) {
+    cluster = "system_folders = ['.']\n" + cluster.substr(0, cluster.find("options = ")) +
+              "options = { login = 'env:ZQ_REPEATED' }\n";
+    replace_all(cluster, "kind = \"etcd\"", "kind = 'mine'");
+  });
+  const std::string file = work.file("mine.toml", std::string(kOwnSystem) + R"(
+[[option]]
+name = "login"
+meaning = "a secret"
+[[probe]]
+name = "echo"
+command = ["/bin/echo", "-n", "{option:login}"]
+version = '.body'
+)");
+  const auto call = [&](std::vector<std::string> argv) {
+    argv.insert(argv.begin(), zonequake());
+    argv.insert(argv.end(), {"-c", work.cluster_file()});
+    const Finished done = run_to_end(argv, std::chrono::seconds(180));
+    EXPECT_THAT(done.out + done.err, testing::Not(testing::HasSubstr("fish")));
+    return done.exit_code;
+  };
+  ASSERT_EQ(call({"testbed", "up"}), 0);
+  EXPECT_EQ(call({"run", work.file("e.toml", kOwnExperiment), "--db", work.db(), "--json"}), 0);
+  EXPECT_EQ(call({"systems", "try", file, "--json"}), 0);
+  const std::string saved = work.file("saved.json", "");
+  EXPECT_EQ(call({"systems", "try", file, "--save", saved}), 0);
+  EXPECT_THAT(value_of(zq::read_file(saved)), testing::Not(testing::HasSubstr("fish")));
+  EXPECT_EQ(call({"systems", "try", file, "--save", work.db()}), 64);
+  EXPECT_EQ(value_of(work.store().run(1)).versions.at("etcd"), "[redacted]");
+  EXPECT_EQ(call({"testbed", "down"}), 0);
 }
 
 }  // namespace
