@@ -99,10 +99,10 @@ void add_sweep(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<WriteOptions>();
   options->prefix = "/zonequake/";
   options->timeout = std::chrono::seconds(10);
-  CLI::App* command =
-      app.add_subcommand("sweep",
-                         "Deletes keys that killed write workloads left in a store. Use it only while no run is "
-                         "active. The next run on the same nodes also deletes them");
+  CLI::App* command = app.add_subcommand(
+      "sweep",
+      "Deletes keys that killed write workloads left in one of the listed stores. Use it only while no run is "
+      "active. The next run on the same nodes also deletes them");
   command->add_option("STORE", options->store, write_stores())->required();
   command->add_option("ENDPOINT", options->endpoint, "Address of the store")->required();
   command->callback([options, &exit_code] {

@@ -180,7 +180,7 @@ class Workload : public RunningWorkload {
                                            watch_progress_,
                                            flooded_,
                                            std::bind_front(&Workload::note_result, this),
-                                           std::string(path[path.size() - 2]),
+                                           std::string(path[path.size() > 3 ? path.size() - 3 : 1]),
                                            options_.interval};
     for (const ClientKind kind : options_.clients) {
       for (int i = 0; i < (kind == ClientKind::kFlood ? kFloodClients : 1); ++i) {
@@ -202,10 +202,15 @@ class Workload : public RunningWorkload {
     const auto last = options_.prefix.rfind('/', options_.prefix.size() - 2);
     const auto root = last == 0 ? last : options_.prefix.rfind('/', last - 1);
     if (root == 0) return;  // the key prefix contains no run name
-    const std::string node = options_.prefix.substr(last);
-    const auto swept =
-        sweep(options_, *target_, options_.prefix.substr(0, root + 1), stop_.get_token(),
-              [&](const std::string& prefix) { return prefix == options_.prefix || !prefix.ends_with(node); });
+    const std::string node = options_.prefix.substr(0, last + 1);
+    const auto keep = [&](const std::string& prefix) { return prefix == options_.prefix || !prefix.starts_with(node); };
+    Status swept;
+    if (!is_described()) {
+      swept = sweep(options_, *target_, node.substr(0, root + 1), stop_.get_token(), keep).map([](const auto&) {});
+    } else if (client_has("clean")) {
+      // Such a client cannot list keys. Those of this run have been read back, so they may go too.
+      swept = open_target(options_, node, stop_.get_token()).and_then([](const auto& all) { return all->clean(""); });
+    }
     if (swept) return;
     const MutexLock lock(mutex_);
     last_error_ = "cannot delete the keys of earlier runs: " + swept.error().message;

@@ -50,7 +50,7 @@ class WriteTarget {
   virtual Result<StoredValues> read(const std::string& start) = 0;
   // Removes every value under the workload's key prefix whose name begins with `start`.
   virtual Status clean(const std::string& start) = 0;
-  // Returns the key prefixes two levels below `root` that hold data, such as "/zonequake/RUN/NODE/" for "/zonequake/".
+  // Returns the key prefixes two levels below `root` that hold data, such as "/zonequake/NODE/RUN/" for "/zonequake/".
   // `root` ends with '/'. Prefixes whose values have expired may be missing.
   virtual Result<std::set<std::string>> prefixes(const std::string& root) = 0;
 };
@@ -91,7 +91,7 @@ struct WriteOptions {
   std::string store;  // WriteStore::name
   std::string endpoint;
   PinnedNames names = {};  // addresses to use instead of DNS
-  std::string prefix;      // "/zonequake/RUN/NODE/"; exclusive to this workload
+  std::string prefix;      // "/zonequake/NODE/RUN/"; exclusive to this workload
   Nanos interval = std::chrono::seconds(1);
   Nanos timeout = std::chrono::seconds(1);  // of one write
   // The client of a system file, which replaces `store`. Without one, a request gives the headers and certificates for
@@ -105,7 +105,7 @@ struct WriteOptions {
 Result<std::vector<std::string>> sweep_writes(const WriteOptions& options);
 
 // Starts a workload that writes until it has to read back or stop, and then deletes all keys under the prefix. It also
-// deletes keys that killed workloads of the same node left under "/ROOT/OTHER-RUN/NODE/". Returns kInput if the store,
+// deletes keys that killed workloads of the same node left under "/ROOT/NODE/OTHER-RUN/". Returns kInput if the store,
 // the endpoint or the prefix is invalid.
 Result<std::unique_ptr<RunningWorkload>> start_write(const WriteOptions& options);
 

@@ -126,6 +126,7 @@ void record_end(const RunContext& run, const RunProgress& conducted) {
   if (!threads && !conducted.early) run.log.add({FindingCode::kRunError, threads.error().message});
   // Until the read-back ends, lost writes go unnoticed.
   if (!conducted.early) run.log.merge(run.hub.summary().unfinished_read_backs);
+  run.log.merge(run.hub.summary().keys_left);
   // The verdict reads the findings from these events.
   const Findings all = all_findings(run, conducted);
   for (const RunFinding& finding : all.all()) run.recorder.add_event(finding_event(to_ns(run.clock.now()), finding));

@@ -147,6 +147,9 @@ ZQ_FINDING(kSlowProbes, "slow-probes", kUnproven, kRun,
 ZQ_FINDING(kWritersStoppedEarly, "writers-stopped-early", kNote, kRun,
   "The cluster was not steady again when the writers had to stop and read back, so later writes might have been lost too.",
   "Make the last phase longer, or find out why the cluster did not recover.")
+ZQ_FINDING(kKeysLeft, "keys-left", kNote, kRun,
+  "A client did not confirm that it has deleted its test keys. After an early end, it still tries to.",
+  "The next run with a workload deletes them, and in Redis they expire. If a system file's client has no operation `clean`, delete them yourself.")
 ZQ_FINDING(kNoticeFailed, "notice-failed", kNote, kRun,
   "A receiver in a [[notice]] table did not accept a message, an annotation or a silence for a fault in time. The fault went on as planned.",
   "Check the receiver's address and credentials, and that the fault does not separate it from the controller.")

@@ -237,6 +237,7 @@ void SignalHub::publish_locked() {
     }
     summary.workloads_complete = summary.workloads_complete && workload->complete();
     summary.unfinished_read_backs.merge(workload->unfinished_read_backs());
+    summary.keys_left.merge(workload->keys_left());
   }
   const MutexLock lock(published_mutex_);
   summary_ = std::move(summary);

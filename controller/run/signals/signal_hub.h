@@ -118,6 +118,7 @@ class SignalHub {
     std::map<std::string, std::optional<NodeId>> leaders, scheduler_leaders;  // see leader()
     bool workloads_complete = true;
     Findings unfinished_read_backs;
+    Findings keys_left = {};
     std::uint64_t dropped_observations = 0;  // by the agents
   };
   [[nodiscard]] Summary summary() const;

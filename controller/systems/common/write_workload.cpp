@@ -1,5 +1,7 @@
 #include "controller/systems/common/write_workload.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <set>
 
@@ -33,15 +35,14 @@ class SystemWorkload final : public WriteWorkload {
       const std::vector<std::string> arguments{"write",
                                                writer.client.store,
                                                writer.client.endpoint,
-                                               fmt::format("--prefix=/zonequake/{}/{}/", run_, server.name),
+                                               "--prefix=" + key_prefix(server.name, run_),
                                                fmt::format("--interval-ms={}", probe.probe.interval_ms()),
                                                fmt::format("--timeout-ms={}", probe.probe.timeout_ms())};
       *write.mutable_arguments() = {arguments.begin(), arguments.end()};
       for (const ClientKind client : settings_.clients)
         write.add_arguments(fmt::format("--client={}", to_string(client)));
       if (!settings_.clients.empty()) {
-        write.add_arguments(
-            fmt::format("--shared-prefix=/zonequake/{}/{}/", run_, writers_.begin()->second.client.node.name));
+        write.add_arguments("--shared-prefix=" + key_prefix(writers_.begin()->second.client.node.name, run_));
       }
       if (write.has_client() || !write.requests().empty()) write.add_arguments("--read-access");
       write.set_read_back(read_back);
@@ -70,7 +71,8 @@ class SystemWorkload final : public WriteWorkload {
       if (json_bool(root, {"read_back"}).value_or(false)) lost = json_number(root, {"lost"});
       if (attempted) read_back = lost ? 1 : 0;
       // The workload deletes its keys after reading them back, and the run must wait for that.
-      if (lost && json_bool(root, {"cleaned"}).value_or(false)) done_.insert(node->id);
+      writer->second.has_cleaned = json_bool(root, {"cleaned"}).value_or(false);
+      if (lost && writer->second.has_cleaned) done_.insert(node->id);
       if (acknowledged == 0) lost.reset();  // losing none of no writes proves nothing
     }
     writer->second.owes_read_back = read_back == 0;
@@ -117,6 +119,21 @@ class SystemWorkload final : public WriteWorkload {
     return all;
   }
 
+  Findings keys_left() const override {
+    std::vector<std::string> prefixes;
+    for (const auto& [id, writer] : writers_) {
+      const auto& operations = writer.client.settings.client().operations();  // none for a built-in client
+      const bool deletes = operations.empty() || contains(operations, "clean") || contains(operations, "delete");
+      if (writer.begun == 0 || (writer.has_cleaned && deletes)) continue;
+      prefixes.push_back(key_prefix(writer.client.node.name, run_).substr(operations.empty() ? 0 : 1));
+    }
+    Findings all;
+    if (prefixes.empty()) return all;
+    all.add({FindingCode::kKeysLeft,
+             fmt::format("test keys may remain in {} under {}", system_, fmt::join(prefixes, ", "))});
+    return all;
+  }
+
  private:
   struct Writer {
     WriteClient client;
@@ -124,6 +141,7 @@ class SystemWorkload final : public WriteWorkload {
     ObserverProblem problem = {};
     Operation last_ended = {};
     bool owes_read_back = false;
+    bool has_cleaned = false;
   };
 
   void take_history(Writer& writer, const json& report, const Answer& answer) {
@@ -178,6 +196,10 @@ class SystemWorkload final : public WriteWorkload {
 };
 
 }  // namespace
+
+std::string key_prefix(std::string_view node, std::string_view run) {
+  return fmt::format("/zonequake/{}/{}/", node, run);
+}
 
 Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster, const SystemSpec& system,
                                                            const std::string& run, const Workload& settings) {

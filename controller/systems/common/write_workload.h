@@ -31,7 +31,11 @@ class WriteWorkload {
   [[nodiscard]] virtual std::vector<ObserverProblem> problems() const = 0;
   // Describes each client that has yet to read its writes back. One whose reads succeed is itself to blame.
   [[nodiscard]] virtual Findings unfinished_read_backs() const = 0;
+  // Returns a note with the key prefixes of the clients that have not confirmed the deletion of their keys, if any.
+  [[nodiscard]] virtual Findings keys_left() const = 0;
 };
+// Returns the start of a client's keys. The node comes first, so that one request deletes what its earlier runs left.
+[[nodiscard]] std::string key_prefix(std::string_view node, std::string_view run);
 Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster, const SystemSpec& system,
                                                            const std::string& run, const Workload& settings);
 

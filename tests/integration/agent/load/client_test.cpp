@@ -74,14 +74,14 @@ class ClientTest : public testing::Test {
 
   const TempDir programs_, data_;
   zonequake::Probe probe_ =
-      workload_probe("write", {"write", "acme", "-", "--prefix=/zonequake/r/a1/", "--interval-ms=20", "--read-access"});
+      workload_probe("write", {"write", "acme", "-", "--prefix=/zonequake/a1/r/", "--interval-ms=20", "--read-access"});
   Collector collector_;
   ProbeEngine engine_{collector_.sink(), kLoadProgram};
 };
 
 TEST_F(ClientTest, AProgramServesRegistersWatchesAndLocks) {
   for (const char* argument :
-       {"--shared-prefix=/zonequake/r/b1/", "--client=registers", "--client=watches", "--client=locks"})
+       {"--shared-prefix=/zonequake/b1/r/", "--client=registers", "--client=watches", "--client=locks"})
     probe_.mutable_workload()->add_arguments(argument);
   start_program("if op in ('event', 'lock'): reply.update(revision=77, session=5, lease_ms=900)");
   for (const char* text : {R"("client":"registers")", R"("op":"event","outcome":"ok","revision":77)",
@@ -120,6 +120,16 @@ TEST_F(ClientTest, ALostWriteIsFoundEvenIfTheProgramRemembersIt) {
       "if third: memory[file] = request['value']; file.unlink()\n"
       "reply['value'] = memory.get(file, reply['value'])");
   EXPECT_EQ(read_back()["lost"], 1);
+}
+
+TEST_F(ClientTest, DeletesWhatEarlierRunsOfItsNodeHaveLeft) {
+  const auto same_node = data_.path() / "zonequake.a1.old.w-1", other_node = data_.path() / "zonequake.a10.old.w-1";
+  for (const auto& key : {same_node, other_node}) std::ofstream(key) << "value";
+  client().add_operations("clean");
+  start_program("if op == 'clean': [key.unlink() for key in file.parent.glob(file.name + '*')]");
+  EXPECT_EQ(read_back()["lost"], 0);
+  EXPECT_TRUE(std::filesystem::remove(other_node));
+  EXPECT_TRUE(std::filesystem::is_empty(data_.path()));
 }
 
 TEST_F(ClientTest, GetsItsSecretFilesAndDoesNotRevealThem) {
@@ -175,7 +185,7 @@ TEST_F(ClientTest, TemplatesWriteToAStoreOverHttpAndFindALostWrite) {
   read->set_missing(".status == 200 and .body.kvs == null");
   read->set_value(".body.kvs[0].value | @base64d");
   engine_.set_probes(make_set({probe_}));
-  const std::string prefix = "/zonequake/r/a1/";
+  const std::string prefix = "/zonequake/a1/r/";
   wait_for_writes();
   ASSERT_TRUE(store->remove(prefix, store->names(prefix).front()));
   EXPECT_EQ(read_back()["lost"], 1);

@@ -15,7 +15,7 @@
 namespace zq::probe_test {
 namespace {
 
-constexpr const char* kPrefix = "/zonequake/run-1/a1/";
+constexpr const char* kPrefix = "/zonequake/a1/run-1/";
 
 std::uint64_t count_of(const Observation& result, const char* key) {
   return body_of(result).at(key).get<std::uint64_t>();
@@ -205,8 +205,8 @@ TEST_P(WriteWorkloadTest, NothingStaysWhenItsAgentIsKilled) {
 
 // The store keeps these keys when a run's processes are all killed while it cannot be reached.
 TEST_P(WriteWorkloadTest, WhatEarlierRunsHaveLeftIsSwept) {
-  const std::string same_node = "/zonequake/run-0/a1/";
-  const std::string other_node = "/zonequake/run-0/b1/";
+  const std::string same_node = "/zonequake/a1/run-0/";
+  const std::string other_node = "/zonequake/b1/run-0/";
   for (const std::string& prefix : {same_node, other_node}) ASSERT_TRUE(store_->add(prefix, "w-1"));
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(make_set({probe(false)}));

@@ -27,7 +27,7 @@ TEST_F(WriteWorkloadTest, WritesThroughEveryNodesOwnServer) {
   const auto writing = workload_->probes(false);
   ASSERT_EQ(writing.size(), 3U);
   EXPECT_THAT(writing[0].probe.workload().arguments(),
-              testing::ElementsAre("write", "etcd", "http://10.66.1.1:2379", "--prefix=/zonequake/run7/n1/",
+              testing::ElementsAre("write", "etcd", "http://10.66.1.1:2379", "--prefix=/zonequake/n1/run7/",
                                    "--interval-ms=100", "--timeout-ms=2000"));
   EXPECT_EQ(writing[2].probe.workload().arguments(2), "http://[fd66::3:1]:2379");
   EXPECT_EQ(writing[1].probe.interval_ms(), 100U);
@@ -64,6 +64,17 @@ TEST_F(WriteWorkloadTest, TheHistoryIsOnTheControllersClockAndAGapIsNoticed) {
   EXPECT_TRUE(workload_->problems().empty()) << "a node's clients run concurrently";
   report({.sequence = 4});
   EXPECT_TRUE(workload_->problems().at(0).is_final) << "operation 3 is missing";
+}
+
+TEST_F(WriteWorkloadTest, NamesTheKeysUntilTheirDeletionIsConfirmed) {
+  EXPECT_TRUE(workload_->keys_left().all().empty());
+  nlohmann::json report{{"attempted", 1}};
+  report["operations"].push_back(report_operation({.sequence = 0}));
+  workload_->interpret(answer(0, "etcd/write", report.dump()));
+  EXPECT_THAT(workload_->keys_left().texts(FindingEffect::kNote),
+              testing::ElementsAre(testing::EndsWith("/zonequake/n1/run7/")));
+  workload_->interpret(answer(0, "etcd/write", R"({"read_back":true,"lost":0,"cleaned":true})"));
+  EXPECT_TRUE(workload_->keys_left().all().empty());
 }
 
 TEST_F(WriteWorkloadTest, AnUnfinishedReadBackIsAFinding) {
