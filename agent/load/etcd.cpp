@@ -57,6 +57,17 @@ bool asks_for_login(const std::string& error) {
          error.find("revision in header is old") != std::string::npos;
 }
 
+// Returns the ID of the one lease of a workload's keys. Any connection can thus revoke it, also in a later run.
+std::string lease_id_of(const std::string& prefix) {
+  return std::to_string((std::hash<std::string>{}(prefix) >> 1) | 1);
+}
+
+// Takes the error with this text for a success.
+Status tolerate(const Result<json>& reply, std::string_view error) {
+  if (reply || reply.error().message.find(error) != std::string::npos) return {};
+  return tl::unexpected(reply.error());
+}
+
 struct EtcdSettings {
   std::string api = "v3";     // the first component of the gateway's paths
   bool serializable = false;  // registers are read from the member's own copy
@@ -122,9 +133,9 @@ class EtcdTarget : public WriteTarget {
   Status clean(const std::string& start) override {
     const std::string from = options_.prefix + start;
     ZQ_RETURN_IF_ERROR(call("kv/deleterange", {{"key", to_base64(from)}, {"range_end", to_base64(range_end(from))}}));
-    if (!lease_.empty()) ZQ_RETURN_IF_ERROR(call("kv/lease/revoke", {{"ID", lease_}}));
-    lease_.clear();
-    return {};
+    if (start != kNameStart) return {};  // other keys still have the lease
+    has_lease_ = false;
+    return tolerate(call("kv/lease/revoke", {{"ID", lease_}}), "lease not found");
   }
 
   Result<std::set<std::string>> prefixes(const std::string& root) override {
@@ -184,13 +195,15 @@ class EtcdTarget : public WriteTarget {
 
   Status write(const std::string& key, Operation& operation) {
     const MonoTime deadline = mono_now() + options_.timeout;
-    if (lease_.empty()) {
-      ZQ_TRY(lease_, grant(kKeptFor, deadline));
+    if (!has_lease_) {
+      const json wanted{{"ID", lease_}, {"TTL", std::to_string(std::chrono::seconds(kKeptFor).count())}};
+      ZQ_RETURN_IF_ERROR(tolerate(call("lease/grant", wanted, deadline), "lease already exists"));
+      has_lease_ = true;
     }
     const json request{{"key", key}, {"value", to_base64(*operation.value)}, {"lease", lease_}};
     if (operation.old) return commit(has_value(key, *operation.old), {{"request_put", request}}, operation, deadline);
     const auto written = call("kv/put", request, deadline);
-    if (!written && written.error().message.find("lease not found") != std::string::npos) lease_.clear();
+    if (!written && written.error().message.find("lease not found") != std::string::npos) has_lease_ = false;
     ZQ_TRY(operation.revision, written.and_then(revision_of));
     return {};
   }
@@ -308,7 +321,8 @@ class EtcdTarget : public WriteTarget {
 
   const WriteTargetOptions options_;
   const EtcdSettings settings_;
-  std::string lease_;  // the etcd lease of the written keys; empty = none yet
+  const std::string lease_ = lease_id_of(options_.owner);
+  bool has_lease_ = false;
   HttpClient client_{refuse_cloud_secrets};
   std::optional<std::string> token_;  // empty if etcd needs none
   bool rejects_basic_ = false;

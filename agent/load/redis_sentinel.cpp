@@ -48,6 +48,7 @@ class RedisTarget : public WriteTarget {
       ZQ_TRY(server_, log_in(address, kServerLogin));
     }
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(kKeptFor).count();
+    if (options_.written) options_.written->insert(options_.prefix + name);
     auto reply = call(server_, {"SET", options_.prefix + name, value, "EX", std::to_string(seconds)});
     if (reply && (*reply)->type == REDIS_REPLY_STATUS && text_of(reply->get()) == "OK") return {};
     server_.reset();  // READONLY, NOREPLICAS or a broken connection: query the sentinel again
@@ -81,6 +82,7 @@ class RedisTarget : public WriteTarget {
   }
 
   Result<std::set<std::string>> prefixes(const std::string& root) override {
+    if (options_.written) return {};  // a workload lets the keys of earlier runs expire; see keys_from()
     deadline_ = mono_now() + options_.timeout;
     ZQ_RETURN_IF_ERROR(connect_to_agreed_master());
     ZQ_TRY(const std::set<std::string> keys, scan(root));
@@ -236,11 +238,19 @@ class RedisTarget : public WriteTarget {
     return keys;
   }
 
+  // SCAN walks the whole keyspace, which is too much load for a production server. Only `sweep` needs it.
+  Result<std::set<std::string>> keys_from(const std::string& start) const {
+    if (!options_.written) return scan(start);
+    std::set<std::string> keys = *options_.written;
+    std::erase_if(keys, [&](const std::string& key) { return !key.starts_with(start); });
+    return keys;
+  }
+
   // Runs `command` in batches on the keys that begin with the prefix and `start`. Passes the arguments and the reply of
   // each batch to `take`, which returns false for an unexpected reply.
   template <class Take>
   Status for_all(const std::string& start, const char* command, const Take& take) const {
-    ZQ_TRY(const std::set<std::string> keys, scan(options_.prefix + start));
+    ZQ_TRY(const std::set<std::string> keys, keys_from(options_.prefix + start));
     for (auto next = keys.begin(); next != keys.end();) {
       std::vector<std::string> arguments{command};
       while (next != keys.end() && arguments.size() <= kBatch) arguments.push_back(*next++);

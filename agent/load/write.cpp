@@ -28,7 +28,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr const char* kNameStart = "w-";
 constexpr std::size_t kMaxLostKeys = 100;  // lost keys that a report names; it counts all of them
 constexpr Nanos kReadRetry = std::chrono::milliseconds(200);
 constexpr int kCleanTries = 3;
@@ -66,7 +65,9 @@ Result<std::unique_ptr<WriteTarget>> open_target(const WriteOptions& options, co
                       .prefix = prefix,
                       .timeout = options.timeout,
                       .stop = stop,
-                      .given = options.given});
+                      .given = options.given,
+                      .written = options.written,
+                      .owner = prefix == options.shared_prefix ? options.prefix : prefix});
 }
 
 // Deletes the keys of all prefixes below `root`, except those for which `keep` returns true.
@@ -497,7 +498,8 @@ std::string write_stores() {
   return list;
 }
 
-Result<std::unique_ptr<RunningWorkload>> start_write(const WriteOptions& options) {
+Result<std::unique_ptr<RunningWorkload>> start_write(WriteOptions options) {
+  options.written = std::make_shared<std::set<std::string>>();
   std::stop_source stop;
   ZQ_TRY(auto target, open_target(options, options.prefix, stop.get_token()));
   if (!options.clients.empty()) ZQ_RETURN_IF_ERROR(open_target(options, options.shared_prefix, {}));

@@ -28,6 +28,8 @@ namespace zq {
 
 using StoredValues = std::unordered_map<std::string, std::string>;  // by name
 
+inline constexpr const char* kNameStart = "w-";  // of all keys of a workload, after its prefix
+
 // A client of one store. Not thread-safe. Every call returns within the timeout given at opening, or soon after a stop
 // request. kRefused means that an operation certainly had no effect, and kInternal that the client itself is broken.
 class WriteTarget {
@@ -51,7 +53,7 @@ class WriteTarget {
   // Removes every value under the workload's key prefix whose name begins with `start`.
   virtual Status clean(const std::string& start) = 0;
   // Returns the key prefixes two levels below `root` that hold data, such as "/zonequake/NODE/RUN/" for "/zonequake/".
-  // `root` ends with '/'. Prefixes whose values have expired may be missing.
+  // `root` ends with '/'. Prefixes whose values expire by themselves may be missing.
   virtual Result<std::set<std::string>> prefixes(const std::string& root) = 0;
 };
 
@@ -61,7 +63,9 @@ struct WriteTargetOptions {
   std::string prefix;
   Nanos timeout;  // of one operation
   std::stop_token stop;
-  zonequake::WorkloadProbe given = {};  // as in WriteOptions
+  zonequake::WorkloadProbe given = {};  // as in WriteOptions, like the next one
+  std::shared_ptr<std::set<std::string>> written = {};
+  std::string owner = prefix;  // the prefix of the workload that writes; another one for shared keys
 };
 
 // The time to live of written values, in stores that support expiry. A workload that runs longer than this does not
@@ -99,6 +103,8 @@ struct WriteOptions {
   zonequake::WorkloadProbe given = {};
   std::vector<ClientKind> clients = {};  // those in addition to kWrites
   std::string shared_prefix = {};        // of their keys: the `prefix` of one of the run's nodes
+  // Set by start_write(). A client of a store that cannot list keys cheaply notes here those that it has written.
+  std::shared_ptr<std::set<std::string>> written = {};
 };
 
 // Deletes the keys of all workloads below `prefix` ("/zonequake/"). Returns the prefixes that were cleaned.
@@ -107,7 +113,7 @@ Result<std::vector<std::string>> sweep_writes(const WriteOptions& options);
 // Starts a workload that writes until it has to read back or stop, and then deletes all keys under the prefix. It also
 // deletes keys that killed workloads of the same node left under "/ROOT/NODE/OTHER-RUN/". Returns kInput if the store,
 // the endpoint or the prefix is invalid.
-Result<std::unique_ptr<RunningWorkload>> start_write(const WriteOptions& options);
+Result<std::unique_ptr<RunningWorkload>> start_write(WriteOptions options);
 
 // Lists the supported stores for messages and help: "etcd (http://...), ...".
 [[nodiscard]] std::string write_stores();

@@ -9,6 +9,7 @@
 #include <array>
 #include <fstream>
 
+#include "agent/os/subprocess.h"
 #include "tests/support/stores.h"
 #include "tests/support/workload.h"
 
@@ -214,7 +215,7 @@ TEST_P(WriteWorkloadTest, WhatEarlierRunsHaveLeftIsSwept) {
   engine.set_probes(make_set({probe(true)}));
   ASSERT_TRUE(wait_read_back());
   EXPECT_EQ(body_of(collector_.all("write").back()).at("last_error"), "");
-  EXPECT_EQ(store_->names(same_node), std::vector<std::string>{});
+  EXPECT_EQ(store_->names(same_node).empty(), store_->kind() != "redis-sentinel") << "there they expire";
   EXPECT_EQ(store_->names(other_node), std::vector<std::string>{"w-1"}) << "that run may go on";
   engine.stop();
 
@@ -225,6 +226,37 @@ TEST_P(WriteWorkloadTest, WhatEarlierRunsHaveLeftIsSwept) {
   const std::string reported(std::istreambuf_iterator<char>(log), {});
   EXPECT_THAT(reported, testing::HasSubstr(other_node));
   EXPECT_EQ(store_->names(other_node), std::vector<std::string>{});
+}
+
+// Runs a workload until it has deleted its keys, and returns what `command` prints then.
+std::string after_workload(zonequake::Probe probe, std::vector<std::string> command) {
+  Collector collector;
+  ProbeEngine engine(collector.sink(), kLoadProgram);
+  engine.set_probes(make_set({probe}));
+  EXPECT_TRUE(collector.wait("write", [](const Observation& o) { return count_of(o, "acknowledged") > 20; }));
+  probe.mutable_workload()->set_read_back(true);
+  engine.set_probes(make_set({probe}));
+  EXPECT_TRUE(collector.wait("write", [](const Observation& o) { return body_of(o).value("cleaned", false); }));
+  return run_and_capture({.argv = std::move(command)}, Capture::kOutput).value().text;
+}
+
+TEST(WriteFootprint, NoLeaseStaysInEtcd) {
+  const auto etcd = make_etcd();
+  etcd->start();
+  zonequake::Probe probe = write_probe(etcd->kind(), etcd->endpoint(), kPrefix);
+  for (const char* argument : {"--shared-prefix=/zonequake/b1/run-1/", "--client=registers", "--client=flood"})
+    probe.mutable_workload()->add_arguments(argument);
+  EXPECT_EQ(after_workload(probe, {"etcdctl", "--endpoints", etcd->endpoint(), "lease", "list"}), "found 0 leases\n");
+}
+
+TEST(WriteFootprint, RedisIsNotScanned) {
+  const auto redis = make_redis();
+  redis->start();
+  const std::string endpoint = redis->endpoint(), host = endpoint.substr(0, endpoint.find(':'));
+  const std::string used =
+      after_workload(write_probe(redis->kind(), endpoint, kPrefix), {"redis-cli", "-h", host, "INFO", "commandstats"});
+  EXPECT_THAT(used, testing::HasSubstr("cmdstat_del"));
+  EXPECT_THAT(used, testing::Not(testing::HasSubstr("cmdstat_scan")));
 }
 
 std::string store_name(const testing::TestParamInfo<std::unique_ptr<Store> (*)()>& store) {
