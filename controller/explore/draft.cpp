@@ -6,9 +6,12 @@
 #include <cmath>
 
 #include "agent/toml/toml_writer.h"
+#include "controller/systems/common/write_workload.h"
 
 namespace zq::explore {
 namespace {
+
+constexpr const char* kWriteEvery = "400ms";
 
 std::string fault_table(const FaultDraft& fault) {
   std::string text = fmt::format("[[phase.fault]]\nkind    = \"{}\"\n", fault.kind);
@@ -60,8 +63,8 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
   if (subject.traits.writes) {
     std::vector<std::string> clients;
     for (const ClientKind client : draft.clients) clients.push_back(fmt::format("\"{}\"", to_string(client)));
-    text += fmt::format("[[workload]]\nsystem  = \"{}\"\nclients = [{}]\nevery   = \"400ms\"\ntimeout = \"{}\"\n\n",
-                        subject.system, fmt::join(clients, ", "), format_duration(subject.client_timeout));
+    text += fmt::format("[[workload]]\nsystem  = \"{}\"\nclients = [{}]\nevery   = \"{}\"\ntimeout = \"{}\"\n\n",
+                        subject.system, fmt::join(clients, ", "), kWriteEvery, format_duration(subject.client_timeout));
   }
   text += phase_table({"baseline", "500ms"});
   for (const PhaseDraft& phase : draft.phases) text += phase_table(phase);
@@ -71,6 +74,14 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
                         expected.id, expected.during, toml_string(expected.always), expected.tolerated_percent);
   }
   return text + fmt::format("[[expect]]\ninvariant = \"{}\"\n", to_string(draft.invariant));
+}
+
+std::string describe_writes(const Subject& subject) {
+  if (!subject.traits.writes) return "";
+  return fmt::format(
+      "Writes: up to three clients on each node write to {} about every {}{}, under {}. --no-writes turns them off.\n",
+      subject.system, kWriteEvery, subject.can_flood() ? " (in a flood, up to 200 times a second)" : "",
+      key_prefix("NODE", "RUN"));
 }
 
 std::string survey_file() {

@@ -41,6 +41,8 @@ struct ExperimentDraft {
 
 // Returns the file of the draft, with the limits, steady state, workload, baseline and recovery of the subject.
 [[nodiscard]] std::string experiment_file(const Subject& subject, const ExperimentDraft& draft);
+// Returns a line that says where and how often the workload of those files writes, or nothing if they have none.
+[[nodiscard]] std::string describe_writes(const Subject& subject);
 // Returns the file of the survey, which needs no knowledge of the cluster.
 [[nodiscard]] std::string survey_file();
 

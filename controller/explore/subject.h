@@ -33,6 +33,10 @@ struct Subject {
   std::vector<std::string> steady = {};       // the conditions of a healthy cluster
   std::string serves = {};                    // the condition that all clients are served
 
+  // Returns whether clients can write more than the system's log keeps.
+  [[nodiscard]] bool can_flood() const {
+    return traits.writes && traits.promises.log_entries > 0 && traits.promises.supports(ClientKind::kFlood);
+  }
   // Returns the signal that says who leads, with `matcher` ("node!=lead") in addition to the system.
   [[nodiscard]] std::string leads(const std::string& matcher = "") const;
 };

@@ -170,8 +170,7 @@ std::vector<Shape> shapes_of(const Subject& subject) {
 }
 
 bool applies(const Subject& subject, const Shape& shape, std::string_view kind) {
-  const Promises& promises = subject.traits.promises;
-  if (kind == "flood") return shape.isolates() && promises.log_entries > 0 && promises.supports(ClientKind::kFlood);
+  if (kind == "flood") return shape.isolates() && subject.can_flood();
   return shape.isolates() || (kind != "pause" && kind != "kill");
 }
 

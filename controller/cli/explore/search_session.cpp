@@ -51,6 +51,7 @@ void LabArguments::add_options(CLI::App& command) {
       ->option_text("DURATION")
       ->capture_default_str();
   command.add_option("--longest-fault", longest_fault, "Longest time of faults in one trial")->option_text("DURATION");
+  command.add_flag("--no-writes", no_writes, "Run no clients; lost writes and stale reads then go unnoticed");
   safety.add_options(command);
   add_list("--guard", guards, "A condition that ends the search when it is false, like 'min(shop.ok) == 1 for 5s'");
   add_list("--steady", steady, "A condition of a healthy cluster, instead of the derived ones");
@@ -65,6 +66,7 @@ Status SearchSession::prepare() {
   ZQ_TRY(cluster_, find_limited_cluster(arguments_.cluster, arguments_.safety.limits));
   if (cluster_.testbed) cluster_.testbed->name = arguments_.testbed_name;
   ZQ_TRY(subject_, explore::choose_subject(cluster_, arguments_.system));
+  if (arguments_.no_writes) subject_.traits.writes = false;
   if (cluster_.is_real()) subject_.steady_for = kSteadyForReal;
   if (!arguments_.longest_fault.empty()) {
     ZQ_TRY(subject_.allowed.longest_fault, parse_duration_of("--longest-fault", arguments_.longest_fault));
@@ -89,12 +91,13 @@ Status SearchSession::prepare() {
 
 Status SearchSession::start(const std::string& intent, RunSetup options) {
   ZQ_TRY(target_, open_target(arguments_.testbed, cluster_));
-  ZQ_RETURN_IF_ERROR(arguments_.safety.obtain_consent(cluster_, intent, out()));
+  ZQ_RETURN_IF_ERROR(arguments_.safety.obtain_consent(cluster_, intent + explore::describe_writes(subject_), out()));
   std::error_code error;
   if (std::filesystem::create_directories(folder(), error); error)
     return fail(ErrorCode::kInput, "cannot create {}: {}; choose another --out", folder(), error.message());
   ZQ_TRY(store_, open_store(arguments_.db));
   options_.setup = std::move(options);
+  if (arguments_.no_writes) options_.setup.insert({SetupKind::kOption, "--no-writes", "true"});
   const PrintLine print = printing_to(out());
   campaign_.emplace(*store_, interrupt_token(), print, arguments_.safety.keep_going);
   const auto show = [this](const explore::TrialRecord& record) { print_progress(record); };

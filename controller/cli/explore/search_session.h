@@ -16,7 +16,7 @@ struct LabArguments {
   TestbedArguments testbed;
   std::vector<std::string> labels, guards, steady;
   SafetyArguments safety;
-  bool json = false;
+  bool no_writes = false, json = false;
 
   void add_options(CLI::App& command);
 };

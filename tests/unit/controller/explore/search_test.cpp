@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
+#include "controller/explore/draft.h"
 #include "controller/explore/ladder.h"
 #include "controller/explore/space.h"
 #include "controller/explore/summary.h"
@@ -106,6 +107,17 @@ TEST(Explore, ATrialDefinesOnlyTheSelectionsThatItNeeds) {
   EXPECT_THAT(selected({"successor", "kill", "brief"}), testing::ElementsAre("successor"));
   EXPECT_THAT(selected({"successor", "drop", "failover"}), testing::ElementsAre("lead", "successor"));
   EXPECT_THAT(selected({"follower", "loss", "brief"}), testing::ElementsAre("voters", "lead", "follower1"));
+}
+
+TEST(Explore, WritesOnlyIfItSaysSo) {
+  Subject subject = SimulatedLab("etcd-3").subject;
+  subject.traits.promises.log_entries = 100;
+  for (const bool writes : {true, false}) {
+    subject.traits.writes = writes;
+    EXPECT_EQ(describe_writes(subject).empty(), !writes);
+    EXPECT_EQ(experiment_file(subject, {}).find("[[workload]]") != std::string::npos, writes);
+    EXPECT_EQ(applies(subject, shapes_of(subject).front(), "flood"), writes);
+  }
 }
 
 TEST(Explore, TheExamplesOfFindingsFitTheirClusters) {
