@@ -180,7 +180,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_RETURN_IF_ERROR(check_control_path(cluster, offline.plan, reading.control));
   const auto undeclared = find_undeclared(cluster, offline.plan, reading.inventories, reading.far_ends);
   if (arguments.json) {
-    auto document = parse_json(plan_to_json(offline.plan, cluster));
+    auto document = parse_json(plan_to_json(offline.plan, cluster, reading.settings));
     if (arguments.live) document["undeclared"] = undeclared_json(cluster, undeclared, reading.targets);
     fmt::print("{}\n", document.dump(2));
     return 0;

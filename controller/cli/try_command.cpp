@@ -223,7 +223,10 @@ void print_summary(const TryReport& tried) {
   }
   if (!tried.client.empty()) row("client", tried.client);
   if (!tried.bounds.empty()) title("Timeouts and bounds");
-  for (const auto& [name, bound] : tried.bounds) row(name, short_number(bound.seconds) + "s");
+  for (const auto& [name, bound] : tried.bounds) {
+    const auto is_assumed = [](const auto& setting) { return setting.second == SettingOrigin::kAssumed; };
+    row(name, short_number(bound.seconds) + (std::ranges::any_of(bound.origins, is_assumed) ? "s (assumed)" : "s"));
+  }
   std::map<std::string, std::vector<std::string>> by_lack;
   std::size_t complete = 0;
   for (const auto& [experiment, lacks] : tried.lacking) {

@@ -120,16 +120,31 @@ json faults_json(const Plan& plan, const Cluster& cluster) {
   return list;
 }
 
+json settings_json(const ClusterSettings& settings) {
+  json list = json::array();
+  const auto add = [&](const std::string& system, const std::string& option, SettingOrigin origin) -> json& {
+    const std::string_view name = kSettingOriginNames[static_cast<std::size_t>(origin)];
+    return list.emplace_back(json{{"system", system}, {"option", option}, {"origin", name}});
+  };
+  for (const auto& [system, own] : settings) {
+    std::map<SettingOrigins::value_type, std::vector<std::string>> users;
+    for (const auto& [bound, origins] : own.bounds) {
+      for (const auto& setting : origins) users[setting].push_back(bound);
+    }
+    for (const auto& [setting, bounds] : users) add(system, setting.first, setting.second)["bounds"] = bounds;
+    for (const auto& [option, mode] : own.modes) add(system, option, mode.origin)["enabled"] = mode.enabled;
+  }
+  return list;
+}
+
 // The invariants of a stored run must not depend on the system files of the machine that reads it.
-json systems_json(const Plan& plan, const Cluster& cluster) {
+json systems_json(const Plan& plan, const Cluster& cluster, const ClusterSettings& settings) {
   json list = json::array();
   for (const SystemSpec& system : cluster.systems) {
     const Promises& promises = system.traits.promises;
     json documented = json::array();
     for (const DocumentedWeakness& weakness : promises.documented) {
-      const auto option = system.options.find(weakness.option);
-      const bool enabled = option != system.options.end() && option->second == "true";
-      if (!weakness.option.empty() && enabled != weakness.enabled) continue;
+      if (!weakness.condition.is_met(settings, system.name)) continue;
       json versions = json::array();
       for (const VersionRange& range : weakness.versions.ranges)
         versions.push_back({{"from", range.from}, {"until", range.until}});
@@ -188,7 +203,7 @@ json limits_json(const Plan& plan, const Cluster& cluster) {
 
 }  // namespace
 
-std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
+std::string plan_to_json(const Plan& plan, const Cluster& cluster, const ClusterSettings& settings) {
   json groups = json::array();
   for (std::size_t group = 0; group < plan.groups.size(); ++group) {
     const NodeSchedule& schedule = plan.schedules[plan.groups[group].front()];
@@ -236,7 +251,8 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
                    {"exempt", std::move(exempt)},
                    {"phases", phases_json(plan, cluster)},
                    {"faults", faults_json(plan, cluster)},
-                   {"systems", systems_json(plan, cluster)},
+                   {"systems", systems_json(plan, cluster, settings)},
+                   {"settings", settings_json(settings)},
                    {"processes", processes_json(plan, cluster)},
                    {"selections", selections_json(plan.selections, cluster)},
                    {"environment", std::move(environment)},

@@ -7,6 +7,7 @@
 
 namespace zq {
 
-[[nodiscard]] std::string plan_to_json(const Plan& plan, const Cluster& cluster);
+// `settings` are those of the live cluster, if it was read.
+[[nodiscard]] std::string plan_to_json(const Plan& plan, const Cluster& cluster, const ClusterSettings& settings = {});
 
 }  // namespace zq

@@ -47,7 +47,9 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record, con
   ZQ_TRY(const std::vector<NodeRecord> nodes, store.nodes(record.id));
   ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(record.id));
   JudgeContext context = recorded_context(record, phases);
-  add_selections(RecordedPlan::parse(record.plan_json), nodes, context);
+  const RecordedPlan plan = RecordedPlan::parse(record.plan_json);
+  add_selections(plan, nodes, context);
+  add_assumptions(plan, experiment, context);
   ZQ_TRY(const auto events, store.events(record.id));
   context.lost_nodes = findings_in(events).nodes(FindingCode::kNodeLost);
   ZQ_TRY(context.known_deviations, deviations_of(record, experiment, deviations));
@@ -103,8 +105,10 @@ Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record, const
         std::move(cluster).error().with_context("cannot look up known deviations (documented bugs of the tested "
                                                 "versions) for the cluster file stored with the run"));
   }
+  const RecordedPlan plan = RecordedPlan::parse(record.plan_json);
   for (const Deviation* const deviation : of_experiment) {
     const bool affected = std::ranges::any_of(cluster->systems, [&](const SystemSpec& system) {
+      if (plan.has_settings && !deviation->condition.is_met(plan.settings, system.name)) return false;
       const auto version = record.versions.find(system.name);
       return system.kind == deviation->system && version != record.versions.end() &&
              deviation->versions.contains(version->second);

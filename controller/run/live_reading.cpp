@@ -184,6 +184,26 @@ Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& 
   return path;
 }
 
+// Notes where each bound and mode comes from.
+void read_settings(const RunContext& run, LiveReading& reading) {
+  reading.settings = run.hub.systems().settings();
+  std::map<std::string, Assumptions> assumed = assumptions_by_variable(reading.settings);
+  for (const auto& [name, bound] : run.hub.systems().bounds()) {
+    std::string& text = reading.derivations[name] = bound.derivation;
+    if (!assumed[name].empty()) text += "; " + describe_assumptions(assumed[name]);
+    run.log.event(EventKind::kBound,
+                  fmt::format("{} = {}: {}", name, format_duration(from_seconds(bound.seconds)), text));
+  }
+  for (const auto& [system, settings] : reading.settings) {
+    for (const auto& [name, mode] : settings.modes) {
+      run.log.event(EventKind::kBound,
+                    fmt::format("{} = {}: {}", name, mode.enabled, describe_origin(mode.origin, system, name)));
+    }
+  }
+  if (const Assumptions all = all_assumptions(reading.settings); !all.empty())
+    run.listener.step(describe_assumptions(all));
+}
+
 }  // namespace
 
 Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
@@ -214,11 +234,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
     for (const auto& [system, version] : reading.versions) record.versions[system] = version;
     record.variables = reading.variables;
   });
-  for (const auto& [name, bound] : run.hub.systems().bounds()) {
-    reading.derivations[name] = bound.derivation;
-    run.log.event(EventKind::kBound,
-                  fmt::format("{} = {}: {}", name, format_duration(from_seconds(bound.seconds)), bound.derivation));
-  }
+  read_settings(run, reading);
   ZQ_RETURN_IF_ERROR(check_times(run.experiment, reading.variables));
   ZQ_TRY(reading.control, read_control_path(run, reading));
   return reading;

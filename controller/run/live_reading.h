@@ -31,6 +31,7 @@ struct LiveReading {
   Inventories inventories;
   PodReading pods = {};
   ControlPath control = {};
+  ClusterSettings settings = {};
   std::vector<BootUnit> units = {};
   // For a run, those that can be observed are assumed to be up: they have until the end of the baseline to start.
   SystemVoters voters = {};

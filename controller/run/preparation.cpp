@@ -72,7 +72,8 @@ Status replace_plan(const RunContext& run, Preparation& preparation, Plan plan) 
   ZQ_RETURN_IF_ERROR(check_control_path(run.cluster, plan, preparation.control));
   ZQ_TRY(preparation.steps, schedule_steps(run, preparation, plan));
   preparation.plan = std::move(plan);
-  run.records.update([&](RunRecord& record) { record.plan_json = plan_to_json(preparation.plan, run.cluster); });
+  run.records.update(
+      [&](RunRecord& record) { record.plan_json = plan_to_json(preparation.plan, run.cluster, preparation.settings); });
   return {};
 }
 

@@ -16,6 +16,7 @@
 #include "controller/systems/facts.h"
 #include "controller/verify/contact.h"
 #include "experiments/format/cluster/cluster.h"
+#include "experiments/format/cluster/settings.h"
 #include "experiments/format/expression/bound.h"
 #include "experiments/format/expression/signal.h"
 
@@ -88,8 +89,11 @@ class Adapter {
   struct Bound {
     double seconds = 0;
     std::string derivation;  // "dispatcher heartbeat 1s x 3 + ..."
+    SettingOrigins origins = {};
   };
   [[nodiscard]] virtual std::map<std::string, Bound> bounds() const = 0;
+  // Returns the modes that the system may report, or that the cluster file sets.
+  [[nodiscard]] virtual SystemModes modes() const { return {}; }
   // Returns true once the probes have reported the inputs of timers() and version(). Also waits for the inputs of
   // members(), but only for kinds of systems that always report their members when healthy.
   [[nodiscard]] virtual bool ready() const = 0;

@@ -100,6 +100,18 @@ RecordedSystem read_system(const PlanObject& stored) {
   return system;
 }
 
+void read_setting(const PlanObject& stored, ClusterSettings& settings) {
+  SystemSettings& system = settings[stored.get("system")];
+  SettingOrigin origin = SettingOrigin::kAssumed;
+  stored.read_enum("origin", origin, kSettingOriginNames);
+  if (stored.object.contains("enabled")) {
+    system.modes[stored.get("option")] = {stored.get<bool>("enabled"), origin};
+    return;
+  }
+  for (const std::string& bound : stored.get<std::vector<std::string>>("bounds"))
+    system.bounds[bound][stored.get("option")] = origin;
+}
+
 }  // namespace
 
 RecordedPlan RecordedPlan::parse(const std::string& text) {
@@ -109,6 +121,10 @@ RecordedPlan RecordedPlan::parse(const std::string& text) {
   for (const PlanObject& fault : stored.list("faults")) plan.faults.push_back(read_fault(fault));
   for (const PlanObject& step : stored.list("processes")) plan.steps.push_back(read_step(step));
   for (const PlanObject& system : stored.list("systems")) plan.systems.push_back(read_system(system));
+  plan.has_settings = document.contains("settings");
+  if (plan.has_settings) {
+    for (const PlanObject& setting : stored.list("settings")) read_setting(setting, plan.settings);
+  }
   stored.read("selections", plan.selections);
   for (const PlanObject& phase : stored.list("phases")) {
     if (phase.object.contains("selections")) phase.read("selections", plan.selections_in[phase.get("name")]);

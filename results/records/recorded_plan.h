@@ -35,7 +35,7 @@ struct RecordedSystem {
   std::vector<std::string> voters = {};  // the nodes of those that the probes observe
   std::size_t unobserved_voters = 0;
   Promises promises = {};                           // without `documented`
-  std::vector<DocumentedWeakness> documented = {};  // those that apply to its options
+  std::vector<DocumentedWeakness> documented = {};  // those that apply to its known modes
 };
 
 struct RecordedPlan {
@@ -53,6 +53,8 @@ struct RecordedPlan {
   std::map<std::string, Selections> selections_in;       // by phase: those that differ there
   std::map<std::uint32_t, std::string> external_groups;  // their names
   std::set<std::string> zones_cut;
+  ClusterSettings settings = {};
+  bool has_settings = false;  // older versions did not record them
 };
 
 }  // namespace zq

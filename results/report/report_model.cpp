@@ -56,6 +56,8 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
     if (finding.effect() != FindingEffect::kNote) continue;
     remarks.push_back(fmt::format("Note: {} [{}]", finding.text, to_string(finding.code)));
   }
+  if (const Assumptions assumed = all_assumptions(report.plan.settings); !assumed.empty())
+    remarks.push_back(fmt::format("Note: {}; set `options` in the cluster file", describe_assumptions(assumed)));
   if (ran_short_of_cpu(report.run, report.phases, report.series)) {
     remarks.emplace_back(
         "The testbed was short of CPU, so this run's times may be too long; `compare` and "

@@ -34,6 +34,13 @@ void add_selections(const RecordedPlan& plan, std::span<const NodeRecord> nodes,
   for (const auto& [phase, selections] : plan.selections_in) context.selected_in[phase] = with_zones(selections, nodes);
 }
 
+void add_assumptions(const RecordedPlan& plan, const Experiment& experiment, JudgeContext& context) {
+  context.assumptions = assumptions_by_variable(plan.settings);
+  for (const Phase& phase : experiment.phases) {
+    if (!phase.lasts.empty()) context.length_variables[phase.name] = phase.lasts.variables();
+  }
+}
+
 bool ran_short_of_cpu(const RunRecord& run, std::span<const PhaseRecord> phases, std::span<const Series> series) {
   const std::vector<PhaseWindow> windows = recorded_context(run, phases).phases;
   return windows.size() > 1 && was_short_of_cpu(series, windows[1].from, windows.back().until);

@@ -15,6 +15,9 @@ namespace zq {
 // Adds the zones and nodes of [select] to the context.
 void add_selections(const RecordedPlan& plan, std::span<const NodeRecord> nodes, JudgeContext& context);
 
+// Adds what the bounds and the lengths of the phases assume to the context.
+void add_assumptions(const RecordedPlan& plan, const Experiment& experiment, JudgeContext& context);
+
 // Returns whether a testbed's processes waited for a CPU for so much of the time from the first fault
 // on that the run's times say nothing about the system. `series` must include kCpuWait.
 [[nodiscard]] bool ran_short_of_cpu(const RunRecord& run, std::span<const PhaseRecord> phases,

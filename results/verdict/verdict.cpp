@@ -96,6 +96,7 @@ class RunJudge {
         unproven_(why_unproven()),
         undecided_(undecided_histories()) {
     add_selections(recorded.plan, recorded.nodes, context_);
+    add_assumptions(recorded.plan, experiment, context_);
     context_.lost_nodes = findings_.nodes(FindingCode::kNodeLost);
     context_.known_deviations.assign(deviations.begin(), deviations.end());
   }
@@ -175,7 +176,7 @@ class RunJudge {
     verdict.expectation = to_string(code);
     const InvariantViolation* const violation = invariants_.find(code);
     if (violation != nullptr && (violation->fails_run() || contains(experiment_.invariants, code))) {
-      verdict.code = code_of_violation(code);
+      verdict.code = code_of_violation(*violation);
       verdict.evidence = violation->text;
       verdict.at = mono_from_ns(violation->from_mono_ns);
     } else if (invariants_.held.contains(code) && !undecided_.contains(code)) {
@@ -192,8 +193,9 @@ class RunJudge {
   }
 
   // A violation of safety is a fact whatever caused it. Others count only with a proven fault and enough CPU.
-  [[nodiscard]] VerdictCode code_of_violation(Invariant code) const {
-    if (type_of(code).of == InvariantClass::kSafety) return VerdictCode::kViolated;
+  [[nodiscard]] VerdictCode code_of_violation(const InvariantViolation& violation) const {
+    if (!violation.assumptions.empty()) return VerdictCode::kAssumption;
+    if (type_of(violation.code).of == InvariantClass::kSafety) return VerdictCode::kViolated;
     if (!unproven_.empty()) return VerdictCode::kFaultUnproven;
     if (ran_short_of_cpu(recorded_.run, recorded_.phases, recorded_.series)) return VerdictCode::kShortOfCpu;
     return VerdictCode::kViolated;

@@ -6,6 +6,7 @@
 
 #include "agent/base/text.h"
 #include "agent/os/file.h"
+#include "results/records/recorded_plan.h"
 #include "tests/support/zonequake.h"
 
 namespace zq::e2e {
@@ -126,6 +127,15 @@ TEST(NoFaultBegins, IfAFirewallDropsTheBulkTraffic) {
             "setup = ['nft \"table ip t { chain c { type filter hook input priority 0; tcp dport 5799 drop; }; }\"']\n"
             "isolate =");
   etcd.expect_no_fault(etcd.run("t2-c4-coordinator-bandwidth"), "5799");
+}
+
+TEST(WithLogin, NothingExcusesTheLostWritesOfAPatroniThatSaysItIsSynchronous) {
+  StoreWithLogin patroni("patroni");
+  patroni.edit("recipe.toml", "{label:synchronous|false}", "true");
+  patroni.edit("recipe.toml", "wal_sender_timeout:", "synchronous_commit: local\n        wal_sender_timeout:");
+  const RunRecord run = patroni.run();
+  EXPECT_EQ(patroni.verdict_of("nothing-acknowledged-is-lost"), "refuted");
+  EXPECT_TRUE(RecordedPlan::parse(run.plan_json).systems.at(0).documented.empty());
 }
 
 }  // namespace

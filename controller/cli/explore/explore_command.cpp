@@ -56,7 +56,8 @@ int exploration_exit_code(const explore::Summary& summary, bool needs_faults) {
   int code = summary.trials == without_result || !summary.unhealthy.empty() ? kExitUndecided : kExitPassed;
   for (const explore::Discovery& finding : summary.findings) {
     if (!finding.violation.documented.empty() || finding.certainty == explore::Certainty::kNotReproduced) continue;
-    code = worse_exit_code(code, finding.certainty <= explore::Certainty::kConfirmed ? kExitFailed : kExitUndecided);
+    const bool is_sure = finding.certainty <= explore::Certainty::kConfirmed && finding.violation.assumptions.empty();
+    code = worse_exit_code(code, is_sure ? kExitFailed : kExitUndecided);
   }
   return code;
 }

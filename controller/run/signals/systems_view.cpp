@@ -37,6 +37,19 @@ std::map<std::string, double> SystemsView::variables() const {
   return result;
 }
 
+ClusterSettings SystemsView::settings() const {
+  const MutexLock lock(mutex_);
+  ClusterSettings all;
+  for (const System& system : systems_) {
+    SystemSettings& own = all[system.name];
+    own.modes = system.adapter->modes();
+    for (const auto& [name, bound] : system.adapter->bounds()) {
+      if (!bound.origins.empty()) own.bounds[name] = bound.origins;
+    }
+  }
+  return all;
+}
+
 std::map<std::string, std::string> SystemsView::versions() const {
   const MutexLock lock(mutex_);
   std::map<std::string, std::string> result;

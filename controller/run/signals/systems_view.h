@@ -28,6 +28,7 @@ class SystemsView {
   // Returns the time limits derived from all systems' timeouts. If two share a name, the more cautious value is used.
   [[nodiscard]] std::map<std::string, Adapter::Bound> bounds() const;
   [[nodiscard]] std::map<std::string, double> variables() const;  // bounds and replica counts
+  [[nodiscard]] ClusterSettings settings() const;
   [[nodiscard]] std::map<std::string, std::string> versions() const;
   // Adds the configuration and members that the systems report.
   void add_facts(Facts& facts) const;

@@ -17,16 +17,23 @@ double longest_safe_partition(double deadline, double rto_max) {
 
 std::string seconds_text(double seconds) { return fmt::format("{:.6g}s", seconds); }
 
+Adapter::Bound from_option(std::string_view what, const Options& options, const std::string& key) {
+  const double seconds = options.seconds(key);
+  return {seconds, fmt::format("{} {}", what, seconds_text(seconds)), {{key, options.origin(key)}}};
+}
+
 Adapter::Bound operator+(const Adapter::Bound& first, const Adapter::Bound& second) {
-  return {first.seconds + second.seconds, fmt::format("{} + {}", first.derivation, second.derivation)};
+  Adapter::Bound sum{first.seconds + second.seconds, first.derivation + " + " + second.derivation, first.origins};
+  sum.origins.insert(second.origins.begin(), second.origins.end());
+  return sum;
 }
 
 void merge_cautiously(Bounds& bounds, const Bounds& more) {
   for (const auto& [name, bound] : more) {
     Adapter::Bound& kept = bounds.emplace(name, bound).first->second;
-    // These two bounds are times before which no system reacts to a fault, so the smallest value applies.
-    const bool least = name == "safe_cut_max" || name == "unreachable_min";
-    if (least ? bound.seconds < kept.seconds : bound.seconds > kept.seconds) kept = bound;
+    const SettingOrigins both = (kept + bound).origins;  // an assumed value may have lost only because it is wrong
+    if (is_earliest_reaction(name) ? bound.seconds < kept.seconds : bound.seconds > kept.seconds) kept = bound;
+    kept.origins = both;
   }
 }
 

@@ -10,6 +10,7 @@
 #include <type_traits>
 
 #include "controller/systems/adapter.h"
+#include "controller/systems/common/options.h"
 
 namespace zq {
 
@@ -43,6 +44,8 @@ template <std::same_as<double>... Parts>
                                     Parts... parts) {
   return {(... + parts), fmt::format(derivation, seconds_text(parts)...)};
 }
+// Returns the part of a bound that a timeout adds which the system does not report, and which is the option `key`.
+[[nodiscard]] Adapter::Bound from_option(std::string_view what, const Options& options, const std::string& key);
 [[nodiscard]] Adapter::Bound operator+(const Adapter::Bound& first, const Adapter::Bound& second);
 
 }  // namespace zq

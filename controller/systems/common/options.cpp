@@ -72,6 +72,7 @@ Result<Options> Options::of(const SystemSpec& system) {
                   system.name, system.kind, key, nearest_hint(key, keys, "known options"));
     }
     known->second = value;
+    options.given_.insert(key);
   }
   for (const Option& option : kind->options) {
     const auto given = system.options.find(std::string(option.key));

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "experiments/format/cluster/cluster.h"
+#include "experiments/format/cluster/settings.h"
 
 namespace zq {
 
@@ -64,9 +66,14 @@ class Options {
   // Returns the two sides of each "=" in the value. Empty for "none".
   [[nodiscard]] NamePairs name_pairs(std::string_view key) const;
   [[nodiscard]] double seconds(std::string_view key) const { return number(key) / 1000; }
+  // Returns kUser if the cluster file sets the option, else kAssumed.
+  [[nodiscard]] SettingOrigin origin(std::string_view key) const {
+    return given_.contains(key) ? SettingOrigin::kUser : SettingOrigin::kAssumed;
+  }
 
  private:
   std::map<std::string, std::string, std::less<>> values_;
+  std::set<std::string, std::less<>> given_;
 };
 
 // Returns an option's value from the cluster file, or its default, without validating it.

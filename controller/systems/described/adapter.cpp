@@ -112,6 +112,7 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
     if (!spec.role.empty() && !node.has_role(spec.role)) continue;
     for (const Reading& reading : spec.readings) {
       progress_[&reading].probe = &spec;
+      if (reading.use == Use::kMode) modes_.try_emplace(reading.name);
       if (reading.use != Use::kSignal || signals.insert(reading.name).second) continue;
       if (contains(find_signal(reading.name)->labels, "component")) continue;
       return fail(ErrorCode::kInput, "{}: two probes on node {} give {}; combine their answers with 'keep'",
@@ -231,6 +232,8 @@ Result<json> DescribedAdapter::result_of(const Reading& reading, const Turn& tur
 }
 
 Status DescribedAdapter::take(const Reading& reading, const json& result, Turn& turn) {
+  if (reading.per_node && turn.answer.observation.outcome() == Observation::ANSWER)
+    (reading.use == Use::kMode ? modes_ : timeouts_)[reading.name].expected.insert(turn.node.id);
   // The other facts change rarely, so they keep their last known value.
   if (result.is_null() && reading.use != Use::kSignal && reading.use != Use::kKeep) return {};
   switch (reading.use) {
@@ -254,7 +257,11 @@ Status DescribedAdapter::take(const Reading& reading, const json& result, Turn& 
     case Use::kTimeout:
       if (!result.is_number() || result < 0 || result > kLongestTimeout)
         return wrong_form(result, "a number of seconds, up to one day");
-      timeouts_[reading.name][turn.node.id] = result.get<double>();
+      timeouts_[reading.name].values[turn.node.id] = result.get<double>();
+      break;
+    case Use::kMode:
+      if (!result.is_boolean()) return wrong_form(result, "true or false");
+      modes_[reading.name].values[turn.node.id] = result.get<bool>() ? 1 : 0;
       break;
     case Use::kDataBytes:
       if (!result.is_number()) return wrong_form(result, "a number");
@@ -440,16 +447,49 @@ std::optional<NodeId> DescribedAdapter::leader() const {
   return claims.front();
 }
 
-Bounds DescribedAdapter::bounds() const {
-  Bounds all;
+bool DescribedAdapter::Reported::is_complete() const {
+  return !values.empty() && std::ranges::all_of(expected, [this](NodeId node) { return values.contains(node); });
+}
+
+SystemModes DescribedAdapter::modes() const {
+  SystemModes all;
   for (const Option& option : evaluator_.file.options) {
-    if (const std::string name = timeout_name(option); !name.empty())
-      all[name] = {evaluator_.options.seconds(option.key), fmt::format("option {}", option.key)};
+    const std::string key(option.key);
+    SystemMode mode{evaluator_.options.flag(key), evaluator_.options.origin(key)};
+    if (const auto reported = modes_.find(key); reported != modes_.end()) {
+      const std::map<NodeId, double>& values = reported->second.values;
+      if (reported->second.is_complete()) mode = {values.begin()->second > 0, SettingOrigin::kLive};
+      const auto agrees = [&](const auto& entry) { return (entry.second > 0) == mode.enabled; };
+      if (std::ranges::all_of(values, agrees)) all[key] = mode;
+    } else if (option.type == Option::Type::kBoolean && mode.origin == SettingOrigin::kUser) {
+      all[key] = mode;
+    }
   }
-  for (const auto& [name, by_node] : timeouts_) {
-    Bound& longest = all[name] = {0, "reported by " + system_};
-    for (const auto& [node, seconds] : by_node) longest.seconds = std::max(longest.seconds, seconds);
+  return all;
+}
+
+Bounds DescribedAdapter::timeouts() const {
+  Bounds all;
+  for (const auto& [name, reported] : timeouts_) {
+    for (const auto& [node, seconds] : reported.values)
+      merge_cautiously(all, {{name, Bound{seconds, describe_origin(SettingOrigin::kLive, system_, "")}}});
   }
+  for (const Option& option : evaluator_.file.options) {
+    const std::string name = timeout_name(option), key(option.key);
+    if (name.empty()) continue;
+    if (timeouts_.contains(name) && timeouts_.at(name).is_complete()) {
+      all.at(name).origins[key] = SettingOrigin::kLive;
+      continue;
+    }
+    const SettingOrigin origin = evaluator_.options.origin(key);
+    const Bound stated{evaluator_.options.seconds(key), describe_origin(origin, system_, key), {{key, origin}}};
+    merge_cautiously(all, {{name, stated}});
+  }
+  return all;
+}
+
+Bounds DescribedAdapter::bounds() const {
+  Bounds all = timeouts();
   std::map<std::string, double> times{{kPollingDelay, kProbeDelay}};
   if (const auto rto = rto_max()) times[kTcpRtoMaxName] = *rto;
   for (const auto& [name, bound] : all) times[name] = bound.seconds;
@@ -457,11 +497,14 @@ Bounds DescribedAdapter::bounds() const {
     const auto seconds = evaluate_number(spec.time, times);
     if (!seconds || *seconds < 0) continue;  // a timeout has not been reported yet
     std::vector<std::string> parts{spec.time.text()};
-    for (const std::string& name : spec.time.variables())
+    SettingOrigins origins;
+    for (const std::string& name : spec.time.variables()) {
       add_once(parts, fmt::format("{} = {}", name, seconds_text(times.at(name))));
+      if (all.contains(name)) origins.insert(all.at(name).origins.begin(), all.at(name).origins.end());
+    }
     times[spec.name] = *seconds;
-    all[spec.name] = {*seconds,
-                      fmt::format("{}{}{}", spec.reason, spec.reason.empty() ? "" : ": ", fmt::join(parts, "; "))};
+    all[spec.name] = {
+        *seconds, fmt::format("{}{}{}", spec.reason, spec.reason.empty() ? "" : ": ", fmt::join(parts, "; ")), origins};
   }
   return all;
 }
@@ -469,7 +512,8 @@ Bounds DescribedAdapter::bounds() const {
 bool DescribedAdapter::ready() const {
   return (!needs_rto_ || rto_max()) && std::ranges::all_of(progress_, [](const auto& entry) {
            const auto& [reading, progress] = entry;
-           const bool is_awaited = reading->use == Use::kVersion || reading->use == Use::kTimeout;
+           const bool is_awaited =
+               reading->use == Use::kVersion || reading->use == Use::kTimeout || reading->use == Use::kMode;
            return !is_awaited || progress.has_value || (reading->optional && progress.was_answered);
          });
 }

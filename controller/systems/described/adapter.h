@@ -13,6 +13,7 @@ class DescribedAdapter final : public SystemAdapter {
   static Result<std::unique_ptr<DescribedAdapter>> make(const Cluster& cluster, const SystemSpec& system);
 
   std::map<std::string, Bound> bounds() const override;
+  SystemModes modes() const override;
   bool ready() const override;
   std::vector<ObserverProblem> problems() const override;
   std::optional<NodeId> leader() const override;
@@ -39,6 +40,14 @@ class DescribedAdapter final : public SystemAdapter {
     MonoTime at;
     std::vector<IpAddress> advertised;
   };
+  // What the nodes have reported about a timeout (in seconds) or a mode (0 or 1).
+  struct Reported {
+    std::map<NodeId, double> values;
+    std::set<NodeId> expected;  // the nodes that answered a Reading::per_node
+
+    // Returns whether the option does not apply to any node.
+    [[nodiscard]] bool is_complete() const;
+  };
   // The answer that is being read, and the series that result.
   struct Turn {
     const Answer& answer;
@@ -64,6 +73,7 @@ class DescribedAdapter final : public SystemAdapter {
   // Returns the entries of all nodes' member lists, the oldest first.
   [[nodiscard]] std::vector<ListedMember> listed_members() const;
   [[nodiscard]] std::vector<VoterFacts> voters() const;
+  [[nodiscard]] std::map<std::string, Bound> timeouts() const;
 
   using NodeProbeKey = std::pair<NodeId, const ProbeSpec*>;
   Evaluator evaluator_;
@@ -75,7 +85,7 @@ class DescribedAdapter final : public SystemAdapter {
   Trace trace_;
   std::map<NodeProbeKey, std::string> errors_;  // of the latest answers that gave none of their signals
   Json kept_ = Json::object();
-  std::map<std::string, std::map<NodeId, double>> timeouts_;  // seconds
+  std::map<std::string, Reported> timeouts_, modes_;
   std::map<NodeId, std::optional<double>> leads_;
   std::map<NodeProbeKey, std::vector<ListedMember>> listed_;
   std::map<NodeProbeKey, MonoTime> requested_;                         // when the previous answer was requested

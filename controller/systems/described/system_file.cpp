@@ -113,14 +113,18 @@ class SystemFileReader {
     weakness.invariant = static_cast<Invariant>(choice(table, "code", names_of(invariant_types())));
     weakness.reason = table.required_text("reason", "what the system's manual says");
     if (const auto versions = table.string("versions")) weakness.versions = read_versions(*versions, report_);
-    weakness.enabled = !table.has("unless");
-    if (const auto name = table.string(weakness.enabled ? "if" : "unless")) {
-      weakness.option = name->value;
-      const auto option = std::ranges::find(file_.options, name->value, &Option::key);
-      if (option == file_.options.end() || option->standard != "false")
-        report_.add(name->position, "'{}' must be a boolean [[option]] whose default is false", name->value);
+    weakness.condition.enabled = !table.has("unless");
+    if (const auto name = table.string(weakness.condition.enabled ? "if" : "unless")) {
+      weakness.condition.mode = name->value;
+      check_mode(*name);
     }
     table.finish();
+  }
+
+  void check_mode(const TomlString& name) {
+    const auto option = std::ranges::find(file_.options, name.value, &Option::key);
+    if (option == file_.options.end() || option->type != Option::Type::kBoolean)
+      report_.add(name.position, "'{}' must be a boolean [[option]]", name.value);
   }
 
   void read_option(TomlTable& table) {
@@ -253,6 +257,10 @@ class SystemFileReader {
       probe.readings.push_back(reading(entry.value, Use::kTimeout, entry.key));
       times_.push_back(entry.key);
     }
+    for (const TomlEntry& entry : entries_of(table.raw("modes"), report_)) {
+      check_mode({entry.key, entry.key_position});
+      probe.readings.push_back(reading(entry.value, Use::kMode, entry.key));
+    }
     const auto add_signal = [&](const std::string& name, const TomlEntry& entry) {
       if (check_choice({name, entry.key_position}, signals_of_probes(), "signal", report_))
         probe.readings.push_back(reading(entry.value, Use::kSignal, name));
@@ -290,6 +298,7 @@ class SystemFileReader {
       parsed.refused = expression(table, "refused");
       parsed.timed_out = expression(table, "timed_out");
       parsed.optional = table.boolean("optional").value_or(false);
+      if (use == Use::kTimeout || use == Use::kMode) parsed.per_node = table.boolean("per_node").value_or(false);
     }));
     lists_zones_ |= use == Use::kMembers && parsed.value.value.find("zone") != std::string::npos;
     return parsed;

@@ -20,11 +20,12 @@ using JqText = TomlString;
 // One fact that a probe's answers provide.
 struct Reading {
   // In the order of evaluation.
-  enum class Use { kVersion, kProcessId, kMemberId, kTimeout, kDataBytes, kMembers, kContacts, kSignal, kKeep };
+  enum class Use { kVersion, kProcessId, kMemberId, kTimeout, kMode, kDataBytes, kMembers, kContacts, kSignal, kKeep };
   Use use = Use::kSignal;
-  std::string name;  // of the signal or timeout, else the key
+  std::string name;  // of the signal, timeout or mode, else the key
   JqText value = {}, refused = {}, timed_out = {};
   bool optional = false;
+  bool per_node = false;  // one node's timeout or mode says nothing about another's
 };
 
 // An HTTP request. All texts may have placeholders.

@@ -130,15 +130,13 @@ class KubernetesAdapter final : public SystemAdapter {
       if (!server.manager) continue;
       timeouts.manager = *server.manager;
       timeouts.scheduler = server.scheduler.value_or(server.manager->election);
-      merge_cautiously(all, bounds_from(timeouts));
+      timeouts.manager_is_live = true;
+      timeouts.scheduler_is_live = server.scheduler.has_value();
+      merge_cautiously(all, bounds_from(timeouts, options_));
     }
     if (!all.empty()) return all;
     timeouts.manager = default_manager_settings(*versions_.rbegin());
-    if (!options_.text("grace_period_ms").empty()) {
-      timeouts.manager.grace_period = options_.seconds("grace_period_ms");
-      timeouts.manager.source = "the option grace_period_ms, else " + timeouts.manager.source;
-    }
-    return bounds_from(timeouts);
+    return bounds_from(timeouts, options_);
   }
 
   bool ready() const override {
@@ -626,6 +624,10 @@ constexpr std::array kOptions = join(
                "an image with zonequake-load on its PATH; default: that of the agents' DaemonSet"},
         Option{"grace_period_ms", Option::Type::kMilliseconds, "",
                "the node monitor grace period of a managed control plane; default: that of its version"},
+        Option{"eviction_interval_ms", Option::Type::kMilliseconds, "",
+               "1 / --node-eviction-rate, as for grace_period_ms"},
+        Option{"lease_duration_ms", Option::Type::kMilliseconds, "", "--leader-elect-lease-duration, likewise"},
+        Option{"renew_deadline_ms", Option::Type::kMilliseconds, "", "--leader-elect-renew-deadline, likewise"},
         Option{"pod_timeout_ms", Option::Type::kMilliseconds, "1000",
                "a pod or Service that responds more slowly counts as not answering"},
         Option{"zone_label", Option::Type::kText, "topology.kubernetes.io/zone", "the label that names a node's zone"},

@@ -116,6 +116,28 @@ void add_pod_bounds(Bounds& bounds, const Timeouts& timeouts) {
       manager.monitor_period, (timeouts.largest_zone + 1) / manager.eviction_rate, toleration, kContainerStart);
 }
 
+Bounds all_bounds(const Timeouts& timeouts) {
+  Bounds bounds;
+  add_leader_bounds(bounds, timeouts);
+  add_detection_bounds(bounds, timeouts);
+  add_pod_bounds(bounds, timeouts);
+  return bounds;
+}
+
+// Sets the values that an option stands for, unless a component has reported them.
+Timeouts with_option(Timeouts timeouts, std::string_view key, double seconds) {
+  const auto set_election = [&](ElectionSettings& election) {
+    if (key == "lease_duration_ms") election.lease_duration = seconds;
+    if (key == "renew_deadline_ms") election.renew_deadline = seconds;
+  };
+  if (!timeouts.scheduler_is_live) set_election(timeouts.scheduler);
+  if (timeouts.manager_is_live) return timeouts;
+  set_election(timeouts.manager.election);
+  if (key == "grace_period_ms") timeouts.manager.grace_period = seconds;
+  if (key == "eviction_interval_ms") timeouts.manager.eviction_rate = 1 / seconds;
+  return timeouts;
+}
+
 }  // namespace
 
 std::optional<ManagerSettings> parse_manager_settings(const std::string& body) {
@@ -136,17 +158,26 @@ std::optional<ElectionSettings> parse_scheduler_settings(const std::string& body
 }
 
 ManagerSettings default_manager_settings(const std::string& version) {
-  ManagerSettings settings{.source = fmt::format("the default of Kubernetes {}, as /configz is not readable", version)};
+  ManagerSettings settings{
+      .source = fmt::format("the option or the default of Kubernetes {}, as /configz is not readable", version)};
   const std::vector<std::string_view> parts = split(version, '.');
   if (parts.size() > 1 && parse_integer<int>(parts[1]) < 32) settings.grace_period = kGraceBefore132;
   return settings;
 }
 
-Bounds bounds_from(const Timeouts& timeouts) {
-  Bounds bounds;
-  add_leader_bounds(bounds, timeouts);
-  add_detection_bounds(bounds, timeouts);
-  add_pod_bounds(bounds, timeouts);
+Bounds bounds_from(Timeouts timeouts, const Options& options) {
+  constexpr std::array kKeys{"grace_period_ms", "eviction_interval_ms", "lease_duration_ms", "renew_deadline_ms"};
+  for (const char* const key : kKeys) {
+    if (options.origin(key) == SettingOrigin::kUser) timeouts = with_option(timeouts, key, options.seconds(key));
+  }
+  Bounds bounds = all_bounds(timeouts);
+  // A bound rests on an option if another value of that option changes it.
+  constexpr double kOtherValue = 24 * 3600;
+  for (const char* const key : kKeys) {
+    for (const auto& [name, other] : all_bounds(with_option(timeouts, key, kOtherValue))) {
+      if (other.seconds != bounds.at(name).seconds) bounds.at(name).origins[key] = options.origin(key);
+    }
+  }
   return bounds;
 }
 

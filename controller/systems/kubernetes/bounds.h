@@ -22,6 +22,7 @@ struct ManagerSettings {
 struct Timeouts {
   ManagerSettings manager;
   ElectionSettings scheduler;
+  bool manager_is_live = false, scheduler_is_live = false;  // otherwise the options replace their values
   double node_lease_duration = 40;
   // The longest ones of the apps' pods; empty if no pod has one.
   std::optional<double> toleration, stop_grace;
@@ -34,6 +35,6 @@ struct Timeouts {
 // Returns the defaults of a version such as "1.31.4-eks-2d5f260".
 [[nodiscard]] ManagerSettings default_manager_settings(const std::string& version);
 
-[[nodiscard]] Bounds bounds_from(const Timeouts& timeouts);
+[[nodiscard]] Bounds bounds_from(Timeouts timeouts, const Options& options);
 
 }  // namespace zq::kubernetes

@@ -61,9 +61,9 @@ Bounds marathon_bounds(const MarathonSettings& settings, const Options& options)
     const double session = settings.zookeeper->session(settings.info.zk_session.value_or(kZkSession));
     bounds["scheduler_exit_max"] =
         settings.zookeeper->notice(session) + sum_of("process exit {} + {} polling delay", kExit, kProbeDelay);
-    bounds["scheduler_election_max"] =
-        settings.zookeeper->succession(session) + sum_of("--on_elected_prepare_timeout {} + {} polling delay",
-                                                         options.seconds("elected_prepare_ms"), kProbeDelay);
+    bounds["scheduler_election_max"] = settings.zookeeper->succession(session) +
+                                       from_option("--on_elected_prepare_timeout", options, "elected_prepare_ms") +
+                                       sum_of("{} polling delay", kProbeDelay);
   }
   if (settings.apps.empty()) return bounds;
   const Apps apps = summarize(settings.apps);
@@ -77,13 +77,12 @@ Bounds marathon_bounds(const MarathonSettings& settings, const Options& options)
   if (apps.replaced) add_reschedule(bounds, apps, reconciliation);
   if (!settings.rto_max) return bounds;
   bounds["reregister_max"] =
-      sum_of(
-          "agents reregister: registration backoff {} + maximum TCP retransmission timeout {} + "
-          "one ping {}",
-          settings.registration_pause, *settings.rto_max, options.seconds("agent_ping_ms")) +
+      sum_of("agents reregister: registration backoff {} + maximum TCP retransmission timeout {}",
+             settings.registration_pause, *settings.rto_max) +
+      from_option("one ping", options, "agent_ping_ms") +
       (apps.expunge > 0
            ? sum_of("Marathon finds surplus instances within --scale_apps_interval {}", scale)
-           : sum_of("one retry to kill a task that Marathon no longer knows {}", options.seconds("kill_retry_ms"))) +
+           : from_option("one retry to kill a task that Marathon no longer knows", options, "kill_retry_ms")) +
       sum_of("grace period {} + {} polling delay", apps.kill_grace, kProbeDelay);
   return bounds;
 }

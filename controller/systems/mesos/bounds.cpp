@@ -107,6 +107,8 @@ Bounds mesos_bounds(const MesosSettings& settings, const ZooKeeperTiming& zk, do
       {"start_alone_max", start},
   };
   add_members(bounds, settings, elect.seconds, rto_max);
+  for (const char* name : {"zk_session_timeout", "registry_serves_max", "overlap_max", "unreachable_new_leader_max"})
+    bounds[name].origins = zk.origins;
   return bounds;
 }
 

@@ -28,7 +28,8 @@ class ZooKeeperAdapter final : public SystemAdapter {
   ZooKeeperAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
                    const std::vector<HostPort>& servers, const std::vector<HttpEndpoint>& exhibitors)
       : SystemAdapter(system.name, system_nodes(cluster, system)),
-        max_notification_(options.seconds("max_notification_ms")),
+        max_notification_(
+            from_option("longest pause between an election's notifications", options, "max_notification_ms")),
         members_(nodes_) {
     add_tcp_rto_probes(nodes_);
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -186,7 +187,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
                         process_series(node, up));
   }
 
-  const double max_notification_;
+  const Bound max_notification_;
   const MemberNodes members_;
   std::map<NodeId, std::optional<ZooKeeperMode>> modes_;  // unset: no response, or not serving
   std::map<NodeId, ZooKeeperConf> confs_;
@@ -216,10 +217,9 @@ Bounds ZooKeeperAdapter::bounds() const {
       "+ election {} + connect to the new leader {} + {} polling delay",
       sync, kConnect, 2 * kFinalizeWait, kLeaderRetry, kProbeDelay);
   if (!rto) return bounds;
-  bounds["reregister_max"] = sum_of(
-      "maximum TCP retransmission timeout {} + longest pause between an election's "
-      "notifications {} + connect {} + initLimit x tickTime {} + {} polling delay",
-      *rto, max_notification_, kConnect, init, kProbeDelay);
+  bounds["reregister_max"] =
+      sum_of("maximum TCP retransmission timeout {}", *rto) + max_notification_ +
+      sum_of("connect {} + initLimit x tickTime {} + {} polling delay", kConnect, init, kProbeDelay);
   return bounds;
 }
 

@@ -22,15 +22,18 @@ Adapter::Bound ZooKeeperTiming::notice(double session) const {
   return {std::max(2 * session / 3, sync + tick),
           fmt::format("the lost connection is noticed after the larger of 2/3 x session timeout {} "
                       "and {}'s (syncLimit + 1) x tickTime {}",
-                      seconds_text(session), source, seconds_text(sync + tick))};
+                      seconds_text(session), source, seconds_text(sync + tick)),
+          origins};
 }
 
 Adapter::Bound ZooKeeperTiming::succession(double session) const {
   constexpr double kElection = 2;  // allowance for an election without lost messages
-  return sum_of(
+  Adapter::Bound bound = sum_of(
       "ZooKeeper's own election: (syncLimit + 1) x tickTime {} + voting {} + initLimit x "
       "tickTime {} + session timeout {} rounded up to a tick {}",
       sync + tick, kElection, init, session, tick);
+  bound.origins = origins;
+  return bound;
 }
 
 Result<ZooKeeperSettings> ZooKeeperSettings::make(const Cluster& cluster, const SystemSpec& system,
@@ -41,7 +44,11 @@ Result<ZooKeeperSettings> ZooKeeperSettings::make(const Cluster& cluster, const 
   settings.stated_.sync_limit = options.number("zk_sync_limit");
   settings.stated_.init_limit = options.number("zk_init_limit");
   ZQ_TRY(const SystemSpec* const ensemble, find_partner(cluster, system, options, "zookeeper"));
-  if (ensemble == nullptr) return settings;
+  if (ensemble == nullptr) {
+    for (const char* key : {"zk_tick_ms", "zk_sync_limit", "zk_init_limit"})
+      settings.origins_[key] = options.origin(key);
+    return settings;
+  }
   ZQ_TRY(std::vector<SystemNode> nodes, nodes_with_endpoints(cluster, *ensemble));
   for (SystemNode& node : nodes) {
     ZQ_TRY(HostPort endpoint, parse_host_port(*ensemble, node.endpoint));
@@ -72,7 +79,7 @@ std::optional<ZooKeeperTiming> ZooKeeperSettings::timing() const {
   if (!servers_.empty() && confs_.empty()) return std::nullopt;
   const ZooKeeperConf conf = servers_.empty() ? stated_ : slowest(confs_);
   return ZooKeeperTiming{conf.tick, conf.tick * conf.sync_limit, conf.tick * conf.init_limit,
-                         servers_.empty() ? "options zk_*" : "ZooKeeper's conf"};
+                         servers_.empty() ? "options zk_*" : "ZooKeeper's conf", origins_};
 }
 
 }  // namespace zq

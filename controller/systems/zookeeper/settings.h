@@ -33,6 +33,7 @@ inline constexpr std::array kZooKeeperOptions{
 struct ZooKeeperTiming {
   double tick = 0, sync = 0, init = 0;  // tickTime, syncLimit and initLimit, all in seconds
   std::string source;                   // origin of these timeouts, shown with derived bounds
+  SettingOrigins origins = {};
 
   // Returns the session timeout that the servers grant: `requested`, clamped to between 2 and 20 ticks.
   [[nodiscard]] double session(double requested) const;
@@ -57,7 +58,8 @@ class ZooKeeperSettings {
  private:
   std::string id_;  // probe id
   std::vector<std::pair<SystemNode, HostPort>> servers_;
-  ZooKeeperConf stated_;  // from the zk_* options
+  ZooKeeperConf stated_;    // from the zk_* options
+  SettingOrigins origins_;  // of `stated_`, if that applies
   std::map<NodeId, ZooKeeperConf> confs_;
 };
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "agent/base/operation.h"
+#include "experiments/format/cluster/settings.h"
 #include "experiments/format/cluster/versions.h"
 
 namespace zq {
@@ -63,8 +64,7 @@ struct DocumentedWeakness {
   Invariant invariant{};
   std::string reason = {};
   AffectedVersions versions = {};  // all, if it has no range
-  std::string option = {};         // if set, this boolean option of the [[system]] must equal `enabled`
-  bool enabled = true;
+  ModeCondition condition = {};
 };
 
 struct Promises {

@@ -28,6 +28,8 @@ Deviation read_deviation(TomlTable& table, const KnownKinds& kinds, UniqueNames&
     table.report().add(table.value_position("experiments"), "known deviation '{}' names no experiment of the catalogue",
                        deviation.id);
   }
+  deviation.condition.enabled = !table.has("unless");
+  deviation.condition.mode = table.optional_text(deviation.condition.enabled ? "if" : "unless", "a boolean option");
   deviation.expectation = table.required_text("expectation", "the id of an [[expect]]");
   if (!deviation.id.empty()) {
     ids.add({fmt::format("{} of {}", deviation.id, deviation.expectation), table.value_position("id")}, table.report());

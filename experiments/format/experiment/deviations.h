@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "experiments/format/cluster/settings.h"
 #include "experiments/format/cluster/versions.h"
 #include "experiments/format/experiment/experiment.h"
 
@@ -21,6 +22,7 @@ struct Deviation {
   Expectation instead;  // the actual behaviour; empty `during` = the expectation's phase
   std::string note;
   Position position;
+  ModeCondition condition = {};
 };
 
 // Both read a file of known deviations. The error lists every problem, one "FILE:LINE:COLUMN: message" per line.

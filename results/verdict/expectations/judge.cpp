@@ -54,6 +54,9 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
     {"short-of-cpu", VerdictKind::kInconclusive,
      "The expectation missed a limit while the testbed's processes were waiting for a CPU.",
      "Run it again with less load on the machine."},
+    {"assumed-bound", VerdictKind::kInconclusive,
+     "The expectation missed a bound that rests on a timeout which the system does not report.",
+     "Set the option that the evidence names in the cluster file, and run it again."},
     {"fault-unproven", VerdictKind::kInconclusive,
      "The expectation did not hold, but the run cannot attribute that to the planned fault.",
      "Resolve the run's findings, and run it again."},
@@ -91,8 +94,40 @@ void use_own_bounds(const Expression& condition, std::span<const Series> series,
   if (!only_coordinators || systems.size() != 1) return;
   for (auto& [name, value] : context.variables) {
     const auto own = context.variables.find(*systems.begin() + "." + name);
-    if (own != context.variables.end()) value = own->second;
+    if (own == context.variables.end()) continue;
+    value = own->second;
+    context.assumptions[name] = context.assumptions[own->first];
   }
+}
+
+// Returns whether a state was already wrong when it was first seen in its phase, which may thus have begun too early.
+bool begins_violated(const Expectation& expectation, const Timeline& timeline) {
+  if (expectation.has_bound() || timeline.counts_events()) return false;
+  if (contains(expectation.condition.signals(), std::string(signals::kWriteLost))) return false;
+  for (const TruthSpan& span : timeline.spans()) {
+    if (span.first.truth != Truth::kUnknown) return span.first.truth == Truth::kFalse;
+  }
+  return false;
+}
+
+// Returns the assumptions without which a refuted expectation might have held.
+Assumptions assumptions_behind(const Expectation& expectation, const JudgeContext& context, const Timeline& timeline) {
+  std::vector<std::string> names = expectation.condition.variables();
+  if (expectation.within) std::ranges::copy(expectation.within->variables(), std::back_inserter(names));
+  const auto add_length = [&](const PhaseWindow& phase, bool is_deadline) {
+    if (!context.length_variables.contains(phase.name)) return;
+    for (const std::string& name : context.length_variables.at(phase.name)) {
+      if (is_deadline || is_earliest_reaction(name)) names.push_back(name);
+    }
+  };
+  const auto own = std::ranges::find(context.phases, expectation.during, &PhaseWindow::name);
+  add_length(*own, false);
+  if (own != context.phases.begin()) add_length(*std::prev(own), begins_violated(expectation, timeline));
+  Assumptions all;
+  for (const auto& [name, assumed] : context.assumptions) {
+    if (contains(names, name)) all.insert(assumed.begin(), assumed.end());
+  }
+  return all;
 }
 
 Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run, std::span<const Series> series) {
@@ -123,6 +158,11 @@ Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run,
     verdict = judge_bounded(timeline, expectation, from_seconds(std::min(within->low, kLongestBoundSeconds)));
   } else {
     verdict = judge_always(timeline, expectation);
+  }
+  if (verdict.kind == VerdictKind::kRefuted && verdict.code != VerdictCode::kAlreadyTrue) {
+    // The options come first, because summaries truncate the evidence.
+    if (const Assumptions assumed = assumptions_behind(expectation, context, timeline); !assumed.empty())
+      decide(verdict, VerdictCode::kAssumption, describe_assumptions(assumed) + "; " + verdict.evidence);
   }
   if (last == nullptr && verdict.kind == VerdictKind::kConfirmed) {
     return not_evaluated(fmt::format("phase '{}' never ran", expectation.through));
@@ -247,8 +287,9 @@ Verdict judge_expectation(const Expectation& expectation, const JudgeContext& co
   Verdict verdict =
       expectation.among.empty() ? judge_statement(expectation, context, series) : search(expectation, context, series);
   verdict.expectation = expectation.id;
-  // A failure that a CPU shortage could explain may still be caused by a known bug of the tested system.
-  if (verdict.kind != VerdictKind::kRefuted && verdict.code != VerdictCode::kShortOfCpu) {
+  // A failure that a CPU shortage or an assumption could explain may still be caused by a known bug.
+  if (verdict.kind != VerdictKind::kRefuted && verdict.code != VerdictCode::kShortOfCpu &&
+      verdict.code != VerdictCode::kAssumption) {
     return verdict;
   }
   for (const KnownDeviation& deviation : context.known_deviations) {

@@ -26,6 +26,7 @@
 // edge of the window, or one whose start and end different nodes observed, unless their queries show the order (two
 // leaders may have followed each other). If a testbed's processes waited for a CPU (signal kCpuWait), a time that
 // exceeds its limit by no more than that wait is inconclusive, as is any excess if they waited for half of the time.
+// A missed limit that rests on the assumed default of an option is inconclusive too.
 #pragma once
 
 #include <map>
@@ -39,6 +40,7 @@
 
 #include "agent/base/error.h"
 #include "agent/base/time.h"
+#include "experiments/format/cluster/settings.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/expression/signal.h"
 
@@ -80,6 +82,8 @@ struct JudgeContext {
   std::map<std::string, SelectedNames> selected_in;
   // The nodes without which the run went on; see results/verdict/expectations/lost_nodes.h.
   std::set<std::string> lost_nodes = {};
+  std::map<std::string, Assumptions> assumptions = {};                    // by variable
+  std::map<std::string, std::vector<std::string>> length_variables = {};  // those in `lasts`, by phase
 
   // Returns the context with the zones and nodes that the [select] entries stand for in the phase.
   [[nodiscard]] JudgeContext in_phase(const std::string& phase) const;
@@ -107,6 +111,7 @@ enum class VerdictCode {
   kAlreadyTrue,
   kClockUncertainty,
   kShortOfCpu,
+  kAssumption,
   kFaultUnproven,
   kNotEvaluated,
   kSearched,

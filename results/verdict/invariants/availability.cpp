@@ -61,16 +61,17 @@ class Availability {
       }
     }
     if (!outage.empty()) {
-      run_.add(Invariant::kNeedlessOutage,
-               fmt::format("The nodes of {} that reached a majority served no client{}; an election takes up to {}",
-                           system_.name, run_.how_long(outage), rounded(election)),
-               outage, system_);
+      run_.add_late(
+          Invariant::kNeedlessOutage,
+          fmt::format("The nodes of {} that reached a majority served no client{}; an election takes up to {}",
+                      system_.name, run_.how_long(outage), rounded(election)),
+          outage, system_);
     }
     for (const auto& [node, time] : left_out) {
-      run_.add(Invariant::kMemberNotServed,
-               fmt::format("{} reached a majority of {}, but served no client{}", node, system_.name,
-                           run_.how_long(time)),
-               time, system_)
+      run_.add_late(Invariant::kMemberNotServed,
+                    fmt::format("{} reached a majority of {}, but served no client{}", node, system_.name,
+                                run_.how_long(time)),
+                    time, system_)
           .node = node;
     }
   }
@@ -86,10 +87,14 @@ class Availability {
       for (const Stretch& led : where(*series, is_up, run_.whole)) {
         const std::optional<MonoTime> at = needless_end(*series, led, election);
         if (!at) continue;
-        run_.add(Invariant::kNeedlessElection,
-                 fmt::format("{} held an election {}, although its leader {} had kept its majority", system_.name,
-                             run_.when(*at), node),
-                 {{*at, *at}}, system_);
+        const std::string text = fmt::format("{} held an election {}, although its leader {} had kept its majority",
+                                             system_.name, run_.when(*at), node);
+        // Only a leader that once lacked its majority may just have been slower to notice that than its bound says.
+        if (has_quorum(node, {before_faults(), *at})) {
+          run_.add(Invariant::kNeedlessElection, text, {{*at, *at}}, system_);
+        } else {
+          run_.add_late(Invariant::kNeedlessElection, text, {{*at, *at}}, system_);
+        }
         return;
       }
     }
@@ -112,10 +117,10 @@ class Availability {
       run_.observed(Invariant::kNotRecovered, after >= before && !differs(line.at(end)));
       const Stretches bad = line.where(differs, run_.whole, election);
       if (!is_due || bad.empty() || bad.back().until < end) continue;
-      run_.add(Invariant::kNotRecovered,
-               fmt::format("{} nodes of {} {} at the end, {}, instead of {}", after, system_.name, verb, run_.when(end),
-                           before),
-               {bad.back()}, system_);
+      run_.add_late(Invariant::kNotRecovered,
+                    fmt::format("{} nodes of {} {} at the end, {}, instead of {}", after, system_.name, verb,
+                                run_.when(end), before),
+                    {bad.back()}, system_);
       return;
     }
   }

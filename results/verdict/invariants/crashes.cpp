@@ -153,7 +153,10 @@ void check_return(Evaluation& run, const RecordedSystem& system, const std::stri
   const std::string text = fmt::format("The server of {} on {} was started again, but was down {}", system.name, node,
                                        run.when(down.back().until));
   const bool is_overdue = down.back().until > start_deadline(run, system, *started);
-  if (is_overdue && !was_short_of_cpu(run.recorded.series, *started, down.back().until)) {
+  // No timeout of an election or of a connection keeps a process from running, so only its start can be assumed.
+  if (const Assumptions assumed = run.assumed(system, {"start_max"}); !assumed.empty()) {
+    run.doubts.emplace(Invariant::kProcessCrashed, text + "; but " + describe_assumptions(assumed));
+  } else if (is_overdue && !was_short_of_cpu(run.recorded.series, *started, down.back().until)) {
     run.add(Invariant::kProcessCrashed, text, {{*started, down.back().until}}, system).node = node;
   } else {
     run.doubts.emplace(Invariant::kProcessCrashed, text);

@@ -59,6 +59,16 @@ std::optional<Nanos> Evaluation::bound(const RecordedSystem& system, const char*
   return std::nullopt;
 }
 
+Assumptions Evaluation::assumed(const RecordedSystem& system, std::initializer_list<const char*> names) const {
+  std::map<std::string, Assumptions> by_variable = assumptions_by_variable(recorded.plan.settings);
+  Assumptions all;
+  for (const char* const name : names) {
+    const std::string own = system.name + "." + name;
+    all.merge(by_variable[recorded.run.variables.contains(own) ? own : name]);
+  }
+  return all;
+}
+
 Nanos Evaluation::time_to_rejoin(const RecordedSystem& system, bool must_start) const {
   constexpr Nanos kUnstatedBound = std::chrono::minutes(2);  // TCP's longest pause between two retransmissions
   const Nanos start = must_start ? bound(system, "start_max").value_or(kUnstatedBound) : Nanos{};
@@ -97,6 +107,17 @@ InvariantViolation& Evaluation::add(Invariant code, std::string text, const Stre
                          documented_reason(recorded.run, system, code)});
   observed(code, false);
   return violations_.back();
+}
+
+InvariantViolation& Evaluation::add_late(Invariant code, std::string text, const Stretches& all,
+                                         const RecordedSystem& system) {
+  InvariantViolation& violation = add(code, std::move(text), all, system);
+  violation.assumptions = assumed(system, {"election_max"});
+  const auto has_ended = [&](const FaultProof& fault) { return fault.until_mono_ns < violation.until_mono_ns; };
+  if (std::ranges::any_of(faults, has_ended))
+    violation.assumptions.merge(assumed(system, {"reregister_max", "start_max"}));
+  if (!violation.assumptions.empty()) violation.text += "; but " + describe_assumptions(violation.assumptions);
+  return violation;
 }
 
 void Evaluation::observed(Invariant code, bool was_observed) {

@@ -19,6 +19,8 @@ class Evaluation {
   [[nodiscard]] std::map<std::string, Group> by(std::string_view signal, const char* label) const;
   // Returns one of the system's bounds, such as "election_max", if the run knew it.
   [[nodiscard]] std::optional<Nanos> bound(const RecordedSystem& system, const char* name) const;
+  // Returns the assumptions on which these bounds of the system rest.
+  [[nodiscard]] Assumptions assumed(const RecordedSystem& system, std::initializer_list<const char*> names) const;
   // Returns how long the system may need to get over a healed fault, which may have ended its servers.
   [[nodiscard]] Nanos time_to_rejoin(const RecordedSystem& system, bool must_start) const;
   // Returns the time for which a fault is an excuse: until time_to_rejoin() after its heal.
@@ -30,6 +32,8 @@ class Evaluation {
 
   // Adds a violation. `all` must not be empty.
   InvariantViolation& add(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system = {});
+  // Adds a violation that consists in missing the system's bounds for an election or for rejoining.
+  InvariantViolation& add_late(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system);
   // An invariant holds if it has no violation, and every call for it says that it was observed.
   void observed(Invariant code, bool was_observed);
   [[nodiscard]] Invariants result() &&;

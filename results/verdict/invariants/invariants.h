@@ -22,7 +22,8 @@ struct InvariantViolation {
   std::string system = {};                           // Empty if it is not about one system.
   std::string documented = {};                       // Why the system's manual admits it, if it does.
   std::vector<Operation> witness = {};
-  std::string node = {};  // Empty unless it is about one node.
+  std::string node = {};         // Empty unless it is about one node.
+  Assumptions assumptions = {};  // If it is a missed deadline: what that rests on. The text names them too.
 
   [[nodiscard]] bool fails_run() const { return type_of(code).of == InvariantClass::kSafety && documented.empty(); }
   // Returns the text, followed by the reason if it is documented.

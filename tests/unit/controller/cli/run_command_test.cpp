@@ -144,6 +144,25 @@ TEST(ExitCode, OfSeveralRunsIsTheWorstInTheOrderThatTheHelpGives) {
   EXPECT_THAT(app.get_subcommand("run")->get_footer(), HasSubstr("in the order 70, 64, 3, 1, 2, 0."));
 }
 
+TEST(KnownDeviations, NeedTheirModeToBeKnown) {
+  auto deviations = load_deviations(ZQ_SOURCE_DIR "/experiments/guide/deviations.toml").value();
+  const ModeCondition unless = std::ranges::find(deviations, "etcd-no-pre-vote", &Deviation::id)->condition;
+  for (Deviation& deviation : deviations) deviation.condition = unless;
+  const Experiment experiment = experiment_of("t2-c5-follower-zone");
+  RunRecord record = record_of(experiment, swarm());
+  record.versions = {{"swarm", "20.10.24"}};
+  const auto applies = [&](bool enabled, const char* origin) {
+    record.plan_json =
+        fmt::format(R"({{"settings": [{{"system": "swarm", "option": "pre_vote", "enabled": {}, "origin": "{}"}}]}})",
+                    enabled, origin);
+    return !deviations_of(record, experiment, deviations).value().empty();
+  };
+  EXPECT_TRUE(applies(false, "live"));
+  EXPECT_TRUE(applies(false, "user"));
+  EXPECT_FALSE(applies(false, "assumed"));
+  EXPECT_FALSE(applies(true, "live"));
+}
+
 // A deviation is known only for the version that the run found, on a system of that kind.
 TEST(KnownDeviations, AreThoseOfTheDetectedVersion) {
   const auto deviations = load_deviations(ZQ_SOURCE_DIR "/experiments/guide/deviations.toml");

@@ -861,6 +861,18 @@ TEST(WholeRun, AnOutageCountsOnlyIfItsInvariantIsExpected) {
   }
 }
 
+TEST(WholeRun, AMissedDeadlineFailsOnlyIfItsTimeoutIsKnown) {
+  for (const bool is_set : {false, true}) {
+    Scenario s;
+    s.expects = "eventually = 'max(shop.ok) == 0'\nwithin = 'election_timeout'";
+    s.edit_cluster = [&](Cluster& cluster) {
+      if (is_set) cluster.systems[0].options["election_timeout_ms"] = "1000";
+    };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, is_set ? RunVerdict::kFailed : RunVerdict::kInconclusive) << s.outcome.reason;
+  }
+}
+
 TEST(WholeRun, FailsIfTheServiceDoes) {
   Scenario s;
   s.does.later = [&s] { s.does.service_is_down = true; };

@@ -185,5 +185,25 @@ TEST_F(EtcdTest, BoundsComeFromTheOptions) {
   EXPECT_DOUBLE_EQ(bounds["reregister_max"].seconds, 5 + 1.2 + 0.8 + 3);
 }
 
+TEST_F(EtcdTest, ASettingIsLiveOnlyIfEveryMemberThatAnswersReportsIt) {
+  using enum SettingOrigin;
+  const auto flags = [&](NodeId node, const std::string& words) {
+    adapter_->interpret(answer(node, "etcd/flags", R"({"cmdline":["etcd",)" + words + "]}"));
+    return adapter_->bounds().at("election_max").origins.at("election_timeout_ms");
+  };
+  EXPECT_EQ(flags(0, R"("--config-file=f","--election-timeout=300","--pre-vote")"), kAssumed);
+  EXPECT_EQ(adapter_->modes().at("pre_vote").origin, kAssumed);
+  EXPECT_EQ(flags(0, R"("--election-timeout=300","--pre-vote")"), kLive);
+  EXPECT_EQ(adapter_->modes().at("pre_vote"), (SystemMode{true, kLive}));
+  EXPECT_EQ(flags(1, R"("--pre-vote=false")"), kAssumed);
+  EXPECT_TRUE(adapter_->modes().empty()) << "the members differ";
+  EXPECT_TRUE(adapter_->bounds().at("start_max").origins.empty());
+
+  cluster_.systems[0].options = {{"election_timeout_ms", "1000"}, {"pre_vote", "false"}};
+  adapter_ = adapter_of(cluster_);
+  EXPECT_EQ(flags(0, R"("--name=e")"), kUser);
+  EXPECT_EQ(adapter_->modes().at("pre_vote"), (SystemMode{false, kUser}));
+}
+
 }  // namespace
 }  // namespace zq::test

@@ -113,5 +113,22 @@ TEST_F(PatroniTest, TheWorkloadKnowsAllServers) {
   EXPECT_FALSE(make_adapter(cluster_, cluster_.systems[0]));
 }
 
+TEST_F(PatroniTest, LostWritesAreDocumentedOnlyIfReplicationIsKnownToBeAsynchronous) {
+  const auto is_excused = [&] {
+    const ClusterSettings settings{{"patroni", SystemSettings{.modes = adapter_->modes()}}};
+    return find_kind("patroni")->traits.promises.documented.front().condition.is_met(settings, "patroni");
+  };
+  EXPECT_FALSE(is_excused());
+  cluster_.systems[0].options = {{"synchronous", "false"}};
+  adapter_ = adapter_of(cluster_);
+  EXPECT_TRUE(is_excused());
+  for (const char* const mode : {"true", R"("on")", R"("quorum")"}) {
+    ask(0, "config", fmt::format(R"({{"synchronous_mode": {}}})", mode));
+    EXPECT_FALSE(is_excused()) << mode;
+  }
+  ask(0, "config", "{}");
+  EXPECT_TRUE(is_excused());
+}
+
 }  // namespace
 }  // namespace zq::test

@@ -48,12 +48,14 @@ class InvariantsTest : public testing::Test {
     recorded.run.variables = {{"election_max", 5}, {"reregister_max", 10}, {"start_max", 10}};
     recorded.run.versions = versions_;
     recorded.plan.systems = {system_};
+    recorded.plan.settings = settings_;
     recorded.plan.steps = steps_;
     recorded.phases = {{"all", 0, 0, ns(-10), ns(99)}, {"recovery", 0, 0, ns(99), ns(100)}};
     recorded.processes = processes_;
     recorded.operations = operations_;
     for (const auto& [name, series] : series_) recorded.series.push_back(series);
     const Invariants found = check_invariants(recorded, faults_);
+    if (const auto* late = found.find(code); late != nullptr && !late->assumptions.empty()) return "assumed";
     if (const auto* violation = found.find(code)) return violation->documented.empty() ? "violated" : "documented";
     if (found.doubts.contains(code)) return "doubted";
     return found.held.contains(code) ? "held" : "undecided";
@@ -63,6 +65,7 @@ class InvariantsTest : public testing::Test {
   static constexpr const char* kLeads = "coordinator.leads";
   std::map<std::string, std::string> versions_{{"s", "4.2"}};
   RecordedSystem system_{.name = "s", .voters = {"a", "b", "c"}};
+  ClusterSettings settings_;
   std::vector<ProcessRecord> processes_;
   std::vector<RecordedStep> steps_;
   std::vector<FaultProof> faults_;
@@ -166,6 +169,17 @@ TEST_F(InvariantsTest, ACrashedServerIsNoPartOfAMajority) {
   EXPECT_NE(state_of(kNeedlessOutage), "violated");
   set("process.up", "b", 1, {{1, 0}, {2, 1}});
   EXPECT_EQ(state_of(kNeedlessOutage), "violated") << "it excuses nothing once it is back";
+}
+
+TEST_F(InvariantsTest, OnlyAMissedDeadlineRestsOnAnAssumption) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kServes, "abc", 1, {{1, 0}});
+  set("write.lost", "a", 3);
+  settings_["s"].bounds["reregister_max"]["retry_ms"] = SettingOrigin::kUser;
+  EXPECT_EQ(state_of(kNotRecovered), "violated");
+  settings_["s"].bounds["reregister_max"]["retry_ms"] = SettingOrigin::kAssumed;
+  EXPECT_EQ(state_of(kNotRecovered), "assumed");
+  EXPECT_EQ(state_of(kWritesLost), "violated");
 }
 
 TEST_F(InvariantsTest, DamageNeedsTheTimeToRejoinToHavePassed) {
