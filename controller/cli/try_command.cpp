@@ -102,7 +102,7 @@ Result<TryReport> try_live(const TryArguments& arguments, const std::string& pat
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(tried.cluster));
   system = with_dir(system, testbed.get());
   ZQ_TRY(const auto adapter, DescribedAdapter::make(tried.cluster, system));
-  if (!arguments.write) adapter->skip(kUpdateProbe);
+  if (!arguments.write) adapter->stop_writing();
   ZQ_TRY(const auto answers, query_once(tried.cluster, testbed.get(), system, adapter->probes()));
   tried.trial = try_answers(*adapter, tried.cluster, answers);
   tried.bounds = adapter->bounds();

@@ -99,7 +99,7 @@ class Inspector {
         fleet_(cluster, agent_addresses(cluster, testbed), "check-" + cluster.name) {}
 
   Result<Facts> inspect() {
-    ZQ_TRY(hub_, SignalHub::make(cluster_, Experiment{}, fleet_.run().run(), testbed_));
+    ZQ_TRY(hub_, make_read_only_hub(cluster_, testbed_));
     ZQ_RETURN_IF_ERROR(describe());
     if (facts_.unchecked.size() < cluster_.nodes.size()) ZQ_RETURN_IF_ERROR(query_agents());
     if (const SystemSpec* const system = kubernetes::pod_system(cluster_)) ZQ_RETURN_IF_ERROR(query_api(*system));
@@ -125,7 +125,7 @@ class Inspector {
   [[nodiscard]] std::vector<std::string> awaited_systems() const {
     std::vector<std::string> systems = hub_->not_ready();
     const auto is_absent = [&](NodeId id) { return facts_.unchecked.contains(id); };
-    if (std::ranges::all_of(rules::master_nodes(cluster_), is_absent)) {
+    if (!hub_->systems().agents_login() || std::ranges::all_of(rules::master_nodes(cluster_), is_absent)) {
       if (const SystemSpec* const system = kubernetes::pod_system(cluster_)) std::erase(systems, system->name);
     }
     return systems;
@@ -133,6 +133,7 @@ class Inspector {
 
   Status query_agents() {
     facts_.missing = pin_names(cluster_, fleet_, *hub_).problems;
+    if (const Status login = hub_->systems().agents_login(); !login) facts_.missing.push_back(login.error().message);
     watch();
     ZQ_RETURN_IF_ERROR(wait_for_systems());
     ZQ_RETURN_IF_ERROR(try_instances());
@@ -173,14 +174,6 @@ class Inspector {
     fleet_.streams().hold();
     hub_->seed(mono_now());
     probes_ = hub_->probe_sets(fleet_.run(), false);
-    // Adapters test with this probe whether a system accepts writes, but a check must change nothing.
-    const auto writes = [](const zonequake::Probe& probe) {
-      return probe.id().ends_with(std::string("/") + kUpdateProbe);
-    };
-    for (zonequake::ProbeSet& set : probes_) {
-      auto& all = *set.mutable_probes();
-      all.erase(std::remove_if(all.begin(), all.end(), writes), all.end());
-    }
     ports_.add(ports_to_try(cluster_), probes_);
     fleet_.streams().start_observing(probes_, [this](std::size_t index, const auto& batch) {
       for (const zonequake::Observation& seen : batch.observations()) ports_.take(seen);

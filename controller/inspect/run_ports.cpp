@@ -59,8 +59,7 @@ class RunPortTest {
 
  private:
   void add_servers(const Testbed* testbed) {
-    const Experiment none;
-    const auto hub = SignalHub::make(cluster_, none, fleet_.run().run(), testbed);
+    const auto hub = make_read_only_hub(cluster_, testbed);
     if (!hub) {
       for (auto& messages : blocked_) messages.push_back("cannot test the systems' ports: " + hub.error().message);
       return;

@@ -42,9 +42,13 @@ Result<Client> Client::connect(const Cluster& cluster, const Site* site) {
   const bool is_testbed = site != nullptr && site->is_testbed();
   std::string kubeconfig = system->access.kubeconfig;
   if (is_testbed) kubeconfig = expand_template(kubeconfig, {{"cluster_data", site->cluster_data()}});
-  ZQ_TRY(Client client, connect(kubeconfig, system->access.context));
-  if (is_testbed) client.netns_ = site->netns(cluster.nodes.front().name);
-  return client;
+  ZQ_TRY(const Client client, connect(kubeconfig, system->access.context));
+  return Client(client.credentials_, cluster, site);
+}
+
+Client::Client(std::shared_ptr<const Credentials> credentials, const Cluster& cluster, const Site* site)
+    : credentials_(std::move(credentials)) {
+  if (site != nullptr && site->is_testbed()) netns_ = site->netns(cluster.nodes.front().name);
 }
 
 Result<json> Client::list(const std::string& path) const {

@@ -25,6 +25,8 @@ class Client {
   // Connects to the pod_system() of the cluster. `site` may be null. In a testbed, the requests come from the network
   // namespace of the first node.
   static Result<Client> connect(const Cluster& cluster, const Site* site);
+  // Like the above, with credentials that are already loaded.
+  Client(std::shared_ptr<const Credentials> credentials, const Cluster& cluster, const Site* site);
 
   [[nodiscard]] const Credentials& credentials() const { return *credentials_; }
   // Sets how long each later request of this copy may take. Not thread-safe.

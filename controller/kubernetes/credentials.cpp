@@ -84,13 +84,26 @@ Result<nlohmann::json> run_plugin(const Context& context, const std::stop_token&
 
 Result<std::shared_ptr<const Credentials>> Credentials::log_in(Context context, const std::stop_token& stop) {
   std::shared_ptr<Credentials> made(new Credentials(std::move(context)));
-  const auto wait = made->renew(stop);
-  if (!wait) {
+  if (const Status started = made->start(stop); !started) {
     return fail(ErrorCode::kInput, "cannot get the credentials for {}: {}", made->context_.server,
-                wait.error().message);
+                started.error().message);
   }
-  if (*wait) made->renewer_ = Thread(std::bind_front(&Credentials::keep_renewing, made.get(), **wait));
   return made;
+}
+
+Result<std::shared_ptr<const Credentials>> Credentials::from_issuer(Context context, Issuer issuer) {
+  context.identity = {};
+  context.token_file.clear();
+  context.plugin.reset();
+  std::shared_ptr<Credentials> made(new Credentials(std::move(context), std::move(issuer)));
+  ZQ_RETURN_IF_ERROR(made->start({}));
+  return made;
+}
+
+Status Credentials::start(const std::stop_token& stop) {
+  ZQ_TRY(const std::optional<Nanos> wait, renew(stop));
+  if (wait) renewer_ = Thread(std::bind_front(&Credentials::keep_renewing, this, *wait));
+  return {};
 }
 
 Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
@@ -101,8 +114,8 @@ Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
     identity.token = trim(token);
     if (identity.token.empty()) return fail(ErrorCode::kInput, "{} is empty", context_.token_file);
     wait = kShortestRenewal;
-  } else if (context_.plugin && identity == ClientIdentity{}) {
-    ZQ_TRY(const nlohmann::json reply, run_plugin(context_, stop));
+  } else if (issuer_ || (context_.plugin && identity == ClientIdentity{})) {
+    ZQ_TRY(const nlohmann::json reply, issuer_ ? issuer_() : run_plugin(context_, stop));
     auto status = json_texts(reply, {"status"});
     identity = {status["token"], status["clientCertificateData"], status["clientKeyData"]};
     // Plugins return a cached token until shortly before it expires, so the waits halve.

@@ -1,7 +1,9 @@
 // The credentials of a kubeconfig's context, which renew themselves.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <stop_token>
 
@@ -21,6 +23,10 @@ class Credentials {
   static Result<std::shared_ptr<const Credentials>> make(Context context) { return log_in(std::move(context), {}); }
   // Like make(). A stop request ends the plugin.
   static Result<std::shared_ptr<const Credentials>> log_in(Context context, const std::stop_token& stop);
+  // Returns an ExecCredential or a TokenRequest, whose `status` has the same form.
+  using Issuer = std::function<Result<nlohmann::json>()>;
+  // Makes credentials for the server of `context` that have nothing of its identity. Fails like `issuer`.
+  static Result<std::shared_ptr<const Credentials>> from_issuer(Context context, Issuer issuer);
 
   [[nodiscard]] const Context& context() const { return context_; }
   [[nodiscard]] ClientIdentity current() const;
@@ -30,12 +36,15 @@ class Credentials {
   [[nodiscard]] std::uint64_t revision() const;
 
  private:
-  explicit Credentials(Context context) : context_(std::move(context)) {}
+  explicit Credentials(Context context, Issuer issuer = {})
+      : context_(std::move(context)), issuer_(std::move(issuer)) {}
+  Status start(const std::stop_token& stop);
   // Returns how long to wait before the next renewal, or nullopt if none is needed.
   Result<std::optional<Nanos>> renew(const std::stop_token& stop);
   void keep_renewing(Nanos first_wait, const std::stop_token& stop);
 
   const Context context_;
+  const Issuer issuer_;
   mutable Mutex mutex_;
   ClientIdentity identity_ ZQ_GUARDED_BY(mutex_);
   std::uint64_t revision_ ZQ_GUARDED_BY(mutex_) = 0;

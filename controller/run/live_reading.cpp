@@ -211,6 +211,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   ZQ_TRY(const std::vector<NodeDiagnosis> described, describe_nodes(run));
   for (const NodeDiagnosis& node : described) reading.capabilities.push_back(capability_names(node.reply));
   reading.units = boot_units(run.cluster, described);
+  ZQ_RETURN_IF_ERROR(run.hub.systems().agents_login());
   ZQ_RETURN_IF_ERROR(look_up_names(run));
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
   watch.observe();
@@ -242,18 +243,16 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
 
 Result<LiveReading> read_live(const Experiment& experiment, const Cluster& cluster, Testbed* testbed,
                               RunListener& listener, const std::stop_token& stop) {
-  Experiment idle = experiment;
-  idle.workloads.clear();  // planning must not write to the systems under test
   const RunOptions options;
   Recorder recorder;
   std::unique_ptr<SignalHub> hub;  // must outlive the agent streams that write to it
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), "plan-" + cluster.name);
-  ZQ_TRY(hub, SignalHub::make(cluster, idle, fleet.run().run(), testbed));
+  ZQ_TRY(hub, make_read_only_hub(cluster, testbed));
   Site real;
   const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real};
   RunLog log(world.clock, recorder, listener, cluster);
   RunRecords records(recorder, {});
-  const RunContext run{world, idle, cluster, options, stop, listener, recorder, *hub, log, records};
+  const RunContext run{world, experiment, cluster, options, stop, listener, recorder, *hub, log, records};
   Watch watch(run);
   ZQ_TRY(LiveReading reading, read_live(run, watch));
   // The health checks keep running, so that the addresses they connect to are observed too.

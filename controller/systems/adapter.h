@@ -74,6 +74,8 @@ class Adapter {
   virtual ~Adapter() = default;
 
   [[nodiscard]] virtual std::vector<NodeProbe> probes() const = 0;
+  // Removes kUpdateProbe. Call it before the first answer.
+  virtual void stop_writing() {}
   // Returns those of probes() whose requests an answer has changed since the last call. Their ids never change.
   [[nodiscard]] virtual std::vector<NodeProbe> take_changed_probes() { return {}; }
 

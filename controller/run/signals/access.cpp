@@ -11,6 +11,7 @@
 #include "controller/run/clock.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/options.h"
+#include "controller/systems/common/placement.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "results/store/redact.h"
 
@@ -156,6 +157,21 @@ class AccessReader {
   Access access_;
 };
 
+Status Access::log_in_agents(const Cluster& cluster, const SystemSpec& system, const Site* site) {
+  const auto queries = [&](const SystemNode& node) {
+    return node.has_role("master") && cluster.nodes[node.id].has_agent();
+  };
+  if (!kubeconfig_ || std::ranges::none_of(system_nodes(cluster, system), queries)) return {};
+  const kubernetes::Client client(kubeconfig_, cluster, site);
+  ZQ_TRY(accounts_, kubernetes::log_in_agents(client, option_text(system, "namespace")));
+  return {};
+}
+
+std::uint64_t Access::revision() const {
+  if (accounts_) return accounts_->observer->revision() + accounts_->metrics->revision();
+  return kubeconfig_ ? kubeconfig_->revision() : 0;
+}
+
 std::string Access::fill_in(const std::string& text) const {
   if (!secret_reference_in(text).empty()) return secrets_.put_into(text);
   return expand_template(text, login_, TemplatePass::kPartial);
@@ -190,8 +206,12 @@ void Access::attach(zonequake::HttpProbe& request) const {
   const bool has_one = std::any_of(headers.begin(), headers.end(), [](const auto& header) {
     return strcasecmp(header.first.c_str(), "authorization") == 0;
   });
-  if (kubeconfig_ && request.url().starts_with('/')) request.mutable_url()->insert(0, kubeconfig_->context().server);
-  if (kubeconfig_ && request.url().starts_with("https:") && !has_one) kubeconfig_->attach(request);
+  if (kubeconfig_ && request.url().starts_with('/')) {
+    request.mutable_url()->insert(0, kubeconfig_->context().server);
+    if (request.url().starts_with("https:")) kubeconfig_->attach(request);
+  } else if (accounts_ && request.url().starts_with("https:") && !has_one) {
+    (request.insecure() ? accounts_->metrics : accounts_->observer)->attach(request);
+  }
   if (!authorization_.empty() && !has_one) headers["Authorization"] = authorization_;
   if (!ca_pem_.empty()) request.set_ca_pem(ca_pem_);
   if (!cert_pem_.empty()) request.set_cert_pem(cert_pem_);

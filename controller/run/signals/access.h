@@ -9,7 +9,7 @@
 #include "agent/base/error.h"
 #include "agent/base/template.h"
 #include "agent/probe/attempt.h"
-#include "controller/kubernetes/credentials.h"
+#include "controller/kubernetes/agent_accounts.h"
 #include "controller/run/signals/secrets.h"
 #include "experiments/format/cluster/cluster.h"
 
@@ -22,11 +22,14 @@ class Access {
 
   // Adds the Authorization header and the TLS settings to a probe's HTTP requests, and fills in the secrets that its
   // command and headers refer to. An existing Authorization header is kept. A system's programs get a zonequake::Login.
-  // With a kubeconfig, a URL that is only a path goes to its server, and only HTTPS requests get credentials.
+  // With a kubeconfig, a URL that is only a path goes to its server with its credentials; only the controller has such
+  // probes. Other HTTPS requests get at most a token of log_in_agents().
   void attach(zonequake::Probe& probe) const;
   void attach(zonequake::HttpProbe& request) const;
   // Returns a number that grows whenever the credentials have been renewed.
-  [[nodiscard]] std::uint64_t revision() const { return kubeconfig_ ? kubeconfig_->revision() : 0; }
+  [[nodiscard]] std::uint64_t revision() const;
+  // With a kubeconfig, gets tokens for the agents of the system's masters, if it has any. `site` may be null.
+  Status log_in_agents(const Cluster& cluster, const SystemSpec& system, const Site* site);
 
  private:
   friend class AccessReader;
@@ -40,6 +43,7 @@ class Access {
   bool insecure_ = false;
   Secrets secrets_;  // used in a probe's command or HTTP headers
   std::shared_ptr<const kubernetes::Credentials> kubeconfig_;
+  std::optional<kubernetes::AgentAccounts> accounts_;
 };
 
 // Sends a login request. Tests replace the HTTP implementation.

@@ -42,15 +42,18 @@ SignalHub::SignalHub(const Cluster& cluster, const Experiment& experiment)
 
 Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const Experiment& experiment,
                                                    const std::string& run, const Site* testbed,
-                                                   std::uint16_t probe_port, const MakeAdapter& adapter_for) {
+                                                   std::uint16_t probe_port, const MakeAdapter& adapter_for,
+                                                   bool may_write) {
   std::unique_ptr<SignalHub> hub(new SignalHub(cluster, experiment));
   const MutexLock lock(hub->mutex_);
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, testbed)));
-    ZQ_TRY(const Access access, resolve_access(with_dir(spec, testbed)));
+    if (!may_write) adapter->stop_writing();
+    ZQ_TRY(Access access, resolve_access(with_dir(spec, testbed)));
+    const Status login = access.log_in_agents(cluster, spec, testbed);
     hub->add_source(adapter, access, user_of(spec));
     hub->liveness_.follow(spec, adapter->probes());
-    hub->systems_.push_back({spec.name, user_of(spec), std::move(adapter), access});
+    hub->systems_.push_back({spec.name, user_of(spec), std::move(adapter), access, login});
   }
   for (const AppSpec& app : cluster.apps) {
     if (!app.name_space.empty()) continue;  // the system's adapter queries pods
@@ -60,6 +63,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
     ZQ_TRY(const Access access, resolve_access(signal));
     const auto prober = std::make_shared<OwnSignal>(cluster, signal);
     hub->own_.push_back(prober);
+    if (!may_write && !signal.method.empty() && signal.method != "GET" && signal.method != "HEAD") continue;
     hub->add_source(prober, access, user_of(signal));
   }
   if (has_bulk(experiment)) {
@@ -83,6 +87,10 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
   }
   hub->publish_locked();
   return hub;
+}
+
+Result<std::unique_ptr<SignalHub>> make_read_only_hub(const Cluster& cluster, const Site* testbed) {
+  return SignalHub::make(cluster, Experiment{}, "", testbed, 0, make_adapter, /*may_write=*/false);
 }
 
 template <class Prober>
@@ -220,7 +228,7 @@ void SignalHub::publish_locked() {
   summary.dropped_observations = dropped_;
   for (const auto& problems : problem_sources_) std::ranges::move(problems(), std::back_inserter(summary.problems));
   std::vector<Operation> operations;
-  for (const auto& [name, user, adapter, access] : systems_) {
+  for (const auto& [name, user, adapter, access, login] : systems_) {
     summary.leaders[name] = adapter->leader();
     summary.scheduler_leaders[name] = adapter->scheduler_leader();
     publish_probes(adapter->take_changed_probes(), access);

@@ -43,10 +43,11 @@ class SignalHub {
   // Creates the adapters for the cluster's systems and apps and the experiment's workloads, and reads the credentials.
   // Fails with kInput if an adapter rejects its settings, or with an error of resolve_access(). `testbed` may be null.
   // `probe_port` is the agents' port to which bulk traffic workloads send their data.
+  // Without `may_write`, it leaves out kUpdateProbe, and health checks with a method other than GET or HEAD.
   static Result<std::unique_ptr<SignalHub>> make(const Cluster& cluster, const Experiment& experiment,
                                                  const std::string& run, const Site* testbed,
                                                  std::uint16_t probe_port = 0,
-                                                 const MakeAdapter& adapter_for = make_adapter);
+                                                 const MakeAdapter& adapter_for = make_adapter, bool may_write = true);
 
   // The following functions wait for the adapters, so they must not be called during a fault.
 
@@ -192,5 +193,8 @@ class SignalHub {
   // Declared last, because it uses the other members.
   AdapterQueue queue_{mutex_, std::bind_front(&SignalHub::publish_locked, this)};
 };
+
+// Makes the hub of a command that promises to change nothing.
+Result<std::unique_ptr<SignalHub>> make_read_only_hub(const Cluster& cluster, const Site* testbed);
 
 }  // namespace zq

@@ -11,6 +11,12 @@
 
 namespace zq {
 
+Status SystemsView::agents_login() const {
+  const MutexLock lock(mutex_);
+  for (const System& system : systems_) ZQ_RETURN_IF_ERROR(system.agents_login);
+  return {};
+}
+
 std::map<std::string, Adapter::Bound> SystemsView::bounds() const {
   const MutexLock lock(mutex_);
   std::map<std::string, Adapter::Bound> result;

@@ -20,11 +20,14 @@ class SystemsView {
     std::string user;  // see user_of()
     std::shared_ptr<Adapter> adapter;
     Access access;
+    Status agents_login = {};
   };
   // `mutex` guards the adapters. All arguments must outlive the view.
   SystemsView(const Cluster& cluster, const std::vector<System>& systems, Mutex& mutex)
       : cluster_(cluster), systems_(systems), mutex_(mutex) {}
 
+  // Returns the error of Access::log_in_agents(), if any. A run fails with it, but `check` can do without those probes.
+  Status agents_login() const;
   // Returns the time limits derived from all systems' timeouts. If two share a name, the more cautious value is used.
   [[nodiscard]] std::map<std::string, Adapter::Bound> bounds() const;
   [[nodiscard]] std::map<std::string, double> variables() const;  // bounds and replica counts

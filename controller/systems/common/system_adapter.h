@@ -22,6 +22,7 @@ class SystemAdapter : public Adapter {
   SystemAdapter& operator=(const SystemAdapter&) = delete;
 
   std::vector<NodeProbe> probes() const override { return probes_; }
+  void stop_writing() override { leave_out(kUpdateProbe); }
   std::vector<NodeProbe> take_changed_probes() override;
   // Passes the answer to the handler of its probe.
   std::vector<Sample> interpret(const Answer& answer) override;

@@ -141,9 +141,9 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
   return {};
 }
 
-void DescribedAdapter::skip(std::string_view probe) {
-  leave_out(probe);
-  std::erase_if(progress_, [&](const auto& entry) { return entry.second.probe->name == probe; });
+void DescribedAdapter::stop_writing() {
+  SystemAdapter::stop_writing();
+  std::erase_if(progress_, [](const auto& entry) { return entry.second.probe->name == kUpdateProbe; });
 }
 
 std::vector<Sample> DescribedAdapter::read(Turn turn) {

@@ -19,9 +19,8 @@ class DescribedAdapter final : public SystemAdapter {
   std::optional<NodeId> leader() const override;
   std::vector<Member> members() const override;
   void add_facts(Facts& facts) const override;
+  void stop_writing() override;
 
-  // Removes a probe, whose expressions then need no value.
-  void skip(std::string_view probe);
   // The result of each expression for the latest answer, by Reading::name. An error says why it is unknown.
   using Trace = std::vector<std::pair<std::string, Result<nlohmann::json>>>;
   [[nodiscard]] Trace take_trace() { return std::exchange(trace_, {}); }

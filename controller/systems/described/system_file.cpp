@@ -229,6 +229,8 @@ class SystemFileReader {
     if (table.has("command") && !probe.as_root) read_texts(table, "env", {}, probe.env);
     if (int{table.has("http")} + int{!probe.tcp.empty()} + int{!probe.command.empty()} != 1)
       report_.add(table.position(), "a probe needs exactly one of 'http', 'tcp' and 'command'");
+    if (probe.name != kUpdateProbe && contains(Names{"PUT", "PATCH", "DELETE"}, probe.http.method))
+      report_.add(table.value_position("method"), "only a probe named \"{}\" may change the system", kUpdateProbe);
     probe.when = expression(table, "when");
     read_readings(table, probe);
     // The word alone counts, because {kept} and .["kept"] read it too.

@@ -161,7 +161,7 @@ class MarathonAdapter final : public SystemAdapter {
     // Test whether Marathon accepts writes, with a no-op update of the first app.
     const std::string& app = apps_.paths().front();
     zonequake::HttpProbe& update =
-        *add_probe(node, "accepts", kWriteInterval, kWriteTimeout, &Self::accepts).mutable_http();
+        *add_probe(node, kUpdateProbe, kWriteInterval, kWriteTimeout, &Self::accepts).mutable_http();
     post_json(address(update, "/v2/apps" + app), fmt::format(R"({{"id":"{}"}})", app));
     update.set_method("PUT");
   }

@@ -73,7 +73,7 @@ class MesosAdapter final : public SystemAdapter {
       if (nodes_[i].has_role("agent")) add_agent_probes(nodes_[i], agents[i]);
     }
     leave_out(options.flag("poll") ? "events" : "tasks");
-    if (!options.flag("accepts")) leave_out("accepts");
+    if (!options.flag("accepts")) leave_out(kUpdateProbe);
   }
 
   std::map<std::string, Bound> bounds() const override {
@@ -131,7 +131,7 @@ class MesosAdapter final : public SystemAdapter {
     set_http_request(add_probe(node, "master-flags", kMasterFlagsInterval, kFlagsTimeout, &Self::master_flags),
                      endpoint, "/flags");
     post("frameworks", kGetFrameworks, kFactsInterval, kTimeout, &Self::frameworks);
-    post("accepts", kNoWeights, kWriteInterval, kWriteTimeout, &Self::accepts);
+    post(kUpdateProbe, kNoWeights, kWriteInterval, kWriteTimeout, &Self::accepts);
     get_list("tasks", "/state", 2 * kStateInterval, &Self::tasks);
     zonequake::StreamProbe& events =
         *add_probe(node, "events", kStateInterval, kTimeout, &Self::events).mutable_stream();

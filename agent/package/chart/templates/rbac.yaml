@@ -1,38 +1,58 @@
 {{- $own := .Release.Namespace }}
 {{- $all := append .Values.operators (dict "kind" "ServiceAccount" "name" "zonequake-controller" "namespace" $own) }}
+{{- $observer := dict "kind" "ServiceAccount" "name" "zonequake-observer" "namespace" $own }}
+{{- $metrics := dict "kind" "ServiceAccount" "name" "zonequake-metrics" "namespace" $own }}
+{{- $watchers := append $all $observer }}
 
-{{- include "zonequake.grant" (dict "name" "zonequake" "subjects" $all) }}
+{{- /* The agents on masters get tokens of these accounts; see controller/kubernetes/agent_accounts.h. */}}
+{{- range list $observer $metrics }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{ omit . "kind" | toJson }}
+{{- end }}
+
+{{- include "zonequake.grant" (dict "name" "zonequake-metrics" "subjects" (list $metrics)) }}
+- {nonResourceURLs: [/configz, /metrics], verbs: [get]}
+
+{{- include "zonequake.grant" (dict "name" "zonequake-update" "namespace" $own "subjects" $watchers) }}
+- {apiGroups: [""], resources: [configmaps], resourceNames: [zonequake-run], verbs: [patch]}
+
+{{- include "zonequake.grant" (dict "name" "zonequake-leaders" "namespace" "kube-system" "subjects" $watchers) }}
+- {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [kube-controller-manager, kube-scheduler], verbs: [get]}
+
+{{- include "zonequake.grant" (dict "name" "zonequake" "subjects" $watchers) }}
 - {apiGroups: [""], resources: [nodes], verbs: [list, watch]}
 - {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system, {{ $own }}], verbs: [get]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], resourceNames: [kubernetes], verbs: [get]}
-- {nonResourceURLs: [/configz, /metrics], verbs: [get]}
 
 {{- include "zonequake.grant" (dict "name" "zonequake" "namespace" $own "subjects" $all) }}
 - {apiGroups: [""], resources: [secrets], resourceNames: [zonequake-operator], verbs: [get]}
 - {apiGroups: [apps], resources: [daemonsets], resourceNames: [zonequake-agent], verbs: [get]}
 - {apiGroups: [""], resources: [pods], verbs: [get]}
+- {apiGroups: [""], resources: [serviceaccounts/token], resourceNames: [zonequake-observer, zonequake-metrics], verbs: [create]}
 # The canaries, and the ConfigMap that shows whether writes commit.
 - {apiGroups: [apps], resources: [deployments, statefulsets], verbs: [get, list, create, delete]}
 - {apiGroups: [""], resources: [services], verbs: [get, create, delete]}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, create, delete]}
-- {apiGroups: [""], resources: [configmaps], verbs: [get, create, patch, delete]}
+- {apiGroups: [""], resources: [configmaps], verbs: [create]}
+- {apiGroups: [""], resources: [configmaps], resourceNames: [zonequake-run], verbs: [get, delete]}
 
 {{- range append .Values.appNamespaces $own | uniq }}
-{{- include "zonequake.grant" (dict "name" "zonequake-apps" "namespace" . "subjects" $all) }}
+{{- include "zonequake.grant" (dict "name" "zonequake-apps" "namespace" . "subjects" $watchers) }}
 - {apiGroups: [""], resources: [pods, services], verbs: [list, watch]}
 - {apiGroups: [apps], resources: [replicasets], verbs: [list, watch]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
 {{- end }}
 
 {{- include "zonequake.grant" (dict "name" "zonequake-system" "namespace" "kube-system" "subjects" $all) }}
-- {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [kube-controller-manager, kube-scheduler], verbs: [get]}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kube-proxy], verbs: [get]}
 - {apiGroups: [""], resources: [pods], verbs: [list]}
 
 {{- include "zonequake.grant" (dict "name" "zonequake" "namespace" "kube-public" "subjects" $all) }}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [cluster-info], verbs: [get]}
 
-{{- include "zonequake.grant" (dict "name" "zonequake" "namespace" "kube-node-lease" "subjects" $all) }}
+{{- include "zonequake.grant" (dict "name" "zonequake" "namespace" "kube-node-lease" "subjects" $watchers) }}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list, watch]}
 
 {{- with .Values.operators }}

@@ -46,7 +46,7 @@ TEST(LiveScheduler, IsUnderstoodThroughLossAndFailover) {
                               [&](const auto& samples) { return sum(samples, "running") == 3; });
   };
   const auto accepts = [&](NodeId node) {
-    return running.eventually(node, "marathon/accepts",
+    return running.eventually(node, "marathon/update",
                               [&](const auto& samples) { return says(samples, "scheduler.accepts", 1); });
   };
   EXPECT_TRUE(leads(first, 1));

@@ -138,13 +138,13 @@ TEST(WireMesos, MastersAnswerTheProbes) {
   EXPECT_EQ(value_of(running.samples(kM1, "mesos/leader"), "master.leads", {}), 1);
   EXPECT_EQ(value_of(running.samples(kM1, "mesos/agents"), "member.state", agent), 1);
   EXPECT_EQ(value_of(running.samples(kM1, "mesos/registry"), "member.unreachable", agent), 0);
-  EXPECT_EQ(value_of(running.samples(kM1, "mesos/accepts"), "master.accepts", {}), 1);
+  EXPECT_EQ(value_of(running.samples(kM1, "mesos/update"), "master.accepts", {}), 1);
   EXPECT_EQ(value_of(running.samples(kM1, "mesos/events", 2), "app.instances", {{"zone", "a"}, {"state", "running"}}),
             1)
       << "a snapshot and a heartbeat";
   EXPECT_EQ(value_of(running.samples(kM2, "mesos/leader"), "master.leads", {}), 0);
   EXPECT_EQ(value_of(running.samples(kM2, "mesos/leader"), "master.serves", {}), 1);
-  EXPECT_EQ(value_of(running.samples(kM2, "mesos/accepts"), "master.accepts", {}), 0);
+  EXPECT_EQ(value_of(running.samples(kM2, "mesos/update"), "master.accepts", {}), 0);
   EXPECT_TRUE(all_unknown(running.samples(kM2, "mesos/agents")));
   EXPECT_TRUE(all_unknown(running.samples(kM2, "mesos/registry")));
   EXPECT_TRUE(all_unknown(running.samples(kM2, "mesos/events")));
@@ -164,7 +164,7 @@ TEST(WireMarathon, StandbysDifferFromTheLeader) {
     EXPECT_EQ(value_of(running.samples(node, "marathon/leader"), "scheduler.leads", {}), leads ? 1 : 0);
     EXPECT_EQ(value_of(running.samples(node, "marathon/app/web"), "app.instances", running_in_a),
               leads ? std::optional<double>(1) : std::nullopt);
-    EXPECT_EQ(value_of(running.samples(node, "marathon/accepts"), "scheduler.accepts", {}), 1);
+    EXPECT_EQ(value_of(running.samples(node, "marathon/update"), "scheduler.accepts", {}), 1);
   }
   EXPECT_EQ(value_of(running.samples(kM1, "marathon/events", 2), "app.instances",
                      {{"zone", "a"}, {"state", "unreachable_inactive"}}),

@@ -241,5 +241,21 @@ TEST_F(AccessTest, HeadersGetTheirSecretsAndMessagesDoNot) {
   EXPECT_EQ(redact_line(std::string("bad key ") + kSecret), "bad key [redacted]");
 }
 
+TEST_F(AccessTest, TheKubeconfigsCredentialsGoOnlyToItsServer) {
+  system_.access.kubeconfig = dir_ + "/kubeconfig";
+  std::ofstream(system_.access.kubeconfig) << R"(current-context: c
+contexts: [{name: c, context: {cluster: c, user: u}}]
+clusters: [{name: c, cluster: {server: "https://10.66.0.1:6443"}}]
+users: [{name: u, user: {token: token-of-the-operator}}]
+)";
+  const Access access = resolve_access(system_).value();
+  for (const std::string url : {"/version", "https://10.66.0.1:6443/version", "https://127.0.0.1:10257/metrics"}) {
+    zonequake::HttpProbe request;
+    request.set_url(url);
+    access.attach(request);
+    EXPECT_EQ(request.headers().contains("Authorization"), url == "/version") << url;
+  }
+}
+
 }  // namespace
 }  // namespace zq

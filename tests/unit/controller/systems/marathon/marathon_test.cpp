@@ -82,7 +82,7 @@ TEST_F(MarathonTest, AsksEverySchedulerBelowItsPath) {
   EXPECT_EQ(app->probe.http().url(), "https://10.77.0.22/service/marathon/v2/apps/canaries/web?embed=app.tasks");
   EXPECT_EQ(app->probe.http().headers().at("Accept"), "application/json");
   EXPECT_EQ(find_probe(probes, kM2, "marathon/port")->probe.tcp().port(), 443U);
-  const NodeProbe* const accepts = find_probe(probes, kM2, "marathon/accepts");
+  const NodeProbe* const accepts = find_probe(probes, kM2, "marathon/update");
   ASSERT_NE(accepts, nullptr);
   EXPECT_EQ(accepts->probe.http().method(), "PUT");
   EXPECT_EQ(accepts->probe.http().body(), R"({"id":"/canaries/web"})");
@@ -187,13 +187,13 @@ TEST_F(MarathonTest, OnlyEventsTellWhichUnreachableOnesAreInactive) {
 }
 
 TEST_F(MarathonTest, AcceptsOnlyWhatWasStored) {
-  const auto accepts = [&](int status) { return value_of(ask(kM1, "accepts", "{}", status), "scheduler.accepts", {}); };
+  const auto accepts = [&](int status) { return value_of(ask(kM1, "update", "{}", status), "scheduler.accepts", {}); };
   EXPECT_EQ(accepts(200), 1);
   EXPECT_EQ(accepts(201), 1);
   EXPECT_EQ(accepts(409), std::nullopt) << "a deployment holds the app";
   EXPECT_EQ(accepts(422), std::nullopt) << "there is no such app, and none was made";
   EXPECT_EQ(accepts(502), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "marathon/accepts", kTimedOut)), "scheduler.accepts", {}), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "marathon/update", kTimedOut)), "scheduler.accepts", {}), 0);
 }
 
 TEST_F(MarathonTest, BoundsFollowTheAppsOwnStrategies) {

@@ -50,7 +50,7 @@ TEST_F(MesosTest, AsksMastersAndAgentsAtTheirOwnEndpoints) {
   }
   EXPECT_EQ(find_probe(probes, kA3, "mesos/leader"), nullptr);
   EXPECT_EQ(find_probe(probes, kM1, "mesos/state"), nullptr);
-  const NodeProbe* const accepts = find_probe(probes, kM1, "mesos/accepts");
+  const NodeProbe* const accepts = find_probe(probes, kM1, "mesos/update");
   ASSERT_NE(accepts, nullptr);
   EXPECT_GE(accepts->probe.interval_ms(), 3000U);
   EXPECT_EQ(accepts->probe.http().body().find("role"), std::string::npos) << "no weight changes";
@@ -65,7 +65,7 @@ TEST_F(MesosTest, OptionsChangeWhatIsRequested) {
   cluster_.systems[0].endpoint = "https://{ip}/mesos/";
   cluster_.systems[0].options = {{"agent_endpoint", "https://{ip}:5051"}, {"accepts", "false"}, {"poll", "true"}};
   const auto probes = adapter_of(cluster_)->probes();
-  EXPECT_EQ(find_probe(probes, kM1, "mesos/accepts"), nullptr);
+  EXPECT_EQ(find_probe(probes, kM1, "mesos/update"), nullptr);
   EXPECT_EQ(find_probe(probes, kM1, "mesos/events"), nullptr);
   const NodeProbe* const tasks = find_probe(probes, kM1, "mesos/tasks");
   ASSERT_NE(tasks, nullptr);
@@ -219,7 +219,7 @@ TEST_F(MesosTest, AStartingMasterNeitherLeadsNorServes) {
   const auto samples = ask(kM1, "leader", "", 404);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
-  EXPECT_EQ(value_of(ask(kM1, "accepts", "", 404), "master.accepts", {{"node", "m1"}}), 0);
+  EXPECT_EQ(value_of(ask(kM1, "update", "", 404), "master.accepts", {{"node", "m1"}}), 0);
 }
 
 TEST_F(MesosTest, AnAgentIsKnownByTheIdThatItReports) {
@@ -232,14 +232,14 @@ TEST_F(MesosTest, AnAgentIsKnownByTheIdThatItReports) {
 
 TEST_F(MesosTest, AcceptsOnlyWhatWasCommitted) {
   const auto accepts = [&](const std::string& body, int status) {
-    return value_of(ask(kM1, "accepts", body, status), "master.accepts", {{"node", "m1"}});
+    return value_of(ask(kM1, "update", body, status), "master.accepts", {{"node", "m1"}});
   };
   EXPECT_EQ(accepts("", 200), 1);
   EXPECT_EQ(accepts("", 307), 0);
   EXPECT_EQ(accepts("No leader elected", 503), 0);
   EXPECT_EQ(accepts("", 403), std::nullopt);
   EXPECT_EQ(accepts("Failed to parse", 400), std::nullopt);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "mesos/accepts", kTimedOut)), "master.accepts", {}), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "mesos/update", kTimedOut)), "master.accepts", {}), 0);
 }
 
 TEST_F(MesosTest, IsReadyWhenItsTimeoutsAreKnownAndTheLogHasRecovered) {

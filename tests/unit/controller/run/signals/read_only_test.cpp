@@ -1,0 +1,73 @@
+// What `check` and `plan --live` send to every kind of system.
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+
+#include "agent/os/file.h"
+#include "controller/run/signals/signal_hub.h"
+#include "controller/systems/files.h"
+
+namespace zq {
+namespace {
+
+// Looks at the request and not at the probe's name. A new command or POST counts as a write until it is listed here.
+bool only_reads(const zonequake::Probe& probe) {
+  const zonequake::HttpProbe& http = probe.has_stream() ? probe.stream().request() : probe.http();
+  if (probe.has_workload()) return false;
+  if (!probe.has_exec() && (http.method().empty() || http.method() == "GET")) return true;
+  const std::string request = fmt::format("{} {} {}", http.url(), http.body(), fmt::join(probe.exec().argv(), " "));
+  static constexpr std::array kQueries{"/maintenance/status",
+                                       "/member/list",
+                                       "\"GET_",
+                                       "\"SUBSCRIBE\"",
+                                       "/bin/cat /proc/",
+                                       " ROLE",
+                                       " INFO ",
+                                       " SENTINEL MASTER ",
+                                       " SENTINEL SENTINELS ",
+                                       " SENTINEL REPLICAS ",
+                                       "mongodb-status ",
+                                       "rabbitmq-status ",
+                                       "crm_mon ",
+                                       "corosync-cmapctl runtime.",
+                                       "sinfo ",
+                                       "scontrol show ",
+                                       "listpids"};
+  return std::ranges::any_of(kQueries, [&](const char* query) { return request.find(query) != std::string::npos; });
+}
+
+std::set<std::string> writing_probes(const SignalHub& hub) {
+  std::vector<zonequake::Probe> probes = hub.own_probes();
+  for (const zonequake::ProbeSet& set : hub.probe_sets({}, false))
+    probes.insert(probes.end(), set.probes().begin(), set.probes().end());
+  std::set<std::string> ids;
+  for (const zonequake::Probe& probe : probes) {
+    if (!only_reads(probe)) ids.insert(probe.id());
+  }
+  return ids;
+}
+
+TEST(ReadOnlyCommands, SendNoWriteToAnySystem) {
+  std::set<std::string> kinds, written_in_runs;
+  for (const auto& [name, path] : shipped_files("clusters")) {
+    Cluster cluster = parse_cluster_offline(read_file(path).value(), path).value();
+    bool has_new_kind = false;
+    for (SystemSpec& system : cluster.systems) {
+      has_new_kind |= kinds.insert(system.kind).second;
+      system.access = {};
+    }
+    if (!has_new_kind) continue;
+    SignalSpec& order = cluster.signals.emplace_back();
+    order.name = "order";
+    order.http = "http://10.66.0.1/order";
+    order.method = "POST";
+    EXPECT_THAT(writing_probes(*make_read_only_hub(cluster, nullptr).value()), testing::IsEmpty()) << name;
+    written_in_runs.merge(writing_probes(*SignalHub::make(cluster, {}, "run", nullptr).value()));
+  }
+  for (const auto& [kind, path] : shipped_files("systems")) EXPECT_TRUE(kinds.contains(kind)) << kind;
+  for (const SystemKind* kind : system_kinds())
+    EXPECT_TRUE(kind->file != nullptr || kinds.contains(std::string(kind->name))) << kind->name;
+  EXPECT_THAT(written_in_runs, testing::IsSupersetOf({"marathon/update", "mesos/update", "nomad/update"}));
+}
+
+}  // namespace
+}  // namespace zq
