@@ -18,6 +18,10 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: zonequake-agent, namespace: {{ .Release.Namespace }}}
 spec:
+  {{- /* An unavailable node must not delay a new CA. With a permanent 100%, `helm --wait` would wait for no pod. */}}
+  {{- $running := lookup "apps/v1" "DaemonSet" .Release.Namespace "zonequake-agent" }}
+  {{- $revokes := and (not (empty $running)) (not (contains (toJson $trusted) (toJson $running.spec))) }}
+  updateStrategy: {rollingUpdate: {maxUnavailable: {{ ternary "100%" "1" $revokes }}}}
   selector:
     matchLabels: {app.kubernetes.io/name: zonequake-agent}
   template:
