@@ -20,6 +20,7 @@
 #include "controller/cli/series_screen.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/cli/variants.h"
+#include "controller/run/live_reading.h"
 #include "controller/run/offline_plan.h"
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/refusal.h"
@@ -61,22 +62,28 @@ struct Part {
   std::unique_ptr<ClusterTarget> target;  // null if it has no experiments
 };
 
-// Offline, every node of a system counts as a voter. If learners could make that a needless refusal, which takes more
-// than three nodes, the run decides with the live members instead.
+Result<PlanAssumptions> read_members(const Experiment& experiment, const Cluster& cluster) {
+  ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
+  RunListener silent;
+  ZQ_TRY(const LiveReading reading, read_live(experiment, cluster, testbed.get(), silent, interrupt_token()));
+  PlanAssumptions live;
+  live.voters = reading.voters;
+  for (const auto& [system, node] : reading.leaders) live.leaders[system] = cluster.nodes[node].name;
+  return live;
+}
+
+// The cluster file does not show learners, so a refusal for the sake of a quorum is checked against the live members.
+// It stands if they cannot be read.
 Result<CatalogueEntry> plan_named(const Experiment& experiment, const Cluster& cluster) {
-  Result<CatalogueEntry> strict = plan_entry(experiment, cluster);
-  if (strict || strict.error().refusal != RefusalCode::kQuorumAtRisk || experiment.limits.quorum_loss) return strict;
-  const auto may_have_learners = [&](const SystemSpec& system) {
-    return voters_of(cluster, system).value_or(NodeSet()).size() > 3;
-  };
-  if (std::ranges::none_of(cluster.systems, may_have_learners)) return strict;
-  Experiment permitted = experiment;
-  Cluster permitting = cluster;
-  permitted.limits.quorum_loss = true;
-  permitting.limits.quorum_loss = true;
-  ZQ_TRY(CatalogueEntry entry, plan_entry(std::move(permitted), permitting));
-  entry.experiment.limits.quorum_loss = false;
-  entry.blast->quorum_at_risk.clear();
+  Result<CatalogueEntry> assumed = plan_entry(experiment, cluster);
+  if (assumed || assumed.error().refusal != RefusalCode::kQuorumAtRisk || cluster.systems.empty()) return assumed;
+  const Result<PlanAssumptions> live = read_members(experiment, cluster);
+  if (!live) return assumed;
+  ZQ_TRY(OfflinePlan planned, plan_offline(experiment, cluster, *live));
+  CatalogueEntry entry;
+  entry.name = std::filesystem::path(experiment.path).stem().string();
+  entry.experiment = experiment;
+  entry.blast = std::move(planned.plan.blast);
   return entry;
 }
 
