@@ -100,7 +100,7 @@ TEST_F(ScheduledGameDay, RecordsThatItsFolderIsGone) {
 
 TEST_F(ScheduledGameDay, IsRefusedIfItsServiceWouldNotReachTheAgents) {
   write_day("", "./real.toml");
-  std::string cluster = "name = 'real'\n[[region]]\nname = 'r'\n";
+  std::string cluster = "name = 'real'\nlimits.max_zones_cut = 2\n[[region]]\nname = 'r'\n";
   for (const char zone : {'a', 'b', 'c'}) {
     cluster += fmt::format(
         "[[region.zone]]\nname = '{0}'\n"
