@@ -182,6 +182,12 @@ __attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_r
   return (mix_into(mix_into(0, bpf_ntohl(numbers[0])), bpf_ntohl(numbers[1])) & ~ZQ_OF_RESPONSE) | ZQ_OF_HEADER;
 }
 
+static __always_inline bool is_sent_to_node(const struct packet* packet) {
+  // Linux 6.1 does not accept the argument of a global function as the key of a map, so this copies it to the stack.
+  const struct zq_address destination = packet->destination;
+  return !is_external(find_place(&destination, packet->v4));
+}
+
 // Counts a packet whose remote address is undeclared, multicast or broadcast.
 __attribute__((noinline)) int count_undeclared_peer(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
   struct packet* packet = packet_at(lent);
@@ -211,7 +217,7 @@ __attribute__((noinline)) int count_undeclared_peer(struct __sk_buff* skb, packe
     if (weight == 0) weight = 1;
   }
   if (weight != 0) __sync_fetch_and_add(&talk->packets, weight);
-  if (!talk->unfiltered && (direction == ZQ_EGRESS || find_near_place(packet, false) == NO_GROUP)) talk->unfiltered = 1;
+  if (!talk->unfiltered && (direction == ZQ_EGRESS || !is_sent_to_node(packet))) talk->unfiltered = 1;
   const __u64 fingerprint = take_fingerprint(skb, ref_of(packet));
   if (fingerprint == 0) return 0;
   __u64* kept = &talk->fingerprints[direction & 1][(fingerprint >> 1) % ZQ_FINGERPRINTS];
