@@ -47,7 +47,7 @@ ready = { http = "http://{host}:2379/health", contains = "true", timeout = "60s"
 )toml";
 
 void kill_etcd(const Workspace& work, const std::string& node) {
-  const std::string pids = run_to_end({"ip", "netns", "pids", work.netns(node)}, 10s).out;
+  const std::string pids = run_to_end({"/bin/ip", "netns", "pids", work.netns(node)}, 10s).out;
   for (const std::string_view pid : lines_of(pids)) {
     if (read_file(fmt::format("/proc/{}/comm", pid)).value_or("") == "etcd\n")
       ::kill(std::stoi(std::string(pid)), SIGKILL);
