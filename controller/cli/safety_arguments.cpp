@@ -2,7 +2,7 @@
 
 #include "controller/cli/inputs.h"
 #include "controller/cli/terminal.h"
-#include "controller/plan/limits.h"
+#include "controller/plan/safety/limits.h"
 #include "results/report/table.h"
 
 namespace zq {

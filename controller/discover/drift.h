@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "controller/inspect/roll_call.h"
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {

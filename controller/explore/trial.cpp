@@ -8,7 +8,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/explore/draft.h"
-#include "controller/plan/severity.h"
+#include "controller/plan/safety/severity.h"
 
 namespace zq::explore {
 namespace {

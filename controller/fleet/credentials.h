@@ -14,7 +14,7 @@
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "controller/fleet/api_use.h"
-#include "controller/plan/control_path.h"
+#include "controller/plan/safety/control_path.h"
 
 namespace zq {
 

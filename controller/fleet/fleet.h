@@ -19,7 +19,7 @@
 #include "agent/base/error.h"
 #include "agent/base/inventory.h"
 #include "agent/base/time.h"
-#include "controller/plan/control_path.h"
+#include "controller/plan/safety/control_path.h"
 #include "controller/verify/clock.h"
 #include "controller/verify/diagnosis.h"
 #include "controller/verify/path_matrix.h"

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "controller/kubernetes/client.h"
-#include "controller/plan/control_path.h"
+#include "controller/plan/safety/control_path.h"
 
 namespace zq {
 

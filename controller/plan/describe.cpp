@@ -13,7 +13,7 @@
 #include "agent/base/wan_links.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/faults.h"
-#include "controller/plan/limits.h"
+#include "controller/plan/safety/limits.h"
 #include "controller/plan/scopes.h"
 #include "experiments/format/experiment/workload_nodes.h"
 

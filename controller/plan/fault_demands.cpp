@@ -4,7 +4,7 @@
 #include <cmath>
 #include <set>
 
-#include "controller/plan/externals.h"
+#include "controller/plan/addresses/externals.h"
 #include "controller/plan/scopes.h"
 #include "experiments/format/refusal.h"
 

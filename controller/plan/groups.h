@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "controller/plan/attribution.h"
+#include "controller/plan/addresses/attribution.h"
 #include "controller/plan/faults.h"
 #include "controller/plan/plan.h"
 

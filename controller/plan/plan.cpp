@@ -7,19 +7,19 @@
 #include <tuple>
 
 #include "agent/base/capability.h"
-#include "controller/plan/blast.h"
+#include "controller/plan/addresses/externals.h"
+#include "controller/plan/addresses/multicast.h"
 #include "controller/plan/capabilities.h"
-#include "controller/plan/disconnection.h"
 #include "controller/plan/evaluate.h"
-#include "controller/plan/externals.h"
 #include "controller/plan/fault_demands.h"
 #include "controller/plan/faults.h"
 #include "controller/plan/flatten.h"
 #include "controller/plan/groups.h"
-#include "controller/plan/limits.h"
-#include "controller/plan/multicast.h"
 #include "controller/plan/processes.h"
 #include "controller/plan/refutable.h"
+#include "controller/plan/safety/blast.h"
+#include "controller/plan/safety/disconnection.h"
+#include "controller/plan/safety/limits.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {

@@ -14,10 +14,10 @@
 #include "agent/base/process_action.h"
 #include "agent/base/schedule.h"
 #include "agent/base/time.h"
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 #include "controller/plan/pods.h"
-#include "controller/plan/severity.h"
-#include "controller/plan/voters.h"
+#include "controller/plan/safety/severity.h"
+#include "controller/plan/safety/voters.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
 

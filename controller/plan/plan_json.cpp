@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "controller/plan/flatten.h"
-#include "controller/plan/limits.h"
+#include "controller/plan/safety/limits.h"
 
 namespace zq {
 

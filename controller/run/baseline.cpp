@@ -6,7 +6,7 @@
 
 #include "controller/check/placement_model.h"
 #include "controller/kubernetes/client.h"
-#include "controller/plan/attribution.h"
+#include "controller/plan/addresses/attribution.h"
 #include "controller/plan/evaluate.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/judging.h"

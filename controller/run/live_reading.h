@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "agent/base/error.h"
-#include "controller/plan/control_path.h"
 #include "controller/plan/pods.h"
-#include "controller/plan/voters.h"
+#include "controller/plan/safety/control_path.h"
+#include "controller/plan/safety/voters.h"
 #include "controller/run/runner.h"
 #include "controller/testbed/testbed.h"
 #include "controller/verify/boot.h"

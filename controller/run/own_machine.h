@@ -7,7 +7,7 @@
 
 #include "agent.pb.h"
 #include "agent/probe/engine.h"
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 
 namespace zq {
 

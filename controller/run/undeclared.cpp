@@ -4,7 +4,7 @@
 #include "agent/base/list.h"
 #include "agent/base/prefix_map.h"
 #include "agent/os/names.h"
-#include "controller/plan/address_moves.h"
+#include "controller/plan/addresses/address_moves.h"
 
 namespace zq {
 namespace {

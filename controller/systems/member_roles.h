@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "controller/plan/voters.h"
+#include "controller/plan/safety/voters.h"
 #include "controller/systems/adapter.h"
 
 namespace zq {

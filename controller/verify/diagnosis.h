@@ -6,7 +6,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {

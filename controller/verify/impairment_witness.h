@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "agent.pb.h"
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 #include "controller/plan/plan.h"
 #include "results/records/findings.h"
 #include "results/records/gate_records.h"

@@ -8,7 +8,7 @@
 #include "controller/cli/explore/search_session.h"
 #include "controller/explore/findings.h"
 #include "controller/explore/ladder.h"
-#include "controller/plan/limits.h"
+#include "controller/plan/safety/limits.h"
 #include "results/report/table.h"
 
 namespace zq {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "controller/kubernetes/fault_targets.h"
-#include "controller/plan/externals.h"
+#include "controller/plan/addresses/externals.h"
 
 namespace zq {
 namespace {

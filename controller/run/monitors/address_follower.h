@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "controller/kubernetes/client.h"
-#include "controller/plan/address_moves.h"
-#include "controller/plan/pod_tracker.h"
+#include "controller/plan/addresses/address_moves.h"
+#include "controller/plan/addresses/pod_tracker.h"
 #include "controller/run/context.h"
 #include "controller/run/monitors/churn.h"
 

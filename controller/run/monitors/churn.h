@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "controller/plan/churn_rule.h"
+#include "controller/plan/safety/churn_rule.h"
 #include "controller/run/context.h"
 
 namespace zq {

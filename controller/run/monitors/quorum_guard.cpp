@@ -4,8 +4,8 @@
 #include <set>
 
 #include "agent/base/list.h"
-#include "controller/plan/limits.h"
-#include "controller/plan/quorum.h"
+#include "controller/plan/safety/limits.h"
+#include "controller/plan/safety/quorum.h"
 #include "controller/run/offline_plan.h"
 #include "controller/run/watch.h"
 

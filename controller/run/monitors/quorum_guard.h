@@ -1,4 +1,4 @@
-// Applies the quorum rule (plan/quorum.h) to the voters that a run observes, unless the run may take a quorum.
+// Applies the quorum rule (plan/safety/quorum.h) to the voters that a run observes, unless the run may take a quorum.
 // docs/explanation/quorum.md says when a voter counts as lost.
 #pragma once
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "controller/plan/voters.h"
+#include "controller/plan/safety/voters.h"
 #include "controller/run/signals/signal_hub.h"
 
 namespace zq {

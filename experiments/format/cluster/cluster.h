@@ -212,7 +212,7 @@ struct TestbedSpec {
 };
 
 // The table [limits]: what the cluster's owner allows any experiment to do. A limit without a value is strict on a real
-// cluster and absent on a testbed; see controller/plan/limits.h.
+// cluster and absent on a testbed; see controller/plan/safety/limits.h.
 struct ClusterLimits {
   std::optional<unsigned> max_zones_cut = {};
   std::optional<bool> quorum_loss = {};

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <netinet/in.h>
 
-#include "controller/plan/pod_tracker.h"
+#include "controller/plan/addresses/pod_tracker.h"
 #include "controller/run/process_schedule.h"
 #include "controller/systems/registry.h"
 #include "tests/support/refusal.h"

@@ -1,4 +1,4 @@
-#include "controller/plan/blast.h"
+#include "controller/plan/safety/blast.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -8,7 +8,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "controller/plan/quorum.h"
+#include "controller/plan/safety/quorum.h"
 
 namespace zq {
 

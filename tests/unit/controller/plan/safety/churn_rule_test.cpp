@@ -1,4 +1,4 @@
-#include "controller/plan/churn_rule.h"
+#include "controller/plan/safety/churn_rule.h"
 
 #include <gmock/gmock.h>
 

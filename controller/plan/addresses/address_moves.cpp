@@ -1,4 +1,4 @@
-#include "controller/plan/address_moves.h"
+#include "controller/plan/addresses/address_moves.h"
 
 #include <fmt/ranges.h>
 

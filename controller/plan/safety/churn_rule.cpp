@@ -1,8 +1,8 @@
-#include "controller/plan/churn_rule.h"
+#include "controller/plan/safety/churn_rule.h"
 
 #include <algorithm>
 
-#include "controller/plan/externals.h"
+#include "controller/plan/addresses/externals.h"
 #include "controller/plan/faults.h"
 #include "experiments/format/experiment/workload_nodes.h"
 

@@ -1,4 +1,4 @@
-#include "controller/plan/severity.h"
+#include "controller/plan/safety/severity.h"
 
 #include <algorithm>
 

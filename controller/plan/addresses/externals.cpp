@@ -1,4 +1,4 @@
-#include "controller/plan/externals.h"
+#include "controller/plan/addresses/externals.h"
 
 #include <algorithm>
 #include <optional>

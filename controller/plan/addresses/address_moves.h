@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 
 namespace zq {
 

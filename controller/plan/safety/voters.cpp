@@ -1,4 +1,4 @@
-#include "controller/plan/voters.h"
+#include "controller/plan/safety/voters.h"
 
 #include <algorithm>
 

@@ -1,9 +1,9 @@
 // Tests how addresses are assigned to nodes, and the messages about addresses that move.
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 
 #include <gmock/gmock.h>
 
-#include "controller/plan/address_moves.h"
+#include "controller/plan/addresses/address_moves.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 

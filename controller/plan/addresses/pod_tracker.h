@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "agent/base/address_map.h"
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 #include "controller/plan/pods.h"
 
 namespace zq {

@@ -1,4 +1,4 @@
-#include "controller/plan/attribution.h"
+#include "controller/plan/addresses/attribution.h"
 
 #include <fmt/format.h>
 

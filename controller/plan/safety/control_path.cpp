@@ -1,4 +1,4 @@
-#include "controller/plan/control_path.h"
+#include "controller/plan/safety/control_path.h"
 
 #include <algorithm>
 #include <vector>

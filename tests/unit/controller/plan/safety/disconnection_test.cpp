@@ -1,4 +1,4 @@
-#include "controller/plan/disconnection.h"
+#include "controller/plan/safety/disconnection.h"
 
 #include <gmock/gmock.h>
 

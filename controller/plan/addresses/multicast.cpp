@@ -1,4 +1,4 @@
-#include "controller/plan/multicast.h"
+#include "controller/plan/addresses/multicast.h"
 
 #include <netinet/in.h>
 

@@ -1,4 +1,4 @@
-#include "controller/plan/quorum.h"
+#include "controller/plan/safety/quorum.h"
 
 #include <algorithm>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "controller/plan/pod_tracker.h"
+#include "controller/plan/addresses/pod_tracker.h"
 
 #include <algorithm>
 

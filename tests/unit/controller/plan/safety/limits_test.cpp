@@ -1,4 +1,4 @@
-#include "controller/plan/limits.h"
+#include "controller/plan/safety/limits.h"
 
 #include <gmock/gmock.h>
 

@@ -12,7 +12,7 @@
 
 #include "agent/base/address_map.h"
 #include "agent/base/error.h"
-#include "controller/plan/attribution.h"
+#include "controller/plan/addresses/attribution.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {

@@ -1,4 +1,4 @@
-#include "controller/plan/address_map.h"
+#include "controller/plan/addresses/address_map.h"
 
 #include <fmt/ranges.h>
 

@@ -1,4 +1,4 @@
-#include "controller/plan/control_path.h"
+#include "controller/plan/safety/control_path.h"
 
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
