@@ -38,8 +38,14 @@ RunFinding quorum_not_seen(const Cluster& cluster, const SystemSpec& system, con
 // Decides which of a system's voters still count, although they are not up. Instants count from the baseline's end.
 class VoterGrace {
  public:
-  VoterGrace(const RunContext& run, const Plan& plan, const SystemSpec& system, MonoTime fault_at)
-      : run_(run), plan_(plan), system_(system), fault_at_(fault_at), now_(run.clock.now() - fault_at) {
+  // `outage` is how long no majority has served under the faults.
+  VoterGrace(const RunContext& run, const Plan& plan, const SystemSpec& system, MonoTime fault_at, Nanos outage)
+      : run_(run),
+        plan_(plan),
+        system_(system),
+        fault_at_(fault_at),
+        now_(run.clock.now() - fault_at),
+        outage_(outage) {
     for (const ProcessStep& step : plan.processes) {
       starts_.insert(step.at);
       ends_.insert(step.undo_at);
@@ -96,8 +102,14 @@ class VoterGrace {
     const Nanos lasts = now_ - since;
     if (state == Voter::State::kSilent) return lasts <= std::max(kVoterSilence, bound("election_max") / 4);
     if (state == Voter::State::kExited) return system_.traits.promises.exits_by_design && lasts <= bound("start_max");
-    // How long the system takes to get over a partition or a kill is for the expectations to judge.
-    return lasts <= bound("election_max") || follows(starts_, since) || follows(ends_, since);
+    if (lasts <= bound("election_max")) return true;
+    return (follows(starts_, since) || follows(ends_, since)) && may_await_recovery();
+  }
+
+  // Only if the cluster's owner accepts an outage is a slow recovery from a fault left to the expectations.
+  [[nodiscard]] bool may_await_recovery() const {
+    const Nanos restart = system_.traits.promises.exits_by_design ? bound("start_max") : Nanos{};
+    return limits_of(run_.cluster).quorum_loss || outage_ <= restart + bound("election_max");
   }
 
   const RunContext& run_;
@@ -105,6 +117,7 @@ class VoterGrace {
   const SystemSpec& system_;
   const MonoTime fault_at_;
   const Nanos now_;
+  const Nanos outage_;
   std::set<Nanos> starts_, ends_;  // of partitions and process faults
 };
 
@@ -138,7 +151,9 @@ Status QuorumGuard::check(MonoTime fault_at) {
 
   for (const SystemSpec* const system : systems) {
     const std::vector<Voter>& voters = all.at(system->name);
-    const VoterGrace grace(run_, plan_, *system, fault_at);
+    Nanos& unharmed_at = unharmed_at_[system->name];
+    if (!is_in_force || keeps_majority(plan_, *system, voters, now)) unharmed_at = now;
+    const VoterGrace grace(run_, plan_, *system, fault_at, now - unharmed_at);
     const bool may_start =
         std::ranges::all_of(imminent, [&](Nanos start) { return grace.has_majority(voters, start); });
     if (may_start && (!is_in_force || grace.has_majority(voters, std::nullopt))) continue;

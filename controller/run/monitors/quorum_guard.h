@@ -2,6 +2,7 @@
 // docs/explanation/quorum.md says when a voter counts as lost.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "controller/run/context.h"
@@ -29,6 +30,8 @@ class QuorumGuard {
   const RunContext& run_;
   const Plan& plan_;
   VoterReader reader_;
+  // By system: when a majority last served, or no fault was in force. It counts from the end of the baseline.
+  std::map<std::string, Nanos> unharmed_at_;
 };
 
 }  // namespace zq

@@ -641,11 +641,13 @@ TEST(WholeRun, APhaseEndsAtItsEvent) {
   EXPECT_LT(s.healed_after(), 8s);
 }
 
-TEST(WholeRun, AnOutageIsALostQuorumUnlessItBeginsWithAPartition) {
+TEST(WholeRun, AnOutageIsALostQuorumUnlessTheOwnerLetsAPartitionCauseIt) {
   const std::string mild = "kind = 'impair'\nbetween = ['zone:a', 'zone:b', 'zone:c']\ndelay = '10ms'";
-  const std::tuple<std::string, Nanos, bool> cases[] = {{mild, 1s, true}, {kCutB, 10s, true}, {kCutB, 1s, false}};
-  for (const auto& [fault, begins, is_lost] : cases) {
+  const std::tuple<std::string, Nanos, bool, bool> cases[] = {
+      {mild, 1s, true, true}, {kCutB, 10s, true, true}, {kCutB, 1s, true, false}, {kCutB, 1s, false, true}};
+  for (const auto& [fault, begins, owner_allows, is_lost] : cases) {
     Scenario s;
+    if (!owner_allows) s.edit_cluster = [](Cluster& cluster) { cluster.limits.quorum_loss = false; };
     s.fault = fault;
     s.lasts = "25s";
     s.does.later_by = begins;
