@@ -1,5 +1,6 @@
 #include "controller/plan/plan_json.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "controller/plan/flatten.h"
@@ -152,11 +153,13 @@ json systems_json(const Plan& plan, const Cluster& cluster, const ClusterSetting
           {{"code", to_string(weakness.invariant)}, {"reason", weakness.reason}, {"versions", versions}});
     }
     std::vector<Voter> voters = plan.voters.contains(system.name) ? plan.voters.at(system.name) : std::vector<Voter>();
-    const std::size_t unobserved =
-        std::erase_if(voters, [](const Voter& voter) { return voter.state == Voter::State::kUnobserved; });
+    // The verdict counts majorities. To need N voters is the same as to have 2N - 1, of which the others are never
+    // seen.
+    const std::size_t total = voters.empty() ? 0 : std::max(voters.size(), 2 * voters_needed(voters) - 1);
+    std::erase_if(voters, [](const Voter& voter) { return voter.state == Voter::State::kUnobserved; });
     list.push_back({{"name", system.name},
                     {"voters", names(cluster, nodes_of_voters(voters))},
-                    {"unobserved_voters", unobserved},
+                    {"unobserved_voters", total - voters.size()},
                     {"consistency", kConsistencyNames[static_cast<std::size_t>(promises.consistency)]},
                     {"watches", kWatchesNames[static_cast<std::size_t>(promises.watches)]},
                     {"exits_by_design", promises.exits_by_design},

@@ -60,6 +60,9 @@ struct Member {
   bool votes = false;
   bool serves = true;      // its role lets it serve clients, unlike a learner's or an arbiter's
   bool is_probed = false;  // it has identified itself to the probes on `node`
+  // How many voters, whichever they are, surely form a quorum. The largest value of all members counts, and never less
+  // than a majority.
+  std::size_t quorum = 0;
 };
 
 // A reason not to trust the signals of an adapter or a workload. A run injects no fault while there is one.

@@ -1,6 +1,8 @@
 #include "controller/systems/member_roles.h"
 
 #include <algorithm>
+#include <functional>
+#include <numeric>
 #include <tuple>
 
 namespace zq {
@@ -30,7 +32,9 @@ std::string voter_name(const Cluster& cluster, const Member& member) {
 std::vector<Voter> voters_among(const Cluster& cluster, const SystemSpec& system, const std::vector<Member>& members) {
   if (system.traits.voters == Voters::kNone) return {};
   std::vector<Voter> voters;
+  std::size_t quorum = 0;
   for (const Member& member : members) {
+    quorum = std::max(quorum, member.quorum);
     if (!member.votes) continue;
     const bool is_observed =
         member.node && cluster.nodes[*member.node].has_agent() && member_at_endpoint(*member.node, members) == &member;
@@ -38,7 +42,17 @@ std::vector<Voter> voters_among(const Cluster& cluster, const SystemSpec& system
         {voter_name(cluster, member), member.node, is_observed ? Voter::State::kUp : Voter::State::kUnobserved});
   }
   // The parser of the cluster file has rejected a selector that cannot be resolved.
-  return voters.empty() ? voters_on(cluster, voters_of(cluster, system).value_or(NodeSet())) : voters;
+  if (voters.empty()) voters = voters_on(cluster, voters_of(cluster, system).value_or(NodeSet()));
+  for (Voter& voter : voters) voter.quorum = quorum;
+  return voters;
+}
+
+std::size_t fewest_fatal_losses(std::vector<double> weights, double total) {
+  std::ranges::sort(weights, std::greater{});
+  double left = std::reduce(weights.begin(), weights.end());
+  std::size_t losses = 0;
+  for (; losses < weights.size() && 2 * left > total; ++losses) left -= weights[losses];
+  return losses;
 }
 
 bool takes_clients(const Cluster& cluster, NodeId node, const std::vector<Member>& members) {

@@ -83,7 +83,7 @@ bool keeps_majority(const Plan& plan, const SystemSpec& system, const std::vecto
   // A fault may also separate the nodes of one group.
   for (const auto& [group, count] : alive) candidates.push_back({group, are_connected(group, group) ? count : 1});
   std::ranges::stable_sort(candidates, std::greater{}, &VoterGroup::voters);
-  return MajoritySearch(voters.size() / 2 + 1, are_connected).found(candidates, 0);
+  return MajoritySearch(voters_needed(voters), are_connected).found(candidates, 0);
 }
 
 bool loses_quorum(const Plan& plan, const SystemSpec& system, const std::vector<Voter>& voters) {

@@ -44,8 +44,16 @@ std::vector<NodeId> nodes_of_voters(const std::vector<Voter>& voters) {
   return nodes;
 }
 
+std::size_t voters_needed(const std::vector<Voter>& voters) {
+  std::size_t needed = voters.size() / 2 + 1;
+  for (const Voter& voter : voters) needed = std::max(needed, voter.quorum);
+  return needed;
+}
+
 std::string describe_voters(const Cluster& cluster, const std::vector<Voter>& voters) {
   std::string text = plural(voters.size(), "voter");
+  if (const std::size_t needed = voters_needed(voters); needed > voters.size() / 2 + 1)
+    text += fmt::format("; its quorum settings may need {}", needed);
   for (const Voter& voter : voters) {
     if (voter.state != Voter::State::kUp) text += fmt::format("; {} {}", voter.name, voter_state_text(cluster, voter));
   }

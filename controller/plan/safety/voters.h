@@ -24,6 +24,7 @@ struct Voter {
   State state = State::kUp;
   // When it stopped serving or, if it is silent or has exited, answering. Unset if it never did in this run.
   std::optional<MonoTime> since = {};
+  std::size_t quorum = 0;  // see Member::quorum
 };
 // By the name of the system. The probes of a node observe at most one voter of each system.
 using SystemVoters = std::map<std::string, std::vector<Voter>>;
@@ -32,6 +33,8 @@ using SystemVoters = std::map<std::string, std::vector<Voter>>;
 [[nodiscard]] std::vector<Voter> voters_on(const Cluster& cluster, const NodeSet& nodes);
 // Returns the node of each voter that has one, in the cluster's order. A node with two voters appears twice.
 [[nodiscard]] std::vector<NodeId> nodes_of_voters(const std::vector<Voter>& voters);
+// Returns how many of the voters must be up and connected: a majority, unless the system needs more.
+[[nodiscard]] std::size_t voters_needed(const std::vector<Voter>& voters);
 // Returns "3 voters; c1 is down", which names those that are not up.
 [[nodiscard]] std::string describe_voters(const Cluster& cluster, const std::vector<Voter>& voters);
 [[nodiscard]] bool are_all_up(const std::vector<Voter>& voters);

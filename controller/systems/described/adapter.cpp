@@ -348,6 +348,9 @@ Status DescribedAdapter::take_members(const json& list, const Turn& turn) {
     if (!where.zone.empty() || !where.region.empty()) member.where = {where};
     member.id = id_in(entry);
     member.serves = json_bool(entry, {"serves"}).value_or(true);
+    constexpr double kLargestQuorum = 1e6;  // keeps the conversion defined
+    member.quorum =
+        static_cast<std::size_t>(std::clamp(json_number(entry, {"quorum"}).value_or(0), 0.0, kLargestQuorum));
     all.push_back({std::move(member), json_bool(entry, {"votes"}), turn.answer.at,
                    member_nodes_.member(hosts_in(entry, "advertises"), {}).addresses});
   }
@@ -398,6 +401,7 @@ std::vector<Member> DescribedAdapter::members() const {
     by_place.emplace(place, index);
     Member& merged = index == all.size() ? all.emplace_back(member) : all[index];
     for (const std::string& role : member.roles) add_once(merged.roles, role);
+    merged.quorum = std::max(merged.quorum, member.quorum);
     // The newest list counts, since a member may have moved or been promoted.
     if (!member.id.empty()) {
       merged.id = member.id;

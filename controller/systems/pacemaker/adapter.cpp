@@ -34,7 +34,8 @@ class PacemakerAdapter final : public SystemAdapter {
         set_command(add_probe(nodes_[i], name, interval, kTimeout, take), arguments, endpoints[i]);
       };
       run("state", kStateInterval, &Self::state, {"/usr/sbin/crm_mon", "--one-shot", "--output-as=xml"});
-      run("totem", kConfigInterval, &Self::totem, {"/usr/sbin/corosync-cmapctl", "runtime.config.totem."});
+      run("totem", kConfigInterval, &Self::totem,
+          {"/usr/sbin/corosync-cmapctl", "runtime.config.totem.", "runtime.votequorum.", "nodelist.node."});
       if (!options.flag("accepts")) continue;
       // A no-op write: it rewrites an existing element of the cluster information base (CIB) without changing it.
       run("update", kUpdateInterval, &Self::update,
@@ -52,6 +53,7 @@ class PacemakerAdapter final : public SystemAdapter {
     for (const PacemakerNode& node : listed_) {
       members.push_back(members_.member({node.name}, {"master", "scheduler", "agent"}));
       members.back().votes = node.votes;
+      if (settings_) members.back().quorum = settings_->quorum;
     }
     return members;
   }

@@ -1,10 +1,12 @@
 #include "controller/systems/pacemaker/answers.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "agent/base/text.h"
 #include "controller/systems/common/text.h"
 #include "controller/systems/common/xml.h"
+#include "controller/systems/member_roles.h"
 
 namespace zq {
 namespace {
@@ -35,6 +37,27 @@ void add_resources(const ptree& parent, std::vector<PacemakerResource>& resource
     }
     resources.push_back(std::move(resource));
   }
+}
+
+// Reads a line like "runtime.config.totem.token (u32) = 1650".
+std::optional<double> corosync_number(const std::string& body, const std::string& key) {
+  const auto at = body.find(key + " (u32) = ");
+  if (at == std::string::npos) return std::nullopt;
+  const auto begin = body.find("= ", at) + 2;
+  return parse_whole_number(body.substr(begin, body.find('\n', begin) - begin));
+}
+
+// The expected votes include those of a quorum device. Nothing shows which side it would give them to.
+std::size_t corosync_quorum(const std::string& body) {
+  std::vector<double> weights;
+  while (true) {
+    const std::string node = "nodelist.node." + std::to_string(weights.size()) + ".";
+    if (body.find(node) == std::string::npos) break;
+    weights.push_back(corosync_number(body, node + "quorum_votes").value_or(1));
+  }
+  const double expected = corosync_number(body, "runtime.votequorum.ev_barrier").value_or(0);
+  const double total = std::max(expected, std::reduce(weights.begin(), weights.end()));
+  return weights.size() + 1 - fewest_fatal_losses(weights, total);
 }
 
 }  // namespace
@@ -68,18 +91,10 @@ std::optional<PacemakerState> parse_crm_mon(const std::string& body) {
 }
 
 std::optional<CorosyncSettings> parse_corosync_totem(const std::string& body) {
-  const auto seconds = [&](const std::string& key) -> std::optional<double> {
-    // "runtime.config.totem.token (u32) = 1650"
-    const auto at = body.find("runtime.config.totem." + key + " (u32) = ");
-    if (at == std::string::npos) return std::nullopt;
-    const auto begin = body.find("= ", at) + 2;
-    const auto value = parse_whole_number(body.substr(begin, body.find('\n', begin) - begin));
-    return value ? std::optional<double>(*value / 1000) : std::nullopt;
-  };
-  const auto token = seconds("token");
-  const auto consensus = seconds("consensus");
+  const auto token = corosync_number(body, "runtime.config.totem.token");
+  const auto consensus = corosync_number(body, "runtime.config.totem.consensus");
   if (!token || !consensus) return std::nullopt;
-  return CorosyncSettings{*token, *consensus};
+  return CorosyncSettings{*token / 1000, *consensus / 1000, corosync_quorum(body)};
 }
 
 bool is_instance_of(const std::string& resource, const std::string& app) {

@@ -31,8 +31,9 @@ std::optional<PacemakerState> parse_crm_mon(const std::string& body);
 
 struct CorosyncSettings {
   double token = 0, consensus = 0;  // seconds
+  std::size_t quorum = 0;           // see Member::quorum
 };
-// Parses the runtime.config.totem keys in the output of corosync-cmapctl.
+// Parses the totem, votequorum and nodelist keys in the output of corosync-cmapctl.
 std::optional<CorosyncSettings> parse_corosync_totem(const std::string& body);
 
 // Returns whether the resource is an instance of the app: "web", "web-1" and "web:0" are instances of "web".

@@ -79,6 +79,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
       member.votes = server.votes;
       member.is_probed = server.node != nullptr;
       if (member.is_probed) member.node = server.node->id;
+      for (const auto& [node, conf] : confs_) member.quorum = std::max(member.quorum, conf.quorum);
     }
     // A standalone server lists no servers, not even itself.
     for (const auto& [node, conf] : confs_) {

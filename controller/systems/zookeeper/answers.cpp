@@ -1,10 +1,13 @@
 #include "controller/systems/zookeeper/answers.h"
 
+#include <algorithm>
 #include <cstdint>
+#include <numeric>
 
 #include "controller/systems/common/endpoint.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/text.h"
+#include "controller/systems/member_roles.h"
 
 namespace zq {
 namespace {
@@ -35,6 +38,30 @@ std::vector<ZooKeeperServer> servers_in(std::string_view body) {
     }
   }
   return servers;
+}
+
+// Reads lines like "group.1=1:2:3" and "weight.1=2". A quorum has most of the weight in most of the groups that have
+// any.
+std::size_t hierarchical_quorum(std::string_view body, const std::vector<ZooKeeperServer>& servers) {
+  std::vector<std::size_t> losses;  // that take each group's majority
+  for (const std::string_view line : split(body, '\n')) {
+    if (!line.starts_with("group.")) continue;
+    std::vector<double> weights;
+    double total = 0;
+    for (const std::string_view id : split(line.substr(line.find('=') + 1), ':')) {
+      const std::string key = "weight." + std::string(id) + "=";
+      const double weight = parse_whole_number(line_value(body, key).value_or("")).value_or(1);
+      total += weight;
+      const auto is_its_voter = [id](const ZooKeeperServer& server) { return server.id == id && server.votes; };
+      if (std::ranges::any_of(servers, is_its_voter)) weights.push_back(weight);
+    }
+    if (total > 0) losses.push_back(fewest_fatal_losses(weights, total));
+  }
+  if (losses.empty()) return 0;
+  std::ranges::sort(losses);
+  losses.resize((losses.size() + 1) / 2);
+  const auto voters = static_cast<std::size_t>(std::ranges::count(servers, true, &ZooKeeperServer::votes));
+  return voters + 1 - std::min(voters, std::reduce(losses.begin(), losses.end()));
 }
 
 std::optional<ZooKeeperMode> read_mode(std::string_view word) {
@@ -70,12 +97,14 @@ std::optional<ZooKeeperConf> parse_zookeeper_conf(const std::string& body) {
   };
   const auto tick = number("tickTime=");
   if (!tick || *tick <= 0) return std::nullopt;
+  const std::vector<ZooKeeperServer> servers = servers_in(body);
   return ZooKeeperConf{*tick / 1000,
                        number("syncLimit=").value_or(0),
                        number("initLimit=").value_or(0),
                        parse_decimal(line_value(body, "dataDirSize=").value_or("")),
                        std::string(line_value(body, "serverId=").value_or("")),
-                       servers_in(body)};
+                       servers,
+                       hierarchical_quorum(body, servers)};
 }
 
 std::optional<ZooKeeperState> parse_exhibitor_srvr(const std::string& body) {

@@ -33,6 +33,7 @@ struct ZooKeeperConf {
   std::optional<double> data_bytes;      // dataDirSize, an upper limit of the snapshot size
   std::string own_id;                    // id of the responding server
   std::vector<ZooKeeperServer> servers;  // empty for a standalone server
+  std::size_t quorum = 0;                // see Member::quorum; 0 without groups
 };
 // Parses the response to `conf`. Returns nullopt if tickTime is missing, as it is on a server without a quorum.
 std::optional<ZooKeeperConf> parse_zookeeper_conf(const std::string& body);

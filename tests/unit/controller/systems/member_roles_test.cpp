@@ -62,5 +62,47 @@ TEST_F(MemberRoles, AMemberThatMovesStaysOneVoter) {
   EXPECT_THAT(nodes_of_voters(voters_among(cluster_, cluster_.systems[0], etcd_->members())), testing::ElementsAre(2U));
 }
 
+// Returns how many voters a system needs whose probes gave these answers.
+std::size_t needed_after(const char* kind, const char* endpoint, const std::map<std::string, std::string>& bodies) {
+  Cluster cluster = coordinator_cluster(kind, endpoint);
+  cluster.systems[0].traits.voters = Voters::kAll;
+  const std::unique_ptr<Adapter> adapter = adapter_of(cluster);
+  for (const auto& [probe, body] : bodies) adapter->interpret(answer(0, fmt::format("{}/{}", kind, probe), body, 0));
+  return voters_needed(voters_among(cluster, cluster.systems[0], adapter->members()));
+}
+
+TEST(VotersNeeded, FollowZooKeepersGroupsAndWeights) {
+  const auto needed = [](int servers, std::string conf) {
+    for (int id = 1; id <= servers; ++id) conf += fmt::format("\nserver.{0}=10.66.{0}.1:2888:3888", id);
+    return needed_after("zookeeper", "{ip}:2181", {{"conf", "tickTime=200\n" + conf}});
+  };
+  EXPECT_EQ(needed(3, ""), 2U);
+  EXPECT_EQ(needed(3, "group.1=1:2:3"), 2U);
+  EXPECT_EQ(needed(3, "group.1=1:2:3\nweight.1=3"), 3U);
+  EXPECT_EQ(needed(4, "group.1=1:2:3\ngroup.2=4"), 4U);
+  EXPECT_EQ(needed(4, "group.1=1:2:3\ngroup.2=4\nweight.4=0"), 3U);
+  EXPECT_EQ(needed(9, "group.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9"), 6U);
+}
+
+TEST(VotersNeeded, FollowCorosyncsVotes) {
+  const auto needed = [](std::string keys) {
+    keys += "\nruntime.config.totem.token (u32) = 1650\nruntime.config.totem.consensus (u32) = 1980\n";
+    for (int i = 0; i < 3; ++i) keys += fmt::format("nodelist.node.{}.nodeid (u32) = {}\n", i, i + 1);
+    return needed_after("pacemaker", "exec:", {{"totem", keys}, {"state", fixture("pacemaker-crm-mon.xml")}});
+  };
+  EXPECT_EQ(needed("runtime.votequorum.ev_barrier (u32) = 3"), 2U);
+  EXPECT_EQ(needed("runtime.votequorum.ev_barrier (u32) = 5"), 3U);
+  EXPECT_EQ(needed("nodelist.node.1.quorum_votes (u32) = 2"), 3U);
+}
+
+TEST(VotersNeeded, FollowSentinelsQuorumButAreAMajority) {
+  const auto needed = [](int quorum) {
+    const std::string master = fmt::format(R"({{"ip": "10.66.1.1", "quorum": "{}"}})", quorum);
+    return needed_after("redis-sentinel", "{ip}:26379", {{"master", master}});
+  };
+  EXPECT_EQ(needed(1), 2U);
+  EXPECT_EQ(needed(3), 3U);
+}
+
 }  // namespace
 }  // namespace zq::test
