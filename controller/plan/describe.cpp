@@ -233,7 +233,8 @@ std::string join_or_none(const std::vector<std::string>& names) {
 std::string describe_blast_and_limits(const Plan& plan, const Cluster& cluster) {
   std::string text = "\nBlast radius\n" + describe_radius(plan.blast, cluster);
   for (const auto& [system, voters] : plan.voters) {
-    if (!are_all_up(voters)) text += fmt::format("  {} has {}\n", system, describe_voters(cluster, voters));
+    if (!are_all_up(voters) || needs_more_than_majority(voters))
+      text += fmt::format("  {} has {}\n", system, describe_voters(cluster, voters));
   }
   text += fmt::format("  every fault ends by {}\n", describe_instant(plan.fault_end()));
   text += fmt::format("\nLimits of the cluster\n  {}\n", describe_limits(cluster));

@@ -158,13 +158,11 @@ Result<SystemVoters> read_voters(const RunContext& run, Watch& watch) {
     all = reader.read(run.clock.now());
   }
   for (auto& [system, voters] : all) {
-    if (are_all_up(voters)) continue;
+    if (are_all_up(voters) && !needs_more_than_majority(voters)) continue;
     const std::string text = fmt::format("{} has {}", system, describe_voters(run.cluster, voters));
     run.log.event(EventKind::kNote, text);
     run.listener.step(text);
-    for (Voter& voter : voters) {
-      if (voter.state != Voter::State::kUnobserved) voter.state = Voter::State::kUp;
-    }
+    assume_up(voters);
   }
   return all;
 }

@@ -8,6 +8,7 @@
 #include "controller/plan/shortening.h"
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
+#include "controller/run/signals/voter_reader.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -110,6 +111,33 @@ Result<bool> look_up_leaders(const RunContext& run, Preparation& preparation, st
   ZQ_RETURN_IF_ERROR(replace_plan(run, preparation, std::move(*plan)));
   run.listener.planned(preparation.plan);
   return true;
+}
+
+Status look_up_voters(const RunContext& run, Preparation& preparation) {
+  SystemVoters all = VoterReader(run.cluster, run.hub, /*waits=*/true).read(run.clock.now());
+  bool same = true;
+  for (auto& [system, voters] : all) {
+    std::vector<Voter>& planned = preparation.voters[system];
+    // Unlisted voters also vanish while no server reports their number, so a smaller quorum alone is no change.
+    if (nodes_of_voters(voters) == nodes_of_voters(planned) && voters_needed(voters) <= voters_needed(planned))
+      continue;
+    const std::string text = fmt::format("{} now has {}", system, describe_voters(run.cluster, voters));
+    run.log.event(EventKind::kNote, text);
+    run.listener.step(text);
+    assume_up(voters);
+    planned = voters;
+    same = false;
+  }
+  if (same) return {};
+  const LiveCluster live = run.live_cluster();
+  auto plan = make_plan(plan_input(run, preparation, live, 1));
+  if (!plan || plan->groups != preparation.plan.groups) {
+    return fail(ErrorCode::kUnavailable, "cannot plan for the voters, which have changed since the run started: {}",
+                plan ? std::string("the faults would hit other nodes; start the run again") : plan.error().message);
+  }
+  ZQ_RETURN_IF_ERROR(replace_plan(run, preparation, std::move(*plan)));
+  run.listener.planned(preparation.plan);
+  return {};
 }
 
 Status confirm_leaders(const RunContext& run, const Preparation& preparation, std::size_t phase) {

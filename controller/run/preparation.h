@@ -33,4 +33,8 @@ Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::
 // Makes the last fault phase end at `end`, relative to the fault's start. See end_faults_at().
 Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos end);
 
+// Plans again if a system's voters have changed since the run started, because the selectors and the verdict rest on
+// them. Call it before the first fault. Fails if the new plan is refused, or does not fit the armed nodes.
+Status look_up_voters(const RunContext& run, Preparation& preparation);
+
 }  // namespace zq

@@ -50,10 +50,13 @@ std::size_t voters_needed(const std::vector<Voter>& voters) {
   return needed;
 }
 
+bool needs_more_than_majority(const std::vector<Voter>& voters) {
+  return voters_needed(voters) > voters.size() / 2 + 1;
+}
+
 std::string describe_voters(const Cluster& cluster, const std::vector<Voter>& voters) {
   std::string text = plural(voters.size(), "voter");
-  if (const std::size_t needed = voters_needed(voters); needed > voters.size() / 2 + 1)
-    text += fmt::format("; its quorum settings may need {}", needed);
+  if (needs_more_than_majority(voters)) text += fmt::format("; its quorum settings may need {}", voters_needed(voters));
   for (const Voter& voter : voters) {
     if (voter.state != Voter::State::kUp) text += fmt::format("; {} {}", voter.name, voter_state_text(cluster, voter));
   }
@@ -62,6 +65,12 @@ std::string describe_voters(const Cluster& cluster, const std::vector<Voter>& vo
 
 bool are_all_up(const std::vector<Voter>& voters) {
   return std::ranges::count(voters, Voter::State::kUp, &Voter::state) == std::ssize(voters);
+}
+
+void assume_up(std::vector<Voter>& voters) {
+  for (Voter& voter : voters) {
+    if (voter.state != Voter::State::kUnobserved) voter.state = Voter::State::kUp;
+  }
 }
 
 }  // namespace zq

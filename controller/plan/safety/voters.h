@@ -35,8 +35,11 @@ using SystemVoters = std::map<std::string, std::vector<Voter>>;
 [[nodiscard]] std::vector<NodeId> nodes_of_voters(const std::vector<Voter>& voters);
 // Returns how many of the voters must be up and connected: a majority, unless the system needs more.
 [[nodiscard]] std::size_t voters_needed(const std::vector<Voter>& voters);
+[[nodiscard]] bool needs_more_than_majority(const std::vector<Voter>& voters);
 // Returns "3 voters; c1 is down", which names those that are not up.
 [[nodiscard]] std::string describe_voters(const Cluster& cluster, const std::vector<Voter>& voters);
 [[nodiscard]] bool are_all_up(const std::vector<Voter>& voters);
+// Marks the observed voters as up, for a plan whose faults start later.
+void assume_up(std::vector<Voter>& voters);
 
 }  // namespace zq

@@ -21,6 +21,7 @@
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "results/records/gate_records.h"
+#include "results/records/recorded_plan.h"
 #include "tests/unit/controller/run/whole/simulation.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -662,6 +663,21 @@ TEST(WholeRun, AnOutageIsALostQuorumUnlessTheOwnerLetsAPartitionCauseIt) {
     EXPECT_GE(s.healed_after(), due);
     EXPECT_LE(s.healed_after(), due + 1s);
   }
+}
+
+TEST(WholeRun, JudgesWithTheVotersAtTheEndOfTheBaseline) {
+  Scenario s;
+  s.settings = "limits.quorum_loss = true\n[steady]\nholds = ['min(shop.ok) == 1']\ntimeout = '60s'";
+  const MonoTime start = s.clock.now();
+  s.does.service_is_down = true;
+  s.does.edit_answer = [&s, start](std::size_t, zonequake::Observation& seen) {
+    s.does.service_is_down = s.clock.now() < start + 30s;
+    if (seen.probe() != "etcd/members" || s.clock.now() > start + 15s) return;
+    seen.set_body(R"({"members": [{"ID": "1", "name": "a1"}, {"ID": "2", "name": "b1"},
+                                  {"ID": "3", "name": "c1", "isLearner": true}]})");
+  };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(RecordedPlan::parse(s.record.plan_json).systems.at(0).voters.size(), 3U) << s.outcome.reason;
 }
 
 TEST(WholeRun, AnExitByDesignIsNoLossWithinItsBound) {
