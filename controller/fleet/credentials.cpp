@@ -28,7 +28,6 @@ namespace {
 constexpr const char* kSystemWide = "/etc/zonequake/identity.pem";
 constexpr int kMaxReplyBytes = 64 << 20;
 constexpr int kBufferBytes = 2048;
-constexpr Nanos kDirectTimeout = std::chrono::seconds(2);
 constexpr Nanos kDirectPoll = std::chrono::milliseconds(10);
 
 using Provider = std::shared_ptr<grpc::experimental::CertificateProviderInterface>;
@@ -219,14 +218,14 @@ Connector::Connector(const Cluster& cluster, const std::vector<std::string>& add
   if (!kubernetes_->release || kubernetes_->release->agents.empty()) return;
   const kubernetes::Credentials& credentials = kubernetes_->client->credentials();
   const bool is_service_account = credentials.context().name.empty();
-  if (is_service_account || reaches_pods(cluster, addresses)) return;
+  if (is_service_account || reaches_pods(cluster, addresses, api.forwards_after)) return;
   kubernetes_->forwarder =
       std::make_unique<PortForwarder>(credentials.context(), [&credentials] { return credentials.current(); });
 }
 
 Connector::~Connector() = default;
 
-bool Connector::reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses) {
+bool Connector::reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses, Nanos timeout) {
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   for (std::size_t i = 0; i < addresses.size(); ++i) {
     const std::string& node = cluster.nodes[i].name;
@@ -236,7 +235,7 @@ bool Connector::reaches_pods(const Cluster& cluster, const std::vector<std::stri
   const auto is_ready = [](const auto& channel) {
     return channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY;
   };
-  const MonoTime deadline = mono_now() + kDirectTimeout;
+  const MonoTime deadline = mono_now() + timeout;
   while (!channels.empty() && std::ranges::none_of(channels, is_ready)) {
     if (mono_now() > deadline) return false;
     // A handshake makes progress only while a thread waits for its channel.

@@ -53,7 +53,7 @@ class Connector {
  private:
   struct Kubernetes;
   // Returns whether one of the release's agents completes a handshake at its address.
-  bool reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses);
+  bool reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses, Nanos timeout);
 
   std::unique_ptr<Kubernetes> kubernetes_;  // null for other clusters
   Mutex connecting_;

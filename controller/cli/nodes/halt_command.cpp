@@ -26,7 +26,7 @@
 namespace zq {
 namespace {
 
-// How long the agents get to answer before a halt also logs in to Kubernetes.
+// How long the agents get to answer before a halt also logs in to Kubernetes, and again before it forwards ports.
 constexpr Nanos kHaltHeadStart = std::chrono::milliseconds(250);
 // How much longer that login may take once a node is halted, which ends the run on all of them.
 constexpr Nanos kHaltLoginGrace = std::chrono::seconds(2);
@@ -174,6 +174,17 @@ Cluster with_listed_nodes(const Cluster& last, const std::stop_token& stop) {
   return last;
 }
 
+// Halts the nodes that Kubernetes lists now. `stop` ends the login.
+HaltRound halt_after_login(const Cluster& saved, const std::stop_token& stop, const std::string& why,
+                           HaltProgress& progress) {
+  const Cluster cluster = with_listed_nodes(saved, stop);
+  HaltRound quick = halt_nodes(cluster, nullptr, {.stop = stop, .forwards_after = kHaltHeadStart}, why, progress);
+  const auto was_called = [](const auto& reply) { return reply || reply.error().code != ErrorCode::kInput; };
+  if (!progress.halted().empty() || std::ranges::none_of(quick.replies, was_called)) return quick;
+  // Port forwarding may be broken, and the direct path only slow.
+  return halt_nodes(cluster, nullptr, {.stop = stop}, why, progress);
+}
+
 // Returns whether `reply` says more about a node than `other` does. kInput means that the agent was not even called.
 bool says_more(const Result<zonequake::HaltReply>& reply, const Result<zonequake::HaltReply>& other) {
   if (reply) return !other || other->run().empty();
@@ -190,8 +201,7 @@ HaltRound halt_everywhere(const Cluster& cluster, const Testbed* testbed, const 
   std::stop_source head_start, login;
   auto through_api = std::async(std::launch::async, [&] {
     (void)sleep_unless_stopped(kHaltHeadStart, head_start.get_token());
-    return halt_nodes(with_listed_nodes(cluster, login.get_token()), nullptr, {.stop = login.get_token()}, why,
-                      progress);
+    return halt_after_login(cluster, login.get_token(), why, progress);
   });
   const HaltRound direct = halt_directly();
   head_start.request_stop();
