@@ -129,7 +129,11 @@ class FaultControl {
   // Sends every agent the changes since arming to the address map, which assigns IP addresses to node groups.
   virtual PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change,
                                                                   const std::string& hash, Nanos timeout) = 0;
-  virtual PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) = 0;
+  // While it waits for an agent, it calls `gives_up` every kGiveUpInterval, and cancels the requests if that returns
+  // true. `gives_up` runs on the calling thread, and may only read from the fleet.
+  virtual PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout,
+                                              const std::function<bool()>& gives_up) = 0;
+  static constexpr Nanos kGiveUpInterval = std::chrono::milliseconds(250);
   // Calls `meanwhile` after it has sent the requests and before it waits for any agent.
   virtual PerAgent<zonequake::HealReply> heal(const std::function<void()>& meanwhile = nullptr) = 0;
   // Disarms all nodes; an unreachable agent disarms itself. Faults end on all nodes at once, but nodes where disarming

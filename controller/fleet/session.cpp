@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <future>
 #include <set>
 #include <stop_token>
 #include <utility>
@@ -405,12 +406,20 @@ class FleetSession::Faults final : public FaultControl {
     return Connection::call_all(connections_, kChangeAddressMap, to_all(request), {timeout});
   }
 
-  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) override {
+  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout,
+                                      const std::function<bool()>& gives_up) override {
     session_.decider_.give(timeout);
     for (std::size_t i = 0; i < requests.size(); ++i) {
       if (!connections_[i].dropped) session_.decider_.begin_fault(i);
     }
-    return session_.noted("load faults", Connection::call_all(connections_, kLoad, to_each(requests), {timeout}));
+    std::stop_source given_up;
+    const CallOptions options{.timeout = timeout, .stop = given_up.get_token()};
+    auto replies = std::async(std::launch::async,
+                              [&] { return Connection::call_all(connections_, kLoad, to_each(requests), options); });
+    while (!given_up.stop_requested() && replies.wait_for(kGiveUpInterval) == std::future_status::timeout) {
+      if (gives_up()) given_up.request_stop();
+    }
+    return session_.noted("load faults", replies.get());
   }
 
   PerAgent<zonequake::HealReply> heal(const std::function<void()>& meanwhile) override {

@@ -73,7 +73,7 @@ class FaultPhases {
                                   disconnection_of(run_.cluster, plan_, first_stage_));
     for (std::size_t i = 0; i < requests.size(); ++i)
       requests[i].set_deadline_mono_ns(to_ns(run_.clock.now() + timeout + fan_out_ + fault_.clocks[i].offset));
-    const auto replies = run_.fleet.faults().load(requests, timeout);
+    ZQ_TRY(const auto replies, send_schedules(requests, timeout));
     Status slow;
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (!run_.fleet.has_agent(i) || watch_.hook_targets().was_away(i)) continue;
@@ -129,6 +129,25 @@ class FaultPhases {
   }
 
  private:
+  // Fails as soon as the run must end, so that a hung agent does not delay the heal.
+  Result<PerAgent<zonequake::LoadReply>> send_schedules(const std::vector<zonequake::LoadRequest>& requests,
+                                                        Nanos timeout) {
+    Status goes_on;
+    auto replies = run_.fleet.faults().load(requests, timeout, [&] {
+      goes_on = check_emergency();
+      return !goes_on;
+    });
+    ZQ_RETURN_IF_ERROR(std::move(goes_on));
+    return replies;
+  }
+
+  Status check_emergency() {
+    ZQ_RETURN_IF_ERROR(watch_.check_stops());
+    if (current_ == 0) return {};  // no fault is in force, and its start may still be postponed
+    ZQ_RETURN_IF_ERROR(quorum_.check(fault_.at));
+    return check_limits(plan_.phases[current_].name);
+  }
+
   Status run_phase(PlannedPhase phase) {
     run_.listener.phase(phase.name, phase.until - phase.from);
     run_.log.event(EventKind::kPhase, phase.name);

@@ -197,6 +197,11 @@ Status Watch::wait(MonoTime until, const Progress& progress) {
   }
 }
 
+Status Watch::check_stops() const {
+  if (run_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+  return check_halts(run_.fleet.streams().health());
+}
+
 void Watch::pause(MonoTime until) {
   for (MonoTime now = run_.clock.now(); now < until; now = run_.clock.now()) {
     (void)take_turn(now, {}, &Monitor::in_pauses);  // these checks never return an error

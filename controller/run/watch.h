@@ -64,6 +64,8 @@ class Watch {
   // Waits until `until`. Fails early with kCancelled if the user stops or halts the run, or with a monitor's error.
   // Fails with kUnavailable if an agent is lost or reports a violation, or if the run becomes invalid during a fault.
   Status wait(MonoTime until, const Progress& progress);
+  // Fails with kCancelled if the user has stopped or halted the run. It does not block.
+  [[nodiscard]] Status check_stops() const;
   // Waits, ignoring errors. It is for healing, where wait() could block, or fail for the reason that ended the run.
   void pause(MonoTime until);
 

@@ -56,6 +56,7 @@ class ArmedAgent final : public test::BeatingAgent {
     return grpc::Status::OK;
   }
   grpc::Status Load(grpc::ServerContext*, const zonequake::LoadRequest*, zonequake::LoadReply*) override {
+    hangs_in_load.wait(true);
     return grpc::Status::OK;
   }
   grpc::Status Heal(grpc::ServerContext*, const zonequake::HealRequest*, zonequake::HealReply*) override {
@@ -79,6 +80,7 @@ class ArmedAgent final : public test::BeatingAgent {
   }
 
   std::atomic<bool> is_halted = false;
+  std::atomic<bool> hangs_in_load = false;
 
  private:
   std::mutex mutex_;
@@ -252,7 +254,8 @@ TEST_F(FleetSessionTest, BeatsInAFaultOnlyForAThreadThatLives) {
     return true;
   };
   ASSERT_TRUE(beats_within(std::chrono::seconds(20)));
-  ASSERT_TRUE(session.faults().load(std::vector<zonequake::LoadRequest>(1), std::chrono::seconds(1)).front());
+  const auto never = [] { return false; };
+  ASSERT_TRUE(session.faults().load(std::vector<zonequake::LoadRequest>(1), std::chrono::seconds(1), never).front());
   EXPECT_TRUE(session.faults().may_be_faulty());
   EXPECT_TRUE(falls_silent());
   (void)session.streams().health();
@@ -261,6 +264,18 @@ TEST_F(FleetSessionTest, BeatsInAFaultOnlyForAThreadThatLives) {
   EXPECT_FALSE(session.faults().may_be_faulty());
   std::this_thread::sleep_for(2 * LifeSigns::kValidFor);
   EXPECT_TRUE(beats_within(std::chrono::seconds(20))) << "healed nodes wait for what is decided";
+}
+
+TEST_F(FleetSessionTest, GivesUpALoadThatHangs) {
+  FleetSession session(cluster_, {address_}, "test");
+  agent_.hangs_in_load = true;
+  const std::vector<zonequake::LoadRequest> requests(1);
+  const auto replies = session.faults().load(requests, std::chrono::hours(1), [] { return true; });
+  agent_.hangs_in_load = false;
+  agent_.hangs_in_load.notify_all();
+  ASSERT_FALSE(replies.front());
+  EXPECT_EQ(replies.front().error().code, ErrorCode::kCancelled);
+  EXPECT_TRUE(session.faults().may_be_faulty());
 }
 
 TEST_F(FleetSessionTest, ReportsWhichRunHoldsANode) {

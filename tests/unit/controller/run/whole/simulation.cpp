@@ -43,7 +43,8 @@ bool SimulatedFleet::answers(std::size_t node) const {
 
 template <class Reply>
 PerAgent<Reply> SimulatedFleet::call(const std::string& command, Nanos timeout,
-                                     const std::function<void(std::size_t, Reply&)>& answer) {
+                                     const std::function<void(std::size_t, Reply&)>& answer,
+                                     const std::function<bool()>& gives_up) {
   does_.before_call(command);
   PerAgent<Reply> replies;
   Nanos takes = std::chrono::milliseconds(1);
@@ -62,6 +63,10 @@ PerAgent<Reply> SimulatedFleet::call(const std::string& command, Nanos timeout,
     } else {
       answer(i, *replies.emplace_back(Reply{}));
     }
+  }
+  for (; gives_up && takes > kGiveUpInterval; takes -= kGiveUpInterval) {
+    time_.sleep_for(kGiveUpInterval);
+    if (gives_up()) return replies;
   }
   time_.sleep_for(takes);
   return replies;
@@ -314,10 +319,10 @@ PerAgent<zonequake::AddressMapReply> SimulatedFleet::change_address_map(const Ad
   return call<zonequake::AddressMapReply>("change_address_map", timeout, [](std::size_t, auto&) {});
 }
 
-PerAgent<zonequake::LoadReply> SimulatedFleet::load(const std::vector<zonequake::LoadRequest>& requests,
-                                                    Nanos timeout) {
+PerAgent<zonequake::LoadReply> SimulatedFleet::load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout,
+                                                    const std::function<bool()>& gives_up) {
   for (SimulatedNode& node : nodes_) node.may_be_faulty = !node.is_dropped;
-  return call<zonequake::LoadReply>("load", timeout, [&](std::size_t i, auto& reply) {
+  const auto answer = [&](std::size_t i, zonequake::LoadReply& reply) {
     SimulatedNode& node = nodes_[i];
     node.loaded = requests[i];
     node.schedule = read_schedule(requests[i].schedule(), node.arming.groups()).value();
@@ -340,7 +345,8 @@ PerAgent<zonequake::LoadReply> SimulatedFleet::load(const std::vector<zonequake:
     for (const zonequake::ProcessAction& action : requests[i].processes())
       *node.steps.emplace_back().mutable_action() = action;
     reply.set_loaded_mono_ns(to_ns(time_on(i)));
-  });
+  };
+  return call<zonequake::LoadReply>("load", timeout, answer, gives_up);
 }
 
 void SimulatedFleet::heal_node(std::size_t node, zonequake::HealReply& reply) {

@@ -145,7 +145,8 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool, const std::stop_token&) override;
   PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange&, const std::string&,
                                                           Nanos timeout) override;
-  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) override;
+  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout,
+                                      const std::function<bool()>& gives_up) override;
   PerAgent<zonequake::HealReply> heal(const std::function<void()>& meanwhile) override;
   PerAgent<zonequake::DisarmReply> disarm(Nanos timeout) override;
   bool may_be_faulty() const override;
@@ -159,7 +160,8 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   // Has each agent that can be reached fill in its reply. Takes 1 ms, or `timeout` if an agent does not answer.
   template <class Reply>
   PerAgent<Reply> call(const std::string& command, Nanos timeout,
-                       const std::function<void(std::size_t, Reply&)>& answer);
+                       const std::function<void(std::size_t, Reply&)>& answer,
+                       const std::function<bool()>& gives_up = nullptr);
   Status set_servers(const std::vector<std::string>& names, bool up);
   [[nodiscard]] Nanos offset_of(std::size_t node) const;
   [[nodiscard]] MonoTime time_on(std::size_t node) const { return time_.now() + offset_of(node); }

@@ -631,6 +631,23 @@ TEST(WholeRun, DoesNotEndTheFaultWhileSomethingHasToHold) {
   EXPECT_GE(s.healed_after(), 2min);
 }
 
+TEST(WholeRun, AHaltWaitsForNoAgentThatHangsInAReload) {
+  Scenario s;
+  s.lasts = "5m\"\nuntil = \"min(shop.ok) == 0";
+  s.options.lead = 6s;  // the reload may take 4 s
+  s.does.later = [&s] { s.does.service_is_down = true; };
+  Nanos halted_after{};
+  s.does.before_call = [&](const std::string& command) {
+    if (command != "load" || !s.does.service_is_down) return;
+    halted_after = s.clock.now() - s.fleet->fault_at().value();
+    s.does.agent = Agent::kSilent;
+    s.does.edit_all_health = [](auto& all) { all[0].error = Error{ErrorCode::kCancelled, "halted"}; };
+  };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.outcome.verdict, RunVerdict::kAborted) << s.outcome.reason;
+  EXPECT_LE(s.healed_after(), halted_after + 500ms);
+}
+
 TEST(WholeRun, APhaseEndsAtItsEvent) {
   Scenario s;
   s.lasts = "5m\"\nuntil = \"min(shop.ok) == 0";
