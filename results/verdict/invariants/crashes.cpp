@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent/base/process_action.h"
+#include "results/store/events.h"
 #include "results/verdict/expectations/judge.h"
 
 namespace zq::invariants {
@@ -150,8 +151,13 @@ void check_return(Evaluation& run, const RecordedSystem& system, const std::stri
   if (up.empty() || down.empty() || down.back().from < up.back().from) return;
   const std::optional<MonoTime> started = started_again(server);
   if (!started) return;
-  const std::string text = fmt::format("The server of {} on {} was started again, but was down {}", system.name, node,
-                                       run.when(down.back().until));
+  const std::string text = fmt::format("The server of {} on {} should have started again, but was down {}", system.name,
+                                       node, run.when(down.back().until));
+  // A hook that showed no effect may have done anything, so nothing says that its undo has started the server.
+  if (findings_in(run.recorded.events).nodes(FindingCode::kNoHookWitness).contains(node)) {
+    run.doubts.emplace(Invariant::kProcessCrashed, text + "; the hook on that node is unproven");
+    return;
+  }
   const bool is_overdue = down.back().until > start_deadline(run, system, *started);
   // No timeout of an election or of a connection keeps a process from running, so only its start can be assumed.
   if (const Assumptions assumed = run.assumed(system, {"start_max"}); !assumed.empty()) {

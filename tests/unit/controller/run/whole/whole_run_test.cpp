@@ -831,6 +831,15 @@ TEST_F(PowerOff, IsUnprovenIfOnlyTheAgentWasDown) {
   run(RunVerdict::kInconclusive, kNoHookWitness);
 }
 
+TEST_F(PowerOff, DoesNotBlameTheServerAfterAnUnprovenHook) {
+  boots_ = false;
+  s_.does.later = [this] {
+    Site& site = *s_.fleet;
+    EXPECT_TRUE(site.kill({"c1"}));
+  };
+  run(RunVerdict::kInconclusive, kNoHookWitness);
+}
+
 TEST_F(PowerOff, IsUnprovenIfTheMachineWentOffOnlyWithTheUndo) {
   while_off_.reset();
   s_.does.later_by = 7900ms;
