@@ -1,6 +1,7 @@
 #include "controller/plan/safety/control_path.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "agent/base/list.h"
@@ -101,6 +102,18 @@ std::string threat_to_pod(const Cluster& cluster, const Plan& plan, const Contro
       pod.tolerates_node_loss ? "deleting the pod could not stop the run" : "Kubernetes may evict the pod");
 }
 
+// Returns whether an agent that no hook can have switched off is connected to the controller at that time.
+bool can_be_halted(const Cluster& cluster, const Plan& plan, Nanos at) {
+  std::set<NodeId> off;
+  for (const ProcessStep& step : plan.processes) {
+    if (!step.hook.empty() && step.at <= at && at <= step.undo_at) off.insert(step.nodes.begin(), step.nodes.end());
+  }
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    if (cluster.nodes[id].has_agent() && !off.contains(id) && !plan.disconnected.contains(id)) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Status check_control_path(const Cluster& cluster, const Plan& plan, const ControlPath& path) {
@@ -109,6 +122,13 @@ Status check_control_path(const Cluster& cluster, const Plan& plan, const Contro
                 "cannot run this experiment through the API server: {}; run it as a Job of the Helm "
                 "chart, or from a machine that reaches the nodes' addresses",
                 why);
+  }
+  for (const ProcessStep& step : plan.processes) {
+    if (step.hook.empty() || !cluster.is_real() || can_be_halted(cluster, plan, step.at)) continue;
+    return fail(RefusalCode::kControllerAffected,
+                "cannot run hook {}: it may switch off the last agent through which 'zonequake halt' reaches the run; "
+                "spare one node that has an agent, or add one to the cluster file",
+                step.hook);
   }
   const Node* const own = path.pod ? cluster.find_node(path.pod->node) : nullptr;
   if (own == nullptr) return {};

@@ -33,7 +33,8 @@ struct ControlPath {
 };
 
 // Fails with kRefused and the reason if a fault could evict or kill the controller's pod, partition it from the API
-// that it observes, or break the connections through the API server. It errs on the side of refusing.
+// that it observes, break the connections through the API server, or switch off all agents of a real cluster.
+// It errs on the side of refusing.
 Status check_control_path(const Cluster& cluster, const Plan& plan, const ControlPath& path);
 
 }  // namespace zq

@@ -40,6 +40,19 @@ TEST_F(ControlPathTest, TheApiServerCarriesOnlyFaultsThatSpareItsPath) {
   EXPECT_FALSE(allows(isolation("node:c2"), api));
 }
 
+TEST_F(ControlPathTest, AHookMustSpareAnAgentForHalt) {
+  cluster_.testbed.reset();
+  cluster_.limits = {.max_zones_cut = 3U, .quorum_loss = true, .node_kills = true};
+  cluster_.hooks.push_back({.name = "power", .run = {"true"}, .undo = {}, .env = {}, .position = {}});
+  const auto power_off = [](const std::string& nodes) {
+    Fault hook = test::fault(FaultKind::kHook, nodes);
+    hook.hook = "power";
+    return hook;
+  };
+  EXPECT_TRUE(allows(power_off("!node:c2"), {}));
+  EXPECT_FALSE(allows(power_off("all"), {}));
+}
+
 TEST_F(ControlPathTest, ThePodMustSurviveAndRemainStoppable) {
   EXPECT_TRUE(allows(isolation("zone:c"), pod_on("a2", false)));
   EXPECT_FALSE(allows(isolation("zone:c"), pod_on("c2", false)));
