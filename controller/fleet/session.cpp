@@ -412,12 +412,12 @@ class FleetSession::Faults final : public FaultControl {
     for (std::size_t i = 0; i < requests.size(); ++i) {
       if (!connections_[i].dropped) session_.decider_.begin_fault(i);
     }
-    std::stop_source given_up;
-    const CallOptions options{.timeout = timeout, .stop = given_up.get_token()};
+    std::stop_source ended;
+    const CallOptions options{.timeout = timeout, .stop = ended.get_token()};
     auto replies = std::async(std::launch::async,
                               [&] { return Connection::call_all(connections_, kLoad, to_each(requests), options); });
-    while (!given_up.stop_requested() && replies.wait_for(kGiveUpInterval) == std::future_status::timeout) {
-      if (gives_up()) given_up.request_stop();
+    while (!ended.stop_requested() && replies.wait_for(kGiveUpInterval) == std::future_status::timeout) {
+      if (gives_up()) ended.request_stop();
     }
     return session_.noted("load faults", replies.get());
   }
