@@ -53,15 +53,20 @@ Client::Client(std::shared_ptr<const Credentials> credentials, const Cluster& cl
 
 Result<json> Client::list(const std::string& path) const {
   json items = json::array();
+  ZQ_RETURN_IF_ERROR(for_each(path, [&items](const json& item) { items.push_back(item); }));
+  return items;
+}
+
+Status Client::for_each(const std::string& path, const std::function<void(const json& item)>& visit) const {
   std::string next;
   do {
     ZQ_TRY(const json page,
            get(fmt::format("{}{}limit={}&continue={}", path, path.find('?') == std::string::npos ? '?' : '&', kPageSize,
                            percent_encoded(next))));
-    for (const json& item : json_list(page, {"items"})) items.push_back(item);
+    for (const json& item : json_list(page, {"items"})) visit(item);
     next = text_at(page, {"metadata", "continue"});
   } while (!next.empty());
-  return items;
+  return {};
 }
 
 Result<json> Client::send(const std::string& method, const std::string& path, const json& body) const {

@@ -2,6 +2,7 @@
 // query the API servers instead; see controller/systems/kubernetes.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -34,6 +35,8 @@ class Client {
   Result<nlohmann::json> get(const std::string& path) const { return send("GET", path); }
   // Returns an array with the items of all pages. The path may have a query.
   Result<nlohmann::json> list(const std::string& path) const;
+  // Like list(), but keeps only one page in memory.
+  Status for_each(const std::string& path, const std::function<void(const nlohmann::json& item)>& visit) const;
   // The body of a PATCH is a JSON merge patch.
   Result<nlohmann::json> send(const std::string& method, const std::string& path,
                               const nlohmann::json& body = nullptr) const;

@@ -2,11 +2,13 @@
 
 #include <netinet/in.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "agent/base/list.h"
 #include "agent/base/url.h"
 #include "controller/systems/common/json.h"
+#include "controller/systems/kubernetes/fields.h"
 #include "experiments/format/experiment/process_target.h"
 
 namespace zq::kubernetes {
@@ -103,6 +105,36 @@ Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& 
     for (const ServicePort& port : parse_service_ports(services, slices)) reading.services.push_back(port);
   }
   return reading;
+}
+
+std::optional<double> toleration_of_node_loss(const nlohmann::json& pod) {
+  const std::string phase = text_at(pod, {"status", "phase"});
+  const bool is_static = json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"}).has_value();
+  if (is_static || phase == "Succeeded" || phase == "Failed") return std::nullopt;
+  std::optional<double> shortest;
+  for (const char* const taint : {fields::kUnreachableTaint, fields::kNotReadyTaint}) {
+    const std::optional<double> tolerated = fields::seconds_until_eviction(pod, taint);
+    if (tolerated && (!shortest || *tolerated < *shortest)) shortest = std::max(0.0, *tolerated);
+  }
+  return shortest;
+}
+
+std::optional<ShortestToleration> read_shortest_toleration(const Cluster& cluster, const Site* site) {
+  std::optional<ShortestToleration> shortest;
+  const auto take = [&shortest](const nlohmann::json& pod) {
+    const std::optional<double> tolerated = toleration_of_node_loss(pod);
+    if (!tolerated || (shortest && shortest->seconds <= *tolerated)) return;
+    shortest = ShortestToleration{
+        *tolerated,
+        fmt::format("the toleration of {}/{}", text_at(pod, {"metadata", "namespace"}), fields::object_name(pod))};
+  };
+  const auto read_all = [&]() -> Status {
+    ZQ_TRY(const Client client, Client::connect(cluster, site));
+    return client.for_each("/api/v1/pods", take);
+  };
+  if (const Status listed = read_all(); !listed)
+    return ShortestToleration{0, "the tolerations are unknown: " + listed.error().message};
+  return shortest;
 }
 
 }  // namespace zq::kubernetes

@@ -12,6 +12,9 @@
 
 namespace zq {
 
+// The variable with the shortest time for which any pod of the cluster may stay on a lost node, in seconds.
+inline constexpr const char* kShortestToleration = "shortest_toleration";
+
 // A pod that is assigned to a node.
 struct SelectedPod {
   std::string name;  // "NAMESPACE/NAME"

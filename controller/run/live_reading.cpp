@@ -7,6 +7,7 @@
 #include "controller/fleet/session.h"
 #include "controller/kubernetes/fault_targets.h"
 #include "controller/plan/evaluate.h"
+#include "controller/plan/safety/limits.h"
 #include "controller/plan/targets.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/own_machine.h"
@@ -182,6 +183,18 @@ Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& 
   return path;
 }
 
+// Listing all pods is expensive, so it is done only where the limits depend on it.
+void read_tolerations(const RunContext& run, LiveReading& reading) {
+  if (kubernetes::pod_system(run.cluster) == nullptr || limits_of(run.cluster).evictions) return;
+  const auto shortest = kubernetes::read_shortest_toleration(run.cluster, &run.site);
+  if (!shortest) return;
+  reading.variables[kShortestToleration] = shortest->seconds;
+  const std::string text = fmt::format("evictions can begin {} after a node is marked as lost ({})",
+                                       format_duration(from_seconds(shortest->seconds)), shortest->reason);
+  run.log.event(EventKind::kBound, text);
+  run.listener.step(text);
+}
+
 // Notes where each bound and mode comes from.
 void read_settings(const RunContext& run, LiveReading& reading) {
   reading.settings = run.hub.systems().settings();
@@ -212,6 +225,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   ZQ_RETURN_IF_ERROR(run.hub.systems().agents_login());
   ZQ_RETURN_IF_ERROR(look_up_names(run));
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
+  read_tolerations(run, reading);
   watch.observe();
   if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
   ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, {}));
@@ -219,7 +233,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   run.hub.start_clients(run.clock.now());
   ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, systems_to_lead(run.experiment)));
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
-  reading.variables = run.hub.systems().variables();
+  for (const auto& [name, value] : run.hub.systems().variables()) reading.variables[name] = value;
   reading.versions = run.hub.systems().versions();
   for (const AgentHealth& agent : run.fleet.streams().health()) {
     reading.inventories.push_back(agent.inventory);

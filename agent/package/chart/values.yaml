@@ -9,6 +9,9 @@ imagePullSecrets: []
 operators: []
 # Other namespaces, in which operators and Jobs may read pods and Services: those of your own apps and of faults on pods.
 appNamespaces: []
+# Lets operators and Jobs list the pods of all namespaces, including their `env`. Without it they cannot read the pods'
+# tolerations, so every fault that lasts until a node is marked as lost needs the permission for evictions.
+listAllPods: false
 # By default, Helm creates the Secret zonequake-operator with a CA. To supply that Secret yourself, put its tls.crt here.
 operatorCertificate: ""
 

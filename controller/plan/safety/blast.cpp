@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "controller/plan/pods.h"
 #include "controller/plan/safety/quorum.h"
 
 namespace zq {
@@ -61,7 +62,8 @@ Nanos time_to_eviction(const std::map<std::string, double>& bounds) {
   const auto bound = [&](const char* name, double usual) { return bounds.contains(name) ? bounds.at(name) : usual; };
   // reschedule_max includes the toleration, and stands in for it in a plan whose bounds are only assumed.
   const double toleration = bound("toleration", bound("reschedule_max", kUsualToleration));
-  return from_seconds(bound("unreachable_min", kUsualDetection) + std::min(toleration, kUsualToleration));
+  const double shortest = std::min({toleration, bound(kShortestToleration, kUsualToleration), kUsualToleration});
+  return from_seconds(bound("unreachable_min", kUsualDetection) + shortest);
 }
 
 std::vector<std::string> evicting_systems(const PlanInput& input, const Plan& plan, const FaultDemands& demands) {

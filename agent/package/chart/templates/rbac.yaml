@@ -55,6 +55,11 @@ metadata: {{ omit . "kind" | toJson }}
 {{- include "zonequake.grant" (dict "name" "zonequake" "namespace" "kube-node-lease" "subjects" $watchers) }}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list, watch]}
 
+{{- if .Values.listAllPods }}
+{{- include "zonequake.grant" (dict "name" "zonequake-pods" "subjects" $all) }}
+- {apiGroups: [""], resources: [pods], verbs: [list]}
+{{- end }}
+
 {{- with .Values.operators }}
 {{- include "zonequake.grant" (dict "name" "zonequake-forward" "namespace" $own "subjects" .) }}
 - {apiGroups: [""], resources: [pods/portforward], verbs: [get, create]}
