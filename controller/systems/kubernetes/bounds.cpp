@@ -124,17 +124,21 @@ Bounds all_bounds(const Timeouts& timeouts) {
   return bounds;
 }
 
-// Sets the values that an option stands for, unless a component has reported them.
-Timeouts with_option(Timeouts timeouts, std::string_view key, double seconds) {
+// Sets the values that an option stands for, unless a component has reported them. `value` has the option's unit.
+Timeouts with_option(Timeouts timeouts, std::string_view key, double value) {
+  const double seconds = value / 1000;
   const auto set_election = [&](ElectionSettings& election) {
     if (key == "lease_duration_ms") election.lease_duration = seconds;
     if (key == "renew_deadline_ms") election.renew_deadline = seconds;
+    if (key == "retry_period_ms") election.retry_period = seconds;
   };
   if (!timeouts.scheduler_is_live) set_election(timeouts.scheduler);
   if (timeouts.manager_is_live) return timeouts;
   set_election(timeouts.manager.election);
   if (key == "grace_period_ms") timeouts.manager.grace_period = seconds;
   if (key == "eviction_interval_ms") timeouts.manager.eviction_rate = 1 / seconds;
+  if (key == "monitor_period_ms") timeouts.manager.monitor_period = seconds;
+  if (key == "api_qps") timeouts.manager.qps = value;
   return timeouts;
 }
 
@@ -166,13 +170,19 @@ ManagerSettings default_manager_settings(const std::string& version) {
 }
 
 Bounds bounds_from(Timeouts timeouts, const Options& options) {
-  constexpr std::array kKeys{"grace_period_ms", "eviction_interval_ms", "lease_duration_ms", "renew_deadline_ms"};
+  constexpr std::array kKeys{"grace_period_ms",
+                             "eviction_interval_ms",
+                             "lease_duration_ms",
+                             "renew_deadline_ms",
+                             "retry_period_ms",
+                             "monitor_period_ms",
+                             "api_qps"};
   for (const char* const key : kKeys) {
-    if (options.origin(key) == SettingOrigin::kUser) timeouts = with_option(timeouts, key, options.seconds(key));
+    if (options.origin(key) == SettingOrigin::kUser) timeouts = with_option(timeouts, key, options.number(key));
   }
   Bounds bounds = all_bounds(timeouts);
   // A bound rests on an option if another value of that option changes it.
-  constexpr double kOtherValue = 24 * 3600;
+  constexpr double kOtherValue = 1e8;
   for (const char* const key : kKeys) {
     for (const auto& [name, other] : all_bounds(with_option(timeouts, key, kOtherValue))) {
       if (other.seconds != bounds.at(name).seconds) bounds.at(name).origins[key] = options.origin(key);

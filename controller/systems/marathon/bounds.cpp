@@ -6,12 +6,9 @@ namespace zq::marathon {
 namespace {
 
 // Defaults and allowances for Marathon 1.4 to 1.11, in seconds.
-constexpr double kReconciliation = 600;  // --reconciliation_interval
-constexpr double kScaleApps = 300;       // --scale_apps_interval
-constexpr double kZkSession = 10;        // --zk_session_timeout
-constexpr double kPlacement = 30;        // allowance: Mesos offer to running task
-constexpr double kExit = 15;             // allowance: JVM exit after losing its session
-constexpr double kKillGrace = 3;         // executors' default grace period
+constexpr double kPlacement = 30;  // allowance: Mesos offer to running task
+constexpr double kExit = 15;       // allowance: JVM exit after losing its session
+constexpr double kKillGrace = 3;   // executors' default grace period
 
 struct Apps {
   bool replaced = false;  // at least one app replaces unreachable tasks
@@ -30,40 +27,50 @@ Apps summarize(const std::vector<MarathonApp>& apps) {
   return result;
 }
 
-void add_reschedule(Bounds& bounds, const Apps& apps, double reconciliation) {
+// Returns a timeout of /v2/info, or else the option `key`.
+Adapter::Bound reported_or_option(std::string_view flag, std::optional<double> reported, const Options& options,
+                                  const std::string& key) {
+  if (!reported) return from_option(flag, options, key);
+  return {*reported, fmt::format("{} {}", flag, seconds_text(*reported))};
+}
+
+void add_reschedule(Bounds& bounds, const Apps& apps, const Adapter::Bound& reconciliation) {
   Adapter::Bound waiting{0, "inactiveAfterSeconds 0"};
   if (apps.inactive > 0) {
-    waiting = sum_of(
-        "inactiveAfterSeconds {} + --reconciliation_interval {} until Marathon checks the task "
-        "again",
-        apps.inactive, reconciliation);
+    waiting = sum_of("inactiveAfterSeconds {}", apps.inactive) + reconciliation;
+    waiting.derivation += " until Marathon checks the task again";
   }
   bounds["reschedule_max"] =
       waiting + sum_of("allowance for getting a Mesos offer and starting the task {}", kPlacement);
-  bounds["reschedule_new_leader_max"] =
-      sum_of("Marathon's next task reconciliation {} (a new Mesos master sends no updates for unreachable agents)",
-             reconciliation) +
-      bounds["reschedule_max"];
+  Adapter::Bound noticed = reconciliation;
+  noticed.derivation += " (a new Mesos master sends no updates for unreachable agents)";
+  bounds["reschedule_new_leader_max"] = noticed + bounds["reschedule_max"];
 }
 
 }  // namespace
 
 Bounds marathon_bounds(const MarathonSettings& settings, const Options& options) {
-  const double reconciliation = settings.info.reconciliation.value_or(kReconciliation);
-  const double scale = settings.info.scale_apps.value_or(kScaleApps);
+  const MarathonInfo& info = settings.info;
+  const auto reconciliation =
+      reported_or_option("--reconciliation_interval", info.reconciliation, options, "reconciliation_ms");
+  const auto scale = reported_or_option("Marathon finds surplus instances within --scale_apps_interval",
+                                        info.scale_apps, options, "scale_apps_ms");
   Bounds bounds{
-      {"reconciliation_interval", {reconciliation, "/v2/info: reconciliation_interval"}},
-      {"scale_apps_interval", {scale, "/v2/info: scale_apps_interval"}},
-      {"reconcile_max", sum_of("--reconciliation_interval {} + {} polling delay", reconciliation, kProbeDelay)},
+      {"reconciliation_interval", reconciliation},
+      {"scale_apps_interval", scale},
+      {"reconcile_max", reconciliation + sum_of("{} polling delay", kProbeDelay)},
       {"start_max", sum_of("allowance for the start of a killed JVM {}", options.seconds("start_ms"))},
   };
   if (settings.zookeeper) {
-    const double session = settings.zookeeper->session(settings.info.zk_session.value_or(kZkSession));
+    const auto requested = reported_or_option("--zk_session_timeout", info.zk_session, options, "zk_session_ms");
+    const double session = settings.zookeeper->session(requested.seconds);
     bounds["scheduler_exit_max"] =
         settings.zookeeper->notice(session) + sum_of("process exit {} + {} polling delay", kExit, kProbeDelay);
     bounds["scheduler_election_max"] = settings.zookeeper->succession(session) +
                                        from_option("--on_elected_prepare_timeout", options, "elected_prepare_ms") +
                                        sum_of("{} polling delay", kProbeDelay);
+    for (const char* const name : {"scheduler_exit_max", "scheduler_election_max"})
+      bounds[name].origins.insert(requested.origins.begin(), requested.origins.end());
   }
   if (settings.apps.empty()) return bounds;
   const Apps apps = summarize(settings.apps);
@@ -81,7 +88,7 @@ Bounds marathon_bounds(const MarathonSettings& settings, const Options& options)
              settings.registration_pause, *settings.rto_max) +
       from_option("one ping", options, "agent_ping_ms") +
       (apps.expunge > 0
-           ? sum_of("Marathon finds surplus instances within --scale_apps_interval {}", scale)
+           ? scale
            : from_option("one retry to kill a task that Marathon no longer knows", options, "kill_retry_ms")) +
       sum_of("grace period {} + {} polling delay", apps.kill_grace, kProbeDelay);
   return bounds;

@@ -356,8 +356,11 @@ TEST_F(Kubernetes, AManagedControlPlaneHasTheDefaultsOfItsVersion) {
   make_managed();
   reply("version", {{"gitVersion", "v1.31.4-eks-2d5f260"}});
   EXPECT_EQ(bound("grace_period"), 40);
-  EXPECT_EQ(adapter_->bounds().at("unreachable_max").origins,
-            (SettingOrigins{{"grace_period_ms", SettingOrigin::kAssumed}}));
+  EXPECT_EQ(
+      adapter_->bounds().at("unreachable_max").origins,
+      (SettingOrigins{{"grace_period_ms", SettingOrigin::kAssumed}, {"monitor_period_ms", SettingOrigin::kAssumed}}));
+  EXPECT_EQ(adapter_->bounds().at("election_max").origins.at("retry_period_ms"), SettingOrigin::kAssumed);
+  EXPECT_EQ(adapter_->bounds().at("endpoints_max").origins.at("api_qps"), SettingOrigin::kAssumed);
   EXPECT_TRUE(adapter_->bounds().at("reregister_max").origins.empty());
   EXPECT_EQ(value_of(list_all(), "member.state", {{"node", "c1"}, {"seen_by", "api"}}), 1);
   EXPECT_TRUE(adapter_->ready());

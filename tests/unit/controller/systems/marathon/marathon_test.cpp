@@ -241,6 +241,19 @@ TEST_F(MarathonTest, BoundsUseOptionsForUnreportedTimeouts) {
   EXPECT_EQ(bounds()["start_max"], 15);
 }
 
+TEST_F(MarathonTest, AnIntervalThatIsNotReportedIsAssumed) {
+  ask(kM1, "app/web", app_with(R"({"inactiveAfterSeconds":60,"expungeAfterSeconds":300})"));
+  const std::map<std::string, std::string> option_of{{"reschedule_max", "reconciliation_ms"},
+                                                     {"reregister_max", "scale_apps_ms"},
+                                                     {"scheduler_exit_max", "zk_session_ms"}};
+  for (const auto& [name, key] : option_of) {
+    feed_timeouts();
+    EXPECT_FALSE(adapter_->bounds().at(name).origins.contains(key)) << name;
+    ask(kM1, "info", R"({"version":"1.4.0"})");
+    EXPECT_EQ(adapter_->bounds().at(name).origins.at(key), SettingOrigin::kAssumed) << name;
+  }
+}
+
 TEST_F(MarathonTest, TellsChecksWhatItKnows) {
   feed_timeouts();
   Facts facts;
