@@ -18,7 +18,7 @@ constexpr std::size_t kUndeclaredShown = 8;
 using PayloadNodes = std::map<std::uint64_t, std::map<GroupId, NodeId>>;
 
 bool is_request(std::uint64_t fingerprint) { return (fingerprint & 1U) == 0; }
-// A fingerprint of sequence numbers does not tell a client from a server.
+// A fingerprint that includes header fields does not tell a client from a server.
 bool is_client_payload(std::uint64_t fingerprint) { return is_request(fingerprint) && fingerprint >> 63U == 0; }
 
 // Returns a node of `from` and one of `to` that a fault separates.

@@ -283,7 +283,7 @@ struct zq_undeclared_peer {
  * to it, so that two nodes that see the same payloads keep the same sample. */
 #define ZQ_FINGERPRINTS 16
 #define ZQ_OF_RESPONSE 1ULL /* set in the fingerprint of a payload that a server sent */
-/* Set in a fingerprint of TCP's sequence numbers. It never takes the slot of a payload's fingerprint. */
+/* Set in a fingerprint that includes header fields. It never takes the slot of a payload's fingerprint. */
 #define ZQ_OF_HEADER (1ULL << 63)
 struct zq_talk {
   __u64 packets;

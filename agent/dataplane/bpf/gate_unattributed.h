@@ -124,12 +124,16 @@ static __always_inline __u64 mix_into(__u64 hash, __u64 value) {
   return hash ^ hash >> 32;
 }
 
-// Returns a hash of what follows `header_bytes` of transport header, or 0 if that cannot identify a message.
-static __always_inline __u64 hash_payload(struct __sk_buff* skb, const struct packet* packet, __u32 header_bytes) {
+// Returns how many bytes follow `header_bytes` of transport header. It exceeds skb->len if the packet is malformed.
+static __always_inline __u32 payload_length(struct __sk_buff* skb, const struct packet* packet, __u32 header_bytes) {
   __u16 ip_length = 0;
-  if (!read_bytes(skb, packet->start, packet->header + (packet->v4 ? 2 : 4), &ip_length, sizeof ip_length)) return 0;
+  if (!read_bytes(skb, packet->start, packet->header + (packet->v4 ? 2 : 4), &ip_length, sizeof ip_length)) return ~0U;
   const __u32 end = packet->header + bpf_ntohs(ip_length) + (packet->v4 ? 0 : sizeof(struct ipv6hdr));
-  const __u32 length = end - packet->payload - header_bytes;
+  return end - packet->payload - header_bytes;
+}
+
+// Returns a hash of the packet's last `length` bytes, or 0 if they cannot identify a message.
+static __always_inline __u64 hash_payload(struct __sk_buff* skb, __u32 length) {
   if (length < FEWEST_PIECES * PIECE_BYTES || length > skb->len) return 0;
   const __u32 from = skb->len - length;
   __u64 hash = length;
@@ -142,6 +146,23 @@ static __always_inline __u64 hash_payload(struct __sk_buff* skb, const struct pa
     hash = mix_into(mix_into(hash, bpf_be64_to_cpu(piece[0])), bpf_be64_to_cpu(piece[1]));
   }
   return hash & ~(ZQ_OF_HEADER | ZQ_OF_RESPONSE);
+}
+
+// Returns a hash of a payload that is too short for hash_payload(), or 0 for a longer one. Unrelated senders repeat
+// such payloads, so it includes IPv4's identification or the end of IPv6's flow label, which a NAT gateway keeps.
+static __always_inline __u64 hash_short_datagram(struct __sk_buff* skb, const struct packet* packet, __u32 header_bytes,
+                                                 __u32 length) {
+  if (length >= FEWEST_PIECES * PIECE_BYTES) return 0;
+  __u16 id = 0;
+  if (!read_bytes(skb, packet->start, packet->header + (packet->v4 ? 4 : 2), &id, sizeof id)) return 0;
+  __u64 hash = mix_into(packet->protocol, (__u64)bpf_ntohs(id) << 8);
+  // Ethernet pads short frames, so the payload may not be the end of the packet.
+  for (__u32 i = 0; i < FEWEST_PIECES * PIECE_BYTES && i < length; ++i) {
+    __u8 byte = 0;
+    if (!read_bytes(skb, packet->start, packet->payload + header_bytes + i, &byte, sizeof byte)) return 0;
+    hash = mix_into(hash, byte);
+  }
+  return (hash & ~ZQ_OF_RESPONSE) | ZQ_OF_HEADER;
 }
 
 // Returns how many bytes after the IP header a relay or a NAT gateway may change, or -1 if that is unknown.
@@ -172,9 +193,10 @@ __attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_r
   if (!packet || packet->truncated || packet->later_fragment) return 0;
   const int header_bytes = rewritten_bytes(skb, packet);
   if (header_bytes < 0) return 0;
-  const __u64 hash = hash_payload(skb, packet, (__u32)header_bytes);
+  const __u32 length = payload_length(skb, packet, (__u32)header_bytes);
+  const __u64 hash = hash_payload(skb, length);
   if (hash != 0) return bpf_ntohs(packet->port[0]) < bpf_ntohs(packet->port[1]) ? hash | ZQ_OF_RESPONSE : hash;
-  if (packet->protocol != IPPROTO_TCP) return 0;
+  if (packet->protocol != IPPROTO_TCP) return hash_short_datagram(skb, packet, (__u32)header_bytes, length);
   // Only the two numbers together are unique. A SYN or a reset has just one of them.
   __u32 numbers[2];
   if (!read_bytes(skb, packet->start, packet->payload + 4, numbers, sizeof numbers)) return 0;

@@ -153,7 +153,8 @@ add chain floating out { type nat hook postrouting priority 100; }
 add rule floating in ip daddr 10.70.0.2 dnat to 10.66.2.1
 add rule floating out ct status dnat snat to 10.70.0.1')");
   const UniqueFd server = listen_in(lab.netns("b1"), "10.66.2.1");
-  for (const char* client : {"ping -c1 10.70.0.2", "socat -u /dev/null TCP:10.70.0.2:8080"}) {
+  for (const char* client : {"ping -c1 10.70.0.2", "socat -u /dev/null TCP:10.70.0.2:8080",
+                             "bash -c 'echo beat >/dev/udp/10.70.0.2/7000'"}) {
     const Finished done = lab.run(kIsolateZoneB, "max(net.reachable) == 1", [&] { in("a1", client); });
     EXPECT_EQ(done.exit_code, 2) << client << done.out;
     EXPECT_THAT(done.out, testing::HasSubstr("undeclared-relay")) << client;

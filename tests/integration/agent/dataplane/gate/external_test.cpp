@@ -119,12 +119,20 @@ TEST_F(ExternalGate, ARelayedPayloadKeepsItsFingerprint) {
   ASSERT_TRUE(arrives(nodes_.b, kCustomer6, nodes_.a, TwoNodes::kA6, payload));
   ASSERT_EQ(talk_of(kCustomer).sent.size(), 1U);
   EXPECT_EQ(talk_of(kCustomer6).received, talk_of(kCustomer).sent);
-  ASSERT_TRUE(arrives(nodes_.b, kCustomer, nodes_.a, TwoNodes::kA4, "short"));
   ASSERT_TRUE(arrives(nodes_.b, kCustomer, nodes_.a, TwoNodes::kA4, "HTTP/1.1 200 " + payload));
   EXPECT_THAT(talk_of(kCustomer).received, testing::IsEmpty());
   ASSERT_TRUE(arrives(nodes_.b, kCustomer, nodes_.a, TwoNodes::kA4, std::string(40, 'q')));
   ASSERT_EQ(talk_of(kCustomer).received.size(), 1U);
   EXPECT_NE(talk_of(kCustomer).received, talk_of(kCustomer).sent);
+}
+
+TEST_F(ExternalGate, EqualShortDatagramsOfTwoSendersHaveDifferentFingerprints) {
+  drop({1});
+  // Each has a random IP identification. With several, one collision does not make the samples equal.
+  for (int i = 0; i < 4; ++i) ASSERT_EQ(directions(kCustomer), 2);
+  const auto customer = counted().undeclared_peers.at(0);
+  EXPECT_FALSE(customer.sent.empty());
+  EXPECT_NE(customer.sent, customer.received);
 }
 
 TEST_F(ExternalGate, KnowsAnAddressThatOnlySentToNodes) {
