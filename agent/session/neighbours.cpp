@@ -72,12 +72,14 @@ Result<std::vector<NextHop>> find_next_hops(const ArmOrder& order, const std::se
       by_group[entry.group].insert(entry.prefix.address());
   }
   ZQ_TRY(auto socket, NetlinkSocket::open());
+  std::set<IpAddress> all;
+  for (const auto& [group, destinations] : by_group) all.insert(destinations.begin(), destinations.end());
+  ZQ_TRY(const GatewaysByAddress gateways, find_gateways(socket, all, order.own));
   std::vector<NextHop> hops;
   for (const auto& [group, destinations] : by_group) {
     std::set<IpAddress> known;
     for (const IpAddress& destination : destinations) {
-      ZQ_TRY(const std::set<IpAddress> gateways, find_gateways(socket, destination, order.own));
-      for (const IpAddress& gateway : gateways) {
+      for (const IpAddress& gateway : gateways.at(destination)) {
         if (known.insert(gateway).second) hops.push_back({gateway, destination});
       }
     }

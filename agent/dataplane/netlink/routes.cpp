@@ -1,12 +1,14 @@
 #include "agent/dataplane/netlink/routes.h"
 
 #include <fmt/ranges.h>
+#include <linux/nexthop.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <functional>
 
 #include "agent/base/ip.h"
@@ -66,6 +68,81 @@ Status look_up(NetlinkSocket& socket, const IpAddress& address, const WaySearch&
   });
   if (means_unreachable(answer.error)) return {};
   return answer.status("cannot look up the route to " + address.to_string());
+}
+
+// Returns the gateway of a next hop. RTA_VIA has one of another address family than the route's.
+std::optional<IpAddress> gateway_of_hop(const RouteAttributes& hop) {
+  const std::vector<std::uint8_t> via = hop.bytes(RTA_VIA);
+  if (via.size() <= sizeof(sa_family_t)) return hop.address(RTA_GATEWAY);
+  return decode_address(std::span(via).subspan(sizeof(sa_family_t)));
+}
+
+// The gateways of each object of `ip nexthop`, by its ID. A route may have only that ID.
+using NexthopObjects = std::map<std::uint32_t, std::set<IpAddress>>;
+
+Result<NexthopObjects> list_nexthop_objects(NetlinkSocket& socket) {
+  NexthopObjects objects;
+  std::set<std::pair<std::uint32_t, std::uint32_t>> memberships;
+  const auto take = [&](const nlmsghdr* header) {
+    if (header->nlmsg_type != RTM_NEWNEXTHOP) return;
+    const auto attributes = Attributes<NHA_MAX + 1>::of(header, sizeof(nhmsg));
+    const std::uint32_t id = attributes.u32(NHA_ID);
+    if (const auto gateway = attributes.address(NHA_GATEWAY)) objects[id].insert(*gateway);
+    const std::vector<std::uint8_t> entries = attributes.bytes(NHA_GROUP);
+    for (std::size_t at = 0; at + sizeof(nexthop_grp) <= entries.size(); at += sizeof(nexthop_grp)) {
+      nexthop_grp entry{};
+      std::memcpy(&entry, &entries[at], sizeof entry);
+      memberships.emplace(id, entry.id);
+    }
+  };
+  NetlinkMessage message(RTM_GETNEXTHOP, 0);
+  message.header(nhmsg{});
+  const NetlinkAnswer answer = socket.dump(message, [] {}, take);
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list next hops"));
+  for (const auto& [group, member] : memberships) objects[group].insert(objects[member].begin(), objects[member].end());
+  return objects;
+}
+
+std::set<IpAddress> gateways_of_route(const RouteAttributes& route, const NexthopObjects& objects) {
+  if (const auto object = objects.find(route.u32(RTA_NH_ID)); object != objects.end()) return object->second;
+  std::set<IpAddress> gateways;
+  for_each_hop(route, [&](unsigned /*device*/, const RouteAttributes& hop) {
+    if (const auto gateway = gateway_of_hop(hop)) gateways.insert(*gateway);
+  });
+  return gateways;
+}
+
+// Returns the gateways of the best route to each address in each table but the main one. A rule may choose such a
+// table by a packet's port, mark or user, which a lookup of the address does not know.
+Result<GatewaysByAddress> find_policy_gateways(NetlinkSocket& socket, const std::set<IpAddress>& addresses,
+                                               const NexthopObjects& objects) {
+  struct BestRoute {
+    int prefix_length = -1;
+    std::set<IpAddress> gateways;
+  };
+  std::map<std::pair<IpAddress, std::uint32_t>, BestRoute> best;  // by address and table
+  const auto take = [&](const nlmsghdr* header) {
+    const auto* route = static_cast<const rtmsg*>(nlmsg_data(header));
+    if (header->nlmsg_type != RTM_NEWROUTE) return;
+    if (route->rtm_table == RT_TABLE_MAIN || route->rtm_table == RT_TABLE_LOCAL) return;
+    const auto attributes = RouteAttributes::of(header, sizeof(rtmsg));
+    const auto first = attributes.address(RTA_DST);  // absent for a default route
+    for (const IpAddress& address : addresses) {
+      if (route->rtm_family != (address.is_v4() ? AF_INET : AF_INET6)) continue;
+      if (first && network_around(address, route->rtm_dst_len).address() != *first) continue;
+      // The kernel lists the routes of one prefix by ascending metric.
+      BestRoute& known = best[{address, attributes.u32(RTA_TABLE)}];
+      if (route->rtm_dst_len > known.prefix_length)
+        known = {route->rtm_dst_len, gateways_of_route(attributes, objects)};
+    }
+  };
+  NetlinkMessage message(RTM_GETROUTE, 0);
+  message.header(rtmsg{});
+  const NetlinkAnswer answer = socket.dump(message, [&] { best.clear(); }, take);
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list routes"));
+  GatewaysByAddress found;
+  for (auto& [key, route] : best) found[key.first].merge(route.gateways);
+  return found;
 }
 
 }  // namespace
@@ -135,21 +212,21 @@ Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address) 
   return hops == std::set<bool>{true};
 }
 
-Result<std::set<IpAddress>> find_gateways(NetlinkSocket& socket, const IpAddress& address,
-                                          const std::vector<IpAddress>& own) {
-  std::set<IpAddress> gateways;
-  const auto take = [&](const RouteAttributes& route) {
-    for_each_hop(route, [&](unsigned /*device*/, const RouteAttributes& hop) {
-      if (const auto gateway = hop.address(RTA_GATEWAY)) gateways.insert(*gateway);
-    });
-  };
-  ZQ_RETURN_IF_ERROR(look_up(socket, address, {}, take));
-  for (const IpAddress& source : own) {
-    if (source.is_v4() != address.is_v4() || source.is_link_local()) continue;
-    const WaySearch from_source{.vrf = 0, .source = source};
-    ZQ_RETURN_IF_ERROR(look_up(socket, address, from_source, take));
+Result<GatewaysByAddress> find_gateways(NetlinkSocket& socket, const std::set<IpAddress>& addresses,
+                                        const std::vector<IpAddress>& own) {
+  ZQ_TRY(const NexthopObjects objects, list_nexthop_objects(socket));
+  ZQ_TRY(GatewaysByAddress found, find_policy_gateways(socket, addresses, objects));
+  for (const IpAddress& address : addresses) {
+    std::set<IpAddress>& gateways = found[address];
+    const auto take = [&](const RouteAttributes& route) { gateways.merge(gateways_of_route(route, objects)); };
+    ZQ_RETURN_IF_ERROR(look_up(socket, address, {}, take));
+    for (const IpAddress& source : own) {
+      if (source.is_v4() != address.is_v4() || source.is_link_local()) continue;
+      const WaySearch from_source{.vrf = 0, .source = source};
+      ZQ_RETURN_IF_ERROR(look_up(socket, address, from_source, take));
+    }
   }
-  return gateways;
+  return found;
 }
 
 Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links, const IpAddress& address) {

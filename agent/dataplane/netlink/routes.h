@@ -38,9 +38,11 @@ Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& add
 // Returns whether there is a route to the address and all of its next hops are gateways.
 Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address);
 
-// Returns the gateways of the default-VRF routes to the address, also of those for packets from the `own` addresses.
-Result<std::set<IpAddress>> find_gateways(NetlinkSocket& socket, const IpAddress& address,
-                                          const std::vector<IpAddress>& own);
+// find_gateways() has an entry for each address, with the gateways that packets to it may take: those of its
+// default-VRF routes, also from the `own` addresses, and those of its best route in each table of policy routing.
+using GatewaysByAddress = std::map<IpAddress, std::set<IpAddress>>;
+Result<GatewaysByAddress> find_gateways(NetlinkSocket& socket, const std::set<IpAddress>& addresses,
+                                        const std::vector<IpAddress>& own);
 
 // Describes the default-VRF route to the address: "eth0 via 10.0.0.1", "eth0+eth1" for a multipath route, or "none".
 Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links, const IpAddress& address);

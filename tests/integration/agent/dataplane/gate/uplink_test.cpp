@@ -77,6 +77,30 @@ TEST(Routes, NameEveryDeviceThatTheyUse) {
                                            std::tuple(up, true, false), std::tuple(side, false, false)));
 }
 
+TEST(Gateways, AreFoundInEveryFormOfRoute) {
+  const TwoNodes nodes;
+  shell("ip netns exec " + nodes.a.name() + " sh -c 'echo 0 >/proc/sys/net/ipv4/nexthop_compat_mode'");
+  for (const char* const command :
+       {"route add 10.70.0.0/16 via 10.66.0.3 table 1000", "route add 10.70.0.0/16 via 10.66.0.4 table 1000 metric 9",
+        "route add 10.70.1.0/24 dev up0 table 1000", "nexthop add id 2 via 10.66.0.5 dev up0",
+        "nexthop add id 3 via 10.66.0.6 dev up0", "nexthop add id 1 group 2/3", "route add 10.71.0.1 nhid 1",
+        "route add 10.72.0.1 via inet6 fd66::7 dev up0"}) {
+    nodes.a.ip(command);
+  }
+  auto socket = nodes.a.run([] { return value_of(NetlinkSocket::open()); });
+  const auto gateways_to = [&](const char* text) {
+    const IpAddress destination = value_of(IpAddress::parse(text));
+    const GatewaysByAddress found = value_of(find_gateways(socket, {destination}, {}));
+    std::vector<std::string> names;
+    for (const IpAddress& gateway : found.at(destination)) names.push_back(gateway.to_string());
+    return names;
+  };
+  EXPECT_THAT(gateways_to("10.70.0.1"), testing::ElementsAre("10.66.0.3"));
+  EXPECT_THAT(gateways_to("10.70.1.1"), testing::IsEmpty());
+  EXPECT_THAT(gateways_to("10.71.0.1"), testing::ElementsAre("10.66.0.5", "10.66.0.6"));
+  EXPECT_THAT(gateways_to("10.72.0.1"), testing::ElementsAre("fd66::7"));
+}
+
 TEST(TimedUplinks, ManyPeersTakeNoTime) {
   const TwoNodes nodes;
   nodes.a.ip("route add default via 10.66.0.2");
