@@ -36,6 +36,13 @@ std::string text_of(const redisReply* reply) {
   return reply->str == nullptr ? std::string() : std::string(reply->str, reply->len);
 }
 
+// Redis does not replicate ACLs, so a new master may deny what the old one allowed. That breaks this client, and is no
+// outage of the store.
+tl::unexpected<Error> redis_refusal(const redisReply* reply) {
+  const std::string text = text_of(reply);
+  return fail(text.starts_with("NOPERM") ? ErrorCode::kInternal : ErrorCode::kUnavailable, "Redis: {}", text);
+}
+
 class RedisTarget : public WriteTarget {
  public:
   RedisTarget(WriteTargetOptions options, HostPort sentinel, std::string master)
@@ -53,7 +60,7 @@ class RedisTarget : public WriteTarget {
     if (reply && (*reply)->type == REDIS_REPLY_STATUS && text_of(reply->get()) == "OK") return {};
     server_.reset();  // READONLY, NOREPLICAS or a broken connection: query the sentinel again
     if (!reply) return tl::unexpected<Error>(std::move(reply).error());
-    return fail(ErrorCode::kUnavailable, "Redis: {}", text_of(reply->get()));
+    return redis_refusal(reply->get());
   }
 
   Result<StoredValues> read(const std::string& start) override {
@@ -255,7 +262,7 @@ class RedisTarget : public WriteTarget {
       std::vector<std::string> arguments{command};
       while (next != keys.end() && arguments.size() <= kBatch) arguments.push_back(*next++);
       ZQ_TRY(const RedisReply reply, call(server_, arguments));
-      if (!take(arguments, *reply)) return fail(ErrorCode::kUnavailable, "Redis: {}", text_of(reply.get()));
+      if (!take(arguments, *reply)) return redis_refusal(reply.get());
     }
     return {};
   }

@@ -101,6 +101,17 @@ TEST(WithLogin, ARedisMasterWithoutMasterauthNeverServesAgain) {
   EXPECT_EQ(redis.verdict_of("all-serve-again"), "refuted");
 }
 
+TEST(WithLogin, RedisIsNotBlamedIfOnlyTheFirstMasterAllowsTheKeys) {
+  StoreWithLogin redis("redis-sentinel");
+  redis.edit("recipe.toml", "echo \"$known replicas",
+             "export REDISCLI_AUTH=$(sed -n 's/^masterauth //p' {data}/redis.conf); "
+             "for replica in $(redis-cli INFO replication | grep -o 'ip=[^,]*' | cut -c4-); do "
+             "redis-cli -h $replica ACL SETUSER default resetkeys; done; echo \"$known replicas");
+  const RunRecord record = redis.run();
+  EXPECT_EQ(record.verdict, RunVerdict::kInvalid);
+  EXPECT_THAT(record.reason, testing::HasSubstr("NOPERM"));
+}
+
 TEST(NoFaultBegins, WithAWrongPassword) {
   StoreWithLogin etcd("etcd");
   etcd.edit("login", ":", ":wrong");
