@@ -11,6 +11,8 @@
 #include "controller/plan/groups.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/probe_rate.h"
+#include "controller/systems/described/clients.h"
+#include "controller/systems/registry.h"
 
 namespace zq {
 namespace {
@@ -41,7 +43,9 @@ class RunPortTest {
       : fleet_(fleet), cluster_(cluster), stop_(stop), blocked_(cluster.nodes.size()) {}
 
   std::vector<std::vector<std::string>> run(const Testbed* testbed) {
-    add_servers(testbed);
+    if (const Status added = add_servers(testbed); !added) {
+      for (auto& messages : blocked_) messages.push_back("cannot test the systems' ports: " + added.error().message);
+    }
     Plan plan = plan_without_faults(cluster_);
     const auto targets = choose_path_targets(cluster_, plan.groups);
     for (NodeSchedule& schedule : plan.schedules) schedule.path_targets = targets[schedule.node];
@@ -58,19 +62,28 @@ class RunPortTest {
   }
 
  private:
-  void add_servers(const Testbed* testbed) {
-    const auto hub = make_read_only_hub(cluster_, testbed);
-    if (!hub) {
-      for (auto& messages : blocked_) messages.push_back("cannot test the systems' ports: " + hub.error().message);
-      return;
-    }
-    const std::vector<zonequake::ProbeSet> sets = (*hub)->probe_sets(fleet_.run(), /*read_back=*/false);
+  Status add_servers(const Testbed* testbed) {
+    ZQ_TRY(const auto hub, make_read_only_hub(cluster_, testbed));
+    const std::vector<zonequake::ProbeSet> sets = hub->probe_sets(fleet_.run(), /*read_back=*/false);
     for (NodeId node = 0; node < sets.size(); ++node) {
       for (const zonequake::Probe& probe : sets[node].probes()) {
         const HostPort server = server_of_probe(probe);
         if (server.port != 0 && fleet_.has_agent(node)) connections_.emplace(node, server);
       }
     }
+    return add_servers_of_clients();
+  }
+
+  Status add_servers_of_clients() {
+    for (const SystemSpec& system : cluster_.systems) {
+      const SystemKind* const kind = find_kind(system.kind);
+      if (kind == nullptr || kind->file == nullptr) continue;
+      ZQ_TRY(const auto needed, described::client_connections(cluster_, system));
+      for (const auto& [node, server] : needed) {
+        if (fleet_.has_agent(node)) connections_.emplace(node, server);
+      }
+    }
+    return {};
   }
 
   bool arm(const Plan& plan) {

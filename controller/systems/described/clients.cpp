@@ -110,6 +110,22 @@ Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
   return writer;
 }
 
+// Parses "HOST,HOST:PORT". An IPv6 address needs no brackets, since {ips} has none.
+Result<std::vector<HostPort>> parse_client_servers(const SystemSpec& system, std::string_view text) {
+  const std::size_t colon = text.rfind(':');
+  const std::optional<std::uint16_t> port = parse_port(text.substr(colon + 1));
+  std::vector<HostPort> servers;
+  for (const std::string_view host : split(text.substr(0, colon), ',')) {
+    const std::optional<HostPort> parsed = split_host_port(host, PortRule::kOptional);
+    if (colon == std::string_view::npos || !port || !parsed) {
+      return fail(ErrorCode::kInput, "the client of system '{}' has the invalid server '{}'; expected HOST:PORT",
+                  system.name, text);
+    }
+    servers.push_back({parsed->host, *port});
+  }
+  return servers;
+}
+
 }  // namespace
 
 Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const SystemSpec& system) {
@@ -123,6 +139,20 @@ Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const Sys
   if (!clients.empty()) return clients;
   return fail(ErrorCode::kInput, "{}: cannot write to system '{}': none of its nodes has the role {}",
               system.position.to_string(), system.name, role);
+}
+
+Result<ClientConnections> client_connections(const Cluster& cluster, const SystemSpec& system) {
+  ZQ_TRY(const Evaluator evaluator, Evaluator::make(cluster, system));
+  const ClientSpec& spec = evaluator.file.client;
+  ClientConnections connections;
+  for (const SystemNode& node : evaluator.nodes) {
+    if (!spec.role.empty() && !node.has_role(spec.role)) continue;
+    for (const std::string& entry : spec.servers) {
+      ZQ_TRY(const std::vector<HostPort> servers, parse_client_servers(system, evaluator.expand(entry, node)));
+      for (const HostPort& server : servers) connections.emplace(node.id, server);
+    }
+  }
+  return connections;
 }
 
 std::unique_ptr<Scheduler> make_canary_client(const Cluster& cluster, const SystemSpec& system, std::size_t node_count,

@@ -331,6 +331,7 @@ class SystemFileReader {
     spec.builtin = table.optional_text("builtin", "a store of zonequake-load");
     read_texts(table, "env", {}, spec.env);
     spec.secret_files = table.scalars("secret_files");
+    for (const TomlString& server : table.strings("servers")) spec.servers.push_back(with_placeholders(server, {}));
     if (table.has("builtin")) {
       spec.endpoint = with_placeholders(table.required_string("endpoint", "its address"), {});
       for (const TomlString& name : table.strings("options")) spec.options.push_back(name.value);

@@ -61,6 +61,7 @@ inline constexpr const char* kTcpRtoMaxName = "tcp_rto_max";
 struct ClientSpec {
   std::string role, builtin, endpoint;
   std::vector<std::string> options;  // for `builtin`, if the cluster file sets them
+  std::vector<std::string> servers;  // "HOST,HOST:PORT", with placeholders
   std::map<std::string, std::string> env, secret_files;
   zonequake::Client client;            // with placeholders, and without a context
   std::vector<HttpTemplate> requests;  // in the order of client.operations()

@@ -5,6 +5,7 @@
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "controller/systems/common/write_workload.h"
+#include "controller/systems/described/clients.h"
 #include "controller/systems/described/trial.h"
 #include "experiments/format/refusal.h"
 #include "tests/support/harness.h"
@@ -119,6 +120,19 @@ TEST_F(SystemFileTest, AProbeMustWorkOnEveryMemberThatServesClients) {
   EXPECT_THAT(adapter_->problems().at(0).text, HasSubstr("bad token"));
   read(R"([{"node":"n2","votes":false,"serves":false}])");
   EXPECT_THAT(adapter_->problems(), IsEmpty());
+}
+
+TEST_F(SystemFileTest, AClientNamesTheServersThatItConnectsTo) {
+  const auto connections = [&](const std::string& server) {
+    EXPECT_EQ(describe("signals.master.up = '1'\n[client]\ncommand = ['/bin/client']\nservers = ['" + server + "']"),
+              "");
+    return described::client_connections(cluster_, cluster_.systems[0]);
+  };
+  const std::size_t clients = connections("{host}:{port}").value().size();
+  EXPECT_GT(clients, 1U);
+  EXPECT_EQ(connections("{ips}:5432").value().size(), clients * clients);
+  EXPECT_EQ(connections("fd66::1,[fd66::2]:5432").value().begin()->second, (HostPort{"fd66::1", 5432}));
+  EXPECT_FALSE(connections("{ips}"));
 }
 
 TEST(Tls, IsRefusedWhereTheClientLacksIt) {
