@@ -66,4 +66,15 @@ std::string Secrets::put_into(const std::string& word) const {
   return word.substr(0, word.size() - reference.size()) + secret->second;
 }
 
+std::vector<Member> redact_members(std::vector<Member> members) {
+  for (Member& member : members) {
+    member.name = redact_remembered(member.name);
+    for (TopologyLabels& where : member.where) {
+      where.zone = redact_remembered(where.zone);
+      where.region = redact_remembered(where.region);
+    }
+  }
+  return members;
+}
+
 }  // namespace zq

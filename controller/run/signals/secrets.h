@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "controller/systems/adapter.h"
 
 namespace zq {
 
@@ -29,5 +30,8 @@ class Secrets {
  private:
   std::map<std::string, std::string, std::less<>> values_;  // by reference
 };
+
+// Masks the secrets that a system repeats in its members' names and topology labels. Their nodes stay the same.
+[[nodiscard]] std::vector<Member> redact_members(std::vector<Member> members);
 
 }  // namespace zq

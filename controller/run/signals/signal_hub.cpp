@@ -279,7 +279,7 @@ Result<NodeId> SignalHub::leader(const std::string& system) const {
 
 std::vector<Member> SignalHub::members(const std::string& system, bool waits) {
   queue_.post([this, system]() ZQ_REQUIRES(mutex_) {
-    auto listed = std::ranges::find(systems_, system, &System::name)->adapter->members();
+    auto listed = redact_members(std::ranges::find(systems_, system, &System::name)->adapter->members());
     const MutexLock lock(published_mutex_);
     if (!listed.empty()) members_[system].swap(listed);  // a system without a quorum may list none
   });

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "controller/check/rules.h"
+#include "controller/run/signals/secrets.h"
 #include "controller/systems/common/bounds.h"
 #include "controller/systems/member_roles.h"
 #include "controller/systems/topology_labels.h"
@@ -72,7 +73,7 @@ void SystemsView::add_facts(Facts& facts) const {
   const MutexLock lock(mutex_);
   for (const System& system : systems_) {
     system.adapter->add_facts(facts);
-    const std::vector<Member> members = system.adapter->members();
+    const std::vector<Member> members = redact_members(system.adapter->members());
     std::ranges::move(claims_of(system.name, members), std::back_inserter(facts.topology_labels));
     const std::vector<Voter> voters = voters_among(cluster_, *cluster_.find_system(system.name), members);
     if (auto nodes = nodes_of_voters(voters); nodes.size() == voters.size())
@@ -84,7 +85,7 @@ std::vector<TopologyClaim> SystemsView::topology_labels() const {
   const MutexLock lock(mutex_);
   std::vector<TopologyClaim> all;
   for (const System& system : systems_) {
-    std::ranges::move(claims_of(system.name, system.adapter->members()), std::back_inserter(all));
+    std::ranges::move(claims_of(system.name, redact_members(system.adapter->members())), std::back_inserter(all));
   }
   return all;
 }
@@ -93,7 +94,7 @@ std::map<IpAddress, std::string> SystemsView::unlisted() const {
   const MutexLock lock(mutex_);
   std::map<IpAddress, std::string> all;
   for (const System& system : systems_) {
-    for (const Member& member : system.adapter->members()) {
+    for (const Member& member : redact_members(system.adapter->members())) {
       if (member.node) continue;
       const std::string text = fmt::format("{} lists {}", system.name, member.name.empty() ? "a node" : member.name);
       for (const IpAddress& address : member.addresses) {

@@ -16,5 +16,16 @@ TEST(Secrets, ThatWereCutOffAreTakenOutOfTextsToo) {
   ::unsetenv("ZQ_HOOK_SECRET");
 }
 
+TEST(Secrets, AreTakenOutOfMembers) {
+  remember_secret("w7Rk2pXq");
+  Member listed;
+  listed.name = "db-w7Rk2pXq";
+  listed.where.push_back({.by = "label", .zone = "w7Rk2pXq", .region = "east"});
+  const Member shown = redact_members({listed}).at(0);
+  EXPECT_EQ(shown.name, "db-[redacted]");
+  EXPECT_EQ(shown.where.at(0).zone, "[redacted]");
+  EXPECT_EQ(shown.where.at(0).region, "east");
+}
+
 }  // namespace
 }  // namespace zq
