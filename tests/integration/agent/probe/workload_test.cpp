@@ -42,7 +42,7 @@ TEST(WorkloadProcess, HasNoPrivilegeAndNothingOfTheAgent) {
       << "3 is the listed directory itself";
 }
 
-// Many services and cluster tasks run as the user nobody.
+// Many services and cluster tasks share the UID 65534.
 TEST(WorkloadProcess, HidesItsSecretsFromOtherUsers) {
   const TempDir dir;
   const std::string path = dir.path() / "secret";
