@@ -7,8 +7,11 @@
 #include <csignal>
 #include <cstdlib>
 #include <iterator>
+#include <map>
+#include <set>
 
 #include "agent/os/file.h"
+#include "agent/os/proc.h"
 #include "results/store/redact.h"
 
 extern char** environ;
@@ -44,6 +47,49 @@ std::string take_output(const UniqueFd& file) {
   std::replace(text.begin(), text.end(), '\n', ' ');
   while (!text.empty() && text.back() == ' ') text.pop_back();
   return text;
+}
+
+// Returns the running processes of `sessions`, to which it adds the sessions that their children have begun.
+std::vector<pid_t> follow_sessions(std::set<pid_t>& sessions) {
+  std::multimap<pid_t, pid_t> members, begun_from;  // processes and sessions, each by session
+  for (const pid_t process : list_processes()) {
+    const std::optional<ProcessStat> info = read_process_stat(process);
+    const pid_t session = ::getsid(process);
+    if (!info || info->has_exited || session <= 0) continue;
+    members.emplace(session, process);
+    if (const pid_t above = ::getsid(info->parent); above > 0) begun_from.emplace(above, session);
+  }
+  for (std::size_t known = 0; known != sessions.size();) {
+    known = sessions.size();
+    for (const auto& [above, session] : begun_from) {
+      if (sessions.contains(above)) sessions.insert(session);
+    }
+  }
+  std::vector<pid_t> found;
+  for (const auto& [session, process] : members) {
+    if (sessions.contains(session)) found.push_back(process);
+  }
+  return found;
+}
+
+// Ends the commands that lead `sessions` with all that they have started, and returns the processes that remain.
+// Their process groups are not enough: timeout(1) and shells with job control begin new ones.
+std::vector<pid_t> end_sessions(std::set<pid_t> sessions) {
+  std::vector<pid_t> left = follow_sessions(sessions);
+  // sudo passes SIGTERM on to a command that this process may not signal.
+  for (const int signal : {SIGTERM, SIGKILL}) {
+    const MonoTime deadline = real_clock.now() + kExitGrace;
+    std::set<pid_t> signalled;
+    while (!left.empty() && real_clock.now() < deadline) {
+      std::ranges::sort(left);  // parents first, or a script would go on to its next command
+      for (const pid_t process : left) {
+        if (signalled.insert(process).second) (void)::kill(process, signal);
+      }
+      real_clock.sleep_for(kPoll);
+      left = follow_sessions(sessions);
+    }
+  }
+  return left;
 }
 
 }  // namespace
@@ -82,7 +128,7 @@ void ProcessSteps::replace(std::vector<ControllerStep> steps) {
              step.undo == old.undo && step.processes == old.processes;
     });
     if (same == states_.end() && old.trial) {  // its hook was rescheduled
-      if (known.child && !known.done) known.child->kill_group();
+      if (known.child && !known.done) kill_commands({&known});
       if (!known.done) end(known, "");
       continue;
     }
@@ -142,19 +188,20 @@ void ProcessSteps::end_commands() {
     if (state.begun && !state.done) poll_hook(state);
     if (state.child && !state.done && !state.step.undo) running.push_back(&state);
   }
-  // sudo passes SIGTERM on to a command that this process may not signal.
-  for (const int signal : {SIGTERM, SIGKILL}) {
-    for (const State* state : running) state->child->signal_group(signal);
-    const MonoTime deadline = real_clock.now() + kExitGrace;
-    for (const State* state : running) (void)state->child->has_ended(deadline);
-  }
-  for (State* state : running) {
-    if (!state->child->wait_until(real_clock.now())) {
-      problems_.push_back(fmt::format("cannot end {} on {}; wait for process {}, and then check the node",
-                                      state->record.step, state->record.node, state->child->pid()));
-    }
+  kill_commands(running);
+  for (State* state : running)
     end(*state, state->step.trial ? "" : "it still ran when the faults ended, and was killed");
+}
+
+void ProcessSteps::kill_commands(const std::vector<State*>& running) {
+  if (running.empty()) return;
+  std::set<pid_t> sessions;
+  for (const State* state : running) sessions.insert(state->child->pid());
+  if (const std::vector<pid_t> left = end_sessions(std::move(sessions)); !left.empty()) {
+    problems_.push_back(fmt::format("cannot end a hook's command; wait for process {}, and then check the hook's nodes",
+                                    fmt::join(left, ", ")));
   }
+  for (State* state : running) (void)state->child->wait_until(real_clock.now());  // reaps it
 }
 
 void ProcessSteps::begin_undo() {
@@ -275,9 +322,7 @@ void ProcessSteps::poll_hook(State& state) {
   const bool is_in_time = clock_.now() < (trial ? fault_at_ + trial->until : state.deadline);
   if (!code) {
     if (is_in_time) return;
-    state.child->kill_group();
-    // Wait briefly for the killed command to exit. Its result is the same if it does not.
-    (void)state.child->wait_until(real_clock.now() + std::chrono::seconds(1));
+    kill_commands({&state});
   }
   std::string error;
   if (trial) {

@@ -68,6 +68,8 @@ class ProcessSteps {
   void begin_hook(State& state);
   // Ends all running commands except undo commands, with the processes that they have started.
   void end_commands();
+  // Ends these steps' commands and what they have started. A process that survives is a problem.
+  void kill_commands(const std::vector<State*>& running);
   // Finishes a hook if its command has exited or timed out.
   void poll_hook(State& state);
   void end(State& state, const std::string& error);

@@ -361,6 +361,22 @@ TEST_F(Hooks, OneThatStillRunsIsEndedBeforeItsUndoStarts) {
   }
 }
 
+TEST_F(Hooks, WhatLeftTheirProcessGroupIsEndedToo) {
+  const std::string file = fmt::format("{}zq-hook-child-{}", testing::TempDir(), ::getpid());
+  for (const std::string wrapper : {"timeout 60", "setsid -w"}) {
+    const std::string script =
+        wrapper + " sh -c 'trap : TERM; echo $$ >$0.new; mv $0.new $0; sleep 30; sleep 30' $0; true";
+    const auto hooks =
+        steps({"/bin/sh", "-c", script, file},
+              {"/bin/sh", "-c", "! grep -s '^State:.[RSD]' /proc/$(cat $0)/status", file}, std::chrono::hours(1));
+    ASSERT_TRUE(hooks->take_due(mono_now()));
+    ASSERT_TRUE(e2e::eventually(seconds(20), [&] { return std::filesystem::exists(file); }));
+    hooks->undo_all(pause);
+    EXPECT_THAT(hooks->take_problems(), IsEmpty()) << wrapper;
+    std::filesystem::remove(file);
+  }
+}
+
 TEST_F(Hooks, FailuresAreReportedAndAFailedUndoSaysWhatToDo) {
   const auto hooks = steps({"/bin/sh", "-c", "exit 3"}, {"/nowhere/power", "{name}", "on"});
   const Status status = run_until_reported(*hooks, 2);
