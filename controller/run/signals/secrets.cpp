@@ -12,6 +12,8 @@ namespace zq {
 namespace {
 
 constexpr std::size_t kLargestFile = std::size_t{1} << 20;
+// A shorter text after a colon may be the port of HOST:PORT.
+constexpr std::size_t kShortestPasswordPart = 6;
 
 }  // namespace
 
@@ -54,6 +56,9 @@ Status Secrets::read(const std::vector<std::string>& words) {
       return fail(ErrorCode::kInput, "{} {}", reference,
                   secret.empty() ? "is empty" : "contains a NUL byte, which cannot be passed to a program");
     }
+    // A program that gets USER:PASSWORD may print only the password.
+    if (const std::string password = secret.substr(secret.find(':') + 1); password.size() >= kShortestPasswordPart)
+      remember_secret(password);
     values_.emplace(reference, std::move(secret));
   }
   return {};

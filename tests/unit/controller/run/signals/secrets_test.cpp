@@ -16,6 +16,13 @@ TEST(Secrets, ThatWereCutOffAreTakenOutOfTextsToo) {
   ::unsetenv("ZQ_HOOK_SECRET");
 }
 
+TEST(Secrets, ThePasswordOfALoginIsOneToo) {
+  ::setenv("ZQ_HOOK_LOGIN", "admin:Jq4vN8zT", 1);
+  ASSERT_TRUE(Secrets().read({"env:ZQ_HOOK_LOGIN"}));
+  EXPECT_EQ(redact_remembered("admin sent Jq4vN8zT"), "admin sent [redacted]");
+  ::unsetenv("ZQ_HOOK_LOGIN");
+}
+
 TEST(Secrets, AreTakenOutOfMembers) {
   remember_secret("w7Rk2pXq");
   Member listed;
