@@ -35,6 +35,14 @@ RunFinding quorum_not_seen(const Cluster& cluster, const SystemSpec& system, con
                       system.name, describe_voters(cluster, voters))};
 }
 
+Nanos voter_bound(const RunContext& run, const SystemSpec& system, const std::string& name) {
+  const std::map<std::string, double>& bounds = run.records.run().variables;
+  for (const std::string& key : {system.name + "." + name, name}) {
+    if (bounds.contains(key)) return from_seconds(bounds.at(key));
+  }
+  return from_seconds(kAssumedBound);
+}
+
 // Decides which of a system's voters still count, although they are not up. Instants count from the baseline's end.
 class VoterGrace {
  public:
@@ -71,13 +79,7 @@ class VoterGrace {
   }
 
  private:
-  [[nodiscard]] Nanos bound(const std::string& name) const {
-    const std::map<std::string, double>& bounds = run_.records.run().variables;
-    for (const std::string& key : {system_.name + "." + name, name}) {
-      if (bounds.contains(key)) return from_seconds(bounds.at(key));
-    }
-    return from_seconds(kAssumedBound);
-  }
+  [[nodiscard]] Nanos bound(const std::string& name) const { return voter_bound(run_, system_, name); }
 
   // Returns whether one of the instants is within an election of `at`, and not after it.
   [[nodiscard]] bool follows(const std::set<Nanos>& instants, Nanos at) const {
@@ -137,6 +139,16 @@ Status require_quorum(const RunContext& run, Watch& watch, const Plan& plan) {
   return {};
 }
 
+void QuorumGuard::Outage::note(Nanos now, bool is_down, Nanos settles) {
+  if (is_down) {
+    total += now - checked_at;
+    seen_at = now;
+  } else if (now - seen_at > settles) {
+    total = {};
+  }
+  checked_at = now;
+}
+
 Status QuorumGuard::check(MonoTime fault_at) {
   const std::vector<const SystemSpec*> systems = protected_systems(run_, plan_);
   if (systems.empty()) return {};
@@ -151,9 +163,10 @@ Status QuorumGuard::check(MonoTime fault_at) {
 
   for (const SystemSpec* const system : systems) {
     const std::vector<Voter>& voters = all.at(system->name);
-    Nanos& unharmed_at = unharmed_at_[system->name];
-    if (!is_in_force || keeps_majority(plan_, *system, voters, now)) unharmed_at = now;
-    const VoterGrace grace(run_, plan_, *system, fault_at, now - unharmed_at);
+    Outage& outage = outages_[system->name];
+    const bool is_down = is_in_force && !keeps_majority(plan_, *system, voters, now);
+    outage.note(now, is_down, voter_bound(run_, *system, "election_max"));
+    const VoterGrace grace(run_, plan_, *system, fault_at, outage.total);
     const bool may_start =
         std::ranges::all_of(imminent, [&](Nanos start) { return grace.has_majority(voters, start); });
     if (may_start && (!is_in_force || grace.has_majority(voters, std::nullopt))) continue;

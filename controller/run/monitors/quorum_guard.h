@@ -27,11 +27,18 @@ class QuorumGuard {
   Status check(MonoTime fault_at);
 
  private:
+  // The time for which no majority has served under the faults. Instants count from the end of the baseline.
+  struct Outage {
+    Nanos total{}, checked_at{}, seen_at{};
+
+    // Only service for longer than `settles` ends an outage, so that the pauses of a flapping fault do not.
+    void note(Nanos now, bool is_down, Nanos settles);
+  };
+
   const RunContext& run_;
   const Plan& plan_;
   VoterReader reader_;
-  // By system: when a majority last served, or no fault was in force. It counts from the end of the baseline.
-  std::map<std::string, Nanos> unharmed_at_;
+  std::map<std::string, Outage> outages_;  // by system
 };
 
 }  // namespace zq

@@ -682,6 +682,17 @@ TEST(WholeRun, AnOutageIsALostQuorumUnlessTheOwnerLetsAPartitionCauseIt) {
   }
 }
 
+TEST(WholeRun, FlappingDoesNotExcuseAVoterThatStopsServing) {
+  Scenario s;
+  s.edit_cluster = [](Cluster& cluster) { cluster.limits.quorum_loss = false; };
+  s.fault += "\nflap = { period = '4s', on = '3s' }";
+  s.lasts = "40s";
+  s.does.later = [&s] { break_third_voter(s, zonequake::Observation::ANSWER); };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.record.end_cause, kQuorumLost) << s.outcome.reason;
+  EXPECT_LE(to_seconds(s.healed_after()), 3 + 2 * s.record.variables.at("election_max"));
+}
+
 TEST(WholeRun, JudgesWithTheVotersAtTheEndOfTheBaseline) {
   Scenario s;
   s.settings = "limits.quorum_loss = true\n[steady]\nholds = ['min(shop.ok) == 1']\ntimeout = '60s'";
