@@ -16,6 +16,7 @@
 #include "agent/dataplane/gate/placement.h"
 #include "agent/dataplane/netlink/addresses.h"
 #include "agent/dataplane/netlink/links.h"
+#include "agent/dataplane/netlink/neighbour_table.h"
 #include "agent/os/clocks.h"
 #include "agent/os/socket_address.h"
 #include "agent/os/unique_fd.h"
@@ -30,8 +31,6 @@ constexpr std::uint16_t kDiscardPort = 9;
 constexpr std::size_t kQueriedAtOnce = 100;
 // Large routing tables change constantly, so DeviceWatch uses at most 1/kWatchShare of a CPU.
 constexpr int kWatchShare = 20;
-
-using Mac = std::vector<std::uint8_t>;
 
 // Returns the bridge ports that lack a gate, on bridges where another port's traffic passes a gate.
 std::set<unsigned> find_container_ports(const std::vector<Link>& links, const std::set<unsigned>& gates) {
@@ -65,30 +64,15 @@ Result<std::vector<IpAddress>> find_near(NetlinkSocket& socket, const std::vecto
   return near;
 }
 
-struct Neighbour {
-  ndmsg entry{};
-  Mac mac;  // empty = unknown
-
-  [[nodiscard]] bool pending() const { return (entry.ndm_state & (NUD_INCOMPLETE | NUD_PROBE)) != 0; }
-  // Returns whether the kernel resolved the neighbour entry dynamically, as opposed to a static entry.
-  [[nodiscard]] bool learnt() const { return !mac.empty() && (entry.ndm_state & (NUD_PERMANENT | NUD_NOARP)) == 0; }
-};
 using Neighbours = std::map<IpAddress, Neighbour>;
 
 // Returns the kernel's neighbour table entries for these addresses.
-Result<Neighbours> list_neighbours(NetlinkSocket& socket, const std::set<IpAddress>& nodes) {
-  NetlinkMessage message(RTM_GETNEIGH, 0);
-  message.header(ndmsg{});
+Result<Neighbours> find_neighbours(NetlinkSocket& socket, const std::set<IpAddress>& nodes) {
+  ZQ_TRY(const std::vector<Neighbour> all, list_neighbours(socket));
   Neighbours neighbours;
-  const NetlinkAnswer answer = socket.dump(
-      message, [&] { neighbours.clear(); },
-      [&](const nlmsghdr* header) {
-        const auto attributes = Attributes<NDA_MAX + 1>::of(header, sizeof(ndmsg));
-        const auto address = attributes.address(NDA_DST);
-        if (!address || !nodes.contains(*address)) return;
-        neighbours[*address] = {*static_cast<const ndmsg*>(nlmsg_data(header)), attributes.bytes(NDA_LLADDR)};
-      });
-  ZQ_RETURN_IF_ERROR(answer.status("cannot list neighbours"));
+  for (const Neighbour& neighbour : all) {
+    if (nodes.contains(neighbour.address)) neighbours.insert_or_assign(neighbour.address, neighbour);
+  }
   return neighbours;
 }
 
@@ -112,7 +96,7 @@ Status trigger_resolution(const IpAddress& node) {
 // Resolves all addresses and returns the MAC addresses of the nodes that reply in time. The replies also refresh the
 // bridge's forwarding table, which drops a host after a few minutes of silence.
 Result<std::map<IpAddress, Mac>> resolve_macs(NetlinkSocket& socket, const std::set<IpAddress>& nodes, MonoTime until) {
-  ZQ_TRY(const Neighbours before, list_neighbours(socket, nodes));
+  ZQ_TRY(const Neighbours before, find_neighbours(socket, nodes));
   for (const IpAddress& node : nodes) {
     const auto known = before.find(node);
     if (known != before.end() && known->second.learnt()) {
@@ -125,7 +109,7 @@ Result<std::map<IpAddress, Mac>> resolve_macs(NetlinkSocket& socket, const std::
   }
   Neighbours neighbours;
   for (bool is_last = false;;) {
-    ZQ_TRY(neighbours, list_neighbours(socket, nodes));
+    ZQ_TRY(neighbours, find_neighbours(socket, nodes));
     const bool pending =
         std::ranges::any_of(neighbours, [](const auto& neighbour) { return neighbour.second.pending(); });
     if (!pending || is_last) break;
