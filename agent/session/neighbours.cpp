@@ -13,6 +13,8 @@
 #include <map>
 #include <optional>
 
+#include "agent/base/prefix_map.h"
+#include "agent/dataplane/netlink/neighbour_table.h"
 #include "agent/dataplane/netlink/netlink.h"
 #include "agent/dataplane/netlink/routes.h"
 #include "agent/os/unique_fd.h"
@@ -46,6 +48,54 @@ std::optional<IpAddress> far_end_of(const IpHeader& header, const sockaddr_ll& l
   return {};
 }
 
+bool is_external_group(const ArmOrder& order, std::uint32_t group) {
+  return order.external.first != 0 && group >= order.external.first;
+}
+
+// Maps each neighbour to the declared external addresses that have the same MAC address on its link.
+Result<GatewaysByAddress> find_external_aliases(NetlinkSocket& socket, const ArmOrder& order) {
+  PrefixMap<bool> is_external;
+  for (const MappedPrefix& entry : order.address_map)
+    is_external.set(entry.prefix, is_external_group(order, entry.group));
+  struct Interface {
+    std::set<IpAddress> addresses, externals;
+    bool has_node = false;
+  };
+  std::map<std::pair<int, Mac>, Interface> interfaces;
+  ZQ_TRY(const std::vector<Neighbour> neighbours, list_neighbours(socket));
+  for (const Neighbour& neighbour : neighbours) {
+    if (neighbour.mac.empty() || (neighbour.entry.ndm_state & NUD_NOARP) != 0) continue;
+    Interface& interface = interfaces[{neighbour.entry.ndm_ifindex, neighbour.mac}];
+    interface.addresses.insert(neighbour.address);
+    const bool* const external = is_external.find(neighbour.address);
+    if (external == nullptr) continue;
+    if (!*external) interface.has_node = true;
+    ZQ_TRY(const bool routed, is_behind_gateway(socket, neighbour.address));
+    if (*external && !routed) interface.externals.insert(neighbour.address);
+  }
+  GatewaysByAddress aliases;
+  for (const auto& [key, interface] : interfaces) {
+    // Some clouds give all neighbours one MAC address, which then identifies no machine.
+    if (interface.has_node) continue;
+    for (const IpAddress& address : interface.addresses)
+      aliases[address].insert(interface.externals.begin(), interface.externals.end());
+  }
+  return aliases;
+}
+
+// Adds the declared addresses of the machines that take the packets for `destination`. A route may name a gateway by
+// another address, such as a link-local one, or name none if the gateway answers by proxy ARP.
+std::set<IpAddress> with_aliases(std::set<IpAddress> gateways, const IpAddress& destination,
+                                 const GatewaysByAddress& aliases) {
+  const std::set<IpAddress> neighbours = gateways.empty() ? std::set{destination} : gateways;
+  for (const IpAddress& neighbour : neighbours) {
+    if (const auto found = aliases.find(neighbour); found != aliases.end())
+      gateways.insert(found->second.begin(), found->second.end());
+  }
+  gateways.erase(destination);
+  return gateways;
+}
+
 }  // namespace
 
 Result<std::set<std::uint32_t>> find_routed_groups(const ArmOrder& order) {
@@ -68,18 +118,18 @@ Result<std::vector<NextHop>> find_next_hops(const ArmOrder& order, const std::se
   by_group[order.groups] = undeclared;
   for (const PathTarget& target : order.targets) by_group[target.group].insert(target.address);
   for (const MappedPrefix& entry : order.address_map) {
-    if (order.external.first != 0 && entry.group >= order.external.first)
-      by_group[entry.group].insert(entry.prefix.address());
+    if (is_external_group(order, entry.group)) by_group[entry.group].insert(entry.prefix.address());
   }
   ZQ_TRY(auto socket, NetlinkSocket::open());
   std::set<IpAddress> all;
   for (const auto& [group, destinations] : by_group) all.insert(destinations.begin(), destinations.end());
   ZQ_TRY(const GatewaysByAddress gateways, find_gateways(socket, all, order.own));
+  ZQ_TRY(const GatewaysByAddress aliases, find_external_aliases(socket, order));
   std::vector<NextHop> hops;
   for (const auto& [group, destinations] : by_group) {
     std::set<IpAddress> known;
     for (const IpAddress& destination : destinations) {
-      for (const IpAddress& gateway : gateways.at(destination)) {
+      for (const IpAddress& gateway : with_aliases(gateways.at(destination), destination, aliases)) {
         if (known.insert(gateway).second) hops.push_back({gateway, destination});
       }
     }
