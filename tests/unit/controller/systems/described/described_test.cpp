@@ -132,7 +132,7 @@ TEST_F(SystemFileTest, AClientNamesTheServersThatItConnectsTo) {
   EXPECT_GT(clients, 1U);
   EXPECT_EQ(connections("{ips}:5432").value().size(), clients * clients);
   EXPECT_EQ(connections("fd66::1,[fd66::2]:5432").value().begin()->second, (HostPort{"fd66::1", 5432}));
-  EXPECT_FALSE(connections("{ips}"));
+  EXPECT_FALSE(connections("10.66.1.1,10.66.2.1")) << "no port";
 }
 
 TEST(Tls, IsRefusedWhereTheClientLacksIt) {
