@@ -118,8 +118,8 @@ class SecretFinder {
         authority.find('@') == url.npos)
       authority = text_before(url, "?");
     const std::size_t at = authority.rfind('@');
-    // In an HTTP or NATS URL, a user name without a password is usually an access token, so it counts as a secret.
-    if (at != url.npos && (port < at || name_.starts_with("http") || name_ == "nats"))
+    // In an HTTP URL, a user name without a password is usually an access token, so it counts as a secret.
+    if (at != url.npos && (port < at || name_.starts_with("http")))
       add(authority.substr(0, at).substr(port < at ? port + 1 : 0));
   }
 

@@ -23,10 +23,6 @@ TEST(Secrets, ThePasswordOfALoginIsOneToo) {
   ::unsetenv("ZQ_HOOK_LOGIN");
 }
 
-TEST(Secrets, TheUserOfANatsUrlIsOne) {
-  EXPECT_EQ(redact_urls("nats://Hs83kdPq@db:4222"), "nats://[redacted]@db:4222");
-}
-
 TEST(Secrets, AreTakenOutOfMembers) {
   remember_secret("w7Rk2pXq");
   Member listed;
