@@ -63,11 +63,13 @@ TEST_F(MemberRoles, AMemberThatMovesStaysOneVoter) {
 }
 
 // Returns how many voters a system needs whose probes gave these answers.
-std::size_t needed_after(const char* kind, const char* endpoint, const std::map<std::string, std::string>& bodies) {
+std::size_t needed_after(const char* kind, const char* endpoint, const std::map<std::string, std::string>& bodies,
+                         int status = 0) {
   Cluster cluster = coordinator_cluster(kind, endpoint);
   cluster.systems[0].traits.voters = Voters::kAll;
   const std::unique_ptr<Adapter> adapter = adapter_of(cluster);
-  for (const auto& [probe, body] : bodies) adapter->interpret(answer(0, fmt::format("{}/{}", kind, probe), body, 0));
+  for (const auto& [probe, body] : bodies)
+    adapter->interpret(answer(0, fmt::format("{}/{}", kind, probe), body, status));
   return voters_needed(voters_among(cluster, cluster.systems[0], adapter->members()));
 }
 
@@ -93,6 +95,17 @@ TEST(VotersNeeded, FollowCorosyncsVotes) {
   EXPECT_EQ(needed("runtime.votequorum.ev_barrier (u32) = 3"), 2U);
   EXPECT_EQ(needed("runtime.votequorum.ev_barrier (u32) = 5"), 3U);
   EXPECT_EQ(needed("nodelist.node.1.quorum_votes (u32) = 2"), 3U);
+}
+
+TEST(VotersNeeded, FollowTheLeastReplicatedStreamOfNats) {
+  const auto needed = [](const std::string& streams) {
+    const std::string state =
+        R"({"meta_cluster": {"cluster_size": 3}, "account_details": [{"stream_detail": [)" + streams + "]}]}";
+    return needed_after("nats", "http://{ip}:8222", {{"jetstream", state}}, 200);
+  };
+  EXPECT_EQ(needed(""), 2U);
+  EXPECT_EQ(needed(R"({"cluster": {"replicas": [{}, {}]}}, {"cluster": {}})"), 2U);
+  EXPECT_EQ(needed(R"({"cluster": {"replicas": [{}, {}]}}, {"cluster": {"replicas": [{}]}})"), 3U);
 }
 
 TEST(VotersNeeded, FollowSentinelsQuorumButAreAMajority) {
