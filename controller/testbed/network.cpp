@@ -60,11 +60,14 @@ Status prepare_netns_directory() {
   return {};
 }
 
+std::string sysctl_path(std::string name) {
+  std::ranges::replace(name, '.', '/');
+  return "/proc/sys/" + name;
+}
+
 // Sets a sysctl such as "net.ipv4.ip_forward" in the calling thread's namespace. Returns false if it does not exist.
 Result<bool> set_sysctl(const std::string& name, const std::string& value) {
-  std::string path = "/proc/sys/" + name;
-  std::ranges::replace(path, '.', '/');
-  const UniqueFd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  const UniqueFd fd(::open(sysctl_path(name).c_str(), O_WRONLY | O_CLOEXEC));
   if (!fd && errno == ENOENT) return false;
   if (!fd || ::write(fd.get(), value.data(), value.size()) < 0) {
     return fail_errno(errno, fmt::format("setting {} to {}", name, value));
@@ -218,9 +221,12 @@ std::string core_device(std::size_t zone) { return fmt::format("z{}", zone + 1);
 
 bool netns_exists(const std::string& name) { return path_exists(std::string(kNetnsDir) + "/" + name); }
 
-Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zones, const Sysctls& node_sysctls,
+bool sysctl_exists(const std::string& name) { return path_exists(sysctl_path(name)); }
+
+Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zones,
+                     const std::map<std::string, std::string>& node_sysctls,
                      const std::function<void(const std::string&)>& progress) {
-  NetworkBuilder builder(layout, zones, node_sysctls);
+  NetworkBuilder builder(layout, zones, Sysctls(node_sysctls.begin(), node_sysctls.end()));
   {
     ZQ_TRY(const UniqueFd lock, lock_netns_directory());
     ZQ_RETURN_IF_ERROR(prepare_netns_directory());

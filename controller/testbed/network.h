@@ -4,8 +4,8 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "agent/base/error.h"
@@ -19,11 +19,13 @@ std::vector<std::string> netns_names(const Layout& layout, const std::vector<Zon
 // Returns the name of the core namespace's interface to the zone with this index.
 [[nodiscard]] std::string core_device(std::size_t zone);
 [[nodiscard]] bool netns_exists(const std::string& name);
+// Returns whether this kernel has a sysctl such as "net.ipv4.tcp_rto_max_ms".
+[[nodiscard]] bool sysctl_exists(const std::string& name);
 
 // Creates all namespaces and devices. On error the caller must remove the namespaces, which removes the devices too.
 // Sysctls that the kernel lacks are reported to `progress`.
 Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zones,
-                     const std::vector<std::pair<std::string, std::string>>& node_sysctls,
+                     const std::map<std::string, std::string>& node_sysctls,
                      const std::function<void(const std::string&)>& progress);
 
 // Removes a namespace's name; the kernel frees the namespace once it is unused. Succeeds if the name does not exist.

@@ -23,6 +23,9 @@ struct RecipeDraft {
   std::set<std::string> step_names = {};
 };
 
+// Only net.* sysctls are per network namespace. Others would change the whole machine.
+bool is_node_sysctl(const std::string& name) { return name.starts_with("net.") && name.find('/') == std::string::npos; }
+
 // Parses one file of a recipe and adds all errors to the report.
 class Reader {
  public:
@@ -53,14 +56,11 @@ class Reader {
       if (usual.starts_with('/') || usual.find('/') == std::string::npos) continue;
       report_.add(root.value_position("needs"), "[needs]: '{}' must start with '/', or be a program's name", file);
     }
-    // Only net.* sysctls are per network namespace. Others would change the whole machine.
     for (const auto& [name, value] : root.scalars("sysctl")) {
-      if (!name.starts_with("net.")) {
-        report_.add(root.value_position("sysctl"), "[sysctl]: '{}' must start with 'net.'", name);
-      }
-      recipe.sysctls.emplace_back(name, value);
-      if (name.find('/') == std::string::npos) continue;
-      report_.add(root.value_position("sysctl"), "'{}': write sysctls with dots", name);
+      recipe.sysctls[name] = value;
+      if (is_node_sysctl(name)) continue;
+      report_.add(root.value_position("sysctl"), "[sysctl]: '{}' must start with 'net.', and be written with dots",
+                  name);
     }
     for (auto& variable : templates(root, "env")) recipe.env.push_back(std::move(variable));
     add_entries(root, "before_start", &Reader::step, recipe.before_start);
@@ -305,11 +305,16 @@ Result<Recipe> parse_recipe(const std::string& text, const std::string& path, co
   ZQ_RETURN_IF_ERROR(read_recipe_file(text, path, draft));
   for (const auto& [key, value] : given) {
     if (contains(draft.declared, key)) continue;
+    if (is_node_sysctl(key)) {
+      draft.recipe.sysctls[key] = value;
+      continue;
+    }
     return fail(ErrorCode::kInput, "cannot set '{}': the recipe {} has no such parameter{}", key, path,
                 nearest_hint(key, draft.declared, "parameters"));
   }
   Recipe& recipe = draft.recipe;
-  for (const auto& [key, value] : draft.values) recipe.sources.insert({SetupKind::kParameter, key, value});
+  for (const std::string& key : draft.declared)
+    recipe.sources.insert({SetupKind::kParameter, key, draft.values.at(key)});
   const auto inherit_env = [&recipe](auto& entries) {
     for (auto& entry : entries) entry.env.insert(entry.env.begin(), recipe.env.begin(), recipe.env.end());
   };

@@ -60,10 +60,10 @@ struct StepRecipe {
 };
 
 struct Recipe {
-  std::string needs_ipv4;                                    // why IPv4 is required, if it is
-  std::vector<std::pair<std::string, std::string>> needs;    // file or program, package
-  std::vector<std::pair<std::string, std::string>> sysctls;  // dotted name, value
-  TemplatePairs env;                                         // for all processes and steps, and for Testbed::exec()
+  std::string needs_ipv4;                                  // why IPv4 is required, if it is
+  std::vector<std::pair<std::string, std::string>> needs;  // file or program, package
+  std::map<std::string, std::string> sysctls;              // dotted name, value
+  TemplatePairs env;                                       // for all processes and steps, and for Testbed::exec()
   std::vector<StepRecipe> before_start;
   std::vector<ProcessRecipe> processes;
   std::vector<StepRecipe> steps;
@@ -72,7 +72,8 @@ struct Recipe {
 };
 
 // These read a recipe and the files that it includes, and replace {param:NAME} and {recipe_dir}. `given` overrides the
-// parameters' defaults. They return kInput if the recipe has no such parameter or does not allow the value.
+// parameters' defaults, and its keys that start with "net." set sysctls. They return kInput if the recipe has no such
+// parameter or does not allow the value.
 Result<Recipe> load_recipe(const std::string& path, const Parameters& given = {});
 Result<Recipe> parse_recipe(const std::string& text, const std::string& path, const Parameters& given = {});
 

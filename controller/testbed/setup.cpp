@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "agent/os/file.h"
+#include "controller/testbed/network.h"
 #include "controller/testbed/program.h"
 
 namespace zq::testbed {
@@ -101,6 +102,9 @@ Result<RunSetup> setup_of(const Recipe& recipe, TemplateContext context) {
   }
 
   RunSetup setup = recipe.sources;
+  for (const auto& [name, value] : recipe.sysctls) {
+    if (sysctl_exists(name)) setup.insert({SetupKind::kSysctl, name, value});
+  }
   for (const std::string& path : paths) {
     if (std::error_code missing; !std::filesystem::is_regular_file(path, missing)) continue;
     ZQ_TRY(SetupPart part, identify_file(path));

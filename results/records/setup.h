@@ -8,7 +8,19 @@
 namespace zq {
 
 // kProgram and kFile are what a recipe's commands name, and zonequake's own programs. kOption is a command-line option.
-enum class SetupKind { kExperiment, kCluster, kSystem, kRecipe, kParameter, kProgram, kFile, kVersion, kOption };
+// kSysctl is a kernel setting that a recipe or --set has changed on the nodes of a testbed.
+enum class SetupKind {
+  kExperiment,
+  kCluster,
+  kSystem,
+  kRecipe,
+  kParameter,
+  kProgram,
+  kFile,
+  kVersion,
+  kOption,
+  kSysctl
+};
 [[nodiscard]] std::string_view to_string(SetupKind kind);
 // Inverts to_string(). An unknown name yields kFile.
 void read_stored(std::string_view name, SetupKind& kind);

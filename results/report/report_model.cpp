@@ -58,6 +58,11 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
   }
   if (const Assumptions assumed = all_assumptions(report.plan.settings); !assumed.empty())
     remarks.push_back(fmt::format("Note: {}; set `options` in the cluster file", describe_assumptions(assumed)));
+  std::vector<std::string> sysctls;
+  for (const SetupPart& part : report.run.setup) {
+    if (part.kind == SetupKind::kSysctl) sysctls.push_back(part.describe());
+  }
+  if (!sysctls.empty()) remarks.push_back(fmt::format("Note: the testbed changed {}", fmt::join(sysctls, ", ")));
   if (ran_short_of_cpu(report.run, report.phases, report.series)) {
     remarks.emplace_back(
         "The testbed was short of CPU, so this run's times may be too long; `compare` and "

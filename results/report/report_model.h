@@ -28,7 +28,7 @@ struct ReportModel {
   std::string reason;
   std::vector<std::string> codes;
   // Sentences that qualify the verdict and are never left out: known deviations, findings that are
-  // notes, a lack of CPU, an earlier verdict.
+  // notes, changed sysctls, a lack of CPU, an earlier verdict.
   std::vector<std::string> remarks;
   std::string versions;  // "etcd 3.4.23, agent 0.1.0"
   Findings findings;

@@ -59,6 +59,15 @@ TEST(TestbedSetup, ChangesWithEveryInput) {
   EXPECT_TRUE(has_changed());
 }
 
+TEST(TestbedSetup, HasTheSysctlsThatThisKernelKnows) {
+  TestbedFiles files;
+  RunSetup expected = files.setup();
+  expected.insert({SetupKind::kSysctl, "net.ipv4.tcp_retries2", "5"});
+  files.cluster.testbed->parameters["net.ipv4.tcp_retries2"] = "5";
+  files.cluster.testbed->parameters["net.ipv4.unknown"] = "1";
+  EXPECT_EQ(files.setup(), expected);
+}
+
 TEST(TestbedSetup, DependsOnContentsAndNotOnPlaces) {
   TestbedFiles here, there;
   there.cluster.testbed->name = "other";

@@ -107,7 +107,7 @@ TEST_F(RecipeTest, ReadsEverything) {
   EXPECT_EQ(recipe.steps[0].pick, StepRecipe::Pick::kFirst);
   EXPECT_EQ(recipe.steps[1].retry, std::chrono::seconds(30));
   EXPECT_TRUE(recipe.steps[2].per_app);
-  EXPECT_THAT(recipe.sysctls, ElementsAre(std::pair("net.ipv4.tcp_rto_max_ms", "1000")));
+  EXPECT_THAT(recipe.sysctls, ElementsAre(::testing::Pair("net.ipv4.tcp_rto_max_ms", "1000")));
 }
 
 TEST_F(RecipeTest, BecomesProcessesOnNodes) {
@@ -237,6 +237,14 @@ TEST(RecipeParameters, MustBeDeclaredAndAllowed) {
   EXPECT_FALSE(parse_recipe("step = [{ name = 's', on = 'all', command = ['/s'], when = { a = 1 } }]", "r.toml"));
 }
 
+TEST(RecipeParameters, SetOnlySysctlsOfANetworkNamespace) {
+  const auto recipe = parse_recipe("sysctl = { 'net.a' = 1 }", "r.toml", {{"net.a", "2"}, {"net.b", "3"}});
+  ASSERT_TRUE(recipe) << recipe.error().message;
+  EXPECT_EQ(recipe->sysctls, (Parameters{{"net.a", "2"}, {"net.b", "3"}}));
+  EXPECT_FALSE(parse_recipe("", "r.toml", {{"kernel.pid_max", "1"}}));
+  EXPECT_FALSE(parse_recipe("", "r.toml", {{"net./../kernel/pid_max", "1"}}));
+}
+
 TEST(RecipeInclude, FindsBuiltInRecipesUnlessTheFolderHasThatFile) {
   const std::string folder = ::testing::TempDir() + fmt::format("zq-include-{}/", ::getpid());
   const auto processes = [&](const std::string& name, const std::string& including) {
@@ -311,6 +319,15 @@ int fitting_clusters(const std::string& folder) {
 }
 
 // Each shipped recipe must work for every cluster that comes with it.
+// Shorter timeouts in the kernel would hide that a client has none.
+TEST(ShippedRecipes, UseStockTcp) {
+  for (const auto& [name, path] : shipped_files("recipes")) {
+    const auto recipe = load_recipe(path);
+    ASSERT_TRUE(recipe) << recipe.error().message;
+    EXPECT_THAT(recipe->sysctls, ::testing::Each(::testing::Key(::testing::Not(HasSubstr("tcp"))))) << name;
+  }
+}
+
 TEST(ShippedRecipes, FitTheirClusters) { EXPECT_GE(fitting_clusters("/experiments/clusters"), 6); }
 
 TEST(ShippedRecipes, FitTheCalibrationCluster) { EXPECT_GE(fitting_clusters("/tests/calibration/clusters"), 2); }

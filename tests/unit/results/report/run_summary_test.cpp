@@ -50,6 +50,15 @@ TEST_F(SummaryTest, SaysThatAPhaseWasNotNeededToItsEnd) {
   }
 }
 
+TEST_F(SummaryTest, EveryFormatNamesEveryChangedSysctl) {
+  RunReport tuned = report(RunVerdict::kPassed);
+  tuned.run.setup.insert({SetupKind::kSysctl, "net.ipv4.tcp_retries2", "5"});
+  tuned.run.setup.insert({SetupKind::kSysctl, "net.ipv4.tcp_rto_max_ms", "1000"});
+  for (const std::string& text : {render_summary(tuned, {}), render_markdown(tuned), junit_suite(tuned)}) {
+    EXPECT_THAT(text, AllOf(HasSubstr("retries2=5"), HasSubstr("ms=1000")));
+  }
+}
+
 TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   const std::string soon = "sum(app.answers) == 3 within 10s", least = "always sum(app.answers) >= 3",
                     serves = "always min(master.serves) == 1", most = "never max(net.rtt_ms) > 20";
