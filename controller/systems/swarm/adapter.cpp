@@ -47,6 +47,7 @@ class SwarmAdapter final : public SystemAdapter {
         get("containers", kContainersPath, kTaskInterval, &SwarmAdapter::containers);
       }
       if (!nodes_[i].has_role("master")) continue;
+      manager_zones_.insert(nodes_[i].zone);
       get("ping", "/_ping", kStateInterval, &SwarmAdapter::ping);
       get("nodes", "/nodes", kStateInterval, &SwarmAdapter::nodes);
       get("tasks", kTasksPath, kTaskInterval, &SwarmAdapter::tasks);
@@ -59,7 +60,7 @@ class SwarmAdapter final : public SystemAdapter {
   std::map<std::string, Bound> bounds() const override {
     std::optional<std::vector<SwarmService>> watched = services_;
     if (watched) std::erase_if(*watched, [this](const SwarmService& service) { return !apps_.contains(service.name); });
-    return swarm_bounds(spec_, watched);
+    return swarm_bounds(spec_, watched, manager_zones_.size());
   }
 
   bool ready() const override { return spec_ && services_ && !versions_.empty() && listed_; }
@@ -292,6 +293,7 @@ class SwarmAdapter final : public SystemAdapter {
   const ZoneLabels labels_;
   const MemberNodes members_;
   std::set<std::string> apps_, app_zones_;
+  std::set<std::string> manager_zones_;
   std::map<std::string, const SystemNode*> node_ids_;  // by Swarm id; null: not in cluster file
   std::map<NodeId, NodeId> believed_leader_;           // manager -> the leader that it reports
   std::map<NodeId, SwarmBodies> bodies_;               // each manager's last HTTP 200 bodies

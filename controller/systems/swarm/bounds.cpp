@@ -87,10 +87,15 @@ void add_service_bounds(Bounds& bounds, const std::vector<SwarmService>& service
 }  // namespace
 
 Bounds swarm_bounds(const std::optional<SwarmInfo::Spec>& spec,
-                    const std::optional<std::vector<SwarmService>>& services) {
+                    const std::optional<std::vector<SwarmService>>& services, std::size_t manager_zones) {
   Bounds bounds;
   if (spec) add_cluster_bounds(bounds, *spec);
   if (services) add_service_bounds(bounds, *services);
+  // Workers reconnect, but managers keep their raft connections through a partition between their zones.
+  if (services && manager_zones > 1) {
+    Adapter::Bound& rejoin = bounds.at("reregister_max");
+    rejoin = sum_of("maximum TCP retransmission timeout between managers {}", kTcpRtoMax) + rejoin;
+  }
   return bounds;
 }
 

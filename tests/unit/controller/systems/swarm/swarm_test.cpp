@@ -266,6 +266,13 @@ TEST_F(SwarmTest, NoSeriesHasTwoFeeders) {
   }
 }
 
+TEST_F(SwarmTest, ManagersInSeveralZonesMayWaitForTcpAfterTheHeal) {
+  cluster_.nodes[kSwarmM2].zone = "b";
+  adapter_ = adapter_of(cluster_);
+  introduce();
+  EXPECT_DOUBLE_EQ(adapter_->bounds()["reregister_max"].seconds, 120 + 8 + 5 + 8 + 1 + 5 + 3);
+}
+
 TEST_F(SwarmTest, BoundsFollowTheLiveConfiguration) {
   EXPECT_TRUE(adapter_->bounds().empty());
   EXPECT_FALSE(adapter_->ready());
