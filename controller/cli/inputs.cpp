@@ -151,7 +151,7 @@ Status report_interrupted(const Store& store, const std::vector<RunRecord>& inte
         "zonequake: run {} ({}) was interrupted: its controller died, or could not store its end. The nodes heal "
         "automatically within the "
         "run's --lease and --orphan timeouts, or when the next run starts on them. The data recorded so far is kept.\n",
-        run.id, run.caveat.empty() ? run.title : run.caveat + " " + run.title);
+        run.id, run.title);
     ZQ_TRY(const std::vector<std::string> undos, undos_due(store, run.id));
     for (const std::string& due : undos) fmt::print(stderr, "zonequake: {}\n", due);
     if (testbeds && contains(*testbeds, run.cluster_name)) {

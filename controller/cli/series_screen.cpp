@@ -52,7 +52,7 @@ Status SeriesScreen::start() {
 
 RunListener* SeriesScreen::begins(const SeriesEntry& entry) {
   const Experiment& experiment = entry.request.experiment;
-  std::string title = experiment.caveat.empty() ? experiment.title : experiment.caveat + ": " + experiment.title;
+  std::string title = experiment.title;
   const std::string position = fmt::format("[{} of {}] ", series_.done() + 1, series_.planned());
   if (series_.plan().compares) {
     print(position + "variant " + entry.request.options.labels.at(kVariantLabel) +

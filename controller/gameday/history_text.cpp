@@ -35,7 +35,6 @@ std::string line_of(std::string_view name, const std::string& text, std::size_t 
 std::string render_experiment(const GameDayHistory& history, const ExperimentHistory& experiment, std::size_t width,
                               bool color) {
   std::string text = styled(experiment.title, Style::kStrong, color) +
-                     (experiment.caveat.empty() ? "" : fmt::format(" ({})", experiment.caveat)) +
                      (experiment.line == 0 && history.unread.empty() ? ", no longer in the file" : "") + "\n";
   if (!experiment.under_way || !experiment.trials.empty())
     text += line_of("verdicts", render_trials(experiment.trials, history.timezone), width);

@@ -25,10 +25,6 @@ using nlohmann::json;
 
 constexpr std::size_t kRefutedShown = 3;  // failed expectations shown for each experiment
 
-std::string with_caveat(const GameDayExperimentRecord& experiment) {
-  return experiment.caveat.empty() ? experiment.title : fmt::format("{} ({})", experiment.title, experiment.caveat);
-}
-
 std::string took(const GameDayRecord& day) {
   const bool began =
       std::ranges::any_of(day.experiments, [](const auto& experiment) { return experiment.began_wall_ns.has_value(); });
@@ -120,7 +116,7 @@ Happening happening_of(const Store& store, const GameDayRecord& day, const GameD
                                  : experiment.began_wall_ns ? "running"
                                                             : "pending",
                       .style = Style::kFaint,
-                      .what = with_caveat(experiment)};
+                      .what = experiment.title};
   if (experiment.run) happening.what += fmt::format(", run {}", *experiment.run);
   if (experiment.verdict) {
     happening.verdict = to_string(*experiment.verdict);

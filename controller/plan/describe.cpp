@@ -272,8 +272,7 @@ std::string describe_radius(const BlastRadius& blast, const Cluster& cluster) {
 }
 
 std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experiment& experiment) {
-  std::string text = fmt::format("{}{} on cluster {}\n\n", experiment.caveat.empty() ? "" : experiment.caveat + ": ",
-                                 experiment.title, cluster.name);
+  std::string text = fmt::format("{} on cluster {}\n\n", experiment.title, cluster.name);
   text += fmt::format("Node groups (all faults treat the nodes of a group alike): {}\n", plan.groups.size());
   for (std::size_t group = 0; group < plan.groups.size(); ++group) {
     const std::vector<NodeId>& nodes = plan.groups[group];

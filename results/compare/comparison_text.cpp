@@ -304,9 +304,8 @@ std::string render_side(const Comparison& comparison, const ComparedExperiment& 
   return hanging(fmt::format("  {:<3}", letter(index)), text, width);
 }
 
-std::string heading(const std::string& title, const std::string& caveat, std::size_t width, bool color) {
-  const std::string text = caveat.empty() ? title : fmt::format("{} ({})", title, caveat);
-  return paragraph(text, width, Style::kStrong, color, "");
+std::string heading(const std::string& title, std::size_t width, bool color) {
+  return paragraph(title, width, Style::kStrong, color, "");
 }
 
 // Lists what fails on each side, the last side first.
@@ -367,7 +366,7 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
   std::string text = render_failures(comparison, width, color);
   if (!comparison.experiments.empty()) text += render_summary(comparison, width, color);
   for (const ComparedExperiment& experiment : comparison.experiments) {
-    text += heading(experiment.title, experiment.caveat, width, color);
+    text += heading(experiment.title, width, color);
     for (std::size_t side = 0; side < experiment.sides.size(); ++side) {
       text += render_side(comparison, experiment, side, width);
     }
@@ -379,7 +378,7 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
     text += "\n";
   }
   for (const SkippedExperiment& skipped : comparison.not_compared) {
-    text += heading(skipped.title, skipped.caveat, width, color);
+    text += heading(skipped.title, width, color);
     text += paragraph(fmt::format("Not compared: {}.", skipped.why), width, Style::kWarning, color) + "\n";
   }
   if (comparison.experiments.empty()) return text + "Nothing could be compared.\n";

@@ -9,6 +9,7 @@
 #include <ranges>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "results/compare/own_signals.h"
 #include "results/report/verdict_text.h"
 
@@ -46,7 +47,7 @@ constexpr std::array kRecipes{
            "count(master.leads{zone!=isolated} == 1) == 1"},
     Recipe{"scheduler-elected", "a scheduler in another zone became leader", How::kUntil, During::kCut,
            "count(scheduler.leads{zone!=isolated} == 1) == 1"},
-    Recipe{"coordinator-elected", "a coordinator in another zone became leader", How::kUntil, During::kCut,
+    Recipe{"coordinator-elected", "another zone's coordinator became leader", How::kUntil, During::kCut,
            "count(coordinator.leads{zone!=isolated} == 1) == 1"},
     Recipe{"apps-rescheduled", "all apps ran in other zones", How::kUntil, During::kCut,
            "sum(app.answers{zone!=isolated}) >= replicas"},
@@ -329,6 +330,14 @@ bool says_more(const QuantityValues& time, std::span<const QuantityValues> expec
          });
 }
 
+// Puts "etcd member" for "coordinator" into the title, if the runs have only one system of that class.
+Quantity with_system_name(Quantity quantity, Sides sides) {
+  std::set<std::string> names;
+  for (const MeasuredRun& run : std::views::join(sides)) names.insert(run.coordinators.begin(), run.coordinators.end());
+  if (names.size() == 1) replace_all(quantity.title, "coordinator", *names.begin() + " member");
+  return quantity;
+}
+
 }  // namespace
 
 std::span<const Quantity> general_quantities() {
@@ -368,6 +377,10 @@ MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones
   for (const Recipe& recipe : kRecipes) {
     run.general.push_back(measure_recipe(recipe, context, series));
   }
+  for (const Series& time_series : series) {
+    if (time_series.signal == signals::kCoordinatorLeads && time_series.labels.contains("system"))
+      run.coordinators.insert(time_series.labels.at("system"));
+  }
   run.own = measure_own(context, series);
   return run;
 }
@@ -403,8 +416,8 @@ std::vector<QuantityValues> quantities_of(Sides sides) {
   for (std::size_t i = 0; i < invariant_types().size(); ++i)
     add_invariant(static_cast<Invariant>(i), sides, quantities);
   for (std::size_t i = 0; i < kRecipes.size(); ++i) {
-    QuantityValues general =
-        collect_from_runs(general_quantities()[i], sides, [&](const MeasuredRun& run) { return run.general[i]; });
+    QuantityValues general = collect_from_runs(with_system_name(general_quantities()[i], sides), sides,
+                                               [&](const MeasuredRun& run) { return run.general[i]; });
     if (says_nothing(general)) continue;
     if (kRecipes[i].how == How::kUntil && !says_more(general, quantities)) continue;
     // An expectation about lost writes has their number as its worst value.

@@ -55,6 +55,7 @@ struct MeasuredRun {
   RunId id = 0;
   Invariants invariants = {};
   std::vector<Invariant> expected_invariants = {};  // those that have a verdict
+  std::set<std::string> coordinators = {};          // the names of the systems of that class
 };
 
 // A compared measurement with its values, indexed by group of runs (side) and then by run.

@@ -40,8 +40,8 @@ std::string row(const VerdictDisplay& display) {
 std::string render_markdown(const RunReport& report) {
   constexpr std::string_view kHead = "| | expectation | measured | bound |\n|---|---|---|---|\n";
   const RunRecord& run = report.run;
-  std::string text = fmt::format("### {} {}: {}{}\n\n", icon_of(run.verdict), verdict_word(run), plain(run.title),
-                                 run.caveat.empty() ? "" : fmt::format(" ({})", run.caveat));
+  std::string text =
+      fmt::format("### {} {}: {}\n\n", icon_of(run.verdict), verdict_word(run), plain(report.full_title()));
   const ReportModel model = make_report_model(report);
   if (!model.reason.empty()) {
     text += plain(model.reason);

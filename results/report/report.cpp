@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::size_t kEventsShown = 60;
 // The number of columns in the list of runs, with and without the optional ones.
-constexpr std::size_t kRunColumns = 8, kRunColumnsThatMatter = 6;
+constexpr std::size_t kRunColumns = 7, kRunColumnsThatMatter = 5;
 constexpr std::size_t kRoomForTitles = 20;  // run list: width kept free for the title column
 
 std::string quantity(double value, const std::string& unit) {
@@ -58,10 +58,7 @@ std::string took(const RunRecord& run) {
 
 std::string render_title(const RunReport& report) {
   const RunRecord& run = report.run;
-  return hanging("",
-                 fmt::format("Run {}, {}: {}{}", run.id, verdict_word(run), run.caveat.empty() ? "" : run.caveat + ", ",
-                             run.title),
-                 report.width);
+  return hanging("", fmt::format("Run {}, {}: {}", run.id, verdict_word(run), report.full_title()), report.width);
 }
 
 std::string render_setup_parts(const RunReport& report) {
@@ -89,6 +86,7 @@ std::string render_setup(const RunReport& report) {
       field(report, "cluster",
             run.cluster_path.empty() ? run.cluster_name : fmt::format("{} ({})", run.cluster_name, run.cluster_path));
   text += field(report, "experiment", run.experiment_path);
+  text += field(report, "caveat", run.caveat);
   const std::string lasted = took(run);
   text += field(report, "started",
                 fmt::format("{}{}", format_wall(run.started_wall_ns), lasted.empty() ? "" : ", took " + lasted));
@@ -263,7 +261,6 @@ std::string render_runs(std::span<const RunRecord> runs, bool color, std::size_t
                                    {"Started", format_wall(run.started_wall_ns).substr(0, 19) + "Z"},
                                    {"Took", took(run)},
                                    {"Verdict", std::string(verdict_word(run)), style_of(run.verdict)},
-                                   {"Caveat", run.caveat},
                                    {"Title", run.title},
                                    {"Cluster", run.cluster_name},
                                    {"Labels", join_map(run.labels, "=")}};

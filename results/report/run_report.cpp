@@ -41,6 +41,13 @@ std::string signed_duration(std::int64_t ns) { return (ns < 0 ? "-" : "+") + for
 
 std::string around_fault(std::int64_t ns) { return ns == 0 ? "T" : "T" + signed_duration(ns); }
 
+std::string RunReport::full_title() const {
+  if (run.caveat.empty() || plan.systems.empty()) return run.title;
+  std::vector<std::string> names;
+  for (const RecordedSystem& system : plan.systems) add_once(names, system.name);
+  return fmt::format("{} ({})", run.title, fmt::join(names, ", "));
+}
+
 std::string RunReport::instant(std::int64_t mono_ns) const {
   if (!run.fault_mono_ns) return signed_duration(mono_ns - run.started_mono_ns);
   return around_fault(mono_ns - *run.fault_mono_ns);

@@ -23,6 +23,8 @@ struct RunReport : RecordedRun {
   std::map<std::uint32_t, std::string> group_names;
   std::map<std::string, std::string> group_of_node;
 
+  // Returns the experiment's title. One about a caveat fits many systems, so it gets their names: "TITLE (redis)".
+  [[nodiscard]] std::string full_title() const;
   // Formats a time as "T+1.5s" from the fault's start, or as "+1.5s" from the run's start if there was no fault.
   [[nodiscard]] std::string instant(std::int64_t mono_ns) const;
   [[nodiscard]] std::string instant_or_never(const std::optional<std::int64_t>& mono_ns) const;

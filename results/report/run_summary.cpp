@@ -167,7 +167,7 @@ std::string headline(const RunReport& report) {
   const RunRecord& run = report.run;
   const std::string verdict = absl::AsciiStrToUpper(std::string(verdict_word(run)));
   const std::string took = run.ended_wall_ns ? rounded(Nanos{*run.ended_wall_ns - run.started_wall_ns}) : "";
-  const std::string title = run.caveat.empty() ? run.title : fmt::format("{} ({})", run.title, run.caveat);
+  const std::string title = report.full_title();
   const std::size_t width = text_width(report);
   const std::size_t beside = verdict.size() + 2 + (took.empty() ? 0 : took.size() + 2);
   const std::vector<std::string> lines = wrap(title, width - std::min(width, beside));

@@ -116,8 +116,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
   }
   const auto run = [&](std::size_t i) {
     const Experiment& experiment = planned.experiments[i].experiment;
-    TerminalListener printer(
-        out, fmt::format("[{} of {}] {}: {}", i + 1, planned.experiments.size(), experiment.caveat, experiment.title));
+    TerminalListener printer(out, fmt::format("[{} of {}] {}", i + 1, planned.experiments.size(), experiment.title));
     LiveListener listener(live, experiment, planned.cluster, printer);
     Result<RunOutcome> outcome = campaign.run(RunRequest{target, experiment, options}, &listener);
     if (outcome) listener.over(*outcome);

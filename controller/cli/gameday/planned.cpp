@@ -151,8 +151,7 @@ std::string describe(const PlannedGameDay& planned, const WindowAnswer& window) 
   for (std::size_t i = 0; i < day.experiments.size(); ++i) {
     const GameDayExperiment& experiment = day.experiments[i];
     const CatalogueEntry& entry = planned.experiments[i];
-    text += fmt::format("{:3}  {}{}\n", i + 1, entry.experiment.title,
-                        entry.experiment.caveat.empty() ? "" : fmt::format(" ({})", entry.experiment.caveat));
+    text += fmt::format("{:3}  {}\n", i + 1, entry.experiment.title);
     text += fmt::format("     {}; {}\n", format_duration(entry.lasts), describe_blast(entry));
     if (!experiment.hypothesis.empty()) text += fmt::format("     expected: {}\n", experiment.hypothesis);
     if (experiment.pause > Nanos{0} && i + 1 < day.experiments.size()) {

@@ -92,7 +92,7 @@ function runList(runs: Listed[]): HTMLElement {
   const row = (run: Listed) => [
     h('td', { class: 'hint' }, String(run.id)),
     h('td', {}, badge(run.verdict[0])),
-    h('td', { class: 'long title' }, runLink(run.id, [...run.caveat, ...run.experiment].join(': '))),
+    h('td', { class: 'long title' }, runLink(run.id, run.experiment[0])),
     h('td', { class: 'long' }, run.cluster[0]),
     h('td', { class: 'long pairs' }, ...ofSystems(run).map(pair => h('span', {}, pair.replace('=', ' ')))),
     h('td', { class: 'long pairs hint' }, ...run.label.map(pair => h('span', {}, pair))),
@@ -108,22 +108,19 @@ function matrix(runs: Listed[], chosen: Choice[], by: string): HTMLElement {
   const all = [...new Set(runs.flatMap(columnsOf))];
   const columns = all.slice(0, kColumns).sort(order);
   const shown = runs.filter(run => columnsOf(run).some(column => columns.includes(column)));
-  const rowsBy = (filter: Filter, some: Listed[]) =>
-    [...groups(some, run => run[filter])].sort(([a], [b]) => order(a, b)).map(([name, own]) => ({ filter, name, own }));
-  const rows = [...rowsBy('caveat', shown), ...rowsBy('experiment', shown.filter(run => !run.caveat.length))];
-  const row = ({ filter, name, own }: (typeof rows)[0]) => {
+  const rows = [...groups(shown, run => run.experiment)].sort(([a], [b]) => order(a, b));
+  const row = ([title, own]: (typeof rows)[0]) => {
     const cells = groups(own, columnsOf);
     const cell = (column: string) => {
       const verdicts = cells.get(column)?.map(run => run.verdict[0]);
       if (!verdicts) return h('td', { class: 'untried' }, 'not run');
-      const link = runsLink([...chosen, [filter, name], [by ? 'label' : 'version', column]], ...tally(verdicts));
+      const choices: Choice[] = [...chosen, ['experiment', title], [by ? 'label' : 'version', column]];
+      const link = runsLink(choices, ...tally(verdicts));
       return h('td', { class: verdicts.includes('failed') ? 'found' : 'tried' }, link);
     };
-    const titles = distinct(own.map(run => run.experiment[0]));
-    const title = titles.length > 1 ? count(titles.length, 'experiment') : titles[0];
-    return [h('th', { scope: 'row' }, filter === 'caveat' && h('code', {}, name), title), ...columns.map(cell)];
+    return [h('th', { scope: 'row' }, title), ...columns.map(cell)];
   };
-  const heads = ['caveat or experiment', ...columns.map(pair => pair.replace('=', ' '))];
+  const heads = ['experiment', ...columns.map(pair => pair.replace('=', ' '))];
   return h(
     'div',
     {},

@@ -304,7 +304,7 @@ function experimentSection(experiment: Experiment, comparison: Comparison): HTML
   return h(
     'section',
     {},
-    h('h2', {}, experiment.caveat ? `${experiment.title} (${experiment.caveat})` : experiment.title),
+    h('h2', {}, experiment.title),
     h('ul', { class: 'sides' }, ...sides),
     ...experiment.warnings.map(warning => warningLine(warning)),
     rows.length > 0 && h('ul', { class: single ? 'changes single' : 'changes' }, heads(!single), ...rows.map(line)),

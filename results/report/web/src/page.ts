@@ -62,7 +62,7 @@ function header(run: Run, timeline: Timeline): HTMLElement {
       h(
         'span',
         {},
-        [record.caveat, `run ${record.id}`, record.cluster_name].filter(Boolean).join(' · ') + ' · ',
+        [`run ${record.id}`, record.cluster_name].filter(Boolean).join(' · ') + ' · ',
         h('time', { datetime: started.toISOString() }, `${day} UTC`),
         took,
       ),
@@ -215,8 +215,7 @@ function files(run: Run): HTMLElement {
 export function showRun(run: Run, into: HTMLElement) {
   useZones(run.zones);
   const { run: record } = run.document;
-  const which = [record.caveat, `run ${record.id}`].filter(Boolean).join(', ');
-  document.title = `${run.verdict}: ${record.title} (${which})`;
+  document.title = `${run.verdict}: ${record.title} (run ${record.id})`;
   const timeline = new Timeline(run, moments(run));
   into.className = record.verdict;
   const reach = reachability(run),

@@ -67,7 +67,7 @@ async function picture(page: Page, name: string) {
 
 test('the report says what happened', async () => {
   const page = await open(recorded());
-  assert.equal(await page.title(), 'passed: An agent-only zone is partitioned (T1-C2, run 7)');
+  assert.equal(await page.title(), 'passed: An agent-only zone is partitioned (run 7)');
   const text = await page.locator('main').innerText();
   for (const part of [
     'all 2 expectations held',
@@ -479,7 +479,7 @@ test('the keyboard leads from the one failure in the matrix to its run, its game
     }
   };
   const follow = (selector: string) => tabTo(selector).then(() => page.keyboard.press('Enter'));
-  assert.deepEqual(await page.locator('thead th').allInnerTexts(), ['caveat or experiment', 'etcd 3.9', 'etcd 3.10']);
+  assert.deepEqual(await page.locator('thead th').allInnerTexts(), ['experiment', 'etcd 3.9', 'etcd 3.10']);
   assert.deepEqual(await page.locator('td').allInnerTexts(), ['5,000 passed', '1 failed\n4,999 passed']);
   await follow('.found a');
   await page.getByText('5,000 runs').waitFor();

@@ -209,10 +209,10 @@ TEST_F(History, ShowsTheTimelineInTheGameDaysTimeZone) {
   const std::string text = render_game_day(store_, record, 80, false);
   EXPECT_THAT(text, HasSubstr("STOPPED  Autumn on production in 25m"));
   EXPECT_THAT(text, HasSubstr("Reason: the guard 'the shop sells' no longer holds\n"));
-  EXPECT_THAT(text, HasSubstr("  11:00  failed        one (T1-C2), run 1\n"));
+  EXPECT_THAT(text, HasSubstr("  11:00  failed        one, run 1\n"));
   EXPECT_THAT(text, HasSubstr(" a leader again: after 1m00s, at most 45 s\n"));
-  EXPECT_THAT(text, HasSubstr("  11:15  aborted       two (T1-C2), run 2\n"));
-  EXPECT_THAT(text, HasSubstr("         not run       three (T1-C2)\n"));
+  EXPECT_THAT(text, HasSubstr("  11:15  aborted       two, run 2\n"));
+  EXPECT_THAT(text, HasSubstr("         not run       three\n"));
   for (const std::string_view line : lines_of(text)) EXPECT_LE(length(line), 80U) << line;
 }
 
@@ -221,9 +221,9 @@ TEST_F(History, DistinguishesARepeatedHour) {
   day_.timezone = "Europe/Berlin";
   now_ = 1'824'943'800 * kSecond;  // 00:50 UTC
   const std::string text = render_game_day(store_, play(), 80, false);
-  EXPECT_THAT(text, HasSubstr("  02:50  passed        one (T1-C2), run 1\n"
+  EXPECT_THAT(text, HasSubstr("  02:50  passed        one, run 1\n"
                               "  Sun 31 October 2027, CET\n"
-                              "  02:00  passed        two (T1-C2), run 2\n"
+                              "  02:00  passed        two, run 2\n"
                               "  02:10  "));
 }
 

@@ -261,6 +261,18 @@ TEST(Quantities, WorstValuesAreInTheUnitOfTheirExpectation) {
   EXPECT_EQ(unit_of("always", "sum(app.answers) <= 5"), "");
 }
 
+TEST(Quantities, NameTheCoordinatorIfThereIsOnlyOne) {
+  const auto title_with = [](std::set<std::string> coordinators) {
+    MeasuredRun run = run_with({});
+    run.general.assign(run.general.size(), Value{.value = 1});
+    run.coordinators = std::move(coordinators);
+    const std::vector<std::vector<MeasuredRun>> sides(2, std::vector<MeasuredRun>{run});
+    return find(quantities_of(sides), "coordinator-silent")->quantity.title;
+  };
+  EXPECT_THAT(title_with({"redis"}), testing::HasSubstr("redis"));
+  EXPECT_EQ(title_with({"etcd", "redis"}), title_with({}));
+}
+
 TEST(Quantities, NothingIsComparedTwice) {
   const std::size_t unreachable_after = 0;
   ASSERT_EQ(general_quantities()[unreachable_after].id, "members-unreachable");

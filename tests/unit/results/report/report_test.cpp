@@ -113,9 +113,9 @@ TEST_F(ReportTest, ListOfRuns) {
   const auto runs = store().runs({});
   ASSERT_TRUE(runs);
   EXPECT_EQ(render_runs(*runs, false, 140),
-            R"(  Run  Started               Took  Verdict  Caveat  Title                              Cluster  Labels
-  ---  --------------------  ----  -------  ------  ---------------------------------  -------  ------------------------
-    1  2026-11-24T22:30:31Z        running  T1-C2   An agent-only zone is partitioned  swarm-3  release=7, team=platform
+            R"(  Run  Started               Took  Verdict  Title                              Cluster  Labels
+  ---  --------------------  ----  -------  ---------------------------------  -------  ------------------------
+    1  2026-11-24T22:30:31Z        running  An agent-only zone is partitioned  swarm-3  release=7, team=platform
 )");
   EXPECT_EQ(render_runs({}, false, 100), "no runs\n");
 }

@@ -50,6 +50,14 @@ TEST_F(SummaryTest, SaysThatAPhaseWasNotNeededToItsEnd) {
   }
 }
 
+TEST_F(SummaryTest, NamesTheSystemAndNotTheCaveat) {
+  RunReport run = report(RunVerdict::kPassed);
+  run.plan.systems.push_back({.name = "redis"});
+  for (const std::string& text : {render_summary(run, {}), render_markdown(run)}) {
+    EXPECT_THAT(text, AllOf(HasSubstr("redis"), Not(HasSubstr(run.run.caveat))));
+  }
+}
+
 TEST_F(SummaryTest, EveryFormatNamesEveryChangedSysctl) {
   RunReport tuned = report(RunVerdict::kPassed);
   tuned.run.setup.insert({SetupKind::kSysctl, "net.ipv4.tcp_retries2", "5"});

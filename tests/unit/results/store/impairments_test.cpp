@@ -256,7 +256,7 @@ TEST(Migration, StoreOfTheFirstVersionIsUpgraded) {
   const auto nodes = store->nodes(1);
   ASSERT_TRUE(nodes) << nodes.error().message;
   EXPECT_EQ(nodes->front().capabilities, "");
-  EXPECT_THAT(test::whole_report(*store, 1, 100), HasSubstr("Run 1, passed: T1-C2, old"));
+  EXPECT_THAT(test::whole_report(*store, 1, 100), HasSubstr("Run 1, passed: old"));
   EXPECT_TRUE(export_json(*store, 1));
 }
 
