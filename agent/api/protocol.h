@@ -21,4 +21,8 @@ inline constexpr Nanos kShortestLease = std::chrono::milliseconds(200);
 inline constexpr Nanos kLongestLease = std::chrono::minutes(1);
 inline constexpr Nanos kLongestOrphan = std::chrono::hours(1);
 
+// The time for which a service's client adds up its requests. It dates an outage to well within half a second. Stored
+// runs rely on this value.
+inline constexpr Nanos kRequestInterval = std::chrono::milliseconds(250);
+
 }  // namespace zq
