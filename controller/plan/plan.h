@@ -20,6 +20,7 @@
 #include "controller/plan/safety/voters.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
+#include "results/records/requests.h"
 
 namespace zq {
 
@@ -77,6 +78,7 @@ struct PlannedFault {
   std::vector<std::string> requests = {};  // the keys of its impairment, such as "delay"
   Window window = {};
   std::vector<NodeSet> sides = {};
+  std::set<std::string> lost = {};  // see lost_clients()
 };
 
 // An impairment that reaches Plan::threshold counts as a partition here.
@@ -143,6 +145,8 @@ struct Plan {
   // When the faults can break connections from one group to another.
   std::map<std::pair<GroupId, GroupId>, std::vector<Window>> partitions = {};
   SystemVoters voters = {};  // of every system
+  std::vector<PlannedService> services = {};
+  bool expects_outage = false;  // see Experiment
 
   [[nodiscard]] GroupId group_count() const { return static_cast<GroupId>(groups.size() + externals.size()); }
   [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }

@@ -117,6 +117,27 @@ json faults_json(const Plan& plan, const Cluster& cluster) {
                     {"requests", fault.requests},
                     {"from_ns", fault.window.from.count()},
                     {"until_ns", fault.window.until.count()}});
+    if (!fault.lost.empty()) list.back()["lost"] = fault.lost;
+  }
+  return list;
+}
+
+json planned_services_json(const Plan& plan) {
+  json list = json::array();
+  for (const PlannedService& service : plan.services) {
+    json clients = json::array();
+    for (const PlannedClient& client : service.clients) {
+      clients.push_back({{"node", client.node},
+                         {"zone", client.zone},
+                         {"fresh_rate", client.fresh_rate},
+                         {"kept_rate", client.kept_rate}});
+    }
+    list.push_back({{"name", service.name},
+                    {"target", service.target},
+                    {"recover_within_ns", service.objective.recover_within.count()},
+                    {"success", service.objective.success},
+                    {"timeout_ns", service.objective.timeout.count()},
+                    {"clients", std::move(clients)}});
   }
   return list;
 }
@@ -272,6 +293,10 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
                      {"quorum_at_risk", blast.quorum_at_risk}}}};
   document["limits"] = limits_json(plan, cluster);
   if (plan.seed) document["seed"] = *plan.seed;
+  if (!plan.services.empty()) {
+    document["services"] = planned_services_json(plan);
+    document["expects_outage"] = plan.expects_outage;
+  }
   return document.dump(2, ' ', false, json::error_handler_t::replace);
 }
 

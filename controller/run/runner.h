@@ -68,6 +68,8 @@ struct RunOptions {
   RunPace pace = {};
   std::vector<NoticeSpec> notices = {};  // a game day's receivers, besides the cluster's
   RunSetup setup = {};                   // stored with the run
+  // Ends the last fault phase as soon as a service is certain to miss its objective in it.
+  bool until_failed = false;
 };
 
 // Receives a run's progress, from one thread. It may block without prolonging a fault. This base class is silent.

@@ -65,6 +65,7 @@ RecordedFault read_fault(const PlanObject& stored) {
   stored.read("sides", fault.sides);
   stored.read("from_ns", fault.from_ns);
   stored.read("until_ns", fault.until_ns);
+  if (stored.object.contains("lost")) stored.read("lost", fault.lost);
   return fault;
 }
 
@@ -100,6 +101,20 @@ RecordedSystem read_system(const PlanObject& stored) {
   return system;
 }
 
+PlannedService read_planned_service(const PlanObject& stored) {
+  PlannedService service{.name = stored.get("name"), .target = stored.get("target")};
+  service.objective = {.recover_within = Nanos{stored.get<std::int64_t>("recover_within_ns")},
+                       .success = stored.get<double>("success"),
+                       .timeout = Nanos{stored.get<std::int64_t>("timeout_ns")}};
+  for (const PlanObject& client : stored.list("clients")) {
+    service.clients.push_back({.node = client.get("node"),
+                               .zone = client.get("zone"),
+                               .fresh_rate = client.get<double>("fresh_rate"),
+                               .kept_rate = client.get<double>("kept_rate")});
+  }
+  return service;
+}
+
 void read_setting(const PlanObject& stored, ClusterSettings& settings) {
   SystemSettings& system = settings[stored.get("system")];
   SettingOrigin origin = SettingOrigin::kAssumed;
@@ -124,6 +139,10 @@ RecordedPlan RecordedPlan::parse(const std::string& text) {
   plan.has_settings = document.contains("settings");
   if (plan.has_settings) {
     for (const PlanObject& setting : stored.list("settings")) read_setting(setting, plan.settings);
+  }
+  if (document.contains("services") || document.contains("expects_outage")) {
+    for (const PlanObject& service : stored.list("services")) plan.services.push_back(read_planned_service(service));
+    stored.read("expects_outage", plan.expects_outage);
   }
   stored.read("selections", plan.selections);
   for (const PlanObject& phase : stored.list("phases")) {

@@ -9,6 +9,7 @@
 
 #include "agent/base/time.h"
 #include "experiments/format/cluster/promises.h"
+#include "results/records/requests.h"
 
 namespace zq {
 
@@ -20,6 +21,7 @@ struct RecordedFault {
   std::vector<std::string> nodes = {}, hit = {}, requests = {};
   std::vector<std::vector<std::string>> sides = {};
   std::int64_t from_ns = 0, until_ns = 0;
+  std::set<std::string> lost = {};  // the clients that do not count during the fault, by PlannedClient::node
 };
 
 // A kill, stop, restart, pause or hook; see ProcessStep.
@@ -55,6 +57,8 @@ struct RecordedPlan {
   std::set<std::string> zones_cut;
   ClusterSettings settings = {};
   bool has_settings = false;  // older versions did not record them
+  std::vector<PlannedService> services = {};
+  bool expects_outage = false;  // see Experiment
 };
 
 }  // namespace zq

@@ -9,6 +9,7 @@
 #include "agent/base/operation.h"
 #include "results/records/gate_records.h"
 #include "results/records/records.h"
+#include "results/records/requests.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -83,6 +84,27 @@ struct RecordTable<Operation> {
                                        Column{"revision", &R::revision},
                                        Column{"lease_ns", &R::lease_ns},
                                        Column{"uncertainty_ns", &R::uncertainty_ns}};
+};
+
+template <>
+struct RecordTable<RequestInterval> {
+  using R = RequestInterval;
+  static constexpr std::string_view kName = "requests", kOrder = "from_mono_ns, service, node, kept";
+  static constexpr std::tuple kColumns{
+      Column{"service", &R::service},           Column{"node", &R::node},     Column{"kept", &R::kept},
+      Column{"from_mono_ns", &R::from_mono_ns}, Column{"ok", &R::ok},         Column{"wrong", &R::wrong},
+      Column{"timed_out", &R::timed_out},       Column{"errors", &R::errors}, Column{"unknown", &R::unknown},
+      Column{"latencies", &R::latencies}};
+};
+
+template <>
+struct RecordTable<FailedRequest> {
+  using R = FailedRequest;
+  static constexpr std::string_view kName = "failed_requests", kOrder = "position";
+  static constexpr std::tuple kColumns{Column{"service", &R::service}, Column{"node", &R::node},
+                                       Column{"kept", &R::kept},       Column{"at_mono_ns", &R::at_mono_ns},
+                                       Column{"cause", &R::cause},     Column{"status", &R::status},
+                                       Column{"peer", &R::peer},       Column{"detail", &R::detail}};
 };
 
 template <>

@@ -25,7 +25,8 @@ void bind_column(SQLite::Statement& statement, int index, const Record& record, 
   const Value& value = record.*column.member;
   if constexpr (kIsMessage<Value>) {
     bind_one(statement, index, message_json(value).dump());
-  } else if constexpr (std::is_same_v<Value, std::vector<std::string>>) {
+  } else if constexpr (std::is_same_v<Value, std::vector<std::string>> ||
+                       std::is_same_v<Value, std::vector<std::uint32_t>>) {
     bind_one(statement, index, nlohmann::json(value).dump());
   } else {
     bind_one(statement, index, value);
@@ -40,6 +41,9 @@ Status read_column(Row& row, Record& record, const Column<Record, Value>& column
     for (const nlohmann::json& item : parse_json(row.get<std::string>())) {
       if (item.is_string()) (record.*column.member).push_back(item.template get<std::string>());
     }
+    return {};
+  } else if constexpr (std::is_same_v<Value, std::vector<std::uint32_t>>) {
+    parse_json(row.get<std::string>()).get_to(record.*column.member);
     return {};
   } else {
     row.read(record.*column.member);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "results/store/requests.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -37,6 +38,8 @@ Result<RecordedRun> RecordedRun::load(const Store& store, RunId run,
   ZQ_TRY(recorded.processes, store.processes(run));
   ZQ_TRY(recorded.events, store.events(run));
   ZQ_TRY(recorded.operations, recorded_operations(store, run));
+  ZQ_TRY(recorded.requests, recorded_requests(store, run));
+  ZQ_TRY(recorded.failed_requests, recorded_failed_requests(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
   std::erase_if(signals, std::not_fn(is_needed));
   signals.emplace_back(signals::kCpuWait);

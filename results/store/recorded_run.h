@@ -27,6 +27,8 @@ struct RecordedRun {
   std::vector<ProcessRecord> processes;
   std::vector<EventRecord> events;
   std::vector<Operation> operations;
+  std::vector<RequestInterval> requests;  // of all services, ordered by time
+  std::vector<FailedRequest> failed_requests;
   std::vector<Series> series;  // Only those of the signals that load() was asked for.
   // The result of missing_data(). That counts every sample, so load() leaves it to the callers that judge the run.
   std::vector<std::string> missing;

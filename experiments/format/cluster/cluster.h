@@ -131,30 +131,54 @@ struct AppSpec {
   [[nodiscard]] bool is_canary() const { return selector.empty(); }
 };
 
-// A periodic check of the user's own service. Exactly one of `http`, `tcp`, `prometheus` and `command` is set. In the
-// first three, "{ip}" and "{name}" stand for the node that runs the check.
-struct SignalSpec {
+// What a [[service]] and a [[signal]] have in common. In URLs and in `tcp`, "{ip}" and "{name}" stand for the node that
+// sends the request.
+struct RequestSpec {
   std::string name;
-  std::string http;        // URL
-  std::string tcp;         // HOST:PORT
-  std::string prometheus;  // URL of the Prometheus server
-  std::string query;       // PromQL
+  std::string http;  // URL
+  std::string tcp;   // HOST:PORT
   std::vector<std::string> command;
   // The HTTP request. A header value may refer to a secret; see secret_reference.h.
-  std::string method = {}, body = {};
-  std::map<std::string, std::string> headers = {};
+  std::string method, body;
+  std::map<std::string, std::string> headers;
+  unsigned status = 0;                      // expected HTTP status; 0 = 200 to 299
+  std::string contains;                     // text that the response body must contain
+  Nanos timeout = std::chrono::seconds(1);  // a slower response is a failure
+  AccessSpec access;
+  Position position;
+
+  // Returns whether the HTTP method is one that may change data.
+  [[nodiscard]] bool may_write() const { return !method.empty() && method != "GET" && method != "HEAD"; }
+};
+
+// A service of the user, which clients measure in every run. Exactly one of `http`, `tcp` and `command` is set. Apart
+// from that and the name, the defaults are valid; controller/plan/services.h resolves those that are empty.
+struct ServiceSpec : RequestSpec {
+  enum class Protocol {
+    kPlain,
+    kHttp2,
+    kGrpcHealth,  // `http` has the value of the key `grpc`
+    kProgram,     // `command` has the value of the key `client`
+  };
+  Protocol protocol = Protocol::kPlain;
+  NodeSet from;                  // the nodes among which the clients are placed; all have agents
+  bool from_controller = false;  // the controller has a client too
+  std::optional<double> rate;    // requests a second, of all clients together
+  std::optional<Nanos> every;    // instead of `rate`: the mean time between two requests of each client
+  double success = 0.99;         // the share of the requests that must succeed
+  std::optional<Nanos> recover_within;
+};
+
+// A periodic query of a number or of alerts. Exactly one of `http`, `tcp`, `prometheus` and `command` is set.
+struct SignalSpec : RequestSpec {
+  std::string prometheus;  // URL of the Prometheus server
+  std::string query;       // PromQL
   // Selects the `up` series of the scrape targets that `query` depends on; empty = none are checked.
-  std::string targets = {};
+  std::string targets;
   // The nodes that run the check. If it is empty, the controller runs the check.
   NodeSet from;
   Nanos every = std::chrono::milliseconds(500);
-  Nanos timeout = std::chrono::seconds(1);  // a slower response is unhealthy
-  // Further conditions for a healthy result: of the HTTP response, or of the measured number.
-  unsigned status = 0;   // expected HTTP status; 0 = 200 to 299
-  std::string contains;  // text that the response body must contain
-  std::optional<double> at_least, at_most;
-  AccessSpec access;
-  Position position;
+  std::optional<double> at_least, at_most;  // the healthy range of the number
 
   // If set, the check only records a number, as the signal NAME.value; it has no health signal NAME.ok.
   bool is_measurement = false;
@@ -233,6 +257,7 @@ struct Cluster {
   std::vector<Exemption> exempt;
   std::vector<HookSpec> hooks;
   std::vector<SignalSpec> signals;
+  std::vector<ServiceSpec> services = {};
   std::vector<NoticeSpec> notices = {};
   std::optional<TestbedSpec> testbed;
   std::vector<std::string> warnings = {};  // about the nodes that `nodes_from` found

@@ -215,6 +215,8 @@ struct Experiment {
   std::vector<Phase> phases;  // "baseline" first; "recovery" last; faults only in between
   std::vector<Expectation> expectations;
   std::vector<Invariant> invariants = {};  // those that an [[expect]] names
+  // Services may miss their objectives while a fault is in force. They must still recover after the heal.
+  bool expects_outage = false;
 
   [[nodiscard]] const Phase* find_phase(const std::string& phase) const {
     const auto found = std::ranges::find(phases, phase, &Phase::name);

@@ -49,10 +49,13 @@ inline constexpr const char* kNetThroughput = "net.throughput_mbps";
 inline constexpr const char* kProbeLatency = "probe.latency_ms";
 inline constexpr const char* kCpuWait = "testbed.cpu_wait";
 
-// A [[signal]] of the cluster file yields signals that consist of its name and one of these suffixes.
+// A [[service]] or [[signal]] yields signals that consist of its name and one of these suffixes.
 inline constexpr const char* kOwnOk = ".ok";
 inline constexpr const char* kOwnValue = ".value";
 inline constexpr const char* kOwnLatency = ".latency_ms";
+inline constexpr const char* kOwnSuccess = ".success";
+inline constexpr const char* kOwnMedian = ".p50_ms";
+inline constexpr const char* kOwnP99 = ".p99_ms";
 inline constexpr const char* kAlertFiring = ".firing";
 inline constexpr const char* kAlertPreexisting = ".preexisting";
 

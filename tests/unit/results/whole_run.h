@@ -7,6 +7,7 @@
 
 #include "results/records/gate_records.h"
 #include "results/store/database.h"
+#include "results/store/requests.h"
 #include "results/store/store.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -51,6 +52,9 @@ class WholeRun : public ResultsTest {
     expect(store().put_process(run, {.node = "a1", .step = "kill", .target = "web"}));
     const Operation write{.system = "db", .node = "a1", .key = "k", .value = "v"};
     expect(put_operations(store(), run, {&write, 1}));
+    const RequestInterval sent{.service = "shop", .node = "a1", .ok = 2, .wrong = 1, .latencies = {40, 2}};
+    const FailedRequest failed{"shop", "a1", false, 0, FailureCause::kResponse, 503};
+    expect(put_requests(store(), run, {&sent, 1}, {&failed, 1}));
     expect(store().add_event(run, {start + kOneSecond, EventKind::kNote, "a1", "steady, and \"quiet\""}));
     VerdictRecord verdict;
     verdict.expectation = "apps-run-on";

@@ -1,0 +1,88 @@
+// The services of a run: what was planned for them, and what their clients saw. A client is named after its node. That
+// of the controller has an empty node and zone. Times are on the controller's monotonic clock.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "agent/api/protocol.h"
+#include "agent/base/time.h"
+
+namespace zq {
+
+// Clients recover within a time of each fault and of the heal. From then on, a share of their requests succeeds.
+struct Objective {
+  Nanos recover_within{};
+  double success = 0;  // 0 to 1
+  Nanos timeout{};     // the deadline of a request
+};
+
+struct PlannedClient {
+  std::string node, zone;
+  double fresh_rate = 0, kept_rate = 0;  // requests a second; a kind of connection with 0 has no intervals
+
+  [[nodiscard]] double rate() const { return fresh_rate + kept_rate; }
+};
+
+struct PlannedService {
+  std::string name;
+  std::string target = {};  // the URL, address or program, for messages
+  Objective objective = {};
+  std::vector<PlannedClient> clients = {};
+
+  [[nodiscard]] double rate() const;  // of all clients
+};
+
+// The outcomes of the requests that one client scheduled on one kind of connection during one kRequestInterval. Empty
+// intervals are recorded too, so time without one was not observed. Neighbours may be apart or overlap by the
+// uncertainty of the clocks.
+struct RequestInterval {
+  std::string service, node;
+  bool kept = false;  // on kept-alive connections
+  std::int64_t from_mono_ns = 0;
+  std::uint32_t ok = 0;
+  std::uint32_t wrong = 0;      // a response in time, with the wrong status, body or exit code
+  std::uint32_t timed_out = 0;  // also while it waited for a kept-alive connection
+  std::uint32_t errors = 0;     // of the name, the connection or TLS
+  std::uint32_t unknown = 0;    // our client could not send it, or read its response, in time
+  // RequestLatencies::packed() of the successes, measured from their scheduled times.
+  std::vector<std::uint32_t> latencies = {};
+
+  [[nodiscard]] std::uint64_t failed() const { return std::uint64_t{wrong} + timed_out + errors; }
+  [[nodiscard]] MonoTime from() const { return mono_from_ns(from_mono_ns); }
+  [[nodiscard]] MonoTime until() const { return from() + kRequestInterval; }
+  bool operator==(const RequestInterval&) const = default;
+};
+
+// The values are those of zonequake::ServiceReport::Cause.
+enum class FailureCause {
+  kResponse,
+  kTimeout,
+  kConnection,
+  kName,
+  kTls,
+  kNotSent,   // why a request is unknown
+  kDeadPeer,  // not a request: the client closed a kept-alive connection whose peer acknowledged nothing
+};
+[[nodiscard]] std::string_view to_string(FailureCause cause);
+// Reads the result of to_string() for the store, which catches the exception for any other name.
+void read_stored(const std::string& name, FailureCause& cause);
+
+// An example of a failure. Only a few are recorded, so they explain the counts but do not add up to them.
+struct FailedRequest {
+  std::string service, node;
+  bool kept = false;
+  std::int64_t at_mono_ns = 0;  // when the request was scheduled, or the connection closed
+  FailureCause cause = FailureCause::kResponse;
+  std::int32_t status = 0;  // kResponse: the HTTP status or exit code
+  std::string peer = {};    // "ADDRESS:PORT", if known
+  std::string detail = {};  // the start of the body, or the error: one short line, redacted
+
+  // Returns a description such as "status 503: no server is available".
+  [[nodiscard]] std::string text() const;
+  bool operator==(const FailedRequest&) const = default;
+};
+
+}  // namespace zq

@@ -1,0 +1,26 @@
+#include "results/store/requests.h"
+
+#include "results/store/record_sql.h"
+
+namespace zq {
+
+Status put_requests(Store& store, RunId run, std::span<const RequestInterval> intervals,
+                    std::span<const FailedRequest> failures) {
+  return guarded("cannot write the requests", [&] {
+    SQLite::Transaction transaction(store.database());
+    insert_records(store.database(), run, intervals);
+    insert_records(store.database(), run, failures);
+    transaction.commit();
+    return Status();
+  });
+}
+
+Result<std::vector<RequestInterval>> recorded_requests(const Store& store, RunId run) {
+  return guarded("cannot read the requests", [&] { return read_records<RequestInterval>(store.database(), run); });
+}
+
+Result<std::vector<FailedRequest>> recorded_failed_requests(const Store& store, RunId run) {
+  return guarded("cannot read the failed requests", [&] { return read_records<FailedRequest>(store.database(), run); });
+}
+
+}  // namespace zq
