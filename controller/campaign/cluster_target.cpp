@@ -32,6 +32,7 @@ Result<RunSetup> setup_without_testbed(const Cluster& cluster) {
   for (const HookSpec& hook : cluster.hooks) {
     for (const auto* command : {&hook.run, &hook.undo, &hook.witness}) add_programs(*command, setup);
   }
+  for (const ServiceSpec& service : cluster.services) add_programs(service.command, setup);
   for (const SignalSpec& signal : cluster.signals) add_programs(signal.command, setup);
   for (const SystemSpec& system : cluster.systems) {
     ZQ_TRY(const SystemKind* kind, require_kind(system.kind));

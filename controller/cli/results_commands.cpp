@@ -134,7 +134,7 @@ Status check_refutable_by(const Store& store, const RunRecord& record, const Exp
   if (std::ranges::any_of(experiment.expectations, uses_own_signal)) {
     ZQ_TRY(cluster, parse_cluster_offline(record.cluster_text, record.cluster_path));
   }
-  return check_refutable(experiment, phases, cluster.signals);
+  return check_refutable(experiment, phases, cluster);
 }
 
 Result<int> judge_again(const ResultsArguments& arguments) {

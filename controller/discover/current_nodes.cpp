@@ -9,6 +9,7 @@
 #include "controller/systems/files.h"
 #include "controller/testbed/files.h"
 #include "experiments/format/cluster/cluster_parts.h"
+#include "experiments/format/cluster/signal_parse.h"
 
 namespace zq {
 namespace {
@@ -83,6 +84,7 @@ Result<Cluster> with_current_nodes(const std::string& text, const std::string& p
   ZQ_TRY(const NodeSource source, read_node_source(text, path));
   ZQ_TRY(const Draft draft, query_nodes(source, /*is_urgent=*/false));
   ZQ_TRY(Cluster cluster, parse_cluster(text + kListedHeading + topology_text(draft), path));
+  ZQ_RETURN_IF_ERROR(refuse_health_checks(cluster));
   cluster.warnings.insert(cluster.warnings.end(), draft.notes.begin(), draft.notes.end());
   if (const Status saved = testbed::write_file(saved_nodes_path(path), cluster.text); !saved) {
     cluster.warnings.push_back(

@@ -15,6 +15,7 @@
 #include "controller/plan/faults.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/plan/scopes.h"
+#include "controller/plan/services.h"
 #include "experiments/format/experiment/workload_nodes.h"
 
 namespace zq {
@@ -314,6 +315,7 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
     if (!body.empty()) text += fmt::format("\n{}\n{}", title, body);
   };
   section("Process faults", describe_processes(plan, cluster));
+  section("Services that clients measure during the whole run", describe_planned_services(plan, cluster));
   section("Bulk traffic during the whole run", describe_bulk(cluster, experiment));
   section("Tasks launched during the whole run, on agents in the launching node's zone",
           describe_workloads(cluster, experiment, WorkloadKind::kLaunches));

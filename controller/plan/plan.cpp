@@ -20,6 +20,7 @@
 #include "controller/plan/safety/blast.h"
 #include "controller/plan/safety/disconnection.h"
 #include "controller/plan/safety/limits.h"
+#include "controller/plan/services.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -179,10 +180,13 @@ Result<Plan> make_plan(const PlanInput& input) {
   plan.threshold = partition_threshold(input.variables);
   ZQ_TRY(std::vector<PhaseTargets> targets, resolve_selections(input));
   ZQ_TRY(plan.phases, plan_phases(input));
-  ZQ_RETURN_IF_ERROR(check_refutable(input.experiment, plan.phases, input.cluster.signals));
+  ZQ_RETURN_IF_ERROR(check_refutable(input.experiment, plan.phases, input.cluster));
   ZQ_TRY(const std::vector<ResolvedFault> faults, resolve_faults(input, plan.phases, targets));
   note_targets(input.experiment, targets, plan);
   plan.faults = describe_faults(input, faults);
+  for (std::size_t i = 0; i < faults.size(); ++i) plan.faults[i].lost = lost_clients(input, faults[i]);
+  plan.services = plan_services(input.cluster, input.variables);
+  plan.expects_outage = input.experiment.expects_outage;
   ZQ_RETURN_IF_ERROR(plan_processes(input, faults, plan));
 
   const std::vector<GroupId> group_of =

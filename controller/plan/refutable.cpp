@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "agent/base/list.h"
+#include "controller/plan/services.h"
 #include "experiments/format/expression/signal.h"
 #include "experiments/format/refusal.h"
 
@@ -51,27 +52,28 @@ Status check_tolerance(const Expectation& expectation, const ExpectedWindow& win
               format_duration(window.lasts));
 }
 
-// Rejects a [[signal]] that is checked too rarely to detect a failure within the phase or the fault.
-Status check_pace(const Expectation& expectation, const ExpectedWindow& window, const SignalSpec& signal) {
+// Rejects a [[service]] or [[signal]] that is checked too rarely to detect a failure within the phase or the fault.
+Status check_pace(const Expectation& expectation, const ExpectedWindow& window, const RequestSpec& signal,
+                  Nanos every) {
   const bool is_used = std::ranges::any_of(expectation.condition.signals(),
                                            [&](const auto& name) { return own_signal(name) == signal.name; });
-  const Nanos late = signal.every + signal.timeout;
+  const Nanos late = every + signal.timeout;
   const Nanos excused = expectation.tolerate.of(window.lasts);
   if (!is_used) return {};
   if (late + excused <= window.lasts) {
-    if (signal.every <= window.shortest_fault) return {};
+    if (every <= window.shortest_fault) return {};
     return fail(RefusalCode::kNeverRefutable,
                 "{}: '{}' could be confirmed without any check during a fault of phase '{}' that "
                 "lasts {}: signal '{}' ({}) runs every {}; make its `every` shorter",
                 expectation.position.to_string(), expectation.id, window.name, format_duration(window.shortest_fault),
-                signal.name, signal.position.to_string(), format_duration(signal.every));
+                signal.name, signal.position.to_string(), format_duration(every));
   }
   return fail(RefusalCode::kNeverRefutable,
               "{}: '{}' could never be refuted in phase '{}', which lasts {}: signal '{}' ({}) may "
               "take {} to show a failure (every {} + timeout {}){}; make the phase longer, or the "
               "signal's `every` and `timeout` shorter",
               expectation.position.to_string(), expectation.id, window.name, format_duration(window.lasts), signal.name,
-              signal.position.to_string(), format_duration(late), format_duration(signal.every),
+              signal.position.to_string(), format_duration(late), format_duration(every),
               format_duration(signal.timeout),
               excused > Nanos{} ? ", and violations of " + format_duration(excused) + " are tolerated" : "");
 }
@@ -91,13 +93,17 @@ Status check_reachability(const Expectation& expectation, const ExpectedWindow& 
 
 }  // namespace
 
-Status check_refutable(const Experiment& experiment, std::span<const PlannedPhase> phases,
-                       std::span<const SignalSpec> signals) {
+Status check_refutable(const Experiment& experiment, std::span<const PlannedPhase> phases, const Cluster& cluster) {
   for (const Expectation& expectation : experiment.expectations) {
     for (const ExpectedWindow& window : windows_of(experiment, expectation, phases)) {
       ZQ_RETURN_IF_ERROR(check_tolerance(expectation, window));
       ZQ_RETURN_IF_ERROR(check_reachability(expectation, window));
-      for (const SignalSpec& signal : signals) ZQ_RETURN_IF_ERROR(check_pace(expectation, window, signal));
+      for (const SignalSpec& signal : cluster.signals)
+        ZQ_RETURN_IF_ERROR(check_pace(expectation, window, signal, signal.every));
+      for (const ServiceSpec& service : cluster.services) {
+        const PlannedClient slowest = std::ranges::min(place_clients(cluster, service), {}, &PlannedClient::rate);
+        ZQ_RETURN_IF_ERROR(check_pace(expectation, window, service, request_spacing(slowest)));
+      }
     }
   }
   return {};

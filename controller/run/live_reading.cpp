@@ -8,6 +8,7 @@
 #include "controller/kubernetes/fault_targets.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/safety/limits.h"
+#include "controller/plan/services.h"
 #include "controller/plan/targets.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/own_machine.h"
@@ -234,6 +235,8 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, systems_to_lead(run.experiment)));
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   for (const auto& [name, value] : run.hub.systems().variables()) reading.variables[name] = value;
+  add_recovery_bound(run.cluster, reading.variables);
+  if (!run.cluster.services.empty()) reading.derivations[kRecoverMax] = "the longest recovery time of the services";
   reading.versions = run.hub.systems().versions();
   for (const AgentHealth& agent : run.fleet.streams().health()) {
     reading.inventories.push_back(agent.inventory);
@@ -267,7 +270,7 @@ Result<LiveReading> read_live(const Experiment& experiment, const Cluster& clust
   const RunContext run{world, experiment, cluster, options, stop, listener, recorder, *hub, log, records};
   Watch watch(run);
   ZQ_TRY(LiveReading reading, read_live(run, watch));
-  // The health checks keep running, so that the addresses they connect to are observed too.
+  // The probes keep running, so that the addresses they connect to are observed too.
   ZQ_TRY(reading.far_ends, listen_to_nodes(run));
   reading.voters = VoterReader(cluster, *hub, /*waits=*/true).read(run.clock.now());
   reading.targets = find_probe_targets(run);

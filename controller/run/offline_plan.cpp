@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "controller/plan/evaluate.h"
+#include "controller/plan/services.h"
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/signal_hub.h"
@@ -31,6 +32,7 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
   OfflinePlan result;
   // `replicas` is the total of all apps. Set it first, because the loop below sets unknown variables to kAssumedBound.
   for (const AppSpec& app : cluster.apps) variables["replicas"] += app.replicas;
+  add_recovery_bound(cluster, variables);
   for (const Phase& phase : experiment.phases) {
     for (const std::string& name : phase.lasts.variables()) {
       if (variables.emplace(name, kAssumedBound).second) result.assumed_bounds.push_back(name);

@@ -9,6 +9,7 @@
 #include "agent/base/scope.h"
 #include "agent/toml/hint.h"
 #include "experiments/format/cluster/cluster_parse.h"
+#include "experiments/format/cluster/signal_parse.h"
 #include "experiments/format/inline_secrets.h"
 
 namespace zq {
@@ -134,11 +135,35 @@ Status find_recipe(Cluster& cluster, const std::map<std::string, std::string>& r
 
 }  // namespace
 
+NodeSet nodes_with_agents(const Cluster& cluster) {
+  NodeSet nodes;
+  for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
+    if (cluster.nodes[node].has_agent()) nodes.insert(node);
+  }
+  return nodes;
+}
+
+NodeSet client_nodes(const Cluster& cluster, const ServiceSpec& service) {
+  // More clients would each send too rarely to keep their connections in use.
+  constexpr std::size_t kMostInZone = 3, kWantedInAll = 12;
+  const NodeSet allowed = service.from.empty() && service.command.empty() ? nodes_with_agents(cluster) : service.from;
+  std::map<std::string, std::vector<NodeId>> zones;
+  for (const NodeId node : allowed) zones[cluster.nodes[node].zone].push_back(node);
+  NodeSet sample;
+  for (const auto& [zone, nodes] : zones) {
+    const auto count = std::clamp<std::size_t>(kWantedInAll / zones.size(), 1, kMostInZone);
+    // Files list similar nodes together, so the sample is spread over the list.
+    for (std::size_t i = 0; i < count; ++i) sample.insert(nodes[i * nodes.size() / count]);
+  }
+  return sample;
+}
+
 Result<Cluster> load_cluster(const std::string& path, const KnownKinds& kinds,
                              const std::map<std::string, std::string>& recipes) {
   ZQ_TRY(std::string text, read_file_without_secrets(path));
   const auto look_up = [](const std::vector<std::string>& names) { return look_up_names(names, kLookUpTimeout); };
   ZQ_TRY(Cluster cluster, parse_cluster(std::move(text), path, kinds, look_up));
+  ZQ_RETURN_IF_ERROR(refuse_health_checks(cluster));
   if (cluster.testbed) ZQ_RETURN_IF_ERROR(find_recipe(cluster, recipes));
   return cluster;
 }

@@ -279,6 +279,11 @@ Result<const SystemSpec*> find_system_by(const Cluster& cluster, const std::stri
 // all its nodes, those with the role master (all if none has it), or none.
 Result<NodeSet> voters_of(const Cluster& cluster, const SystemSpec& system);
 
+[[nodiscard]] NodeSet nodes_with_agents(const Cluster& cluster);
+
+// Returns the nodes that run a service's clients: a few in each zone, the same in every run.
+[[nodiscard]] NodeSet client_nodes(const Cluster& cluster, const ServiceSpec& service);
+
 // Reads a cluster file. The error lists every problem, one "FILE:LINE:COLUMN: message" per line. Each system's kind
 // must be in `kinds`. Resolving host names takes at most 10 s. `recipes` maps names to the paths of shipped recipes,
 // which are used if the testbed's recipe is not beside the file.

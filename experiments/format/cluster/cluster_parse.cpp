@@ -16,6 +16,7 @@
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/cluster/cluster_parts.h"
 #include "experiments/format/cluster/notice_parse.h"
+#include "experiments/format/cluster/service_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
 #include "experiments/format/expression/toml_language.h"
 
@@ -63,7 +64,9 @@ class ClusterReader {
     if (auto limits = root.table("limits")) read_limits(*limits);
     const std::filesystem::path folder = std::filesystem::path(cluster_.path).parent_path();
     cluster_.hooks = read_hooks(root, folder);
-    cluster_.signals = read_signals(root, cluster_, folder, nodes_known);
+    RequestContext requests{.cluster = cluster_, .folder = folder, .nodes_known = nodes_known};
+    cluster_.services = read_services(root, requests);
+    cluster_.signals = read_signals(root, requests);
     cluster_.notices = read_notices(root, folder, /*of_game_day=*/false);
     root.finish();
   }

@@ -43,10 +43,10 @@ std::vector<std::string> secret_settings(const SystemSpec& system) {
   return settings;
 }
 
-std::vector<std::string> secret_settings(const SignalSpec& signal) {
-  std::vector<std::string> settings = secret_settings(signal.access);
-  settings.insert(settings.end(), signal.command.begin(), signal.command.end());
-  for (const auto& [name, value] : signal.headers) settings.push_back(value);
+std::vector<std::string> secret_settings(const RequestSpec& request) {
+  std::vector<std::string> settings = secret_settings(request.access);
+  settings.insert(settings.end(), request.command.begin(), request.command.end());
+  for (const auto& [name, value] : request.headers) settings.push_back(value);
   return settings;
 }
 
@@ -67,6 +67,7 @@ std::map<std::string, Position> secret_variables(const Cluster& cluster, std::sp
     }
   };
   std::ranges::for_each(cluster.systems, add);
+  std::ranges::for_each(cluster.services, add);
   std::ranges::for_each(cluster.signals, add);
   std::ranges::for_each(cluster.hooks, add);
   std::ranges::for_each(cluster.notices, add);

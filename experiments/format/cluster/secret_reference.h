@@ -21,7 +21,7 @@ namespace zq {
 // These return the values of a table that may refer to secrets. A run reads the secrets of these values, so a new key
 // with a secret belongs here.
 [[nodiscard]] std::vector<std::string> secret_settings(const SystemSpec& system);
-[[nodiscard]] std::vector<std::string> secret_settings(const SignalSpec& signal);
+[[nodiscard]] std::vector<std::string> secret_settings(const RequestSpec& request);
 [[nodiscard]] std::vector<std::string> secret_settings(const NoticeSpec& notice);
 
 // Maps each environment variable that the cluster or `more_notices` refers to, to the position of a table that does.

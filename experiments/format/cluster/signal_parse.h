@@ -1,17 +1,15 @@
-// Reads the [[signal]] entries of a cluster file, which check the user's own service.
+// Reads the [[signal]] entries of a cluster file, which query the user's own metrics and alerts.
 #pragma once
 
-#include <filesystem>
 #include <vector>
 
-#include "agent/toml/toml_reader.h"
-#include "experiments/format/cluster/cluster.h"
+#include "experiments/format/cluster/request_parse.h"
 
 namespace zq {
 
-// Reads all [[signal]] entries. A program like "./orders" is relative to `folder`, the cluster file's folder. The
-// selector `from` is resolved only if `nodes_known`.
-std::vector<SignalSpec> read_signals(TomlTable& root, const Cluster& cluster, const std::filesystem::path& folder,
-                                     bool nodes_known);
+std::vector<SignalSpec> read_signals(TomlTable& root, RequestContext& context);
+
+// Fails with kInput if a [[signal]] should be a [[service]]. The parser accepts those, because stored runs have them.
+Status refuse_health_checks(const Cluster& cluster);
 
 }  // namespace zq

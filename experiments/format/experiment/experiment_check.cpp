@@ -34,6 +34,10 @@ class Checker {
     check_needs();
     // Stop here, because an unsuitable cluster would cause many follow-up errors.
     if (!report_.empty()) return;
+    if (experiment_.expectations.empty() && experiment_.invariants.empty() && cluster_.services.empty()) {
+      report_.add(Position{experiment_.path, 1, 1},
+                  "the experiment has no [[expect]]; add at least one, or add a [[service]] to the cluster file");
+    }
     check_selections();
     for (const Workload& workload : experiment_.workloads) check_workload(workload);
     if (report_.empty()) check_bulk();

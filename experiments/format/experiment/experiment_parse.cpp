@@ -84,6 +84,7 @@ class ExperimentReader {
     check_throughput(root);
     read_phases(root);
     read_expectations(root);
+    experiment_.expects_outage = root.boolean("expects_outage").value_or(false);
     const auto seed = root.integer("seed", {0, std::numeric_limits<std::uint32_t>::max()});
     set_seed(experiment_, seed ? *seed : std::random_device()());
     root.finish();
@@ -330,9 +331,6 @@ class ExperimentReader {
       }
       table.finish();
       experiment_.expectations.push_back(std::move(expectation));
-    }
-    if (root.lacks("expect")) {
-      report_.add(root.position(), "the experiment has no [[expect]]; add at least one");
     }
   }
 

@@ -32,4 +32,7 @@ inline constexpr std::array<BoundInfo, 14> kCommonBounds{{
     {"start_alone_max", "as start_max, if too few are restarted for a quorum"},
 }};
 
+// The bound of a cluster with services: the longest time within which one of them has to recover.
+inline constexpr const char* kRecoverMax = "recover_max";
+
 }  // namespace zq

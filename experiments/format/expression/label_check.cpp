@@ -24,6 +24,29 @@ constexpr std::array<FamilySource, 3> kFamilySources{
      {signals::kSchedulerFamily, &SystemTraits::scheduler, "a scheduler"},
      {signals::kCoordinatorFamily, &SystemTraits::coordinator, "coordinators"}}};
 
+// A [[service]] or [[signal]].
+struct OwnSource {
+  std::string title;                  // "[[service]] 'shop'"
+  std::vector<std::string> suffixes;  // of its signals, such as ".ok"
+  NodeSet nodes;                      // those that have series
+};
+
+std::optional<OwnSource> find_own_source(const Cluster& cluster, std::string_view name) {
+  for (const ServiceSpec& service : cluster.services) {
+    if (service.name != name) continue;
+    return OwnSource{
+        fmt::format("[[service]] '{}'", name),
+        {signals::kOwnOk, signals::kOwnLatency, signals::kOwnSuccess, signals::kOwnMedian, signals::kOwnP99},
+        client_nodes(cluster, service)};
+  }
+  const auto found = std::ranges::find(cluster.signals, name, &SignalSpec::name);
+  if (found == cluster.signals.end()) return std::nullopt;
+  std::vector<std::string> suffixes{found->is_measurement ? signals::kOwnValue : signals::kOwnOk};
+  add_once(suffixes, std::string(found->has_value() ? signals::kOwnValue : signals::kOwnLatency));
+  if (found->is_alerts) suffixes = {signals::kAlertFiring, signals::kAlertPreexisting};
+  return OwnSource{fmt::format("[[signal]] '{}'", name), suffixes, found->from};
+}
+
 class LabelChecker {
  public:
   LabelChecker(const Expression& expression, const Cluster& cluster, const std::vector<std::string>& selections,
@@ -50,10 +73,10 @@ class LabelChecker {
           source.of);
       return;
     }
-    const SignalSpec* own = nullptr;
+    std::optional<OwnSource> own;
     if (const auto name = own_signal(aggregate->signal)) {
       own = find_own(*name, aggregate->signal.substr(name->size()), at);
-      if (own == nullptr) return;
+      if (!own) return;
     }
     for (const LabelMatcher& matcher : aggregate->matchers) check_matcher(matcher, own);
   }
@@ -71,6 +94,11 @@ class LabelChecker {
       }
       return;
     }
+    if (name == kRecoverMax) {
+      if (cluster_.services.empty())
+        add(at, "'{}' needs a service, but cluster '{}' has no [[service]]", name, cluster_.name);
+      return;
+    }
     // Other names are bounds (time limits). System-specific ones are known only at run time, but none resembles a
     // bound that all systems provide, so a near match to one of those is a typo.
     static const std::vector<std::string> kWords = [] {
@@ -82,33 +110,32 @@ class LabelChecker {
     if (!meant.empty() && meant != name) add(at, "unknown name '{}'; did you mean '{}'?", name, meant);
   }
 
-  // Returns the [[signal]] `name` if it provides the suffix `end`, such as ".ok". Otherwise reports an error.
-  const SignalSpec* find_own(std::string_view name, std::string_view end, std::size_t at) {
-    const auto found = std::ranges::find(cluster_.signals, name, &SignalSpec::name);
-    if (found == cluster_.signals.end()) {
-      add(at, "cluster '{}' has no [[signal]] '{}'{}", cluster_.name, name,
-          nearest_hint(name, names_of(cluster_.signals), "there are"));
-      return nullptr;
+  // Returns the source `name` if it provides the suffix `end`, such as ".ok". Otherwise reports an error.
+  std::optional<OwnSource> find_own(std::string_view name, const std::string& end, std::size_t at) {
+    std::optional<OwnSource> found = find_own_source(cluster_, name);
+    if (!found) {
+      std::vector<std::string> known = names_of(cluster_.services);
+      for (const SignalSpec& signal : cluster_.signals) known.push_back(signal.name);
+      add(at, "cluster '{}' has no [[service]] or [[signal]] '{}'{}", cluster_.name, name,
+          nearest_hint(name, known, "there are"));
+      return std::nullopt;
     }
-    std::vector<std::string> offered{found->name + (found->is_measurement ? signals::kOwnValue : signals::kOwnOk)};
-    add_once(offered, found->name + (found->has_value() ? signals::kOwnValue : signals::kOwnLatency));
-    if (found->is_alerts) offered = {found->name + signals::kAlertFiring, found->name + signals::kAlertPreexisting};
-    if (contains(offered, fmt::format("{}{}", name, end))) return &*found;
-    add(at, "the [[signal]] '{0}' of cluster '{1}' has no {0}{2}; it has {3}", name, cluster_.name, end,
-        fmt::join(offered, " and "));
-    return nullptr;
+    if (contains(found->suffixes, end)) return found;
+    for (std::string& suffix : found->suffixes) suffix.insert(0, name);
+    add(at, "the {} of cluster '{}' has no {}{}; it has {}", found->title, cluster_.name, name, end,
+        fmt::join(found->suffixes, ", "));
+    return std::nullopt;
   }
 
-  // Only the nodes that run a [[signal]]'s check have a time series of its results.
-  void check_runs_on(const LabelMatcher& matcher, const SignalSpec& own) {
+  void check_runs_on(const LabelMatcher& matcher, const OwnSource& own) {
     if (matcher.op != MatchOp::kEqual || (!matcher.quoted && contains(selections_, matcher.value))) return;
     std::vector<std::string> checkers;
-    for (const NodeId id : own.from) {
+    for (const NodeId id : own.nodes) {
       const Node& node = cluster_.nodes[id];
       add_once(checkers, matcher.label == "zone" ? node.zone : node.name);
     }
     if (contains(checkers, matcher.value)) return;
-    add(matcher.offset, "{} '{}' does not run the check of [[signal]] '{}'{}", matcher.label, matcher.value, own.name,
+    add(matcher.offset, "{} '{}' does not run the check of {}{}", matcher.label, matcher.value, own.title,
         checkers.empty() ? std::string("; the controller runs it, so it has no node or zone")
                          : nearest_hint("", checkers, "these do"));
   }
@@ -132,7 +159,7 @@ class LabelChecker {
     return label != "app" && label != "system" && label != "source" && label != "component";
   }
 
-  void check_matcher(const LabelMatcher& matcher, const SignalSpec* own) {
+  void check_matcher(const LabelMatcher& matcher, const std::optional<OwnSource>& own) {
     auto known = values(matcher.label);
     if (!known) return;
     if (matcher.op == MatchOp::kNotMatches) return;
@@ -147,7 +174,7 @@ class LabelChecker {
       known->insert(known->end(), selections_.begin(), selections_.end());
     }
     if (contains(*known, matcher.value)) {
-      if (own != nullptr) check_runs_on(matcher, *own);
+      if (own) check_runs_on(matcher, *own);
       return;
     }
     const bool selection = matcher.quoted && takes_selections(matcher.label) && contains(selections_, matcher.value);

@@ -98,10 +98,13 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
      "999 or a multiple of 500"},
     {signals::kCpuWait, {}, "total seconds during which the testbed's processes were runnable but none had a CPU"},
     {"SIGNAL.ok", kRequestedLabels,
-     "1 while the cluster file's [[signal]] of that name is healthy as checked from the node, "
-     "else 0: min(shop.ok) == 1",
+     "1 while the node's latest requests to the [[service]] of that name succeeded, or the [[signal]] is in its range, "
+     "else 0",
      1},
-    {"SIGNAL.latency_ms", kRequestedLabels, "response time in milliseconds of the [[signal]]'s HTTP or TCP check"},
+    {"SIGNAL.success", kRequestedLabels, "share of the node's recent requests to the [[service]] that succeeded", 1},
+    {"SIGNAL.p50_ms", kRequestedLabels, "median response time of those requests; a failure counts as the timeout"},
+    {"SIGNAL.p99_ms", kRequestedLabels, "99th percentile of the same response times"},
+    {"SIGNAL.latency_ms", kRequestedLabels, "response time in milliseconds of the node's latest requests"},
     {"SIGNAL.value", kRequestedLabels,
      "result of the [[signal]]'s query or command; for an HTTP or TCP measurement, 1 while it "
      "succeeds, else 0"},

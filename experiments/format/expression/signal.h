@@ -60,7 +60,7 @@ struct SignalInfo {
   std::string_view meaning;
   double most = std::numeric_limits<double>::infinity();  // the maximum value
 };
-// The placeholder in known_signals() for the name of a [[signal]] from the cluster file.
+// The placeholder in known_signals() for the name of a [[service]] or [[signal]] from the cluster file.
 inline constexpr std::string_view kOwnSignal = "SIGNAL";
 [[nodiscard]] std::span<const SignalInfo> known_signals();
 // Returns the signal's description, or null. For a user-defined "shop.ok" it returns that of "SIGNAL.ok".

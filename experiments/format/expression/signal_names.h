@@ -81,7 +81,7 @@ constexpr bool is_leadership(std::string_view signal) { return signal.ends_with(
 constexpr bool is_service(std::string_view signal) { return signal.ends_with(".serves"); }
 constexpr bool is_acceptance(std::string_view signal) { return signal.ends_with(".accepts"); }
 
-// Whether the signal is the health of a [[signal]], or the number that a [[signal]] measures.
+// Whether the signal is the health of a [[service]] or [[signal]], or the number that a [[signal]] measures.
 constexpr bool is_health_check(std::string_view signal) { return signal.ends_with(kOwnOk); }
 constexpr bool is_own_value(std::string_view signal) { return signal.ends_with(kOwnValue); }
 

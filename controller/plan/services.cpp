@@ -1,0 +1,171 @@
+#include "controller/plan/services.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cmath>
+#include <optional>
+
+#include "experiments/format/expression/bound.h"
+
+namespace zq {
+namespace {
+
+// Requests a second. Two of three zones then send 20, which fills the usual connection pool of a service that hangs.
+constexpr double kDefaultServiceRate = 30;
+// For each client whose requests may change data or start a process.
+constexpr Nanos kCautiousSpacing = std::chrono::milliseconds(500);
+constexpr Nanos kDefaultRecovery = std::chrono::seconds(30);
+constexpr double kMostKeptConnections = 64;
+
+double kept_share(const ServiceSpec& service) {
+  if (service.protocol == ServiceSpec::Protocol::kProgram) return 1;
+  return service.http.empty() ? 0 : 0.5;
+}
+
+// Returns nothing if `variables` lacks a bound that the default needs.
+std::optional<Nanos> recovery_time(const Cluster& cluster, const ServiceSpec& service,
+                                   const std::map<std::string, double>& variables) {
+  if (service.recover_within) return service.recover_within;
+  const auto platform =
+      std::ranges::find_if(cluster.systems, [](const SystemSpec& system) { return system.traits.pods; });
+  if (platform == cluster.systems.end()) return kDefaultRecovery;
+  // Requests go to the pods of a lost node until the platform has detected the loss.
+  const auto detection = variables.find((cluster.systems.size() > 1 ? platform->name + "." : "") + "unreachable_max");
+  if (detection == variables.end()) return std::nullopt;
+  return from_seconds(detection->second) + kDefaultRecovery;
+}
+
+// Returns the index of the side of a partition that has to keep serving, if there is one.
+std::optional<std::size_t> surviving_side(const Cluster& cluster, const ResolvedFault& fault) {
+  std::vector<std::set<std::string>> zones;
+  std::size_t covered = 0;
+  for (const NodeSet& side : fault.sides) {
+    zones.emplace_back();
+    for (const NodeId node : side) zones.back().insert(cluster.nodes[node].zone);
+    covered += side.size();
+  }
+  if (covered < cluster.nodes.size()) return std::nullopt;  // the other nodes still reach every side
+  if (!fault.places.empty() && fault.places.back().outside) return zones.size() - 1;
+  const auto size = [](const std::set<std::string>& names) { return names.size(); };
+  const auto most = std::ranges::max_element(zones, {}, size);
+  if (std::ranges::count(zones, most->size(), size) == 1) return static_cast<std::size_t>(most - zones.begin());
+  if (zones.size() > 2) return std::nullopt;
+  return zones[0] == zones[1] && fault.sides[0].size() > fault.sides[1].size() ? 0U : 1U;
+}
+
+NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
+  const Fault& fault = *resolved.fault;
+  if (fault.kind == FaultKind::kImpair || !fault.pods.empty()) return {};
+  if (fault.kind == FaultKind::kProcesses && (!fault.system.empty() || !fault.component.empty())) return {};
+  if (fault.of_processes()) return resolved.sides.front();
+  const std::optional<std::size_t> survivor = surviving_side(cluster, resolved);
+  if (!survivor || !resolved.scope.everything()) return {};
+  NodeSet taken;
+  for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
+    if (!resolved.sides[*survivor].contains(node)) taken.insert(node);
+  }
+  return taken;
+}
+
+std::string list_clients(const std::set<std::string>& clients) {
+  std::vector<std::string> shown;
+  for (const std::string& node : clients) shown.push_back(node.empty() ? "the controller" : node);
+  return fmt::to_string(fmt::join(shown, ", "));
+}
+
+}  // namespace
+
+std::vector<PlannedClient> place_clients(const Cluster& cluster, const ServiceSpec& service) {
+  std::vector<PlannedClient> clients;
+  for (const NodeId node : client_nodes(cluster, service))
+    clients.push_back({.node = cluster.nodes[node].name, .zone = cluster.nodes[node].zone});
+  if (service.from_controller || clients.empty()) clients.emplace_back();
+  std::map<std::string, double> in_zone;
+  for (const PlannedClient& client : clients) ++in_zone[client.zone];
+
+  std::optional<Nanos> every = service.every;
+  if (!every && !service.rate && (service.may_write() || !service.command.empty())) every = kCautiousSpacing;
+  const double zone_rate = service.rate.value_or(kDefaultServiceRate) / static_cast<double>(in_zone.size());
+  for (PlannedClient& client : clients) {
+    const double rate = every ? 1 / to_seconds(*every) : zone_rate / in_zone[client.zone];
+    client.kept_rate = rate * kept_share(service);
+    client.fresh_rate = rate - client.kept_rate;
+  }
+  return clients;
+}
+
+Nanos request_spacing(const PlannedClient& client) {
+  return from_seconds(1 / std::max(client.fresh_rate, client.kept_rate));
+}
+
+unsigned kept_connections(const PlannedClient& client, Nanos timeout) {
+  if (client.kept_rate == 0) return 0;
+  // The extra one is for a request at the very end of its slot, whose successor comes at the start of its own.
+  return static_cast<unsigned>(std::min(std::ceil(client.kept_rate * to_seconds(timeout)) + 1, kMostKeptConnections));
+}
+
+std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map<std::string, double>& variables) {
+  std::vector<PlannedService> services;
+  for (const ServiceSpec& spec : cluster.services) {
+    services.push_back(
+        {.name = spec.name,
+         .target = spec.command.empty() ? spec.http + spec.tcp : spec.command.front(),
+         .objective = {.recover_within = recovery_time(cluster, spec, variables).value_or(kDefaultRecovery),
+                       .success = spec.success,
+                       .timeout = spec.timeout},
+         .clients = place_clients(cluster, spec)});
+  }
+  return services;
+}
+
+void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& variables) {
+  Nanos longest{};
+  for (const ServiceSpec& service : cluster.services) {
+    const std::optional<Nanos> time = recovery_time(cluster, service, variables);
+    if (!time) return;
+    longest = std::max(longest, *time);
+  }
+  if (!cluster.services.empty()) variables.emplace(kRecoverMax, to_seconds(longest));
+}
+
+std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault) {
+  const Cluster& cluster = input.cluster;
+  if (cluster.services.empty()) return {};
+  const NodeSet taken = nodes_taken_by(cluster, fault);
+  if (taken.size() == cluster.nodes.size()) return {};  // no zone is lost more than another
+  std::set<std::string> nodes, lost;
+  for (const NodeId node : taken) nodes.insert(cluster.nodes[node].name);
+  if (input.controller && taken.contains(*input.controller)) nodes.emplace();
+  for (const ServiceSpec& service : cluster.services) {
+    for (const PlannedClient& client : place_clients(cluster, service)) {
+      if (nodes.contains(client.node)) lost.insert(client.node);
+    }
+  }
+  return lost;
+}
+
+std::string describe_planned_services(const Plan& plan, const Cluster& cluster) {
+  std::string text;
+  for (std::size_t i = 0; i < plan.services.size(); ++i) {
+    const PlannedService& service = plan.services[i];
+    std::set<std::string> clients;
+    for (const PlannedClient& client : service.clients) clients.insert(client.node);
+    text += fmt::format("  {}: {:g} requests a second to {}\n    from {}\n", service.name, service.rate(),
+                        service.target, list_clients(clients));
+    const Objective& objective = service.objective;
+    const bool lacks_bound =
+        objective.recover_within == kDefaultRecovery && !recovery_time(cluster, cluster.services[i], {});
+    text += fmt::format("    must recover within {}{}; then {:g}% must succeed within {}\n",
+                        lacks_bound ? "unreachable_max + " : "", format_duration(objective.recover_within),
+                        100 * objective.success, format_duration(objective.timeout));
+  }
+  for (const PlannedFault& fault : plan.faults) {
+    if (fault.lost.empty()) continue;
+    text += fmt::format("  clients that do not count in phase '{}': {}\n", fault.phase, list_clients(fault.lost));
+  }
+  if (plan.expects_outage && !text.empty()) text += "  the experiment expects an outage during its faults\n";
+  return text;
+}
+
+}  // namespace zq

@@ -1,0 +1,35 @@
+// Plans the services of a run: where their clients run, how often these send, and which of them count during a fault.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "controller/plan/faults.h"
+#include "results/records/requests.h"
+
+namespace zq {
+
+// Returns at least one client. Every zone gets the same share of a total rate, and so does the controller.
+[[nodiscard]] std::vector<PlannedClient> place_clients(const Cluster& cluster, const ServiceSpec& service);
+// Returns the mean time between two requests on one kind of connection. No gap is more than twice as long.
+[[nodiscard]] Nanos request_spacing(const PlannedClient& client);
+// Returns the size of the client's pool. Up to a limit, a request waits for its connection only if the previous one on
+// it has missed its deadline.
+[[nodiscard]] unsigned kept_connections(const PlannedClient& client, Nanos timeout);
+
+// `variables` has the systems' bounds in seconds.
+[[nodiscard]] std::vector<PlannedService> plan_services(const Cluster& cluster,
+                                                        const std::map<std::string, double>& variables);
+// Adds kRecoverMax, unless the cluster has no service or `variables` lacks a bound that it depends on.
+void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& variables);
+
+// Returns the clients that the fault takes away with their nodes, by PlannedClient::node. Their requests do not count
+// while it lasts. See "Which clients count" in docs/reference/services.md.
+[[nodiscard]] std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault);
+
+// Returns the lines that `zonequake plan` prints about the services.
+[[nodiscard]] std::string describe_planned_services(const Plan& plan, const Cluster& cluster);
+
+}  // namespace zq

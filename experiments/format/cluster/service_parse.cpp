@@ -1,0 +1,85 @@
+#include "experiments/format/cluster/service_parse.h"
+
+#include <string>
+#include <utility>
+
+#include "agent/toml/value_reader.h"
+#include "experiments/format/cluster/cluster_parts.h"
+
+namespace zq {
+namespace {
+
+// Requests a second. Fewer would decide nothing in a run, and more would be a load test.
+constexpr double kLowestServiceRate = 0.1;
+constexpr double kHighestServiceRate = 10'000;
+
+class ServiceReader {
+ public:
+  ServiceReader(TomlTable& table, RequestContext& context)
+      : table_(table), folder_(context.folder), request_(table, context, "service", spec_) {}
+
+  ServiceSpec read() {
+    spec_.from = request_.read_from();
+    spec_.from_controller = table_.boolean("from_controller").value_or(false);
+    read_request();
+    read_rate();
+    read_objective();
+    table_.finish();
+    return std::move(spec_);
+  }
+
+ private:
+  void read_request() {
+    const std::string chosen = request_.choose({"http", "grpc", "tcp", "command", "client"});
+    request_.read_request(chosen, !spec_.from_controller);
+    if (std::string url = request_.read_url("grpc", !spec_.from_controller); !url.empty()) {
+      spec_.protocol = ServiceSpec::Protocol::kGrpcHealth;
+      spec_.http = std::move(url);
+    }
+    if (auto program = read_command(table_, "client", folder_, {}); !program.empty()) {
+      spec_.protocol = ServiceSpec::Protocol::kProgram;
+      spec_.command = std::move(program);
+    }
+    if (!chosen.empty() && chosen != "http") {
+      request_.refuse("http2", chosen);
+    } else if (table_.boolean("http2").value_or(false)) {
+      spec_.protocol = ServiceSpec::Protocol::kHttp2;
+    }
+  }
+
+  void read_rate() {
+    spec_.every = request_.read_every();
+    spec_.rate = table_.number("rate");
+    if (!spec_.rate) return;
+    if (spec_.every) {
+      table_.report().add(table_.key_position("rate"), "'rate' and 'every' in one [[service]]; expected one of them");
+    }
+    if (*spec_.rate >= kLowestServiceRate && *spec_.rate <= kHighestServiceRate) return;
+    table_.report().add(table_.value_position("rate"), "'rate' is {}; expected {} to {} requests a second", *spec_.rate,
+                        kLowestServiceRate, kHighestServiceRate);
+  }
+
+  void read_objective() {
+    spec_.recover_within = request_.read_time("recover_within", Nanos{});
+    const TomlValue* const success = table_.raw("success");
+    if (success == nullptr || !read_value(*success, "success", table_.report(), spec_.success)) return;
+    if (spec_.success > 0 && spec_.success < 1) return;
+    table_.report().add(success->position,
+                        "'success' must be above 0% and below 100%, which no sample of requests can show");
+  }
+
+  TomlTable& table_;
+  const std::filesystem::path& folder_;
+  ServiceSpec spec_;
+  RequestReader request_;
+};
+
+}  // namespace
+
+std::vector<ServiceSpec> read_services(TomlTable& root, RequestContext& context) {
+  std::vector<ServiceSpec> services;
+  for (TomlTable& table : root.tables("service")) services.push_back(ServiceReader(table, context).read());
+  return services;
+}
+
+}  // namespace zq
