@@ -9,6 +9,7 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "controller/systems/common/json.h"
+#include "controller/systems/common/request_probe.h"
 #include "controller/systems/common/text.h"
 
 namespace zq {
@@ -17,23 +18,11 @@ namespace {
 using nlohmann::json;
 using zonequake::Observation;
 
-constexpr std::size_t kMaxExcerptLength = 200;  // limit for external text quoted in a message
 constexpr const char* kTargetsProbe =
     "/targets?";  // id suffix of the probe of Prometheus' scrape targets; in no signal's name
 // A failed request counts as failed from this long after it was sent, whatever its timeout is. The delay is not zero
 // because a request that is in flight when a fault starts was sent while the service was still healthy.
 constexpr Nanos kOverdue = std::chrono::seconds(1);
-
-// Shortens external text for a message, and replaces the bytes that are not printable ASCII.
-std::string printable_excerpt(std::string_view text) {
-  std::string excerpt(first_line(text).substr(0, kMaxExcerptLength));
-  std::ranges::replace_if(excerpt, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
-  return excerpt;
-}
-
-std::uint32_t milliseconds(Nanos time) {
-  return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(time).count());
-}
 
 }  // namespace
 
@@ -53,38 +42,16 @@ std::vector<NodeProbe> OwnSignal::probes() const {
 NodeSet OwnSignal::probing_nodes() const { return spec_.from.empty() ? NodeSet{kController} : spec_.from; }
 
 zonequake::Probe OwnSignal::probe_of(NodeId node, const std::string& query) const {
-  const auto filled = [&](const std::string& text) {
-    return expand_template(text, node == kController ? PlaceholderValues{} : cluster_.nodes[node].placeholders());
-  };
-  zonequake::Probe probe;
+  SignalSpec request = spec_;
+  if (!spec_.prometheus.empty()) {
+    request.http = spec_.prometheus;
+    while (request.http.ends_with('/')) request.http.pop_back();
+    request.http += spec_.is_alerts ? AlertRules::kPath : "/api/v1/query?query=" + percent_encoded(query);
+  }
+  zonequake::Probe probe = request_probe(cluster_, request, node, spec_.every);
   probe.set_id("[[signal]]/" + spec_.name);  // no system's probe ids have this prefix
-  probe.set_interval_ms(milliseconds(spec_.every));
-  probe.set_timeout_ms(milliseconds(spec_.timeout));
   probe.set_timed(!spec_.has_value());
-  probe.set_as_client(spec_.command.empty());
-  if (!spec_.command.empty()) {
-    for (const std::string& word : spec_.command) probe.mutable_exec()->add_argv(word);
-    return probe;
-  }
-  if (!spec_.tcp.empty()) {
-    const HostPort target = split_host_port(filled(spec_.tcp)).value_or(HostPort{});
-    probe.mutable_tcp()->set_host(target.host);
-    probe.mutable_tcp()->set_port(target.port);
-    return probe;
-  }
-  zonequake::HttpProbe& request = *probe.mutable_http();
-  request.mutable_headers()->insert(spec_.headers.begin(), spec_.headers.end());
-  request.set_follow_redirects(spec_.status / 100 != 3);
-  if (spec_.prometheus.empty()) {
-    request.set_url(filled(spec_.http));
-    request.set_method(spec_.method);
-    request.set_body(spec_.body);
-    request.set_look_for(spec_.contains);
-    return probe;
-  }
-  std::string url = filled(spec_.prometheus);
-  while (url.ends_with('/')) url.pop_back();
-  request.set_url(url + (spec_.is_alerts ? AlertRules::kPath : "/api/v1/query?query=" + percent_encoded(query)));
+  if (!spec_.prometheus.empty()) probe.mutable_http()->clear_look_for();  // the whole body is needed
   return probe;
 }
 
@@ -108,11 +75,7 @@ std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
     const std::string& gap = targets_[answer.node].gap();
     if (!gap.empty()) reading = {.trouble = printable_excerpt(gap)};
   }
-  Labels labels;
-  if (answer.node != kController) {
-    const Node& node = cluster_.nodes[answer.node];
-    labels = {{"node", node.name}, {"zone", node.zone}};
-  }
+  const Labels labels = request_labels(cluster_, answer.node);
   std::vector<Sample> samples;
   if (!spec_.is_measurement) {
     samples.push_back({spec_.name + signals::kOwnOk, labels, answer.at, reading.ok});

@@ -1,4 +1,4 @@
-// Health checks of the user's own service ([[signal]] in a cluster file): their probes and the resulting samples.
+// The user's own metrics and alerts ([[signal]] in a cluster file): their probes and the resulting samples.
 #pragma once
 
 #include <map>

@@ -1,0 +1,20 @@
+// What the probes of a [[service]] and of a [[signal]] have in common.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "controller/systems/adapter.h"
+
+namespace zq {
+
+// Returns the probe that sends the request from `node`, which may be kController. It has no ID and no credentials.
+[[nodiscard]] zonequake::Probe request_probe(const Cluster& cluster, const RequestSpec& spec, NodeId node, Nanos every);
+
+// Returns the labels of the series of such a probe. Those of kController have none.
+[[nodiscard]] Labels request_labels(const Cluster& cluster, NodeId node);
+
+// Shortens external text for a message, and replaces the bytes that are not printable ASCII.
+[[nodiscard]] std::string printable_excerpt(std::string_view text);
+
+}  // namespace zq
