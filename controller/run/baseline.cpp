@@ -11,6 +11,7 @@
 #include "controller/run/agent_messages.h"
 #include "controller/run/judging.h"
 #include "controller/run/monitors/quorum_guard.h"
+#include "controller/run/services/service_progress.h"
 #include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
 #include "controller/systems/topology_labels.h"
@@ -269,8 +270,10 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(watch.churn().begin(preparation.plan));
   ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
+  ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation.plan));
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   baseline.flow_seed = flow_seed;
+  ZQ_RETURN_IF_ERROR(require_baseline_objectives(run, watch, preparation.plan, baseline.from));
   // Check the zone labels again, because more members of the systems may have reported theirs since planning.
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   report_unlisted(run, preparation);

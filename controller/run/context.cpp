@@ -8,7 +8,8 @@ namespace zq {
 
 void RunContext::record_samples() const {
   recorder.add_samples(hub.series().take_samples());
-  recorder.add_operations(hub.take_operations());
+  recorder.add_operations(hub.clients().take_operations());
+  recorder.add_requests(hub.clients().take_requests());
   for (std::string& problem : recorder.take_problems()) {
     if (fleet.faults().may_be_faulty()) {  // Watch will abort and report the finding
       log.add({FindingCode::kStoreFailed, std::move(problem)});

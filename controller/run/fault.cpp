@@ -9,6 +9,7 @@
 #include "controller/run/judging.h"
 #include "controller/run/monitors/limit_guard.h"
 #include "controller/run/monitors/quorum_guard.h"
+#include "controller/run/services/service_progress.h"
 #include "controller/run/settlement.h"
 #include "controller/verify/path_measure.h"
 #include "controller/verify/throughput.h"
@@ -230,7 +231,9 @@ class FaultPhases {
     const PathSnapshot first = watch_.begin_stage(t + window.until - bulk - kMeasureSettle);
     if (const auto& condition = run_.experiment.find_phase(phase.name)->until) {
       ZQ_RETURN_IF_ERROR(end_at_event(*condition, phase, window));
-    } else if (run_.options.until_decided) {
+    } else if (run_.options.until_failed && !plan_.expects_outage) {
+      ZQ_RETURN_IF_ERROR(end_once_failed(phase, window));
+    } else if (run_.options.until_decided && plan_.services.empty()) {  // a service may fail at any time
       ZQ_RETURN_IF_ERROR(end_once_decided(phase, window));
     }
     const MonoTime count_until = t + window.until - bulk - fan_out_;
@@ -292,10 +295,25 @@ class FaultPhases {
       } else if (now - *decided_since >= std::max(kStaysDecided, *news)) {
         // Evaluating the expectations may have been slow, so the clock is read again.
         const Nanos end = run_.clock.now() + until_end_ - fault_.at;
-        return end < window.until ? end_early(phase, window, end) : Status{};
+        if (end >= window.until) return {};
+        return end_early(phase, window, end, "the remaining time could not have changed any verdict");
       }
       const Nanos pause = std::max(kDecidedCheckInterval, kCheckPauseFactor * (run_.clock.now() - now));
       ZQ_RETURN_IF_ERROR(watch_.wait(std::min(latest, run_.clock.now() + pause), progress(phase)));
+    }
+    return {};
+  }
+
+  // Like end_once_decided(), but waits until a service is certain to miss its objective.
+  Status end_once_failed(PlannedPhase& phase, MeasureWindow& window) {
+    if (phase.name != plan_.phases[plan_.phases.size() - 2].name) return {};
+    if (!can_end_early(plan_, run_.clock.now() - fault_.at)) return {};
+    while (run_.clock.now() + kDecidedCheckInterval + 2 * until_end_ < fault_.at + window.until) {
+      ZQ_RETURN_IF_ERROR(watch_.wait(run_.clock.now() + kDecidedCheckInterval, progress(phase)));
+      const PlannedService* const failed = find_failed_service(run_, plan_, fault_.at);
+      const Nanos end = run_.clock.now() + until_end_ - fault_.at;
+      if (failed == nullptr || watch_.churn().may_enforce() || end >= window.until) continue;
+      return end_early(phase, window, end, failed->name + " had missed its objective");
     }
     return {};
   }
@@ -317,13 +335,12 @@ class FaultPhases {
   }
 
   // `end` is relative to the fault's start, and must leave the nodes time to load the new fault schedules.
-  Status end_early(PlannedPhase& phase, MeasureWindow& window, Nanos end) {
+  Status end_early(PlannedPhase& phase, MeasureWindow& window, Nanos end, const std::string& why) {
     const auto spared = std::chrono::round<std::chrono::seconds>(phase.until - end);
     ZQ_RETURN_IF_ERROR(plan_earlier_end(run_, preparation_, end));
     ZQ_RETURN_IF_ERROR(load_new_end(phase, window));
-    const std::string text = fmt::format(
-        "phase '{}' lasted {} less than planned because the remaining time could not have changed any verdict",
-        phase.name, format_duration(spared));
+    const std::string text =
+        fmt::format("phase '{}' lasted {} less than planned because {}", phase.name, format_duration(spared), why);
     run_.log.event(EventKind::kEarlyEnd, text);
     run_.listener.step(text);
     return {};

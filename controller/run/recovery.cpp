@@ -7,6 +7,7 @@
 
 #include "agent/base/assert.h"
 #include "controller/run/judging.h"
+#include "controller/run/services/service_progress.h"
 #include "controller/verify/evidence.h"
 
 namespace zq {
@@ -128,7 +129,7 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least), progress));
   // An expected invariant may be violated until the cluster is steady.
   const auto may_end = [&] {
-    if (awaits_server(run, preparation.plan)) return false;
+    if (awaits_server(run, preparation.plan) || !services_have_recovered(run, preparation.plan, from)) return false;
     return (has_settled || run.experiment.invariants.empty()) && is_decided(run, watch, preparation.plan);
   };
   while (run.clock.now() < until - kSettle && !may_end()) {
@@ -147,7 +148,8 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   ZQ_RETURN_IF_ERROR(watch.wait(until, progress));
   const MonoTime deadline = run.clock.now() + kReadBackTimeout;
   const auto is_too_short = [&] {
-    return needs_longer_recovery(run.experiment, run.judge_context_so_far(preparation.plan, phase.name),
+    return services_need_longer(run, preparation.plan, from) ||
+           needs_longer_recovery(run.experiment, run.judge_context_so_far(preparation.plan, phase.name),
                                  run.hub.series().recent());
   };
   while ((!has_all(run, watch) || is_too_short() || awaits_server(run, preparation.plan)) &&
@@ -285,7 +287,8 @@ Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& pr
   run.records.put_phase(phase, from, fault.at + phase.until);
   Status status = watch_phase(run, watch, preparation, fault, healed);
   run.records.put_phase(phase, from, run.clock.now());
-  return status;
+  ZQ_RETURN_IF_ERROR(std::move(status));
+  return await_requests(run, watch, preparation.plan);
 }
 
 void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const HealResult& healed) {

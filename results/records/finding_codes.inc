@@ -159,6 +159,9 @@ ZQ_FINDING(kQuorumNotSeen, "quorum-not-seen", kInvalid, kRun,
 ZQ_FINDING(kNotSteady, "not-steady", kInvalid, kRun,
   "The cluster did not reach its steady state, or a guard did not hold, so no fault was injected.",
   "Repair the cluster, or correct the condition that the message names.")
+ZQ_FINDING(kServiceNotReady, "service-not-ready", kInvalid, kRun,
+  "A service did not serve its clients, or missed its objective, before the faults, so none was injected.",
+  "See the failed request in the message. Repair the service, or correct the request or the objective in its [[service]].")
 ZQ_FINDING(kCheckNeverHealthy, "check-never-healthy", kInvalid, kRun,
   "An expectation uses a health check that was healthy on no node during the baseline, so no fault was injected.",
   "Repair the service or correct the [[signal]]. If 0 is a normal result of it, give it kind = \"measurement\" and use NAME.value.")

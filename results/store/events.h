@@ -24,7 +24,7 @@ enum class EventKind {
   kName,             // A host name was resolved once, for the whole run.
   kBound,            // A time limit was derived from the live cluster's timeouts.
   kExternalTraffic,  // Traffic of addresses that belong to no node passed during a fault.
-  kEarlyEnd,         // A phase was shortened because all its expectations were decided.
+  kEarlyEnd,         // A phase was shortened because its outcome was decided.
   // A [[signal]] had no data at the run's end, or was unhealthy before the first fault or at the
   // planned end. The node is the one that queried it; the text names the signal and the cause.
   kSilent,

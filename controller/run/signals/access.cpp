@@ -110,6 +110,7 @@ class AccessReader {
     if (spec.auth == "basic" || (spec.auth.empty() && has_colon)) {
       if (!has_colon) return fail(ErrorCode::kInput, "{} is not in the form USER:PASSWORD", spec.credentials);
       access_.authorization_ = "Basic " + to_base64(secret);
+      remember_secret(to_base64(secret));  // an error page may echo the request
       split_login(secret);
     } else if (spec.auth == "bearer") {
       access_.authorization_ = "Bearer " + secret;
@@ -226,6 +227,11 @@ Result<Access> resolve_access(const SystemSpec& system, const Login& login) {
 }
 
 Result<Access> resolve_access(const SystemSpec& system) { return resolve_access(system, call_http); }
+
+Result<Access> resolve_access(const ServiceSpec& service) {
+  return AccessReader(service.access, service.position, fmt::format("service '{}'", service.name), call_http)
+      .read(service.command.empty() ? "headers" : "command", secret_settings(service));
+}
 
 Result<Access> resolve_access(const SignalSpec& signal) {
   const Login login = call_http;

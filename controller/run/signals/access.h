@@ -57,6 +57,7 @@ using Login = std::function<Result<ProbeResult>(const zonequake::HttpProbe&)>;
 // Fails with kInput and the position in the file if something is missing or malformed, or kUnavailable if login fails.
 Result<Access> resolve_access(const SystemSpec& system, const Login& login);
 Result<Access> resolve_access(const SystemSpec& system);
+Result<Access> resolve_access(const ServiceSpec& service);
 Result<Access> resolve_access(const SignalSpec& signal);
 Result<Access> resolve_access(const NoticeSpec& notice);
 

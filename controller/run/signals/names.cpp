@@ -56,6 +56,7 @@ std::string user_of(const SystemSpec& system) {
   return fmt::format("{}: system '{}' with endpoint '{}'", system.endpoint_position.to_string(), system.name,
                      system.endpoint);
 }
+std::string user_of(const ServiceSpec& service) { return fmt::format("service '{}'", service.name); }
 std::string user_of(const SignalSpec& signal) {
   return fmt::format("{}: signal '{}'", signal.position.to_string(), signal.name);
 }

@@ -10,8 +10,9 @@
 
 namespace zq {
 
-// Describes the system or signal that uses an endpoint's names, for messages.
+// Describes the system, service or signal that uses an endpoint's names, for messages.
 [[nodiscard]] std::string user_of(const SystemSpec& system);
+[[nodiscard]] std::string user_of(const ServiceSpec& service);
 [[nodiscard]] std::string user_of(const SignalSpec& signal);
 
 // Returns the observation's error in one line, or an empty string if it succeeded.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "controller/run/clock.h"
+#include "results/store/requests.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -63,6 +64,12 @@ Status Recorder::write_samples(SampleBatch batch) {
 void Recorder::add_operations(std::vector<Operation> operations) {
   if (operations.empty()) return;
   put({"operations", [this, kept = std::move(operations)] { return put_operations(*store_, run_, kept); }});
+}
+
+void Recorder::add_requests(RequestBatch batch) {
+  if (batch.intervals.empty() && batch.failures.empty()) return;
+  put({"requests",
+       [this, kept = std::move(batch)] { return put_requests(*store_, run_, kept.intervals, kept.failures); }});
 }
 
 bool Recorder::wait_written(Nanos time_limit) {

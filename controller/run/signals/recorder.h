@@ -20,6 +20,7 @@
 #include "agent/base/operation.h"
 #include "agent/base/time.h"
 #include "agent/os/thread.h"
+#include "results/records/requests.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -40,6 +41,11 @@ struct SeriesPoint {
 struct SampleBatch {
   std::vector<TimedSample> new_series;  // they get the next numbers; their values are ignored
   std::vector<SeriesPoint> points;
+};
+
+struct RequestBatch {
+  std::vector<RequestInterval> intervals;
+  std::vector<FailedRequest> failures;
 };
 
 // Writes to the store from its own thread. No other thread may use the store until finish().
@@ -63,6 +69,7 @@ class Recorder {
   void update_run(RunRecord record);
   void add_samples(SampleBatch batch);
   void add_operations(std::vector<Operation> operations);
+  void add_requests(RequestBatch batch);
 
   // Waits up to `time_limit` for all queued writes. Returns false on timeout, or if any write has failed.
   bool wait_written(Nanos time_limit);

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "agent/toml/hint.h"
+#include "controller/run/services/service_prober.h"
 #include "controller/run/signals/names.h"
 #include "controller/systems/common/bulk_workload.h"
 #include "controller/systems/common/canary.h"
@@ -59,11 +60,17 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
     if (!app.name_space.empty()) continue;  // the system's adapter queries pods
     hub->add_source<Adapter>(make_canary_adapter(cluster, app), {}, "");
   }
+  for (const ServiceSpec& service : cluster.services) {
+    ZQ_TRY(const Access access, resolve_access(service));
+    if (!may_write && (service.may_write() || !service.command.empty())) continue;
+    ClientLog* const log = may_write ? &hub->clients_ : nullptr;
+    hub->add_source(std::make_shared<ServiceProber>(cluster, service, log), access, user_of(service));
+  }
   for (const SignalSpec& signal : cluster.signals) {
     ZQ_TRY(const Access access, resolve_access(signal));
     const auto prober = std::make_shared<OwnSignal>(cluster, signal);
     hub->own_.push_back(prober);
-    if (!may_write && !signal.method.empty() && signal.method != "GET" && signal.method != "HEAD") continue;
+    if (!may_write && signal.may_write()) continue;
     hub->add_source(prober, access, user_of(signal));
   }
   if (has_bulk(experiment)) {
@@ -102,10 +109,8 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
       return prober->probes();
     }
   };
-  if constexpr (!std::is_same_v<Prober, OwnSignal>)
-    problem_sources_.emplace_back([prober] { return prober->problems(); });
   Interpreter interpret;
-  if constexpr (std::is_same_v<Prober, OwnSignal>) {
+  if constexpr (std::is_same_v<Prober, OwnSignal> || std::is_same_v<Prober, ServiceProber>) {
     // The reason is published before the sample, which may abort the run.
     interpret = [this, prober = std::move(prober)](const Answer& answer) {
       std::vector<Sample> samples = prober->interpret(answer);
@@ -116,6 +121,7 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
       return samples;
     };
   } else {
+    problem_sources_.emplace_back([prober] { return prober->problems(); });
     interpret = [prober = std::move(prober)](const Answer& answer) { return prober->interpret(answer); };
   }
   sources_.push_back({probes, access, user, access.revision()});
@@ -247,9 +253,9 @@ void SignalHub::publish_locked() {
     summary.unfinished_read_backs.merge(workload->unfinished_read_backs());
     summary.keys_left.merge(workload->keys_left());
   }
+  clients_.add(std::move(operations));
   const MutexLock lock(published_mutex_);
   summary_ = std::move(summary);
-  std::ranges::move(operations, std::back_inserter(operations_));
 }
 
 void SignalHub::publish_probes(std::vector<NodeProbe> probes, const Access& access) {
@@ -385,15 +391,20 @@ std::vector<SignalHub::Target> SignalHub::targets() const {
     for (NodeProbe& probe : probes) system.access.attach(probe.probe);  // completes relative URLs
     add_targets(probes, pinned_, "the endpoint of system '" + system.name + "'", all);
   }
+  std::map<std::string, std::string> uses;  // by Source::user
+  for (const ServiceSpec& spec : cluster_.services) {
+    const std::string& use = uses[user_of(spec)] = "the target of service '" + spec.name + "'";
+    add_targets(ServiceProber(cluster_, spec, nullptr).probes(), pinned_, use, all);
+  }
   for (std::size_t i = 0; i < own_.size(); ++i) {
     const SignalSpec& spec = cluster_.signals[i];
     if (!spec.prometheus.empty()) continue;
-    const std::string use = "the target of check '" + spec.name + "'";
+    const std::string& use = uses[user_of(spec)] = "the target of check '" + spec.name + "'";
     add_targets(own_[i]->probes(), pinned_, use, all);
-    for (const auto& [key, state] : probes_) {
-      if (state.user != user_of(spec)) continue;
-      for (const std::string& address : state.addresses) all.push_back({key.first, address, use});
-    }
+  }
+  for (const auto& [key, state] : probes_) {
+    if (!uses.contains(state.user)) continue;
+    for (const std::string& address : state.addresses) all.push_back({key.first, address, uses[state.user]});
   }
   return all;
 }
@@ -423,11 +434,6 @@ std::vector<std::pair<std::string, std::string>> SignalHub::own_signals(
     }
   }
   return all;
-}
-
-std::vector<Operation> SignalHub::take_operations() {
-  const MutexLock lock(published_mutex_);
-  return std::exchange(operations_, {});
 }
 
 SignalHub::Summary SignalHub::summary() const {

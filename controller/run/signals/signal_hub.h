@@ -18,6 +18,7 @@
 #include "agent/base/time.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/adapter_queue.h"
+#include "controller/run/signals/client_log.h"
 #include "controller/run/signals/liveness_log.h"
 #include "controller/run/signals/series_cache.h"
 #include "controller/run/signals/systems_view.h"
@@ -43,7 +44,8 @@ class SignalHub {
   // Creates the adapters for the cluster's systems and apps and the experiment's workloads, and reads the credentials.
   // Fails with kInput if an adapter rejects its settings, or with an error of resolve_access(). `testbed` may be null.
   // `probe_port` is the agents' port to which bulk traffic workloads send their data.
-  // Without `may_write`, it leaves out kUpdateProbe, and health checks with a method other than GET or HEAD.
+  // Without `may_write`, it leaves out kUpdateProbe, requests with a method other than GET or HEAD, and the load of
+  // services.
   static Result<std::unique_ptr<SignalHub>> make(const Cluster& cluster, const Experiment& experiment,
                                                  const std::string& run, const Site* testbed,
                                                  std::uint16_t probe_port = 0,
@@ -112,8 +114,6 @@ class SignalHub {
   // Returns the members that the system of this name lists. The list may be the one that an earlier call
   // requested, unless this one `waits`.
   [[nodiscard]] std::vector<Member> members(const std::string& system, bool waits);
-  // Moves out the operations that the workloads have reported since the last call.
-  [[nodiscard]] std::vector<Operation> take_operations();
   struct Summary {
     std::vector<ObserverProblem> problems;  // of all adapters and workloads, the final ones first
     std::map<std::string, std::optional<NodeId>> leaders, scheduler_leaders;  // see leader()
@@ -124,6 +124,7 @@ class SignalHub {
   };
   [[nodiscard]] Summary summary() const;
   [[nodiscard]] SeriesCache& series() { return series_; }
+  [[nodiscard]] ClientLog& clients() { return clients_; }
   [[nodiscard]] const LivenessLog& liveness() const { return liveness_; }
 
  private:
@@ -164,6 +165,7 @@ class SignalHub {
   const Cluster& cluster_;
   LivenessLog liveness_;
   SeriesCache series_;
+  ClientLog clients_;
   std::vector<System> systems_ ZQ_GUARDED_BY(mutex_);
   // By the index of their system, until start_clients() moves them to `workloads_`.
   std::vector<std::pair<std::size_t, std::shared_ptr<WriteWorkload>>> waiting_workloads_;
@@ -182,9 +184,8 @@ class SignalHub {
   mutable Mutex published_mutex_;  // never held while an adapter runs
   Summary summary_ ZQ_GUARDED_BY(published_mutex_);
   std::map<std::string, std::vector<Member>> members_ ZQ_GUARDED_BY(published_mutex_);  // by system
-  // By [[signal]] and node.
+  // By [[service]] or [[signal]], and node.
   std::map<std::pair<std::string, NodeId>, std::string> own_troubles_ ZQ_GUARDED_BY(published_mutex_);
-  std::vector<Operation> operations_ ZQ_GUARDED_BY(published_mutex_);
   std::vector<NodeProbe> changed_probes_ ZQ_GUARDED_BY(published_mutex_);
   KeptPaths kept_paths_ ZQ_GUARDED_BY(published_mutex_);
   // The nodes that have sent all data that they buffered while disconnected.

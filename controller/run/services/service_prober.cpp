@@ -1,0 +1,147 @@
+#include "controller/run/services/service_prober.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "controller/plan/services.h"
+#include "controller/systems/common/request_probe.h"
+#include "results/store/redact.h"
+
+namespace zq {
+namespace {
+
+// The least time between two stored examples of the same failure of a client.
+constexpr Nanos kBetweenExamples = std::chrono::seconds(5);
+
+zonequake::ServiceProbe::Protocol wire_protocol(ServiceSpec::Protocol protocol) {
+  switch (protocol) {
+    case ServiceSpec::Protocol::kHttp2:
+      return zonequake::ServiceProbe::HTTP2;
+    case ServiceSpec::Protocol::kGrpcHealth:
+      return zonequake::ServiceProbe::GRPC_HEALTH;
+    case ServiceSpec::Protocol::kProgram:
+      return zonequake::ServiceProbe::PROGRAM;
+    case ServiceSpec::Protocol::kPlain:
+      break;
+  }
+  return zonequake::ServiceProbe::PLAIN;
+}
+
+// It redacts first, because a secret is harder to recognise in an excerpt. An error page rarely says why in its first
+// line.
+std::string redacted_excerpt(const std::string& text) {
+  std::string line = redact_line(text);
+  std::ranges::replace_if(line, [](char letter) { return letter == '\n' || letter == '\r' || letter == '\t'; }, ' ');
+  while (line.ends_with(' ')) line.pop_back();
+  return printable_excerpt(line);
+}
+
+// Returns the observation's report. A client that cannot run has none, and its error becomes a request that was not
+// sent.
+zonequake::ServiceReport service_report_in(const zonequake::Observation& seen) {
+  zonequake::ServiceReport report = seen.service();
+  if (seen.outcome() != zonequake::Observation::FAILED) return report;
+  zonequake::ServiceReport::Failure& failure = *report.add_failures();
+  failure.set_at_mono_ns(seen.at_mono_ns());
+  failure.set_cause(zonequake::ServiceReport::NOT_SENT);
+  failure.set_detail(seen.error());
+  return report;
+}
+
+}  // namespace
+
+ServiceProber::ServiceProber(const Cluster& cluster, ServiceSpec spec, ClientLog* log)
+    : cluster_(cluster), spec_(std::move(spec)), log_(log) {
+  for (const PlannedClient& planned : place_clients(cluster, spec_)) {
+    const Node* const node = cluster.find_node(planned.node);
+    const NodeId id = node == nullptr ? kController : static_cast<NodeId>(node - cluster.nodes.data());
+    clients_.emplace(id,
+                     Client{planned, RequestWindow(spec_.name, request_labels(cluster, id), planned, spec_.timeout)});
+  }
+}
+
+std::vector<NodeProbe> ServiceProber::probes() const {
+  std::vector<NodeProbe> all;
+  for (const auto& [node, client] : clients_) {
+    // A client ignores the probe's interval, but that decides when its signals are stale.
+    const Nanos every = std::max(request_spacing(client.planned), kRequestInterval) + kRequestInterval;
+    all.push_back({.node = node, .probe = request_probe(cluster_, spec_, node, every)});
+    zonequake::Probe& probe = all.back().probe;
+    probe.set_id("[[service]]/" + spec_.name);  // no system's probe ids have this prefix
+    if (probe.has_exec()) probe.mutable_exec()->set_unprivileged(node != kController);
+    if (log_ == nullptr) continue;
+    zonequake::ServiceProbe& service = *probe.mutable_service();
+    service.set_protocol(wire_protocol(spec_.protocol));
+    service.set_fresh_rate(client.planned.fresh_rate);
+    service.set_kept_rate(client.planned.kept_rate);
+    service.set_connections(kept_connections(client.planned, spec_.timeout));
+    service.set_status(spec_.status);
+  }
+  return all;
+}
+
+std::vector<Sample> ServiceProber::interpret(const Answer& answer) {
+  Client& client = clients_.at(answer.node);
+  const zonequake::Observation& seen = answer.observation;
+  // The answer with which the hub starts every series has no time of an agent.
+  if (log_ == nullptr || seen.at_mono_ns() == 0) return client.window.unknown(answer.at);
+  const Nanos shift = answer.at - mono_from_ns(seen.at_mono_ns());
+  const zonequake::ServiceReport report = service_report_in(seen);
+  RequestBatch batch;
+  for (const auto& interval : report.intervals()) {
+    batch.intervals.push_back({.service = spec_.name,
+                               .node = client.planned.node,
+                               .kept = interval.kept(),
+                               .from_mono_ns = interval.from_mono_ns() + shift.count(),
+                               .ok = interval.ok(),
+                               .wrong = interval.wrong(),
+                               .timed_out = interval.timed_out(),
+                               .errors = interval.errors(),
+                               .unknown = interval.unknown(),
+                               .latencies = {interval.latencies().begin(), interval.latencies().end()}});
+  }
+  std::ranges::stable_sort(batch.intervals, {}, &RequestInterval::from_mono_ns);
+  std::vector<Sample> samples;
+  for (auto first = batch.intervals.begin(); first != batch.intervals.end();) {
+    const auto last =
+        std::ranges::upper_bound(batch.intervals, first->from_mono_ns, {}, &RequestInterval::from_mono_ns);
+    std::ranges::move(client.window.add({first, last}), std::back_inserter(samples));
+    first = last;
+  }
+  if (!samples.empty()) client.is_sending = true;
+  for (const auto& failure : report.failures()) add_failure(client, failure, shift, batch);
+  log_->add(std::move(batch));
+  if (seen.outcome() == zonequake::Observation::FAILED) return client.window.unknown(answer.at);
+  return samples;
+}
+
+void ServiceProber::add_failure(Client& client, const zonequake::ServiceReport::Failure& reported, Nanos shift,
+                                RequestBatch& batch) const {
+  if (!zonequake::ServiceReport::Cause_IsValid(reported.cause())) return;
+  const MonoTime at = mono_from_ns(reported.at_mono_ns()) + shift;
+  FailedRequest failure{.service = spec_.name,
+                        .node = client.planned.node,
+                        .kept = reported.kept(),
+                        .at_mono_ns = to_ns(at),
+                        .cause = static_cast<FailureCause>(reported.cause()),
+                        .status = reported.status(),
+                        .peer = printable_excerpt(reported.peer()),
+                        .detail = redacted_excerpt(reported.detail())};
+  if (failure.cause == FailureCause::kNotSent) client.is_sending = false;
+  if (failure.cause != FailureCause::kDeadPeer) {
+    client.last_failure = failure.text();
+    MonoTime& next = client.next_example[{failure.cause, failure.status}];
+    if (at < next) return;
+    next = at + kBetweenExamples;
+  }
+  batch.failures.push_back(std::move(failure));
+}
+
+std::string ServiceProber::trouble(NodeId node) const {
+  const Client& client = clients_.at(node);
+  if (client.is_sending && !client.window.has_failure()) return "";
+  return fmt::format("{}{}: {}", spec_.name, node == kController ? "" : " from " + client.planned.node,
+                     client.last_failure);
+}
+
+}  // namespace zq

@@ -1,0 +1,167 @@
+#include "controller/run/services/service_progress.h"
+
+#include <algorithm>
+
+#include "controller/plan/services.h"
+#include "controller/run/judging.h"
+#include "results/verdict/services/objective.h"
+
+namespace zq {
+namespace {
+
+constexpr Nanos kHealthyBeforeBaseline = std::chrono::seconds(2);
+// A service that is just starting may answer 404, or not be in DNS yet. After this time, waiting is unlikely to help.
+constexpr Nanos kWrongRequestGrace = std::chrono::seconds(5);
+// How long after the deadline of its last request the report of an interval may take.
+constexpr Nanos kReportDelay = std::chrono::seconds(2);
+constexpr Nanos kReportsEach = std::chrono::milliseconds(100);
+
+// Returns the time up to which all clients have reported, except for those on nodes that have left the run.
+MonoTime all_reported_until(const RunContext& run, const PlannedService& service) {
+  const auto& reported = run.hub.clients().recent(service.name).reported_until;
+  const auto departed = run.log.findings().nodes(FindingCode::kNodeLost);
+  MonoTime until = run.clock.now();
+  for (const PlannedClient& client : service.clients) {
+    if (departed.contains(client.node)) continue;
+    until = std::min(until, reported.contains(client.node) ? reported.at(client.node) : MonoTime{});
+  }
+  return until;
+}
+
+// Returns whether the client has used its whole pool, and has had the objective's share of successes since `from`.
+bool is_client_served(const PlannedClient& client, const Objective& objective, MonoTime from,
+                      std::span<const RequestInterval> requests) {
+  std::uint64_t kept = 0, ok = 0, failed = 0;
+  for (const RequestInterval& interval : requests) {
+    if (interval.node != client.node) continue;
+    if (interval.kept) kept += interval.ok;
+    if (interval.until() <= from) continue;
+    ok += interval.ok;
+    failed += interval.failed();
+  }
+  return ok > 0 && kept >= kept_connections(client, objective.timeout) &&
+         static_cast<double>(ok) >= objective.success * static_cast<double>(ok + failed);
+}
+
+bool has_served_for(const RunContext& run, const PlannedService& service, Nanos length) {
+  const MonoTime until = all_reported_until(run, service);
+  const std::vector<RequestInterval>& requests = run.hub.clients().recent(service.name).requests;
+  return std::ranges::all_of(service.clients, [&](const PlannedClient& client) {
+    return is_client_served(client, service.objective, until - std::max(length, 2 * request_spacing(client)), requests);
+  });
+}
+
+// Returns whether no request has ever succeeded, for a reason that lies in the cluster file.
+bool has_wrong_request(const ClientLog::Recent& recent) {
+  constexpr int kTooManyRequests = 429;
+  const auto has_success = [](const RequestInterval& interval) { return interval.ok > 0; };
+  if (!recent.last_failure || std::ranges::any_of(recent.requests, has_success)) return false;
+  const FailedRequest& failure = *recent.last_failure;
+  return failure.cause == FailureCause::kName || failure.cause == FailureCause::kTls ||
+         failure.cause == FailureCause::kNotSent || (failure.status / 100 == 4 && failure.status != kTooManyRequests);
+}
+
+Status end_for_service(const RunContext& run, const PlannedService& service, const std::string& what) {
+  std::string example;
+  if (const auto& failure = run.hub.clients().recent(service.name).last_failure)
+    example = fmt::format(" (from {}: {})", failure->node.empty() ? "the controller" : failure->node, failure->text());
+  return run.log.end_with({FindingCode::kServiceNotReady, fmt::format("service '{}' at {} {}{}; no fault was injected",
+                                                                      service.name, service.target, what, example)});
+}
+
+std::string why_baseline_is_unmet(const StageResult& result) {
+  if (result.outcome == ObjectiveOutcome::kTooFewRequests)
+    return fmt::format("needs a higher `rate`: {} requests in the baseline are too few to judge it", result.requests);
+  if (result.outcome == ObjectiveOutcome::kNotObserved) return "was not measured by all of its clients in the baseline";
+  return fmt::format("failed {} of {} requests in the baseline", result.failed, result.requests);
+}
+
+ObjectiveOutcome outcome_since_heal(const RunContext& run, const PlannedService& service, MonoTime healed) {
+  const ServiceStage stage{.from = healed, .until = all_reported_until(run, service)};
+  if (stage.until <= healed) return ObjectiveOutcome::kTooFewRequests;
+  return judge_stage(service, stage, run.hub.clients().recent(service.name).requests).outcome;
+}
+
+}  // namespace
+
+Status wait_for_services(const RunContext& run, Watch& watch, const Plan& plan) {
+  const MonoTime started = run.clock.now();
+  for (const PlannedService& service : plan.services) {
+    run.listener.step(fmt::format("sending {:g} requests a second to {}", service.rate(), service.name));
+    while (!has_served_for(run, service, kHealthyBeforeBaseline)) {
+      const bool is_wrong = has_wrong_request(run.hub.clients().recent(service.name));
+      const Nanos limit = is_wrong ? kWrongRequestGrace : run.experiment.steady.timeout;
+      if (run.clock.now() - started > limit)
+        return end_for_service(run, service, "did not serve all clients within " + format_duration(limit));
+      ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
+    }
+  }
+  return {};
+}
+
+Status require_baseline_objectives(const RunContext& run, Watch& watch, const Plan& plan, MonoTime from) {
+  const MonoTime deadline = run.clock.now() + run.experiment.steady.timeout;
+  while (true) {
+    const MonoTime until = run.clock.now();
+    ZQ_RETURN_IF_ERROR(await_requests(run, watch, plan));
+    bool are_all_met = true;
+    for (const PlannedService& service : plan.services) {
+      const std::vector<RequestInterval>& requests = run.hub.clients().recent(service.name).requests;
+      // Memory has only the end of a very long baseline.
+      const MonoTime since = requests.empty() ? from : std::max(from, requests.front().from());
+      const StageResult result = judge_baseline(service, since, until, requests);
+      if (result.outcome == ObjectiveOutcome::kMet) continue;
+      are_all_met = false;
+      if (result.outcome == ObjectiveOutcome::kMissed || until > deadline)
+        return end_for_service(run, service, why_baseline_is_unmet(result));
+    }
+    if (are_all_met) return {};
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
+  }
+}
+
+const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, MonoTime start) {
+  std::vector<RecordedFault> faults;
+  for (const PlannedFault& planned : plan.faults) {
+    faults.push_back({.kind = planned.kind,
+                      .phase = planned.phase,
+                      .from_ns = planned.window.from.count(),
+                      .until_ns = planned.window.until.count(),
+                      .lost = planned.lost});
+  }
+  const MonoTime now = run.clock.now();
+  const PlannedPhase& recovery = plan.phases.back();
+  for (const ServiceStage& stage : service_stages(faults, start, start + recovery.from, start + recovery.until)) {
+    if (now < stage.from || now >= stage.until) continue;
+    for (const PlannedService& service : plan.services) {
+      if (is_certain_to_miss(service, stage, now, run.hub.clients().recent(service.name).requests)) return &service;
+    }
+  }
+  return nullptr;
+}
+
+bool services_have_recovered(const RunContext& run, const Plan& plan, MonoTime healed) {
+  return std::ranges::all_of(plan.services, [&](const PlannedService& service) {
+    return all_reported_until(run, service) >= healed + kEarlyEndHold && has_served_for(run, service, kEarlyEndHold) &&
+           outcome_since_heal(run, service, healed) == ObjectiveOutcome::kMet;
+  });
+}
+
+bool services_need_longer(const RunContext& run, const Plan& plan, MonoTime healed) {
+  return std::ranges::any_of(plan.services, [&](const PlannedService& service) {
+    const ObjectiveOutcome outcome = outcome_since_heal(run, service, healed);
+    return outcome == ObjectiveOutcome::kStillFailing || outcome == ObjectiveOutcome::kTooFewRequests;
+  });
+}
+
+Status await_requests(const RunContext& run, Watch& watch, const Plan& plan) {
+  const MonoTime until = run.clock.now();
+  for (const PlannedService& service : plan.services) {
+    const MonoTime deadline = until + service.objective.timeout + kReportDelay;
+    while (all_reported_until(run, service) < until && run.clock.now() < deadline)
+      ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kReportsEach, {}));
+  }
+  return {};
+}
+
+}  // namespace zq

@@ -1,0 +1,29 @@
+// Says how the services stand while a run goes on, so that the run knows when to inject, heal and end. Only the
+// verdict, which reads the store, is final. Without services, none of these functions delays or shortens a run.
+#pragma once
+
+#include "controller/run/watch.h"
+
+namespace zq {
+
+// Waits until all clients are served and have opened their pools. Ends the run with kServiceNotReady after the timeout
+// of the steady state, or sooner if the request itself is wrong.
+Status wait_for_services(const RunContext& run, Watch& watch, const Plan& plan);
+
+// Ends the run with kServiceNotReady unless all services have met their objectives since `from`, the start of the
+// baseline. It waits while there are too few requests to know.
+Status require_baseline_objectives(const RunContext& run, Watch& watch, const Plan& plan, MonoTime from);
+
+// Returns a service that is certain to miss its objective under the present faults, or null. `start` is T.
+[[nodiscard]] const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, MonoTime start);
+
+// Returns whether all services meet their objectives since the heal, and have been healthy for kEarlyEndHold.
+[[nodiscard]] bool services_have_recovered(const RunContext& run, const Plan& plan, MonoTime healed);
+// Returns whether a service is undecided since the heal, and more time could decide it.
+[[nodiscard]] bool services_need_longer(const RunContext& run, const Plan& plan, MonoTime healed);
+
+// Waits for the outcomes of the requests that were scheduled until now. Those that hang are the last to be known.
+// Clients that stay silent are no error. Other errors are those of Watch::wait().
+Status await_requests(const RunContext& run, Watch& watch, const Plan& plan);
+
+}  // namespace zq

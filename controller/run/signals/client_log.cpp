@@ -1,0 +1,60 @@
+#include "controller/run/signals/client_log.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace zq {
+namespace {
+
+// Half of them still cover five minutes of 12 clients. A longer stage has a gap in memory, and lasts as planned.
+constexpr std::ptrdiff_t kMostRecentIntervals = 60'000;
+
+void remember_interval(const RequestInterval& interval, ClientLog::Recent& recent) {
+  std::vector<RequestInterval>& requests = recent.requests;
+  if (std::ssize(requests) == kMostRecentIntervals)
+    requests.erase(requests.begin(), requests.end() - kMostRecentIntervals / 2);
+  requests.emplace_back(interval).latencies = std::vector<std::uint32_t>();
+  recent.reported_until[interval.node] = interval.until();
+}
+
+}  // namespace
+
+void ClientLog::add(std::vector<Operation> operations) {
+  const MutexLock lock(mutex_);
+  std::ranges::move(operations, std::back_inserter(operations_));
+}
+
+void ClientLog::add(RequestBatch batch) {
+  const MutexLock lock(mutex_);
+  arrived_.push_back(std::move(batch));
+}
+
+std::vector<Operation> ClientLog::take_operations() {
+  const MutexLock lock(mutex_);
+  return std::exchange(operations_, {});
+}
+
+RequestBatch ClientLog::take_requests() {
+  take_in();
+  return std::exchange(unstored_, {});
+}
+
+const ClientLog::Recent& ClientLog::recent(const std::string& service) {
+  take_in();
+  return recent_[service];
+}
+
+void ClientLog::take_in() {
+  MutexLock lock(mutex_);
+  std::vector<RequestBatch> batches = std::exchange(arrived_, {});
+  lock.unlock();
+  for (RequestBatch& batch : batches) {
+    for (const RequestInterval& interval : batch.intervals) remember_interval(interval, recent_[interval.service]);
+    for (const FailedRequest& failure : batch.failures) recent_[failure.service].last_failure = failure;
+    std::ranges::move(batch.intervals, std::back_inserter(unstored_.intervals));
+    std::ranges::move(batch.failures, std::back_inserter(unstored_.failures));
+  }
+}
+
+}  // namespace zq

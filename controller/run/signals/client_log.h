@@ -1,0 +1,45 @@
+// Passes what the clients of workloads and services report from the adapters' thread to that of the run.
+// Threading: any thread may call add(). Call everything else from one thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "agent/base/mutex.h"
+#include "agent/base/operation.h"
+#include "controller/run/signals/recorder.h"
+#include "results/records/requests.h"
+
+namespace zq {
+
+class ClientLog {
+ public:
+  // What a run keeps in memory about one service.
+  struct Recent {
+    std::vector<RequestInterval> requests;  // without latencies; a long run drops the oldest
+    std::optional<FailedRequest> last_failure;
+    std::map<std::string, MonoTime> reported_until;  // by PlannedClient::node
+  };
+
+  void add(std::vector<Operation> operations);
+  void add(RequestBatch batch);
+
+  // Each moves out what was added since its last call, for the store.
+  [[nodiscard]] std::vector<Operation> take_operations();
+  [[nodiscard]] RequestBatch take_requests();
+  // The result changes with the next call of this function or of take_requests().
+  [[nodiscard]] const Recent& recent(const std::string& service);
+
+ private:
+  void take_in();
+
+  Mutex mutex_;
+  std::vector<Operation> operations_ ZQ_GUARDED_BY(mutex_);
+  std::vector<RequestBatch> arrived_ ZQ_GUARDED_BY(mutex_);
+  RequestBatch unstored_;
+  std::map<std::string, Recent> recent_;  // by service
+};
+
+}  // namespace zq
