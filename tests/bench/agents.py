@@ -80,6 +80,7 @@ always = "min(net.reachable{{from!=cut, to!=cut}}) == 1"
 CHECK = f"""
 [[signal]]
 name = "port"
+kind = "measurement"
 tcp = "{{ip}}:{PROBE_PORT}"
 every = "1s"
 """

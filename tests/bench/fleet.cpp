@@ -59,6 +59,7 @@ within = "5s"
 )";
 constexpr const char* kCheck = R"([[signal]]
 name = "kubelet"
+kind = "measurement"
 http = "http://127.0.0.1:10248/healthz"
 every = "1s"
 )";

@@ -21,11 +21,15 @@ using testing::HasSubstr;
 // Addresses of its own, so that it can run beside other testbeds.
 void move_addresses(std::string& text) { replace_all(text, "\"10.66.", "\"10.93."); }
 
-constexpr const char* kSignal = R"(
-[[signal]]
+constexpr const char* kShopService = R"(
+[[service]]
 name     = "shop"
 http     = "http://10.93.2.1:8080/health"
 contains = "ready"
+
+[[service]]
+name = "port"
+tcp  = "10.93.2.1:8080"
 )";
 
 // The testbed is up, and a web server runs on b1.
@@ -41,14 +45,14 @@ class OwnService : public ::testing::Test {
   }
 
   Finished run(const std::string& experiment) const {
-    return run_to_end(
-        {zonequake(), "run", work_.file("e.toml", experiment), "--cluster", work_.cluster_file(), "--db", work_.db()},
-        seconds(120));
+    return run_to_end({zonequake(), "run", work_.file("e.toml", "expects_outage = true\n" + experiment), "--cluster",
+                       work_.cluster_file(), "--db", work_.db()},
+                      seconds(120));
   }
 
   Workspace work_{"bare-3-zones.toml", [](std::string& text) {
                     move_addresses(text);
-                    text += kSignal;
+                    text += kShopService;
                   }};
   std::optional<Running> server_;
 };
@@ -78,7 +82,7 @@ for        = "2s"
 [[expect]]
 id         = "back"
 during     = "recovery"
-eventually = "min(shop.ok) == 1"
+eventually = "min(port.ok) == 1"
 within     = "4s"
 
 [steady]
@@ -102,10 +106,11 @@ within     = "5s"
 [[expect]]
 id     = "healthy-from-the-heal-on"
 during = "recovery"
-always = "min(shop.ok) == 1"
+always = "min(port.ok) == 1"
 )");
   EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
   for (const VerdictRecord& verdict : value_of(work_.store().verdicts(1))) {
+    if (verdict.condition.empty()) continue;  // an objective
     EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? "refuted" : "confirmed") << verdict.evidence;
   }
 }
@@ -117,12 +122,15 @@ TEST_F(OwnService, ThatWasNeverHealthyEndsTheRunBeforeAnyFault) {
 id     = "others-lose-the-shop"
 during = "partition"
 always = "max(shop.ok{zone!=cut}) == 0"
+
+[steady]
+timeout = "5s"
 )");
   EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
   const RunRecord record = value_of(work_.store().run(1));
   EXPECT_EQ(record.verdict, RunVerdict::kInvalid);
   EXPECT_FALSE(record.fault_mono_ns);
-  EXPECT_THAT(record.reason, HasSubstr("'shop' was healthy on no node"));
+  EXPECT_EQ(record.end_cause, FindingCode::kServiceNotReady);
 }
 
 TEST_F(OwnService, EndsTheCutThatItSuffersFrom) {
@@ -145,7 +153,7 @@ TEST_F(OwnService, EndsTheCutThatItSuffersFrom) {
 TEST(IllService, IsNotCutAtAll) {
   Workspace work("bare-3-zones.toml", [](std::string& text) {
     move_addresses(text);
-    text += "\n[[signal]]\nname = \"orders\"\ncommand = [\"/bin/false\"]\n";
+    text += "\n[[service]]\nname = \"orders\"\ncommand = [\"/bin/false\"]\n";
   });
   const std::string limits = "abort_if = \"min(orders.ok) < 1 for 60s\"\n[steady]\ntimeout = \"5s\"\n";
   const auto done = run_to_end(work.run_command(work.file("e.toml", partition_experiment("5s", limits))), seconds(90));
@@ -159,7 +167,7 @@ TEST(IllService, IsNotCutAtAll) {
 TEST(SilentCheck, EndsARunAndIsSaidToBeSilent) {
   Workspace work("bare-3-zones.toml", [](std::string& text) {
     move_addresses(text);
-    text += "\n[[signal]]\nname = \"orders\"\ncommand = [\"./orders\"]\n";
+    text += "\n[[signal]]\nname = \"orders\"\ncommand = [\"./orders\"]\nat_least = 1\n";
   });
   const std::string command = work.file("orders", "#!/bin/sh\necho 42\n");
   std::filesystem::permissions(command, std::filesystem::perms::owner_all);

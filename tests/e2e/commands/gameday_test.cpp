@@ -46,14 +46,14 @@ class GameDayOnATestbed : public testing::Test {
   // The shop is open while this file is there, which the hook `close` removes.
   const std::string open_ = std::filesystem::temp_directory_path() / ("zq-open-" + std::to_string(::getpid()));
   Workspace work_{"bare-3x2.toml", [this](std::string& text) {
-                    text += "\n[[signal]]\nname = \"shop\"\ncommand = [\"/usr/bin/test\", \"-e\", \"" + open_ +
+                    text += "\n[[signal]]\nname = \"shop\"\nat_least = 1\ncommand = [\"/bin/cat\", \"" + open_ +
                             "\"]\n[[hook]]\nname = \"close\"\nrun = [\"/bin/rm\", \"-f\", \"" + open_ +
                             "\"]\nwitness = [\"/usr/bin/test\", \"!\", \"-e\", \"" + open_ + "\"]\n";
                   }};
 };
 
 TEST_F(GameDayOnATestbed, BeginsNothingWithoutItsGuard) {
-  std::ofstream(open_) << "come in";
+  std::ofstream(open_) << "1";
   std::string closing = partition_experiment("5s");
   const std::string cut = "between = [\"cut\", \"!cut\"]\n";
   replace_all(closing, cut, cut + "[[phase.fault]]\nkind = \"hook\"\nnodes = \"node:b1\"\nhook = \"close\"\n");

@@ -49,12 +49,12 @@ TEST_F(Secrets, OfAClusterFileAreInNothingThatARunLeaves) {
   const std::string hook = "[\"/bin/sh\", \"-c\", \"touch " + mark +
                            "; echo $PW $0 $*\", \"env:ZQ_E2E_SECRET\", \"--key=file:" + file +
                            "\", \"-U\", \"admin\", \"-P\", \"env:ZQ_E2E_SECRET\"]";
-  const std::string added = "\n[[hook]]\nname = \"power\"\nrun = " + hook + "\nundo = " + hook +
-                            "\nenv = { PW = \"file:" + file +
-                            "\" }\n[[signal]]\nname = \"shop\"\nhttp = \"http://127.0.0.1:1/health\"\n"
-                            "credentials = \"env:ZQ_E2E_SECRET\"\n[[signal]]\nname = \"orders\"\ncommand = "
-                            "[\"/bin/sh\", \"-c\", \"[ ! -e " +
-                            mark + " ] || { echo $0 >&2; exit 1; }\", \"env:ZQ_E2E_SECRET\"]\n";
+  const std::string added =
+      "\n[[hook]]\nname = \"power\"\nrun = " + hook + "\nundo = " + hook + "\nenv = { PW = \"file:" + file +
+      "\" }\n[[signal]]\nname = \"shop\"\nkind = \"measurement\"\nhttp = \"http://127.0.0.1:1/health\"\n"
+      "credentials = \"env:ZQ_E2E_SECRET\"\n[[service]]\nname = \"orders\"\nrate = 20\ncommand = "
+      "[\"/bin/sh\", \"-c\", \"[ ! -e " +
+      mark + " ] || { echo $0 >&2; exit 1; }\", \"env:ZQ_E2E_SECRET\"]\n";
   Workspace work("bare-3x2.toml", [&](std::string& text) { text += added; });
   const std::string experiment = work.file("e.toml", R"(title = "Secrets"
 caveat = "T1-C1"

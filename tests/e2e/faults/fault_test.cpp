@@ -106,11 +106,12 @@ witness = ["/usr/bin/test", "-e", "{0}.hook"]
 undo    = ["/bin/mv", "{0}.hook", "{0}"]
 [[signal]]
 name    = "healed"
-command = ["/usr/bin/test", "-e", "{0}"]
+kind    = "measurement"
+command = ["/bin/sh", "-c", "test -e {0} && echo 1 || echo 0"]
 )",
                         mark);
   });
-  std::string experiment = partition_experiment("5s", "abort_if = \"max(healed.ok) == 1 for 1s\"\n");
+  std::string experiment = partition_experiment("5s", "abort_if = \"max(healed.value) == 1 for 1s\"\n");
   const std::string recovery = "[[phase]]\nname  = \"recovery\"\nlasts = \"4s\"";
   ASSERT_NE(experiment.find(recovery), std::string::npos);
   experiment.replace(experiment.find(recovery), recovery.size(),

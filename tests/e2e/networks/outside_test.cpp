@@ -14,7 +14,7 @@ namespace {
 
 constexpr const char* kOutsider = "10.66.9.9";
 constexpr const char* kIsolateZoneB = "kind = 'partition'\nbetween = ['zone:b', '!zone:b']";
-constexpr const char* kOutsiderCheck = "[[signal]]\nname = 'shop'\ntcp = '10.66.9.9:8080'\n";
+constexpr const char* kOutsiderCheck = "[[service]]\nname = 'shop'\ntcp = '10.66.9.9:8080'\n";
 constexpr const char* kOutsiderDeclared = "[[external]]\nname = 'lb'\naddresses = ['10.66.9.9']\n";
 
 // Listens on port 8080. The kernel completes the connections by itself.
@@ -61,7 +61,8 @@ class OutsideRun {
  private:
   [[nodiscard]] std::string experiment(const std::string& fault, const std::string& always) const {
     return work_.file("e.toml",
-                      "title = 'outside'\n[[phase]]\nname = 'baseline'\nlasts = '4s'\n"
+                      "title = 'outside'\nexpects_outage = true\n"
+                      "[[phase]]\nname = 'baseline'\nlasts = '4s'\n"
                       "[[phase]]\nname = 'off'\nlasts = '8s'\n[[phase.fault]]\n" +
                           fault +
                           "\n[[phase]]\nname = 'recovery'\nlasts = '5s'\n"
@@ -95,7 +96,7 @@ TEST(Outside, IsASideOfItsOwn) {
 
 TEST(Outside, AnUndeclaredTargetOfACheckPreventsAPass) {
   const OutsideRun lab(kOutsiderCheck);
-  const char* const finding = "10.66.9.9 is the target of check 'shop'";
+  const char* const finding = "10.66.9.9 is the target of service 'shop'";
   EXPECT_THAT(lab.plan_live(kIsolateZoneB).out, testing::HasSubstr(finding));
   const Finished done = lab.run(kIsolateZoneB, "min(shop.ok) == 1");
   EXPECT_EQ(done.exit_code, 2) << done.out;

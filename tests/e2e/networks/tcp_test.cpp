@@ -152,14 +152,15 @@ TEST_F(Tcp, AClusterIsCutOffFromItsController) {
   };
   // Every node checks a1's agent over the network that is cut.
   const std::string cluster = file(
-      "watched.toml", test::read_file(cluster_) + "[[signal]]\nname = \"first\"\ntcp = \"" + address(0) + ":7667\"\n");
+      "watched.toml", test::read_file(cluster_) + "[[signal]]\nname = \"first\"\nkind = \"measurement\"\ntcp = \"" +
+                          address(0) + ":7667\"\n");
   const std::string db = file("results.db");
   // These expectations need observations that b1 alone can make.
   const std::string inside = R"(
 [[expect]]
 id         = "lost-from-inside"
 during     = "partition"
-eventually = "max(first.ok{node=b1}) == 0"
+eventually = "max(first.value{node=b1}) == 0"
 within     = "5s"
 for        = "2s"
 
@@ -172,7 +173,7 @@ within     = "5s"
 [[expect]]
 id         = "back-from-inside"
 during     = "recovery"
-eventually = "min(first.ok{node=b1}) == 1"
+eventually = "min(first.value{node=b1}) == 1"
 within     = "4s"
 )";
   const Finished run = run_to_end(
@@ -190,7 +191,7 @@ within     = "4s"
   EXPECT_THAT(events, Not(HasSubstr("exemption for"))) << "no packet crossed the partition";
   const Store store = value_of(Store::open_to_read(db));
   for (const Series& series : value_of(store.series(1))) {
-    if (series.signal != "first.ok" || series.labels.at("node") != "b1") continue;
+    if (series.signal != "first.value" || series.labels.at("node") != "b1") continue;
     EXPECT_EQ(std::ranges::count(series.segments, std::optional(0.0), &Segment::value), 1)
         << "it was lost once, as b1 saw it";
   }

@@ -178,7 +178,7 @@ credentials = "env:SECRET_A"
 cert = "env:SECRET_B"
 key = "env:SECRET_C"
 options = { api = "env:SECRET_D" }
-[[signal]]
+[[service]]
 name = "shop"
 http = "https://shop.example/"
 cert = "env:SECRET_E"
@@ -186,6 +186,7 @@ key = "env:SECRET_F"
 headers = { X-Token = "env:SECRET_G" }
 [[signal]]
 name = "queue"
+kind = "measurement"
 command = ["/bin/true", "--token=env:SECRET_H"]
 [[hook]]
 name = "power"

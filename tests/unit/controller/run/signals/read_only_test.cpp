@@ -60,6 +60,10 @@ TEST(ReadOnlyCommands, SendNoWriteToAnySystem) {
     order.name = "order";
     order.http = "http://10.66.0.1/order";
     order.method = "POST";
+    ServiceSpec& checkout = cluster.services.emplace_back();
+    checkout.name = "checkout";
+    checkout.http = order.http;
+    checkout.method = order.method;
     EXPECT_THAT(writing_probes(*make_read_only_hub(cluster, nullptr).value()), testing::IsEmpty()) << name;
     written_in_runs.merge(writing_probes(*SignalHub::make(cluster, {}, "run", nullptr).value()));
   }

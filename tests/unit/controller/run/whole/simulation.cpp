@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "agent/api/protocol.h"
+#include "agent/api/request_latencies.h"
 #include "agent/api/schedule_codec.h"
 
 namespace zq::test {
@@ -143,9 +144,46 @@ void SimulatedFleet::take_steps(std::size_t node) {
   }
 }
 
+void SimulatedFleet::report_requests(std::size_t node, const zonequake::Probe& probe) {
+  const Nanos late = observed_for_ % kRequestInterval;
+  if (observed_for_ < kRequestInterval || late >= FakeClock::kStep) return;
+  const Nanos begun = observed_for_ - late - kRequestInterval;
+  zonequake::Observation& seen = *nodes_[node].unsent.add_observations();
+  seen.set_probe(probe.id());
+  seen.set_at_mono_ns(to_ns(time_on(node)));
+  for (const bool kept : {false, true}) {
+    const double rate = kept ? probe.service().kept_rate() : probe.service().fresh_rate();
+    if (rate == 0) continue;
+    const auto sent_by = [rate](Nanos time) { return static_cast<int>(rate * to_seconds(time)); };
+    auto& interval = *seen.mutable_service()->add_intervals();
+    interval.set_from_mono_ns(to_ns(time_on(node) - late - kRequestInterval));
+    interval.set_kept(kept);
+    RequestLatencies latencies;
+    for (int i = sent_by(begun); i < sent_by(begun + kRequestInterval); ++i) {
+      const int status = does_.service_is_down ? 503 : does_.request_status(node, kept);
+      if (status == 200) {
+        interval.set_ok(interval.ok() + 1);
+        latencies.add(2 * kOneWay);
+        continue;
+      }
+      interval.set_wrong(interval.wrong() + 1);
+      auto& failure = *seen.mutable_service()->add_failures();
+      failure.set_at_mono_ns(interval.from_mono_ns());
+      failure.set_kept(kept);
+      failure.set_status(status);
+    }
+    for (const std::uint32_t value : latencies.packed()) interval.add_latencies(value);
+  }
+  does_.edit_answer(node, seen);
+}
+
 void SimulatedFleet::observe(std::size_t node) {
   SimulatedNode& here = nodes_[node];
   for (const zonequake::Probe& probe : here.probes.probes()) {
+    if (probe.has_service()) {
+      report_requests(node, probe);
+      continue;
+    }
     if (observed_for_ % std::chrono::milliseconds(probe.interval_ms()) != Nanos{}) continue;
     zonequake::Observation& seen = *here.unsent.add_observations();
     seen.set_probe(probe.id());
@@ -153,9 +191,13 @@ void SimulatedFleet::observe(std::size_t node) {
     seen.set_took_ns(kOneWay.count());
     if (probe.id().starts_with("roster/")) {
       seen.set_body(does_.roster);
+    } else if (probe.id().starts_with("[[signal]]/")) {
+      seen.set_status(200);
+      seen.set_body(fmt::format(R"({{"status": "success", "data": {{"resultType": "scalar", "result": [1, "{}"]}}}})",
+                                does_.service_is_down ? 0 : 1));
     } else if (probe.has_http() && here.server_is_paused) {
       seen.set_outcome(zonequake::Observation::TIMED_OUT);
-    } else if (probe.has_tcp() ? does_.service_is_down : does_.etcd_is_down || !here.server_is_up) {
+    } else if (does_.etcd_is_down || !here.server_is_up) {
       seen.set_outcome(zonequake::Observation::REFUSED);
       seen.set_error("connection refused");
     } else if (probe.id() == "etcd/members") {

@@ -1,5 +1,5 @@
 // A simulated world for whole runs: a fake clock, and agents whose gates drop path probes according to the fault
-// schedule that they are sent. Each node has a clock of its own, runs an etcd member and serves a TCP port.
+// schedule that they are sent. Each node has a clock of its own, runs an etcd member and a service.
 #pragma once
 
 #include <functional>
@@ -45,7 +45,9 @@ struct Misbehaviour {
   Nanos clocks_unknown_for{};                   // from the first observation
   bool gates_leak = false;
   bool gates_never_open = false;  // a flapping partition stays closed
-  bool service_is_down = false;
+  bool service_is_down = false;   // for all clients, and according to the Prometheus query of a [[signal]]
+  // Returns the HTTP status of the next request of a service's client.
+  std::function<int(std::size_t node, bool kept)> request_status = [](auto, auto) { return 200; };
   bool etcd_is_down = false;
   std::size_t padding = 0;      // bytes that etcd appends to its version, once
   bool etcd_has_relay = false;  // its messages bypass the gates
@@ -174,6 +176,8 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   bool filter(std::size_t node, Direction direction, std::size_t peer);
   void take_steps(std::size_t node);
   void observe(std::size_t node);
+  // Reports the interval of a service's client that has ended in this step, if any.
+  void report_requests(std::size_t node, const zonequake::Probe& probe);
   void heal_node(std::size_t node, zonequake::HealReply& reply);
 
   const Cluster& cluster_;

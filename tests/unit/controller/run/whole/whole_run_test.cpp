@@ -22,6 +22,7 @@
 #include "experiments/format/experiment/experiment_check.h"
 #include "results/records/gate_records.h"
 #include "results/records/recorded_plan.h"
+#include "results/store/requests.h"
 #include "tests/unit/controller/run/whole/simulation.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -55,7 +56,11 @@ endpoint = "http://{ip}:2379"
 unit = "etcd.service"
 [[signal]]
 name = "shop"
-tcp = "{ip}:8080"
+prometheus = "http://{ip}:9090"
+query = "open"
+at_least = 1
+targets = "none"
+from = "all"
 )";
 
 constexpr const char* kExperimentForm = R"(title = "Simulated"
@@ -132,6 +137,21 @@ struct Scenario {
   RunOutcome outcome;
   RunRecord record;
   std::vector<FindingCode> findings;
+
+  // Adds the service "web", which has 5 s to recover. The expectations hold whatever it does.
+  void add_service(const std::string& keys = "") {
+    cluster_text += "[[service]]\nname = 'web'\nhttp = 'http://10.66.1.1/'\nrecover_within = '5s'\n" + keys;
+    expects = kBIsCut;
+    lasts = "recover_max + 30s";
+  }
+
+  // Makes the requests of one client, or of all, fail until the heal.
+  void fail_requests_in_fault(std::optional<std::size_t> only = {}) {
+    does.request_status = [this, only](std::size_t node, bool) {
+      const bool in_fault = fleet->fault_at() && clock.now() > *fleet->fault_at() && !fleet->nodes()[0].healed_at;
+      return in_fault && only.value_or(node) == node ? 503 : 200;
+    };
+  }
 
   void add_guard() {
     options.guards.push_back(
@@ -231,7 +251,7 @@ void allow_churn(Scenario& s, bool for_joins = false, std::size_t nodes = 10, co
                    R"(name = "simulated"
 limits = { max_zones_cut = 9, quorum_loss = true, node_kills = true }
 system = [{ name = "roster", kind = "roster", nodes = "all", endpoint = "{ip}:1" }]
-signal = [{ name = "shop", tcp = "{ip}:8080" }]
+signal = [{ name = "shop", prometheus = "http://{ip}", query = "open", at_least = 1, targets = "none", from = "all" }]
 [[region]]
 name = "local"
 )";
@@ -270,6 +290,11 @@ const Case kCases[] = {
        s.does.service_is_down = true;
      }},
     {"ServiceNeverHealthy", kCheckNeverHealthy, Ends::kBeforeFault, [](Scenario& s) { s.does.service_is_down = true; }},
+    {"ServiceNotReady", kServiceNotReady, Ends::kBeforeFault,
+     [](Scenario& s) {
+       s.add_service();
+       s.does.service_is_down = true;
+     }},
     {"PathBrokenBefore", kPathBroken, Ends::kBeforeFault, [](Scenario& s) { s.does.is_unplugged = true; }},
     {"StoreRejectsWrites", kStoreFailed, Ends::kBeforeFault,
      [](Scenario& s) {
@@ -436,6 +461,105 @@ void expect_pass(Scenario& s) {
   EXPECT_THAT(s.findings, IsEmpty());
   EXPECT_EQ(s.record.end_cause, std::nullopt);
   EXPECT_THAT(s.phases.names, testing::ElementsAre("baseline", "fault", "recovery"));
+}
+
+TEST(ServiceInARun, PassesAndIsRecordedToTheEndOnTheControllersClock) {
+  Scenario s;
+  s.add_service();
+  s.expects = "always = 'min(web.success) >= 0.99 and max(web.p99_ms) < 1'";
+  ASSERT_NO_FATAL_FAILURE(expect_pass(s));
+  EXPECT_EQ(s.healed_after(), 35s);
+  const std::vector<RequestInterval> requests = recorded_requests(s.store, s.outcome.id).value();
+  ASSERT_FALSE(requests.empty());
+  EXPECT_GE(to_ns(requests.back().until()), s.store.phases(s.outcome.id).value().back().until_mono_ns.value());
+  EXPECT_LE(requests.back().until(), s.clock.now());
+}
+
+TEST(ServiceInARun, FailsItUnlessOnlyTheLostZoneSuffersOrTheOutageIsExpected) {
+  const std::tuple<std::size_t, std::string, RunVerdict> cases[] = {
+      {0, "", RunVerdict::kFailed},
+      {0, "limits.quorum_loss = true", RunVerdict::kFailed},
+      {0, "expects_outage = true", RunVerdict::kPassed},
+      {1, "", RunVerdict::kPassed}};
+  for (const auto& [node, settings, verdict] : cases) {
+    Scenario s;
+    s.add_service();
+    s.settings = settings;
+    s.fail_requests_in_fault(node);
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, verdict) << node << settings << ": " << s.outcome.reason;
+    EXPECT_EQ(recorded_failed_requests(s.store, s.outcome.id).value().at(0).status, 503);
+  }
+}
+
+TEST(ServiceInARun, EndsTheFaultEarlyOnlyByFailing) {
+  Scenario failing;
+  failing.add_service();
+  failing.options.until_failed = true;
+  failing.fail_requests_in_fault();
+  ASSERT_NO_FATAL_FAILURE(failing.run());
+  EXPECT_EQ(failing.outcome.verdict, RunVerdict::kFailed) << failing.outcome.reason;
+  EXPECT_GT(failing.healed_after(), 5s);
+  EXPECT_LT(failing.healed_after(), 15s);
+  for (const auto option : {&RunOptions::until_failed, &RunOptions::until_decided}) {
+    Scenario sound;
+    sound.add_service();
+    sound.options.*option = true;
+    ASSERT_NO_FATAL_FAILURE(expect_pass(sound));
+    EXPECT_EQ(sound.healed_after(), 35s);
+  }
+}
+
+TEST(ServiceInARun, GetsNoFaultIfItMissesItsObjectiveInTheBaseline) {
+  Scenario s;
+  s.add_service();
+  s.does.request_status = [sent = 0](std::size_t, bool) mutable { return ++sent > 80 && sent % 4 == 0 ? 503 : 200; };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.record.end_cause, kServiceNotReady) << s.outcome.reason;
+  EXPECT_THAT(s.phases.names, Contains("baseline"));
+  EXPECT_FALSE(s.fleet->fault_at());
+}
+
+TEST(ServiceInARun, IsAwaitedUnlessItsRequestIsWrong) {
+  for (const int status : {401, 503}) {
+    Scenario s;
+    s.add_service();
+    const MonoTime ready = s.clock.now() + 20s;
+    s.does.request_status = [&](std::size_t, bool) { return s.clock.now() < ready ? status : 200; };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, status == 401 ? RunVerdict::kInvalid : RunVerdict::kPassed) << s.outcome.reason;
+    EXPECT_EQ(s.outcome.reason.find("401") != std::string::npos, status == 401);
+  }
+}
+
+TEST(ServiceInARun, WithALowRateProlongsTheBaselineAndTheRecovery) {
+  Scenario s;
+  s.add_service("rate = 4\n");
+  ASSERT_NO_FATAL_FAILURE(expect_pass(s));
+}
+
+TEST(ServiceInARun, DoesNotPassIfAClientFallsSilent) {
+  Scenario s;
+  s.add_service();
+  s.does.later = [&s] {
+    s.does.edit_answer = [](std::size_t node, zonequake::Observation& seen) {
+      if (node == 2) seen.clear_service();
+    };
+  };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.outcome.verdict, RunVerdict::kInconclusive) << s.outcome.reason;
+}
+
+TEST(ServiceInARun, AbortsItByItsSuccessRate) {
+  Scenario s;
+  s.add_service();
+  s.settings = "limits.abort_if = 'min(web.success{zone!=b}) < 0.5'";
+  s.fail_requests_in_fault();
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.record.end_cause, kAbortLimit);
+  EXPECT_THAT(s.outcome.reason, testing::HasSubstr("web from a1: status 503"));
+  EXPECT_GT(s.healed_after(), 2s);
+  EXPECT_LT(s.healed_after(), 4s);
 }
 
 TEST(WholeRun, PassesWithAProvenPartition) {

@@ -1,0 +1,114 @@
+#include "controller/plan/services.h"
+
+#include <gmock/gmock.h>
+
+#include "results/records/recorded_plan.h"
+#include "tests/unit/controller/plan/plan_builder.h"
+
+namespace zq::test::planned_services {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+class PlannedServices : public testing::Test {
+ protected:
+  PlannedServices() {
+    shop_.name = "shop";
+    shop_.http = "http://10.66.1.1/";
+  }
+
+  [[nodiscard]] PlannedService planned() const { return plan_services(cluster_, {}).at(0); }
+  [[nodiscard]] std::set<std::string> lost_by(const Fault& injected) const {
+    return plan_of(cluster_, experiment({phase("fault", "9s", {injected})})).value().faults.at(0).lost;
+  }
+
+  Cluster cluster_ = three_zones();
+  ServiceSpec& shop_ = cluster_.services.emplace_back();
+};
+
+TEST_F(PlannedServices, ShareTheirRateEquallyAmongZonesOfAnySize) {
+  for (int i = 3; i < 100; ++i) add_node(cluster_, fmt::format("a{}", i), "a", {}, {});
+  cluster_.nodes[2].agent = kNoAgent;
+  shop_.from_controller = true;
+  const PlannedService service = planned();
+  EXPECT_EQ(service.clients.size(), 3 + 1 + 2 + 1U);
+  std::map<std::string, double> rates;
+  for (const PlannedClient& client : service.clients) {
+    rates[client.zone] += client.rate();
+    EXPECT_EQ(client.fresh_rate, client.kept_rate);
+  }
+  for (const char* const zone : {"a", "b", "c", ""}) EXPECT_DOUBLE_EQ(rates[zone], 7.5);
+}
+
+TEST_F(PlannedServices, ThatMayWriteSendRarelyUnlessTheUserSetsARate) {
+  shop_.method = "POST";
+  EXPECT_DOUBLE_EQ(planned().rate(), 6 * 2);
+  shop_.http.clear();
+  shop_.method.clear();
+  shop_.command = {"/bin/true"};
+  EXPECT_DOUBLE_EQ(planned().rate(), 2);
+  EXPECT_EQ(planned().clients.at(0).node, "");
+  shop_.rate = 50;
+  shop_.from = {5};
+  EXPECT_DOUBLE_EQ(planned().clients.at(0).fresh_rate, 50);
+  EXPECT_EQ(planned().clients.at(0).node, "c2");
+}
+
+TEST_F(PlannedServices, GetTheDetectionTimeOfKubernetesOnlyByDefault) {
+  const auto longest = [this] {
+    std::map<std::string, double> variables{{"unreachable_max", 50}};
+    add_recovery_bound(cluster_, variables);
+    EXPECT_EQ(to_seconds(plan_services(cluster_, variables).at(0).objective.recover_within), variables["recover_max"]);
+    return variables["recover_max"];
+  };
+  add_system(cluster_, "platform", "all");
+  EXPECT_EQ(longest(), 30);
+  cluster_.systems[0].traits.pods = true;
+  EXPECT_EQ(longest(), 80);
+  shop_.recover_within = 4_sec;
+  EXPECT_EQ(longest(), 4);
+}
+
+TEST_F(PlannedServices, LoseTheClientsOfTheIsolatedSide) {
+  const auto between = [this](const char* a, const char* b) { return lost_by(fault(FaultKind::kPartition, a, b)); };
+  EXPECT_THAT(between("zone:a", "!zone:a"), ElementsAre("a1", "a2"));
+  EXPECT_THAT(between("!zone:a", "zone:a"), ElementsAre("a1", "a2"));
+  EXPECT_THAT(between("zone:a | outside", "!zone:a"), ElementsAre("a1", "a2"));
+  EXPECT_THAT(between("!zone:c", "zone:c | outside"), ElementsAre("a1", "a2", "b1", "b2"));
+  EXPECT_THAT(between("node:b2", "!node:b2"), ElementsAre("b2"));
+  EXPECT_THAT(lost_by(fault(FaultKind::kZoneDown, "zone:c")), ElementsAre("c1", "c2"));
+}
+
+TEST_F(PlannedServices, LoseNoClientWhereNoZoneIsLost) {
+  Fault partial = fault(FaultKind::kPartition, "zone:a", "zone:b");
+  EXPECT_THAT(lost_by(partial), IsEmpty());
+  partial.more = {selector("zone:c")};
+  EXPECT_THAT(lost_by(partial), IsEmpty());
+  Fault scoped = fault(FaultKind::kPartition, "zone:a", "!zone:a");
+  scoped.scope.protocol = 17;
+  EXPECT_THAT(lost_by(scoped), IsEmpty());
+  Fault slow = fault(FaultKind::kImpair, "zone:a", "!zone:a");
+  slow.impairments.emplace_back().delay = 1_sec;
+  EXPECT_THAT(lost_by(slow), IsEmpty());
+}
+
+TEST_F(PlannedServices, AreReadBackFromTheStoredPlan) {
+  Experiment isolation = experiment({phase("fault", "9s", {fault(FaultKind::kPartition, "zone:a", "!zone:a")})});
+  isolation.expects_outage = true;
+  shop_.from_controller = true;
+  const Plan plan =
+      make_plan({.cluster = cluster_, .experiment = isolation, .variables = {}, .controller = 0U}).value();
+  const RecordedPlan stored = RecordedPlan::parse(plan_to_json(plan, cluster_, {}));
+  EXPECT_THAT(stored.unreadable, IsEmpty());
+  EXPECT_TRUE(stored.expects_outage);
+  EXPECT_THAT(stored.faults.at(0).lost, ElementsAre("", "a1", "a2"));
+  const PlannedService& service = stored.services.at(0);
+  EXPECT_DOUBLE_EQ(service.rate(), 30);
+  EXPECT_EQ(service.objective.recover_within, 30_sec);
+  EXPECT_EQ(service.objective.success, 0.99);
+  EXPECT_EQ(service.objective.timeout, 1_sec);
+}
+
+}  // namespace
+}  // namespace zq::test::planned_services

@@ -1,0 +1,118 @@
+#include "controller/run/services/service_prober.h"
+
+#include <gmock/gmock.h>
+
+#include "agent/api/request_latencies.h"
+#include "results/store/redact.h"
+#include "results/store/requests.h"
+#include "tests/unit/controller/plan/plan_builder.h"
+
+namespace zq::test::service_prober {
+namespace {
+
+using namespace std::chrono_literals;
+
+class ServiceReports : public testing::Test {
+ protected:
+  static ServiceSpec shop() {
+    ServiceSpec spec;
+    spec.name = "shop";
+    spec.http = "http://{ip}/";
+    return spec;
+  }
+
+  // Adds requests to the next report. The successes take 10 ms.
+  void add(bool kept, unsigned ok, unsigned timed_out, unsigned unknown = 0) {
+    auto& interval = *next_.mutable_service()->add_intervals();
+    interval.set_from_mono_ns(to_ns(now_ + kAgentAhead));
+    interval.set_kept(kept);
+    interval.set_ok(ok);
+    interval.set_timed_out(timed_out);
+    interval.set_unknown(unknown);
+    RequestLatencies latencies;
+    for (unsigned i = 0; i < ok; ++i) latencies.add(10ms);
+    for (const std::uint32_t value : latencies.packed()) interval.add_latencies(value);
+  }
+
+  // Delivers that report a second after its interval, and returns the values by signal.
+  std::map<std::string, std::optional<double>> deliver() {
+    now_ += kRequestInterval;
+    next_.set_at_mono_ns(to_ns(now_ + 1s + kAgentAhead));
+    std::map<std::string, std::optional<double>> values;
+    for (const Sample& sample : prober_.interpret({.node = 0, .probe = "", .at = now_ + 1s, .observation = next_})) {
+      EXPECT_EQ(sample.at, now_);
+      values[sample.signal] = sample.value;
+    }
+    next_.Clear();
+    return values;
+  }
+
+  static constexpr Nanos kAgentAhead = 1h;
+  const Cluster cluster_ = three_zones();
+  ClientLog log_;
+  ServiceProber prober_{cluster_, shop(), &log_};
+  MonoTime now_{100s};
+  zonequake::Observation next_;
+};
+
+TEST_F(ServiceReports, ComeFromProbesThatCauseLoadOnlyInARun) {
+  const zonequake::Probe probe = prober_.probes().at(2).probe;
+  EXPECT_EQ(probe.http().url(), "http://10.66.2.1/");
+  EXPECT_EQ(probe.service().kept_rate(), 2.5);
+  EXPECT_EQ(probe.service().connections(), 4U);
+  EXPECT_FALSE(ServiceProber(cluster_, shop(), nullptr).probes().at(2).probe.has_service());
+}
+
+TEST_F(ServiceReports, AreHealthyOnlyIfBothKindsOfConnectionAre) {
+  add(false, 1, 0);
+  EXPECT_EQ(deliver().at("shop.ok"), std::nullopt);
+  add(true, 0, 1);
+  EXPECT_EQ(deliver().at("shop.ok"), 0);
+  add(false, 1, 0);
+  add(true, 0, 0);
+  EXPECT_EQ(deliver().at("shop.ok"), 0);
+  add(true, 1, 0);
+  EXPECT_EQ(deliver().at("shop.ok"), 1);
+  add(true, 0, 0, 3);
+  EXPECT_THAT(deliver(), testing::IsEmpty()) << "unknown requests confirm nothing";
+}
+
+TEST_F(ServiceReports, CountFailuresInRatesAndPercentilesForFiveSeconds) {
+  add(false, 5, 0);
+  add(true, 4, 1);
+  const auto failing = deliver();
+  EXPECT_EQ(failing.at("shop.success"), 0.9);
+  EXPECT_NEAR(failing.at("shop.p50_ms").value(), 10, 0.45);
+  EXPECT_EQ(failing.at("shop.p99_ms"), 1000);
+  now_ += 5s;
+  add(false, 1, 0);
+  const auto recovered = deliver();
+  EXPECT_EQ(recovered.at("shop.success"), 1);
+  EXPECT_NEAR(recovered.at("shop.p99_ms").value(), 10, 0.45);
+}
+
+TEST_F(ServiceReports, AreStoredWithAFewRedactedExamples) {
+  remember_secret("xyzzy-of-the-shop");
+  for (int i = 0; i < 40; ++i) {
+    add(false, 1, 2, 3);
+    auto& failure = *next_.mutable_service()->add_failures();
+    failure.set_at_mono_ns(to_ns(now_ + kAgentAhead));
+    failure.set_status(500);
+    failure.set_detail("cannot\nuse xyzzy-of-the-shop\x1b\n");
+    deliver();
+  }
+  const RequestBatch batch = log_.take_requests();
+  ASSERT_EQ(batch.intervals.size(), 40U);
+  EXPECT_EQ(batch.intervals[0].from(), MonoTime{100s});
+  ASSERT_EQ(batch.failures.size(), 2U);
+  EXPECT_EQ(batch.failures[0].detail, "cannot use [redacted]?");
+
+  Store store = Store::in_memory().value();
+  const RunId run = store.begin_run({}).value();
+  ASSERT_TRUE(put_requests(store, run, batch.intervals, batch.failures));
+  EXPECT_EQ(recorded_requests(store, run).value(), batch.intervals);
+  EXPECT_EQ(recorded_failed_requests(store, run).value(), batch.failures);
+}
+
+}  // namespace
+}  // namespace zq::test::service_prober
