@@ -40,7 +40,7 @@ std::string find_damage(const Findings& findings, const Invariants& invariants) 
   }
   return text_of_first(findings, {FindingCode::kNotSteady, FindingCode::kSystemNotReady, FindingCode::kHealFailed,
                                   FindingCode::kNotRestored, FindingCode::kAgentLost, FindingCode::kWritersStoppedEarly,
-                                  FindingCode::kQuorumNotSeen});
+                                  FindingCode::kQuorumNotSeen, FindingCode::kServiceNotReady});
 }
 
 Aftermath read_aftermath(const Store& store, RunId run) {
