@@ -15,4 +15,10 @@ std::string rounded(Nanos duration) {
   return format_duration(std::chrono::round<std::chrono::seconds>(duration));
 }
 
+std::string grouped(std::uint64_t count) {
+  std::string digits = std::to_string(count);
+  for (std::size_t at = digits.size(); at > 3;) digits.insert(at -= 3, ",");
+  return digits;
+}
+
 }  // namespace zq

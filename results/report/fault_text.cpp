@@ -15,6 +15,7 @@
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "results/records/digest.h"
+#include "results/records/rounded.h"
 #include "results/report/verdict_text.h"
 
 namespace zq {
@@ -24,13 +25,6 @@ namespace {
 std::string listed(const std::vector<std::string>& names) {
   if (names.size() < 2) return names.empty() ? "" : names.front();
   return fmt::format("{} and {}", fmt::join(names.begin(), names.end() - 1, ", "), names.back());
-}
-
-// Adds thousands separators: 41077 becomes "41,077".
-std::string grouped(std::uint64_t count) {
-  std::string digits = std::to_string(count);
-  for (std::size_t at = digits.size(); at > 3;) digits.insert(at -= 3, ",");
-  return digits;
 }
 
 using Groups = std::set<std::uint32_t>;
