@@ -227,6 +227,7 @@ class DeadlineJudge {
     const TruthSpan* const success = search_.success;
     const TruthSpan* const held = is_once_ ? nullptr : last_hold_within_bound();
     if (held != nullptr) return refute_relapse(*held);
+    verdict_.at = deadline_;
     if (success != nullptr) {
       decide(verdict_, VerdictCode::kLate,
              fmt::format("{}, {} after the bound of {}: {}", success_text(), format_duration(success->from - deadline_),

@@ -41,6 +41,7 @@ TEST(Eventually, IsRefutedWhenItNeverCame) {
   EXPECT_EQ(verdict.measured, std::nullopt);
   EXPECT_EQ(verdict.margin, std::nullopt);
   EXPECT_EQ(verdict.bound, 20);
+  EXPECT_EQ(verdict.at, at(30)) << "the deadline";
   EXPECT_THAT(verdict.evidence, AllOf(HasSubstr("the condition did not hold at the end of 'partition', at +40s"),
                                       HasSubstr("the closest value was sum(app.answers) = 1 (expected >= 2) at +30s")));
 }
