@@ -77,7 +77,8 @@ std::string why_baseline_is_unmet(const StageResult& result) {
 }
 
 ObjectiveOutcome outcome_since_heal(const RunContext& run, const PlannedService& service, MonoTime healed) {
-  const ServiceStage stage{.from = healed, .until = all_reported_until(run, service)};
+  // The verdict also knows the latencies, and so may leave out one more interval at the end.
+  const ServiceStage stage{.from = healed, .until = all_reported_until(run, service) - kRequestInterval};
   if (stage.until <= healed) return ObjectiveOutcome::kTooFewRequests;
   return judge_stage(service, stage, run.hub.clients().recent(service.name).requests).outcome;
 }

@@ -1,5 +1,6 @@
 // Decides whether a service met its objective, from the requests of its clients. A run in progress and the verdict use
 // the same functions, which have no side effects. `requests` may be in any order, and include other services and times.
+// docs/reference/services.md explains the rules, and request_counts.h has the statistics.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +15,6 @@
 
 namespace zq {
 
-struct RecordedRun;  // results/store/recorded_run.h
-
 // How long to measure after the recovery time. At the default rate, two zones send 600 requests in it.
 inline constexpr Nanos kTimeToMeasure = std::chrono::seconds(30);
 
@@ -24,15 +23,40 @@ struct ServiceStage {
   MonoTime from, until;
   bool has_fault = false;
   std::set<std::string> lost = {};  // see RecordedFault::lost
+  bool is_undisturbed = false;      // no fault has begun yet, so there is no time to recover
 };
 
 enum class ObjectiveOutcome {
   kMet,
   kMissed,
   // The others are inconclusive.
-  kStillFailing,    // the stage ended during an outage, before the recovery time was over
+  kStillFailing,    // the stage ended during an outage that had not yet missed the objective
   kTooFewRequests,  // a longer stage could have decided it
   kNotObserved,     // no client counts, or one that counts has gaps or too many unknown requests
+};
+
+// Requests with a known outcome.
+struct RequestCount {
+  std::uint64_t requests = 0, failed = 0;
+
+  [[nodiscard]] double failed_share() const {
+    return requests == 0 ? 0 : static_cast<double>(failed) / static_cast<double>(requests);
+  }
+};
+
+// The requests of one zone's clients on one kind of connection.
+struct ClientGroup {
+  std::string zone;  // empty = the controller
+  bool kept = false;
+  bool operator==(const ClientGroup&) const = default;
+};
+
+enum class ObjectiveMiss {
+  kNone,
+  kNoRecovery,
+  kLate,
+  kRelapse,  // too many requests failed after a recovery
+  kShare,    // too many failed after the time to recover, without an outage before it
 };
 
 // The numbers are those of the clients that count.
@@ -41,8 +65,15 @@ struct StageResult {
   ObjectiveOutcome outcome = ObjectiveOutcome::kNotObserved;
   std::uint64_t requests = 0, failed = 0;  // of the whole stage, with a known outcome
   std::uint64_t unknown = 0;
-  std::optional<Nanos> recovered_after = {};  // 0 = there was no outage; empty = it did not recover
+  std::optional<Nanos> recovered_after = {};  // 0 = there was no outage; empty = no lasting recovery was seen
   std::optional<Nanos> p99 = {};              // of the successes since the recovery
+  ObjectiveMiss miss = ObjectiveMiss::kNone;
+  // The requests that decided the outcome: those from this instant on.
+  MonoTime judged_from = {};
+  RequestCount judged = {};
+  std::optional<MonoTime> missed_at = {};  // the end of the time to recover, or the start of the later outage
+  std::vector<ClientGroup> failing = {};   // the groups that missed the objective, unless all did
+  std::set<std::string> unobserved = {};   // the clients with gaps or too many unknown requests
 };
 
 struct ServiceResult {
@@ -50,8 +81,11 @@ struct ServiceResult {
   std::vector<StageResult> stages;  // in order; the last is the one after the heal, if the run got there
 };
 
+// Returns how many requests must follow a recovery: 50, and more for an objective above 99 %.
+[[nodiscard]] std::uint64_t requests_needed(const Objective& objective);
+
 // Divides the time from `start`, which is T, to `end`. No fault lasts beyond `healed`, whatever was planned. Of the
-// faults, it reads only the times and `lost`.
+// faults, it reads only the times, `kind` and `lost`. A loss of nodes that the next phase repeats is one fault.
 [[nodiscard]] std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, MonoTime start,
                                                        MonoTime healed, MonoTime end);
 
@@ -67,7 +101,9 @@ struct ServiceResult {
 [[nodiscard]] bool is_certain_to_miss(const PlannedService& service, const ServiceStage& stage, MonoTime now,
                                       std::span<const RequestInterval> requests);
 
-// Judges every stage of every service in the run's plan. It needs no series.
-[[nodiscard]] std::vector<ServiceResult> judge_services(const RecordedRun& recorded);
+// Judges the stages of a run. Stages before the last may be too short to have enough requests each, as with staggered
+// faults. Those without a failure are met if the stages with faults have enough together.
+[[nodiscard]] ServiceResult judge_service(const PlannedService& service, std::span<const ServiceStage> stages,
+                                          std::span<const RequestInterval> requests);
 
 }  // namespace zq
