@@ -109,7 +109,7 @@ target_link_options(experiments_test PRIVATE
 target_link_options(judge_test PRIVATE LINKER:--whole-archive,$<TARGET_FILE:zq_judge>,--no-whole-archive)
 zq_test(check_test PURE DIRS unit/controller/check LINK zq_cluster LABELS unit)
 zq_test(results_test DIRS unit/results/compare unit/results/report unit/results/store unit/results/verdict/invariants
-        LINK zq_results zq_plan LABELS unit TIMED timed)
+        unit/results/verdict/services LINK zq_results zq_plan LABELS unit TIMED timed)
 zq_test(systems_test PURE DIRS unit/controller/systems LINK zq_cluster zq_systems zq_judge LABELS unit)
 zq_test(fleet_test DIRS unit/controller/fleet LINK zq_cluster LABELS unit)
 zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controller/verify LINK zq_campaign LABELS unit
