@@ -9,6 +9,7 @@
 #include "results/store/recorded_context.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/invariants/invariants.h"
+#include "results/verdict/services/service_verdict.h"
 
 namespace zq {
 namespace {
@@ -105,11 +106,13 @@ class RunJudge {
     const std::vector<Verdict> verdicts = judge_all(experiment_, context_, recorded_.series);
     for (std::size_t i = 0; i < verdicts.size(); ++i) add_expectation(experiment_.expectations[i], verdicts[i]);
     for (const Invariant code : required_invariants()) add_invariant(code);
+    for (const ServiceVerdict& service : service_verdicts(recorded_)) add_service(service);
 
     if (ids_.contains(VerdictKind::kRefuted)) return {RunVerdict::kFailed, list(VerdictKind::kRefuted), records_};
     std::string doubt = unproven_;
     if (doubt.empty() && ids_.contains(VerdictKind::kInconclusive)) doubt = list(VerdictKind::kInconclusive);
     if (doubt.empty()) doubt = first_of_each_code(findings_, FindingEffect::kInconclusive);
+    if (doubt.empty() && records_.empty()) doubt = "the run has no expectation and no service to judge";
     return {doubt.empty() ? RunVerdict::kPassed : RunVerdict::kInconclusive, doubt, records_};
   }
 
@@ -159,6 +162,14 @@ class RunJudge {
       if (violation.fails_run()) add_once(required, violation.code);
     }
     return required;
+  }
+
+  void add_service(const ServiceVerdict& service) {
+    add_expectation({}, service.verdict);
+    VerdictRecord& record = records_.back();
+    record.title = service.title;
+    record.temporal = kServiceKey;
+    record.definition = service.definition;
   }
 
   void add_expectation(const Expectation& expectation, Verdict verdict) {

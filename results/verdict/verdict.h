@@ -2,8 +2,9 @@
 //
 // 1. aborted, invalid: a finding has that effect. Such a run, or an interrupted one, keeps its stored verdict.
 // 2. A run whose record is damaged is not evaluated. It stays failed, or else it is inconclusive.
-// 3. failed: an expectation or a required invariant is refuted. Only safety can be refuted without proven faults.
-// 4. inconclusive: a fault is unproven, an expectation or a required invariant is undecided, or a finding says so.
+// 3. failed: an expectation, a required invariant or a service's objective is refuted. Only safety can be refuted
+//    without proven faults.
+// 4. inconclusive: a fault is unproven, one of those is undecided, there is none, or a finding says so.
 // 5. passed.
 #pragma once
 
@@ -18,7 +19,7 @@ struct RecordedRun;  // results/store/recorded_run.h
 struct Judgement {
   RunVerdict verdict = RunVerdict::kInconclusive;
   std::string reason = {};                  // why the run did not pass
-  std::vector<VerdictRecord> records = {};  // of the expectations in their order, then of the required invariants
+  std::vector<VerdictRecord> records = {};  // of the expectations in their order, the required invariants, the services
   std::string damage = {};                  // what the record lacks, if that prevented its evaluation
 };
 

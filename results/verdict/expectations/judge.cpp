@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 
 #include "agent/base/list.h"
 #include "results/verdict/expectations/always.h"
@@ -63,6 +64,19 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
     {"not-evaluated", VerdictKind::kInconclusive,
      "The phase never ran, or the condition or its bound uses a variable that has no value.",
      "The evidence names the cause. `zonequake plan --live` lists the cluster's bounds."},
+    {"objective-missed", VerdictKind::kRefuted,
+     "A service did not recover in time, or too many of its requests failed afterwards.",
+     "The evidence names the clients and a typical error. Check the service's logs at that time. If the fault must "
+     "cause an outage, set `expects_outage` in the experiment."},
+    {"still-failing", VerdictKind::kInconclusive,
+     "A fault or the run ended during an outage of a service, before that had missed its objective.",
+     "Make the phase longer, as with `lasts = \"recover_max + 30s\"`, or lower the service's `recover_within`."},
+    {"too-few-requests", VerdictKind::kInconclusive,
+     "The clients sent too few requests to decide whether a service met its objective.",
+     "Make the phase longer, or raise the service's `rate`."},
+    {"not-observed", VerdictKind::kInconclusive,
+     "All clients of a service were on lost nodes, or one did not send or report its requests.",
+     "Place clients in other zones with `from`, or check the load and the agent of the node that the evidence names."},
     {"searched", VerdictKind::kFound, "An expectation with `among` reports in which phases it held, and cannot fail.",
      "Nothing needs to be done."},
 });
@@ -390,6 +404,19 @@ Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& cont
     if (span.first.truth != Truth::kUnknown) time.to_the_end = span.first.truth == Truth::kTrue;
   }
   return time;
+}
+
+Nanos waited_for_cpu(std::span<const Series> all, MonoTime from, MonoTime until) {
+  const auto series = std::ranges::find(all, signals::kCpuWait, &Series::signal);
+  if (series == all.end() || series->segments.empty()) return Nanos{};
+  const auto& segments = series->segments;
+  // The CPU wait counter is sampled, so use the last sample before the time range and the first after it.
+  const auto first = std::ranges::upper_bound(segments, from, {}, &Segment::from);
+  const auto last = std::ranges::lower_bound(segments, until, {}, &Segment::from);
+  const auto& before = first == segments.begin() ? *first : *std::prev(first);
+  const auto& after = last == segments.end() ? segments.back() : *last;
+  const double seconds = after.value.value_or(0) - before.value.value_or(0);
+  return Nanos{std::llround(std::max(seconds, 0.0) * 1e9)};
 }
 
 bool was_short_of_cpu(std::span<const Series> series, MonoTime from, MonoTime until) {

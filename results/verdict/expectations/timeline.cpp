@@ -144,19 +144,6 @@ void excuse_by_cpu(Verdict& verdict, Nanos waited) {
                      verdict.evidence, format_duration(waited)));
 }
 
-Nanos waited_for_cpu(std::span<const Series> all, MonoTime from, MonoTime until) {
-  const auto series = std::ranges::find(all, signals::kCpuWait, &Series::signal);
-  if (series == all.end() || series->segments.empty()) return Nanos{};
-  const auto& segments = series->segments;
-  // The CPU wait counter is sampled, so use the last sample before the time range and the first after it.
-  const auto first = std::ranges::upper_bound(segments, from, {}, &Segment::from);
-  const auto last = std::ranges::lower_bound(segments, until, {}, &Segment::from);
-  const auto& before = first == segments.begin() ? *first : *std::prev(first);
-  const auto& after = last == segments.end() ? segments.back() : *last;
-  const double seconds = after.value.value_or(0) - before.value.value_or(0);
-  return Nanos{std::llround(std::max(seconds, 0.0) * 1e9)};
-}
-
 bool is_stall(Nanos waited, Nanos length) { return waited * 2 >= length; }
 
 }  // namespace zq

@@ -79,8 +79,6 @@ void decide(Verdict& verdict, VerdictCode code, std::string evidence);
 // Turns a refuted verdict into an inconclusive one because the testbed's processes waited `waited` for a CPU.
 void excuse_by_cpu(Verdict& verdict, Nanos waited);
 
-// Returns an upper bound of the time for which a testbed's processes were short of CPU between two instants.
-[[nodiscard]] Nanos waited_for_cpu(std::span<const Series> all, MonoTime from, MonoTime until);
 // Returns whether the CPU wait is at least half of `length`, which makes observations unreliable. Three testbeds on two
 // CPUs waited for up to 22 % of the time; seven waited for 50 to 90 % and made healthy systems fail.
 [[nodiscard]] bool is_stall(Nanos waited, Nanos length);

@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "results/records/rounded.h"
 
@@ -129,6 +130,8 @@ class SignalChecks {
         at_end.emplace_back(name, Stretches{bad.back()});
         bad.pop_back();
       }
+      // A service's objective says how many failures it may have, and for how long after a heal.
+      if (contains(names_of(run_.recorded.plan.services), *own_signal(series.signal))) continue;
       for (const FaultProof& fault : run_.faults) bad = without(bad, in_force(fault));
       // The answer to a query that began during a fault may arrive after its heal.
       std::erase_if(bad, [&](const Stretch& stretch) {

@@ -1,0 +1,141 @@
+#include "results/verdict/services/service_verdict.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "results/store/recorded_run.h"
+#include "results/verdict/services/service_text.h"
+
+namespace zq {
+namespace {
+
+// An unfinished run lacks the requests that ended within this time, which is no gap of their clients.
+constexpr Nanos kTimeToRecordRequests = std::chrono::seconds(2);
+
+// Stops counting the silent clients whose nodes left the run, if their zones have others.
+void excuse_departed_clients(const RecordedRun& recorded, const PlannedService& service,
+                             std::vector<ServiceStage>& stages) {
+  const std::set<std::string> departed = findings_in(recorded.events).nodes(FindingCode::kNodeLost);
+  if (departed.empty()) return;
+  for (ServiceStage& stage : stages) {
+    const StageResult result = judge_stage(service, stage, recorded.requests);
+    if (result.outcome != ObjectiveOutcome::kNotObserved) continue;
+    std::set<std::string> covered;
+    for (const PlannedClient& client : service.clients) {
+      if (!result.unobserved.contains(client.node) && !stage.lost.contains(client.node)) covered.insert(client.zone);
+    }
+    for (const PlannedClient& client : service.clients) {
+      if (result.unobserved.contains(client.node) && departed.contains(client.node) && covered.contains(client.zone))
+        stage.lost.insert(client.node);
+    }
+  }
+}
+
+// Applies the rule of judge.h for a testbed that was short of CPU.
+bool cpu_explains_miss(const RecordedRun& recorded, const StageResult& result) {
+  if (result.miss != ObjectiveMiss::kLate)
+    return was_short_of_cpu(recorded.series, result.stage.from, result.stage.until);
+  const MonoTime recovered = result.stage.from + *result.recovered_after;
+  const Nanos waited = waited_for_cpu(recorded.series, result.stage.from, recovered);
+  return was_short_of_cpu(recorded.series, result.stage.from, recovered) || waited >= recovered - *result.missed_at;
+}
+
+VerdictCode code_of_stage(const RecordedRun& recorded, const StageResult& result) {
+  switch (result.outcome) {
+    case ObjectiveOutcome::kMet:
+      return VerdictCode::kHeld;
+    case ObjectiveOutcome::kMissed:
+      return cpu_explains_miss(recorded, result) ? VerdictCode::kShortOfCpu : VerdictCode::kObjectiveMissed;
+    case ObjectiveOutcome::kStillFailing:
+      return VerdictCode::kStillFailing;
+    case ObjectiveOutcome::kTooFewRequests:
+      return VerdictCode::kTooFewRequests;
+    case ObjectiveOutcome::kNotObserved:
+      break;
+  }
+  return VerdictCode::kNotObserved;
+}
+
+// Returns the worst of the stages with a fault, or of those without; null if none counts.
+const StageResult* deciding_stage(const RecordedRun& recorded, const ServiceResult& service, bool has_fault) {
+  const StageResult* worst = nullptr;
+  for (const StageResult& result : service.stages) {
+    if (result.stage.has_fault != has_fault || is_expected_outage(recorded.plan, service, result)) continue;
+    if (code_of_stage(recorded, result) == VerdictCode::kObjectiveMissed) return &result;
+    if (worst == nullptr || stage_severity(result) >= stage_severity(*worst)) worst = &result;
+  }
+  return worst;
+}
+
+Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& service, const StageResult* result) {
+  Verdict verdict;
+  verdict.unit = "s";
+  verdict.bound = to_seconds(service.objective.recover_within);
+  if (result == nullptr) {
+    verdict.evidence = "the run ended before that time";
+    return verdict;
+  }
+  verdict.code = code_of_stage(recorded, *result);
+  verdict.kind = info_of(verdict.code).kind;
+  verdict.evidence = explain_stage(service, *result, recorded.failed_requests);
+  if (verdict.code == VerdictCode::kShortOfCpu) verdict.evidence += "; but the testbed was short of CPU";
+  verdict.watched = to_seconds(result->stage.until - result->stage.from);
+  verdict.at = result->missed_at;
+  if (result->recovered_after) {
+    verdict.measured = to_seconds(*result->recovered_after);
+    verdict.margin = *verdict.bound - *verdict.measured;
+  }
+  return verdict;
+}
+
+}  // namespace
+
+std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
+  std::vector<ServiceResult> results;
+  std::int64_t end = 0;
+  for (const PhaseRecord& phase : recorded.phases) end = std::max(end, phase.until_mono_ns.value_or(0));
+  const bool is_open = recorded.run.goes_on() || recorded.run.is_cut_short();
+  const MonoTime start = mono_from_ns(recorded.run.fault_mono_ns.value_or(end));
+  for (const PlannedService& service : recorded.plan.services) {
+    const Nanos unreported = is_open ? service.objective.timeout + kTimeToRecordRequests : Nanos{};
+    std::vector<ServiceStage> stages = service_stages(
+        recorded.plan.faults, start, mono_from_ns(recorded.healed_mono_ns()), mono_from_ns(end) - unreported);
+    excuse_departed_clients(recorded, service, stages);
+    results.push_back(judge_service(service, stages, recorded.requests));
+  }
+  return results;
+}
+
+std::pair<int, Nanos> stage_severity(const StageResult& result) {
+  if (result.outcome == ObjectiveOutcome::kMet) return {0, *result.recovered_after};
+  return {result.outcome == ObjectiveOutcome::kMissed ? 2 : 1, Nanos{}};
+}
+
+bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service, const StageResult& result) {
+  if (!plan.expects_outage) return false;
+  // The outage may outlast a short pause between two faults.
+  const bool is_pause = result.stage.until < service.stages.back().stage.until;
+  return result.stage.has_fault || (is_pause && result.outcome != ObjectiveOutcome::kMissed);
+}
+
+std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded) {
+  std::vector<ServiceVerdict> verdicts;
+  for (const ServiceResult& result : judge_services(recorded)) {
+    const PlannedService& service = result.service;
+    const auto add = [&](const StageResult* stage, const char* suffix, const char* when) {
+      verdicts.push_back({verdict_of_stage(recorded, service, stage), fmt::format("{} served {}", service.name, when),
+                          describe_objective(service)});
+      verdicts.back().verdict.expectation = service.name + suffix;
+    };
+    const StageResult* const faulty = deciding_stage(recorded, result, true);
+    if (faulty != nullptr) add(faulty, ".during-fault", "during the fault");
+    const bool saw_heal = !result.stages.empty() && !result.stages.back().stage.has_fault;
+    const StageResult* const healed = saw_heal ? deciding_stage(recorded, result, false) : nullptr;
+    add(healed, ".after-heal",
+        healed != nullptr && healed->stage.is_undisturbed ? "without a fault" : "after the heal");
+  }
+  return verdicts;
+}
+
+}  // namespace zq

@@ -1,0 +1,33 @@
+// Turns the stages of a run's services into verdicts like those of expectations.
+#pragma once
+
+#include "results/verdict/expectations/judge.h"
+#include "results/verdict/services/objective.h"
+
+namespace zq {
+
+struct RecordedRun;  // results/store/recorded_run.h
+
+// Judges every stage of every service in the run's plan. It needs no series.
+[[nodiscard]] std::vector<ServiceResult> judge_services(const RecordedRun& recorded);
+
+// VerdictRecord::temporal of a service's verdict.
+inline constexpr std::string_view kServiceKey = "service";
+
+struct ServiceVerdict {
+  Verdict verdict;  // `measured` is the recovery time in seconds
+  std::string title, definition;
+};
+
+// Returns the verdicts "NAME.during-fault" and "NAME.after-heal" of each service, each from its worst stage. The first
+// is left out if the run has no fault, or expects an outage.
+[[nodiscard]] std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded);
+
+// Returns whether a stage's outcome does not count, because the experiment expects an outage.
+[[nodiscard]] bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service,
+                                      const StageResult& result);
+
+// Orders results from the best to the worst: met by their recovery time, undecided, missed.
+[[nodiscard]] std::pair<int, Nanos> stage_severity(const StageResult& result);
+
+}  // namespace zq
