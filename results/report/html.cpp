@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "agent/base/list.h"
 #include "results/records/digest.h"
 #include "results/records/gate_records.h"
 #include "results/report/cluster_events.h"
@@ -84,7 +85,10 @@ void condense(const Digest& digest, RunReport& report, ReportModel& model) {
 }
 
 // Returns whether the report draws this signal. Omitting the others removes most of a run's samples.
-bool is_drawn(const std::string& signal, bool impaired) {
+bool is_drawn(const RunReport& report, const std::string& signal, bool impaired) {
+  // A service's failures are drawn from its requests.
+  if (contains(names_of(report.plan.services), own_signal(signal).value_or("")))
+    return signal.ends_with(signals::kOwnP99);
   if (signal == signals::kAppInstances || signal == signals::kNetReachable) return false;
   if (signal == signals::kProbeLatency || signal == signals::kProcessUp || signal == signals::kProcessRestarts)
     return false;
@@ -200,13 +204,14 @@ Result<json> report_document(const Store& store, RunId run) {
     for (const char* key : {"address_map", "faults", "systems", "path_targets", "environment"}) plan.erase(key);
   }
   hide_machine_paths(document);
+  document["traffic"] = traffic_for_page(report);
 
   const json& header = document["run"];
   const json& zero = header[header["fault_mono_ns"].is_null() ? "started_mono_ns" : "fault_mono_ns"];
   const bool impaired = std::ranges::any_of(evidence, &FaultEvidenceRecord::impairs);
   json& drawn = document["series"] = json::array();
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
-  std::erase_if(signals, [&](const std::string& signal) { return !is_drawn(signal, impaired); });
+  std::erase_if(signals, [&](const std::string& signal) { return !is_drawn(report, signal, impaired); });
   if (signals.empty()) return document;
   ZQ_TRY(const std::vector<Series> series, store.series(run, signals));
   for (const Series& time_series : series) drawn.push_back(series_for_page(time_series, zero.get<std::int64_t>()));

@@ -102,6 +102,10 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes)
   property("verdict", to_string(run.verdict));
   for (const std::string& code : model.codes) property("finding", code);
   for (const std::string& remark : model.remarks) property("remark", remark);
+  for (const ServiceSummary& summary : model.services) {
+    property("objective", summary.heading);
+    for (const StageRow& stage : summary.rows) property("service " + summary.service.name, stage.text());
+  }
   for (const FaultProof& proof : model.proofs) property("proof " + proof.name(), to_string(proof.status));
   for (const InvariantViolation& violation : model.invariants.violations) {
     property(fmt::format("violation {}", to_string(violation.code)), violation.full_text());

@@ -35,6 +35,15 @@ std::string row(const VerdictDisplay& display) {
                      plain(display.bound));
 }
 
+std::string markdown_of_service(const ServiceSummary& summary) {
+  if (summary.rows.empty()) return "";
+  std::string text = plain(summary.heading) + ":\n\n";
+  text += "| when | failed requests | recovered after | p99 then |\n|---|--:|---|---|\n";
+  for (const StageRow& stage : summary.rows)
+    text += fmt::format("| {} | {} | {} | {} |\n", plain(stage.when), stage.failed, stage.recovery, stage.p99);
+  return text + "\n";
+}
+
 }  // namespace
 
 std::string render_markdown(const RunReport& report) {
@@ -49,6 +58,7 @@ std::string render_markdown(const RunReport& report) {
     text += "\n\n";
   }
   for (const std::string& remark : model.remarks) text += plain(remark) + "\n\n";
+  for (const ServiceSummary& summary : model.services) text += markdown_of_service(summary);
   std::string open, why, held;
   std::size_t held_count = 0;
   for (const auto& [verdict, display] : model.expectations) {
@@ -82,6 +92,11 @@ MarkdownSection markdown_section(const RunReport& report) {
   const RunRecord& run = report.run;
   const ReportModel model = make_report_model(report);
   std::vector<std::string> notes = model.remarks;
+  for (const ServiceSummary& summary : model.services) {
+    for (const StageRow& stage : summary.rows) {
+      if (stage.result.recovered_after > Nanos{}) notes.push_back(summary.service.name + " " + stage.text());
+    }
+  }
   for (const InvariantViolation& violation : merged_violations(report, model)) notes.push_back(violation.full_text());
   // The text of any other run follows the table.
   const std::string note = run.verdict == RunVerdict::kPassed ? fmt::to_string(fmt::join(notes, " · ")) : "see below";

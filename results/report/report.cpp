@@ -111,7 +111,11 @@ std::string render_setup(const RunReport& report) {
 
 // Renders each expectation with the documentation that it quotes, its definition and its evidence.
 std::string render_verdicts(const RunReport& report) {
-  std::string text = report.verdicts.empty() ? "" : report.heading("Expectations");
+  const ReportModel model = make_report_model(report);
+  std::string text;
+  for (const ServiceSummary& service : model.services) text += render_service(report, service, service.rows.size());
+  if (!text.empty()) text.insert(0, report.heading("Services"));
+  if (!report.verdicts.empty()) text += report.heading("Expectations");
   for (const VerdictRecord& verdict : report.verdicts) {
     const VerdictDisplay display = describe_verdict(report, verdict);
     const std::string below(6, ' ');  // the width of a mark such as "FAIL", plus a gap
@@ -124,7 +128,7 @@ std::string render_verdicts(const RunReport& report) {
                                 verdict.code.empty() ? "" : " [" + verdict.code + "]"),
                     report.width);
   }
-  const std::vector<InvariantViolation> violations = merged_violations(report, make_report_model(report));
+  const std::vector<InvariantViolation> violations = merged_violations(report, model);
   if (!violations.empty()) text += report.heading("Violated invariants");
   for (const InvariantViolation& violation : violations) {
     text += hanging("   !  ", fmt::format("{} [{}]", violation.full_text(), to_string(violation.code)), report.width);

@@ -46,7 +46,7 @@ std::string score_of(const RunReport& report, const ReportModel& model) {
 }
 
 std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& model) {
-  std::vector<std::string> remarks;
+  std::vector<std::string> remarks = service_remarks(report, model.services);
   for (const auto& [record, display] : model.expectations) {
     if (record.verdict != to_string(VerdictKind::kKnownDeviation)) continue;
     remarks.push_back(fmt::format("KNOWN DEVIATION{}{}: '{}' did not hold", record.deviation.empty() ? "" : " ",
@@ -102,6 +102,7 @@ ReportModel make_report_model(const RunReport& report) {
   model.proofs = prove_faults(report);
   model.injected = describe_injection(report, model.proofs);
   model.cleanup = describe_cleanup(report, model.restored);
+  model.services = summarize_services(report);
   model.alerts = find_alerts(report, model.proofs);
   // Violations of an invalid run may have the same cause that made it invalid.
   if (run.verdict != RunVerdict::kInvalid) model.invariants = check_invariants(report, model.proofs);
@@ -191,6 +192,7 @@ nlohmann::json model_json(const ReportModel& model) {
           {"cleanup", model.cleanup},
           {"restored", model.restored ? json(*model.restored) : json()},
           {"expectations", std::move(expectations)},
+          {"services", service_summaries_json(model.services)},
           {"alerts", alerts_json(model.alerts)},
           {"violations", std::move(violations)},
           {"invariants_held", std::move(held)}};

@@ -9,6 +9,7 @@
 
 #include "results/records/findings.h"
 #include "results/report/alerts.h"
+#include "results/report/services/service_summary.h"
 #include "results/report/verdict_text.h"
 #include "results/store/store.h"
 #include "results/verdict/invariants/invariants.h"
@@ -27,7 +28,7 @@ struct ReportModel {
   // beginning with the finding that ended the run early, if there is one.
   std::string reason;
   std::vector<std::string> codes;
-  // Sentences that qualify the verdict and are never left out: known deviations, findings that are
+  // Sentences that qualify the verdict and are never left out: expected outages, known deviations, findings that are
   // notes, changed sysctls, a lack of CPU, an earlier verdict.
   std::vector<std::string> remarks;
   std::string versions;  // "etcd 3.4.23, agent 0.1.0"
@@ -41,6 +42,7 @@ struct ReportModel {
   std::vector<ExpectationResult> expectations;
   Invariants invariants;
   Alerts alerts;
+  std::vector<ServiceSummary> services;
 
   // Returns `injected` and `cleanup` as one paragraph.
   [[nodiscard]] std::string fault_summary() const;

@@ -48,7 +48,10 @@ class Csv {
   void add(Enum value) {
     add(to_string(value));
   }
-  void add(const std::vector<std::string>& list) { add(fmt::format("{}", fmt::join(list, " "))); }
+  template <class Item>
+  void add(const std::vector<Item>& list) {
+    add(fmt::format("{}", fmt::join(list, " ")));
+  }
   template <class Value>
   void add(const std::optional<Value>& value) {
     value ? add(*value) : add(std::string_view());
@@ -148,7 +151,9 @@ Result<std::vector<CsvFile>> render_csv(const Store& store, RunId run) {
                               {"measurements.csv", table_csv(all.run, all.measurements)},
                               {"paths.csv", table_csv(all.run, all.paths)},
                               {"phases.csv", table_csv(all.run, all.phases)},
-                              {"events.csv", table_csv(all.run, all.events)}};
+                              {"events.csv", table_csv(all.run, all.events)},
+                              {"requests.csv", table_csv(all.run, all.requests)},
+                              {"failed_requests.csv", table_csv(all.run, all.failed_requests)}};
 }
 
 }  // namespace zq

@@ -188,6 +188,8 @@ Result<std::string> export_json(const Store& store, RunId run) {
   ZQ_TRY(const auto series, store.series(run));
   document["series"] = list(series, series_json);
   document["operations"] = list(all.operations, record_json<Operation>);
+  document["requests"] = list(all.requests, record_json<RequestInterval>);
+  document["failed_requests"] = list(all.failed_requests, record_json<FailedRequest>);
   return dump_json(document);
 }
 

@@ -15,6 +15,7 @@
 #include "results/report/run_report.h"
 #include "results/report/table.h"
 #include "results/report/verdict_text.h"
+#include "results/verdict/services/service_verdict.h"
 
 namespace zq {
 namespace {
@@ -22,6 +23,7 @@ namespace {
 constexpr std::size_t kWidest = 100;   // longer lines are hard to read
 constexpr std::size_t kHeldShown = 6;  // list at most this many expectations that held
 constexpr std::size_t kViolationsShown = 2;
+constexpr std::size_t kStagesShown = 3;        // of each service
 constexpr std::size_t kObservation = 3;        // limit on evidence lines per expectation
 constexpr std::string_view kMarks = "      ";  // the width of a mark like "FAIL", plus a gap
 
@@ -133,6 +135,7 @@ std::string render_expectations(const RunReport& report, const ReportModel& mode
     }
   }
   for (const ExpectationResult& expectation : model.expectations) {
+    if (expectation.record.temporal == kServiceKey) continue;  // its table shows that it held
     if (expectation.display.mark == "ok") held.push_back(&expectation);
   }
   const std::string all = invocation.command(fmt::format("show {} --expectations", report.run.id));
@@ -198,10 +201,18 @@ bool met_nothing(const RunReport& report) {
   });
 }
 
+bool has_verdict_code(const RunReport& report, VerdictCode code) {
+  return std::ranges::any_of(report.verdicts,
+                             [&](const VerdictRecord& verdict) { return verdict.code == to_string(code); });
+}
+
 // Returns advice for an inconclusive run. Repeating it unchanged helps only if observations were missing.
-const char* how_to_decide(const RunReport& report, const ReportModel& model) {
+std::string_view how_to_decide(const RunReport& report, const ReportModel& model) {
   if (met_nothing(report)) {
     return "Add a workload whose traffic matches the fault, and run it again.";
+  }
+  for (const VerdictCode code : {VerdictCode::kStillFailing, VerdictCode::kTooFewRequests, VerdictCode::kNotObserved}) {
+    if (model.reason.empty() && has_verdict_code(report, code)) return info_of(code).remedy;
   }
   return model.reason.empty() ? "Observations were missing. Run it again to decide it."
                               : "Missing evidence keeps the run from passing. Remove the cause, and run it again.";
@@ -213,6 +224,7 @@ std::string next_steps(const RunReport& report, const ReportModel& model, const 
   std::vector<std::pair<std::string, std::string>> steps;
   switch (run.verdict) {
     case RunVerdict::kFailed:
+      if (has_verdict_code(report, VerdictCode::kObjectiveMissed)) break;  // no expectation can change that
       steps.emplace_back("To try a corrected expectation:",
                          invocation.command(fmt::format("judge {} --experiment FILE", run.id)));
       break;
@@ -283,6 +295,9 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
                            (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +
                            next_steps(report, model, invocation);
   std::string middle;
+  for (const ServiceSummary& service : model.services) {
+    middle += render_service(report, service, report.width == kWholeLines ? kWholeLines : kStagesShown);
+  }
   if (!model.reason.empty()) {
     middle += paragraph(report, model.codes.empty()
                                     ? "Because: " + model.reason

@@ -13,6 +13,7 @@
 #include "results/report/run_report.h"
 #include "results/verdict/expectations/interval.h"
 #include "results/verdict/expectations/judge.h"
+#include "results/verdict/services/service_verdict.h"
 
 namespace zq {
 namespace {
@@ -225,6 +226,19 @@ void describe_amounts(const RunReport& report, const VerdictRecord& verdict, Ver
   }
 }
 
+// Formats the result of a service, whose times count from the start of its stage.
+void describe_service_result(const VerdictRecord& verdict, VerdictDisplay& display) {
+  if (!verdict.measured || !verdict.bound) {
+    display.measured = display.mark == "?" ? "undecided" : "missed its objective";
+  } else if (*verdict.measured == 0) {
+    display.measured = "no outage";
+  } else {
+    display.measured = "after " + rounded(from_seconds(*verdict.measured));
+    display.bound = "at most " + rounded(from_seconds(*verdict.bound));
+    display.used = *verdict.measured / std::max(*verdict.measured, *verdict.bound);
+  }
+}
+
 std::string found(const VerdictRecord& verdict) {
   if (!verdict.held_in.empty()) return fmt::format("in {}", fmt::join(verdict.held_in, ", "));
   const bool first_failed = !verdict.among.empty() && verdict.failed_in == verdict.among.front();
@@ -242,6 +256,8 @@ VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& ve
     display.measured = found(verdict);
   } else if (verdict.temporal == kInvariantKey) {
     display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "violated";
+  } else if (verdict.temporal == kServiceKey) {
+    describe_service_result(verdict, display);
   } else if (verdict.unit == "s") {
     describe_timing(report, verdict, display);
   } else {

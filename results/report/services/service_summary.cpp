@@ -1,0 +1,202 @@
+#include "results/report/services/service_summary.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/toml/hint.h"
+#include "results/records/rounded.h"
+#include "results/report/run_report.h"
+#include "results/verdict/services/service_text.h"
+#include "results/verdict/services/service_verdict.h"
+
+namespace zq {
+namespace {
+
+constexpr std::size_t kDeadPeersNamed = 3;
+constexpr std::int64_t kMostTrafficSteps = 2000;  // about one for each pixel of the page
+
+std::set<std::string> zones_without_clients(const PlannedService& service, const ServiceStage& stage) {
+  std::set<std::string> zones;
+  for (const PlannedClient& client : service.clients) zones.insert(client.zone);
+  for (const PlannedClient& client : service.clients) {
+    if (!stage.lost.contains(client.node)) zones.erase(client.zone);
+  }
+  return zones;
+}
+
+std::string name_of_stage(const RunReport& report, const ServiceStage& stage) {
+  if (!stage.has_fault) return stage.is_undisturbed ? "without a fault" : "after the heal";
+  std::set<std::string> zones;
+  for (const NodeRecord& node : report.nodes) zones.insert(node.zone);
+  for (const NodeRecord& node : report.nodes) {
+    if (!stage.lost.contains(node.name)) zones.erase(node.zone);
+  }
+  if (zones.empty()) return "during the fault";
+  return fmt::format("without zone{} {}", zones.size() > 1 ? "s" : "", fmt::join(zones, ", "));
+}
+
+StageRow row_of_stage(const RunReport& report, const ServiceResult& of, const StageResult& result) {
+  StageRow row{.result = result,
+               .is_expected = result.outcome != ObjectiveOutcome::kMet && is_expected_outage(report.plan, of, result),
+               .lost_zones = zones_without_clients(of.service, result.stage),
+               .when = name_of_stage(report, result.stage),
+               .failed = describe_failed({result.requests, result.failed}),
+               .recovery = describe_recovery(of.service, result),
+               .p99 = result.p99 ? rounded(*result.p99) : "-",
+               .evidence = explain_stage(of.service, result, report.failed_requests)};
+  if (of.stages.size() > 2) row.when += " at " + report.instant(to_ns(result.stage.from));
+  return row;
+}
+
+// Returns "b1 to 10.0.0.1:80" for the connections that the clients closed, except those of lost clients.
+std::vector<std::string> dead_connections(const RunReport& report, const ServiceSummary& summary) {
+  std::vector<std::string> names;
+  for (const FailedRequest& closed : report.failed_requests) {
+    if (closed.cause != FailureCause::kDeadPeer || closed.service != summary.service.name) continue;
+    const MonoTime at = mono_from_ns(closed.at_mono_ns);
+    const bool was_lost = std::ranges::any_of(summary.rows, [&](const StageRow& row) {
+      return row.result.stage.from <= at && row.result.stage.lost.contains(closed.node);
+    });
+    if (!was_lost) add_once(names, describe_service_client(closed.node) + " to " + to_plain_text(closed.peer));
+  }
+  return names;
+}
+
+Style style_of_stage(const StageRow& row) {
+  if (row.result.outcome == ObjectiveOutcome::kMet) return Style::kGood;
+  return row.result.outcome == ObjectiveOutcome::kMissed && !row.is_expected ? Style::kBad : Style::kWarning;
+}
+
+nlohmann::json stage_row_json(const StageRow& row) {
+  const StageResult& result = row.result;
+  const auto in_ns = [](const std::optional<Nanos>& time) {
+    return time ? nlohmann::json(time->count()) : nlohmann::json();
+  };
+  return {{"from_mono_ns", to_ns(result.stage.from)},
+          {"until_mono_ns", to_ns(result.stage.until)},
+          {"has_fault", result.stage.has_fault},
+          {"lost_zones", row.lost_zones},
+          {"outcome", to_string(result.outcome)},
+          {"expected", row.is_expected},
+          {"requests", result.requests},
+          {"failed", result.failed},
+          {"unknown", result.unknown},
+          {"recovered_after_ns", in_ns(result.recovered_after)},
+          {"p99_ns", in_ns(result.p99)},
+          {"when", row.when},
+          {"recovery", row.recovery},
+          {"evidence", row.evidence}};
+}
+
+}  // namespace
+
+std::string StageRow::text() const {
+  return fmt::format("{}: {} requests failed; recovery: {}", when, failed, recovery);
+}
+
+std::vector<ServiceSummary> summarize_services(const RunReport& report) {
+  std::vector<ServiceSummary> all;
+  for (const ServiceResult& result : judge_services(report)) {
+    const PlannedService& service = result.service;
+    all.push_back({service, fmt::format("{} must {}", service.name, describe_objective(service)), {}});
+    for (const StageResult& stage : result.stages) all.back().rows.push_back(row_of_stage(report, result, stage));
+  }
+  return all;
+}
+
+std::vector<std::string> service_remarks(const RunReport& report, std::span<const ServiceSummary> services) {
+  std::vector<std::string> remarks;
+  for (const ServiceSummary& summary : services) {
+    RequestCount expected;
+    for (const StageRow& row : summary.rows) {
+      if (row.is_expected) expected = {expected.requests + row.result.requests, expected.failed + row.result.failed};
+    }
+    if (expected.failed > 0) {
+      remarks.push_back(fmt::format("EXPECTED OUTAGE: {} failed {} requests during the fault", summary.service.name,
+                                    describe_failed(expected)));
+    }
+    std::vector<std::string> dead = dead_connections(report, summary);
+    if (dead.empty()) continue;
+    remarks.push_back(fmt::format("Note: clients of {} closed dead connections, on which yours may hang: {}",
+                                  summary.service.name, join_first(std::move(dead), kDeadPeersNamed)));
+  }
+  return remarks;
+}
+
+std::string render_service(const RunReport& report, const ServiceSummary& summary, std::size_t most_rows) {
+  if (summary.rows.empty()) return "";
+  std::vector<const StageRow*> shown;
+  for (const StageRow& row : summary.rows) shown.push_back(&row);
+  std::ranges::stable_sort(shown, std::greater{}, [](const StageRow* row) { return stage_severity(row->result); });
+  shown.resize(std::min(shown.size(), most_rows));
+  std::ranges::sort(shown);  // restores the order of time
+  const bool has_all = shown.size() == summary.rows.size();
+  const std::string title = has_all ? "When" : fmt::format("When (worst {} of {})", shown.size(), summary.rows.size());
+  Table table;
+  for (const StageRow* row : shown) {
+    table.add({{title, row->when},
+               {"Failed requests", row->failed, Style::kPlain, Table::Align::kRight},
+               {"Recovered after", row->recovery, style_of_stage(*row)},
+               {"p99 then", row->p99}});
+  }
+  return hanging("", summary.heading + ":", report.width) + table.render(report.width, report.color);
+}
+
+nlohmann::json service_summaries_json(std::span<const ServiceSummary> services) {
+  nlohmann::json all = nlohmann::json::array();
+  for (const ServiceSummary& summary : services) {
+    const PlannedService& service = summary.service;
+    nlohmann::json stages = nlohmann::json::array();
+    for (const StageRow& row : summary.rows) stages.push_back(stage_row_json(row));
+    all.push_back({{"name", service.name},
+                   {"target", service.target},
+                   {"rate", service.rate()},
+                   {"objective", describe_objective(service)},
+                   {"recover_within_ns", service.objective.recover_within.count()},
+                   {"success", service.objective.success},
+                   {"timeout_ns", service.objective.timeout.count()},
+                   {"stages", std::move(stages)}});
+  }
+  return all;
+}
+
+nlohmann::json traffic_for_page(const RunReport& report) {
+  nlohmann::json all = nlohmann::json::array();
+  if (report.requests.empty()) return all;
+  const MonoTime from = report.requests.front().from();
+  const Nanos whole = report.requests.back().from() - from;
+  const Nanos step = (whole / kRequestInterval / kMostTrafficSteps + 1) * kRequestInterval;
+  const auto step_of = [&](Nanos since) { return static_cast<std::size_t>((since + kRequestInterval / 2) / step); };
+  for (const PlannedService& service : report.plan.services) {
+    std::map<std::string, std::vector<std::optional<RequestCount>>> zones;
+    for (const PlannedClient& client : service.clients) zones[client.zone].resize(step_of(whole) + 1);
+    for (const RequestInterval& interval : report.requests) {
+      const auto client = std::ranges::find(service.clients, interval.node, &PlannedClient::node);
+      const std::uint64_t known = interval.ok + interval.failed();
+      if (interval.service != service.name || client == service.clients.end()) continue;
+      if (known == 0 && interval.unknown > 0) continue;
+      std::optional<RequestCount>& count = zones[client->zone][step_of(interval.from() - from)];
+      if (!count) count.emplace();
+      count->requests += known;
+      count->failed += interval.failed();
+    }
+    for (const auto& [zone, counts] : zones) {
+      nlohmann::json steps = nlohmann::json::array();
+      for (const std::optional<RequestCount>& count : counts)
+        steps.push_back(count ? nlohmann::json::array({count->failed, count->requests}) : nlohmann::json());
+      all.push_back({{"service", service.name},
+                     {"zone", zone},
+                     {"from_mono_ns", to_ns(from)},
+                     {"step_ns", step.count()},
+                     {"steps", std::move(steps)}});
+    }
+  }
+  return all;
+}
+
+}  // namespace zq

@@ -1,0 +1,43 @@
+// What the reports state about a run's services. It is a part of the ReportModel.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "results/report/table.h"
+#include "results/verdict/services/objective.h"
+
+namespace zq {
+
+struct RunReport;  // results/report/run_report.h
+
+struct StageRow {
+  StageResult result;
+  bool is_expected = false;           // the objective was not met, and the experiment allows that
+  std::set<std::string> lost_zones;   // those in which no client counts; "" is the controller
+  std::string when;                   // "without zone a", "after the heal"
+  std::string failed, recovery, p99;  // "38 of 1,200", "2.9 s", "14 ms"
+  std::string evidence;
+
+  // Returns the cells as one line.
+  [[nodiscard]] std::string text() const;
+};
+
+struct ServiceSummary {
+  PlannedService service;
+  std::string heading;  // the name and the objective
+  std::vector<StageRow> rows;
+};
+
+[[nodiscard]] std::vector<ServiceSummary> summarize_services(const RunReport& report);
+// Returns sentences on expected outages, and on connections that the clients closed because their peer was dead.
+[[nodiscard]] std::vector<std::string> service_remarks(const RunReport& report,
+                                                       std::span<const ServiceSummary> services);
+
+// Renders the heading and a table of the worst `most_rows` stages, or nothing if there is no stage.
+[[nodiscard]] std::string render_service(const RunReport& report, const ServiceSummary& summary, std::size_t most_rows);
+// Returns the key "report.services" of results/run.schema.json.
+[[nodiscard]] nlohmann::json service_summaries_json(std::span<const ServiceSummary> services);
+// Returns the requests of each service and zone over time: `Traffic` in web/src/data.ts.
+[[nodiscard]] nlohmann::json traffic_for_page(const RunReport& report);
+
+}  // namespace zq

@@ -1,0 +1,125 @@
+// Services in a run's verdict and in each format of its report.
+#include <gmock/gmock.h>
+
+#include <nlohmann/json.hpp>
+
+#include "results/report/junit.h"
+#include "results/report/markdown.h"
+#include "results/report/run_summary.h"
+#include "results/verdict/verdict.h"
+#include "tests/unit/results/report/summary_fixture.h"
+#include "tests/unit/results/verdict/services/shop_traffic.h"
+
+namespace zq {
+namespace {
+
+using test::kFault;
+using test::kSecond;
+using test::shop_down;
+using testing::Each;
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+// Zone b is lost for 60 s, and the recovery lasts as long.
+class ServicesInReports : public test::SummaryTest {
+ protected:
+  void SetUp() override {
+    SummaryTest::SetUp();
+    run_ = report(RunVerdict::kPassed);
+    run_.events.clear();
+    run_.phases[1].until_mono_ns = run_.phases[2].from_mono_ns = kFault + 60 * kSecond;
+    run_.phases[2].until_mono_ns = kFault + 120 * kSecond;
+    run_.plan = RecordedPlan();
+    run_.plan.faults.push_back(
+        {.kind = "partition", .phase = "partition", .packets = true, .until_ns = 60 * kSecond, .lost = {"b1"}});
+    run_.plan.services = {test::shop_service()};
+  }
+
+  void send(const test::ShopFailure& fails) { run_.requests = test::shop_traffic(run_.plan.services[0], 120, fails); }
+
+  // Judges the run, and returns its verdict followed by the codes of its records.
+  std::vector<std::string> judged() {
+    const Judgement judgement = judge_run(run_, Experiment{}, {});
+    run_.run.verdict = judgement.verdict;
+    run_.verdicts = judgement.records;
+    std::vector<std::string> codes{std::string(to_string(judgement.verdict))};
+    for (const VerdictRecord& result : judgement.records) codes.push_back(result.code);
+    return codes;
+  }
+
+  std::vector<std::string> formats() const {
+    return {render_summary(run_, {}), render_markdown(run_), junit_suite(run_, nullptr)};
+  }
+
+  RunReport run_;
+};
+
+TEST_F(ServicesInReports, AnOutageWithinTheObjectivePassesAndIsShown) {
+  send(shop_down(0, 3));
+  EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
+  EXPECT_EQ(run_.verdicts.at(0).measured, 3.0);
+  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("60 of 1,200"), HasSubstr("99%"))));
+  const nlohmann::json stage = model_json(make_report_model(run_)).at("services").at(0).at("stages").at(0);
+  EXPECT_EQ(stage.at("recovered_after_ns").get<std::int64_t>(), 3 * kSecond);
+  EXPECT_EQ(stage.at("lost_zones").dump(), R"(["b"])");
+  const nlohmann::json steps = traffic_for_page(run_).at(0).at("steps");
+  EXPECT_EQ(steps.at(11).dump() + steps.at(12).dump(), "[4,4][0,2]");
+}
+
+TEST_F(ServicesInReports, AMissFailsTheRunWithAnExample) {
+  send(shop_down(0, 60));
+  run_.failed_requests = {{"shop", "b1", false, kFault, FailureCause::kResponse, 500},
+                          {"shop", "a1", false, kFault, FailureCause::kResponse, 503}};
+  EXPECT_THAT(judged(), ElementsAre("failed", "objective-missed", "held"));
+  EXPECT_EQ(run_.verdicts.at(0).at_mono_ns, kFault + 30 * kSecond);
+  EXPECT_THAT(run_.verdicts.at(0).evidence, HasSubstr("503"));
+  EXPECT_THAT(formats(), Each(HasSubstr("1,200 of 1,200")));
+  expect_fits(render_summary(run_, {}), kSummaryLines, 80);
+}
+
+TEST_F(ServicesInReports, AMissNeedsAProvenFaultAndEnoughCpu) {
+  send(shop_down(0, 60));
+  Series waited{.signal = signals::kCpuWait, .labels = {}, .stale_after = std::chrono::seconds(1), .segments = {}};
+  for (const double at : {0.0, 60.0}) waited.segments.push_back({test::shop_time(at), test::shop_time(at), at * 0.6});
+  run_.series = {waited};
+  EXPECT_THAT(judged(), ElementsAre("inconclusive", "short-of-cpu", "held"));
+  run_.series.clear();
+  run_.evidence.clear();
+  EXPECT_THAT(judged(), ElementsAre("inconclusive", "fault-unproven", "held"));
+}
+
+TEST_F(ServicesInReports, AnExpectedOutageIsShownAndMustEnd) {
+  run_.plan.expects_outage = true;
+  send(shop_down(0, 62));
+  EXPECT_THAT(judged(), ElementsAre("passed", "held"));
+  EXPECT_THAT(formats(), Each(HasSubstr("1,200 of 1,200")));
+  EXPECT_THAT(markdown_section(run_).row, HasSubstr("1,200 of 1,200"));
+  send(shop_down(0, 120));
+  EXPECT_THAT(judged(), ElementsAre("failed", "objective-missed"));
+}
+
+TEST_F(ServicesInReports, DeadConnectionsOfCountingClientsAreNamed) {
+  send(shop_down(0, 10));
+  run_.failed_requests = {{"shop", "a1", true, kFault, FailureCause::kDeadPeer, 0, "10.66.0.2:80"},
+                          {"shop", "b1", true, kFault, FailureCause::kDeadPeer, 0, "10.66.0.1:80"}};
+  EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
+  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("10.66.0.2:80"), testing::Not(HasSubstr("10.66.0.1:80")))));
+}
+
+TEST_F(ServicesInReports, ASilentClientIsLeftOutOnlyIfItsNodeLeftAndItsZoneHasAnother) {
+  send(shop_down(0, 0));
+  PlannedClient& silent = run_.plan.services[0].clients.emplace_back(PlannedClient{"a2", "a", 5, 5});
+  EXPECT_THAT(judged(), ElementsAre("inconclusive", "not-observed", "not-observed"));
+  run_.events.push_back(finding_event(kFault, {FindingCode::kNodeLost, "a2 left", "a2"}));
+  EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
+  silent.zone = "d";
+  EXPECT_THAT(judged(), ElementsAre("inconclusive", "not-observed", "not-observed"));
+}
+
+TEST_F(ServicesInReports, ARunThatJudgedNothingDoesNotPass) {
+  run_.plan.services.clear();
+  EXPECT_THAT(judged(), ElementsAre("inconclusive"));
+}
+
+}  // namespace
+}  // namespace zq
