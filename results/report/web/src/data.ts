@@ -75,6 +75,37 @@ export interface Violation {
   witness: WitnessOperation[];
 }
 
+export interface Stage {
+  from_mono_ns: number;
+  until_mono_ns: number;
+  lost_zones: string[];
+  outcome: 'met' | 'missed' | 'still-failing' | 'too-few-requests' | 'not-observed';
+  expected: boolean;
+  requests: number;
+  failed: number;
+  p99_ns: number | null;
+  when: string;
+  recovery: string;
+  evidence: string;
+}
+
+export interface Service {
+  name: string;
+  target: string;
+  rate: number;
+  objective: string;
+  stages: Stage[];
+}
+
+// The requests of one zone's clients to a service. The zone of the controller is empty.
+export interface Traffic {
+  service: string;
+  zone: string;
+  from_mono_ns: number;
+  step_ns: number;
+  steps: ([failed: number, requests: number] | null)[]; // null: not observed
+}
+
 // The ReportModel of results/report/report_model.h. The HTML report displays it and decides nothing itself.
 export interface Report {
   score: string;
@@ -86,6 +117,7 @@ export interface Report {
   cleanup: string;
   restored: boolean | null;
   expectations: Expectation[];
+  services?: Service[];
   violations: Violation[];
   invariants_held: string[];
   alerts: { summary: string; rules: { signal: string; alertname: string; severity: string; state: string }[] };
@@ -162,6 +194,7 @@ export interface Document {
   };
   report: Report;
   milestones: Milestone[];
+  traffic?: Traffic[];
   plan: Plan | null;
   phases: {
     name: string;

@@ -68,7 +68,8 @@ export interface OwnSignal {
 // Returns the user-defined signals: SIGNAL.ok, SIGNAL.latency_ms and SIGNAL.value.
 export const ownSignals = once((run: Run): OwnSignal[] => {
   const known = /^(master|member|app|scheduler|coordinator|component|write|launch|net|probe|process|testbed)\./;
-  const own = run.signals.filter(name => !known.test(name) && !/\.(firing|preexisting)$/.test(name));
+  const isService = (signal: string) => run.services.some(({ name }) => signal.startsWith(`${name}.`));
+  const own = run.signals.filter(name => !known.test(name) && !isService(name) && !/\.(firing|preexisting)$/.test(name));
   return own.flatMap(signal =>
     run.series(signal).map(({ labels, line, stale }) => ({
       signal,

@@ -83,6 +83,21 @@ export class Line {
     return new Line(times, Float64Array.from(v), times);
   }
 
+  // Returns when the value last rose, or -Infinity.
+  get lastRise(): number {
+    let most = 0,
+      at = -Infinity;
+    this.v.forEach((value, i) => {
+      if (value > most) [most, at] = [value, this.t[i]];
+    });
+    return at;
+  }
+
+  // Returns the line without the values that begin at that time or later.
+  before(time: number): Line {
+    return new Line(this.t, this.v.map((value, i) => (this.t[i] < time ? value : NaN)), this.seen);
+  }
+
   // Returns the line with gaps after a 0 filled with 0, for instances that cannot come back after they exit.
   get mortal(): Line {
     let last = NaN;

@@ -95,6 +95,13 @@ export class Run {
     return (monoNs - (this.document.run.fault_mono_ns ?? this.document.run.started_mono_ns)) / 1e9 - this.late;
   }
 
+  get services() {
+    return this.document.report.services ?? [];
+  }
+  get traffic() {
+    return this.document.traffic ?? [];
+  }
+
   get signals(): string[] {
     return [...this.bySignal.keys()];
   }

@@ -25,6 +25,7 @@ import { ownSignalRows } from './measures';
 import { plain, type Run } from './model';
 import { expectations } from './expectations';
 import { nodeTable, proof, reachability } from './proof';
+import { serviceTables } from './services';
 import { moments, summary } from './story';
 import { Timeline } from './timeline';
 import { witness } from './witness';
@@ -78,6 +79,7 @@ function header(run: Run, timeline: Timeline): HTMLElement {
       h(
         'div',
         {},
+        ...serviceTables(run),
         ...done(run).map(sentence => h('p', { class: 'done' }, ...rich(sentence))),
         run.document.report.alerts.summary && h('p', { class: 'done' }, run.document.report.alerts.summary),
         map(run),
@@ -173,7 +175,7 @@ function table(run: Run): HTMLElement {
     scrollRegion(
       'The timeline as a table',
       headedTable('rows', heads, rows, /^instances in /),
-      ownRows.length > 0 && headedTable('rows own', ['your own service', 'unhealthy', 'no data', 'range'], ownRows),
+      ownRows.length > 0 && headedTable('rows own', ['your own signals', 'unhealthy', 'no data', 'range'], ownRows),
     ),
   );
 }

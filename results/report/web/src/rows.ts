@@ -21,6 +21,7 @@ import { add, length, Line, type Span } from './line';
 import type { Run } from './model';
 import type { Pen } from './pen';
 import { Scale, wholeRun } from './scale';
+import { failuresAt, trafficRows } from './services';
 import { count, list, many, number, span } from './words';
 
 export interface Row {
@@ -381,13 +382,28 @@ function band(
   };
 }
 
+function services(run: Run): Section[] {
+  return run.services.map(service => {
+    const lines = run.series(`${service.name}.p99_ms`).map(series => series.line);
+    const p99 = band('p99', lines, most => `${number(most)} ms`);
+    return {
+      title: `Requests to ${service.name}`,
+      hint: 'red: the share that failed; grey: clients that do not count',
+      rows: [...trafficRows(run, service), ...(p99.most > 0 ? [p99] : [])],
+    };
+  });
+}
+
 function writes(run: Run): Section {
   const bands = (signal: string, shown: (line: Line) => Line, say: (most: number) => string) =>
     run
       .series(signal)
       .slice(0, kMostRows)
       .map(({ labels, line }) => band(labels.node, [shown(line)], say, run.zoneOf(labels.node)));
-  const rates = bands('write.acknowledged', line => line.rate, most => `${number(most)}/s`);
+  // A rate of 0 after the last attempt would look like an outage. Workloads stop within about a second.
+  const attempts = run.series('write.attempted').map(({ line }) => line.lastRise);
+  const stopped = attempts.length ? Math.max(...attempts) - 1.5 : Infinity;
+  const rates = bands('write.acknowledged', line => line.rate.before(stopped), most => `${number(most)}/s`);
   const latencies = bands('write.latency_ms', line => line, most => `${number(most)} ms`);
   return {
     title: 'Writes',
@@ -474,7 +490,7 @@ function own(run: Run, all: OwnSignal[]): Section {
     ...(loud ? ['red: unhealthy while no fault was in force'] : []),
     ...(more ? [`${more} more are in the table`] : []),
   ];
-  return { title: 'Your own service', hint: hints.join('; '), rows };
+  return { title: 'Your own signals', hint: hints.join('; '), rows };
 }
 
 function alerts(run: Run): Section {
@@ -496,6 +512,7 @@ export function sections(run: Run): Section[] {
   const serve = serving(run)[0];
   return [
     faults(run),
+    ...services(run),
     leading(run),
     accept
       ? states(run, 'Accepting changes', accept.nodes, v => v > 0, ['refuses'])
@@ -532,7 +549,7 @@ export function readOut(run: Run, time: number): string[] {
   note('marked unreachable', nodesWhere(unreachable(run), time, v => v > 0));
   note('unhealthy', nodesWhere(checks, time, v => v === 0));
   note('no data', nodesWhere(checks, time, Number.isNaN));
-  return parts;
+  return [...failuresAt(run, time), ...parts];
 }
 
 export const changes = (run: Run): number[] => {

@@ -107,7 +107,7 @@ function firstRefutation(run: Run): Sentence | undefined {
   return { at: first.at, weight: 100, bad: true, text };
 }
 
-function ownService(run: Run): Sentence | undefined {
+function unhealthySignals(run: Run): Sentence | undefined {
   const bad = ownSignals(run)
     .filter(own => own.yesOrNo)
     .map(own => ({ ...own, spans: own.line.spans(v => v === 0, run.start, run.end) }))
@@ -119,7 +119,7 @@ function ownService(run: Run): Sentence | undefined {
     at: all[0].from,
     weight: 85,
     text: [
-      strong('Your own service was unhealthy'),
+      strong('Your own signals were unhealthy'),
       `: ${names}, first ${run.when(all[0].from)}, for up to ${span(Math.max(...all.map(length)))}.`,
     ],
     look: { from: all[0].from - 3, until: all.at(-1)!.until + 3 },
@@ -128,8 +128,8 @@ function ownService(run: Run): Sentence | undefined {
 
 // Returns the most important sentences in time order.
 export function summary(run: Run): Sentence[] {
-  const all = [firstRefutation(run), ownService(run), ...milestoneSentences(run)];
-  if (run.signals.every(name => /^(net|testbed)\./.test(name)))
+  const all = [firstRefutation(run), unhealthySignals(run), ...milestoneSentences(run)];
+  if (!run.services.length && run.signals.every(name => /^(net|testbed)\./.test(name)))
     all.push({ at: 0, weight: 1, text: ['Only the network was observed.'] });
   return all
     .filter(sentence => sentence !== undefined)

@@ -11,7 +11,7 @@ import type { Document } from '../src/data';
 import type { Exploration } from '../src/exploration';
 import type { Limits } from '../src/limits';
 import { comparison, difference, quantity } from './comparison';
-import { large, milestone, recorded, signal } from './run';
+import { large, milestone, recorded, signal, withService } from './run';
 import { exploration, finding, limits, violation } from './search';
 
 const pictures = 'build/pictures';
@@ -105,6 +105,12 @@ test('nodes of a large cluster without data are not called healthy', async () =>
   for (const series of document.series) if (series.signal === 'shop.ok') series.segments = '0,0,null';
   const chart = await (await open(document)).locator('#chart').textContent();
   assert.match(chart!, /shop\.ok30 nodes had gaps in the data/);
+});
+
+test('the header has the table of a service, and quotes its responses as text', async () => {
+  const page = await open(withService());
+  assert.deepEqual(await page.locator('header .service td').allInnerTexts(), ['6 of 8', 'not within 20 s', '–']);
+  assert.match(await page.locator('.service').innerText(), /<h1>down/);
 });
 
 test('what zonequake writes is what the report reads', async () => {

@@ -1,6 +1,6 @@
 // A small run as results/report/html.cpp writes it. Zone b (b1, b2) is partitioned from zones a (m1, m2, m3, a1) and c
 // (c1) for 30 s, and six instances answer. Each test changes the parts that it needs.
-import type { Document, Milestone, Proof, Segment } from '../src/data';
+import type { Document, Milestone, Proof, Segment, Stage } from '../src/data';
 
 const kZero = 100e9; // T on the controller's clock
 const kZones: Record<string, string[]> = { a: ['m1', 'm2', 'm3', 'a1'], b: ['b1', 'b2'], c: ['c1'] };
@@ -219,6 +219,32 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
   change(document);
   return document;
 }
+
+// Adds a service that fails during the partition, and from zone b also for 10 s after it.
+export const withService = () =>
+  recorded(document => {
+    const stage: Stage = {
+      from_mono_ns: kZero,
+      until_mono_ns: kZero + 30e9,
+      lost_zones: ['b'],
+      outcome: 'missed',
+      expected: false,
+      requests: 8,
+      failed: 6,
+      p99_ns: null,
+      when: 'without zone b',
+      recovery: 'not within 20 s',
+      evidence: '2 of 4 requests failed after the first 20 s (status 503: <h1>down</h1>)',
+    };
+    const objective = 'recover within 20s, then 99% of requests succeed within 1s';
+    document.report.services = [{ name: 'shop', target: 'http://shop/', rate: 1, objective, stages: [stage] }];
+    const common = { service: 'shop', from_mono_ns: kZero - 10e9, step_ns: 10e9 };
+    document.traffic = [
+      { ...common, zone: 'a', steps: [[0, 4], [4, 4], [0, 0], [2, 4], [0, 4], null] },
+      { ...common, zone: 'b', steps: [[0, 4], [4, 4], [4, 4], [4, 4], [4, 4], [0, 4]] },
+    ];
+    document.series.push(signal('shop.p99_ms', { node: 'a1' }, [-10, 12], [0, 1000], [35, 14]));
+  });
 
 // Adds workers to each zone, with an instance and a health check each. a-7 is marked unreachable without a fault, b-8
 // never comes back, c-9 is not restored, and the check of c-5 has no data.

@@ -22,6 +22,12 @@ test('a value counts until the next one, and is unknown once stale', () => {
   );
 });
 
+test('a rate ends with the attempts, but an outage before that remains', () => {
+  const stopped = read([0, 1], [1, 2], [20, 30]).lastRise;
+  assert.equal(read([0, 1], [1, 2], [20, 30]).rate.before(stopped).at(25), NaN);
+  assert.equal(read([0, 1], [1, 2]).rate.before(stopped).at(15), 0);
+});
+
 test('several lines are counted together', () => {
   const lines = [read([0, 1], [10, 0]), read([5, 1], [20, null])];
   assert.deepEqual(
