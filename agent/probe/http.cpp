@@ -187,9 +187,11 @@ Status HttpTransfer::set_options(bool with_body) {
     curl_blob pem{.data = text.data(), .len = text.size(), .flags = CURL_BLOB_COPY};
     if (!text.empty()) set(option, &pem);
   };
-  if (request_.ca_pem().empty()) set(CURLOPT_CAINFO, system_ca_bundle());
+  const char* const bundle = system_ca_bundle();
+  if (request_.ca_pem().empty()) set(CURLOPT_CAINFO, bundle);
   set_pem(CURLOPT_CAINFO_BLOB, request_.ca_pem());
-  if (!request_.ca_pem().empty()) set(CURLOPT_CAPATH, nullptr);
+  // With a directory of certificates, libcurl would parse the bundle again for each connection, which takes 30 ms.
+  if (!request_.ca_pem().empty() || bundle != nullptr) set(CURLOPT_CAPATH, nullptr);
   set_pem(CURLOPT_SSLCERT_BLOB, request_.cert_pem());
   set_pem(CURLOPT_SSLKEY_BLOB, request_.key_pem());
   set(CURLOPT_KEYPASSWD, "");  // or OpenSSL prompts for the passphrase of an encrypted key
