@@ -27,6 +27,10 @@ struct ProbeResult {
   bool clients_fail_too = false;
   std::set<std::string> addresses{};  // the final value of Attempt::addresses()
   bool was_accepted = false;          // see Observation
+  std::string peer{};                 // "ADDRESS:PORT" of an HTTP server, if known
+  // Without a response: whether the name, the connection or TLS failed.
+  zonequake::ServiceReport::Cause cause = zonequake::ServiceReport::CONNECTION;
+  bool needs_connection = false;  // see HttpTransport::only_reuses
 };
 
 // A file descriptor that an attempt waits for.
@@ -53,6 +57,9 @@ class Attempt {
   virtual std::optional<ProbeResult> advance() = 0;
   // Returns the result to report when the timeout expires before advance() has returned one.
   virtual ProbeResult time_out() = 0;
+  // After time_out(), asks the attempt only to await its response. Returns true if cancelling it would close a
+  // kept-alive connection; advance() then returns a result once that connection is free.
+  [[nodiscard]] virtual bool linger() { return false; }
 };
 
 // Each of these starts one attempt. `names` must stay valid only during the call.

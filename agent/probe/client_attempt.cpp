@@ -23,10 +23,15 @@ constexpr int kMostRedirects = 10;
 // A DNS lookup cannot be cancelled, so lookup threads pile up while the name servers are unreachable.
 constexpr int kMostLookUps = 512;
 std::atomic<int> running_look_ups{0};
+// A lookup can take a minute, so this keeps a client well below kMostLookUps at any rate.
+constexpr Nanos kLookUpSharedFor = std::chrono::milliseconds(250);
+
+}  // namespace
 
 // Shared with the thread that resolves the name, which may outlive the attempt.
 struct PendingName {
   UniqueFd wake{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  MonoTime started = mono_now();
   FoundName found = {};  // valid once `done` is set
   std::atomic<bool> done{false};
 
@@ -36,7 +41,36 @@ struct PendingName {
   PendingName& operator=(const PendingName&) = delete;
 };
 
+namespace {
+
+Result<std::shared_ptr<PendingName>> start_look_up(const std::string& name, RecentLookUps* recent) {
+  if (recent != nullptr) {
+    std::erase_if(*recent, [](const auto& entry) { return mono_now() - entry.second->started >= kLookUpSharedFor; });
+    if (const auto found = recent->find(name); found != recent->end()) return found->second;
+  }
+  auto pending = std::make_shared<PendingName>();
+  if (!pending->wake || running_look_ups > kMostLookUps)
+    return fail(ErrorCode::kUnavailable, "cannot start a DNS lookup: too many are running");
+  try {
+    Thread([pending, name] {
+      pending->found = look_up_name(name);
+      pending->done = true;
+      (void)::eventfd_write(pending->wake.get(), 1);
+    }).detach();
+  } catch (const std::system_error& error) {
+    return fail(ErrorCode::kUnavailable, "cannot start a DNS lookup: {}", error.what());
+  }
+  if (recent != nullptr) recent->emplace(name, pending);
+  return pending;
+}
+
 ProbeResult client_error(std::string why) { return {.outcome = Observation::CLIENT_ERROR, .error = std::move(why)}; }
+
+ProbeResult name_error(const FoundName& found) {
+  ProbeResult result = client_error(fmt::format("cannot resolve {}: {}", found.name, found.error));
+  result.cause = zonequake::ServiceReport::NAME;
+  return result;
+}
 
 bool is_same_origin(const zonequake::HttpProbe& a, const zonequake::HttpProbe& b) {
   const Url first = parse_url(a.url()), second = parse_url(b.url());
@@ -67,9 +101,9 @@ zonequake::HttpProbe redirected(const zonequake::HttpProbe& request, const Probe
 
 class ClientAttempt : public Attempt {
  public:
-  ClientAttempt(zonequake::Probe probe, HttpClient& http, Nanos timeout)
-      : probe_(std::move(probe)), http_(http), deadline_(mono_now() + timeout) {
-    resolve();
+  ClientAttempt(zonequake::Probe probe, HttpClient& http, ClientOptions options, Nanos timeout)
+      : probe_(std::move(probe)), http_(http), options_(options), deadline_(mono_now() + timeout) {
+    begin();
   }
 
   void collect(std::vector<DescriptorWait>& waits) const override {
@@ -83,16 +117,20 @@ class ClientAttempt : public Attempt {
       if (pending_) {
         if (!pending_->done) return std::nullopt;
         const FoundName found = std::exchange(pending_, nullptr)->found;
-        if (found.addresses.empty()) return client_error(fmt::format("cannot resolve {}: {}", found.name, found.error));
+        if (found.addresses.empty()) return name_error(found);
         send(found.addresses);
       }
       std::optional<ProbeResult> result = request_->advance();
-      if (!result) return std::nullopt;
-      if (result->clients_fail_too) return client_error(std::move(result->error));
+      if (!result || lingers_) return result;
+      if (result->needs_connection) {
+        resolve();
+        continue;
+      }
+      if (result->clients_fail_too) result->outcome = Observation::CLIENT_ERROR;
       if (!follows(*result)) return result;
       if (++redirects_ > kMostRedirects) return client_error(fmt::format("more than {} redirects", kMostRedirects));
       *probe_.mutable_http() = redirected(probe_.http(), *result);
-      resolve();
+      begin();
     }
   }
 
@@ -101,6 +139,11 @@ class ClientAttempt : public Attempt {
   ProbeResult time_out() override {
     if (!pending_) return request_->time_out();
     return {.outcome = Observation::TIMED_OUT, .error = fmt::format("cannot resolve {}: no answer in time", host())};
+  }
+
+  [[nodiscard]] bool linger() override {
+    lingers_ = !pending_ && request_->linger();
+    return lingers_;
   }
 
  private:
@@ -113,23 +156,20 @@ class ClientAttempt : public Attempt {
     return !result.redirect.empty() && probe_.http().follow_redirects() && probe_.http().unix_socket().empty();
   }
 
+  void begin() {
+    if (options_.kept == nullptr || options_.kept->names().addresses_of(host()).empty()) return resolve();
+    // libcurl must not reconnect by itself, because the name may have other addresses by now.
+    request_ = http_.start(probe_.http(), options_.kept->names(), deadline_ - mono_now(), {},
+                           {.http2 = options_.http2, .kept = options_.kept, .only_reuses = true});
+  }
+
   void resolve() {
     const std::string name = host();
     if (const auto known = PinnedNames().addresses_of(name); !known.empty()) return send(known);
-    auto pending = std::make_shared<PendingName>();
-    if (!pending->wake || running_look_ups > kMostLookUps) {
-      request_ = start_known(failed_result("cannot start a DNS lookup: too many are running"));
-      return;
-    }
-    try {
-      Thread([pending, name] {
-        pending->found = look_up_name(name);
-        pending->done = true;
-        (void)::eventfd_write(pending->wake.get(), 1);
-      }).detach();
-      pending_ = std::move(pending);
-    } catch (const std::system_error& error) {
-      request_ = start_known(failed_result(error.what()));
+    if (auto pending = start_look_up(name, options_.look_ups)) {
+      pending_ = std::move(*pending);
+    } else {
+      request_ = start_known(failed_result(pending.error().message));
     }
   }
 
@@ -138,7 +178,9 @@ class ClientAttempt : public Attempt {
     PinnedNames names;
     names.pin(host(), addresses);
     if (probe_.has_http()) {
-      request_ = http_.start(probe_.http(), names, deadline_ - mono_now());
+      if (options_.kept != nullptr) options_.kept->names().pin(host(), addresses);
+      request_ = http_.start(probe_.http(), names, deadline_ - mono_now(), {},
+                             {.http2 = options_.http2, .kept = options_.kept});
     } else if (std::string why = http_.forbids(addresses); !why.empty()) {
       request_ = start_known(failed_result(std::move(why)));
     } else {
@@ -148,7 +190,9 @@ class ClientAttempt : public Attempt {
 
   zonequake::Probe probe_;  // changes with each redirect
   HttpClient& http_;
+  const ClientOptions options_;
   const MonoTime deadline_;
+  bool lingers_ = false;
   int redirects_ = 0;
   std::set<std::string> addresses_;
   std::shared_ptr<PendingName> pending_;  // the running DNS lookup; no request runs meanwhile
@@ -157,8 +201,8 @@ class ClientAttempt : public Attempt {
 
 }  // namespace
 
-std::unique_ptr<Attempt> start_as_client(const zonequake::Probe& probe, HttpClient& http) {
-  return std::make_unique<ClientAttempt>(probe, http, std::chrono::milliseconds(probe.timeout_ms()));
+std::unique_ptr<Attempt> start_as_client(const zonequake::Probe& probe, HttpClient& http, ClientOptions options) {
+  return std::make_unique<ClientAttempt>(probe, http, options, std::chrono::milliseconds(probe.timeout_ms()));
 }
 
 }  // namespace zq

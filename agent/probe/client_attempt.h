@@ -1,7 +1,9 @@
 // HTTP and TCP probes that behave like a client on the node; see Probe.as_client in agent.proto.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <string>
 
 #include "agent.pb.h"
 #include "agent/probe/attempt.h"
@@ -9,8 +11,20 @@
 
 namespace zq {
 
+struct PendingName;
+// The latest DNS lookup of each name. Attempts that start soon after it share its result, because each lookup takes a
+// thread for as long as the name servers are silent.
+using RecentLookUps = std::map<std::string, std::shared_ptr<PendingName>>;
+
+// What the requests of a service's client have in common. The objects must outlive the attempt.
+struct ClientOptions {
+  bool http2 = false;
+  KeptConnection* kept = nullptr;  // needs no DNS lookup while it is open
+  RecentLookUps* look_ups = nullptr;
+};
+
 // Starts one attempt of an HTTP or TCP probe. `http` must outlive the attempt. Its ConnectRule, which can forbid
 // connecting to an address, applies to every address that a name or a redirect leads to.
-std::unique_ptr<Attempt> start_as_client(const zonequake::Probe& probe, HttpClient& http);
+std::unique_ptr<Attempt> start_as_client(const zonequake::Probe& probe, HttpClient& http, ClientOptions options = {});
 
 }  // namespace zq

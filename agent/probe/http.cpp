@@ -43,6 +43,10 @@ ProbeResult closed_result(std::string why) {
   return {.outcome = Observation::REFUSED, .error = std::move(why), .was_accepted = true};
 }
 
+std::string host_with_port(std::string_view host, long port) {
+  return fmt::format(fmt::runtime(host.find(':') == std::string_view::npos ? "{}:{}" : "[{}]:{}"), host, port);
+}
+
 // Returns whether the text is a token as defined in RFC 9110, section 5.6.2.
 bool is_token(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char letter) {
@@ -76,16 +80,22 @@ std::size_t HttpTransfer::take_body(char* data, std::size_t size, std::size_t co
 
 curl_socket_t HttpTransfer::open_socket(void* self, curlsocktype, curl_sockaddr* address) {
   auto& transfer = *static_cast<HttpTransfer*>(self);
-  if (address->family == AF_INET || address->family == AF_INET6) {
-    sockaddr_storage storage{};
-    std::memcpy(&storage, &address->addr, std::min<std::size_t>(address->addrlen, sizeof(storage)));
-    if (std::string why = transfer.rule_(address_of(storage)); !why.empty()) {
-      transfer.forbidden_ = std::move(why);
-      return CURL_SOCKET_BAD;
-    }
+  transfer.needs_connection_ = transfer.transport_.only_reuses;
+  if (transfer.needs_connection_) return CURL_SOCKET_BAD;
+  const bool is_ip = address->family == AF_INET || address->family == AF_INET6;
+  sockaddr_storage storage{};
+  std::memcpy(&storage, &address->addr, std::min<std::size_t>(address->addrlen, sizeof(storage)));
+  const IpAddress server = address_of(storage);
+  if (std::string why = is_ip && transfer.rule_ ? transfer.rule_(server) : ""; !why.empty()) {
+    transfer.forbidden_ = std::move(why);
+    return CURL_SOCKET_BAD;
   }
   transfer.dialled_ = true;
-  return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+  const int opened = ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+  if (opened >= 0 && is_ip && transfer.transport_.kept != nullptr)
+    transfer.transport_.kept->watch(opened,
+                                    host_with_port(server.to_string(), parse_url(transfer.request_.url()).port));
+  return opened;
 }
 
 Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
@@ -103,6 +113,7 @@ Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
     ZQ_RETURN_IF_ERROR(add_header("Content-Type", "application/json"));
   for (const auto& [name, value] : request_.headers()) ZQ_RETURN_IF_ERROR(add_header(name, value));
   ZQ_RETURN_IF_ERROR(set_options(with_body));
+  ZQ_RETURN_IF_ERROR(set_transport());
   return pin_host(names, time_limit);
 }
 
@@ -150,24 +161,20 @@ Status HttpTransfer::set_options(bool with_body) {
   set(CURLOPT_PROXY, "");  // ignore proxy environment variables
   set(CURLOPT_PROTOCOLS_STR, "http,https");
   set(CURLOPT_FOLLOWLOCATION, 0L);
-  set(CURLOPT_FRESH_CONNECT, 1L);
-  set(CURLOPT_FORBID_REUSE, 1L);
   set(CURLOPT_QUICK_EXIT, 1L);  // do not wait for a DNS lookup when cancelling
-  set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   set(CURLOPT_URL, request_.url().c_str());
   if (const Url target = parse_url(request_.url()); !request_.server_name().empty() && target.scheme == "https") {
     // libcurl verifies the URL's host, so the name goes there, and the connection is redirected.
     const std::string& url = request_.url();
     const std::string rest = url.substr(std::min(url.find('/', sizeof("https://")), url.size()));
-    const bool is_v6 = target.host.find(':') != std::string::npos;
-    const std::string route = fmt::format(fmt::runtime(is_v6 ? "::[{}]:{}" : "::{}:{}"), target.host, target.port);
+    const std::string route = "::" + host_with_port(target.host, target.port);
     connect_to_.reset(curl_slist_append(nullptr, route.c_str()));
     ok = ok && connect_to_ && is_token(request_.server_name());
     set(CURLOPT_CONNECT_TO, connect_to_.get());
     set(CURLOPT_URL, ("https://" + request_.server_name() + rest).c_str());
   }
   if (!request_.unix_socket().empty()) set(CURLOPT_UNIX_SOCKET_PATH, request_.unix_socket().c_str());
-  if (rule_) {
+  if (rule_ || transport_.kept != nullptr) {
     set(CURLOPT_OPENSOCKETFUNCTION, &HttpTransfer::open_socket);
     set(CURLOPT_OPENSOCKETDATA, static_cast<void*>(this));
   }
@@ -203,6 +210,32 @@ Status HttpTransfer::set_options(bool with_body) {
   return {};
 }
 
+Status HttpTransfer::set_transport() {
+  const auto set = [&](CURLoption option, long value) {
+    return curl_easy_setopt(easy_.get(), option, value) == CURLE_OK;
+  };
+  // With "prior knowledge", libcurl 7.88 starts HTTP/2 again on an open connection, which breaks it.
+  const auto http2 = transport_.only_reuses ? CURL_HTTP_VERSION_2TLS : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+  const bool ok = transport_.kept != nullptr ? transport_.kept->attach(easy_.get())
+                                             : set(CURLOPT_FRESH_CONNECT, 1) && set(CURLOPT_FORBID_REUSE, 1);
+  if (ok && set(CURLOPT_HTTP_VERSION, transport_.http2 ? http2 : CURL_HTTP_VERSION_1_1)) return {};
+  return fail(ErrorCode::kInternal, "libcurl rejected the options of the connection");
+}
+
+bool HttpTransfer::was_sent() const {
+  long bytes = 0;
+  if (easy_) curl_easy_getinfo(easy_.get(), CURLINFO_REQUEST_SIZE, &bytes);
+  return bytes > 0;
+}
+
+std::string HttpTransfer::peer() const {
+  const char* address = nullptr;
+  long port = 0;
+  curl_easy_getinfo(easy_.get(), CURLINFO_PRIMARY_IP, &address);
+  curl_easy_getinfo(easy_.get(), CURLINFO_PRIMARY_PORT, &port);
+  return address == nullptr || *address == '\0' || port <= 0 ? "" : host_with_port(address, port);
+}
+
 // Polls while connecting, because libcurl 7.88 does not wake up when an address other than the first connects.
 MonoTime HttpTransfer::wake_at() const {
   curl_off_t connected_us = 0;
@@ -232,7 +265,7 @@ std::map<std::string, std::string> HttpTransfer::headers() const {
     std::size_t amount = 1;
     for (std::size_t i = 0; i < amount; ++i) {
       curl_header* header = nullptr;
-      if (curl_easy_header(easy_.get(), name.c_str(), i, CURLH_HEADER, -1, &header) != CURLHE_OK) break;
+      if (curl_easy_header(easy_.get(), name.c_str(), i, CURLH_HEADER | CURLH_TRAILER, -1, &header) != CURLHE_OK) break;
       amount = header->amount;
       std::string& value = found[name];
       value += (i == 0 ? "" : ", ") + std::string(header->value);
@@ -242,19 +275,25 @@ std::map<std::string, std::string> HttpTransfer::headers() const {
 }
 
 void HttpTransfer::finish(CURLcode code) {
-  if (code != CURLE_OK) {
-    result_ = broken(code);
-    return;
-  }
+  result_ = code == CURLE_OK ? answer() : broken(code);
+  result_->peer = peer();
+  result_->needs_connection = needs_connection_;
+}
+
+ProbeResult HttpTransfer::answer() {
+  long version = 0;
+  curl_easy_getinfo(easy_.get(), CURLINFO_HTTP_VERSION, &version);
+  if (transport_.http2 && version != CURL_HTTP_VERSION_2_0)
+    return {.error = "the server does not offer HTTP/2", .clients_fail_too = true};
   if (request_.has_look_for() && body_ != request_.look_for())
     body_ = body_.find(request_.look_for()) == std::string::npos ? "" : request_.look_for();
   const char* redirect = nullptr;
   curl_easy_getinfo(easy_.get(), CURLINFO_REDIRECT_URL, &redirect);
-  result_ = {.outcome = Observation::ANSWER,
-             .status = status(),
-             .body = std::move(body_),
-             .headers = headers(),
-             .redirect = redirect == nullptr ? "" : redirect};
+  return {.outcome = Observation::ANSWER,
+          .status = status(),
+          .body = std::move(body_),
+          .headers = headers(),
+          .redirect = redirect == nullptr ? "" : redirect};
 }
 
 ProbeResult HttpTransfer::broken(CURLcode code) {
@@ -302,6 +341,7 @@ ProbeResult HttpTransfer::broken(CURLcode code) {
     case CURLE_SSL_CERTPROBLEM:
       // Use libcurl's error text only here: elsewhere it has timings, so a repeated failure would look like a new one.
       if (error_text_[0] != '\0') failed.error = error_text_.data();
+      failed.cause = zonequake::ServiceReport::TLS;
       break;
     default:
       break;
@@ -312,10 +352,11 @@ ProbeResult HttpTransfer::broken(CURLcode code) {
 ProbeResult HttpTransfer::time_out() {
   curl_off_t connected_us = 0;
   curl_easy_getinfo(easy_.get(), CURLINFO_CONNECT_TIME_T, &connected_us);
-  const char* why = status() != 0      ? "only a part of the answer came in time"
-                    : connected_us > 0 ? "connected, but no answer came in time"
-                                       : "no connection in time";
-  return {.outcome = Observation::TIMED_OUT, .error = why, .was_accepted = connected_us > 0};
+  const bool is_connected = connected_us > 0 || was_sent();
+  const char* why = status() != 0  ? "only a part of the answer came in time"
+                    : is_connected ? "connected, but no answer came in time"
+                                   : "no connection in time";
+  return {.outcome = Observation::TIMED_OUT, .error = why, .was_accepted = is_connected, .peer = peer()};
 }
 
 HttpClient::HttpClient(ConnectRule rule) : rule_(std::move(rule)) {
@@ -327,8 +368,8 @@ HttpClient::HttpClient(ConnectRule rule) : rule_(std::move(rule)) {
 HttpClient::~HttpClient() { curl_multi_cleanup(multi_); }
 
 std::unique_ptr<HttpTransfer> HttpClient::start(const zonequake::HttpProbe& request, const PinnedNames& pinned,
-                                                Nanos time_limit, BodySink on_body) {
-  std::unique_ptr<HttpTransfer> transfer(new HttpTransfer(request, std::move(on_body), rule_));
+                                                Nanos time_limit, BodySink on_body, HttpTransport transport) {
+  std::unique_ptr<HttpTransfer> transfer(new HttpTransfer(request, transport, std::move(on_body), rule_));
   if (const Status prepared = transfer->prepare(pinned, time_limit); !prepared) {
     transfer->result_ = failed_result(prepared.error().message);
     return transfer;

@@ -1,5 +1,5 @@
-// Concurrent HTTP requests on one thread, over TCP, TLS and unix sockets (libcurl's multi interface). Every request
-// uses a new connection: after a partition, a reused one would wait out TCP's back-off and delay the recovery.
+// Concurrent HTTP requests on one thread, over TCP, TLS and unix sockets (libcurl's multi interface). By default a
+// request uses a new connection: after a partition, a reused one would wait out TCP's back-off and delay the recovery.
 #pragma once
 
 #include <curl/curl.h>
@@ -18,6 +18,7 @@
 #include "agent/os/names.h"
 #include "agent/os/unique_fd.h"
 #include "agent/probe/attempt.h"
+#include "agent/probe/kept_connection.h"
 
 namespace zq {
 
@@ -30,6 +31,14 @@ using ConnectRule = std::function<std::string(const IpAddress&)>;
 
 // Returns whether the request has the header; `name` is case-insensitive.
 [[nodiscard]] bool has_header(const zonequake::HttpProbe& request, const char* name);
+
+// How a request reaches its server.
+struct HttpTransport {
+  bool http2 = false;  // a response in another version is an error
+  KeptConnection* kept = nullptr;
+  // If `kept` is closed, the result has `needs_connection`. Without this, `kept` must not be open.
+  bool only_reuses = false;
+};
 
 // A running request. The destructor cancels it.
 class HttpTransfer : public Attempt {
@@ -46,15 +55,21 @@ class HttpTransfer : public Attempt {
   [[nodiscard]] std::map<std::string, std::string> headers() const;  // only the requested headers
   // Returns a TIMED_OUT result that says how far the request got.
   ProbeResult time_out() override;
+  // HTTP/2 can cancel a request without closing the connection.
+  [[nodiscard]] bool linger() override { return transport_.kept != nullptr && !transport_.http2 && was_sent(); }
 
  private:
   friend class HttpClient;
-  HttpTransfer(const zonequake::HttpProbe& request, BodySink on_body, const ConnectRule& rule)
-      : request_(request), on_body_(std::move(on_body)), rule_(rule) {}
+  HttpTransfer(const zonequake::HttpProbe& request, HttpTransport transport, BodySink on_body, const ConnectRule& rule)
+      : request_(request), transport_(transport), on_body_(std::move(on_body)), rule_(rule) {}
   Status prepare(const PinnedNames& names, Nanos time_limit);
   Status pin_host(const PinnedNames& names, Nanos time_limit);
   Status add_header(const std::string& name, const std::string& value);
   Status set_options(bool with_body);
+  Status set_transport();
+  [[nodiscard]] bool was_sent() const;
+  [[nodiscard]] std::string peer() const;
+  [[nodiscard]] ProbeResult answer();
   void finish(CURLcode code);
   [[nodiscard]] ProbeResult broken(CURLcode code);
   static curl_socket_t open_socket(void* self, curlsocktype purpose, curl_sockaddr* address);
@@ -64,12 +79,14 @@ class HttpTransfer : public Attempt {
   std::unique_ptr<curl_slist, FreedBy<curl_slist_free_all>> headers_, resolved_, connect_to_;
   std::unique_ptr<CURL, FreedBy<curl_easy_cleanup>> easy_;
   const zonequake::HttpProbe request_;
+  const HttpTransport transport_;
   const BodySink on_body_;
   const ConnectRule rule_;
   std::string forbidden_;                           // why connecting to an address was forbidden
   bool dialled_ = false;                            // an allowed address was tried
   std::array<char, CURL_ERROR_SIZE> error_text_{};  // libcurl's detailed error message
   std::string body_;
+  bool needs_connection_ = false;
   bool too_large_ = false;
   bool has_several_addresses_ = false;
   std::optional<ProbeResult> result_;
@@ -86,6 +103,7 @@ class HttpClient {
   // Sets fixed addresses for host names. Other names are resolved asynchronously.
   void set_names(PinnedNames names) { names_ = std::move(names); }
   [[nodiscard]] const PinnedNames& names() const { return names_; }
+  [[nodiscard]] const ConnectRule& rule() const { return rule_; }
 
   // Starts a request. A body is sent as application/json unless a header overrides that. An invalid request has a
   // FAILED result immediately. `time_limit` (0 = one second) is how long the caller will wait: each of the host's
@@ -95,7 +113,7 @@ class HttpClient {
   }
   // Starts a request that takes its host's fixed addresses from `pinned` instead of names().
   std::unique_ptr<HttpTransfer> start(const zonequake::HttpProbe& request, const PinnedNames& pinned, Nanos time_limit,
-                                      BodySink on_body = {});
+                                      BodySink on_body = {}, HttpTransport transport = {});
   // Returns why the client's address filter (ConnectRule) forbids one of the addresses; empty if it allows all.
   [[nodiscard]] std::string forbids(const std::vector<IpAddress>& addresses) const;
   // Advances all transfers and sets the results of those that ended.
