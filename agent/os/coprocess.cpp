@@ -35,35 +35,47 @@ Coprocess::Coprocess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd
 
 Result<std::string> Coprocess::exchange(std::string line, Nanos timeout, const std::stop_token& stop) {
   const MonoTime deadline = mono_now() + timeout;
-  line += '\n';
+  send(std::move(line));
   while (!stop.stop_requested()) {
-    const ssize_t sent = ::send(input_.get(), line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (sent > 0) line.erase(0, static_cast<std::size_t>(sent));
-    if (sent < 0 && errno == EPIPE) line.clear();
-    std::array<pollfd, 4> waits{{{child_.handle(), POLLIN, 0},
-                                 {line.empty() ? -1 : input_.get(), POLLOUT, 0},
-                                 {output_.get(), POLLIN, 0},
-                                 {errors_.get(), POLLIN, 0}}};
-    (void)::poll(waits.data(), waits.size(), kStopCheckMs);
-    drain(output_, printed_, kLongestReply);
-    drain(errors_, error_text_, std::string::npos);
-    if (error_text_.size() > kQuotedErrors) error_text_.erase(0, error_text_.size() - kQuotedErrors);
-    if (const std::size_t end = printed_.find('\n'); end != std::string::npos) {
-      std::string reply = printed_.substr(0, end);
-      printed_.erase(0, end + 1);
-      return reply;
-    }
-    if (printed_.size() >= kLongestReply) return fail(ErrorCode::kUnavailable, "printed a line of more than 16 MiB");
-    if (waits[0].revents != 0) {
-      child_.kill_group();
-      const int status = child_.wait();
-      return fail(ErrorCode::kUnavailable, "exited with status {}{}", status, last_errors());
-    }
+    std::array<pollfd, 4> ready = waits();
+    (void)::poll(ready.data(), ready.size(), kStopCheckMs);
+    ZQ_TRY(std::optional<std::string> reply, receive());
+    if (reply) return std::move(*reply);
     if (mono_now() >= deadline) {
       return fail(ErrorCode::kTimeout, "did not reply within {}{}", format_duration(timeout), last_errors());
     }
   }
   return fail(ErrorCode::kCancelled, "was stopped");
+}
+
+std::array<pollfd, 4> Coprocess::waits() const {
+  return {{{child_.handle(), POLLIN, 0},
+           {unsent_.empty() ? -1 : input_.get(), POLLOUT, 0},
+           {output_.get(), POLLIN, 0},
+           {errors_.get(), POLLIN, 0}}};
+}
+
+Result<std::optional<std::string>> Coprocess::receive() {
+  if (!unsent_.empty()) {
+    const ssize_t sent = ::send(input_.get(), unsent_.data(), unsent_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent > 0) unsent_.erase(0, static_cast<std::size_t>(sent));
+    if (sent < 0 && errno == EPIPE) unsent_.clear();
+  }
+  // Check for the exit before reading, so that all output written before the exit is read.
+  const bool ended = child_.has_ended();
+  drain(output_, printed_, kLongestReply);
+  drain(errors_, error_text_, std::string::npos);
+  if (error_text_.size() > kQuotedErrors) error_text_.erase(0, error_text_.size() - kQuotedErrors);
+  if (const std::size_t end = printed_.find('\n'); end != std::string::npos) {
+    std::optional<std::string> reply = printed_.substr(0, end);
+    printed_.erase(0, end + 1);
+    return reply;
+  }
+  if (printed_.size() >= kLongestReply) return fail(ErrorCode::kUnavailable, "printed a line of more than 16 MiB");
+  if (!ended) return std::optional<std::string>();
+  child_.kill_group();
+  const int status = child_.wait();
+  return fail(ErrorCode::kUnavailable, "exited with status {}{}", status, last_errors());
 }
 
 std::string Coprocess::last_errors() const {
