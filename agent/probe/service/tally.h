@@ -1,0 +1,54 @@
+// Adds up the requests of a service's client for its ServiceReports.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "agent.pb.h"
+#include "agent/api/request_latencies.h"
+#include "agent/base/time.h"
+
+namespace zq {
+
+using RequestFailure = zonequake::ServiceReport::Failure;
+
+class RequestTally {
+ public:
+  // The first interval begins at `start`.
+  RequestTally(const zonequake::ServiceProbe& service, MonoTime start);
+
+  // Announces a request. Its interval is held back until add_success() or add_failure() has counted it.
+  void expect(MonoTime scheduled);
+  void add_success(MonoTime scheduled, bool kept, Nanos latency);
+  // Counts the request by the failure's cause, and may keep the failure as an example.
+  void add_failure(MonoTime scheduled, bool kept, RequestFailure failure);
+  void add_dead_peer(MonoTime at, const std::string& peer);
+
+  // Returns the complete intervals, if there are any. All requests before `now` must have been announced.
+  [[nodiscard]] std::optional<zonequake::ServiceReport> take(MonoTime now);
+  // Returns the end of the interval that contains `now`.
+  [[nodiscard]] MonoTime interval_end(MonoTime now) const;
+
+ private:
+  struct Stream {
+    zonequake::ServiceReport::Interval counts;
+    RequestLatencies latencies;
+  };
+  struct OpenInterval {
+    Stream fresh, kept;
+    std::size_t expected = 0;
+  };
+  OpenInterval& interval_at(MonoTime time);
+  Stream& settle(MonoTime scheduled, bool kept);
+  void report(const Stream& stream, bool kept);
+
+  bool has_fresh_, has_kept_;
+  MonoTime from_;  // of the first open interval
+  std::deque<OpenInterval> open_;
+  std::map<zonequake::ServiceReport::Cause, MonoTime> next_example_;
+  zonequake::ServiceReport report_;
+};
+
+}  // namespace zq
