@@ -24,5 +24,10 @@ inline constexpr Nanos kLongestOrphan = std::chrono::hours(1);
 // The time for which a service's client adds up its requests. It dates an outage to well within half a second. Stored
 // runs rely on this value.
 inline constexpr Nanos kRequestInterval = std::chrono::milliseconds(250);
+// The limits of one client; rates are requests a second. A closed connection holds its port for a minute, so
+// kMostFreshRate leaves more than half of Linux's 28,000 ports to the node's own clients of the same service.
+inline constexpr double kMostRequestRate = 10'000;
+inline constexpr double kMostFreshRate = 200;
+inline constexpr unsigned kMostKeptConnections = 64;
 
 }  // namespace zq

@@ -18,6 +18,8 @@
 #include "agent/probe/attempt.h"
 #include "agent/probe/event_stream.h"
 #include "agent/probe/http.h"
+#include "agent/probe/service/client.h"
+#include "agent/probe/service/open_loop.h"
 #include "agent/probe/workload.h"
 
 namespace zq {
@@ -89,7 +91,10 @@ class ProbeEngine::Impl {
     MonoTime alive_at;      // when to confirm next that the stream is open
     bool too_fast = false;  // events came too fast, so the stream was closed; not reported yet
     std::unique_ptr<WorkloadProcess> workload;
-    std::string ended;  // why the workload ended; it is never restarted
+    std::unique_ptr<ServiceClient> client;
+    std::string ended;  // why the workload or client ended; it is never restarted
+
+    [[nodiscard]] bool is_running() const { return attempt || workload || stream || client; }
   };
 
   void run(const std::stop_token& stopped) {
@@ -115,7 +120,7 @@ class ProbeEngine::Impl {
         } else if (slot.stream) {
           wake_at = std::min(wake_at, slot.stream->wake_at());
           if (slot.stream->lives()) wake_at = std::min(wake_at, slot.alive_at);
-        } else {
+        } else if (!slot.client) {
           wake_at = std::min(wake_at, slot.next);
         }
       }
@@ -158,9 +163,10 @@ class ProbeEngine::Impl {
     }
     if (wanted) take_probes(std::move(*wanted));
     for (auto& [id, slot] : slots_) {
-      if (!no_workloads_.stop_requested() || !slot.probe.has_workload()) continue;
+      if (!no_workloads_.stop_requested() || !(slot.probe.has_workload() || slot.probe.has_service())) continue;
       if (!slot.ended.empty()) continue;
       retire(slot);
+      slot.client.reset();
       slot.ended =
           "the workload (test load) was stopped because the run released the node (ended on it), or a user ran "
           "'zonequake halt'";
@@ -174,7 +180,7 @@ class ProbeEngine::Impl {
     for (zonequake::Probe& probe : *wanted.mutable_probes()) {
       Slot& slot = next[probe.id()];
       if (auto old = slots_.extract(probe.id())) slot = std::move(old.mapped());
-      const bool runs = slot.attempt || slot.workload || slot.stream || slot.next != MonoTime{};
+      const bool runs = slot.is_running() || slot.next != MonoTime{};
       if (runs && is_same_work(slot.probe, probe)) {
         if (slot.workload && probe.workload().read_back()) slot.workload->read_back();
         slot.probe = std::move(probe);
@@ -199,7 +205,7 @@ class ProbeEngine::Impl {
   void start_due() {
     for (auto& [id, slot] : slots_) {
       const MonoTime now = mono_now();
-      if (slot.attempt || slot.workload || slot.stream || now < slot.next) continue;
+      if (slot.is_running() || now < slot.next) continue;
       slot.started = now;
       try {
         start(slot);
@@ -223,10 +229,14 @@ class ProbeEngine::Impl {
       slot.stream = std::make_unique<EventStream>(slot.probe.stream(), probe_time(slot.probe.timeout_ms()), http_);
       return;
     }
-    if (slot.probe.has_workload()) {
+    if (!slot.ended.empty()) {
+      slot.attempt = start_known(failed_result(slot.ended));
+    } else if (slot.probe.has_workload()) {
       start_workload(slot);
     } else if (std::string why = forbidden(slot.probe); !why.empty()) {
       slot.attempt = start_known(failed_result(std::move(why)));
+    } else if (slot.probe.has_service()) {
+      start_client(slot);
     } else {
       slot.attempt = start_attempt(slot.probe, http_);
     }
@@ -244,9 +254,7 @@ class ProbeEngine::Impl {
 
   void start_workload(Slot& slot) {
     const zonequake::WorkloadProbe& probe = slot.probe.workload();
-    if (!slot.ended.empty()) {
-      slot.attempt = start_known(failed_result(slot.ended));
-    } else if (probe.read_back()) {
+    if (probe.read_back()) {
       // A new workload process does not know which writes were acknowledged, so it would wrongly report no loss.
       slot.attempt =
           start_known(failed_result("cannot read writes back: the write workload is not running on this agent"));
@@ -257,8 +265,19 @@ class ProbeEngine::Impl {
     }
   }
 
+  void start_client(Slot& slot) {
+    if (const Status valid = OpenLoop::check(slot.probe); !valid) {
+      slot.attempt = start_known(failed_result(valid.error().message));
+      return;
+    }
+    slot.client = std::make_unique<ServiceClient>(slot.probe, http_.rule(), [this] { http_.wake(); });
+  }
+
   void go_on(Slot& slot) {
     const MonoTime now = mono_now();
+    if (slot.client) {
+      for (zonequake::Observation& report : slot.client->take_reports()) sink_(std::move(report), ProbeNews::kTimed);
+    }
     if (slot.workload) return go_on_workload(slot);
     if (slot.stream) go_on_stream(slot, now);
     if (!slot.attempt) return;

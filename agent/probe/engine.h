@@ -1,5 +1,5 @@
 // Runs the probes of a ProbeSet on one background thread and passes every result to a sink. An agent has one engine for
-// each controller that observes its node. Workloads run as child processes.
+// each controller that observes its node. Workloads run as child processes, and the clients of services on threads.
 #pragma once
 
 #include <functional>
@@ -14,7 +14,7 @@ namespace zq {
 
 enum class ProbeNews {
   kResult,  // result of an attempt; can be skipped if it equals the previous one
-  kTimed,   // result of a probe that measures latency (Probe.timed); never skipped
+  kTimed,   // result of a probe that measures latency (Probe.timed, Probe.service); never skipped
   kEvent,   // a stream event or the end of a stream; never skipped
   kAlive,   // a stream is still open; only the probe's ID and the time are set
 };
@@ -31,7 +31,7 @@ class ProbeEngine {
   // Starts the engine's thread, which calls `sink` with one result at a time, in order (at_mono_ns never decreases for
   // a probe), and never after stop(). `sink` must not block for long or call the engine. `load_program` is the path of
   // zonequake-load. `rule` restricts the addresses of all probes except workloads. A stop request on `no_workloads`
-  // ends all workloads permanently, regardless of set_probes(), and they are FAILED from then on.
+  // ends all workloads and clients of services, regardless of set_probes(), and they are FAILED from then on.
   explicit ProbeEngine(Sink sink, std::string load_program = {}, ConnectRule rule = {},
                        std::stop_token no_workloads = {});
   ~ProbeEngine();  // calls stop()

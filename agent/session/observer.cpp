@@ -13,7 +13,8 @@ constexpr std::int64_t kConfirmEachNs = 500'000'000;
 constexpr std::size_t kBatchBytes = 1U << 20;
 
 std::size_t size_of(const zonequake::Observation& observation) {
-  return 128 + observation.probe().size() + observation.body().size() + observation.error().size();
+  const std::size_t report = observation.has_service() ? observation.service().SpaceUsedLong() : 0;
+  return 128 + report + observation.probe().size() + observation.body().size() + observation.error().size();
 }
 
 std::size_t size_of(const zonequake::Confirmation& confirmation) { return 64 + confirmation.probe().size(); }

@@ -128,6 +128,7 @@ const zonequake::HttpProbe& request_of(const zonequake::Probe& probe) {
 std::string_view operator_only_action(const zonequake::Probe& probe) {
   if (probe.has_workload()) return "run a workload";
   if (probe.has_exec()) return "run a program";
+  if (probe.has_service()) return "run the client of a service";
   for (const auto& instance : probe.instances().instances()) {
     if (!instance.headers().empty()) return "send headers to an app's instances";
   }
@@ -190,6 +191,10 @@ std::vector<std::string> audit_entries_of(const zonequake::ProbeSet& probes) {
       add_once(deeds, fmt::format("workload {}", fmt::join(arguments, " ")));
     }
     const zonequake::HttpProbe& request = request_of(probe);
+    if (probe.has_service()) {
+      const double rate = probe.service().fresh_rate() + probe.service().kept_rate();
+      add_once(deeds, fmt::format("{:g} requests a second for {}", rate, probe.id()));
+    }
     if (!is_reading(request)) add_once(deeds, describe_request(request, probe.as_client() ? PinnedNames() : names));
     if (!request.unix_socket().empty()) add_once(deeds, request.unix_socket());
     for (const NeededEntry& entry : entries_needed_by(probe, Role::kOperator)) add_once(deeds, entry.name);

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <optional>
 
+#include "agent/api/protocol.h"
 #include "experiments/format/expression/bound.h"
 
 namespace zq {
@@ -16,11 +17,10 @@ constexpr double kDefaultServiceRate = 30;
 // For each client whose requests may change data or start a process.
 constexpr Nanos kCautiousSpacing = std::chrono::milliseconds(500);
 constexpr Nanos kDefaultRecovery = std::chrono::seconds(30);
-constexpr double kMostKeptConnections = 64;
 
-double kept_share(const ServiceSpec& service) {
-  if (service.protocol == ServiceSpec::Protocol::kProgram) return 1;
-  return service.http.empty() ? 0 : 0.5;
+double fresh_part(const ServiceSpec& service, double rate) {
+  if (service.protocol == ServiceSpec::Protocol::kProgram) return 0;
+  return service.http.empty() ? rate : std::min(rate / 2, kMostFreshRate);
 }
 
 // Returns nothing if `variables` lacks a bound that the default needs.
@@ -89,8 +89,8 @@ std::vector<PlannedClient> place_clients(const Cluster& cluster, const ServiceSp
   const double zone_rate = service.rate.value_or(kDefaultServiceRate) / static_cast<double>(in_zone.size());
   for (PlannedClient& client : clients) {
     const double rate = every ? 1 / to_seconds(*every) : zone_rate / in_zone[client.zone];
-    client.kept_rate = rate * kept_share(service);
-    client.fresh_rate = rate - client.kept_rate;
+    client.fresh_rate = fresh_part(service, rate);
+    client.kept_rate = rate - client.fresh_rate;
   }
   return clients;
 }
@@ -102,7 +102,8 @@ Nanos request_spacing(const PlannedClient& client) {
 unsigned kept_connections(const PlannedClient& client, Nanos timeout) {
   if (client.kept_rate == 0) return 0;
   // The extra one is for a request at the very end of its slot, whose successor comes at the start of its own.
-  return static_cast<unsigned>(std::min(std::ceil(client.kept_rate * to_seconds(timeout)) + 1, kMostKeptConnections));
+  return static_cast<unsigned>(
+      std::min<double>(std::ceil(client.kept_rate * to_seconds(timeout)) + 1, kMostKeptConnections));
 }
 
 std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map<std::string, double>& variables) {

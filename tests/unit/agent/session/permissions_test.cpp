@@ -74,6 +74,15 @@ std::string used(Role role, const std::function<void(zonequake::Probe&)>& make,
                      .check(Caller{.identity = {role, "alice"}, .address = "ipv4:10.0.0.9:1"}, set));
 }
 
+TEST(Permissions, LetOnlyOperatorsRunTheClientOfAService) {
+  const auto client = [](zonequake::Probe& probe) {
+    probe.mutable_http()->set_url("http://10.0.0.1/");
+    probe.mutable_service()->set_fresh_rate(1);
+  };
+  EXPECT_EQ(used(Role::kOperator, client), "");
+  EXPECT_NE(used(Role::kObserver, client), "");
+}
+
 TEST(Permissions, LetObserversOnlyRead) {
   const auto http = [](const std::string& method, const std::string& socket, const std::string& body = "",
                        const std::string& header = "") {
