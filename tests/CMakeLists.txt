@@ -96,7 +96,7 @@ add_test(NAME base.dropped_result COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/unit/agent
                                           ${CMAKE_CXX_COMPILER})
 set_tests_properties(base.dropped_result PROPERTIES LABELS unit)
 zq_test(codec_test PURE DIRS unit/agent/api LINK zq_codec LABELS unit)
-zq_test(processes_test DIRS unit/agent/processes unit/agent/session LINK zq_agent LABELS unit)
+zq_test(processes_test DIRS unit/agent/probe unit/agent/processes unit/agent/session LINK zq_agent LABELS unit)
 zq_test(dataplane_unit_test DIRS unit/agent/dataplane LINK zq_dataplane LABELS unit)
 zq_test(experiments_test PURE DIRS unit/experiments LINK zq_systems LABELS unit TIMED timed)
 zq_test(plan_test PURE DIRS unit/controller/plan LINK zq_plan zq_systems LABELS unit TIMED timed

@@ -1,0 +1,323 @@
+// Tests the client of a service against real sockets and programs.
+#include "agent/probe/service/open_loop.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <grpcpp/grpcpp.h>
+#include <grpcpp/health_check_service_interface.h>
+#include <gtest/gtest.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/mount.h>
+
+#include <atomic>
+#include <fstream>
+#include <thread>
+
+#include "agent.grpc.pb.h"
+#include "agent/api/protocol.h"
+#include "tests/support/netns_fixture.h"
+#include "tests/support/tls.h"
+
+namespace zq::probe_test::open_loop {
+namespace {
+
+using testing::HasSubstr;
+using zonequake::ServiceProbe;
+using zonequake::ServiceReport;
+
+constexpr std::uint32_t kAmpleMs = 20'000, kBriefMs = 300;  // timeouts
+constexpr unsigned kPool = 2;
+
+zonequake::Probe service_probe(double fresh_rate, double kept_rate, std::uint32_t timeout_ms) {
+  zonequake::Probe probe = make_probe("shop", 100, timeout_ms);
+  probe.mutable_service()->set_fresh_rate(fresh_rate);
+  probe.mutable_service()->set_kept_rate(kept_rate);
+  probe.mutable_service()->set_connections(kept_rate > 0 ? kPool : 0);
+  return probe;
+}
+
+zonequake::Probe http_service(const std::string& url, double fresh_rate, double kept_rate,
+                              std::uint32_t timeout_ms = kAmpleMs) {
+  zonequake::Probe probe = service_probe(fresh_rate, kept_rate, timeout_ms);
+  probe.set_as_client(true);
+  probe.mutable_http()->set_url(url);
+  return probe;
+}
+
+zonequake::Probe program_service(const std::string& on_request, std::uint32_t timeout_ms = kAmpleMs) {
+  zonequake::Probe probe = service_probe(0, 20, timeout_ms);
+  probe.mutable_service()->set_protocol(ServiceProbe::PROGRAM);
+  probe.mutable_exec()->add_argv("sh");
+  probe.mutable_exec()->add_argv("-c");
+  probe.mutable_exec()->add_argv(R"(reply() { printf '{"id":%s,"outcome":"%s","error":"sold out"}\n' $id $1; }; )"
+                                 "while IFS=:, read -r _ id _; do " +
+                                 on_request + "; done");
+  return probe;
+}
+
+Server::Handler keep_answering(Nanos delay = {}) {
+  return [delay](int connection) {
+    while (!read_head(connection).empty()) {
+      std::this_thread::sleep_for(delay);
+      write_all(connection, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nopen");
+    }
+  };
+}
+
+// Runs a loop on the test's thread, and adds up its reports.
+struct DrivenClient {
+  explicit DrivenClient(const zonequake::Probe& probe, ConnectRule rule = {})
+      : http(std::move(rule)), loop(probe, http) {
+    ::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL
+  }
+
+  void step() {
+    const Observation seen = loop.advance().value_or(Observation());
+    for (const ServiceReport::Interval& interval : seen.service().intervals()) {
+      ok += interval.ok();
+      failed += interval.wrong() + interval.timed_out() + interval.errors();
+      unknown += interval.unknown();
+    }
+    for (const RequestFailure& failure : seen.service().failures()) examples[failure.cause()] = failure;
+  }
+  bool run_until(const std::function<bool()>& condition) {
+    for (const MonoTime deadline = mono_now() + 40s; mono_now() < deadline; loop.wait()) {
+      step();
+      if (condition()) return true;
+    }
+    return false;
+  }
+  // Returns whether ten more requests succeed, and all earlier ones have.
+  bool is_served() {
+    const unsigned wanted = ok + 10;
+    return run_until([&] { return ok >= wanted || !examples.empty(); }) && examples.empty();
+  }
+  RequestFailure await(ServiceReport::Cause cause) {
+    EXPECT_TRUE(run_until([&] { return examples.contains(cause); })) << ServiceReport::Cause_Name(cause);
+    return examples[cause];
+  }
+
+  HttpClient http;
+  OpenLoop loop;
+  unsigned ok = 0, failed = 0, unknown = 0;
+  std::map<ServiceReport::Cause, RequestFailure> examples;
+};
+
+TEST(OpenLoop, ReusesOnlyItsPool) {
+  const Server server = Server::tcp(keep_answering());
+  EXPECT_TRUE(DrivenClient(http_service(server.url(), 0, 40)).is_served());
+  EXPECT_EQ(server.accepted(), kPool);
+  EXPECT_TRUE(DrivenClient(http_service(server.url(), 40, 0)).is_served());
+  EXPECT_GE(server.accepted(), kPool + 10);
+}
+
+TEST(OpenLoop, ReconnectsAfterTheServerHasClosed) {
+  const Server server = Server::tcp(answer_http("open"));
+  EXPECT_TRUE(DrivenClient(http_service(server.url(), 0, 40)).is_served());
+}
+
+TEST(OpenLoop, ChecksTheStatusAndTheBody) {
+  const Server server = Server::tcp(answer_http("sold out", 503));
+  zonequake::Probe probe = http_service(server.url(), 20, 20);
+  const RequestFailure failure = DrivenClient(probe).await(ServiceReport::RESPONSE);
+  EXPECT_EQ(failure.status(), 503);
+  EXPECT_EQ(failure.detail(), "sold out");
+  EXPECT_EQ(failure.peer(), fmt::format("127.0.0.1:{}", server.port()));
+  probe.mutable_service()->set_status(503);
+  probe.mutable_http()->set_look_for("sold");
+  EXPECT_TRUE(DrivenClient(probe).is_served());
+  probe.mutable_http()->set_look_for("in stock");
+  EXPECT_THAT(DrivenClient(probe).await(ServiceReport::RESPONSE).detail(), HasSubstr("sold out"));
+}
+
+TEST(OpenLoop, NamesTheCauseOfAnError) {
+  const Certificate certificate;
+  const Server untrusted = Server::tcp(over_tls(certificate, [](SSL*) {}));
+  const auto at_port = [](std::uint16_t port) {
+    return http_service(fmt::format("https://127.0.0.1:{}/", port), 0, 8);
+  };
+  DrivenClient(at_port(untrusted.port())).await(ServiceReport::TLS);
+  DrivenClient(at_port(closed_port())).await(ServiceReport::CONNECTION);
+  DrivenClient forbidden(at_port(untrusted.port()), [](const IpAddress&) { return "forbidden"; });
+  EXPECT_EQ(forbidden.await(ServiceReport::NOT_SENT).detail(), "forbidden");
+}
+
+TEST(OpenLoop, KeepsSendingWhileNothingResponds) {
+  const Server server = Server::tcp(hang);
+  DrivenClient client(http_service(server.url(), 40, 0));
+  EXPECT_TRUE(client.run_until([&] { return server.accepted() >= 10; }));
+  EXPECT_EQ(client.ok + client.failed + client.unknown, 0U);
+}
+
+TEST(OpenLoop, NeitherAvoidsNorClosesAConnectionThatHangs) {
+  std::atomic<int> connections{0};
+  const Server server =
+      Server::tcp([&](int connection) { connections++ == 0 ? hang(connection) : keep_answering()(connection); });
+  DrivenClient client(http_service(server.url(), 0, 40, kBriefMs));
+  EXPECT_TRUE(client.run_until([&] { return client.ok >= 20 && client.failed >= 20; }));
+  EXPECT_EQ(server.accepted(), kPool);
+}
+
+TEST(OpenLoop, KeepsAnHttp2ConnectionThatHangs) {
+  const Server server = Server::tcp(hang);
+  zonequake::Probe probe = http_service(server.url(), 0, 20, kBriefMs);
+  probe.mutable_service()->set_protocol(ServiceProbe::HTTP2);
+  DrivenClient client(probe);
+  EXPECT_TRUE(client.run_until([&] { return client.failed >= 20; }));
+  EXPECT_EQ(server.accepted(), kPool);
+}
+
+TEST(OpenLoop, DoesNotCountALateResponse) {
+  const Server server = Server::tcp(keep_answering(400ms));
+  DrivenClient client(http_service(server.url(), 10, 10, kBriefMs));
+  EXPECT_TRUE(client.run_until([&] { return client.failed >= 20; }));
+  EXPECT_EQ(client.ok, 0U);
+}
+
+TEST(TimedOpenLoop, DoesNotBlameTheServiceForItsOwnStall) {
+  const Server server = Server::tcp(keep_answering(100ms));
+  DrivenClient client(http_service(server.url(), 20, 4, kBriefMs));
+  ASSERT_TRUE(client.is_served());
+  std::this_thread::sleep_for(2s);  // the stall
+  EXPECT_TRUE(client.run_until([&] { return client.ok >= 50; }));
+  EXPECT_EQ(client.failed, 0U);
+  EXPECT_NEAR(client.unknown, 48, 6);
+}
+
+TEST(TimedOpenLoop, DoesNotBlameTheServiceForASmallPool) {
+  const Server server = Server::tcp(keep_answering(100ms));
+  DrivenClient client(http_service(server.url(), 0, 40, kBriefMs));
+  EXPECT_TRUE(client.run_until([&] { return client.ok >= 40 && client.unknown >= 20; }));
+  EXPECT_EQ(client.failed, 0U);
+}
+
+TEST(OpenLoop, ClosesOnlyTheConnectionsOfADeadPeer) {
+  const test::TestNetns netns;
+  netns.run([] {
+    const Server lost = Server::tcp(keep_answering()), alive = Server::tcp(hang);
+    DrivenClient of_lost(http_service(lost.url(), 0, 20, kBriefMs)),
+        of_alive(http_service(alive.url(), 0, 20, kBriefMs));
+    ASSERT_TRUE(of_alive.run_until([&] { return of_alive.failed >= 10; }));
+    ASSERT_TRUE(of_lost.run_until([&] { return of_lost.ok >= 10; }));
+    test::shell(
+        fmt::format("nft 'add table inet t; add chain inet t c {{ type filter hook input priority 0; }}; "
+                    "add rule inet t c tcp dport {} drop'",
+                    lost.port()));
+    EXPECT_EQ(of_lost.await(ServiceReport::DEAD_PEER).peer(), fmt::format("127.0.0.1:{}", lost.port()));
+    test::shell("nft delete table inet t");
+    of_lost.ok = of_alive.failed = 0;
+    EXPECT_TRUE(of_lost.run_until([&] { return of_lost.ok >= 10; }));
+    EXPECT_TRUE(of_alive.run_until([&] { return of_alive.failed >= 10; }));
+    EXPECT_EQ(alive.accepted(), kPool);
+  });
+}
+
+TEST(OpenLoop, ResolvesTheNameOnlyToConnect) {
+  const TempDir dir;
+  const std::string hosts = dir.path() / "hosts";
+  std::ofstream(hosts) << "127.0.0.1 shop.test\n";
+  const test::TestNetns netns;  // has no name server
+  netns.run([&] {
+    ASSERT_EQ(::unshare(CLONE_NEWNS), 0);
+    ASSERT_EQ(::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr), 0);
+    ASSERT_EQ(::mount(hosts.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr), 0);
+    std::optional<Server> server = Server::tcp(keep_answering());
+    const std::string url = fmt::format("http://shop.test:{}/", server->port());
+    DrivenClient kept(http_service(url, 0, 20));
+    EXPECT_TRUE(kept.is_served());
+    std::ofstream(hosts) << "\n";
+    EXPECT_TRUE(kept.is_served());
+    DrivenClient(http_service(url, 20, 0)).await(ServiceReport::NAME);
+    server.reset();
+    kept.await(ServiceReport::NAME);
+  });
+}
+
+TEST(OpenLoop, ChecksTheHealthOfAGrpcServer) {
+  grpc::EnableDefaultHealthCheckService(true);
+  zonequake::Agent::Service any_service;
+  int port = 0;
+  grpc::ServerBuilder builder;
+  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port).RegisterService(&any_service);
+  const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
+  server->GetHealthCheckService()->SetServingStatus("shop.Prices", true);
+  server->GetHealthCheckService()->SetServingStatus("shop.Stock", false);
+  const auto health_of = [&](const char* path) {
+    zonequake::Probe probe = http_service(fmt::format("http://127.0.0.1:{}{}", port, path), 20, 20);
+    probe.mutable_service()->set_protocol(ServiceProbe::GRPC_HEALTH);
+    return probe;
+  };
+  EXPECT_TRUE(DrivenClient(health_of("")).is_served());
+  EXPECT_TRUE(DrivenClient(health_of("/shop.Prices")).is_served());
+  DrivenClient(health_of("/shop.Stock")).await(ServiceReport::RESPONSE);
+  DrivenClient(health_of("/shop.Unknown")).await(ServiceReport::RESPONSE);
+}
+
+TEST(OpenLoop, ConnectsAndRunsCommands) {
+  const Server server = Server::tcp(hang);
+  zonequake::Probe probe = service_probe(40, 0, kAmpleMs);
+  probe.mutable_tcp()->set_host("127.0.0.1");
+  probe.mutable_tcp()->set_port(server.port());
+  EXPECT_TRUE(DrivenClient(probe).is_served());
+  probe.mutable_tcp()->set_port(closed_port());
+  DrivenClient(probe).await(ServiceReport::CONNECTION);
+  probe.mutable_exec()->add_argv("true");
+  EXPECT_TRUE(DrivenClient(probe).is_served());
+  probe.mutable_exec()->set_argv(0, "false");
+  EXPECT_EQ(DrivenClient(probe).await(ServiceReport::RESPONSE).status(), 1);
+  probe.mutable_exec()->set_argv(0, "/no/such/program");
+  DrivenClient(probe).await(ServiceReport::NOT_SENT);
+}
+
+TEST(OpenLoop, ReadsTheRepliesOfAClientProgram) {
+  EXPECT_TRUE(DrivenClient(program_service("reply ok")).is_served());
+  for (const char* const failing : {"reply fail", "reply unknown"})
+    EXPECT_EQ(DrivenClient(program_service(failing)).await(ServiceReport::RESPONSE).detail(), "sold out");
+  for (const char* const broken : {"exit 0", "echo ok", "reply fine", "id=0; reply ok"}) {
+    DrivenClient client(program_service(broken));
+    client.await(ServiceReport::NOT_SENT);
+    EXPECT_EQ(client.ok + client.failed, 0U) << broken;
+  }
+}
+
+TEST(OpenLoop, DoesNotRestartAClientProgramThatHangs) {
+  DrivenClient client(program_service("[ $replied ] || reply ok; replied=1", kBriefMs));
+  EXPECT_TRUE(client.run_until([&] { return client.failed >= 20; }));
+  EXPECT_LE(client.ok, kPool);
+}
+
+TEST(ServiceClient, ReportsEveryIntervalUntilTheNodeIsHalted) {
+  const Server server = Server::tcp(keep_answering());
+  Collector collector;
+  std::stop_source halt;
+  ProbeEngine engine(collector.sink(), "", {}, halt.get_token());
+  engine.set_probes(make_set({http_service(server.url(), 20, 20)}));
+  ASSERT_TRUE(collector.wait_count("shop", 3));
+  Observation all;
+  for (const Observation& seen : collector.all("shop")) all.MergeFrom(seen);
+  EXPECT_THAT(all.addresses(), testing::Contains("127.0.0.1"));
+  const auto& intervals = all.service().intervals();
+  ASSERT_GE(intervals.size(), 6);
+  for (int i = 0; i < intervals.size(); ++i) {
+    EXPECT_EQ(intervals[i].from_mono_ns(), intervals[0].from_mono_ns() + i / 2 * kRequestInterval.count());
+    EXPECT_EQ(intervals[i].kept(), i % 2 == 1);
+    EXPECT_EQ(intervals[i].ok(), 5U);
+  }
+  halt.request_stop();
+  EXPECT_TRUE(collector.wait("shop", [](const Observation& seen) { return seen.outcome() == Observation::FAILED; }));
+}
+
+TEST(ServiceClient, RefusesWhatExceedsItsLimits) {
+  const std::string url = "http://127.0.0.1:1/";
+  zonequake::Probe no_pool = http_service(url, 0, 1);
+  no_pool.mutable_service()->set_connections(0);
+  for (const zonequake::Probe& probe :
+       {no_pool, service_probe(1, 0, 1000), http_service(url, 201, 0, 1000), http_service(url, 100, 0, 60'000),
+        http_service(url, 0, 1e9), http_service(url, -1, 0)}) {
+    EXPECT_EQ(first_result(probe).outcome(), Observation::FAILED) << probe.ShortDebugString();
+  }
+}
+
+}  // namespace
+}  // namespace zq::probe_test::open_loop
