@@ -3,15 +3,15 @@
 #include <string>
 #include <utility>
 
+#include "agent/api/protocol.h"
 #include "agent/toml/value_reader.h"
 #include "experiments/format/cluster/cluster_parts.h"
 
 namespace zq {
 namespace {
 
-// Requests a second. Fewer would decide nothing in a run, and more would be a load test.
+// Requests a second. Fewer would decide nothing in a run.
 constexpr double kLowestServiceRate = 0.1;
-constexpr double kHighestServiceRate = 10'000;
 
 class ServiceReader {
  public:
@@ -54,9 +54,9 @@ class ServiceReader {
     if (spec_.every) {
       table_.report().add(table_.key_position("rate"), "'rate' and 'every' in one [[service]]; expected one of them");
     }
-    if (*spec_.rate >= kLowestServiceRate && *spec_.rate <= kHighestServiceRate) return;
+    if (*spec_.rate >= kLowestServiceRate && *spec_.rate <= kMostRequestRate) return;
     table_.report().add(table_.value_position("rate"), "'rate' is {}; expected {} to {} requests a second", *spec_.rate,
-                        kLowestServiceRate, kHighestServiceRate);
+                        kLowestServiceRate, kMostRequestRate);
   }
 
   void read_objective() {

@@ -41,6 +41,15 @@ TEST_F(PlannedServices, ShareTheirRateEquallyAmongZonesOfAnySize) {
   for (const char* const zone : {"a", "b", "c", ""}) EXPECT_DOUBLE_EQ(rates[zone], 7.5);
 }
 
+TEST_F(PlannedServices, StayWithinTheLimitsOfAClient) {
+  shop_.rate = 2000;
+  shop_.from = {5};
+  const PlannedClient client = planned().clients.at(0);
+  EXPECT_DOUBLE_EQ(client.fresh_rate, kMostFreshRate);
+  EXPECT_DOUBLE_EQ(client.rate(), 2000);
+  EXPECT_EQ(kept_connections(client, std::chrono::seconds(1)), kMostKeptConnections);
+}
+
 TEST_F(PlannedServices, ThatMayWriteSendRarelyUnlessTheUserSetsARate) {
   shop_.method = "POST";
   EXPECT_DOUBLE_EQ(planned().rate(), 6 * 2);
