@@ -161,7 +161,7 @@ zq_test(server_test DIRS integration/results LINK zq_cli LABELS integration)
 zq_test(commands_test DIRS ${controller}/cli LINK zq_cli LABELS integration)
 add_dependencies(commands_test zonequake)
 
-# Whole runs. A plain scripts/test runs the label `smoke`. CI adds `swarm`, which is the demo, and `short`, which covers
+# Whole runs. A plain scripts/test runs the label `smoke`. CI adds `swarm`, a whole partition, and `short`, which covers
 # each way to end a run in four minutes. The others take an hour.
 string(JOIN ":" smoke_runs
        Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain Crash.CtrlCHealsDisarmsAndRecordsAborted
