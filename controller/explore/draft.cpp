@@ -68,7 +68,7 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
   }
   text += phase_table({"baseline", "500ms"});
   for (const PhaseDraft& phase : draft.phases) text += phase_table(phase);
-  text += phase_table({"recovery", recovery + "10s"});
+  text += phase_table({.name = "recovery", .lasts = recovery + "10s", .until = "steady"});
   for (const ExpectationDraft& expected : draft.expectations) {
     text += fmt::format("[[expect]]\nid       = \"{}\"\nduring   = \"{}\"\nalways   = {}\ntolerate = \"{}%\"\n\n",
                         expected.id, expected.during, toml_string(expected.always), expected.tolerated_percent);

@@ -28,7 +28,7 @@ constexpr Nanos kCallTimeout = std::chrono::seconds(2);
 // A run that ends early waits at most this long for disconnected nodes, whose faults it cannot end.
 constexpr Nanos kLongestWait = std::chrono::minutes(1);
 
-// Returns whether the rest of the recovery cannot change a verdict.
+// Returns whether the expectations of the recovery have held for long enough to end it.
 bool is_decided(const RunContext& run, Watch& watch, const Plan& plan) {
   const JudgeContext context = run.judge_context_so_far(plan, plan.phases.back().name);
   // No verdict is decided until the disconnected agents have delivered their buffered observations.
@@ -101,7 +101,7 @@ auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, Mono
   };
 }
 
-// Waits until all verdicts are decided or the phase ends.
+// Waits until the phase ends; see watch_recovery().
 Status watch_phase(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
                    const HealResult& healed) {
   const PlannedPhase& phase = preparation.plan.phases.back();
@@ -127,9 +127,10 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   const Nanos at_least = std::min(kReadBackAfter, pace.paths_after);
   ZQ_RETURN_IF_ERROR(watch.wait(whole + at_least, progress));
   ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least), progress));
-  // An expected invariant may be violated until the cluster is steady.
   const auto may_end = [&] {
+    if (!run.experiment.phases.back().until_steady) return false;
     if (awaits_server(run, preparation.plan) || !services_have_recovered(run, preparation.plan, from)) return false;
+    // An expected invariant may be violated until the cluster is steady.
     return (has_settled || run.experiment.invariants.empty()) && is_decided(run, watch, preparation.plan);
   };
   while (run.clock.now() < until - kSettle && !may_end()) {
@@ -141,7 +142,7 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   run.log.merge(leaks(run.cluster, after));
   if (early) {
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now(), progress));  // handles the results of the last poll
-    run.log.event(EventKind::kNote, fmt::format("all verdicts were decided {} before the planned end",
+    run.log.event(EventKind::kNote, fmt::format("the cluster was steady {} before the planned end",
                                                 format_duration(until - run.clock.now())));
     return {};
   }

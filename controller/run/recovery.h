@@ -16,7 +16,8 @@ struct HealResult {
 // means that the fault phases lasted as planned.
 HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed);
 
-// Runs the phase `recovery` until all verdicts are decided or its time is over.
+// Runs the phase `recovery` until its time is over, or until Phase::until_steady ends it. It prolongs the phase by up
+// to 30 s while a verdict lacks data.
 Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
                       const HealResult& healed);
 

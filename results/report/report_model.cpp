@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "results/records/digest.h"
+#include "results/records/rounded.h"
 #include "results/report/fault_text.h"
 #include "results/report/report.h"
 #include "results/report/run_report.h"
@@ -79,6 +80,14 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
   return remarks;
 }
 
+// Returns a sentence on how long the run watched for a relapse, or nothing if it had no fault or did not reach its end.
+std::string describe_recovery(const RunReport& report) {
+  if (!says_something(report.run.verdict) || report.plan.faults.empty() || report.phases.empty()) return "";
+  const PhaseRecord& last = report.phases.back();
+  if (!last.from_mono_ns || !last.until_mono_ns) return "";
+  return fmt::format("The recovery was observed for {}.", rounded(Nanos{*last.until_mono_ns - *last.from_mono_ns}));
+}
+
 nlohmann::json finding_list(const Findings& findings) {
   nlohmann::json list = nlohmann::json::array();
   for (const RunFinding& finding : findings.all()) {
@@ -102,6 +111,8 @@ ReportModel make_report_model(const RunReport& report) {
   model.proofs = prove_faults(report);
   model.injected = describe_injection(report, model.proofs);
   model.cleanup = describe_cleanup(report, model.restored);
+  if (const std::string recovery = describe_recovery(report); !recovery.empty())
+    model.cleanup += (model.cleanup.empty() ? "" : " ") + recovery;
   model.services = summarize_services(report);
   model.alerts = find_alerts(report, model.proofs);
   // Violations of an invalid run may have the same cause that made it invalid.

@@ -34,7 +34,8 @@ struct ReportModel {
   std::string versions;  // "etcd 3.4.23, agent 0.1.0"
   Findings findings;
   std::vector<FaultProof> proofs;
-  // Sentences on what the packet filters and process faults did, and on the nodes' networks afterwards.
+  // Sentences on what the packet filters and process faults did, and on the time afterwards: the nodes' networks, and
+  // how long the recovery was observed.
   std::string injected, cleanup;
   std::optional<bool> restored;  // All nodes' networks are as before; empty if not verified.
   // The reportable expectations, in the experiment's order. A run that ended early has only those that had failed by

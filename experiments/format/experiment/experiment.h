@@ -97,6 +97,7 @@ struct Phase {
   std::vector<Fault> faults;
   Position position;
   std::optional<Expression> until = {};  // ends the phase before `lasts` once it is true
+  bool until_steady = false;  // the recovery may end before `lasts`, once its expectations have held for a while
 };
 
 enum class Temporal { kAlways, kNever, kEventually, kOnce };

@@ -299,6 +299,11 @@ class ExperimentReader {
   void read_until(TomlTable& table, Phase& phase) {
     const auto text = table.string("until");
     if (!text) return;
+    if (phase.name == kRecovery) {
+      phase.until_steady = text->value == "steady";
+      if (!phase.until_steady) report_.add(text->position, "'until' of the phase '{}' must be \"steady\"", kRecovery);
+      return;
+    }
     phase.until = read_condition(*text, report_);
     const auto is_constant = [](const Fault& fault) {
       return fault.kind != FaultKind::kImpair && fault.period == Nanos{} && fault.after == Nanos{} && !fault.lasts;

@@ -56,6 +56,7 @@ fault = [{ kind = "partition", between = ["lead", "!lead"] }]
 [[phase]]
 name = "recovery"
 lasts = "1m"
+until = "steady"
 )toml")});
   EXPECT_EQ(done.exit_code, 0) << done.err;
 }

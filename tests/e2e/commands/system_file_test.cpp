@@ -33,7 +33,7 @@ needs = { systems = ["mine"] }
 workload = [{ system = "etcd", every = "100ms" }]
 phase = [{ name = "baseline", lasts = "3s" },
          { name = "apart", lasts = "6s", fault = [{ kind = "partition", between = ["zone:a", "!zone:a"] }] },
-         { name = "recovery", lasts = "20s" }]
+         { name = "recovery", lasts = "20s", until = "steady" }]
 [[expect]]
 id = "kept"
 during = "recovery"

@@ -38,6 +38,7 @@ nodes = "zone:b"
 [[phase]]
 name  = "recovery"
 lasts = "start_max + reregister_max + 10s"
+until = "steady"
 [[expect]]
 id         = "dead"
 during     = "dark"

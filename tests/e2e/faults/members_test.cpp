@@ -26,6 +26,7 @@ fault = [{ kind = "partition", between = ["zone:a", "!zone:a"] }]
 [[phase]]
 name  = "recovery"
 lasts = "30s"
+until = "steady"
 [[expect]]
 id     = "majority-writes"
 during = "split"

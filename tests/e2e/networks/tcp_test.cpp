@@ -91,7 +91,7 @@ class Tcp : public testing::Test {
     const std::string experiment = fmt::format(R"(title = "Power"
 phase = [{{ name = "baseline", lasts = "3s" }},
          {{ name = "off", lasts = "{}", fault = [{{ kind = "hook", hook = "power", nodes = "zone:c" }}] }},
-         {{ name = "recovery", lasts = "40s" }}]
+         {{ name = "recovery", lasts = "40s", until = "steady" }}]
 expect = [{{ id = "back", during = "recovery", eventually = "min(net.reachable) == 1", within = "35s" }}]
 )",
                                                lasts);

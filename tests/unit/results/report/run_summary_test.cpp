@@ -271,6 +271,14 @@ TEST_F(SummaryTest, WithoutItsControllerARunDoesNotClaimThatThereWasNoFault) {
               AllOf(HasSubstr("had not reported their packet counters yet"), Not(HasSubstr("No fault"))));
 }
 
+TEST_F(SummaryTest, SaysHowLongTheRecoveryWasObserved) {
+  RunReport run = report(RunVerdict::kPassed);
+  run.plan.faults.resize(1);
+  run.phases.back().from_mono_ns = 100 * kSecond;
+  run.phases.back().until_mono_ns = 111 * kSecond;
+  EXPECT_THAT(fault_summary_of(run), HasSubstr("11 s"));
+}
+
 TEST_F(SummaryTest, WithoutItsAgentsARunDoesNotClaimThatThereWasNoFault) {
   RunReport run = report(RunVerdict::kInvalid, "the agent of b1 is gone");
   run.evidence.clear();

@@ -510,6 +510,24 @@ TEST(ServiceInARun, EndsTheFaultEarlyOnlyByFailing) {
   }
 }
 
+// Clients that return from their back-off together overload a service long after it has recovered.
+TEST(ServiceInARun, FailsByALateRelapseUnlessTheRecoveryMayEndWhenSteady) {
+  for (const bool until_steady : {false, true}) {
+    Scenario s;
+    s.add_service();
+    s.edit_experiment = [&](std::string& text) {
+      text.replace(text.rfind("6s"), 2, until_steady ? "45s\"\nuntil = \"steady" : "45s");
+    };
+    std::optional<MonoTime> healed;
+    s.phases.on_recovery = [&] { healed = s.clock.now(); };
+    s.does.request_status = [&](std::size_t, bool) { return healed && s.clock.now() > *healed + 30s ? 503 : 200; };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, until_steady ? RunVerdict::kPassed : RunVerdict::kFailed) << s.outcome.reason;
+    const PhaseRecord last = s.store.phases(s.outcome.id).value().back();
+    EXPECT_EQ(Nanos{last.until_mono_ns.value() - last.from_mono_ns.value()} < 45s, until_steady);
+  }
+}
+
 TEST(ServiceInARun, GetsNoFaultIfItMissesItsObjectiveInTheBaseline) {
   Scenario s;
   s.add_service();
@@ -885,8 +903,8 @@ class PowerOff : public testing::Test {
     s_.fault = "kind = 'hook'\nhook = 'power'\nnodes = 'zone:c'\n";
     s_.expects = "always = 'min(net.reachable{from=a1, to=b1}) == 1'";
     s_.edit_experiment = [](std::string& text) {
-      text.replace(text.rfind("3s"), 2, "45s");  // the deadline for the paths
-      text.replace(text.rfind("6s"), 2, "50s");  // the recovery
+      text.replace(text.rfind("3s"), 2, "45s");                      // the deadline for the paths
+      text.replace(text.rfind("6s"), 2, "50s\"\nuntil = \"steady");  // the recovery
     };
     s_.does.on_note = [this](std::string_view step, std::string_view result) { follow_hook(step, result); };
     s_.does.each_step = [this] { await_hook(); };
