@@ -184,7 +184,11 @@ Result<Plan> make_plan(const PlanInput& input) {
   ZQ_TRY(const std::vector<ResolvedFault> faults, resolve_faults(input, plan.phases, targets));
   note_targets(input.experiment, targets, plan);
   plan.faults = describe_faults(input, faults);
-  for (std::size_t i = 0; i < faults.size(); ++i) plan.faults[i].lost = lost_clients(input, faults[i]);
+  for (std::size_t i = 0; i < faults.size(); ++i) {
+    plan.faults[i].taken = nodes_taken_by(input.cluster, faults[i]);
+    plan.faults[i].lost = lost_clients(input, faults[i]);
+  }
+  plan.controller = input.controller;
   plan.services = plan_services(input.cluster, input.variables);
   plan.expects_outage = input.experiment.expects_outage;
   ZQ_RETURN_IF_ERROR(plan_processes(input, faults, plan));

@@ -79,6 +79,7 @@ struct PlannedFault {
   Window window = {};
   std::vector<NodeSet> sides = {};
   std::set<std::string> lost = {};  // see lost_clients()
+  NodeSet taken = {};               // see nodes_taken_by()
 };
 
 // An impairment that reaches Plan::threshold counts as a partition here.
@@ -146,7 +147,8 @@ struct Plan {
   std::map<std::pair<GroupId, GroupId>, std::vector<Window>> partitions = {};
   SystemVoters voters = {};  // of every system
   std::vector<PlannedService> services = {};
-  bool expects_outage = false;  // see Experiment
+  bool expects_outage = false;            // see Experiment
+  std::optional<NodeId> controller = {};  // see PlanInput
 
   [[nodiscard]] GroupId group_count() const { return static_cast<GroupId>(groups.size() + externals.size()); }
   [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }

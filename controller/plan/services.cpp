@@ -54,20 +54,6 @@ std::optional<std::size_t> surviving_side(const Cluster& cluster, const Resolved
   return zones[0] == zones[1] && fault.sides[0].size() > fault.sides[1].size() ? 0U : 1U;
 }
 
-NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
-  const Fault& fault = *resolved.fault;
-  if (fault.kind == FaultKind::kImpair || !fault.pods.empty()) return {};
-  if (fault.kind == FaultKind::kProcesses && (!fault.system.empty() || !fault.component.empty())) return {};
-  if (fault.of_processes()) return resolved.sides.front();
-  const std::optional<std::size_t> survivor = surviving_side(cluster, resolved);
-  if (!survivor || !resolved.scope.everything()) return {};
-  NodeSet taken;
-  for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
-    if (!resolved.sides[*survivor].contains(node)) taken.insert(node);
-  }
-  return taken;
-}
-
 std::string list_clients(const std::set<std::string>& clients) {
   std::vector<std::string> shown;
   for (const std::string& node : clients) shown.push_back(node.empty() ? "the controller" : node);
@@ -128,6 +114,20 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
     longest = std::max(longest, *time);
   }
   if (!cluster.services.empty()) variables.emplace(kRecoverMax, to_seconds(longest));
+}
+
+NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
+  const Fault& fault = *resolved.fault;
+  if (fault.kind == FaultKind::kImpair || !fault.pods.empty()) return {};
+  if (fault.kind == FaultKind::kProcesses && (!fault.system.empty() || !fault.component.empty())) return {};
+  if (fault.of_processes()) return resolved.sides.front();
+  const std::optional<std::size_t> survivor = surviving_side(cluster, resolved);
+  if (!survivor || !resolved.scope.everything()) return {};
+  NodeSet taken;
+  for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
+    if (!resolved.sides[*survivor].contains(node)) taken.insert(node);
+  }
+  return taken;
 }
 
 std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault) {

@@ -25,6 +25,9 @@ namespace zq {
 // Adds kRecoverMax, unless the cluster has no service or `variables` lacks a bound that it depends on.
 void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& variables);
 
+// Returns the nodes that the fault stops as a whole, or separates from the side that has to keep serving.
+[[nodiscard]] NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved);
+
 // Returns the clients that the fault takes away with their nodes, by PlannedClient::node. Their requests do not count
 // while it lasts. See "Which clients count" in docs/reference/services.md.
 [[nodiscard]] std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault);

@@ -58,6 +58,7 @@ class FaultPhases {
   // Sends the fault schedules, which the nodes must have by `needed`. `instant` says what happens then, for messages:
   // "the fault starts". Fails with kTimeout if an agent was too slow and no other error occurred.
   Status load(MonoTime needed, const std::string& instant) {
+    run_.hub.expect_faults(FaultOutlook(run_.cluster, plan_, fault_.at));
     const bool impairs =
         std::ranges::any_of(plan_.schedules, [](const auto& schedule) { return !schedule.entries.empty(); });
     // Hooks load empty schedules, so that the short timeouts of a fault apply to them too.
@@ -454,9 +455,6 @@ class FaultPhases {
 
 FaultInForce set_fault(const RunContext& run, const Preparation& preparation, Baseline before) {
   const MonoTime at = run.clock.now() + before.lead;
-  Nanos first = preparation.plan.fault_end();  // a fault may start later than its phase
-  for (const PlannedFault& fault : preparation.plan.faults) first = std::min(first, fault.window.from);
-  run.hub.expect_fault(at + first);
   FaultInForce fault{.before = std::move(before), .at = at, .clocks = {}, .steps = nullptr};
   std::vector<NodeRecord> nodes = run.records.nodes();
   Nanos uncertainty{};

@@ -36,6 +36,21 @@ Answer not_queried(NodeId node, const std::string& probe, MonoTime now) {
   return answer;
 }
 
+// Adds a point at the start of each request that was not served, so that the previous success does not cover the wait
+// for its failure. `points` are the interned `samples`.
+std::vector<SeriesPoint> with_failure_starts(const std::vector<Sample>& samples, const std::vector<SeriesPoint>& points,
+                                             const FaultOutlook& faults) {
+  std::vector<SeriesPoint> all;
+  all.reserve(points.size());
+  for (std::size_t i = 0; i < points.size(); ++i) {
+    const SeriesPoint& point = points[i];
+    if (point.value == 0 && point.took > Nanos{} && signals::is_request_result(samples[i].signal))
+      all.push_back({point.series, faults.failing_since(point.at - point.took, point.at), point.value, Nanos{}});
+    all.push_back(point);
+  }
+  return all;
+}
+
 }  // namespace
 
 SignalHub::SignalHub(const Cluster& cluster, const Experiment& experiment)
@@ -215,9 +230,10 @@ void SignalHub::start_clients(MonoTime now) {
   publish_locked();
 }
 
-void SignalHub::expect_fault(MonoTime at) {
-  queue_.post([this, at]() ZQ_REQUIRES(mutex_) {
-    for (const auto& signal : own_) signal->expect_fault(at);
+void SignalHub::expect_faults(FaultOutlook faults) {
+  queue_.post([this, expected = std::move(faults)]() ZQ_REQUIRES(mutex_) {
+    faults_ = expected;
+    for (const auto& signal : own_) signal->expect_fault(expected.first_start());
   });
 }
 
@@ -356,7 +372,7 @@ void SignalHub::answer_locked(ProbeState& state, const Answer& answer) {
   state.has_latency = state.latency && took > Nanos{0};
   if (state.has_latency) samples.push_back({signals::kProbeLatency, *state.latency, answer.at, latency_ms(took)});
   state.newest = series_.intern(samples, state.stale_after);
-  series_.add(state.newest);
+  series_.add(with_failure_starts(samples, state.newest, faults_));
 }
 
 std::vector<SeriesPoint> SignalHub::add(const std::vector<Sample>& samples, Nanos stale_after) {

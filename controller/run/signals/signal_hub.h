@@ -16,6 +16,7 @@
 #include "agent/base/error.h"
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
+#include "controller/plan/fault_outlook.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/adapter_queue.h"
 #include "controller/run/signals/client_log.h"
@@ -95,8 +96,8 @@ class SignalHub {
   void on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset, Nanos uncertainty = {});
   // Adds samples, and returns them as interned points.
   std::vector<SeriesPoint> add(const std::vector<Sample>& samples, Nanos stale_after);
-  // Passes the start of the first fault on to the [[signal]]s. Call it before that instant.
-  void expect_fault(MonoTime at);
+  // Sets the faults by which failures and alerts are interpreted. Call it before they start, and when they change.
+  void expect_faults(FaultOutlook faults);
   // Changes the write workloads' probes, so that they stop and read their writes back.
   void read_back();
   // Returns the probes that are new, or whose requests or credentials have changed since the last call, oldest first.
@@ -178,6 +179,7 @@ class SignalHub {
   mutable Mutex mutex_;  // also guards the adapters and the workloads
   std::map<std::pair<NodeId, std::string>, ProbeState> probes_ ZQ_GUARDED_BY(mutex_);
   std::uint64_t dropped_ ZQ_GUARDED_BY(mutex_) = 0;
+  FaultOutlook faults_ ZQ_GUARDED_BY(mutex_);
   bool reads_back_ ZQ_GUARDED_BY(mutex_) = false;
   const SystemsView view_{cluster_, systems_, mutex_};
 

@@ -121,6 +121,8 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
     zonequake::Probe& probe = add(new_probe(node, system_ + "/" + spec.name, spec.every, spec.timeout),
                                   [this, &spec, &node](const Answer& answer) { return read({answer, spec, node}); });
     probe.set_timed(spec.uses_kept);  // an unchanged answer may then have another meaning
+    // A pause after a slow failure would count as a part of the outage.
+    probe.set_backs_off(std::ranges::none_of(spec.readings, signals::is_service, &Reading::name));
     const auto connect = [&](auto& message, const std::string& endpoint) -> Status {
       ZQ_TRY(const HostPort target, parse_host_port(evaluator_.system, evaluator_.expand(endpoint, node)));
       message.set_host(target.host);

@@ -80,6 +80,8 @@ constexpr bool is_liveness(std::string_view signal) { return signal.ends_with(".
 constexpr bool is_leadership(std::string_view signal) { return signal.ends_with(".leads"); }
 constexpr bool is_service(std::string_view signal) { return signal.ends_with(".serves"); }
 constexpr bool is_acceptance(std::string_view signal) { return signal.ends_with(".accepts"); }
+// Whether the signal is 0 after a request that a system did not serve.
+constexpr bool is_request_result(std::string_view signal) { return is_service(signal) || is_acceptance(signal); }
 
 // Whether the signal is the health of a [[service]] or [[signal]], or the number that a [[signal]] measures.
 constexpr bool is_health_check(std::string_view signal) { return signal.ends_with(kOwnOk); }

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "controller/plan/fault_outlook.h"
 #include "results/records/recorded_plan.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
@@ -100,6 +101,20 @@ TEST_F(PlannedServices, LoseNoClientWhereNoZoneIsLost) {
   Fault slow = fault(FaultKind::kImpair, "zone:a", "!zone:a");
   slow.impairments.emplace_back().delay = 1_sec;
   EXPECT_THAT(lost_by(slow), IsEmpty());
+}
+
+TEST(FaultOutlookOfAPlan, KnowsTheAddressesOfTheLostSideWhileTheFaultLasts) {
+  const Cluster cluster = three_zones();
+  const Experiment split = experiment({phase("fault", "9s", {fault(FaultKind::kPartition, "zone:a", "!zone:a")})});
+  for (const NodeId node : {0U, 2U}) {
+    const Plan plan = make_plan({.cluster = cluster, .experiment = split, .variables = {}, .controller = node}).value();
+    const FaultOutlook faults(cluster, plan, MonoTime{10_sec});
+    for (const IpAddress& host : {cluster.nodes[node].addresses[0].address(), IpAddress::parse("::1").value()}) {
+      EXPECT_FALSE(faults.is_lost(host, MonoTime{9_sec}));
+      EXPECT_EQ(faults.is_lost(host, MonoTime{15_sec}), cluster.nodes[node].zone == "a");
+      EXPECT_FALSE(faults.is_lost(host, MonoTime{19_sec}));
+    }
+  }
 }
 
 TEST_F(PlannedServices, AreReadBackFromTheStoredPlan) {

@@ -1,0 +1,57 @@
+#include "controller/plan/fault_outlook.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "controller/plan/plan.h"
+
+namespace zq {
+namespace {
+
+// Returns the groups that consist of `lost` nodes, and the external ones whose zone does.
+std::set<GroupId> groups_lost_with(const Cluster& cluster, const Plan& plan, const NodeSet& lost) {
+  std::set<std::string> zones;
+  for (const NodeId node : lost) zones.insert(cluster.nodes[node].zone);
+  for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
+    if (!lost.contains(node)) zones.erase(cluster.nodes[node].zone);
+  }
+  const auto is_lost = [&](NodeId node) { return lost.contains(node); };
+  std::set<GroupId> groups;
+  for (GroupId group = 0; group < plan.group_count(); ++group) {
+    if (plan.is_external(group) ? zones.contains(plan.externals[group - plan.groups.size()].zone)
+                                : std::ranges::all_of(plan.groups[group], is_lost))
+      groups.insert(group);
+  }
+  return groups;
+}
+
+}  // namespace
+
+FaultOutlook::FaultOutlook(const Cluster& cluster, const Plan& plan, MonoTime start) : first_start_(start) {
+  for (const MappedPrefix& entry : plan.address_map) groups_.set(entry.prefix, entry.group);
+  for (const PlannedFault& fault : plan.faults) {
+    starts_.insert(start + fault.window.from);
+    if (!fault.packets) continue;
+    // A plan that ends early moves the recovery, but keeps the windows of its faults.
+    losses_.push_back({.from = start + fault.window.from,
+                       .until = start + std::min(fault.window.until, plan.phases.back().from),
+                       .groups = groups_lost_with(cluster, plan, fault.taken),
+                       .has_controller = plan.controller && fault.taken.contains(*plan.controller)});
+  }
+  if (!starts_.empty()) first_start_ = *starts_.begin();
+}
+
+MonoTime FaultOutlook::failing_since(MonoTime sent, MonoTime ended) const {
+  const auto later = starts_.upper_bound(ended);
+  return later == starts_.begin() ? sent : std::max(sent, *std::prev(later));
+}
+
+bool FaultOutlook::is_lost(const IpAddress& address, MonoTime at) const {
+  const GroupId* const group = groups_.find(address);
+  return std::ranges::any_of(losses_, [&](const Loss& loss) {
+    if (at < loss.from || at >= loss.until) return false;
+    return address.means_this_machine() ? loss.has_controller : group != nullptr && loss.groups.contains(*group);
+  });
+}
+
+}  // namespace zq
