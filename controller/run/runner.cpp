@@ -127,6 +127,9 @@ void record_end(const RunContext& run, const RunProgress& conducted) {
   // Until the read-back ends, lost writes go unnoticed.
   if (!conducted.early) run.log.merge(run.hub.summary().unfinished_read_backs);
   run.log.merge(run.hub.summary().keys_left);
+  for (const auto& [node, text] : run.hub.own_signals(&OwnSignal::stranded_alerts)) {
+    run.log.add({FindingCode::kAlertInLostZone, text});
+  }
   // The verdict reads the findings from these events.
   const Findings all = all_findings(run, conducted);
   for (const RunFinding& finding : all.all()) run.recorder.add_event(finding_event(to_ns(run.clock.now()), finding));

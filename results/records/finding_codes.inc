@@ -144,6 +144,9 @@ ZQ_FINDING(kObserverBroken, "observer-broken", kInvalid, kRun,
 ZQ_FINDING(kSlowProbes, "slow-probes", kUnproven, kRun,
   "A system marked a node unreachable that no fault affected, while zonequake's own queries of that node were slow. The queries may have overloaded it, so the run does not blame the cluster.",
   "Read that node's log, and check the signal probe.latency_ms. Check whether the queried endpoint waits for a name server or a disk.")
+ZQ_FINDING(kAlertInLostZone, "alert-in-lost-zone", kNote, kRun,
+  "An alert fired in a Prometheus that the fault had isolated, so it confirms no expectation.",
+  "Evaluate the rule in another zone too, and add a signal for that Prometheus.")
 ZQ_FINDING(kWritersStoppedEarly, "writers-stopped-early", kNote, kRun,
   "The cluster was not steady again when the writers had to stop and read back, so later writes might have been lost too.",
   "Make the last phase longer, or find out why the cluster did not recover.")

@@ -46,6 +46,11 @@ std::string score_of(const RunReport& report, const ReportModel& model) {
   return fmt::format("{}", fmt::join(parts, "; "));
 }
 
+bool is_about_alerts(const ExpectationResult& expectation) {
+  const auto condition = Expression::parse_condition(expectation.record.condition, {});
+  return condition && std::ranges::any_of(condition->signals(), is_alert_signal);
+}
+
 std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& model) {
   std::vector<std::string> remarks = service_remarks(report, model.services);
   for (const auto& [record, display] : model.expectations) {
@@ -57,6 +62,8 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
     if (finding.effect() != FindingEffect::kNote) continue;
     remarks.push_back(fmt::format("Note: {} [{}]", finding.text, to_string(finding.code)));
   }
+  if (std::ranges::any_of(model.expectations, is_about_alerts))
+    remarks.emplace_back("Note: this run shows whether alerts fired, not whether they were delivered");
   if (const Assumptions assumed = all_assumptions(report.plan.settings); !assumed.empty())
     remarks.push_back(fmt::format("Note: {}; set `options` in the cluster file", describe_assumptions(assumed)));
   std::vector<std::string> sysctls;

@@ -149,6 +149,7 @@ within = "13s"
   const Finished done = run_to_end(work_.run_command(work_.file("e.toml", experiment)), 180s);
   ASSERT_EQ(done.exit_code, 1) << done.out << done.err;
   EXPECT_THAT(done.out, HasSubstr("ZoneDown (page) after "));
+  EXPECT_THAT(done.out, HasSubstr("delivered"));
   EXPECT_THAT(done.out, testing::Not(HasSubstr("notice-failed")));
   EXPECT_TRUE(has_one_silence("expired"));
   std::map<std::string, std::string> judged;

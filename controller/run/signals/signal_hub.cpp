@@ -233,7 +233,7 @@ void SignalHub::start_clients(MonoTime now) {
 void SignalHub::expect_faults(FaultOutlook faults) {
   queue_.post([this, expected = std::move(faults)]() ZQ_REQUIRES(mutex_) {
     faults_ = expected;
-    for (const auto& signal : own_) signal->expect_fault(expected.first_start());
+    for (const auto& signal : own_) signal->expect_faults(expected);
   });
 }
 

@@ -39,8 +39,13 @@ std::map<Labels, AlertRules::State> AlertRules::read_states(const zonequake::Obs
 std::vector<Sample> AlertRules::interpret(const std::string& name, const Answer& answer) {
   const std::map<Labels, State> states = read_states(answer.observation);
   for (const auto& [labels, state] : states) rules_.try_emplace(labels);
-  const bool is_before = answer.at < fault_at_;
-  const bool was_sent_after = answer.at - Nanos{answer.observation.took_ns()} >= fault_at_;
+  const bool is_before = answer.at < faults_.first_start();
+  const bool was_sent_after = answer.at - Nanos{answer.observation.took_ns()} >= faults_.first_start();
+  // The controller may reach a lost zone, but the people on call do not. Any of the addresses may have answered.
+  const bool is_isolated = std::ranges::any_of(answer.observation.addresses(), [&](const std::string& text) {
+    const auto address = IpAddress::parse(text);
+    return address && faults_.is_lost(*address, answer.at);
+  });
   std::vector<Sample> samples;
   for (auto& [labels, rule] : rules_) {
     const auto found = states.find(labels);
@@ -59,6 +64,10 @@ std::vector<Sample> AlertRules::interpret(const std::string& name, const Answer&
     }
     // It is unknown whether the fault would have raised an alert that was active anyway.
     if (!is_before && firing == 1 && rule.preexisting != 0) firing.reset();
+    if (is_isolated && firing == 1) {
+      stranded_.insert(labels.at("alertname"));
+      firing.reset();
+    }
     samples.push_back({name + signals::kAlertFiring, labels, answer.at, firing});
     samples.push_back({name + signals::kAlertPreexisting, labels, answer.at, rule.preexisting});
   }

@@ -3,9 +3,11 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "controller/plan/fault_outlook.h"
 #include "controller/systems/adapter.h"
 
 namespace zq {
@@ -15,12 +17,14 @@ class AlertRules {
   // Unlike /api/v1/alerts, it also lists inactive rules, so a quiet alert differs from a misspelt one.
   static constexpr const char* kPath = "/api/v1/rules?type=alert";
 
-  // Sets the start of the first fault. Call it before that instant.
-  void expect_fault(MonoTime at) { fault_at_ = at; }
+  // Call it before the first fault starts.
+  void expect_faults(const FaultOutlook& faults) { faults_ = faults; }
   // Returns samples for all rules seen so far. Those that the answer lacks, or that fail to evaluate, are unknown.
   std::vector<Sample> interpret(const std::string& name, const Answer& answer);
   // Returns why the latest answer had no rules; empty if it had some. It may hold any bytes that the server sent.
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  // Returns the names of the alerts that fired while a fault had isolated their Prometheus. They were unknown then.
+  [[nodiscard]] const std::set<std::string>& stranded() const { return stranded_; }
 
  private:
   // Rules with the same labels have the greatest of their states.
@@ -31,7 +35,8 @@ class AlertRules {
   };
   std::map<Labels, State> read_states(const zonequake::Observation& seen);
 
-  MonoTime fault_at_ = MonoTime::max();
+  FaultOutlook faults_;
+  std::set<std::string> stranded_;
   std::map<Labels, Rule> rules_;
   std::string trouble_;
 };

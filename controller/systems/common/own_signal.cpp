@@ -8,6 +8,7 @@
 
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "agent/toml/hint.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/request_probe.h"
 #include "controller/systems/common/text.h"
@@ -118,6 +119,15 @@ std::map<NodeId, std::string> OwnSignal::silent() const {
     silent[node] = fmt::format("{}: {}", spec_.name, newest == newest_.end() ? "no answer" : newest->second.trouble);
   }
   return silent;
+}
+
+std::map<NodeId, std::string> OwnSignal::stranded_alerts() const {
+  constexpr std::size_t kAlertsNamed = 3;
+  const std::vector<std::string> names(alerts_.stranded().begin(), alerts_.stranded().end());
+  if (names.empty()) return {};
+  return {{kController,
+           fmt::format("{} fired, but the Prometheus of '{}' was in the lost zone and may have delivered nothing",
+                       join_first(names, kAlertsNamed), spec_.name)}};
 }
 
 std::map<NodeId, std::string> OwnSignal::unhealthy() const {

@@ -20,8 +20,8 @@ class OwnSignal {
   [[nodiscard]] const std::string& name() const { return spec_.name; }
   // Returns the probes for the nodes in `from`, or for kController if `from` is empty.
   [[nodiscard]] std::vector<NodeProbe> probes() const;
-  // Sets the start of the first fault, which decides whether an alert predates it.
-  void expect_fault(MonoTime at) { alerts_.expect_fault(at); }
+  // Sets the faults, which decide whether an alert predates them or fires in a lost zone.
+  void expect_faults(const FaultOutlook& faults) { alerts_.expect_faults(faults); }
   // Converts an answer to samples. If the probe could not run, the result is unknown, not unhealthy.
   std::vector<Sample> interpret(const Answer& answer);
   // Returns why the check is unhealthy or unknown on a probing node, "shop from b1: status 503", or an empty string.
@@ -30,6 +30,8 @@ class OwnSignal {
   [[nodiscard]] std::map<NodeId, std::string> silent() const;
   // Returns the probing nodes that find the service unhealthy, and why.
   [[nodiscard]] std::map<NodeId, std::string> unhealthy() const;
+  // Describes AlertRules::stranded(), if there are any, in the same form.
+  [[nodiscard]] std::map<NodeId, std::string> stranded_alerts() const;
 
  private:
   struct Reading {

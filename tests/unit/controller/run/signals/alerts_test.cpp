@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "controller/plan/plan.h"
 #include "controller/run/signals/series_memory.h"
 #include "controller/systems/common/alert_rules.h"
 #include "results/report/run_report.h"
@@ -16,13 +17,29 @@ using enum VerdictKind;
 
 constexpr MonoTime kFault{2500ms}, kEnd{12s};
 
+// Returns a fault that isolates 10.66.1.1 from 10.66.2.1.
+FaultOutlook loss_of_first_node() {
+  Cluster cluster;
+  cluster.nodes.resize(2);
+  Plan plan;
+  plan.groups = {{0}, {1}};
+  plan.address_map = {{IpPrefix::parse("10.66.1.0/24").value(), 0}, {IpPrefix::parse("10.66.2.0/24").value(), 1}};
+  plan.phases.emplace_back().from = 1min;
+  PlannedFault& fault = plan.faults.emplace_back();
+  fault.packets = true;
+  fault.window.until = 1min;
+  fault.taken.insert(0);
+  return {cluster, plan, kFault};
+}
+
 // Each letter is a second: inactive (.), pending, firing, error in the rule, no rule (-), no response (?), no poll ( ).
-std::vector<Series> record(std::string_view polls) {
+std::vector<Series> record(std::string_view polls, const char* prometheus = "10.66.2.1") {
   const std::map<char, const char*> states{{'.', "inactive"}, {'p', "pending"}, {'f', "firing"}, {'e', "firing"}};
   AlertRules rules;
-  rules.expect_fault(kFault);
+  rules.expect_faults(loss_of_first_node());
   std::vector<Series> series;
   Answer answer;
+  answer.observation.add_addresses(prometheus);
   for (const char poll : polls) {
     const std::string rule = !states.contains(poll)
                                  ? ""
@@ -49,6 +66,12 @@ VerdictKind verdict_of(Temporal temporal, const std::vector<Series>& series) {
   JudgeContext context;
   context.phases = {{"baseline", {}, kFault}, {"fault", kFault, kEnd}};
   return judge_expectation(expectation, context, series).kind;
+}
+
+TEST(Alerts, DoNotPassIfOnlyTheLostZoneKnewOfThem) {
+  EXPECT_EQ(verdict_of(Temporal::kOnce, record("....pffffffff", "10.66.1.1")), kInconclusive);
+  EXPECT_EQ(verdict_of(Temporal::kOnce, record(".............", "10.66.1.1")), kRefuted);
+  EXPECT_EQ(verdict_of(Temporal::kOnce, record("....pffffffff", "10.99.0.1")), kConfirmed);
 }
 
 TEST(Alerts, PassOnlyIfTheyWereSeenToFollowTheFault) {
