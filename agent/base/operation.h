@@ -11,9 +11,10 @@
 namespace zq {
 
 // The clients of a write workload. kWrites has keys of its own on each node; the others share theirs. kFlood only makes
-// the store's log grow, and is not recorded.
-enum class ClientKind { kWrites, kRegisters, kWatches, kLocks, kFlood };
-inline constexpr std::array<std::string_view, 5> kClientNames{"writes", "registers", "watches", "locks", "flood"};
+// the store's log grow, and is not recorded. kReads only shows whether the store answers reads.
+enum class ClientKind { kWrites, kRegisters, kWatches, kLocks, kFlood, kReads };
+inline constexpr std::array<std::string_view, 6> kClientNames{"writes", "registers", "watches",
+                                                              "locks",  "flood",     "reads"};
 // kEvent is a change that a watch reported. The value of the last three is a unique name of the lock's holder, and
 // kFail means for them that this holder does not have the lock.
 enum class OperationKind { kWrite, kRead, kCas, kEvent, kLock, kRenew, kUnlock };

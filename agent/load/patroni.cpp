@@ -46,6 +46,19 @@ class PostgresTarget : public WriteTarget {
     return tl::unexpected<Error>(written.error());
   }
 
+  Status perform(Operation& operation) override {
+    if (operation.kind != OperationKind::kRead) return WriteTarget::perform(operation);
+    deadline_ = mono_now() + options_.timeout;
+    if (!primary_) ZQ_RETURN_IF_ERROR(choose(/*all=*/false));
+    const auto rows = query(fmt::format("SELECT value FROM {} WHERE name = $1", table_), {operation.key});
+    if (!rows) {
+      primary_.reset();
+      return tl::unexpected<Error>(rows.error());
+    }
+    if (PQntuples(rows->get()) > 0) operation.value = PQgetvalue(rows->get(), 0, 0);
+    return {};
+  }
+
   Result<StoredValues> read(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
     ZQ_RETURN_IF_ERROR(use_only_primary());

@@ -50,15 +50,26 @@ class RedisTarget : public WriteTarget {
 
   Status put(const std::string& name, const std::string& value) override {
     deadline_ = mono_now() + options_.timeout;
-    if (!server_) {
-      ZQ_TRY(const HostPort address, query_master(sentinel_));
-      ZQ_TRY(server_, log_in(address, kServerLogin));
-    }
+    ZQ_RETURN_IF_ERROR(keep_connected());
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(kKeptFor).count();
     if (options_.written) options_.written->insert(options_.prefix + name);
     auto reply = call(server_, {"SET", options_.prefix + name, value, "EX", std::to_string(seconds)});
     if (reply && (*reply)->type == REDIS_REPLY_STATUS && text_of(reply->get()) == "OK") return {};
     server_.reset();  // READONLY, NOREPLICAS or a broken connection: query the sentinel again
+    if (!reply) return tl::unexpected<Error>(std::move(reply).error());
+    return redis_refusal(reply->get());
+  }
+
+  Status perform(Operation& operation) override {
+    if (operation.kind != OperationKind::kRead) return WriteTarget::perform(operation);
+    deadline_ = mono_now() + options_.timeout;
+    ZQ_RETURN_IF_ERROR(keep_connected());
+    auto reply = call(server_, {"MGET", options_.prefix + operation.key});
+    if (reply && (*reply)->type == REDIS_REPLY_ARRAY && (*reply)->elements == 1) {
+      if ((*reply)->element[0]->type == REDIS_REPLY_STRING) operation.value = text_of((*reply)->element[0]);
+      return {};
+    }
+    server_.reset();
     if (!reply) return tl::unexpected<Error>(std::move(reply).error());
     return redis_refusal(reply->get());
   }
@@ -182,6 +193,14 @@ class RedisTarget : public WriteTarget {
     const auto port = parse_port(text_of(reply->element[1]));
     if (!port) return fail(ErrorCode::kUnavailable, "the sentinel named a master without a port");
     return HostPort{text_of(reply->element[0]), *port};
+  }
+
+  // Unless there is a connection, opens one to the master that the node's own sentinel names.
+  Status keep_connected() {
+    if (server_) return {};
+    ZQ_TRY(const HostPort address, query_master(sentinel_));
+    ZQ_TRY(server_, log_in(address, kServerLogin));
+    return {};
   }
 
   // Returns the node's own sentinel and the sentinels that it knows.

@@ -14,10 +14,12 @@ constexpr const char* kRegisterKey = "w-register";
 constexpr const char* kCasKey = "w-cas";
 constexpr const char* kLockKey = "w-lock";
 constexpr const char* kFloodKey = "w-flood";
+constexpr const char* kUnwrittenKey = "w-unwritten";
 
 constexpr Nanos kRequestedLease = 3s;  // short enough to expire during most faults
 constexpr Nanos kRenewEach = 500ms;
 constexpr int kRenewals = 2;
+constexpr int kWritesPerRead = 3;  // in some stores a quorum read costs as much as a write
 constexpr Nanos kFloodEach = 20ms;
 constexpr Nanos kServerTimeout = 20s;  // a killed server may still be starting
 constexpr Nanos kWatchTimeout = 10s;   // see kLongestWatchLagNs in results/verdict/history
@@ -43,13 +45,14 @@ SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target,
           if (kind_ == ClientKind::kWatches) watch();
           if (kind_ == ClientKind::kLocks) use_lock();
           if (kind_ == ClientKind::kFlood) flood();
+          if (kind_ == ClientKind::kReads) try_read();
         }
       }) {}
 
 SharedClient::~SharedClient() { request_stop(); }
 
 Status delete_shared_keys(ClientKind kind, WriteTarget& target) {
-  if (kind == ClientKind::kWatches) return {};
+  if (kind == ClientKind::kWatches || kind == ClientKind::kReads) return {};
   if (kind != ClientKind::kRegisters) return target.clean(kind == ClientKind::kLocks ? kLockKey : kFloodKey);
   if (target.has_cas()) ZQ_RETURN_IF_ERROR(target.clean(kCasKey));
   return target.clean(kRegisterKey);
@@ -121,6 +124,13 @@ void SharedClient::flood() {
   if (done) ++shared_.flooded;
   shared_.note_result(kind_, done);
   pause_until(done ? next : next + shared_.interval);
+}
+
+void SharedClient::try_read() {
+  const MonoTime next = mono_now() + kWritesPerRead * shared_.interval;
+  const Operation read = perform({.kind = OperationKind::kRead, .key = kUnwrittenKey});
+  if (read.outcome == OperationOutcome::kOk) shared_.note_result(kind_, {});
+  pause_until(next);
 }
 
 Operation SharedClient::perform(Operation operation) {

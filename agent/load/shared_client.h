@@ -1,4 +1,5 @@
-// The clients that use the same keys on all nodes, beside a write workload: registers, watches, locks and the flood.
+// The clients that use the same keys on all nodes, beside a write workload: reads, registers, watches, locks and the
+// flood.
 #pragma once
 
 #include <atomic>
@@ -46,6 +47,7 @@ class SharedClient {
   void watch();
   void use_lock();
   void flood();
+  void try_read();
   // Performs and records an operation, and returns it with its result.
   Operation perform(Operation operation);
   // Returns false as soon as the client has to stop.

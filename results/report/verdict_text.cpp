@@ -47,7 +47,8 @@ std::optional<Comparison> comparison_of(const VerdictRecord& verdict) {
   if (observed != nullptr && observed->op != AggregateOp::kCount) {
     comparison.unit = signals::unit_symbol(observed->signal);
     comparison.counts = signals::kWriteFamily.has(observed->signal) && comparison.unit.empty() &&
-                        observed->signal != signals::kWriteLost && observed->function == SeriesFunction::kValue;
+                        observed->signal != signals::kWriteLost && !signals::is_request_result(observed->signal) &&
+                        observed->function == SeriesFunction::kValue;
     comparison.is_check = signals::is_health_check(observed->signal) && observed->op == AggregateOp::kMin;
   }
   return comparison;

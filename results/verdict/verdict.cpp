@@ -143,6 +143,7 @@ class RunJudge {
       planned.insert(workload.clients.begin(), workload.clients.end());
     }
     planned.erase(ClientKind::kFlood);  // it has no history
+    planned.erase(ClientKind::kReads);  // it tests no promise
     std::set<Invariant> undecided;
     for (const ClientKind client : planned) {
       if (invariants_.decided_clients.count(client) < planned.count(client))

@@ -84,6 +84,26 @@ TEST(UnsoundSystems, RedisSentinelLosesAcknowledgedWrites) {
   EXPECT_THAT(work.leftovers(), IsEmpty());
 }
 
+// Ten seconds after it has lost a replica, this master refuses all writes, but still reports its role.
+TEST(UnsoundSystems, RedisThatNeedsAllReplicasServesOnlyReads) {
+  const std::string shipped = source_dir() + "/experiments/recipes/redis-sentinel.toml";
+  const Workspace work("redis-sentinel-3.toml",
+                       [&](std::string& cluster) { replace_all(cluster, shipped, "strict.toml"); });
+  std::string recipe = value_of(read_file(shipped));
+  replace_all(recipe, "echo 'appendonly yes'", "echo 'min-replicas-to-write 2'");
+  (void)work.file("strict.toml", recipe);
+  std::string experiment =
+      value_of(read_file(source_dir() + "/experiments/catalogue/t2-c5-coordinator-follower-zone.toml"));
+  replace_all(experiment, "reregister_max + 30s", "20s");
+  const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(300));
+  EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
+  std::map<std::string, std::string> verdicts;
+  for (const VerdictRecord& verdict : value_of(work.store().verdicts(1)))
+    verdicts[verdict.expectation] = verdict.verdict;
+  EXPECT_EQ(verdicts["majority-serves-writes"], "refuted") << done.out;
+  EXPECT_EQ(verdicts["majority-serves-reads"], "confirmed") << done.out;
+}
+
 INSTANTIATE_TEST_SUITE_P(
     Catalogue, Systems,
     ::testing::Values(Case{"SwarmControl", "control-scheduler", "swarm-one-zone.toml"},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
@@ -58,6 +59,7 @@ class SystemWorkload final : public WriteWorkload {
     const SystemNode* const node = &writer->second.client.node;
     const bool is_report = answer.observation.outcome() == zonequake::Observation::ANSWER;
     const json root = is_report ? parse_json(answer.observation.body()) : json();
+    const std::size_t known = operations_.size();
     take_history(writer->second, root, answer);
     check_client(writer->second, root, answer.observation);
     std::optional<double> attempted, acknowledged, latency, lost, read_back;
@@ -79,12 +81,13 @@ class SystemWorkload final : public WriteWorkload {
     SeriesValues values{{node_series(signals::kWriteAttempted, *node, system_), attempted},
                         {node_series(signals::kWriteAcknowledged, *node, system_), acknowledged},
                         {node_series(signals::kWriteLatency, *node, system_), latency},
-                        {node_series(signals::kWriteSucceeds, *node, system_), json_bool(root, {"succeeds"})},
                         {node_series(signals::kWriteReadBack, *node, system_), read_back},
                         {node_series(signals::kWriteLost, *node, system_), lost}};
     if (contains(settings_.clients, ClientKind::kFlood))
       values[node_series(signals::kWriteFlooded, *node, system_)] = json_number(root, {"flooded"});
-    return series_.settle(answer, values);
+    std::vector<Sample> samples = series_.settle(answer, values);
+    add_results(*node, answer, std::span(operations_).subspan(known), samples);
+    return samples;
   }
 
   bool complete() const override { return done_.size() == writers_.size(); }
@@ -157,7 +160,7 @@ class SystemWorkload final : public WriteWorkload {
       operation->uncertainty_ns = answer.clock_uncertainty.count();
       if (operation->end_mono_ns) {
         *operation->end_mono_ns += offset;
-        writer.last_ended = *operation;
+        if (operation->client == ClientKind::kWrites) writer.last_ended = *operation;
       }
       if (operation->kind == OperationKind::kLock && operation->end_mono_ns) {
         was_locked_ |= operation->outcome == OperationOutcome::kOk;
@@ -166,6 +169,25 @@ class SystemWorkload final : public WriteWorkload {
       writer.begun = std::max(writer.begun, operation->sequence + 1);
       operations_.push_back(std::move(*operation));
     }
+  }
+
+  // Adds a sample for each write and read that has ended. One for each report would miss short outages.
+  void add_results(const SystemNode& node, const Answer& answer, std::span<const Operation> reported,
+                   std::vector<Sample>& samples) const {
+    const auto add = [&](const char* signal, ClientKind client, OperationKind kind) {
+      const Labels labels = node_series(signal, node, system_).second;
+      if (answer.observation.outcome() != zonequake::Observation::ANSWER)
+        samples.push_back({signal, labels, answer.at, std::nullopt});
+      for (const Operation& operation : reported) {
+        if (operation.client != client || operation.kind != kind || !operation.end_mono_ns) continue;
+        const MonoTime end = mono_from_ns(*operation.end_mono_ns);
+        const double served = operation.outcome == OperationOutcome::kOk ? 1 : 0;
+        samples.push_back({signal, labels, end, served, end - mono_from_ns(operation.start_mono_ns)});
+      }
+    };
+    add(signals::kWriteSucceeds, ClientKind::kWrites, OperationKind::kWrite);
+    if (contains(settings_.clients, ClientKind::kReads))
+      add(signals::kReadSucceeds, ClientKind::kReads, OperationKind::kRead);
   }
 
   static void check_client(Writer& writer, const json& report, const zonequake::Observation& seen) {

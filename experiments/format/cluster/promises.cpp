@@ -89,7 +89,7 @@ std::optional<Invariant> find_invariant(std::string_view name) {
 bool Promises::supports(ClientKind client) const {
   if (client == ClientKind::kLocks) return locks;
   if (client == ClientKind::kWatches && watches == Watches::kNone) return false;
-  return client == ClientKind::kWrites || consistency != Consistency::kDurable;
+  return client == ClientKind::kWrites || client == ClientKind::kReads || consistency != Consistency::kDurable;
 }
 
 }  // namespace zq

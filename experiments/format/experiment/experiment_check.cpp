@@ -276,6 +276,11 @@ class Checker {
         report_.add_in({expression.text(), expression.position()}, node.column - 1,
                        "signal '{}' has no source; add a [[workload]] of kind \"{}\"", aggregate->signal, name);
       }
+      const auto reads = [](const Workload& workload) { return contains(workload.clients, ClientKind::kReads); };
+      if (aggregate->signal == signals::kReadSucceeds && std::ranges::none_of(experiment_.workloads, reads)) {
+        report_.add_in({expression.text(), expression.position()}, node.column - 1,
+                       "signal '{}' has no source; add clients = [\"reads\"] to the [[workload]]", aggregate->signal);
+      }
     });
   }
 

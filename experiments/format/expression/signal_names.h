@@ -36,6 +36,7 @@ inline constexpr const char* kWriteAttempted = "write.attempted";
 inline constexpr const char* kWriteAcknowledged = "write.acknowledged";
 inline constexpr const char* kWriteLatency = "write.latency_ms";
 inline constexpr const char* kWriteSucceeds = "write.succeeds";
+inline constexpr const char* kReadSucceeds = "write.read_succeeds";
 inline constexpr const char* kWriteFlooded = "write.flooded";
 inline constexpr const char* kWriteReadBack = "write.read_back";
 inline constexpr const char* kWriteLost = "write.lost";
@@ -81,7 +82,9 @@ constexpr bool is_leadership(std::string_view signal) { return signal.ends_with(
 constexpr bool is_service(std::string_view signal) { return signal.ends_with(".serves"); }
 constexpr bool is_acceptance(std::string_view signal) { return signal.ends_with(".accepts"); }
 // Whether the signal is 0 after a request that a system did not serve.
-constexpr bool is_request_result(std::string_view signal) { return is_service(signal) || is_acceptance(signal); }
+constexpr bool is_request_result(std::string_view signal) {
+  return is_service(signal) || is_acceptance(signal) || signal == kWriteSucceeds || signal == kReadSucceeds;
+}
 
 // Whether the signal is the health of a [[service]] or [[signal]], or the number that a [[signal]] measures.
 constexpr bool is_health_check(std::string_view signal) { return signal.ends_with(kOwnOk); }

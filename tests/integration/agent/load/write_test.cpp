@@ -98,6 +98,23 @@ TEST_P(WriteWorkloadTest, IsUntestedUntilAWriteSucceeds) {
   EXPECT_TRUE(collector_.wait("write", [](const Observation& o) { return !body_of(o).contains("untested"); }));
 }
 
+TEST_P(WriteWorkloadTest, ReadsSucceedOnlyWhileTheServerAnswers) {
+  zonequake::Probe reading = probe(false);
+  reading.mutable_workload()->add_arguments(fmt::format("--shared-prefix={}", kPrefix));
+  reading.mutable_workload()->add_arguments("--client=reads");
+  ProbeEngine engine(collector_.sink(), kLoadProgram);
+  engine.set_probes(make_set({reading}));
+  ASSERT_TRUE(collector_.wait("write", [](const Observation& o) { return !body_of(o).contains("untested"); }));
+  store_->pause();
+  const auto has_failed = [paused = to_ns(mono_now())](const nlohmann::json& entry) {
+    return entry.value("client", "") == "reads" && entry.contains("error") && entry.at("start") > paused;
+  };
+  EXPECT_TRUE(collector_.wait("write", [&](const Observation& o) {
+    return std::ranges::any_of(body_of(o).at("operations").get<std::vector<nlohmann::json>>(), has_failed);
+  }));
+  store_->resume();
+}
+
 TEST_P(WriteWorkloadTest, FindsItsServerByAPinnedName) {
   std::string endpoint = store_->endpoint();
   const auto begin = endpoint.find("127.");

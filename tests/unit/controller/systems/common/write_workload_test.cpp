@@ -66,6 +66,26 @@ TEST_F(WriteWorkloadTest, TheHistoryIsOnTheControllersClockAndAGapIsNoticed) {
   EXPECT_TRUE(workload_->problems().at(0).is_final) << "operation 3 is missing";
 }
 
+TEST_F(WriteWorkloadTest, WritesAndReadsHaveSeparateResultsAtTheirOwnTimes) {
+  Workload settings;
+  settings.clients = {ClientKind::kReads};
+  const auto workload = make_write_workload(cluster_, cluster_.systems[0], "run7", settings).value();
+  nlohmann::json report;
+  report["operations"].push_back(report_operation({.sequence = 0, .start_mono_ns = 10, .end_mono_ns = 30}));
+  report["operations"].push_back(report_operation({.sequence = 1,
+                                                   .kind = OperationKind::kRead,
+                                                   .outcome = OperationOutcome::kOk,
+                                                   .end_mono_ns = 40,
+                                                   .client = ClientKind::kReads}));
+  Answer seen = answer(0, "etcd/write", report.dump());
+  seen.observation.set_at_mono_ns(to_ns(seen.at));
+  const auto samples = workload->interpret(seen);
+  EXPECT_EQ(value_of(samples, "write.read_succeeds", {}), 1);
+  ASSERT_EQ(value_of(samples, "write.succeeds", {}), 0);
+  const Sample& failure = *std::ranges::find(samples, std::string("write.succeeds"), &Sample::signal);
+  EXPECT_EQ(to_ns(failure.at - failure.took), 10);
+}
+
 TEST_F(WriteWorkloadTest, NamesTheKeysUntilTheirDeletionIsConfirmed) {
   EXPECT_TRUE(workload_->keys_left().all().empty());
   nlohmann::json report{{"attempted", 1}};
