@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/load/write.h"
 #include "agent/os/unique_fd.h"
@@ -62,13 +63,19 @@ class PostgresTarget : public WriteTarget {
   Result<StoredValues> read(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
     ZQ_RETURN_IF_ERROR(use_only_primary());
-    ZQ_TRY(const Rows rows,
-           query(fmt::format("SELECT name, value FROM {} WHERE starts_with(name, $1)", table_), {start}));
-    StoredValues found;
-    for (int row = 0; row < PQntuples(rows.get()); ++row)
-      found[PQgetvalue(rows.get(), row, 0)] = PQgetvalue(rows.get(), row, 1);
+    ZQ_TRY(StoredValues found, fetch(start));
     // Check the server's role again: a primary that was demoted during the read may have returned stale data.
     ZQ_RETURN_IF_ERROR(use_only_primary());
+    return found;
+  }
+
+  Result<StoredValues> read_own_copy(const std::string& start) override {
+    deadline_ = mono_now() + options_.timeout;
+    ZQ_TRY(std::vector<PostgresConnection> own, connect({hosts_.front()}, /*all=*/true));
+    primary_ = std::move(own.front());
+    PQsetnonblocking(primary_.get(), 1);
+    Result<StoredValues> found = fetch(start);
+    primary_.reset();  // it may be a standby
     return found;
   }
 
@@ -117,13 +124,13 @@ class PostgresTarget : public WriteTarget {
     return PostgresConnection(PQconnectStartParams(names.data(), values.data(), 0));
   }
 
-  // Connects to all servers in parallel, because some may hang. Unless `all` is set, returns only the first server that
+  // Connects to the servers in parallel, because some may hang. Unless `all` is set, returns only the first server that
   // accepts writes.
-  Result<std::vector<PostgresConnection>> connect(bool all) const {
+  Result<std::vector<PostgresConnection>> connect(const std::vector<std::string>& hosts, bool all) const {
     std::vector<PostgresConnection> dialling, connected;
     std::vector<pollfd> sockets;
     std::string error = "no server accepts writes";
-    for (const std::string& host : hosts_) {
+    for (const std::string& host : hosts) {
       dialling.push_back(dial(host));
       if (!dialling.back()) return fail(ErrorCode::kUnavailable, "cannot connect: out of memory");
       sockets.push_back({.fd = PQsocket(dialling.back().get()), .events = POLLOUT, .revents = 0});
@@ -156,9 +163,9 @@ class PostgresTarget : public WriteTarget {
     return connected;
   }
 
-  // Calls connect(all) and selects the server that accepts writes. Fails unless there is exactly one.
+  // Calls connect() and selects the server that accepts writes. Fails unless there is exactly one.
   Status choose(bool all) {
-    ZQ_TRY(std::vector<PostgresConnection> servers, connect(all));
+    ZQ_TRY(std::vector<PostgresConnection> servers, connect(hosts_, all));
     primary_.reset();
     if (std::ranges::count_if(servers, takes_writes) != 1)
       return fail(ErrorCode::kUnavailable, "expected exactly one PostgreSQL server that accepts writes");
@@ -221,9 +228,18 @@ class PostgresTarget : public WriteTarget {
     }
   }
 
+  Result<StoredValues> fetch(const std::string& start) const {
+    ZQ_TRY(const Rows rows,
+           query(fmt::format("SELECT name, value FROM {} WHERE starts_with(name, $1)", table_), {start}));
+    StoredValues found;
+    for (int row = 0; row < PQntuples(rows.get()); ++row)
+      found[PQgetvalue(rows.get(), row, 0)] = PQgetvalue(rows.get(), row, 1);
+    return found;
+  }
+
   const WriteTargetOptions options_;
-  const Settings settings_;  // libpq parameters other than the host
-  const std::vector<std::string> hosts_;
+  const Settings settings_;               // libpq parameters other than the host
+  const std::vector<std::string> hosts_;  // the first is on this node
   const std::string table_;
   MonoTime deadline_;  // of the current operation
   PostgresConnection primary_;
@@ -255,7 +271,7 @@ Result<std::unique_ptr<WriteTarget>> open_postgres(WriteTargetOptions options) {
       continue;
     }
     for (const std::string_view host : split(option->val, ',')) {
-      if (!host.empty()) hosts.emplace_back(host);
+      if (!host.empty()) add_once(hosts, std::string(host));
     }
   }
   if (hosts.empty())

@@ -19,7 +19,8 @@
 namespace zq {
 namespace {
 
-constexpr std::size_t kBatch = 500;  // keys per command
+constexpr std::size_t kBatch = 500;               // keys per command
+constexpr std::uint16_t kRedisServerPort = 6379;  // as experiments/systems/redis-sentinel.toml requires
 
 // The names of the environment variables with a login.
 struct RedisLogin {
@@ -77,17 +78,17 @@ class RedisTarget : public WriteTarget {
   Result<StoredValues> read(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
     ZQ_RETURN_IF_ERROR(connect_to_agreed_master());
-    StoredValues found;
-    ZQ_RETURN_IF_ERROR(for_all(start, "MGET", [&](const auto& arguments, const redisReply& values) {
-      if (values.type != REDIS_REPLY_ARRAY || values.elements + 1 != arguments.size()) return false;
-      for (std::size_t i = 0; i < values.elements; ++i) {
-        if (values.element[i]->type == REDIS_REPLY_STRING)
-          found[arguments[i + 1].substr(options_.prefix.size())] = text_of(values.element[i]);
-      }
-      return true;
-    }));
+    ZQ_TRY(StoredValues found, fetch(start));
     // Check the server's role again: a master that was demoted during the read may have returned stale data.
     ZQ_RETURN_IF_ERROR(connect_to_agreed_master());
+    return found;
+  }
+
+  Result<StoredValues> read_own_copy(const std::string& start) override {
+    deadline_ = mono_now() + options_.timeout;
+    ZQ_TRY(server_, log_in({sentinel_.host, kRedisServerPort}, kServerLogin));
+    Result<StoredValues> found = fetch(start);
+    server_.reset();
     return found;
   }
 
@@ -284,6 +285,19 @@ class RedisTarget : public WriteTarget {
       if (!take(arguments, *reply)) return redis_refusal(reply.get());
     }
     return {};
+  }
+
+  Result<StoredValues> fetch(const std::string& start) const {
+    StoredValues found;
+    ZQ_RETURN_IF_ERROR(for_all(start, "MGET", [&](const auto& arguments, const redisReply& values) {
+      if (values.type != REDIS_REPLY_ARRAY || values.elements + 1 != arguments.size()) return false;
+      for (std::size_t i = 0; i < values.elements; ++i) {
+        if (values.element[i]->type == REDIS_REPLY_STRING)
+          found[arguments[i + 1].substr(options_.prefix.size())] = text_of(values.element[i]);
+      }
+      return true;
+    }));
+    return found;
   }
 
   const WriteTargetOptions options_;

@@ -22,11 +22,17 @@ constexpr Nanos kReportEach = std::chrono::seconds(1);
 constexpr time_t kLongestEndS = 10;
 constexpr std::int64_t kCompletionCheckMs = 20;
 
-// Discards pending standard input. Returns false at the end of input.
-bool input_goes_on() {
+// Reads standard input into `pending`, and passes on its complete lines. Returns false at the end of input.
+bool pass_input(std::string& pending, RunningWorkload& workload) {
   std::array<char, 4096> buffer;
   const ssize_t got = ::read(STDIN_FILENO, buffer.data(), buffer.size());
-  return got > 0 || (got < 0 && (errno == EINTR || errno == EAGAIN));
+  if (got <= 0) return got < 0 && (errno == EINTR || errno == EAGAIN);
+  pending.append(buffer.data(), static_cast<std::size_t>(got));
+  for (auto end = pending.find('\n'); end != std::string::npos; end = pending.find('\n')) {
+    workload.take_line(pending.substr(0, end));
+    pending.erase(0, end + 1);
+  }
+  return true;
 }
 
 // Schedules SIGKILL for this process. The agent normally kills a workload that hangs, but it may have died.
@@ -54,15 +60,18 @@ Status run_workload(const std::function<Result<std::unique_ptr<RunningWorkload>>
   ZQ_TRY(const std::unique_ptr<RunningWorkload> workload, start());
   std::array<pollfd, 2> polled{{{.fd = stop.get(), .events = POLLIN, .revents = 0}, {STDIN_FILENO, POLLIN, 0}}};
   MonoTime next = mono_now() + kReportEach;
+  std::string input;
+  bool is_ending = false;
   while (true) {
     auto left = std::chrono::ceil<std::chrono::milliseconds>(next - mono_now()).count();
-    if (polled[1].fd < 0) left = std::min(left, kCompletionCheckMs);
+    if (is_ending) left = std::min(left, kCompletionCheckMs);
     (void)::poll(polled.data(), polled.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
     if (polled[0].revents != 0) {
       end_for_certain();
       return {};
     }
-    if (polled[1].revents != 0 && !input_goes_on()) {
+    is_ending = is_ending || polled[1].revents != 0;
+    if (polled[1].revents != 0 && !pass_input(input, *workload)) {
       polled[1].fd = -1;
       workload->read_back();
     }

@@ -20,7 +20,9 @@ class RunningWorkload {
   [[nodiscard]] virtual std::string report() = 0;
   // Makes a write workload stop writing and read the acknowledged values back, retrying until the read succeeds.
   virtual void read_back() {}
-  // Returns true once, when the work is complete. The run waits for that, so the report is sent without delay.
+  // Handles a line of standard input.
+  virtual void take_line(const std::string& /*line*/) {}
+  // Returns true once after each step of reading back. The run waits for that, so the report is sent without delay.
   [[nodiscard]] virtual bool has_just_completed() { return false; }
 };
 

@@ -19,6 +19,7 @@
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/load/client.h"
+#include "agent/load/member_check.h"
 #include "agent/load/shared_client.h"
 #include "agent/os/clocks.h"
 #include "agent/os/thread.h"
@@ -104,17 +105,30 @@ class Workload : public RunningWorkload {
   ~Workload() override { stop_.request_stop(); }
 
   void read_back() override {
+    std::ranges::for_each(checks_, &MemberCheck::request_stop);  // the other nodes now delete their keys too
+    const MutexLock lock(mutex_);
+    reading_ = may_delete_ = true;
+    changed_.notify_all();
+  }
+
+  void take_line(const std::string& line) override {
+    if (!line.empty()) start_check(line);
     const MutexLock lock(mutex_);
     reading_ = true;
     changed_.notify_all();
   }
 
   bool has_just_completed() override {
+    auto steps =
+        std::ranges::count_if(checks_, [](const MemberCheck& check) { return check.state().missing.has_value(); });
     const MutexLock lock(mutex_);
-    return cleaned_ && !std::exchange(completion_reported_, true);
+    if (read_back_done_) ++steps;
+    if (cleaned_) ++steps;
+    return std::exchange(steps_reported_, steps) != steps;
   }
 
   [[nodiscard]] std::string report() override {
+    const json checked = collect_checks();
     const MutexLock lock(mutex_);
     const MonoTime second_ago = mono_now() - std::chrono::seconds(1);
     std::vector<Nanos> recent;
@@ -131,6 +145,8 @@ class Workload : public RunningWorkload {
     if (!untested_.empty()) report["untested"] = untested_.begin()->second;
     if (!broken_.empty()) report["broken"] = broken_;
     if (read_back_done_) {
+      report.update(checked);
+      report["keys"] = kept_.report();
       report["lost"] = lost_;
       report["lost_keys"] = lost_keys_;
       report["unexpected"] = unexpected_;
@@ -155,6 +171,7 @@ class Workload : public RunningWorkload {
       if (auto fresh = open_or_stop(options_.prefix)) target_ = std::move(fresh);
     }
     while (!stop_.stop_requested() && !read_all()) wait_until(mono_now() + kReadRetry, false);
+    await_end_of_input();
     if (!stop_.stop_requested() && !options_.clients.empty()) clean_shared();
     if (!stop_.stop_requested()) sweep_earlier();
     bool clean_now = false;
@@ -164,6 +181,36 @@ class Workload : public RunningWorkload {
     }
     if (!clean_now && stop_.stop_requested()) clean_at_last();
     target_.reset();
+  }
+
+  // Until then, other nodes may still be reading this node's keys.
+  void await_end_of_input() {
+    MutexLock lock(mutex_);
+    changed_.wait(lock, stop_.get_token(), [this]() ZQ_REQUIRES(mutex_) { return may_delete_; });
+  }
+
+  void start_check(const std::string& line) {
+    const std::optional<KeyList> keys = KeyList::parse(line);
+    if (!keys) return note_error({ErrorCode::kInternal, "its standard input has a malformed list of keys"});
+    WriteOptions theirs = options_;
+    theirs.written = std::make_shared<std::set<std::string>>();
+    for (const std::string& name : keys->names()) theirs.written->insert(keys->prefix + name);
+    checks_.emplace_back(*keys, is_described(), std::bind_front(open_target, std::move(theirs), keys->prefix));
+  }
+
+  // Returns the checks' part of the report, and ends the workload if the client of one is broken.
+  json collect_checks() {
+    std::size_t checked = 0, missing = 0;
+    std::string behind;
+    for (const MemberCheck& check : checks_) {
+      const MemberCheck::State state = check.state();
+      if (state.missing) ++checked;
+      missing += state.missing.value_or(0);
+      if (!state.obstacle) continue;
+      note_error(*state.obstacle);
+      behind = fmt::format("{:.200}", state.obstacle->message);
+    }
+    return {{"checked", checked}, {"missing", missing}, {"behind", behind}};
   }
 
   // Returns another connection. If it cannot be opened, returns null and ends the workload as broken.
@@ -239,10 +286,7 @@ class Workload : public RunningWorkload {
     return !reading && !stop_.stop_requested();
   }
 
-  [[nodiscard]] std::string name_of(std::size_t sequence) const {
-    return fmt::format("{}{:010}", own_start_, sequence);
-  }
-  static std::string value_of(const std::string& name) { return "zonequake-" + name; }
+  [[nodiscard]] std::string name_of(std::size_t sequence) const { return written_name(own_start_, sequence); }
   [[nodiscard]] std::string test_name() const { return own_start_ + "test"; }
   [[nodiscard]] bool is_described() const { return options_.given.has_client(); }
   [[nodiscard]] bool client_has(const char* operation) const {
@@ -315,7 +359,7 @@ class Workload : public RunningWorkload {
       if (found == wanted) return {};
       return fail(ErrorCode::kInput, "it returned {:.100}, not {}", found.value_or("null"), wanted.value_or("null"));
     };
-    const std::string name = test_name(), first = fmt::format("{}-{}", value_of(name), round);
+    const std::string name = test_name(), first = fmt::format("{}-{}", written_value(name), round);
     if (!step("write", put(name, first)) || !step("read after write", expect(name, first)) ||
         !step("read of a missing key", expect(own_start_ + "missing", std::nullopt)))
       return false;
@@ -345,7 +389,7 @@ class Workload : public RunningWorkload {
     }
     const std::string name = name_of(sequence);
     const MonoTime begun = mono_now();
-    const Status written = put(name, value_of(name));
+    const Status written = put(name, written_value(name));
     const MonoTime now = mono_now();
     test_with(name, written);
     const MutexLock lock(mutex_);
@@ -383,7 +427,8 @@ class Workload : public RunningWorkload {
         last_error_ = "cannot read back: " + found.error().message;
         return false;
       }
-      const bool present = *found == value_of(name);
+      const bool present = *found == written_value(name);
+      if (present && acknowledged_[next_read_]) kept_.add(next_read_);
       if (present && !acknowledged_[next_read_]) ++unexpected_;
       if (present || !acknowledged_[next_read_]) continue;
       ++lost_;
@@ -438,7 +483,11 @@ class Workload : public RunningWorkload {
   std::uint64_t unexpected_ ZQ_GUARDED_BY(mutex_) = 0;  // writes that were stored but not acknowledged; not an error
   std::vector<std::string> lost_keys_ ZQ_GUARDED_BY(mutex_);
   bool cleaned_ ZQ_GUARDED_BY(mutex_) = false;
-  bool completion_reported_ ZQ_GUARDED_BY(mutex_) = false;
+  KeyList kept_ ZQ_GUARDED_BY(mutex_) = {options_.prefix, own_start_};
+  bool may_delete_ ZQ_GUARDED_BY(mutex_) = false;
+
+  std::list<MemberCheck> checks_;  // not used by thread_, like the next line
+  std::ptrdiff_t steps_reported_ = 0;
 
   Thread thread_;  // declared last, so that it starts after all members are initialised
 };

@@ -5,6 +5,10 @@
 // "succeeds" says that one of the last two writes was acknowledged. "flooded" counts the writes of the flood.
 // "operations" is the result of HistoryLog::take_report(). "untested" has the latest error until every
 // client has succeeded once, which includes reading a write back. "broken" is present once a client cannot be trusted.
+//
+// The first line on standard input ends the writing, and the report then gets "keys", a KeyList. Each line that is not
+// empty is such a list from any node, and starts a MemberCheck. "checked" counts the complete checks, "missing" the
+// keys that they did not find, and "behind" says what holds up another. The keys are deleted when the input ends.
 #pragma once
 
 #include <poll.h>
@@ -50,6 +54,9 @@ class WriteTarget {
   [[nodiscard]] virtual bool has_cas() const { return false; }
   // Returns the names and values under the prefix whose name begins with `start`, as the store's quorum has them.
   virtual Result<StoredValues> read(const std::string& start) = 0;
+  // Like read(), but from the data of the member on this node, which may lag. A client that talks only to that member
+  // needs no other request.
+  virtual Result<StoredValues> read_own_copy(const std::string& start) { return read(start); }
   // Removes every value under the workload's key prefix whose name begins with `start`.
   virtual Status clean(const std::string& start) = 0;
   // Returns the key prefixes two levels below `root` that hold data, such as "/zonequake/NODE/RUN/" for "/zonequake/".

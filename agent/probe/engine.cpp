@@ -39,11 +39,16 @@ constexpr Nanos kGatherTime = std::chrono::milliseconds(100);
 constexpr const char* kTooFast =
     "a watched server sent events faster than the agent could forward them; reopening its event stream";
 
-// Returns whether a running probe can continue: its new definition is the same, or only turns `read_back` on.
+bool needs_running_workload(const zonequake::WorkloadProbe& probe) {
+  return probe.read_back() || !probe.input_lines().empty();
+}
+
+// Returns whether a running probe can continue: its new definition is the same, apart from a workload's input.
 bool is_same_work(const zonequake::Probe& old, const zonequake::Probe& wanted) {
-  if (!wanted.has_workload() || !wanted.workload().read_back()) return MessageDifferencer::Equals(old, wanted);
+  if (!needs_running_workload(wanted.workload())) return MessageDifferencer::Equals(old, wanted);
   zonequake::Probe reading = old;
-  reading.mutable_workload()->set_read_back(true);
+  reading.mutable_workload()->set_read_back(wanted.workload().read_back());
+  *reading.mutable_workload()->mutable_input_lines() = wanted.workload().input_lines();
   return MessageDifferencer::Equals(reading, wanted);
 }
 
@@ -182,7 +187,7 @@ class ProbeEngine::Impl {
       if (auto old = slots_.extract(probe.id())) slot = std::move(old.mapped());
       const bool runs = slot.is_running() || slot.next != MonoTime{};
       if (runs && is_same_work(slot.probe, probe)) {
-        if (slot.workload && probe.workload().read_back()) slot.workload->read_back();
+        if (slot.workload) slot.workload->follow(probe.workload());
         slot.probe = std::move(probe);
         continue;
       }
@@ -254,7 +259,7 @@ class ProbeEngine::Impl {
 
   void start_workload(Slot& slot) {
     const zonequake::WorkloadProbe& probe = slot.probe.workload();
-    if (probe.read_back()) {
+    if (needs_running_workload(probe)) {
       // A new workload process does not know which writes were acknowledged, so it would wrongly report no loss.
       slot.attempt =
           start_known(failed_result("cannot read writes back: the write workload is not running on this agent"));

@@ -45,7 +45,7 @@ class ProbeEngine {
   // it pauses after a slow attempt. A result arrives within about timeout_ms. An interval or timeout of 0 means 1000
   // ms. A probe that cannot run (invalid URL, unknown kind, path too long) yields FAILED at each interval.
   // A workload reports once a second. Turning its read_back on keeps it running, but a workload that starts with
-  // read_back has no writes to check and is FAILED.
+  // read_back has no writes to check and is FAILED. The same holds for input_lines.
   void set_probes(const zonequake::ProbeSet& set);
 
   // Stops all probes, kills the commands of exec probes and joins the thread. Idempotent; do not call it from the sink.

@@ -109,6 +109,11 @@ void WorkloadProcess::collect(std::vector<DescriptorWait>& waits) const {
   if (errors_) waits.push_back({.fd = errors_.get()});
 }
 
+void WorkloadProcess::follow(const zonequake::WorkloadProbe& probe) {
+  while (lines_taken_ < probe.input_lines_size()) settings_ += probe.input_lines(lines_taken_++) + '\n';
+  input_ends_ = probe.read_back();
+}
+
 void WorkloadProcess::send_settings() {
   while (input_ && !settings_.empty()) {
     const ssize_t sent = ::write(input_.get(), settings_.data(), settings_.size());

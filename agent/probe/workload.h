@@ -41,8 +41,8 @@ class WorkloadProcess {
   // Returns why zonequake-load ended or its output is unusable, or nullopt while it runs. The text never changes.
   [[nodiscard]] const std::optional<std::string>& end() const { return end_; }
 
-  // Closes zonequake-load's standard input, which makes a write workload read its writes back to detect lost ones.
-  void read_back() { input_ends_ = true; }
+  // Passes the probe's new `input_lines` to zonequake-load, and then closes its standard input if `read_back` is set.
+  void follow(const zonequake::WorkloadProbe& probe);
 
   void request_stop();
   // After request_stop(), returns whether the destructor can run without waiting.
@@ -57,6 +57,7 @@ class WorkloadProcess {
   Subprocess child_;
   UniqueFd input_, output_, errors_;
   std::string settings_;  // standard input that is not written yet
+  int lines_taken_ = 0;
   bool input_ends_ = false;
   std::string printed_;     // an incomplete line of standard output
   std::string error_text_;  // the tail of standard error

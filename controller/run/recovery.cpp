@@ -91,7 +91,7 @@ auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, Mono
     has_settled = now - unsteady_at >= run.options.pace.steady_again;
     if (stopped || (!has_settled && now < latest)) return {};
     stopped = true;
-    watch.read_back();
+    watch.read_back(ReadBackScope::kEveryMember);
     const std::string text = fmt::format(
         "the write workload stopped {} after the heal, {} the cluster was back in its steady state",
         format_duration(std::chrono::round<std::chrono::seconds>(now - drained)), steady ? "when" : "before");
@@ -296,7 +296,7 @@ void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const H
   const PlannedPhase& phase = plan.phases.back();
   run.listener.phase(phase.name, run.options.arm.lease + kReadBackAfter);
   run.log.event(EventKind::kPhase, phase.name);
-  watch.read_back();
+  watch.read_back(ReadBackScope::kOwnWrites);
   watch.pause(healed.drained + kSettle);
   const PathSnapshot before = watch.begin_stage();
   watch.pause(std::max(healed.drained + kReadBackAfter, run.clock.now() + 2 * kSettle));

@@ -144,8 +144,8 @@ void Watch::observe() {
   }
 }
 
-void Watch::read_back() {
-  run_.hub.read_back();
+void Watch::read_back(ReadBackScope scope) {
+  run_.hub.read_back(scope);
   update_probes();
 }
 

@@ -139,7 +139,7 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
     problem_sources_.emplace_back([prober] { return prober->problems(); });
     interpret = [prober = std::move(prober)](const Answer& answer) { return prober->interpret(answer); };
   }
-  sources_.push_back({probes, access, user, access.revision()});
+  sources_.push_back({probes, access, user, access.revision(), std::is_same_v<Prober, WriteWorkload>});
   for (const NodeProbe& probe : probes(false)) {
     if (probe.node != kController && !is_made_by_agent(probe)) continue;  // no agent could run it
     probes_[{probe.node, probe.probe.id()}] = {.interpret = interpret,
@@ -237,10 +237,11 @@ void SignalHub::expect_faults(FaultOutlook faults) {
   });
 }
 
-void SignalHub::read_back() {
+void SignalHub::read_back(ReadBackScope scope) {
   if (workloads_.empty()) return;
-  queue_.post([this]() ZQ_REQUIRES(mutex_) {
+  queue_.post([this, scope]() ZQ_REQUIRES(mutex_) {
     reads_back_ = true;
+    if (scope == ReadBackScope::kOwnWrites) std::ranges::for_each(workloads_, &WriteWorkload::skip_member_checks);
     for (const Source& source : sources_) publish_probes(source.probes(true), source.access);
   });
 }
@@ -255,9 +256,11 @@ void SignalHub::publish_locked() {
     summary.scheduler_leaders[name] = adapter->scheduler_leader();
     publish_probes(adapter->take_changed_probes(), access);
   }
+  bool has_new_input = false;
+  for (const auto& workload : workloads_) has_new_input |= workload->take_change();
   for (Source& source : sources_) {
     const std::uint64_t revision = source.access.revision();
-    if (std::exchange(source.access_revision, revision) != revision)
+    if (std::exchange(source.access_revision, revision) != revision || (has_new_input && source.is_writer))
       publish_probes(source.probes(reads_back_), source.access);
   }
   for (const auto& workload : workloads_) {

@@ -35,6 +35,9 @@
 
 namespace zq {
 
+// What the write workloads read back. A run that ends early cannot wait for every node.
+enum class ReadBackScope { kEveryMember, kOwnWrites };
+
 // Replaces "{dir}" in the endpoint and "{cluster_data}" in the kubeconfig by directories of the testbed, which may be
 // null.
 [[nodiscard]] SystemSpec with_dir(SystemSpec spec, const Site* testbed);
@@ -99,7 +102,7 @@ class SignalHub {
   // Sets the faults by which failures and alerts are interpreted. Call it before they start, and when they change.
   void expect_faults(FaultOutlook faults);
   // Changes the write workloads' probes, so that they stop and read their writes back.
-  void read_back();
+  void read_back(ReadBackScope scope);
   // Returns the probes that are new, or whose requests or credentials have changed since the last call, oldest first.
   [[nodiscard]] std::vector<NodeProbe> take_changed_probes();
   // Moves out the path probe counts that these nodes buffered while disconnected, on the controller's clock. Returns
@@ -138,6 +141,7 @@ class SignalHub {
     Access access;
     std::string user;                   // what uses the probes' host names, for messages; may be empty
     std::uint64_t access_revision = 0;  // of the credentials that the agents have
+    bool is_writer = false;             // it is a WriteWorkload
   };
   struct ProbeState {
     Interpreter interpret;

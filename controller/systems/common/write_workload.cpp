@@ -46,7 +46,11 @@ class SystemWorkload final : public WriteWorkload {
         write.add_arguments("--shared-prefix=" + key_prefix(writers_.begin()->second.client.node.name, run_));
       }
       if (write.has_client() || !write.requests().empty()) write.add_arguments("--read-access");
-      write.set_read_back(read_back);
+      if (read_back) {
+        write.add_input_lines("");
+        for (const std::string& keys : lists_for(writer)) write.add_input_lines(keys);
+        write.set_read_back(may_delete_);
+      }
       if (!write.has_client()) probe.hosts = {host_of_address(server.endpoint)};
       probes.push_back(std::move(probe));
     }
@@ -71,11 +75,16 @@ class SystemWorkload final : public WriteWorkload {
       latency = json_number(root, {"latency_ms"});
       // The number of lost writes is unknown until all writes have been read back.
       if (json_bool(root, {"read_back"}).value_or(false)) lost = json_number(root, {"lost"});
-      if (attempted) read_back = lost ? 1 : 0;
+      if (attempted) read_back = 0;
+      if (lost) {
+        take_checks(writer->second, root);
+        read_back = has_read_all(writer->second);
+        *lost += writer->second.missing;
+      }
       // The workload deletes its keys after reading them back, and the run must wait for that.
       writer->second.has_cleaned = json_bool(root, {"cleaned"}).value_or(false);
       if (lost && writer->second.has_cleaned) done_.insert(node->id);
-      if (acknowledged == 0) lost.reset();  // losing none of no writes proves nothing
+      if (acknowledged == 0 && lost == 0) lost.reset();  // losing none of no writes proves nothing
     }
     writer->second.owes_read_back = read_back == 0;
     SeriesValues values{{node_series(signals::kWriteAttempted, *node, system_), attempted},
@@ -90,6 +99,8 @@ class SystemWorkload final : public WriteWorkload {
     return samples;
   }
 
+  bool take_change() override { return std::exchange(has_changed_, false); }
+  void skip_member_checks() override { may_delete_ = true; }
   bool complete() const override { return done_.size() == writers_.size(); }
   std::vector<Operation> take_operations() override { return std::exchange(operations_, {}); }
 
@@ -111,6 +122,13 @@ class SystemWorkload final : public WriteWorkload {
   Findings unfinished_read_backs() const override {
     Findings all;
     for (const auto& [id, writer] : writers_) {
+      if (!writer.behind.empty() || (!writer.keys.empty() && !writer.owes_read_back && has_read_all(writer) != 1)) {
+        all.add(
+            {FindingCode::kObservationsLost,
+             fmt::format("cannot read all writes through the member of {} on {}: {}", system_, writer.client.node.name,
+                         writer.behind.empty() ? "not all clients have finished" : writer.behind)});
+        continue;
+      }
       if (!writer.owes_read_back) continue;
       const Operation& last = writer.last_ended;
       const bool is_slow = last.kind == OperationKind::kRead && last.outcome == OperationOutcome::kOk;
@@ -145,7 +163,41 @@ class SystemWorkload final : public WriteWorkload {
     Operation last_ended = {};
     bool owes_read_back = false;
     bool has_cleaned = false;
+    // As in its report; see agent/load/write.h.
+    std::string keys = {}, behind = {};
+    double checked = 0, missing = 0;
   };
+
+  // Returns the lists of keys that a node has to read through its member, as far as they have arrived.
+  std::vector<std::string> lists_for(const Writer& reader) const {
+    std::vector<std::string> lists;
+    for (const NodeId node : listed_) {
+      // The client of a system file has only one way to read, and has used it on its own keys already.
+      if (node != reader.client.node.id || !reader.client.settings.has_client())
+        lists.push_back(writers_.at(node).keys);
+    }
+    return lists;
+  }
+
+  // Returns the value of write.read_back. It is unknown while the node only waits for the list of another.
+  std::optional<double> has_read_all(const Writer& reader) const {
+    if (reader.checked < static_cast<double>(lists_for(reader).size())) return 0;
+    return listed_.size() == writers_.size() ? std::optional(1.0) : std::nullopt;
+  }
+
+  void take_checks(Writer& writer, const json& report) {
+    if (may_delete_) return;  // a deleted key would look lost
+    if (writer.keys.empty() && report.contains("keys")) {
+      writer.keys = report["keys"].dump();
+      listed_.push_back(writer.client.node.id);
+      has_changed_ = true;
+    }
+    writer.checked = json_number(report, {"checked"}).value_or(0);
+    writer.missing = json_number(report, {"missing"}).value_or(0);
+    writer.behind = text_at(report, {"behind"});
+    may_delete_ = std::ranges::all_of(writers_, [this](const auto& entry) { return has_read_all(entry.second) == 1; });
+    has_changed_ = has_changed_ || may_delete_;
+  }
 
   void take_history(Writer& writer, const json& report, const Answer& answer) {
     const std::int64_t offset = to_ns(answer.at) - answer.observation.at_mono_ns();
@@ -213,6 +265,9 @@ class SystemWorkload final : public WriteWorkload {
   Workload settings_;
   SeriesTracker series_;
   std::set<NodeId> done_;
+  std::vector<NodeId> listed_;  // the writers whose `keys` have arrived, in that order
+  bool may_delete_ = false;
+  bool has_changed_ = false;
   bool was_locked_ = false;
   std::string lock_error_ = "no result yet";
 };

@@ -1,5 +1,6 @@
 // The write workload: each node of a system writes unique values through its local server, counts the acknowledged
-// writes, and reads them back after the heal.
+// writes, and reads them back after the heal. Each node then reads the keys of all nodes through its own member, and
+// only when all have done so are the keys deleted.
 #pragma once
 
 #include <memory>
@@ -14,7 +15,7 @@
 namespace zq {
 
 // Reports `write.acknowledged`, `write.lost` and related signals from each node. probes(true) returns the same probes
-// as probes(false), but with the flag that makes the workload stop writing and read its writes back.
+// as probes(false), but with the input that makes the workload stop writing and take the next of those steps.
 class WriteWorkload {
  public:
   virtual ~WriteWorkload() = default;
@@ -22,6 +23,10 @@ class WriteWorkload {
   virtual void leave_out(NodeId node) = 0;
   [[nodiscard]] virtual std::vector<NodeProbe> probes(bool read_back) const = 0;
   virtual std::vector<Sample> interpret(const Answer& answer) = 0;
+  // Returns whether probes(true) has changed since the last call.
+  [[nodiscard]] virtual bool take_change() = 0;
+  // Lets each node delete its keys without waiting for the others, of which some may be lost.
+  virtual void skip_member_checks() = 0;
   // Returns true once all nodes have read back and deleted their writes.
   [[nodiscard]] virtual bool complete() const = 0;
   // Moves out the operations reported since the last call, with times on the controller's clock. One that was in

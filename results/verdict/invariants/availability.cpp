@@ -123,9 +123,26 @@ class Availability {
                     {bad.back()}, system_);
       return;
     }
+    check_catching_up(election, is_due);
   }
 
  private:
+  // A node whose write.lost is known has read its writes from the quorum, so it can only be waiting for its member.
+  void check_catching_up(Nanos election, bool is_due) {
+    const Stretch last{run_.whole.until - election, run_.whole.until - 1ms};
+    for (const Series* series : own({signals::kWriteReadBack})) {
+      const std::string node = label_of(*series, "node");
+      const Series* const lost = on_node(signals::kWriteLost, node);
+      if (lost == nullptr || !lost->at(last.from) || series->at(last.until) != 0.0) continue;
+      run_.observed(Invariant::kNotRecovered, false);
+      if (!is_due) continue;
+      run_.add_late(Invariant::kNotRecovered,
+                    fmt::format("{} had not caught up with the writes to {} at the end", node, system_.name), {last},
+                    system_)
+          .node = node;
+    }
+  }
+
   [[nodiscard]] MonoTime before_faults() const {
     const auto& first = run_.recorded.run.fault_mono_ns;
     return first ? mono_from_ns(*first) - 1ms : run_.whole.from;

@@ -31,6 +31,13 @@ ReadBack read_back_of(const Group& writers) {
   return all;
 }
 
+bool was_read_everywhere(const Evaluation& run, const RecordedSystem& system) {
+  const Group readers = run.by(signals::kWriteReadBack, "system")[system.name];
+  return std::ranges::all_of(readers, [](const Series* series) {
+    return std::ranges::any_of(series->segments, [](const Segment& segment) { return segment.value == 1; });
+  });
+}
+
 void check_history(Evaluation& run, const RecordedSystem& system, const Group& writers) {
   std::vector<std::string> nodes;
   for (const Series* series : writers) nodes.push_back(label_of(*series, "node"));
@@ -56,6 +63,7 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
   if (lost.holds != history::Holds::kNo) {
     lost = {read_back.lost == 0 ? history::Holds::kYes : history::Holds::kNo, history::describe_loss(read_back.lost)};
   }
+  if (lost.holds == history::Holds::kYes && !was_read_everywhere(run, system)) lost.holds = history::Holds::kUnknown;
   take(ClientKind::kWrites, Invariant::kWritesLost, std::move(lost));
   if (has(ClientKind::kRegisters)) {
     if (system.promises.consistency == Consistency::kLinearizable) {
@@ -85,8 +93,8 @@ const InvariantViolation* Invariants::find(Invariant code) const {
 }
 
 bool is_used_by_invariants(std::string_view signal) {
-  return signals::is_health_check(signal) || signal == signals::kWriteLost || signal == signals::kAppAnswers ||
-         signals::kMemberFamily.has(signal) || signals::kMasterFamily.has(signal) ||
+  return signals::is_health_check(signal) || signal == signals::kWriteLost || signal == signals::kWriteReadBack ||
+         signal == signals::kAppAnswers || signals::kMemberFamily.has(signal) || signals::kMasterFamily.has(signal) ||
          signals::kProcessFamily.has(signal) || signals::kSchedulerFamily.has(signal) ||
          signals::kCoordinatorFamily.has(signal);
 }

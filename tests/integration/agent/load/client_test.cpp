@@ -122,6 +122,16 @@ TEST_F(ClientTest, ALostWriteIsFoundEvenIfTheProgramRemembersIt) {
   EXPECT_EQ(read_back()["lost"], 1);
 }
 
+TEST_F(ClientTest, ReadsTheListedKeysOfAnotherNode) {
+  for (const std::string name : {"w-0000000000", "w-0000000003"})
+    std::ofstream(data_.path() / ("zonequake.b1.r." + name)) << "zonequake-" << name;
+  start_program("pass");
+  wait_for_writes();
+  probe_.mutable_workload()->add_input_lines(R"({"prefix":"/zonequake/b1/r/","start":"w-","ranges":[[0,0],[2,3]]})");
+  engine_.set_probes(make_set({probe_}));
+  EXPECT_EQ(report_with("checked", "1")["missing"], 1);
+}
+
 TEST_F(ClientTest, DeletesWhatEarlierRunsOfItsNodeHaveLeft) {
   const auto same_node = data_.path() / "zonequake.a1.old.w-1", other_node = data_.path() / "zonequake.a10.old.w-1";
   for (const auto& key : {same_node, other_node}) std::ofstream(key) << "value";

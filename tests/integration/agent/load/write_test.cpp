@@ -9,6 +9,7 @@
 #include <array>
 #include <fstream>
 
+#include "agent/load/member_check.h"
 #include "agent/os/subprocess.h"
 #include "tests/support/stores.h"
 #include "tests/support/workload.h"
@@ -142,6 +143,37 @@ TEST_P(WriteWorkloadTest, LostAndChangedValuesAreFound) {
   ASSERT_TRUE(result);
   EXPECT_EQ(count_of(*result, "lost"), 2U);
   EXPECT_EQ(body_of(*result).at("lost_keys"), (nlohmann::json{names.at(2), names.at(4)}));
+}
+
+TEST_P(WriteWorkloadTest, AMemberLacksKeysOnlyOnceItHasTheNewest) {
+  ProbeEngine engine(collector_.sink(), kLoadProgram);
+  zonequake::Probe ordered = probe(false);
+  const auto send_line = [&](const std::string& line) {
+    ordered.mutable_workload()->add_input_lines(line);
+    engine.set_probes(make_set({ordered}));
+  };
+  engine.set_probes(make_set({ordered}));
+  ASSERT_TRUE(wait_at_least("acknowledged", 10));
+  send_line("");
+  const auto listed = collector_.wait("write", [](const Observation& o) { return body_of(o).contains("keys"); });
+  ASSERT_TRUE(listed);
+  const std::string keys = body_of(*listed).at("keys").dump();
+  const std::vector<std::string> names = KeyList::parse(keys).value().names();
+  EXPECT_EQ(names.size(), count_of(*listed, "acknowledged"));
+
+  ASSERT_TRUE(store_->remove(kPrefix, names.at(2)));
+  ASSERT_TRUE(store_->remove(kPrefix, names.back()));
+  send_line(keys);
+  const auto behind =
+      collector_.wait("write", [](const Observation& o) { return !body_of(o).value("behind", "").empty(); });
+  EXPECT_EQ(count_of(behind.value(), "missing"), 0U);
+  ASSERT_TRUE(store_->add(kPrefix, names.back()));  // with another value
+  const auto checked =
+      collector_.wait("write", [](const Observation& o) { return body_of(o).value("checked", 0) == 1; });
+  EXPECT_EQ(count_of(checked.value(), "missing"), 2U);
+
+  engine.set_probes(make_set({probe(true)}));
+  EXPECT_TRUE(wait_read_back());
 }
 
 TEST_P(WriteWorkloadTest, DeadServerMakesFailuresNotLosses) {

@@ -34,10 +34,10 @@ TEST_F(WriteWorkloadTest, WritesThroughEveryNodesOwnServer) {
 
   auto reading = workload_->probes(true);
   for (std::size_t i = 0; i < reading.size(); ++i) {
-    EXPECT_TRUE(reading[i].probe.workload().read_back());
-    reading[i].probe.mutable_workload()->set_read_back(false);
+    EXPECT_THAT(reading[i].probe.workload().input_lines(), testing::ElementsAre(""));
+    reading[i].probe.mutable_workload()->clear_input_lines();
     EXPECT_EQ(reading[i].probe.SerializeAsString(), writing[i].probe.SerializeAsString())
-        << "only read_back may differ, or the agent starts anew";
+        << "only the input may differ, or the agent starts anew";
   }
 
   cluster_.systems[0].options = {{"serializable", "true"}, {"election_timeout_ms", "500"}};
@@ -133,12 +133,46 @@ TEST_F(WriteWorkloadTest, LossIsUnknownUntilReadBack) {
     samples = workload_->interpret(answer(
         node, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":true,"lost":3,"lost_keys":["k"]})"));
     EXPECT_EQ(value_of(samples, "write.lost", {}), 3);
-    EXPECT_EQ(value_of(samples, "write.read_back", {}), 1);
     EXPECT_FALSE(workload_->complete()) << "its keys are still there";
     workload_->interpret(
         answer(node, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":true,"lost":3,"cleaned":true})"));
   }
   EXPECT_TRUE(workload_->complete());
+}
+
+TEST_F(WriteWorkloadTest, KeysStayUntilEveryMemberHasReturnedThoseOfAllNodes) {
+  const auto report = [&](NodeId node, int checked, const char* behind = "", int missing = 0) {
+    const nlohmann::json body{{"attempted", 9},     {"read_back", true},  {"lost", 0},       {"keys", node},
+                              {"checked", checked}, {"missing", missing}, {"behind", behind}};
+    return workload_->interpret(answer(node, "etcd/write", body.dump()));
+  };
+  const auto order = [&] { return workload_->probes(true).at(0).probe.workload(); };
+  EXPECT_EQ(value_of(report(2, 0), "write.read_back", {}), 0);
+  EXPECT_EQ(value_of(report(2, 1), "write.read_back", {}), std::nullopt) << "the others may be lost";
+  EXPECT_TRUE(workload_->unfinished_read_backs().has(FindingEffect::kInconclusive));
+  report(0, 0);
+  report(1, 0);
+  EXPECT_TRUE(workload_->take_change());
+  EXPECT_THAT(order().input_lines(), testing::ElementsAre("", "2", "0", "1"));
+
+  EXPECT_EQ(value_of(report(0, 3), "write.read_back", {}), 1);
+  report(1, 3);
+  EXPECT_EQ(value_of(report(2, 2, "it lags"), "write.read_back", {}), 0);
+  EXPECT_THAT(workload_->unfinished_read_backs().codes(), testing::ElementsAre(FindingCode::kObservationsLost));
+  EXPECT_FALSE(workload_->take_change());
+  EXPECT_FALSE(order().read_back());
+
+  EXPECT_EQ(value_of(report(2, 3, "", 4), "write.lost", {}), 4);
+  EXPECT_TRUE(workload_->take_change());
+  EXPECT_TRUE(order().read_back());
+  EXPECT_TRUE(workload_->unfinished_read_backs().all().empty());
+}
+
+TEST_F(WriteWorkloadTest, AfterAnEarlyEndNoNodeWaitsAndNoDeletedKeyIsLost) {
+  workload_->skip_member_checks();
+  EXPECT_TRUE(workload_->probes(true).at(0).probe.workload().read_back());
+  const auto samples = workload_->interpret(answer(0, "etcd/write", R"({"read_back":true,"lost":0,"missing":5})"));
+  EXPECT_EQ(value_of(samples, "write.lost", {}), 0);
 }
 
 TEST_F(WriteWorkloadTest, NoLossAmongNoWritesIsUnknown) {

@@ -192,6 +192,18 @@ TEST_F(InvariantsTest, DamageNeedsTheTimeToRejoinToHavePassed) {
   EXPECT_EQ(state_of(kNotRecovered), "undecided");
 }
 
+TEST_F(InvariantsTest, AMemberThatNeverCatchesUpHasNotRecovered) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kServes, "abc", 1);
+  set("write.lost", "abc", 0);
+  set("write.read_back", "abc", 0, {{50, 1}});
+  EXPECT_EQ(state_of(kNotRecovered), "held");
+  EXPECT_EQ(state_of(kWritesLost), "held");
+  set("write.read_back", "c", 0);
+  EXPECT_EQ(state_of(kNotRecovered), "violated");
+  EXPECT_EQ(state_of(kWritesLost), "undecided");
+}
+
 TEST_F(InvariantsTest, AnExitIsACrashUnlessAFaultOrTheDesignExplainsIt) {
   set("process.up", "abc", 1);
   EXPECT_EQ(state_of(kProcessCrashed), "held");

@@ -1,0 +1,97 @@
+#include "agent/load/member_check.h"
+
+#include <fmt/format.h>
+
+#include "agent/base/json.h"
+#include "agent/os/clocks.h"
+
+namespace zq {
+namespace {
+
+constexpr Nanos kCatchUpPoll = std::chrono::milliseconds(200);
+
+}  // namespace
+
+std::string written_name(const std::string& start, std::size_t sequence) {
+  return fmt::format("{}{:010}", start, sequence);
+}
+
+std::string written_value(const std::string& name) { return "zonequake-" + name; }
+
+void KeyList::add(std::size_t sequence) {
+  if (ranges.empty() || ranges.back().second + 1 != sequence) ranges.emplace_back(sequence, sequence);
+  ranges.back().second = sequence;
+}
+
+std::vector<std::string> KeyList::names() const {
+  std::vector<std::string> all;
+  for (const auto& [first, last] : ranges) {
+    for (std::size_t sequence = first; sequence <= last; ++sequence) all.push_back(written_name(start, sequence));
+  }
+  return all;
+}
+
+nlohmann::json KeyList::report() const { return {{"prefix", prefix}, {"start", start}, {"ranges", ranges}}; }
+
+std::optional<KeyList> KeyList::parse(const std::string& text) try {
+  const nlohmann::json reported = parse_json(text);
+  KeyList keys;
+  reported.at("prefix").get_to(keys.prefix);
+  reported.at("start").get_to(keys.start);
+  reported.at("ranges").get_to(keys.ranges);
+  return keys;
+} catch (const nlohmann::json::exception&) {
+  return std::nullopt;
+}
+
+MemberCheck::MemberCheck(KeyList keys, bool by_key, Open open)
+    : keys_(std::move(keys)),
+      by_key_(by_key),
+      open_(std::move(open)),
+      thread_([this](const std::stop_token& stop) { run(stop); }) {}
+
+MemberCheck::State MemberCheck::state() const {
+  const MutexLock lock(mutex_);
+  return state_;
+}
+
+void MemberCheck::publish(State state) {
+  const MutexLock lock(mutex_);
+  state_ = std::move(state);
+}
+
+void MemberCheck::run(const std::stop_token& stop) {
+  const auto target = open_(stop);
+  if (!target) return publish({.obstacle = Error{ErrorCode::kInternal, target.error().message}});
+  while (!unread_.empty()) {
+    const Status done = read_rest(**target);
+    if (done) break;
+    publish({.obstacle = done.error()});
+    if (done.error().code == ErrorCode::kInternal || !sleep_unless_stopped(kCatchUpPoll, stop)) return;
+  }
+  publish({.missing = missing_});
+}
+
+Status MemberCheck::read_rest(WriteTarget& target) {
+  if (!has_caught_up_) {
+    ZQ_TRY(const StoredValues newest, target.read_own_copy(unread_.back()));
+    if (newest.empty())
+      return fail(ErrorCode::kUnavailable, "it has not caught up with {}{}", keys_.prefix, unread_.back());
+    has_caught_up_ = true;
+  }
+  StoredValues found;
+  if (!by_key_) {
+    ZQ_TRY(found, target.read_own_copy(keys_.start));
+  }
+  for (; !unread_.empty(); unread_.pop_back()) {
+    const std::string& name = unread_.back();
+    if (by_key_) {
+      ZQ_TRY(found, target.read_own_copy(name));
+      publish({});
+    }
+    if (found[name] != written_value(name)) ++missing_;
+  }
+  return {};
+}
+
+}  // namespace zq
