@@ -4,14 +4,14 @@
 
 namespace zq {
 
-bool can_end_early(const Plan& plan, Nanos now) {
+bool can_end_early(const Plan& plan, Nanos now, bool with_impairments) {
   // Nodes that are disconnected from the controller cannot receive a new end time for their faults.
   if (plan.phases.size() < 3 || !plan.disconnected.empty()) return false;
   const PlannedPhase& last = plan.phases[plan.phases.size() - 2];
   const auto steady = [&](const FaultSegment* segment) {
-    return segment->window.until <= now ||
-           (segment->window.from <= now && segment->window.until == last.until &&
-            segment->treatment != Treatment::kImpair && segment->period == Nanos{0} && segment->scope.everything());
+    return segment->window.until <= now || (segment->window.from <= now && segment->window.until == last.until &&
+                                            (with_impairments || segment->treatment != Treatment::kImpair) &&
+                                            segment->period == Nanos{0} && segment->scope.everything());
   };
   const auto begun = [&](const ProcessStep& step) {
     return step.at <= now && (step.undo_at <= now || step.undo_at == last.until);

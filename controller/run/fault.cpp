@@ -308,7 +308,8 @@ class FaultPhases {
   // Like end_once_decided(), but waits until a service is certain to miss its objective.
   Status end_once_failed(PlannedPhase& phase, MeasureWindow& window) {
     if (phase.name != plan_.phases[plan_.phases.size() - 2].name) return {};
-    if (!can_end_early(plan_, run_.clock.now() - fault_.at)) return {};
+    const bool with_impairments = !run_.experiment.verify.throughput;  // that is measured at the planned end
+    if (!can_end_early(plan_, run_.clock.now() - fault_.at, with_impairments)) return {};
     while (run_.clock.now() + kDecidedCheckInterval + 2 * until_end_ < fault_.at + window.until) {
       ZQ_RETURN_IF_ERROR(watch_.wait(run_.clock.now() + kDecidedCheckInterval, progress(phase)));
       const PlannedService* const failed = find_failed_service(run_, plan_, fault_.at);

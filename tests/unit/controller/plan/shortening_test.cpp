@@ -56,6 +56,8 @@ TEST(Shortening, WhatIsMeasuredByNumbersTakesItsTime) {
   some.scope.ports = {{80, 80}};
   for (const Fault& variant : {delay, flaps, some}) {
     EXPECT_FALSE(can_end_early(made({phase("last", "60s", {variant})}), 30_sec));
+    EXPECT_EQ(can_end_early(made({phase("last", "60s", {variant})}), 30_sec, /*with_impairments=*/true),
+              variant.kind == FaultKind::kImpair);
   }
 }
 
