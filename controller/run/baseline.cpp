@@ -12,6 +12,7 @@
 #include "controller/run/judging.h"
 #include "controller/run/monitors/quorum_guard.h"
 #include "controller/run/services/service_progress.h"
+#include "controller/run/undeclared.h"
 #include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
 #include "controller/systems/topology_labels.h"
@@ -271,6 +272,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation.plan));
+  ZQ_RETURN_IF_ERROR(require_declared_services(run, preparation.plan, *watch.addresses()));
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   baseline.flow_seed = flow_seed;
   ZQ_RETURN_IF_ERROR(require_baseline_objectives(run, watch, preparation.plan, baseline.from));

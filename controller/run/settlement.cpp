@@ -95,6 +95,7 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
     run.log.merge(unattributed.findings(plan, run.cluster, addresses->left_out(), run.hub.systems().unlisted()));
     run.log.merge(assess_ungated(plan, addresses->ungated()));
     run.log.merge(find_undeclared(run, plan, *addresses, counters));
+    if (fault != nullptr) run.log.merge(find_service_bypasses(run, plan, *addresses, exempted.used(run.cluster)));
     run.log.merge(assess_shared_addresses(plan, run.cluster, addresses->shared(), counters));
   }
   if (fault != nullptr) run.log.merge(assess_gateways(run.cluster, plan, counters));

@@ -1,10 +1,13 @@
 #include "controller/run/undeclared.h"
 
+#include <fmt/ranges.h>
+
 #include "agent/api/address_codec.h"
 #include "agent/base/list.h"
 #include "agent/base/prefix_map.h"
 #include "agent/os/names.h"
 #include "controller/plan/addresses/address_moves.h"
+#include "controller/verify/service_paths.h"
 
 namespace zq {
 namespace {
@@ -13,6 +16,19 @@ constexpr Nanos kTargetsTimeout = std::chrono::seconds(2);
 constexpr std::chrono::milliseconds kListenFor = std::chrono::seconds(3);
 constexpr Nanos kListenTimeout = kListenFor + std::chrono::seconds(10);
 
+// Host names need no lookup, because the clients report the addresses that they have connected to.
+std::vector<ServiceAddress> service_addresses(const RunContext& run, const Plan& plan,
+                                              const AddressFollower& addresses) {
+  std::vector<ServiceAddress> all;
+  for (const SignalHub::Target& target : run.hub.targets()) {
+    const auto address = IpAddress::parse(target.host);
+    if (target.service.empty() || !address) continue;
+    const bool from_controller = target.node == kController && !plan.controller;
+    all.push_back({target.service, *address, from_controller, addresses.moves().was_on_node(*address)});
+  }
+  return all;
+}
+
 }  // namespace
 
 ProbeTargets find_probe_targets(const RunContext& run) {
@@ -20,7 +36,7 @@ ProbeTargets find_probe_targets(const RunContext& run) {
   std::map<std::string, std::string> uses;  // by host name
   std::vector<std::vector<std::string>> names(run.cluster.nodes.size());
   std::vector<std::string> own_names;
-  for (const auto& [node, host, use] : run.hub.targets()) {
+  for (const auto& [node, host, use, service] : run.hub.targets()) {
     if (const auto address = IpAddress::parse(host)) {
       targets.emplace(*address, use);
     } else if (is_host_name(host)) {
@@ -58,6 +74,25 @@ Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressF
   Findings findings = assess_undeclared(run.cluster, found, targets);
   findings.merge(assess_clients(run.cluster, plan, clients, targets));
   findings.merge(assess_external_targets(plan, targets));
+  return findings;
+}
+
+Status require_declared_services(const RunContext& run, const Plan& plan, const AddressFollower& addresses) {
+  if (!run.experiment.verify.service_paths) return {};
+  const std::vector<std::string> texts =
+      assess_undeclared_services(plan, service_addresses(run, plan, addresses)).texts(FindingEffect::kInconclusive);
+  if (texts.empty()) return {};
+  return run.log.end_with(
+      {FindingCode::kServiceNotReady, fmt::format("{}; no fault was injected", fmt::join(texts, "; "))});
+}
+
+Findings find_service_bypasses(const RunContext& run, const Plan& plan, const AddressFollower& addresses,
+                               const std::vector<Exemption>& used) {
+  if (!run.experiment.verify.service_paths) return {};
+  const std::vector<ServiceAddress> targets = service_addresses(run, plan, addresses);
+  Findings findings = assess_undeclared_services(plan, targets);
+  findings.merge(assess_unfiltered_services(run.cluster, plan, targets));
+  findings.merge(assess_exempt_services(plan, used, targets));
   return findings;
 }
 

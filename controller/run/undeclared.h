@@ -15,6 +15,12 @@ namespace zq {
 [[nodiscard]] Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressFollower& addresses,
                                        const std::map<NodeId, zonequake::EvidenceReply>& counters);
 
+// These apply `[verify] service_paths`, if the experiment has it. The first ends a run before faults that could show
+// nothing. The second follows the faults, during which the exemptions `used` have spared packets.
+Status require_declared_services(const RunContext& run, const Plan& plan, const AddressFollower& addresses);
+[[nodiscard]] Findings find_service_bypasses(const RunContext& run, const Plan& plan, const AddressFollower& addresses,
+                                             const std::vector<Exemption>& used);
+
 // Returns, for `plan --live`, the addresses that the nodes talk to within the next seconds, by node.
 // kUnavailable: an agent did not answer.
 Result<std::vector<std::vector<IpAddress>>> listen_to_nodes(const RunContext& run);

@@ -20,6 +20,14 @@ void ExemptedTraffic::add(const std::string& node, const zonequake::EvidenceRepl
   }
 }
 
+std::vector<Exemption> ExemptedTraffic::used(const Cluster& cluster) const {
+  std::vector<Exemption> all;
+  for (const auto& [place, passed] : passed_) {
+    if (place < cluster.exempt.size() && passed.packets > 0) all.push_back(cluster.exempt[place]);
+  }
+  return all;
+}
+
 std::vector<std::string> ExemptedTraffic::lines(const Cluster& cluster) const {
   std::vector<std::string> lines;
   for (const auto& [place, passed] : passed_) {

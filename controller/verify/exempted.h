@@ -17,6 +17,8 @@ class ExemptedTraffic {
 
   // Returns a line for each exemption that was used: "exemption for tcp port 22 (SSH): 48 packets passed on a1, b1".
   [[nodiscard]] std::vector<std::string> lines(const Cluster& cluster) const;
+  // Returns those of the cluster file's exemptions that were used.
+  [[nodiscard]] std::vector<Exemption> used(const Cluster& cluster) const;
 
  private:
   struct ExemptTraffic {

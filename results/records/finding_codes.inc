@@ -77,6 +77,9 @@ ZQ_FINDING(kGatewayNotLost, "gateway-not-lost", kInconclusive, kPackets,
 ZQ_FINDING(kExternalsNotSeparated, "externals-not-separated", kNote, kRun,
   "The target of a check and other addresses without an agent were on different sides of a fault. No packet filter sees the packets between them, so the check may have been answered from the other side.",
   "If the target forwards requests to those addresses, run an agent there and list them as nodes.")
+ZQ_FINDING(kServiceAroundFault, "service-around-fault", kInconclusive, kRun,
+  "The requests of a service could avoid the fault: through an undeclared address, through an exemption, or between two hosts without an agent.",
+  "Declare the address as [[external]], limit the [[exempt]] to an address outside the cluster, or run an agent on one of the hosts.")
 ZQ_FINDING(kFreshContact, "fresh-contact", kInvalid, kPackets,
   "A system kept receiving new messages across a complete partition, so some path bypasses the packet filters.",
   "Look for a proxy, gateway or tunnel among the undeclared addresses of the run, and declare it as [[external]].")
@@ -163,8 +166,8 @@ ZQ_FINDING(kNotSteady, "not-steady", kInvalid, kRun,
   "The cluster did not reach its steady state, or a guard did not hold, so no fault was injected.",
   "Repair the cluster, or correct the condition that the message names.")
 ZQ_FINDING(kServiceNotReady, "service-not-ready", kInvalid, kRun,
-  "A service did not serve its clients, or missed its objective, before the faults, so none was injected.",
-  "See the failed request in the message. Repair the service, or correct the request or the objective in its [[service]].")
+  "A service did not serve its clients, missed its objective or had an undeclared address before the faults, so none was injected.",
+  "See the message. Repair the service, correct the request or the objective in its [[service]], or declare its address as [[external]].")
 ZQ_FINDING(kCheckNeverHealthy, "check-never-healthy", kInvalid, kRun,
   "An expectation uses a health check that was healthy on no node during the baseline, so no fault was injected.",
   "Repair the service or correct the [[signal]]. If 0 is a normal result of it, give it kind = \"measurement\" and use NAME.value.")

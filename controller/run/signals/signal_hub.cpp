@@ -425,6 +425,12 @@ std::vector<SignalHub::Target> SignalHub::targets() const {
     if (!uses.contains(state.user)) continue;
     for (const std::string& address : state.addresses) all.push_back({key.first, address, uses[state.user]});
   }
+  for (const ServiceSpec& spec : cluster_.services) {
+    const std::string& use = uses[user_of(spec)];
+    for (Target& target : all) {
+      if (target.use == use) target.service = spec.name;
+    }
+  }
   return all;
 }
 

@@ -84,7 +84,8 @@ class SignalHub {
   struct Target {
     NodeId node = 0;
     std::string host;
-    std::string use;  // "the endpoint of system 'etcd'"
+    std::string use;           // "the endpoint of system 'etcd'"
+    std::string service = {};  // set if it is that of a service
   };
   [[nodiscard]] std::vector<Target> targets() const;
   // Returns the user-defined signals that are OwnSignal::silent() or OwnSignal::unhealthy() now, as pairs of the

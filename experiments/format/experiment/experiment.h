@@ -167,6 +167,7 @@ struct Verification {
   bool throughput = false;  // measures TCP throughput across rate limits in each fault phase
   Nanos delay_tolerance = std::chrono::milliseconds(5);  // plus 5 % of the requested delay
   Position position{};
+  bool service_paths = false;  // the run cannot pass if the requests of a service could avoid the faults
 };
 
 struct NamedSelector {

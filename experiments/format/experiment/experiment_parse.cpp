@@ -180,6 +180,7 @@ class ExperimentReader {
     Verification& verify = experiment_.verify;
     verify.position = table->position();
     verify.throughput = table->boolean("throughput").value_or(false);
+    verify.service_paths = table->boolean("service_paths").value_or(false);
     if (const auto tolerance = table->duration("delay_tolerance")) {
       verify.delay_tolerance = *tolerance;
       if (*tolerance <= Nanos{0}) {

@@ -1,0 +1,108 @@
+#include "controller/verify/service_paths.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "agent/base/list.h"
+#include "controller/plan/addresses/externals.h"
+#include "controller/verify/undeclared.h"
+
+namespace zq {
+namespace {
+
+// SSH, DHCP, NTP and DHCPv6, which keep a machine manageable.
+constexpr std::array<std::uint16_t, 6> kManagementPorts{22, 67, 68, 123, 546, 547};
+
+std::string describe_service_address(const ServiceAddress& target) {
+  return fmt::format("service '{}' at {}", target.service, target.address.to_string());
+}
+
+Findings bypass_findings(const std::set<std::string>& texts) {
+  Findings findings;
+  for (const std::string& text : texts) findings.add({FindingCode::kServiceAroundFault, text});
+  return findings;
+}
+
+// What the first side of a fault has besides nodes with agents.
+struct UnfilteredPart {
+  std::set<GroupId> groups;
+  std::vector<IpPrefix> hosts;  // without the zones' subnets, in which nothing is known to run
+};
+
+UnfilteredPart unfiltered_part(const Cluster& cluster, const Plan& plan, const NodeSet& side) {
+  UnfilteredPart part;
+  std::set<std::string> zones;
+  for (const NodeId id : side) {
+    const Node& node = cluster.nodes[id];
+    zones.insert(node.zone);
+    if (node.has_agent()) continue;
+    part.groups.insert(plan.schedules[id].group);
+    part.hosts.insert(part.hosts.end(), node.addresses.begin(), node.addresses.end());
+  }
+  part.groups.merge(externals_in(plan, zones));
+  for (const External& external : cluster.externals) {
+    if (zones.contains(external.zone))
+      part.hosts.insert(part.hosts.end(), external.addresses.begin(), external.addresses.end());
+  }
+  return part;
+}
+
+}  // namespace
+
+Findings assess_undeclared_services(const Plan& plan, const std::vector<ServiceAddress>& addresses) {
+  const PrefixMap<GroupId> groups = groups_by_address(plan);
+  std::set<std::string> texts;
+  for (const ServiceAddress& target : addresses) {
+    // The controller's loopback is often a tunnel, as that of `kubectl port-forward`.
+    const bool is_node = target.address.means_this_machine() ? !target.from_controller : target.was_on_node;
+    if (is_node || groups.find(target.address) != nullptr) continue;
+    texts.insert(describe_service_address(target) +
+                 " is on no node; if that address forwards requests to the nodes, declare it as [[external]] in the "
+                 "cluster file");
+  }
+  return bypass_findings(texts);
+}
+
+Findings assess_unfiltered_services(const Cluster& cluster, const Plan& plan,
+                                    const std::vector<ServiceAddress>& addresses) {
+  const PrefixMap<GroupId> groups = groups_by_address(plan);
+  std::set<std::string> texts;
+  for (const PlannedFault& fault : plan.faults) {
+    if (!fault.packets || fault.sides.empty()) continue;
+    UnfilteredPart lost = unfiltered_part(cluster, plan, fault.sides.front());
+    // A balancer with an address in each zone is not its own backend.
+    for (const ServiceAddress& target : addresses)
+      std::erase_if(lost.hosts, [&](const IpPrefix& host) { return host.contains(target.address); });
+    for (const ServiceAddress& target : addresses) {
+      const GroupId* const group = groups.find(target.address);
+      if (group == nullptr || plan.has_agent(*group)) continue;
+      const std::string what = describe_service_address(target);
+      const bool is_lost = lost.groups.contains(*group);
+      if (is_lost && target.from_controller) {
+        texts.insert(fmt::format("the controller could still reach {}, as neither has an agent", what));
+      } else if (!is_lost && !lost.hosts.empty()) {
+        texts.insert(
+            fmt::format("{} could still reach {}, as neither has an agent", what, lost.hosts.front().to_string()));
+      }
+    }
+  }
+  return bypass_findings(texts);
+}
+
+Findings assess_exempt_services(const Plan& plan, const std::vector<Exemption>& used,
+                                const std::vector<ServiceAddress>& addresses) {
+  // Its source address is not known, so any exemption may be for it.
+  const bool controller_sends = std::ranges::any_of(addresses, &ServiceAddress::from_controller);
+  std::set<std::string> texts;
+  for (const Exemption& exemption : used) {
+    if (contains(kManagementPorts, exemption.port)) continue;
+    const auto is_covered = [&](const MappedPrefix& entry) { return exemption.prefix->overlaps(entry.prefix); };
+    if (exemption.prefix && !controller_sends && std::ranges::none_of(plan.address_map, is_covered)) continue;
+    texts.insert(fmt::format("requests may have passed through the exemption for {}", exemption.to_string()));
+  }
+  return bypass_findings(texts);
+}
+
+}  // namespace zq
