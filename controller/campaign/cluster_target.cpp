@@ -78,6 +78,12 @@ Result<RunTarget::Versions> ClusterTarget::live_versions(const CampaignContext& 
   return reading.versions;
 }
 
+void ClusterTarget::set_recovery_time(const std::string& service, Nanos time) {
+  for (ServiceSpec& spec : configured_.services) {
+    if (spec.name == service) spec.recover_within = time;
+  }
+}
+
 Status ClusterTarget::start(const CampaignContext& context) {
   if (is_disposable() && !testbed_) {
     ZQ_TRY(Testbed created, Testbed::up(configured_, options_in(context)));

@@ -3,8 +3,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "experiments/format/expression/signal_names.h"
+#include "results/records/recorded_plan.h"
 #include "results/store/recorded_context.h"
 
 namespace zq {
@@ -22,6 +24,22 @@ Result<SeriesRun> read_series_run(const Store& store, const RunRecord& record) {
 
 const std::string& variant_of(const SeriesEntry& entry) { return entry.request.options.labels.at(kVariantLabel); }
 
+Status check_same_objectives(const SeriesEntry& first, const SeriesEntry& other) {
+  const auto objective = [](const ServiceSpec& spec) {
+    return std::tie(spec.recover_within, spec.success, spec.timeout);
+  };
+  for (const ServiceSpec& service : first.request.target.cluster().services) {
+    for (const ServiceSpec& same : other.request.target.cluster().services) {
+      if (same.name != service.name || objective(same) == objective(service)) continue;
+      return fail(ErrorCode::kInput,
+                  "cannot compare the variants {} and {}: they set different objectives for service '{}'; give it the "
+                  "same recover_within, success and timeout",
+                  variant_of(first), variant_of(other), service.name);
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Nanos SeriesEntry::took() const {
@@ -33,6 +51,7 @@ Nanos SeriesEntry::took() const {
 Result<RunSeries> RunSeries::open(Campaign& campaign, const SeriesPlan& plan, std::vector<SeriesEntry> entries) {
   RunSeries series(campaign, plan, std::move(entries));
   for (SeriesEntry& entry : series.entries_) {
+    if (plan.compares) ZQ_RETURN_IF_ERROR(check_same_objectives(series.entries_.front(), entry));
     if (plan.resume) ZQ_RETURN_IF_ERROR(series.take_recorded(entry));
   }
   return series;
@@ -80,7 +99,22 @@ Status RunSeries::run(SeriesListener& listener) {
   return fail(ErrorCode::kInput, "no experiment was run: the cluster's timeouts rule out each of them");
 }
 
+// A default recovery time depends on the cluster's timeouts, so a slower variant would otherwise get more time.
+Status RunSeries::share_recovery_times(RunTarget& target) const {
+  for (const SeriesEntry& entry : entries_) {
+    const auto counted = std::ranges::find(entry.runs, std::string(), &SeriesRun::left_out);
+    if (entry.side > 0 || counted == entry.runs.end()) continue;
+    ZQ_TRY(const RunRecord record, campaign_.store().run(counted->outcome.id));
+    const RecordedPlan recorded = RecordedPlan::parse(record.plan_json);
+    for (const PlannedService& service : recorded.services)
+      target.set_recovery_time(service.name, service.objective.recover_within);
+    break;
+  }
+  return {};
+}
+
 Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener) {
+  if (plan_.compares) ZQ_RETURN_IF_ERROR(share_recovery_times(entry.request.target));
   const MonoTime began = mono_now();
   ZQ_TRY(const RunOutcome outcome, campaign_.run(entry.request, listener.begins(entry)));
   const Result<RunRecord> record = campaign_.store().run(outcome.id);

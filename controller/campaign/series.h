@@ -15,6 +15,7 @@ struct SeriesPlan {
   bool skips_unfit = false;  // an experiment that the live cluster's timeouts rule out is skipped
   // The sides are variants with the same experiments, and have kVariantLabel. They take turns as A B B A, so that a
   // drift over time affects them alike. Each run gets a new testbed, and is replaced if `compare` would not use it.
+  // All get the objectives of the first one's services.
   bool compares = false;
 };
 
@@ -57,7 +58,7 @@ class RunSeries {
   static constexpr std::size_t kMostTries = 3;
 
   // Takes over the recorded runs if the plan resumes. `entries` are ordered by side, and must not be empty. The
-  // campaign must outlive the series.
+  // campaign must outlive the series. Fails with kInput if variants set different objectives for a service.
   static Result<RunSeries> open(Campaign& campaign, const SeriesPlan& plan, std::vector<SeriesEntry> entries);
 
   // Performs the missing runs. Fails like Campaign::run(), and with kInput if every experiment was skipped or one does
@@ -84,6 +85,7 @@ class RunSeries {
       : campaign_(campaign), plan_(plan), entries_(std::move(entries)) {}
   Status take_recorded(SeriesEntry& entry);
   [[nodiscard]] std::vector<Turn> turns();
+  Status share_recovery_times(RunTarget& target) const;
   Status run_once(SeriesEntry& entry, SeriesListener& listener);
   void abandon(const SeriesEntry& entry);
 

@@ -1,6 +1,8 @@
 #include "controller/discover/current_nodes.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <utility>
 
 #include "agent/base/text.h"
 #include "controller/discover/cluster_text.h"
@@ -117,6 +119,12 @@ Result<Cluster> refresh_nodes(const Cluster& cluster) {
   if (!has_nodes_from(cluster.text)) return cluster;
   ZQ_TRY(Cluster current, with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path));
   current.limits = cluster.limits;  // with the command's flags
+  // A command may have changed the services too. Only the numbers of their nodes are new.
+  const std::vector<ServiceSpec> listed = std::exchange(current.services, cluster.services);
+  for (ServiceSpec& service : current.services) {
+    const auto same = std::ranges::find(listed, service.name, &ServiceSpec::name);
+    if (!service.from.empty() && same != listed.end()) service.from = same->from;
+  }
   return current;
 }
 

@@ -13,6 +13,7 @@
 #include "results/report/report.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
+#include "results/verdict/services/service_verdict.h"
 
 namespace zq::comparison {
 namespace {
@@ -96,6 +97,7 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
       measure_run(recorded_context(run, report.phases), zones_left_out_as_isolated(report.plan), report.nodes, series);
   if (!measured.own.empty()) measured.more_is_worse = own_directions(run.cluster_text);
   measured.id = run.id;
+  count_failed_requests(judge_services(report), measured);
   measured.invariants = check_invariants(report, prove_faults(report));
   for (const VerdictRecord& verdict : report.verdicts) {
     const auto invariant = find_invariant(verdict.expectation);

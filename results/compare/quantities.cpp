@@ -320,6 +320,28 @@ void add_own_signals(Sides sides, std::vector<QuantityValues>& quantities) {
   }
 }
 
+void add_failed_requests(Sides sides, std::vector<QuantityValues>& quantities) {
+  constexpr double kStrayFailures = 4;  // so few do not miss an objective either
+  std::set<std::pair<std::string, bool>> keys;
+  for (const MeasuredRun& run : std::views::join(sides)) {
+    for (const auto& [key, value] : run.failed_requests) keys.insert(key);
+  }
+  for (const auto& key : keys) {
+    const auto& [service, has_fault] = key;
+    const char* const when = has_fault ? "during the fault" : "after the heal";
+    const Quantity quantity{.id = fmt::format("failed.{}.{}", service, has_fault ? "during-fault" : "after-heal"),
+                            .title = fmt::format("failed requests to {} {}", service, when),
+                            .unit = "",
+                            .definition = fmt::format("failed requests of the clients that count {}", when),
+                            .relative = kRelative,
+                            .absolute = kStrayFailures};
+    QuantityValues failed = collect_from_runs(quantity, sides, [&key](const MeasuredRun& run) {
+      return run.failed_requests.contains(key) ? run.failed_requests.at(key) : Value{};
+    });
+    if (!says_nothing(failed)) quantities.push_back(std::move(failed));
+  }
+}
+
 // Returns whether a built-in measurement, such as the time to a new leader, adds information to the expectations. It
 // does not if its event is missing in some run, because only an expectation says whether the event should happen.
 bool says_more(const QuantityValues& time, std::span<const QuantityValues> expectation_quantities) {
@@ -385,7 +407,20 @@ MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones
   return run;
 }
 
+void count_failed_requests(std::span<const ServiceResult> services, MeasuredRun& run) {
+  for (const ServiceResult& of : services) {
+    for (const StageResult& result : of.stages) {
+      if (result.stage.is_undisturbed) continue;
+      const std::pair key(of.service.name, result.stage.has_fault);
+      std::optional<double>& sum = run.failed_requests.try_emplace(key, Value{.value = 0}).first->second.value;
+      if (result.outcome == ObjectiveOutcome::kNotObserved) sum.reset();
+      if (sum) *sum += static_cast<double>(result.failed);
+    }
+  }
+}
+
 void leave_out_totals(MeasuredRun& run) {
+  std::erase_if(run.failed_requests, [](const auto& entry) { return entry.first.second; });
   std::vector<Value>& general = run.general;
   for (auto& [signal, values] : run.own) {
     for (const std::size_t place : kOwnTotals) values[place] = {};
@@ -413,6 +448,7 @@ std::vector<QuantityValues> quantities_of(Sides sides) {
   for (const VerdictRecord& example : one_of_each(sides)) {
     if (is_judged_alike(example, sides)) add_expectation(example, sides, quantities);
   }
+  add_failed_requests(sides, quantities);
   for (std::size_t i = 0; i < invariant_types().size(); ++i)
     add_invariant(static_cast<Invariant>(i), sides, quantities);
   for (std::size_t i = 0; i < kRecipes.size(); ++i) {

@@ -13,6 +13,7 @@
 #include "results/store/store.h"
 #include "results/verdict/expectations/judge.h"
 #include "results/verdict/invariants/invariants.h"
+#include "results/verdict/services/objective.h"
 
 namespace zq::comparison {
 
@@ -56,6 +57,8 @@ struct MeasuredRun {
   Invariants invariants = {};
   std::vector<Invariant> expected_invariants = {};  // those that have a verdict
   std::set<std::string> coordinators = {};          // the names of the systems of that class
+  // By service, and whether a fault was in force.
+  std::map<std::pair<std::string, bool>, Value> failed_requests = {};
 };
 
 // A compared measurement with its values, indexed by group of runs (side) and then by run.
@@ -71,6 +74,9 @@ struct QuantityValues {
 // Measures a run's quantities, but leaves its verdicts empty. `zones_cut` are the zones that the faults isolate.
 [[nodiscard]] MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones_cut,
                                       std::span<const NodeRecord> nodes, std::span<const Series> series);
+
+// Sets `failed_requests`. A number is unknown if a client that counts was not observed.
+void count_failed_requests(std::span<const ServiceResult> services, MeasuredRun& run);
 
 // Measures how long a condition held between two instants. It is unknown if data gaps exceed 10 % of it and 0.2 s.
 [[nodiscard]] Value seconds_in_which(std::string_view condition, const JudgeContext& context,

@@ -22,6 +22,8 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
     RunSetup setup() const override { return parts; }
     Result<Versions> live_versions(const CampaignContext&, const Experiment&) override { return versions; }
     bool is_disposable() const override { return disposable; }
+    void add_service(const ServiceSpec& service) { cluster_.services.push_back(service); }
+    void set_recovery_time(const std::string& service, Nanos time) override { recovery_times[service] = time; }
     Status start(const CampaignContext&) override {
       if (disposable && !std::exchange(is_up_, true)) test_.log_ += "(";
       return {};
@@ -43,6 +45,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
     Versions versions;
     bool disposable = false;
     Status prepared;
+    std::map<std::string, Nanos> recovery_times;
 
    private:
     SimulatedCampaign& test_;

@@ -273,6 +273,23 @@ TEST(Quantities, NameTheCoordinatorIfThereIsOnlyOne) {
   EXPECT_EQ(title_with({"etcd", "redis"}), title_with({}));
 }
 
+TEST(Quantities, CountFailedRequestsUnlessTheyAreIncomplete) {
+  const auto measured = [](ObjectiveOutcome first) {
+    ServiceResult shop{.service = {.name = "shop"}, .stages = {}};
+    for (const ObjectiveOutcome outcome : {first, ObjectiveOutcome::kMet})
+      shop.stages.push_back({.stage = {{}, {}, /*has_fault=*/true}, .outcome = outcome, .failed = 20});
+    MeasuredRun run = run_with({});
+    count_failed_requests({&shop, 1}, run);
+    return run;
+  };
+  std::vector<MeasuredRun> runs{measured(ObjectiveOutcome::kMissed), measured(ObjectiveOutcome::kNotObserved),
+                                measured(ObjectiveOutcome::kMissed)};
+  leave_out_totals(runs.back());
+  const std::vector<QuantityValues> quantities = quantities_of({&runs, 1});
+  EXPECT_THAT(find(quantities, "failed.shop.during-fault")->sides.at(0),
+              testing::ElementsAre(Value{.value = 40}, Value{}, Value{}));
+}
+
 TEST(Quantities, NothingIsComparedTwice) {
   const std::size_t unreachable_after = 0;
   ASSERT_EQ(general_quantities()[unreachable_after].id, "members-unreachable");
