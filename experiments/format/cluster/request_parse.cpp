@@ -17,6 +17,10 @@ constexpr Nanos kShortestPause = std::chrono::milliseconds(100);
 constexpr Nanos kShortestTimeout = std::chrono::milliseconds(10);
 constexpr Nanos kLongest = std::chrono::hours(1);
 
+bool is_http_word(std::string_view text) { return !text.empty() && std::ranges::all_of(text, is_name_character); }
+
+}  // namespace
+
 bool is_http_url(std::string_view text) {
   const Url url = parse_http_url(text);
   const auto address = IpAddress::parse(url.host);
@@ -24,10 +28,6 @@ bool is_http_url(std::string_view text) {
   if (address && address->is_v4() && text.find(url.host) == text.npos) return false;
   return url.port != 0 && (address || is_host_name(url.host));
 }
-
-bool is_http_word(std::string_view text) { return !text.empty() && std::ranges::all_of(text, is_name_character); }
-
-}  // namespace
 
 RequestReader::RequestReader(TomlTable& table, RequestContext& context, std::string_view what, RequestSpec& spec)
     : table_(table), context_(context), what_(what), spec_(spec) {

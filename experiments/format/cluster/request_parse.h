@@ -13,6 +13,9 @@
 
 namespace zq {
 
+// Returns whether the text is an HTTP or HTTPS URL with a valid host. It must have no placeholders.
+[[nodiscard]] bool is_http_url(std::string_view text);
+
 // What the tables of both kinds need from the rest of the cluster file.
 struct RequestContext {
   const Cluster& cluster;

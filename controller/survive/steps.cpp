@@ -1,0 +1,148 @@
+#include "controller/survive/steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "agent/base/list.h"
+#include "agent/toml/hint.h"
+#include "controller/plan/services.h"
+#include "controller/systems/files.h"
+#include "experiments/format/expression/signal_names.h"
+#include "results/verdict/services/objective.h"
+
+namespace zq {
+namespace {
+
+// Over the requests that an objective needs, because a recovery and the end of a stage take some.
+constexpr double kSpareRequests = 1.5;
+// All clients count after the heal, so three zones send as much in this time as two do in kTimeToMeasure.
+constexpr Nanos kTimeToMeasureHeal = kTimeToMeasure * 2 / 3;
+
+constexpr const char* kSurviveFile = R"toml(# Written by `zonequake survive`. The services' objectives decide.
+title = "The {event} of {level} {place}"
+
+[limits]
+quorum_loss = true  # if the cluster's limits allow it
+
+[verify]
+service_paths = true
+{steady}
+[[phase]]
+name  = "baseline"
+lasts = "5s"
+
+[[phase]]
+name  = "fault"
+lasts = "recover_max + {during:.0f}s"
+[[phase.fault]]
+{fault}
+
+[[phase]]
+name  = "recovery"
+lasts = "recover_max + {after:.0f}s"
+)toml";
+
+const std::string& place_of_node(const Node& node, const SurviveSpec& spec) {
+  return spec.regions ? node.region : node.zone;
+}
+
+Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const SurviveSpec& spec) {
+  std::vector<std::string> zones, all, chosen;
+  for (const Node& node : cluster.nodes) {
+    add_once(zones, node.zone);
+    add_once(all, place_of_node(node, spec));
+    if (spec.zones.empty() || contains(spec.zones, node.zone)) add_once(chosen, place_of_node(node, spec));
+  }
+  for (const std::string& zone : spec.zones) {
+    if (contains(zones, zone)) continue;
+    return fail(ErrorCode::kInput, "cannot lose zone '{}': cluster '{}' has no node there{}", zone, cluster.name,
+                nearest_hint(zone, zones, "it has"));
+  }
+  if (all.size() > 1) return chosen;
+  return fail(ErrorCode::kInput,
+              "cannot lose a {0}: cluster '{1}' has only one; add the other {0}s to the cluster file", spec.level(),
+              cluster.name);
+}
+
+std::string survive_fault(const SurviveSpec& spec, const std::string& place) {
+  const std::string lost = spec.level() + ":" + place;
+  if (spec.fault == SurviveSpec::kDown) return fmt::format("kind  = \"zone-down\"\nnodes = \"{}\"", lost);
+  // `outside` takes the zone from load balancers and from the controller's client too.
+  if (spec.fault == SurviveSpec::kIsolate)
+    return fmt::format("kind    = \"partition\"\nbetween = [\"{0}\", \"!{0} | outside\"]", lost);
+  // The figures are those of the DC/OS guide.
+  return fmt::format(R"(kind          = "impair"
+between       = ["{0}", "!{0}"]
+externals     = "!{0}"
+rtt           = "{1}"
+cross_section = "{2}")",
+                     lost, spec.regions ? "100ms" : "10ms", spec.regions ? "10mbit" : "1gbit");
+}
+
+// A service may be well while the previous zone has not rejoined its systems. Every run waits for the services anyway.
+std::string survive_steady_table(const Cluster& cluster) {
+  std::string holds;
+  for (const SystemSpec& system : cluster.systems) {
+    const auto require = [&](const char* function, const char* signal) {
+      holds += fmt::format("  '{}(known {}{{system=\"{}\"}}) == 1',\n", function, signal, system.name);
+    };
+    if (system.traits.coordinator) {
+      require("min", signals::kCoordinatorServes);
+      require("sum", signals::kCoordinatorLeads);
+    } else if (system.traits.masters) {
+      require("min", signals::kMemberState);
+    }
+  }
+  // After a long partition, TCP may wait for two minutes before it retransmits.
+  return holds.empty() ? "" : fmt::format("\n[steady]\nholds = [\n{}]\ntimeout = \"3m\"\n", holds);
+}
+
+// Returns the seconds in which the clients that count during the fault send enough requests to each service.
+Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& spec, const std::string& place) {
+  double seconds = 0;
+  for (const PlannedService& service : plan_services(cluster, {})) {
+    double rate = 0;
+    for (const PlannedClient& client : service.clients) {
+      const Node* const node = cluster.find_node(client.node);
+      if (node == nullptr || spec.fault == SurviveSpec::kSlow || place_of_node(*node, spec) != place)
+        rate += client.rate();
+    }
+    if (rate == 0) {
+      return fail(ErrorCode::kInput,
+                  "cannot judge service '{}' without {} {}: all its clients are there; widen its `from`, or set "
+                  "`from_controller`",
+                  service.name, spec.level(), place);
+    }
+    seconds = std::max(seconds, kSpareRequests * static_cast<double>(requests_needed(service.objective)) / rate);
+  }
+  return std::ceil(seconds);
+}
+
+}  // namespace
+
+Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec) {
+  if (cluster.services.empty()) {
+    return fail(ErrorCode::kInput,
+                "cannot tell what has to survive: cluster '{}' has no [[service]]; add one, or pass a URL to "
+                "`zonequake survive`",
+                cluster.name);
+  }
+  ZQ_TRY(const std::vector<std::string> places, places_to_lose(cluster, spec));
+  std::vector<SurviveStep> steps;
+  for (const std::string& place : places) {
+    ZQ_TRY(const double seconds, seconds_for_requests(cluster, spec, place));
+    std::string text =
+        fmt::format(fmt::runtime(kSurviveFile), fmt::arg("event", spec.event()), fmt::arg("level", spec.level()),
+                    fmt::arg("place", place), fmt::arg("steady", survive_steady_table(cluster)),
+                    fmt::arg("fault", survive_fault(spec, place)),
+                    fmt::arg("during", std::max(seconds, to_seconds(kTimeToMeasure))),
+                    fmt::arg("after", std::max(seconds, to_seconds(kTimeToMeasureHeal))));
+    ZQ_TRY(Experiment experiment, parse_experiment(std::move(text), spec.name_for(place) + ".toml"));
+    steps.push_back({place, std::move(experiment)});
+  }
+  return steps;
+}
+
+}  // namespace zq

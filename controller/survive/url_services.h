@@ -1,0 +1,12 @@
+// Turns the URLs of a command line into services.
+#pragma once
+
+#include "experiments/format/cluster/cluster.h"
+
+namespace zq {
+
+// Returns the cluster's [[service]] for a URL that has one. Any other gets the defaults, and is named after its host:
+// "shop" for http://shop.internal/. Fails with kInput if a URL is invalid or contains a secret.
+Result<std::vector<ServiceSpec>> services_for_urls(const Cluster& cluster, const std::vector<std::string>& urls);
+
+}  // namespace zq
