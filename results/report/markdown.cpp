@@ -6,6 +6,7 @@
 #include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
+#include "results/report/services/survival.h"
 
 namespace zq {
 namespace {
@@ -80,6 +81,23 @@ std::string render_markdown(const RunReport& report) {
   if (held_count > 0) {
     text += fmt::format("\n<details><summary>{} held</summary>\n\n{}{}\n</details>\n",
                         plural(held_count, "expectation"), kHead, held);
+  }
+  return text;
+}
+
+std::string render_markdown(const Survival& survival) {
+  const auto line = [](const std::vector<Table::Cell>& cells, std::string Table::Cell::* part) {
+    std::string joined = "|";
+    for (const Table::Cell& cell : cells) joined += fmt::format(" {} |", plain(cell.*part));
+    return joined + "\n";
+  };
+  const RunVerdict verdict = survival.verdict();
+  std::string text = fmt::format("## {} {}: {}\n\n", icon_of(verdict), to_string(verdict), plain(survival.headline()));
+  for (const SurvivalTable& table : survival.tables()) {
+    text += fmt::format("{}:\n\n{}|---|--:|---|---|---|\n", plain(table.heading),
+                        line(table.rows.front(), &Table::Cell::title));
+    for (const std::vector<Table::Cell>& cells : table.rows) text += line(cells, &Table::Cell::text);
+    text += "\n";
   }
   return text;
 }

@@ -67,11 +67,6 @@ std::vector<std::string> dead_connections(const RunReport& report, const Service
   return names;
 }
 
-Style style_of_stage(const StageRow& row) {
-  if (row.result.outcome == ObjectiveOutcome::kMet) return Style::kGood;
-  return row.result.outcome == ObjectiveOutcome::kMissed && !row.is_expected ? Style::kBad : Style::kWarning;
-}
-
 nlohmann::json stage_row_json(const StageRow& row) {
   const StageResult& result = row.result;
   const auto in_ns = [](const std::optional<Nanos>& time) {
@@ -94,6 +89,11 @@ nlohmann::json stage_row_json(const StageRow& row) {
 }
 
 }  // namespace
+
+Style StageRow::style() const {
+  if (result.outcome == ObjectiveOutcome::kMet) return Style::kGood;
+  return result.outcome == ObjectiveOutcome::kMissed && !is_expected ? Style::kBad : Style::kWarning;
+}
 
 std::string StageRow::text() const {
   return fmt::format("{}: {} requests failed; recovery: {}", when, failed, recovery);
@@ -141,7 +141,7 @@ std::string render_service(const RunReport& report, const ServiceSummary& summar
   for (const StageRow* row : shown) {
     table.add({{title, row->when},
                {"Failed requests", row->failed, Style::kPlain, Table::Align::kRight},
-               {"Recovered after", row->recovery, style_of_stage(*row)},
+               {"Recovered after", row->recovery, row->style()},
                {"p99 then", row->p99}});
   }
   return hanging("", summary.heading + ":", report.width) + table.render(report.width, report.color);

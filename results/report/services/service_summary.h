@@ -18,6 +18,7 @@ struct StageRow {
   std::string failed, recovery, p99;  // "38 of 1,200", "2.9 s", "14 ms"
   std::string evidence;
 
+  [[nodiscard]] Style style() const;  // of `recovery`
   // Returns the cells as one line.
   [[nodiscard]] std::string text() const;
 };

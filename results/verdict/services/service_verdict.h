@@ -22,6 +22,8 @@ struct ServiceVerdict {
 // Returns the verdicts "NAME.during-fault" and "NAME.after-heal" of each service, each from its worst stage. The first
 // is left out if the run has no fault, or expects an outage.
 [[nodiscard]] std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded);
+// Returns the NAME of such a verdict.
+[[nodiscard]] inline std::string service_of_verdict(const std::string& id) { return id.substr(0, id.find('.')); }
 
 // Returns whether a stage's outcome does not count, because the experiment expects an outage.
 [[nodiscard]] bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service,

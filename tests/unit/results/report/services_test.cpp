@@ -6,6 +6,7 @@
 #include "results/report/junit.h"
 #include "results/report/markdown.h"
 #include "results/report/run_summary.h"
+#include "results/report/services/survival.h"
 #include "results/verdict/verdict.h"
 #include "tests/unit/results/report/summary_fixture.h"
 #include "tests/unit/results/verdict/services/shop_traffic.h"
@@ -119,6 +120,38 @@ TEST_F(ServicesInReports, ASilentClientIsLeftOutOnlyIfItsNodeLeftAndItsZoneHasAn
 TEST_F(ServicesInReports, ARunThatJudgedNothingDoesNotPass) {
   run_.plan.services.clear();
   EXPECT_THAT(judged(), ElementsAre("inconclusive"));
+}
+
+TEST_F(ServicesInReports, SurvivalNeedsAPassForEveryZoneAndNamesTheFailures) {
+  Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}};
+  const auto lose = [&](const std::string& zone, double outage) {
+    send(shop_down(0, outage));
+    judged();
+    survival.runs.push_back(SurvivalRun::of(zone, run_));
+    return survival.verdict();
+  };
+  EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
+  EXPECT_EQ(lose("a", 3), RunVerdict::kPassed);
+  survival.runs.push_back({.place = "c"});
+  EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
+  EXPECT_THAT(survival.headline(), testing::EndsWith("zone c"));
+  EXPECT_EQ(lose("b", 62), RunVerdict::kFailed);
+  EXPECT_THAT(survival.runs.back().failed, ElementsAre("shop"));
+  EXPECT_THAT(survival.headline(), testing::EndsWith("zone b"));
+  const std::vector<std::string> outputs{survival.text(80, false), render_markdown(survival), survival.json().dump()};
+  EXPECT_THAT(outputs,
+              Each(testing::AllOf(HasSubstr("60 of 1,200"), HasSubstr("1,200 of 1,200"), HasSubstr("not run"))));
+  expect_fits(outputs.front(), kSummaryLines, 80);
+}
+
+TEST_F(ServicesInReports, SurvivalSaysWhyGoodNumbersDoNotPass) {
+  send(shop_down(0, 0));
+  run_.events.push_back(finding_event(kFault, {FindingCode::kServiceAroundFault, "through 10.66.9.9"}));
+  EXPECT_THAT(judged(), ElementsAre("inconclusive", "held", "held"));
+  run_.run.reason = judge_run(run_, Experiment{}, {}).reason;
+  const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+  EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
+  EXPECT_THAT(survival.text(80, false), HasSubstr("10.66.9.9"));
 }
 
 }  // namespace
