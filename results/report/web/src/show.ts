@@ -5,8 +5,9 @@ import { showExploration, type Exploration } from './exploration';
 import { showLimits, type Limits } from './limits';
 import { Run } from './model';
 import { showRun } from './page';
+import { showSurvival, type Survival } from './survival';
 
-export type AnyReport = Document | Comparison | Exploration | Limits;
+export type AnyReport = Document | Comparison | Exploration | Limits | Survival;
 
 export const embedded = <T>(): T => JSON.parse(document.getElementById('data')!.textContent!);
 
@@ -14,5 +15,6 @@ export function showReport(data: AnyReport, into: HTMLElement) {
   if (data.format === 'zonequake-comparison') showComparison(data, into);
   else if (data.format === 'zonequake-exploration') showExploration(data, into);
   else if (data.format === 'zonequake-limits') showLimits(data, into);
+  else if (data.format === 'zonequake-survival') showSurvival(data, into);
   else showRun(new Run(data), into);
 }

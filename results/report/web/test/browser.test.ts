@@ -10,6 +10,7 @@ import type { Comparison } from '../src/comparison';
 import type { Document } from '../src/data';
 import type { Exploration } from '../src/exploration';
 import type { Limits } from '../src/limits';
+import type { Survival } from '../src/survival';
 import { comparison, difference, quantity } from './comparison';
 import { large, milestone, recorded, signal, withService } from './run';
 import { exploration, finding, limits, violation } from './search';
@@ -30,7 +31,7 @@ after(async () => {
 
 // Opens the run from a file, offline, and fails if the report logs an error or makes a request.
 async function open(
-  document: Document | Comparison | Exploration | Limits,
+  document: Document | Comparison | Exploration | Limits | Survival,
   options: BrowserContextOptions = {},
 ): Promise<Page> {
   const file = join(folder, 'report.html');
@@ -604,6 +605,31 @@ test('an exploration claims no more than it has shown', async () => {
     [empty, /^no fault tried[^]*a guard failed/i],
   ] as const)
     assert.match(await (await open(data)).locator('main:not(.failed)').innerText(), expected);
+});
+
+test('the answer of survive has a row and a plot for each zone, and leads to its runs', async () => {
+  const cells = { 'lost zone': 'b', 'failed requests': '941 of 1,200', 'recovered after': 'not within 30 s' };
+  const row = Object.entries(cells).map(([column, text], i) => ({ column, text, missed: i === 2 }));
+  const data: Survival = {
+    format: 'zonequake-survival',
+    verdict: 'failed',
+    headline: 'shop does not survive the loss of zone b',
+    cluster: 'prod',
+    level: 'zone',
+    ended: '',
+    tables: [{ heading: 'shop must recover within 30s', rows: [row] }],
+    runs: [
+      { place: 'b', run: 7, verdict: 'failed', notes: ['status 503: <b>down</b>'], proof: 'No packet passed.' },
+      { place: 'c', run: null, verdict: null, notes: [], proof: '' },
+    ],
+    pages: { 7: withService() },
+  };
+  await onBothScreens(data, 'survival', async page => {
+    assert.match(await page.locator('main').innerText(), /941 of 1,200[^]*<b>down<\/b>[^]*c: not run/);
+    assert.ok((await page.locator('.outage rect:not(.during)').count()) > 0);
+    await page.getByText('of run 7').click();
+    await page.getByText('All zones').waitFor();
+  });
 });
 
 test('limits are plotted on a log axis, with their intervals and the figures of the guide', async () => {

@@ -5,6 +5,7 @@ import { Run } from '../src/model';
 import type { Pen } from '../src/pen';
 import { readOut, sections } from '../src/rows';
 import { failedShare } from '../src/services';
+import { failedSteps } from '../src/survival';
 import { withService } from './run';
 
 test('services are drawn first, and only the failures that count are red', () => {
@@ -23,4 +24,9 @@ test('a step without a report is unknown, unlike one without a request', () => {
   const line = failedShare(run, run.traffic[0]);
   assert.deepEqual([15, 25, 35, 45].map(time => line.at(time)), [1, 0.5, 0, NaN]);
   assert.equal(readOut(run, 25)[0], 'shop from zone a: 2 of 4 failed');
+});
+
+test('the plot of survive leaves out the clients of the lost zone', () => {
+  const run = new Run(withService());
+  assert.deepEqual(failedSteps(run, run.services[0]).map(({ share }) => share), [1, 0.5]);
 });

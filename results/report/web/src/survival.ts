@@ -1,0 +1,105 @@
+// Renders the answer of `zonequake survive`. The file also has the page of each run, which `?run=ID` shows.
+import type { Document, Service } from './data';
+import { h, headedTable, hintLine, listItem, paragraph, s, scrollRegion, showPage, tableRow } from './dom';
+import { Run } from './model';
+import { showRun } from './page';
+import { span, upper } from './words';
+
+type Cell = { column: string; text: string; missed: boolean };
+
+export interface Survival {
+  format: 'zonequake-survival';
+  verdict: string;
+  headline: string;
+  cluster: string;
+  level: string;
+  ended: string;
+  tables: { heading: string; rows: Cell[][] }[];
+  runs: { place: string; run: number | null; verdict: string | null; notes: string[]; proof: string }[];
+  pages: Record<string, Document>; // by run
+}
+
+const kPlot = 40; // pixels of a step in which all requests failed
+const kLeastBar = 4; // keeps a single failure visible
+
+function table({ heading, rows }: Survival['tables'][0]): HTMLElement {
+  const heads = rows[0].map(({ column }) => column);
+  const row = ([place, failed, ...others]: Cell[]) =>
+    tableRow(
+      h('th', { scope: 'row' }, place.text),
+      h('td', { class: 'num' }, failed.text),
+      ...others.map(({ text, missed }) => h('td', { class: missed && 'missed' }, text)),
+    );
+  const body = headedTable('rows', heads, rows.map(row), /^failed/);
+  return h('div', { class: 'service' }, paragraph(`${heading}.`), scrollRegion(heading, body));
+}
+
+// Returns the steps in which requests of the clients that count failed, with the failed share.
+export function failedSteps(run: Run, { name, stages }: Service) {
+  const sums = new Map<number, { length: number; failed: number; requests: number }>();
+  for (const { zone, from_mono_ns, step_ns, steps } of run.traffic.filter(({ service }) => service === name)) {
+    steps.forEach((step, i) => {
+      const from = from_mono_ns + i * step_ns;
+      const stage = stages.find(({ from_mono_ns, until_mono_ns }) => from_mono_ns <= from && from < until_mono_ns);
+      if (!step || !stage || stage.lost_zones.includes(zone)) return;
+      const { failed, requests } = sums.get(from) ?? { failed: 0, requests: 0 };
+      sums.set(from, { length: step_ns, failed: failed + step[0], requests: requests + step[1] });
+    });
+  }
+  return [...sums]
+    .filter(([, { failed }]) => failed > 0)
+    .map(([from, { length, failed, requests }]) => ({ from, length, share: failed / requests }));
+}
+
+// Horizontal positions are percentages, so that the texts keep their size at any width.
+function outagePlot(run: Run, service: Service): HTMLElement {
+  const { from_mono_ns: start, until_mono_ns: heal } = service.stages[0];
+  const whole = service.stages.at(-1)!.until_mono_ns - start;
+  const x = (ns: number) => `${(100 * ns) / whole}%`;
+  const label = `Share of failed requests to ${service.name}`;
+  const bars = failedSteps(run, service).map(({ from, length, share }) => {
+    const height = Math.max(kLeastBar, share * kPlot);
+    return s('rect', { x: x(from - start), width: x(length), y: kPlot - height, height });
+  });
+  const picture = s(
+    'svg',
+    { role: 'img', 'aria-label': label, height: kPlot + 18 },
+    s('rect', { class: 'during', width: x(heal - start), height: kPlot }),
+    ...bars,
+    s('line', { x2: '100%', y1: kPlot, y2: kPlot }),
+    s('text', { y: kPlot + 14 }, `fault for ${span((heal - start) / 1e9)}`),
+    s('text', { x: '100%', y: kPlot + 14, 'text-anchor': 'end' }, span(whole / 1e9)),
+  );
+  return h('div', { class: 'outage' }, hintLine(label), picture);
+}
+
+function runSection(data: Survival, { place, run: id, verdict, notes, proof }: Survival['runs'][0]): HTMLElement {
+  const heading = h('h2', {}, `${upper(data.level)} ${place}: ${verdict ?? 'not run'}`);
+  if (id === null) return h('section', {}, heading);
+  const run = new Run(data.pages[id]);
+  return h(
+    'section',
+    { class: 'service' },
+    heading,
+    ...run.services.filter(({ stages }) => stages.length).map(service => outagePlot(run, service)),
+    notes.length > 0 && h('ul', {}, ...notes.map(note => listItem(note))),
+    hintLine(proof),
+    paragraph(h('a', { href: `?run=${id}` }, `Timeline and evidence of run ${id}`)),
+  );
+}
+
+export function showSurvival(data: Survival, into: HTMLElement) {
+  const page = data.pages[Number(new URLSearchParams(location.search).get('run'))];
+  if (page) {
+    showRun(new Run(page), into);
+    into.prepend(paragraph(h('a', { href: '?' }, `All ${data.level}s`)));
+    return;
+  }
+  const { verdict, headline, cluster, ended } = data;
+  showPage(
+    into,
+    { verdict, failed: verdict === 'failed', title: headline, meta: [cluster], ended },
+    ...data.tables.map(table),
+    ...data.runs.map(run => runSection(data, run)),
+  );
+}
