@@ -23,6 +23,8 @@ nav:
       - how-to/troubleshooting.md
   - Reference:
       - Cluster file: reference/cluster.md
+      - Services: reference/services.md
+      - Survive: reference/survive.md
       - Experiment file: reference/experiment.md
       - Faults: reference/faults.md
       - Expressions: reference/expressions.md

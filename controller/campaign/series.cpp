@@ -131,6 +131,8 @@ Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener) {
     if (run.left_out.empty() || !plan_.compares) ++entry.done;
   }
   ZQ_RETURN_IF_ERROR(listener.ended(entry, run));
+  if (plan_.needs_faults && outcome.verdict == RunVerdict::kInvalid && !record->fault_mono_ns && done() < planned())
+    return fail(ErrorCode::kUnavailable, "run {} could not inject its fault; remove the cause first", outcome.id);
   if (!plan_.compares) return {};
   if (outcome.unfit) return fail(ErrorCode::kInput, "cannot run the variant {}: {}", variant_of(entry), outcome.reason);
   return campaign_.release();

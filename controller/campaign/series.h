@@ -17,6 +17,7 @@ struct SeriesPlan {
   // drift over time affects them alike. Each run gets a new testbed, and is replaced if `compare` would not use it.
   // All get the objectives of the first one's services.
   bool compares = false;
+  bool needs_faults = false;  // it ends after a run that was invalid before its faults, as the others would be too
 };
 
 struct SeriesRun {

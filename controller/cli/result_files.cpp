@@ -181,11 +181,18 @@ void ResultFiles::write_so_far() {
   if (unfinished.write() && !unfinished.markdown_.empty()) so_far_ = markdown_document(unfinished.sections_);
 }
 
+Result<int> ResultFiles::finish(Result<int> code) {
+  if (!code) add(code.error());
+  const Status written = write();
+  if (code) ZQ_RETURN_IF_ERROR(written);
+  return code;
+}
+
 Status ResultFiles::write() const {
   if (!junit_.empty()) ZQ_RETURN_IF_ERROR(write_file(junit_, std::ios::trunc, junit_document(suites_)));
   if (!markdown_.empty()) {
     take_back(markdown_, so_far_);
-    ZQ_RETURN_IF_ERROR(write_file(markdown_, std::ios::app, markdown_document(sections_)));
+    ZQ_RETURN_IF_ERROR(write_file(markdown_, std::ios::app, head_ + markdown_document(sections_)));
   }
   return {};
 }

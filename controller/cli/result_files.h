@@ -32,15 +32,20 @@ class ResultFiles {
   void add(const Error& error);
   // Adds a comparison of runs; `text` is its terminal output.
   void add_comparison(RunVerdict verdict, const std::string& text);
+  // Sets the text with which the Markdown begins. Call it after the last write_so_far().
+  void set_markdown_head(std::string text) { head_ = std::move(text); }
   // Writes the results so far plus an error that marks them incomplete, in case the command is killed. Writes only to
   // regular files, where the next write can replace them. Errors are ignored; write() reports them.
   void write_so_far();
   // Writes everything that was added. Does nothing if neither option was given.
   [[nodiscard]] Status write() const;
+  // Writes the files, with the command's error if it has one. Returns the first error, or else the exit code.
+  Result<int> finish(Result<int> code);
 
  private:
   std::string junit_, markdown_;  // paths
   std::vector<std::string> suites_;
+  std::string head_;
   std::vector<MarkdownSection> sections_;
   std::set<std::string> junit_classes_;
   std::string so_far_;  // what write_so_far() has appended to the Markdown

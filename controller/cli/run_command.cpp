@@ -299,11 +299,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
 
 Result<int> run_and_write(const RunArguments& arguments) {
   ResultFiles files = arguments.files;
-  Result<int> code = run_all(arguments, files);
-  if (!code) files.add(code.error());
-  const Status written = files.write();
-  if (code) ZQ_RETURN_IF_ERROR(written);
-  return code;
+  return files.finish(run_all(arguments, files));
 }
 
 }  // namespace
@@ -358,6 +354,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
       "(files, parameters and programs) and all labels given here, and `compare` would use it. The exit code, the "
       "table and the result files include the recorded runs");
   arguments->variants.add_options(*run);
+  run->get_option("--variant")->excludes("--all", "--select");
 
   run->option_defaults()->group("Rarely needed");
   run->add_option("--seed", arguments->seed, kSeedHelp);

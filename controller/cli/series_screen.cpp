@@ -70,9 +70,13 @@ Status SeriesScreen::ended(const SeriesEntry& entry, const SeriesRun& run) {
   if (live_) live_->over(run.outcome);
   live_.reset();
   terminal_.reset();
-  ZQ_TRY(const std::string report,
-         render_run(store_, id, {}, outputs_.invocation, wants_color(fd_), terminal_width(fd_)));
-  print_now(outputs_.terminal, "\n" + report + (series_.planned() > 1 ? "\n" : ""));
+  if (outputs_.is_brief) {
+    print(fmt::format("run {}: {}", id, to_string(run.outcome.verdict)));
+  } else {
+    ZQ_TRY(const std::string report,
+           render_run(store_, id, {}, outputs_.invocation, wants_color(fd_), terminal_width(fd_)));
+    print_now(outputs_.terminal, "\n" + report + (series_.planned() > 1 ? "\n" : ""));
+  }
   if (series_.plan().compares) {
     if (!run.left_out.empty()) print(fmt::format("run {} does not count ({})", id, run.left_out));
   } else if (!entry.is_skipped) {

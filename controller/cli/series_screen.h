@@ -1,4 +1,4 @@
-// Shows the runs of `zonequake run` on the terminal, on the live page and in the result files.
+// Shows the runs of a series on the terminal, on the live page and in the result files.
 #pragma once
 
 #include "controller/campaign/series.h"
@@ -16,6 +16,7 @@ class SeriesScreen final : public SeriesListener {
     LiveRuns* page;  // may be null
     ResultFiles& files;
     Invocation invocation;
+    bool is_brief = false;  // a run ends with one line instead of its summary
   };
 
   // All arguments must outlive the screen. Variants add only their comparison to the files, since it alone passes or

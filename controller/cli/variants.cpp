@@ -40,7 +40,7 @@ void VariantArguments::add_options(CLI::App& run) {
          "--repeat usable runs (10 is a good number). The exit code and the result files are those of the comparison")
       ->option_text("NAME=WHAT")
       ->allow_extra_args(false)
-      ->excludes("--all", "--select", "--keep");
+      ->excludes("--keep");
   run.add_option(
          "--fail-on", fail_on,
          "With --variant: 'regression' exits with 1 only on a regression; 'failure' (default) also if a run of the "

@@ -1,4 +1,4 @@
-// The variants that `zonequake run --variant` compares.
+// The variants that `--variant` of `run` and `survive` compares.
 #pragma once
 
 #include <string>

@@ -1,0 +1,263 @@
+// `zonequake survive`: a series with one generated experiment for each zone, and one answer for all of them.
+#include <fmt/ranges.h>
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+
+#include "agent/base/json.h"
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "controller/cli/catalogue.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/exit_code.h"
+#include "controller/cli/interrupt.h"
+#include "controller/cli/live/web_server.h"
+#include "controller/cli/safety_arguments.h"
+#include "controller/cli/series_screen.h"
+#include "controller/cli/variants.h"
+#include "controller/plan/services.h"
+#include "controller/survive/steps.h"
+#include "controller/survive/url_services.h"
+#include "results/compare/comparison_json.h"
+#include "results/report/html.h"
+#include "results/report/services/survival.h"
+#include "results/store/redact.h"
+
+namespace zq {
+namespace {
+
+struct SurviveArguments {
+  std::vector<std::string> urls, labels;
+  SurviveSpec spec;
+  std::string cluster, db = default_db(), page, save;
+  TestbedArguments testbed;
+  SafetyArguments safety;
+  VariantArguments variants;
+  ListenArguments listen;
+  ResultFiles files;
+  unsigned repeat = 1;
+  bool json = false, resume = false;
+};
+
+class SurviveCommand {
+ public:
+  // Both arguments must outlive the command.
+  SurviveCommand(const SurviveArguments& arguments, ResultFiles& files) : arguments_(arguments), files_(files) {}
+
+  Result<int> run() {
+    ZQ_RETURN_IF_ERROR(files_.check());
+    ZQ_RETURN_IF_ERROR(load_sides());
+    if (!arguments_.save.empty()) return save_steps();
+    for (Side& side : sides_) ZQ_RETURN_IF_ERROR(open_side(side));
+    ZQ_TRY(std::vector<SeriesEntry> entries, make_entries());
+    ZQ_TRY(Store store, open_store(arguments_.db));
+    ZQ_TRY(const auto live, WebServer::open_live(arguments_.listen, arguments_.db, out_));
+    Campaign campaign(store, interrupt_token(), printing_to(out_), arguments_.safety.keep_going);
+    const bool compares = arguments_.variants.given();
+    const SeriesPlan plan{
+        .repeat = arguments_.repeat, .resume = arguments_.resume, .compares = compares, .needs_faults = !compares};
+    ZQ_TRY(RunSeries series, RunSeries::open(campaign, plan, std::move(entries)));
+    SeriesScreen screen(
+        series, store,
+        {out_, live ? &live->runs() : nullptr, files_, own_invocation(arguments_.db), /*is_brief=*/!compares});
+    ZQ_RETURN_IF_ERROR(screen.start());
+    const Status ended = series.run(screen);
+    if (compares || series.done() == 0) ZQ_RETURN_IF_ERROR(ended);
+    return compares ? show_comparison(series, screen) : show_answer(series, store, ended);
+  }
+
+ private:
+  // The cluster, or one of the variants.
+  struct Side {
+    Variant variant;
+    Cluster cluster;
+    std::unique_ptr<ClusterTarget> target;
+  };
+
+  Status load_sides() {
+    std::vector<std::string> clusters;
+    if (!arguments_.cluster.empty()) clusters.push_back(arguments_.cluster);
+    ZQ_TRY(const auto variants, parse_variants(arguments_.variants.texts, clusters, arguments_.testbed));
+    if (variants.empty()) return fail(ErrorCode::kInput, "cannot choose a cluster: --cluster is empty");
+    for (const Variant& variant : variants) {
+      ZQ_TRY(Cluster cluster, find_limited_cluster(variant.cluster, arguments_.safety.limits));
+      if (!arguments_.urls.empty()) {
+        ZQ_TRY(cluster.services, services_for_urls(cluster, arguments_.urls));
+      }
+      sides_.push_back({variant, std::move(cluster), nullptr});
+    }
+    // Only runs of the same experiment can be compared.
+    ZQ_TRY(steps_, survive_steps(sides_.front().cluster, arguments_.spec));
+    return {};
+  }
+
+  Result<int> save_steps() const {
+    for (const SurviveStep& step : steps_) {
+      const std::string path = arguments_.save + "/" + step.experiment.path;
+      ZQ_RETURN_IF_ERROR(write_results(path, step.experiment.text));
+      print_now(out_, fmt::format("wrote {}\n", path));
+    }
+    if (!arguments_.urls.empty()) print_now(out_, "To run them, the cluster file needs a [[service]] for each URL.\n");
+    return kExitPassed;
+  }
+
+  // Checks every step against the limits, so that none is refused after others have done harm.
+  Status open_side(Side& side) const {
+    std::string intent =
+        fmt::format("{} of each of these on {}:\n", plural(arguments_.repeat, "run"), side.cluster.name);
+    for (const SurviveStep& step : steps_) {
+      Result<CatalogueEntry> entry = plan_entry(step.experiment, side.cluster);
+      if (!entry) {
+        const std::string what = fmt::format("cannot test {} {}", arguments_.spec.level(), step.place);
+        return tl::unexpected(std::move(entry).error().with_context(what));
+      }
+      intent += fmt::format("  {} ({})\n", step.experiment.title, describe_blast(*entry));
+    }
+    intent += "Each lasts for the services' time to recover, plus the time to measure them.\n";
+    if (arguments_.spec.fault != SurviveSpec::kSlow)
+      intent += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
+    for (const PlannedService& service : plan_services(side.cluster, {}))
+      intent += fmt::format("Clients send {:g} requests a second to {}\n", service.rate(), service.target);
+    ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
+    return arguments_.safety.obtain_consent(side.cluster, intent, out_);
+  }
+
+  Result<std::vector<SeriesEntry>> make_entries() const {
+    RunOptions options;
+    ZQ_TRY(options.labels, parse_pairs(arguments_.labels, "--label"));
+    if (!arguments_.urls.empty())
+      options.setup.insert({SetupKind::kOption, "URL", fmt::to_string(fmt::join(arguments_.urls, " "))});
+    std::vector<SeriesEntry> entries;
+    for (std::size_t i = 0; i < sides_.size(); ++i) {
+      if (arguments_.variants.given()) options.labels[kVariantLabel] = sides_[i].variant.name;
+      // Failed requests can be compared only between faults of the same length.
+      options.until_failed = sides_[i].cluster.is_real() && !arguments_.variants.given();
+      for (std::size_t position = 0; position < steps_.size(); ++position)
+        entries.push_back({RunRequest{*sides_[i].target, steps_[position].experiment, options}, i, position});
+    }
+    return entries;
+  }
+
+  Result<int> show_comparison(const RunSeries& series, SeriesScreen& screen) const {
+    ZQ_TRY(const ComparedVariants compared, series.compare());
+    const RunVerdict verdict = compared.comparison.verdict(arguments_.variants.fail_on == "failure");
+    screen.show_comparison(compared, verdict);
+    const nlohmann::json document = parse_json(comparison_json(compared.comparison));
+    if (arguments_.json) fmt::print("{}\n", dumped(document, 2));
+    if (!arguments_.page.empty()) write_page(arguments_.page, document);
+    return exit_code_of(verdict);
+  }
+
+  Result<Survival> read_survival(const RunSeries& series, const Store& store) const {
+    const Cluster& cluster = sides_.front().cluster;
+    Survival survival{.spec = arguments_.spec, .cluster = cluster.name, .services = names_of(cluster.services)};
+    for (const SeriesEntry& entry : series.entries()) {
+      const std::string& place = steps_[entry.position].place;
+      for (const SeriesRun& done : entry.runs) {
+        ZQ_TRY(const RunReport report, RunReport::load(store, done.outcome.id));
+        survival.runs.push_back(SurvivalRun::of(place, report));
+      }
+      if (entry.done < arguments_.repeat) survival.runs.push_back({.place = place});
+    }
+    return survival;
+  }
+
+  Result<int> show_answer(const RunSeries& series, const Store& store, const Status& ended) {
+    ZQ_TRY(Survival survival, read_survival(series, store));
+    if (!ended) {
+      survival.ended = redact_line(ended.error().message);
+      files_.add(ended.error());
+    }
+    files_.set_markdown_head(render_markdown(survival));
+    const int fd = ::fileno(out_);
+    print_now(out_, "\n" + survival.text(terminal_width(fd), wants_color(fd)) + "\n");
+    nlohmann::json document = survival.json();
+    if (arguments_.json) fmt::print("{}\n", dumped(document, 2));
+
+    int code = ended ? kExitPassed : exit_code_of(ended.error());
+    std::set<RunId> ids;
+    for (const SeriesEntry& entry : series.entries()) {
+      for (const SeriesRun& done : entry.runs) {
+        code = worse_exit_code(code, exit_code_of(done.outcome));
+        ids.insert(done.outcome.id);
+        ZQ_TRY(document["pages"][std::to_string(done.outcome.id)], report_document(store, done.outcome.id));
+      }
+    }
+    std::filesystem::path beside_db = arguments_.db;
+    beside_db.replace_filename(fmt::format("zonequake-survive-{}.html", *ids.rbegin()));
+    write_page(arguments_.page.empty() ? beside_db.string() : arguments_.page, std::move(document));
+    const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", *ids.begin()));
+    print_now(out_, fmt::format("Proof and details of a run: {}\n", show));
+    return code;
+  }
+
+  // A page that cannot be written does not change the verdict's exit code.
+  void write_page(const std::string& path, nlohmann::json document) const {
+    hide_machine_paths(document);
+    const Status written = write_results(path, html_page(dumped(document, -1)));
+    print_now(out_, fmt::format("Web page: {}\n", written ? path : written.error().message));
+  }
+
+  static std::string dumped(const nlohmann::json& document, int indent) {
+    return document.dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
+  }
+
+  const SurviveArguments& arguments_;
+  ResultFiles& files_;
+  std::FILE* const out_ = arguments_.json ? stderr : stdout;
+  std::vector<Side> sides_;
+  std::vector<SurviveStep> steps_;
+};
+
+Result<int> run_survive(const SurviveArguments& arguments) {
+  ResultFiles files = arguments.files;
+  return files.finish(SurviveCommand(arguments, files).run());
+}
+
+}  // namespace
+
+void add_survive_command(CLI::App& app, int& exit_code) {
+  auto arguments = std::make_shared<SurviveArguments>();
+  CLI::App* command = app.add_subcommand("survive", "Test whether a service survives the loss of each zone");
+  command->footer(
+      "It takes away one zone after another, while clients in every zone send requests. By default they must recover "
+      "within 30 s, and 99% of their requests must then succeed within 1 s. A [[service]] in the cluster file sets "
+      "other requests and objectives. See `zonequake help survive`.\n"
+      "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 bad input or beyond the limits.\n\n"
+      "Example:\nsudo zonequake survive --cluster shop --testbed --zone a");
+  command->add_option("url", arguments->urls, "URLs to send GET requests to (default: the cluster file's services)");
+  command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+  command->add_option("--zone", arguments->spec.zones, "Lose only this zone; may be repeated")->allow_extra_args(false);
+  command->add_flag("--regions", arguments->spec.regions, "Lose whole regions: each, or those of the --zone options");
+  command
+      ->add_option("--fault", arguments->spec.fault,
+                   "isolate (default) drops the zone's packets, down also kills its processes, and slow adds latency")
+      ->check(CLI::IsMember(SurviveSpec::faults()))
+      ->option_text("KIND");
+  command->add_option("--save", arguments->save, "Write each step as an experiment file, and run nothing")
+      ->option_text("DIR");
+  arguments->safety.add_options(*command);
+
+  command->option_defaults()->group("Testbed");
+  arguments->testbed.add_options(*command);
+
+  command->option_defaults()->group("Results");
+  command->add_option("--db", arguments->db, kDbHelp);
+  command->add_option("--label,-l", arguments->labels, "KEY=VALUE label for all its runs; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--output,-o", arguments->page, "The web page (default: zonequake-survive-RUN.html beside --db)")
+      ->option_text("FILE");
+  command->add_flag("--json", arguments->json, "Print the result as JSON on stdout, progress on stderr");
+  arguments->files.add_options(*command);
+  arguments->listen.add_options(*command);
+
+  command->option_defaults()->group("Repeating and comparing");
+  command->add_option("--repeat", arguments->repeat, "Lose each zone this many times")
+      ->check(CLI::Range(1U, 100U))
+      ->capture_default_str();
+  command->add_flag("--resume", arguments->resume, "Count recorded runs with the same setup, and run only the others");
+  arguments->variants.add_options(*command);
+  on_call(command, arguments, exit_code, run_survive);
+}
+
+}  // namespace zq
