@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <map>
 
+#include "agent/base/list.h"
 #include "controller/gameday/summary.h"
 #include "controller/gameday/timer_units.h"
 #include "experiments/format/gameday/gameday_parse.h"
@@ -114,6 +115,23 @@ void assess_trials(ExperimentHistory& experiment, const Store& store, std::int64
       changes_between_runs(store, *valid_trials[valid_trials.size() - 2].run, *valid_trials.back().run);
 }
 
+// Returns the names under which an entry's runs are recorded. The history reads no cluster file, so the zones of
+// `survive` are those of the latest game day, unless the entry lists them.
+std::vector<std::string> recorded_names(const GameDayExperiment& listed, const GameDayHistory& history) {
+  if (!listed.survive) return {listed.run};
+  const SurviveSpec& spec = *listed.survive;
+  std::vector<std::string> names;
+  if (!spec.zones.empty() && !spec.regions) {
+    for (const std::string& zone : spec.zones) add_once(names, spec.name_for(zone));
+  } else if (!history.days.empty()) {
+    for (const GameDayExperimentRecord& record : history.days.front().experiments) {
+      if (record.name.starts_with(spec.name_for(""))) add_once(names, record.name);
+    }
+  }
+  if (names.empty()) names.push_back(spec.name_for("*"));
+  return names;
+}
+
 // Adds the titles, hypotheses and lessons from the current game day file.
 void read_file_of(GameDayHistory& history) {
   const auto day = read_game_day(history.path);
@@ -125,11 +143,13 @@ void read_file_of(GameDayHistory& history) {
   history.timezone = day->timezone;
   Histories histories(history.experiments);
   for (const GameDayExperiment& listed : day->experiments) {
-    ExperimentHistory& experiment = histories.next(listed.run);
-    experiment.title = listed.run;
-    experiment.hypothesis = listed.hypothesis;
-    experiment.learned = listed.learned;
-    experiment.line = listed.position.line;
+    for (const std::string& name : recorded_names(listed, history)) {
+      ExperimentHistory& experiment = histories.next(name);
+      experiment.title = name;
+      experiment.hypothesis = listed.hypothesis;
+      experiment.learned = listed.learned;
+      experiment.line = listed.position.line;
+    }
   }
 }
 

@@ -118,6 +118,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
     const Experiment& experiment = planned.experiments[i].experiment;
     TerminalListener printer(out, fmt::format("[{} of {}] {}", i + 1, planned.experiments.size(), experiment.title));
     LiveListener listener(live, experiment, planned.cluster, printer);
+    options.until_failed = planned.day.experiments[i].survive.has_value() && planned.cluster.is_real();
     Result<RunOutcome> outcome = campaign.run(RunRequest{target, experiment, options}, &listener);
     if (outcome) listener.over(*outcome);
     return outcome;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <set>
+#include <utility>
 
 #include "agent/base/text.h"
 #include "controller/cli/inputs.h"
@@ -13,6 +14,7 @@
 #include "controller/plan/describe.h"
 #include "controller/run/monitors/limit_guard.h"
 #include "controller/run/offline_plan.h"
+#include "controller/survive/steps.h"
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/expression/label_check.h"
 #include "experiments/format/gameday/gameday_parse.h"
@@ -50,6 +52,31 @@ Status foresee_guards(PlannedGameDay& planned, const CatalogueEntry& entry) {
         "{}: the guard '{}' will end the game day {}: the faults of experiment '{}' violate that guard{}",
         guard.position.to_string(), guard.title, LimitGuard::describe_delay(*broken), entry.experiment.title,
         plans.front().assumed_bounds.empty() ? "" : fmt::format(", assuming bounds of {}s", kAssumedBound)));
+  }
+  return {};
+}
+
+Status add_planned_experiment(PlannedGameDay& planned, const GameDayExperiment& listed, Experiment experiment) {
+  const std::string place = listed.position.to_string();
+  ZQ_TRY(CatalogueEntry entry, referred_from(place, plan_entry(std::move(experiment), planned.cluster)));
+  ZQ_RETURN_IF_ERROR(foresee_guards(planned, entry));
+  planned.lasts += entry.lasts + listed.pause;
+  planned.experiments.push_back(std::move(entry));
+  planned.day.experiments.push_back(listed);
+  return {};
+}
+
+Status add_listed_experiments(PlannedGameDay& planned, GameDayExperiment listed) {
+  const std::string place = listed.position.to_string();
+  if (!listed.survive) {
+    ZQ_TRY(const std::string path, referred_from(place, find_experiment(seen_from(planned.day, listed.run))));
+    ZQ_TRY(Experiment experiment, load_experiment(path));
+    return add_planned_experiment(planned, listed, std::move(experiment));
+  }
+  ZQ_TRY(std::vector<SurviveStep> steps, referred_from(place, survive_steps(planned.cluster, *listed.survive)));
+  for (SurviveStep& step : steps) {
+    listed.run = listed.survive->name_for(step.place);
+    ZQ_RETURN_IF_ERROR(add_planned_experiment(planned, listed, std::move(step.experiment)));
   }
   return {};
 }
@@ -106,15 +133,8 @@ Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimit
   ZQ_TRY(planned.cluster, referred_from(day.path, find_limited_cluster(seen_from(day, day.cluster), flags)));
   ZQ_RETURN_IF_ERROR(check_systems(planned.cluster));
   ZQ_RETURN_IF_ERROR(check_guards(day, planned.cluster));
-  for (const GameDayExperiment& listed : day.experiments) {
-    const std::string place = listed.position.to_string();
-    ZQ_TRY(const std::string path, referred_from(place, find_experiment(seen_from(day, listed.run))));
-    ZQ_TRY(Experiment experiment, load_experiment(path));
-    ZQ_TRY(CatalogueEntry entry, referred_from(place, plan_entry(std::move(experiment), planned.cluster)));
-    ZQ_RETURN_IF_ERROR(foresee_guards(planned, entry));
-    planned.lasts += entry.lasts + listed.pause;
-    planned.experiments.push_back(std::move(entry));
-  }
+  for (const GameDayExperiment& listed : std::exchange(planned.day.experiments, {}))
+    ZQ_RETURN_IF_ERROR(add_listed_experiments(planned, listed));
   planned.lasts -= day.experiments.back().pause;
   planned.blast = blast_of_all(planned.experiments, planned.cluster);
   return planned;

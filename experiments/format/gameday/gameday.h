@@ -10,6 +10,7 @@
 #include "agent/base/time.h"
 #include "agent/toml/position.h"
 #include "experiments/format/cluster/cluster.h"
+#include "experiments/format/experiment/survive_spec.h"
 #include "experiments/format/expression/expression.h"
 
 namespace zq {
@@ -42,6 +43,8 @@ struct GameDayExperiment {
   std::string learned;     // notes that the team adds afterwards
   Nanos pause{};           // the wait before the next experiment
   Position position;
+  // Instead of `run`. Planning replaces such an entry by one for each zone, whose `run` is SurviveSpec::name_for().
+  std::optional<SurviveSpec> survive = {};
 };
 
 enum class AfterInterruption {

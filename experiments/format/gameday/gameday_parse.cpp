@@ -179,10 +179,23 @@ class GameDayReader {
     return guard;
   }
 
+  static std::optional<SurviveSpec> read_survive(TomlTable& table) {
+    const auto fault = table.string("survive");
+    if (!fault) return std::nullopt;
+    check_choice(*fault, SurviveSpec::faults(), "fault", table.report());
+    table.refuse("run", "'run' and 'survive' in one [[experiment]]; expected one of them");
+    SurviveSpec spec{.fault = fault->value, .regions = table.boolean("regions").value_or(false)};
+    for (const TomlString& zone : table.strings("zones")) spec.zones.push_back(zone.value);
+    return spec;
+  }
+
   GameDayExperiment read_experiment(TomlTable& table) {
     GameDayExperiment experiment;
     experiment.position = table.position();
-    experiment.run = table.required_text("run", "a path relative to this file, or the name of a catalogue experiment");
+    experiment.survive = read_survive(table);
+    if (!experiment.survive)
+      experiment.run =
+          table.required_text("run", "a path relative to this file, or the name of a catalogue experiment");
     if (const auto hypothesis = table.string("hypothesis")) experiment.hypothesis = hypothesis->value;
     if (const auto learned = table.string("learned")) {
       experiment.learned = learned->value;

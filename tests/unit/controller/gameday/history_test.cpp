@@ -278,5 +278,14 @@ TEST_F(History, IsJsonForPrograms) {
   EXPECT_EQ(document[0]["experiments"][0]["trials"][0]["run"], 1);
 }
 
+TEST_F(History, GivesTheLessonOfSurviveToEachOfItsZones) {
+  for (GameDayExperiment& listed : day_.experiments) listed.run = SurviveSpec().name_for(listed.run);
+  play_on(0, 10);
+  std::ofstream(day_.path)
+      << "title = 'Autumn'\ncluster = 'c.toml'\n[[experiment]]\nsurvive = 'isolate'\nlearned = 'x'";
+  EXPECT_THAT(game_day_histories(store_, day_.path, 0, kQuarter).value().at(0).experiments,
+              AllOf(SizeIs(3), testing::Each(testing::Field(&ExperimentHistory::learned, "x"))));
+}
+
 }  // namespace
 }  // namespace zq

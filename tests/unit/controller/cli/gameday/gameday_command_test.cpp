@@ -71,6 +71,20 @@ TEST_F(GameDayCommand, FindsFilesBesideItsOwn) {
       << "nothing follows the last pause";
 }
 
+TEST_F(GameDayCommand, HasAnExperimentForEachZoneOfSurvive) {
+  const auto plan_with = [&](const std::string& keys) {
+    std::ofstream(folder_.file("shop.toml")) << "title = 'Shop'\ncluster = 'shop'\n[[experiment]]\n" << keys;
+    return plan_game_day(folder_.file("shop.toml"));
+  };
+  const auto planned = plan_with("survive = 'isolate'\n[[experiment]]\nsurvive = 'slow'\nzones = ['b']");
+  ASSERT_TRUE(planned) << planned.error().message;
+  EXPECT_EQ(planned->experiments.size(), 4U);
+  EXPECT_EQ(planned->day.experiments.at(3).run, "survive-slow-zone-b");
+  EXPECT_THAT(planned->blast.zones_cut, testing::ElementsAre("a", "b", "c"));
+  for (const char* keys : {"survive = 'flood'", "survive = 'down'\nrun = 'x'", "survive = 'down'\nzones = ['z']"})
+    EXPECT_FALSE(plan_with(keys)) << keys;
+}
+
 TEST_F(GameDayCommand, WarnsOfAGuardThatItsOwnCutsBreak) {
   const std::string guard = "[[guard]]\ntitle = \"all reach each other\"\n";
   const std::string cut = "[[experiment]]\nrun = \"" ZQ_SOURCE_DIR "/experiments/examples/three-way.toml\"\n";
