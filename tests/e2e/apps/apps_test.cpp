@@ -42,6 +42,15 @@ TEST(SurviveOnApps, FailsOnlyForTheZoneThatTheServiceNeeds) {
   EXPECT_EQ(value_of(store.run(3)).verdict, RunVerdict::kFailed) << done.out;
 }
 
+TEST(SurviveOnApps, PowersOffOrSlowsDownAZone) {
+  const Workspace work =
+      app_workspace("backends", "[[service]]\nname = 'app'\nhttp = 'http://10.66.3.1:8080/'\nrecover_within = '5s'\n");
+  const Finished slow = survive_on(work, {"--zone", "c", "--fault", "slow"});
+  EXPECT_EQ(slow.exit_code, 0) << slow.out;
+  const Finished down = survive_on(work, {"--zone", "c", "--fault", "down"});
+  EXPECT_EQ(down.exit_code, 1) << down.out;
+}
+
 TEST(SurviveOnApps, NamesAnUndeclaredBalancerAndDoesNotPass) {
   const Finished done = survive_on(app_workspace("outside-balancer", kBalancedService), {"--zone", "a"});
   EXPECT_NE(done.exit_code, 0) << done.out;
@@ -65,6 +74,7 @@ TEST(SurviveOnApps, GivesTheErrorOfAWrongUrlBeforeAnyFault) {
     const Finished done = survive_on(work, {url});
     EXPECT_GT(done.exit_code, 1) << done.out;
     EXPECT_THAT(done.out, testing::ContainsRegex(error));
+    EXPECT_EQ(value_of(work.store().runs({})).size(), 1U) << "the other zones are not tried";
     for (const RunRecord& run : value_of(work.store().runs({}))) EXPECT_FALSE(run.fault_mono_ns.has_value()) << url;
   }
 }

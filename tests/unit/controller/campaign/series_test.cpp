@@ -120,5 +120,21 @@ TEST_F(SeriesOfRuns, VariantsDoNotPassWithMissingRuns) {
   EXPECT_EQ(compare(false).error().code, ErrorCode::kUnavailable);
 }
 
+TEST_F(SeriesOfRuns, GivesAllVariantsTheObjectiveOfTheFirst) {
+  special_[1].plan_json = R"({"services": [{"name": "shop", "recover_within_ns": 70000000000}]})";
+  EXPECT_EQ(turns_of({.compares = true}, 2, 1), "AB");
+  EXPECT_EQ(targets_[1].recovery_times["shop"], std::chrono::seconds(70));
+
+  ServiceSpec shop;
+  std::vector<SeriesEntry> entries;
+  for (const std::size_t side : {0U, 1U}) {
+    shop.timeout *= 2;
+    targets_[side].add_service(shop);
+    entries.push_back({{targets_[side], experiments_[0]}, side});
+    entries.back().request.options.labels[kVariantLabel] = targets_[side].cluster().name;
+  }
+  EXPECT_EQ(failure_code(RunSeries::open(new_campaign(), {.compares = true}, std::move(entries))), ErrorCode::kInput);
+}
+
 }  // namespace
 }  // namespace zq

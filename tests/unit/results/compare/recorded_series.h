@@ -35,6 +35,7 @@ class RecordedSeries : public ResultsTest {
     std::optional<double> lost = {};  // write.lost
     std::map<std::string, std::string> labels = {};
     RunSetup setup = {};
+    std::string plan_json = {};
   };
 
   // Runs begin a minute after one another.
@@ -45,6 +46,7 @@ class RecordedSeries : public ResultsTest {
     run.experiment_path = as.path;
     run.cluster_name = as.cluster;
     if (!as.cluster_text.empty()) run.cluster_text = as.cluster_text;
+    if (!as.plan_json.empty()) run.plan_json = as.plan_json;
     run.labels = as.labels;
     run.setup = as.setup;
     if (!as.setup.empty()) run.setup_hash = setup_hash(as.setup);

@@ -17,6 +17,7 @@
 #include "controller/run/judging.h"
 #include "controller/run/recovery.h"
 #include "controller/run/runner.h"
+#include "controller/survive/steps.h"
 #include "controller/systems/common/system_adapter.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
@@ -578,6 +579,41 @@ TEST(ServiceInARun, AbortsItByItsSuccessRate) {
   EXPECT_THAT(s.outcome.reason, testing::HasSubstr("web from a1: status 503"));
   EXPECT_GT(s.healed_after(), 2s);
   EXPECT_LT(s.healed_after(), 4s);
+}
+
+void run_survive_step(Scenario& s, const std::string& address) {
+  s.cluster_text += fmt::format("[[service]]\nname = 'web'\nhttp = 'http://{}/'\nrecover_within = '5s'\n", address);
+  s.edit_experiment = [&s](std::string& text) {
+    text = survive_steps(s.cluster, {.zones = {"b"}}).value().at(0).experiment.text;
+  };
+  s.run();
+}
+
+TEST(SurviveInARun, IsDecidedByTheSurvivingClients) {
+  for (const std::size_t failing : {0U, 1U}) {
+    Scenario s;
+    s.fail_requests_in_fault(failing);
+    ASSERT_NO_FATAL_FAILURE(run_survive_step(s, "10.66.1.1"));
+    EXPECT_EQ(s.outcome.verdict, failing == 1 ? RunVerdict::kPassed : RunVerdict::kFailed) << s.outcome.reason;
+    EXPECT_NEAR(to_seconds(s.healed_after()), 35, 0.01);
+  }
+}
+
+TEST(SurviveInARun, InjectsNoFaultForAnUndeclaredAddress) {
+  Scenario s;
+  ASSERT_NO_FATAL_FAILURE(run_survive_step(s, "10.66.9.9"));
+  EXPECT_EQ(s.record.end_cause, kServiceNotReady);
+  EXPECT_THAT(s.outcome.reason, testing::HasSubstr("10.66.9.9"));
+  EXPECT_FALSE(s.fleet->fault_at());
+}
+
+TEST(SurviveInARun, DoesNotPassIfABalancerStillReachesTheLostZone) {
+  Scenario s;
+  s.cluster_text += "[[external]]\nname = 'balancer'\naddresses = ['10.66.9.9']\n";
+  s.cluster_text += "[[external]]\nname = 'backend'\naddresses = ['10.66.2.9']\nzone = 'b'\n";
+  ASSERT_NO_FATAL_FAILURE(run_survive_step(s, "10.66.9.9"));
+  EXPECT_EQ(s.outcome.verdict, RunVerdict::kInconclusive) << s.outcome.reason;
+  EXPECT_THAT(s.findings, Contains(kServiceAroundFault));
 }
 
 TEST(WholeRun, PassesWithAProvenPartition) {

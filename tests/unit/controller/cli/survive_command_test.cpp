@@ -1,0 +1,128 @@
+// What `zonequake survive` plans and refuses. Simulated runs of its steps are in whole_run_test.cpp.
+#include <gmock/gmock.h>
+
+#include "agent/base/list.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/exit_code.h"
+#include "controller/cli/inputs.h"
+#include "controller/run/offline_plan.h"
+#include "controller/survive/steps.h"
+#include "controller/survive/url_services.h"
+#include "controller/verify/service_paths.h"
+#include "experiments/format/experiment/experiment_check.h"
+#include "tests/unit/controller/cli/command_call.h"
+#include "tests/unit/results/results_fixture.h"
+
+namespace zq {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::ElementsAre;
+
+class SurviveSteps : public testing::Test {
+ protected:
+  Plan plan_without_a(const std::string& fault = SurviveSpec::kIsolate) {
+    const auto steps = survive_steps(cluster_, {.fault = fault, .zones = {"a"}}).value();
+    return plan_offline(steps.at(0).experiment, cluster_, {}).value().plan;
+  }
+  void declare(const char* name, const char* address, const char* zone = "") {
+    cluster_.externals.push_back({name, {*IpPrefix::parse(address)}, zone});
+  }
+  bool has_bypass(const char* address, bool from_controller = false, const std::vector<Exemption>& used = {}) {
+    const Plan plan = plan_without_a();
+    const std::vector<ServiceAddress> targets{{"shop", *IpAddress::parse(address), from_controller}};
+    Findings all = assess_undeclared_services(plan, targets);
+    all.merge(assess_unfiltered_services(cluster_, plan, targets));
+    all.merge(assess_exempt_services(plan, used, targets));
+    return all.has(FindingEffect::kInconclusive);
+  }
+
+  Cluster cluster_ = find_cluster("shop").value();
+};
+
+TEST_F(SurviveSteps, CanBePlannedForEveryFaultAndPlace) {
+  for (const char* name : {"shop", "bare-2-regions", "swarm-3-regions", "kubernetes-t2"}) {
+    cluster_ = find_cluster(name).value();
+    cluster_.services = services_for_urls(cluster_, {"http://shop.internal/"}).value();
+    declare("balancer", "10.99.9.9");
+    const bool regions = cluster_.regions.size() > 1;
+    for (const std::string& fault : SurviveSpec::faults()) {
+      const auto steps = survive_steps(cluster_, {.fault = fault, .regions = regions});
+      ASSERT_TRUE(steps) << steps.error().message;
+      EXPECT_EQ(steps->size(), regions ? cluster_.regions.size() : cluster_.zones.size());
+      for (const SurviveStep& step : *steps) {
+        const auto planned = check_against(step.experiment, cluster_).and_then([&] {
+          return plan_offline(step.experiment, cluster_, {});
+        });
+        ASSERT_TRUE(planned) << planned.error().message;
+        for (const PlannedClient& client : planned->plan.services.at(0).clients) {
+          const bool is_there = (regions ? cluster_.find_node(client.node)->region : client.zone) == step.place;
+          EXPECT_EQ(planned->plan.faults.at(0).lost.contains(client.node), is_there && fault != SurviveSpec::kSlow);
+        }
+      }
+    }
+  }
+}
+
+TEST_F(SurviveSteps, LastUntilTheSurvivingClientsHaveSentEnough) {
+  EXPECT_EQ(plan_without_a().fault_end(), 12s + 30s);
+  cluster_.services[0].rate = 1.5;
+  EXPECT_EQ(plan_without_a().fault_end(), 12s + 75s);
+  EXPECT_EQ(plan_without_a(SurviveSpec::kSlow).fault_end(), 12s + 50s);
+  cluster_.services[0].from = {0};
+  EXPECT_FALSE(survive_steps(cluster_, {}));
+}
+
+TEST_F(SurviveSteps, NameAUrlAfterItsHostUnlessItHasAService) {
+  const auto services = services_for_urls(cluster_, {"https://www.My-Cart.example/", "http://shop/a", "http://shop/a",
+                                                     "http://10.66.1.1/", "http://net/", cluster_.services[0].http});
+  EXPECT_THAT(names_of(services.value()), ElementsAre("shop", "my_cart", "shop_2", "service", "service_2"));
+  EXPECT_EQ(services->front().recover_within, 12s);
+}
+
+TEST_F(SurviveSteps, NeedADeclaredAddressAndAnAgentOnEveryPath) {
+  EXPECT_FALSE(has_bypass("10.66.1.1", /*from_controller=*/true));
+  EXPECT_FALSE(has_bypass("127.0.0.1"));
+  EXPECT_TRUE(has_bypass("127.0.0.1", /*from_controller=*/true));
+  EXPECT_TRUE(has_bypass("10.66.9.9"));
+  declare("balancer", "10.66.9.9");
+  declare("surviving", "10.66.2.9", "b");
+  EXPECT_FALSE(has_bypass("10.66.9.9"));
+  declare("lost", "10.66.1.9", "a");
+  EXPECT_TRUE(has_bypass("10.66.9.9"));
+  EXPECT_FALSE(has_bypass("10.66.2.1"));
+  EXPECT_FALSE(has_bypass("10.66.1.9"));
+  EXPECT_TRUE(has_bypass("10.66.1.9", /*from_controller=*/true));
+}
+
+TEST_F(SurviveSteps, AcceptOnlyExemptionsThatCannotCarryRequests) {
+  Exemption used;
+  used.port = 22;
+  EXPECT_FALSE(has_bypass("10.66.2.1", false, {used}));
+  used.port = 6379;
+  EXPECT_TRUE(has_bypass("10.66.2.1", false, {used}));
+  used.prefix = *IpPrefix::parse("10.66.0.0/16");
+  EXPECT_TRUE(has_bypass("10.66.2.1", false, {used}));
+  used.prefix = *IpPrefix::parse("10.77.0.1");
+  EXPECT_FALSE(has_bypass("10.66.2.1", false, {used}));
+  EXPECT_TRUE(has_bypass("10.66.2.1", /*from_controller=*/true, {used}));
+}
+
+TEST_F(SurviveSteps, AreSavedOnlyForValidArguments) {
+  const test::TemporaryDirectory folder;
+  const auto save = [&](const char* cluster, const char* argument) {
+    return test::call_command(add_survive_command,
+                              {"survive", argument, "-c", cluster, "--save", folder.file("steps")});
+  };
+  for (const char* wrong : {"--zone=z", "--regions", "shop.internal", "http://me:hunter2@shop/"}) {
+    const test::Called called = save("shop", wrong);
+    EXPECT_EQ(called.exit_code, kExitBadInput) << wrong;
+    EXPECT_THAT(called.err, testing::Not(testing::HasSubstr("hunter2")));
+  }
+  EXPECT_EQ(save("bare-3-zones", "--zone=b").exit_code, kExitBadInput) << "it has no service";
+  EXPECT_EQ(save("shop", "--zone=b").exit_code, kExitPassed);
+  EXPECT_TRUE(load_experiment(folder.file("steps/survive-isolate-zone-b.toml")).value().verify.service_paths);
+}
+
+}  // namespace
+}  // namespace zq
