@@ -7,6 +7,7 @@
 
 #include "agent/toml/toml_writer.h"
 #include "controller/systems/common/write_workload.h"
+#include "experiments/format/expression/bound.h"
 
 namespace zq::explore {
 namespace {
@@ -23,6 +24,7 @@ std::string fault_table(const FaultDraft& fault) {
     text += fmt::format("between = [\"{}\"]\n", fmt::join(fault.sides, "\", \""));
   }
   if (fault.port != 0) text += fmt::format("protocol = \"tcp\"\nside_ports = [\"{}\", \"\"]\n", fault.port);
+  if (!fault.externals.empty()) text += fmt::format("externals = \"{}\"\n", fault.externals);
   if (fault.reject) text += "reject  = true\n";
   for (const auto& [key, value] : fault.impairments) text += fmt::format("{:7} = \"{}\"\n", key, value);
   if (fault.flap_period > Nanos{})
@@ -44,12 +46,14 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
   // The recovery ends when the cluster is steady. Its full length must show that a cluster stays damaged.
   std::string recovery;
   double seconds = 10;
-  for (const char* name : {"reregister_max", "election_max", "start_max", "reschedule_max"}) {
+  for (const char* name : {"reregister_max", "election_max", "start_max", "reschedule_max", kRecoverMax}) {
     if (!subject.bounds.contains(name)) continue;
     recovery += fmt::format("{} + ", name);
     seconds += subject.bounds.at(name);
   }
   std::string text = fmt::format("title = {}\n\n", toml_string(draft.title));
+  // The faults for a system are too short to judge a service, and may rightly take its quorum away.
+  if (subject.has_services && !subject.is_services()) text += "expects_outage = true\n\n";
   if (!draft.select.empty()) {
     text += "[select]\n";
     for (const auto& [name, selector] : draft.select) text += fmt::format("{:9} = \"{}\"\n", name, selector);
@@ -73,6 +77,10 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
     text += fmt::format("[[expect]]\nid       = \"{}\"\nduring   = \"{}\"\nalways   = {}\ntolerate = \"{}%\"\n\n",
                         expected.id, expected.during, toml_string(expected.always), expected.tolerated_percent);
   }
+  // Every run judges the services, and without a system nothing decides kNotRecovered.
+  if (draft.invariant == Invariant::kServiceOutage ||
+      (subject.is_services() && draft.invariant == Invariant::kNotRecovered))
+    return text;
   return text + fmt::format("[[expect]]\ninvariant = \"{}\"\n", to_string(draft.invariant));
 }
 

@@ -5,6 +5,7 @@
 #include "results/report/report.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
+#include "results/verdict/services/service_verdict.h"
 
 namespace zq::explore {
 namespace {
@@ -18,6 +19,34 @@ std::string why_unusable(const RunReport& report, std::span<const FaultProof> pr
   if (!doubts.empty()) return doubts.front();
   if (std::ranges::count(proofs, ProofStatus::kUnproven, &FaultProof::status) > 0) return "a fault is unproven";
   return ran_short_of_cpu(report.run, report.phases, report.series) ? "the testbed was short of CPU" : "";
+}
+
+// Lets a search follow up a missed objective like any violation.
+void add_service_outages(std::span<const VerdictRecord> verdicts, Invariants& found) {
+  std::size_t judged = 0, met = 0;
+  for (const VerdictRecord& verdict : verdicts) {
+    if (verdict.temporal != kServiceKey) continue;
+    ++judged;
+    if (verdict.verdict == to_string(VerdictKind::kConfirmed)) ++met;
+    if (verdict.verdict != to_string(VerdictKind::kRefuted)) continue;
+    const std::string service = service_of_verdict(verdict.expectation);
+    const std::int64_t at = verdict.at_mono_ns.value_or(0);
+    found.violations.push_back({Invariant::kServiceOutage,
+                                fmt::format("{} missed its objective: {}", service, verdict.evidence), at, at,
+                                service});
+  }
+  if (judged > 0 && met == judged) found.held.insert(Invariant::kServiceOutage);
+}
+
+std::optional<bool> was_trial_met(std::span<const VerdictRecord> verdicts, const Invariants& found) {
+  if (verdicts.empty()) return std::nullopt;
+  const VerdictRecord& first = verdicts.front();
+  if (first.temporal == kServiceKey) {
+    if (found.find(Invariant::kServiceOutage) != nullptr) return false;
+    return found.held.contains(Invariant::kServiceOutage) ? std::optional(true) : std::nullopt;
+  }
+  if (first.verdict == to_string(VerdictKind::kInconclusive)) return std::nullopt;
+  return first.verdict == to_string(VerdictKind::kConfirmed);
 }
 
 }  // namespace
@@ -37,7 +66,8 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   const auto purpose = std::ranges::find(kPurposes, labels["purpose"]);
   if (purpose == kPurposes.end()) return fail(ErrorCode::kInput, "run {} is not a trial", run);
   const std::vector<FaultProof> proofs = prove_faults(report);
-  const Invariants found = check_invariants(report, proofs);
+  Invariants found = check_invariants(report, proofs);
+  add_service_outages(report.verdicts, found);
   const std::int64_t started = report.run.started_wall_ns;
   TrialRecord record{.run = run,
                      .key = {static_cast<Purpose>(purpose - kPurposes.begin()), labels["trial"], labels["signature"]},
@@ -62,9 +92,7 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
                                           to_string(violation.code), after_heal ? "-after-heal" : ""),
                               violation);
   }
-  if (record.unusable.empty() && !report.verdicts.empty() &&
-      report.verdicts.front().verdict != to_string(VerdictKind::kInconclusive))
-    record.met = report.verdicts.front().verdict == to_string(VerdictKind::kConfirmed);
+  if (record.unusable.empty()) record.met = was_trial_met(report.verdicts, found);
   // Finding nothing means nothing if a check was undecided. A rung needs only its first expectation, and the control of
   // a finding expects an invariant that may not apply without a fault.
   const bool is_follow_up_control = record.key.purpose == Purpose::kControl && !record.key.signature.empty();

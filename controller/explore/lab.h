@@ -37,7 +37,7 @@ struct TrialRecord {
   // By signature, such as "etcd-needless-election-after-heal". An unusable trial has only violations of safety.
   std::map<std::string, InvariantViolation> violations = {};
   std::set<Invariant> held = {};
-  std::optional<bool> met = {};  // its first expectation, if that was decided
+  std::optional<bool> met = {};  // its first expectation or else its services, if decided
   std::string damage = {};       // why the cluster may not be as it was before the trial
   bool crashed_before = false;   // a server exited before the faults, so they explain nothing
 };

@@ -6,7 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "controller/explore/draft.h"
+#include "experiments/format/expression/bound.h"
 #include "results/report/table.h"
+#include "results/verdict/services/objective.h"
 
 namespace zq::explore {
 namespace {
@@ -38,11 +40,13 @@ std::optional<double> next_rung(const Ladder& ladder, const std::set<double>& se
 std::string rung_file(const Subject& subject, const std::vector<std::string>& sides, const Dimension& dimension,
                       double value) {
   FaultDraft fault{.kind = "impair", .sides = sides};
+  if (subject.is_services()) fault.externals = "reachable";
   fault.impairments[dimension.key] = fmt::format("{:g}{}", value, dimension.suffix);
   ExperimentDraft draft{.title = fmt::format("A {} of {:g} {} between {}", dimension.name, value, dimension.unit,
                                              fmt::join(sides, ", "))};
   draft.phases.push_back({.name = "impaired", .lasts = format_duration(rung_length(subject)), .faults = {fault}});
-  draft.expectations.push_back({"clients-are-served", "impaired", subject.serves, kToleratedPercent});
+  if (!subject.is_services())
+    draft.expectations.push_back({"clients-are-served", "impaired", subject.serves, kToleratedPercent});
   return experiment_file(subject, draft);
 }
 
@@ -85,11 +89,14 @@ const std::vector<Dimension>& dimensions() {
 }
 
 Nanos rung_length(const Subject& subject) {
+  if (subject.is_services())
+    return std::chrono::ceil<std::chrono::seconds>(from_seconds(subject.bounds.at(kRecoverMax)) + kTimeToMeasure);
   return std::chrono::ceil<std::chrono::seconds>(std::max<Nanos>(
       {std::chrono::seconds(10), 5 * subject.client_timeout, from_seconds(2 * subject.bounds.at("election_max"))}));
 }
 
 std::string criterion_of(const Subject& subject) {
+  if (subject.is_services()) return "Clients count as served if every service meets its objective";
   const std::string what = subject.traits.writes
                                ? fmt::format("on every node at least each second write succeeds within {},",
                                              format_duration(subject.client_timeout))

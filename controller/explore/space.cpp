@@ -27,9 +27,22 @@ std::vector<Step> single_steps(const Subject& subject) {
   return steps;
 }
 
+// Only long steps can judge a service. So few fit into a search that it needs no random sequences.
+std::vector<Trial> order_for_services(const Subject& subject) {
+  const std::vector<Shape> shapes = shapes_of(subject);
+  std::vector<Trial> order;
+  for (const std::string_view kind : kKinds) {
+    for (const Shape& shape : shapes) {
+      if (applies(subject, shape, kind)) order.push_back({Step{shape.name, std::string(kind), "long"}});
+    }
+  }
+  return order;
+}
+
 }  // namespace
 
 std::vector<Trial> search_order(const Subject& subject, std::uint32_t seed) {
+  if (subject.is_services()) return order_for_services(subject);
   const std::vector<Step> steps = single_steps(subject);
   const std::vector<Shape> shapes = shapes_of(subject);
   std::vector<Trial> order;

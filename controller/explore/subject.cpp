@@ -4,10 +4,25 @@
 
 #include <algorithm>
 
+#include "agent/base/list.h"
 #include "controller/systems/registry.h"
+#include "experiments/format/expression/bound.h"
 #include "results/records/recorded_plan.h"
 
 namespace zq::explore {
+namespace {
+
+Result<Subject> subject_of_services(const Cluster& cluster) {
+  Subject subject{.system = cluster.services.size() == 1 ? cluster.services.front().name : cluster.name,
+                  .has_services = true};
+  for (const Node& node : cluster.nodes) add_once(subject.zones, node.zone);
+  if (subject.zones.size() > 1) return subject;
+  return fail(ErrorCode::kInput,
+              "cannot search the services of {}: it has only one zone; add the others to the cluster file",
+              cluster.name);
+}
+
+}  // namespace
 
 std::string Subject::leads(const std::string& matcher) const {
   return fmt::format("{}.leads{{system={}{}{}}}", traits.coordinator ? "coordinator" : "master", system,
@@ -15,6 +30,9 @@ std::string Subject::leads(const std::string& matcher) const {
 }
 
 Result<Subject> choose_subject(const Cluster& cluster, const std::string& system) {
+  const bool has_services = !cluster.services.empty();
+  const bool names_services = system == cluster.name || contains(names_of(cluster.services), system);
+  if (has_services && names_services && !find_system_by(cluster, system)) return subject_of_services(cluster);
   const SystemSpec* spec = nullptr;
   if (!system.empty()) {
     ZQ_TRY(spec, find_system_by(cluster, system));
@@ -25,9 +43,10 @@ Result<Subject> choose_subject(const Cluster& cluster, const std::string& system
   }
   ZQ_TRY(const NodeSet voters, spec == nullptr ? NodeSet() : voters_of(cluster, *spec));
   if (voters.size() < 2) {
+    if (has_services) return subject_of_services(cluster);
     return fail(ErrorCode::kInput,
-                "cannot search {}: it needs a [[system]] with a leader and at least two voters; add one to the cluster "
-                "file, or choose another with --system",
+                "cannot search {}: it needs a [[service]], or a [[system]] with a leader and at least two voters; "
+                "add one to the cluster file, or choose another with --system",
                 cluster.name);
   }
   ZQ_TRY(const SystemKind* kind, require_kind(spec->kind));
@@ -36,11 +55,14 @@ Result<Subject> choose_subject(const Cluster& cluster, const std::string& system
                  .voters = voters.size(),
                  .has_workers = cluster.nodes.size() > voters.size(),
                  .has_shared_zones = cluster.zones.size() > 1 && cluster.nodes.size() > cluster.zones.size(),
-                 .peer_port = kind->ports.empty() ? std::uint16_t{0} : kind->ports.front().port};
+                 .peer_port = kind->ports.empty() ? std::uint16_t{0} : kind->ports.front().port,
+                 .has_services = has_services};
 }
 
 Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::span<const Series> series) {
-  for (const char* name : {"election_max", "reregister_max"}) {
+  std::vector<std::string> needed{"election_max", "reregister_max"};
+  if (subject.is_services()) needed.assign(1, kRecoverMax);
+  for (const std::string& name : needed) {
     if (bounds.contains(name)) continue;
     return fail(ErrorCode::kInput,
                 "cannot derive the lengths of faults: {} has no bound '{}'; add it to [bounds] in its system file",
@@ -52,7 +74,8 @@ Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::
     if (std::ranges::any_of(time_series.segments, [](const Segment& part) { return part.value.has_value(); }))
       signals.insert(time_series.signal);
   }
-  std::vector<std::string> steady{fmt::format("count({} == 1) == 1", subject.leads())};
+  std::vector<std::string> steady;
+  if (!subject.is_services()) steady.push_back(fmt::format("count({} == 1) == 1", subject.leads()));
   for (const char* signal : {signals::kCoordinatorServes, signals::kMasterServes, signals::kSchedulerAccepts}) {
     if (signals.contains(signal)) subject.serves = steady.emplace_back(fmt::format("min({}) == 1", signal));
   }

@@ -17,13 +17,16 @@ struct Allowance {
   std::vector<std::string> kinds = {};  // all, if it is empty
 };
 
+// A system with a leader, or else the services of a cluster.
 struct Subject {
-  std::string system;
+  std::string system;  // for services: the name of the only one, or that of the cluster
   SystemTraits traits = {};
   std::size_t voters = 0;
   bool has_workers = false;       // some nodes do not vote
   bool has_shared_zones = false;  // some zone has several nodes
   std::uint16_t peer_port = 0;    // 0 if it is unknown
+  bool has_services = false;
+  std::vector<std::string> zones = {};  // only for services, whose faults select zones instead of roles
   Allowance allowed = {};
   Nanos client_timeout = std::chrono::seconds(1);
   Nanos steady_for{};  // before each trial
@@ -33,6 +36,7 @@ struct Subject {
   std::vector<std::string> steady = {};       // the conditions of a healthy cluster
   std::string serves = {};                    // the condition that all clients are served
 
+  [[nodiscard]] bool is_services() const { return !zones.empty(); }
   // Returns whether clients can write more than the system's log keeps.
   [[nodiscard]] bool can_flood() const {
     return traits.writes && traits.promises.log_entries > 0 && traits.promises.supports(ClientKind::kFlood);
@@ -41,8 +45,9 @@ struct Subject {
   [[nodiscard]] std::string leads(const std::string& matcher = "") const;
 };
 
-// Chooses the system with this name or kind. The default is the first one with voters, a scheduler if possible. Fails
-// with kInput if it has fewer than two voters.
+// Chooses the system with this name or kind. The default is the first one with voters, a scheduler if possible. It
+// chooses the services if that has fewer than two voters, or if `system` is the name of a service or of the cluster.
+// Fails with kInput if there is neither.
 Result<Subject> choose_subject(const Cluster& cluster, const std::string& system);
 // Completes the subject from the survey. It keeps conditions that are already in `steady`. Fails with kInput if the
 // system lacks a necessary bound.

@@ -9,12 +9,15 @@
 #include "agent/base/text.h"
 #include "controller/explore/draft.h"
 #include "controller/plan/safety/severity.h"
+#include "experiments/format/expression/bound.h"
+#include "results/verdict/services/objective.h"
 
 namespace zq::explore {
 namespace {
 
-constexpr double kSlowestFlood = 50;  // writes per second
-constexpr double kFloodMargin = 1.3;  // a log is truncated only from time to time
+constexpr double kSlowestFlood = 50;    // writes per second
+constexpr double kFloodMargin = 1.3;    // a log is truncated only from time to time
+constexpr double kZoneFlapPeriod = 10;  // seconds; long enough for usual health checks to notice each change
 
 std::string voter(std::size_t index) { return index == 0 ? "lead" : fmt::format("follower{}", index); }
 
@@ -38,6 +41,26 @@ std::vector<Shape::Sides> ring_links(std::size_t voters) {
   return links;
 }
 
+std::vector<Shape> shapes_of_zones(const std::vector<std::string>& zones) {
+  std::vector<Shape> all;
+  for (const std::string& zone : zones) all.push_back({"zone-" + zone, "zone " + zone, {isolating("zone:" + zone)}});
+  for (const std::string& zone : zones) {
+    const Shape::Sides inwards{"!zone:" + zone, "zone:" + zone};
+    all.push_back({"from-" + zone, "the packets from zone " + zone, {isolating("zone:" + zone)}, true});
+    // With two zones, the remaining shapes would repeat the others.
+    if (zones.size() == 2) continue;
+    all.push_back({"to-" + zone, "the packets to zone " + zone, {inwards}, true});
+    for (const std::string& other : zones) {
+      const Shape::Sides ends{"zone:" + zone, "zone:" + other};
+      if (zone >= other) continue;
+      all.push_back({fmt::format("link-{}-{}", zone, other),
+                     fmt::format("the link between zones {} and {}", zone, other),
+                     {ends}});
+    }
+  }
+  return all;
+}
+
 Shape shape_of(const Subject& subject, const Step& step) {
   const std::vector<Shape> shapes = shapes_of(subject);
   return *std::ranges::find(shapes, step.shape, &Shape::name);
@@ -59,7 +82,9 @@ std::optional<StepLength> step_length(const Subject& subject, const Step& step) 
   if (step.kind == "flood")
     return StepLength{{"election_max"}, std::ceil(kFloodMargin * subject.traits.promises.log_entries / kSlowestFlood)};
   if (step.length == "brief") return StepLength{{}, kShortestStep};
-  if (step.length == "election" || step.length == "failover") return StepLength{{"election_max"}, 3};
+  if (step.length == "election" || step.length == "failover")
+    return subject.is_services() ? std::nullopt : std::optional(StepLength{{"election_max"}, 3});
+  if (step.length == "long" && subject.is_services()) return StepLength{{kRecoverMax}, to_seconds(kTimeToMeasure)};
   if (step.length == "long") {
     const StepLength rejoin{{"reregister_max", "election_max"}, 4}, replace{{"unreachable_max", "reschedule_max"}, 4};
     const bool replaces =
@@ -78,14 +103,15 @@ FaultDraft fault_on(const Subject& subject, const Step& step, const Shape& shape
                    .one_way = shape.one_way,
                    .port = shape.port,
                    .reject = step.kind == "reject"};
-  const double election = subject.bounds.at("election_max");
+  if (subject.is_services()) fault.externals = shape.isolates() ? sides.back() : "reachable";
+  const double period = subject.is_services() ? kZoneFlapPeriod : subject.bounds.at("election_max");
   if (impairs({step})) fault.kind = "impair";
   const PartitionThreshold severe = partition_threshold(subject.bounds);
   if (step.kind == "delay") fault.impairments["delay"] = fmt::format("{:.0f}ms", to_seconds(severe.delay) * 1000);
   if (step.kind == "loss") fault.impairments["loss"] = fmt::format("{:.0f}%", severe.loss * 100);
   if (step.kind == "rate") fault.impairments["rate"] = fmt::format("{}kbit", severe.rate_bps / 1000);
   if (step.kind == "gray") fault.impairments["gray"] = "50%";
-  if (step.kind == "flap") fault.flap_period = std::min(from_seconds(election), length_of(subject, {step}) / 2);
+  if (step.kind == "flap") fault.flap_period = std::min(from_seconds(period), length_of(subject, {step}) / 2);
   return fault;
 }
 
@@ -130,6 +156,7 @@ ExperimentDraft::Selections selections_for(const Subject& subject, std::set<std:
 }  // namespace
 
 std::vector<Shape> shapes_of(const Subject& subject) {
+  if (subject.is_services()) return shapes_of_zones(subject.zones);
   const std::size_t voters = subject.voters;
   std::vector<Shape> all{{"leader", "the leader", {isolating("lead")}},
                          {"follower", "a follower", {isolating("follower1")}}};
@@ -198,7 +225,7 @@ Result<Trial> parse_trial(const Subject& subject, std::string_view name) {
     if (!contains(kKinds, step.kind)) return invalid(fmt::format("the kinds are {}", fmt::join(kKinds, ", ")));
     if (!applies(subject, *shape, step.kind)) return invalid("its kind does not apply to its shape on this system");
     if (!step_length(subject, step))
-      return invalid("a length is brief, election, long, failover, or a duration of at least 2s");
+      return invalid("a length is brief, long, a duration of at least 2s or, with a leader, election or failover");
     trial.push_back(step);
   }
   return trial;
@@ -239,7 +266,10 @@ bool impairs(const Trial& trial) {
 }
 
 std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected, bool faults) {
-  if (trial.empty()) return trial_file(subject, {{"leader", "drop", "election"}}, expected, false);
+  if (trial.empty()) {
+    const Step usual{shapes_of(subject).front().name, "drop", subject.is_services() ? "long" : "election"};
+    return trial_file(subject, {usual}, expected, false);
+  }
   ExperimentDraft draft{.title = title_of(subject, faults ? trial : Trial()), .invariant = expected};
   std::set<std::string> used;
   for (std::size_t i = 0; i < trial.size(); ++i) {

@@ -32,14 +32,14 @@ Result<std::vector<std::string>> start_limits(const LimitsArguments& arguments, 
   // The last rung of each ladder is as severe as a partition between all sides.
   BlastRadius worst;
   for (const Zone& zone : session.cluster().zones) worst.zones_cut.push_back(zone.name);
-  worst.quorum_at_risk = {session.subject().system};
+  if (!session.subject().is_services()) worst.quorum_at_risk = {session.subject().system};
   ZQ_RETURN_IF_ERROR(check_cluster_limits(session.cluster(), worst, "explore limits"));
   const std::string intent =
       fmt::format("The search worsens the {} of all links between the {} until {} serves no clients.\n",
                   fmt::join(arguments.of, ", "), between, session.subject().system);
   ZQ_RETURN_IF_ERROR(session.start(intent, {SetupPart{SetupKind::kOption, "--between", between}}));
   const explore::Subject& subject = session.subject();
-  if (subject.serves.empty())
+  if (subject.serves.empty() && !subject.is_services())
     return fail(ErrorCode::kInput, "cannot tell whether {} serves clients; add a [client] to its system file",
                 subject.system);
   if (const Nanos length = rung_length(subject); length > subject.allowed.longest_fault)

@@ -42,7 +42,8 @@ void LabArguments::add_options(CLI::App& command) {
   command.add_option("--cluster,-c", cluster, kClusterHelp)->required();
   testbed.add_options(command);
   command.add_option("--testbed-name", testbed_name, "Name of the testbed (default: the cluster's name)");
-  command.add_option("--system", system, "The system to test, if the cluster has several");
+  command.add_option("--system", system,
+                     "The system to test, if the cluster has several; a service's name tests the services");
   command.add_option("--db", db, kDbHelp);
   command.add_option("--name", name, "Name of the search (default: the cluster's name). The same name resumes it");
   add_list("--label,-l", labels, "KEY=VALUE label for all its runs");

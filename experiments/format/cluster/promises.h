@@ -22,6 +22,7 @@ enum class Invariant {
   kLockBroken,
   kProcessCrashed,
   kNotRecovered,
+  kServiceOutage,  // only a finding of a search, because a run has verdicts for its services
   kNoInstance,
   kCheckSilent,
   kUnhealthyAtEnd,

@@ -289,6 +289,7 @@ class ExperimentReader {
     for (const InvariantType& type : invariant_types()) {
       if (type.of != InvariantClass::kNote) choices.emplace_back(type.name);
     }
+    std::erase(choices, to_string(Invariant::kServiceOutage));
     ids.add(*name, report_);
     if (check_choice(*name, choices, "invariant", report_))
       experiment_.invariants.push_back(*find_invariant(name->value));

@@ -15,6 +15,7 @@
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
+#include "results/verdict/services/service_verdict.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
 namespace zq::explore {
@@ -280,6 +281,57 @@ TEST(Ladder, UndecidedRunsAreNotService) {
   const Ladder ladder = climb_latency(lab);
   EXPECT_EQ(ladder.sentence(), "No run was decided");
   EXPECT_TRUE(ladder.json()["guide"][0]["serves"].is_null());
+}
+
+// Turns the shop's lab into one without a system.
+void keep_only_services(SimulatedLab& lab) {
+  lab.cluster.systems.clear();
+  lab.cluster.externals.push_back({"balancer", {*IpPrefix::parse("10.66.9.9")}});
+  lab.subject = choose_subject(lab.cluster, "").value();
+  lab.subject.steady = {"min(shop.ok) == 1"};
+  lab.code = Invariant::kServiceOutage;
+  EXPECT_TRUE(take_survey(lab.subject, {{"recover_max", 12}}, {}));
+}
+
+TEST(ExploreServices, PlansEveryTrialAndConfirmsAFinding) {
+  SimulatedLab lab("shop");
+  EXPECT_TRUE(parse_experiment(trial_file(lab.subject, {}, lab.code), "trial").value().expects_outage);
+  EXPECT_TRUE(choose_subject(lab.cluster, "shop").value().is_services());
+  keep_only_services(lab);
+  for (const Trial& trial : search_order(lab.subject, 1)) {
+    const Experiment experiment = parse_experiment(trial_file(lab.subject, trial, lab.code), "trial").value();
+    EXPECT_FALSE(experiment.expects_outage);
+    const auto plan = plan_for_any_leader(experiment, lab.cluster, lab.subject.bounds);
+    ASSERT_TRUE(plan) << plan.error().message;
+    EXPECT_EQ(plan->plan.fault_end(), 42s);
+  }
+  lab.breaks = [](const Trial& trial) { return has_shape(trial, "link-a-c"); };
+  EXPECT_EQ(lab.explore().at(0).certainty, Certainty::kConfirmed);
+}
+
+TEST(ExploreServices, FindsALimit) {
+  SimulatedLab lab("shop");
+  keep_only_services(lab);
+  lab.serves = [](double rtt) { return rtt < 300; };
+  EXPECT_EQ(climb_latency(lab).changes().size(), 1U);
+}
+
+TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {
+  const std::map<std::string, std::optional<bool>> cases{
+      {"confirmed", true}, {"refuted", false}, {"inconclusive", std::nullopt}};
+  for (RunId run = 0; const auto& [second, met] : cases) {
+    record({.labels = TrialKey{Purpose::kRung, "latency/10ms"}.labels()});
+    std::vector<VerdictRecord> verdicts(2);
+    verdicts[0].temporal = verdicts[1].temporal = kServiceKey;
+    verdicts[0].expectation = "shop.during-fault";
+    verdicts[0].verdict = "confirmed";
+    verdicts[1].expectation = "cart.during-fault";
+    verdicts[1].verdict = second;
+    ASSERT_TRUE(store().put_verdicts(++run, verdicts));
+    const TrialRecord trial = read_trial(store(), run).value();
+    EXPECT_EQ(trial.met, met);
+    EXPECT_EQ(trial.violations.contains("cart-service-outage"), met == false);
+  }
 }
 
 }  // namespace
