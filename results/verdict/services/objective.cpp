@@ -13,6 +13,15 @@ constexpr std::uint64_t kFewestRequests = 50;
 // An outage in this last part of a stage prevents a pass, because its length is unknown.
 constexpr Nanos kEndOfStage = std::chrono::seconds(2);
 
+// Returns whether the stage follows a heal, and its clients were failing until then. They may have been lost ones.
+bool begins_in_outage(const PlannedService& service, const ServiceStage& stage,
+                      std::span<const RequestInterval> requests) {
+  if (stage.has_fault || stage.is_undisturbed) return false;
+  const Nanos length = kEndOfStage + service.objective.timeout;  // the heal may have saved the last requests
+  const ServiceStage before{.from = stage.from - length, .until = stage.from, .lost = stage.lost};
+  return StageRequests(service, before, requests).counts().first_outage({0, slots_in(length)}).has_value();
+}
+
 class StageJudge {
  public:
   StageJudge(const PlannedService& service, const ServiceStage& stage, std::span<const RequestInterval> requests)
@@ -21,7 +30,7 @@ class StageJudge {
         needed_(stage.is_undisturbed ? kFewestRequests : requests_needed(service.objective)),
         deadline_(stage.is_undisturbed ? 0 : slots_in(service.objective.recover_within)),
         end_(requests_.judged_until()),
-        outage_(outage_before_deadline()),
+        outage_(outage_before_deadline(begins_in_outage(service, stage, requests))),
         result_(requests_.totals()) {
     result_.unobserved = requests_.unobserved();
   }
@@ -55,9 +64,15 @@ class StageJudge {
   [[nodiscard]] SlotRange since(std::size_t slot) const { return {slot, end_}; }
   [[nodiscard]] MonoTime time_of(std::size_t slot) const { return result_.stage.from + length_of_slots(slot); }
 
-  [[nodiscard]] std::optional<ServiceOutage> outage_before_deadline() const {
+  [[nodiscard]] std::optional<ServiceOutage> outage_before_deadline(bool began_earlier) const {
     const std::optional<ServiceOutage> outage = counts_.first_outage(since(0));
+    // Clients that the heal helped at once have recovered too, so their next outage is a relapse.
+    if (began_earlier && outage && was_healthy_until(outage->from)) return ServiceOutage{{0, 0}, true};
     return outage && outage->from < deadline_ ? outage : std::nullopt;
+  }
+  [[nodiscard]] bool was_healthy_until(std::size_t slot) const {
+    const SlotRange range{0, slot};
+    return slot >= slots_in(kHealthAfterOutage) && counts_.total(range).requests >= needed_ && counts_.holds(range);
   }
   [[nodiscard]] bool has_recovered_in_time() const {
     return outage_ && outage_->is_over && outage_->until <= deadline_;

@@ -14,9 +14,8 @@ constexpr double kOutageSignificance = 0.001;  // stricter, because every instan
 // then misses it in at most 2 of 10,000 stages, whatever their length.
 constexpr std::uint64_t kFailuresForShare = 5;
 
-// A recovery is this much health, with so many requests that the outage would have failed kFailuresAvoided of them.
-constexpr Nanos kHealthAfterOutage = std::chrono::seconds(5);
-constexpr Nanos kHealthAtStageEnd = std::chrono::seconds(2);  // enough if the stage has no more
+constexpr Nanos kHealthAtStageEnd = std::chrono::seconds(2);  // replaces kHealthAfterOutage if the stage has no more
+// A recovery also needs so many requests that the outage would have failed this many of them.
 constexpr double kFailuresAvoided = 10;
 // A single failure belongs to an outage only if it follows within this time.
 constexpr Nanos kStragglerTime = std::chrono::seconds(1);

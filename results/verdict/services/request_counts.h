@@ -18,6 +18,9 @@ struct SlotRange {
 [[nodiscard]] std::size_t slots_in(Nanos duration);
 [[nodiscard]] Nanos length_of_slots(std::size_t slots);
 
+// An outage is over after this much health.
+inline constexpr Nanos kHealthAfterOutage = std::chrono::seconds(5);
+
 struct ServiceOutage : SlotRange {
   bool is_over = false;  // enough health followed it to call that a recovery
 };

@@ -87,6 +87,21 @@ TEST_F(ServiceObjective, ARelapseCountsAlsoBeforeTheDeadline) {
   EXPECT_EQ(judged([](double at, const auto&) { return at < 3 || (at >= 6 && at < 8); }).recovered_after, 8s);
 }
 
+TEST_F(ServiceObjective, AnOutageThatTheHealEndsAtOnceCanRelapse) {
+  stage_ = {shop_time(20), shop_time(70)};
+  const auto with_storm = [&](double a1_fails_until) {
+    return judged(
+        [=](double at, const RequestInterval& interval) {
+          return (interval.node == "a1" && at < a1_fails_until) || (at >= 34 && at < 44);
+        },
+        70);
+  };
+  for (const double until : {19, 20, 22}) EXPECT_EQ(with_storm(until).miss, ObjectiveMiss::kRelapse) << until;
+  EXPECT_EQ(with_storm(0).recovered_after, 24s);
+  shop_ = test::shop_service(3);
+  EXPECT_NE(with_storm(20).miss, ObjectiveMiss::kRelapse) << "too few requests showed a recovery";
+}
+
 TEST_F(ServiceObjective, EarlyHealthDoesNotDiluteLaterFailures) {
   EXPECT_EQ(judged(shop_down(40, 40.5)).miss, ObjectiveMiss::kShare);
   EXPECT_LT(again().failed * 100, again().requests);
