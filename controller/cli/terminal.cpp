@@ -44,7 +44,7 @@ Summary summarise(const SignalCounts& counts) {
     parts.push_back(part);
   }
   for (const auto& [system, nodes] : counts.leaders) {
-    parts.push_back(fmt::format("{} led by {}", system, fmt::join(nodes, "+")));
+    parts.push_back(fmt::format("{} led by {}", system, fmt::join(nodes, " and ")));
   }
   for (const auto& [signal, count] : counts.own) {
     parts.push_back(fmt::format("{} for {} of {}", signal, count.first, count.second));

@@ -89,16 +89,23 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
                   .verdict = report.run.verdict,
                   .services = model.services,
                   .proof = model.fault_summary()};
-  run.notes = model.findings.texts(FindingEffect::kInconclusive);
+  // What an aborted run could not measure would only hide why it ended.
+  if (run.verdict != RunVerdict::kAborted) run.notes = model.findings.texts(FindingEffect::kInconclusive);
   std::erase_if(run.notes, [&](const std::string& note) { return model.reason.find(note) != std::string::npos; });
   if (!model.reason.empty())
     run.notes.push_back(model.codes.empty() ? model.reason : fmt::format("{} [{}]", model.reason, model.codes.front()));
   for (const auto& [record, display] : model.expectations) {
-    const bool is_refuted = record.verdict == to_string(VerdictKind::kRefuted);
-    if (is_refuted && record.temporal != kServiceKey) continue;  // it is among the violations
-    if (is_refuted) run.failed.insert(service_of_verdict(record.expectation));
-    if (record.verdict != to_string(VerdictKind::kConfirmed))
-      run.notes.push_back(fmt::format("{} {}: {}", display.mark, record.title, record.evidence));
+    // Any other refuted verdict is among the violations.
+    if (record.verdict == to_string(VerdictKind::kRefuted) && record.temporal == kServiceKey)
+      run.failed.insert(service_of_verdict(record.expectation));
+    if (record.verdict == to_string(VerdictKind::kInconclusive))
+      run.notes.push_back(fmt::format("cannot tell whether {}: {}", record.title, record.evidence));
+  }
+  for (const ServiceSummary& summary : model.services) {
+    for (const StageRow& row : summary.rows) {
+      if (run.failed.contains(summary.service.name) && row.result.outcome == ObjectiveOutcome::kMissed)
+        run.notes.push_back(fmt::format("{} {}: {}", summary.service.name, row.when, row.evidence));
+    }
   }
   for (const InvariantViolation& violation : merged_violations(report, model)) {
     if (type_of(violation.code).of != InvariantClass::kNote) run.notes.push_back(violation.full_text());

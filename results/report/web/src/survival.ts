@@ -57,6 +57,7 @@ function outagePlot(run: Run, service: Service): HTMLElement {
   const whole = service.stages.at(-1)!.until_mono_ns - start;
   const x = (ns: number) => `${(100 * ns) / whole}%`;
   const label = `Share of failed requests to ${service.name}`;
+  const healed = `healed after ${span((heal - start) / 1e9)}`;
   const bars = failedSteps(run, service).map(({ from, length, share }) => {
     const height = Math.max(kLeastBar, share * kPlot);
     return s('rect', { x: x(from - start), width: x(length), y: kPlot - height, height });
@@ -67,7 +68,9 @@ function outagePlot(run: Run, service: Service): HTMLElement {
     s('rect', { class: 'during', width: x(heal - start), height: kPlot }),
     ...bars,
     s('line', { x2: '100%', y1: kPlot, y2: kPlot }),
-    s('text', { y: kPlot + 14 }, `fault for ${span((heal - start) / 1e9)}`),
+    s('text', { y: kPlot + 14 }, 'fault'),
+    s('line', { x1: x(heal - start), x2: x(heal - start), y2: kPlot + 16 }),
+    s('text', { x: x(heal - start), dx: -4, y: kPlot + 14, 'text-anchor': 'end' }, healed),
     s('text', { x: '100%', y: kPlot + 14, 'text-anchor': 'end' }, span(whole / 1e9)),
   );
   return h('div', { class: 'outage' }, hintLine(label), picture);
