@@ -96,7 +96,7 @@ Result<std::vector<NodeDiagnosis>> describe_nodes(const RunContext& run) {
   return described;
 }
 
-Status look_up_names(const RunContext& run) {
+Status pin_host_names(const RunContext& run) {
   const NameFindings names = pin_names(run.cluster, run.fleet, run.hub);
   for (const std::string& pinned : names.pinned) run.log.event(EventKind::kName, pinned);
   if (names.problems.empty()) return {};
@@ -224,7 +224,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   for (const NodeDiagnosis& node : described) reading.capabilities.push_back(capability_names(node.reply));
   reading.units = boot_units(run.cluster, described);
   ZQ_RETURN_IF_ERROR(run.hub.systems().agents_login());
-  ZQ_RETURN_IF_ERROR(look_up_names(run));
+  ZQ_RETURN_IF_ERROR(pin_host_names(run));
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
   read_tolerations(run, reading);
   watch.observe();

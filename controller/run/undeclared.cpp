@@ -16,15 +16,50 @@ constexpr Nanos kTargetsTimeout = std::chrono::seconds(2);
 constexpr std::chrono::milliseconds kListenFor = std::chrono::seconds(3);
 constexpr Nanos kListenTimeout = kListenFor + std::chrono::seconds(10);
 
-// Host names need no lookup, because the clients report the addresses that they have connected to.
+struct ResolvedTarget : SignalHub::Target {
+  IpAddress address;
+};
+
+// Returns an entry for each address of each target. A host name is looked up where its probe runs.
+std::vector<ResolvedTarget> resolve_targets(const RunContext& run, const std::vector<SignalHub::Target>& targets) {
+  std::vector<ResolvedTarget> resolved;
+  std::vector<std::vector<std::string>> names(run.cluster.nodes.size());
+  std::vector<std::string> own_names;
+  for (const SignalHub::Target& target : targets) {
+    if (const auto address = IpAddress::parse(target.host)) {
+      resolved.push_back({target, *address});
+    } else if (is_host_name(target.host)) {
+      add_once(target.node == kController ? own_names : names[target.node], target.host);
+    }
+  }
+  const auto add = [&](NodeId node, const std::string& name, const IpAddress& address) {
+    for (const SignalHub::Target& target : targets) {
+      if (target.node == node && target.host == name) resolved.push_back({target, address});
+    }
+  };
+  for (const FoundName& found : look_up_names(own_names, kTargetsTimeout)) {
+    for (const IpAddress& address : found.addresses) add(kController, found.name, address);
+  }
+  const auto replies = run.fleet.look_up(names, kTargetsTimeout);
+  for (NodeId node = 0; node < replies.size(); ++node) {
+    if (!replies[node]) continue;
+    for (const zonequake::HostName& found : replies[node]->names()) {
+      for (const std::string& text : found.addresses()) {
+        if (const auto address = IpAddress::parse(text)) add(node, found.name(), *address);
+      }
+    }
+  }
+  return resolved;
+}
+
 std::vector<ServiceAddress> service_addresses(const RunContext& run, const Plan& plan,
                                               const AddressFollower& addresses) {
+  std::vector<SignalHub::Target> targets = run.hub.targets();
+  std::erase_if(targets, [](const SignalHub::Target& target) { return target.service.empty(); });
   std::vector<ServiceAddress> all;
-  for (const SignalHub::Target& target : run.hub.targets()) {
-    const auto address = IpAddress::parse(target.host);
-    if (target.service.empty() || !address) continue;
+  for (const ResolvedTarget& target : resolve_targets(run, targets)) {
     const bool from_controller = target.node == kController && !plan.controller;
-    all.push_back({target.service, *address, from_controller, addresses.moves().was_on_node(*address)});
+    all.push_back({target.service, target.address, from_controller, addresses.moves().was_on_node(target.address)});
   }
   return all;
 }
@@ -33,28 +68,8 @@ std::vector<ServiceAddress> service_addresses(const RunContext& run, const Plan&
 
 ProbeTargets find_probe_targets(const RunContext& run) {
   ProbeTargets targets;
-  std::map<std::string, std::string> uses;  // by host name
-  std::vector<std::vector<std::string>> names(run.cluster.nodes.size());
-  std::vector<std::string> own_names;
-  for (const auto& [node, host, use, service] : run.hub.targets()) {
-    if (const auto address = IpAddress::parse(host)) {
-      targets.emplace(*address, use);
-    } else if (is_host_name(host)) {
-      uses.emplace(host, use);
-      add_once(node == kController ? own_names : names[node], host);
-    }
-  }
-  for (const FoundName& found : look_up_names(own_names, kTargetsTimeout)) {
-    for (const IpAddress& address : found.addresses) targets.emplace(address, uses[found.name]);
-  }
-  for (const auto& reply : run.fleet.look_up(names, kTargetsTimeout)) {
-    if (!reply) continue;
-    for (const zonequake::HostName& found : reply->names()) {
-      for (const std::string& text : found.addresses()) {
-        if (const auto address = IpAddress::parse(text)) targets.emplace(*address, uses[found.name()]);
-      }
-    }
-  }
+  for (const ResolvedTarget& target : resolve_targets(run, run.hub.targets()))
+    targets.emplace(target.address, target.use);
   return targets;
 }
 

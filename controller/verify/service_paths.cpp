@@ -28,10 +28,11 @@ Findings bypass_findings(const std::set<std::string>& texts) {
 // What the first side of a fault has besides nodes with agents.
 struct UnfilteredPart {
   std::set<GroupId> groups;
-  std::vector<IpPrefix> hosts;  // without the zones' subnets, in which nothing is known to run
+  std::vector<IpPrefix> hosts;  // in which a backend may run
 };
 
-UnfilteredPart unfiltered_part(const Cluster& cluster, const Plan& plan, const NodeSet& side) {
+UnfilteredPart unfiltered_part(const Cluster& cluster, const Plan& plan, const NodeSet& side,
+                               const std::vector<ServiceAddress>& targets) {
   UnfilteredPart part;
   std::set<std::string> zones;
   for (const NodeId id : side) {
@@ -46,7 +47,24 @@ UnfilteredPart unfiltered_part(const Cluster& cluster, const Plan& plan, const N
     if (zones.contains(external.zone))
       part.hosts.insert(part.hosts.end(), external.addresses.begin(), external.addresses.end());
   }
+  // A balancer with an address in each zone is not its own backend.
+  for (const ServiceAddress& target : targets)
+    std::erase_if(part.hosts, [&](const IpPrefix& host) { return host.contains(target.address); });
+  for (const Zone& zone : cluster.zones) {
+    if (zones.contains(zone.name)) part.hosts.insert(part.hosts.end(), zone.subnets.begin(), zone.subnets.end());
+  }
   return part;
+}
+
+// Describes the services' programs that run where no agent filters packets. They may connect to any address.
+std::vector<std::string> unfiltered_programs(const Cluster& cluster, const Plan& plan) {
+  std::vector<std::string> programs;
+  for (const ServiceSpec& service : cluster.services) {
+    const bool is_at_controller = service.from_controller || service.from.empty();
+    if (!service.command.empty() && is_at_controller && !plan.controller)
+      programs.push_back(fmt::format("the program of service '{}' at the controller", service.name));
+  }
+  return programs;
 }
 
 }  // namespace
@@ -71,21 +89,22 @@ Findings assess_unfiltered_services(const Cluster& cluster, const Plan& plan,
   std::set<std::string> texts;
   for (const PlannedFault& fault : plan.faults) {
     if (!fault.packets || fault.sides.empty()) continue;
-    UnfilteredPart lost = unfiltered_part(cluster, plan, fault.sides.front());
-    // A balancer with an address in each zone is not its own backend.
-    for (const ServiceAddress& target : addresses)
-      std::erase_if(lost.hosts, [&](const IpPrefix& host) { return host.contains(target.address); });
+    const UnfilteredPart lost = unfiltered_part(cluster, plan, fault.sides.front(), addresses);
+    std::vector<std::string> senders = unfiltered_programs(cluster, plan);
     for (const ServiceAddress& target : addresses) {
       const GroupId* const group = groups.find(target.address);
       if (group == nullptr || plan.has_agent(*group)) continue;
       const std::string what = describe_service_address(target);
-      const bool is_lost = lost.groups.contains(*group);
-      if (is_lost && target.from_controller) {
+      if (!lost.groups.contains(*group)) {
+        senders.push_back(what);
+      } else if (target.from_controller) {
         texts.insert(fmt::format("the controller could still reach {}, as neither has an agent", what));
-      } else if (!is_lost && !lost.hosts.empty()) {
-        texts.insert(
-            fmt::format("{} could still reach {}, as neither has an agent", what, lost.hosts.front().to_string()));
       }
+    }
+    if (lost.hosts.empty()) continue;
+    for (const std::string& sender : senders) {
+      texts.insert(
+          fmt::format("{} could still reach {}, as neither has an agent", sender, lost.hosts.front().to_string()));
     }
   }
   return bypass_findings(texts);

@@ -95,6 +95,25 @@ TEST_F(SurviveSteps, NeedADeclaredAddressAndAnAgentOnEveryPath) {
   EXPECT_TRUE(has_bypass("10.66.1.9", /*from_controller=*/true));
 }
 
+TEST_F(SurviveSteps, SuspectABackendInTheSubnetsOfTheLostZone) {
+  declare("balancer", "10.66.1.9");
+  cluster_.zones[1].subnets = {*IpPrefix::parse("10.66.2.0/24")};
+  EXPECT_FALSE(has_bypass("10.66.1.9"));
+  cluster_.zones[0].subnets = {*IpPrefix::parse("10.66.1.0/24")};
+  EXPECT_TRUE(has_bypass("10.66.1.9"));
+  EXPECT_FALSE(has_bypass("10.66.2.1"));
+}
+
+TEST_F(SurviveSteps, SuspectAProgramAtTheControllerOfAnyConnection) {
+  cluster_.services[0].http.clear();
+  cluster_.services[0].command = {"./orders"};
+  EXPECT_FALSE(has_bypass("10.66.2.1"));
+  declare("database", "10.66.1.9", "a");
+  EXPECT_TRUE(has_bypass("10.66.2.1"));
+  cluster_.services[0].from = {1, 2};
+  EXPECT_FALSE(has_bypass("10.66.2.1"));
+}
+
 TEST_F(SurviveSteps, AcceptOnlyExemptionsThatCannotCarryRequests) {
   Exemption used;
   used.port = 22;
