@@ -13,6 +13,7 @@
 #include "agent/os/names.h"
 #include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
+#include "agent/probe/tcp.h"
 
 namespace zq {
 namespace {
@@ -179,12 +180,14 @@ class ClientAttempt : public Attempt {
     names.pin(host(), addresses);
     if (probe_.has_http()) {
       if (options_.kept != nullptr) options_.kept->names().pin(host(), addresses);
-      request_ = http_.start(probe_.http(), names, deadline_ - mono_now(), {},
-                             {.http2 = options_.http2, .kept = options_.kept});
+      const Nanos time_limit = options_.address_timeout ? 2 * *options_.address_timeout : deadline_ - mono_now();
+      request_ = http_.start(probe_.http(), names, time_limit, {}, {.http2 = options_.http2, .kept = options_.kept});
     } else if (std::string why = http_.forbids(addresses); !why.empty()) {
       request_ = start_known(failed_result(std::move(why)));
     } else {
-      request_ = start_tcp(probe_.tcp(), names);
+      request_ =
+          std::make_unique<TcpExchange>(host(), probe_.tcp().port(), std::nullopt, names, TcpExchange::kLargestAnswer,
+                                        options_.address_timeout.value_or(TcpExchange::kAddressTimeout));
     }
   }
 

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "agent.pb.h"
@@ -21,6 +22,8 @@ struct ClientOptions {
   bool http2 = false;
   KeptConnection* kept = nullptr;  // needs no DNS lookup while it is open
   RecentLookUps* look_ups = nullptr;
+  // How long the first of several addresses may be silent. By default, the next one is tried within the deadline.
+  std::optional<Nanos> address_timeout = {};
 };
 
 // Starts one attempt of an HTTP or TCP probe. `http` must outlive the attempt. Its ConnectRule, which can forbid

@@ -15,9 +15,6 @@ namespace {
 
 using zonequake::Observation;
 
-// The delay before the next address is tried (Happy Eyeballs, RFC 8305, section 5).
-constexpr Nanos kNextAddress = std::chrono::milliseconds(250);
-
 // Detects a TCP self-connect, which can happen on a local ephemeral port that has no listener.
 bool is_connected_to_itself(int fd) {
   SocketAddress ours;
@@ -31,8 +28,8 @@ bool is_connected_to_itself(int fd) {
 }  // namespace
 
 TcpExchange::TcpExchange(const std::string& host, std::uint32_t port, std::optional<std::string> request,
-                         const PinnedNames& names, std::size_t largest)
-    : request_(std::move(request)), largest_(largest) {
+                         const PinnedNames& names, std::size_t largest, Nanos address_timeout)
+    : request_(std::move(request)), largest_(largest), address_timeout_(address_timeout) {
   if (port == 0 || port > 65535) {
     failure_ = failed_result(fmt::format("{} is not a TCP port", port));
     return;
@@ -58,7 +55,7 @@ void TcpExchange::dial_next() {
     if (socket && (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address.storage), address.length) == 0 ||
                    errno == EINPROGRESS)) {
       dialling_.push_back(std::move(socket));
-      next_at_ = mono_now() + kNextAddress;
+      next_at_ = mono_now() + address_timeout_;
       return;
     }
     note_failure(errno);

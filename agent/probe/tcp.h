@@ -16,16 +16,17 @@
 namespace zq {
 
 // `host` must be an address, "localhost" or one of the pinned `names`, because a DNS lookup could block or fail during
-// a partition. The next address is tried when the previous one fails or is silent for 250 ms; the first connection
-// wins.
+// a partition. The next address is tried when the previous one fails or is silent for `address_timeout`; the first
+// connection wins.
 class TcpExchange : public Attempt {
  public:
   static constexpr std::size_t kLargestAnswer = std::size_t{8} << 20;
+  static constexpr Nanos kAddressTimeout = std::chrono::milliseconds(250);  // Happy Eyeballs, RFC 8305, section 5
 
   // Starts connecting. Without `request`, the probe succeeds once it is connected. With `request`, the result is all
   // data until the peer closes, or FAILED if that exceeds `largest` bytes.
   TcpExchange(const std::string& host, std::uint32_t port, std::optional<std::string> request, const PinnedNames& names,
-              std::size_t largest = kLargestAnswer);
+              std::size_t largest = kLargestAnswer, Nanos address_timeout = kAddressTimeout);
 
   // The result is REFUSED if the peer resets the connection or closes it before sending a byte.
   std::optional<ProbeResult> advance() override;
@@ -51,6 +52,7 @@ class TcpExchange : public Attempt {
   std::size_t sent_ = 0;
   std::string received_;
   const std::size_t largest_;
+  const Nanos address_timeout_;
   std::optional<ProbeResult> failure_;  // the error of the first address that failed
 };
 

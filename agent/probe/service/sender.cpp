@@ -77,10 +77,12 @@ std::unique_ptr<Attempt> RequestSender::send(std::optional<std::size_t> connecti
   if (probe_.has_exec())
     return connection ? start_program_request(probe_, programs_[*connection])
                       : start_exec(probe_.exec(), PinnedNames());
+  // Few real clients leave a silent address within seconds, so a DNS record of a lost server must cause failures.
   return start_as_client(probe_, http_,
                          {.http2 = probe_.service().protocol() != ServiceProbe::PLAIN,
                           .kept = connection ? &connections_[*connection] : nullptr,
-                          .look_ups = &look_ups_});
+                          .look_ups = &look_ups_,
+                          .address_timeout = kDeadPeerTimeout});
 }
 
 std::optional<std::string> RequestSender::flaw_of(const ProbeResult& answer) const {

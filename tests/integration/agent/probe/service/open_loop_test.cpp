@@ -213,15 +213,45 @@ TEST(OpenLoop, ClosesOnlyTheConnectionsOfADeadPeer) {
   });
 }
 
+// Replaces /etc/hosts for the calling thread.
+void use_hosts_file(const std::string& path) {
+  ASSERT_EQ(::unshare(CLONE_NEWNS), 0);
+  ASSERT_EQ(::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr), 0);
+  ASSERT_EQ(::mount(path.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr), 0);
+}
+
+TEST(OpenLoop, LeavesAnAddressThatRefusesButNotASilentOne) {
+  const TempDir dir;
+  const std::string hosts = dir.path() / "hosts";
+  std::ofstream(hosts) << "127.0.0.2 shop.test\n127.0.0.3 shop.test\n";
+  const test::TestNetns netns;
+  netns.run([&] {
+    ASSERT_NO_FATAL_FAILURE(use_hosts_file(hosts));
+    const Server server = Server::tcp(keep_answering());
+    test::shell(
+        "nft 'add table ip t; add chain ip t out { type nat hook output priority 0; }; "
+        "add rule ip t out ip daddr 127.0.0.3 dnat to 127.0.0.1; "
+        "add chain ip t in { type filter hook input priority 0; }'");
+    const zonequake::Probe http = http_service(fmt::format("http://shop.test:{}/", server.port()), 20, 0, 1000);
+    zonequake::Probe tcp = http;
+    tcp.mutable_tcp()->set_host("shop.test");
+    tcp.mutable_tcp()->set_port(server.port());
+    for (const zonequake::Probe& probe : {http, tcp}) {
+      DrivenClient client(probe);
+      EXPECT_TRUE(client.run_until([&] { return client.ok > 0; }));
+    }
+    test::shell("nft add rule ip t in ip daddr 127.0.0.2 drop");
+    for (const zonequake::Probe& probe : {http, tcp}) DrivenClient(probe).await(ServiceReport::TIMEOUT);
+  });
+}
+
 TEST(OpenLoop, ResolvesTheNameOnlyToConnect) {
   const TempDir dir;
   const std::string hosts = dir.path() / "hosts";
   std::ofstream(hosts) << "127.0.0.1 shop.test\n";
   const test::TestNetns netns;  // has no name server
   netns.run([&] {
-    ASSERT_EQ(::unshare(CLONE_NEWNS), 0);
-    ASSERT_EQ(::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr), 0);
-    ASSERT_EQ(::mount(hosts.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr), 0);
+    ASSERT_NO_FATAL_FAILURE(use_hosts_file(hosts));
     std::optional<Server> server = Server::tcp(keep_answering());
     const std::string url = fmt::format("http://shop.test:{}/", server->port());
     DrivenClient kept(http_service(url, 0, 20));
