@@ -17,6 +17,10 @@ constexpr double kDefaultServiceRate = 30;
 // For each client whose requests may change data or start a process.
 constexpr Nanos kCautiousSpacing = std::chrono::milliseconds(500);
 constexpr Nanos kDefaultRecovery = std::chrono::seconds(30);
+// A balancer may choose backends at random. Two such pools miss one zone of three with a probability of (2/3)^12 < 1 %.
+constexpr double kUsualPool = 6;
+// A run waits until the whole pool has been used, so a client that sends rarely gets a smaller one.
+constexpr Nanos kLongestPoolTurn = std::chrono::seconds(6);
 
 double fresh_part(const ServiceSpec& service, double rate) {
   if (service.protocol == ServiceSpec::Protocol::kProgram) return 0;
@@ -38,15 +42,15 @@ std::optional<Nanos> recovery_time(const Cluster& cluster, const ServiceSpec& se
 
 // Returns the index of the side of a partition that has to keep serving, if there is one.
 std::optional<std::size_t> surviving_side(const Cluster& cluster, const ResolvedFault& fault) {
-  std::vector<std::set<std::string>> zones;
   std::size_t covered = 0;
+  for (const NodeSet& side : fault.sides) covered += side.size();
+  if (covered < cluster.nodes.size()) return std::nullopt;  // the other nodes still reach every side
+  if (!fault.places.empty() && fault.places.back().outside) return fault.sides.size() - 1;
+  std::vector<std::set<std::string>> zones;
   for (const NodeSet& side : fault.sides) {
     zones.emplace_back();
     for (const NodeId node : side) zones.back().insert(cluster.nodes[node].zone);
-    covered += side.size();
   }
-  if (covered < cluster.nodes.size()) return std::nullopt;  // the other nodes still reach every side
-  if (!fault.places.empty() && fault.places.back().outside) return zones.size() - 1;
   const auto size = [](const std::set<std::string>& names) { return names.size(); };
   const auto most = std::ranges::max_element(zones, {}, size);
   if (std::ranges::count(zones, most->size(), size) == 1) return static_cast<std::size_t>(most - zones.begin());
@@ -88,8 +92,9 @@ Nanos request_spacing(const PlannedClient& client) {
 unsigned kept_connections(const PlannedClient& client, Nanos timeout) {
   if (client.kept_rate == 0) return 0;
   // The extra one is for a request at the very end of its slot, whose successor comes at the start of its own.
-  return static_cast<unsigned>(
-      std::min<double>(std::ceil(client.kept_rate * to_seconds(timeout)) + 1, kMostKeptConnections));
+  const double for_deadline = std::ceil(client.kept_rate * to_seconds(timeout)) + 1;
+  const double for_coverage = std::min(kUsualPool, std::ceil(client.kept_rate * to_seconds(kLongestPoolTurn)));
+  return static_cast<unsigned>(std::min<double>(std::max(for_deadline, for_coverage), kMostKeptConnections));
 }
 
 std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map<std::string, double>& variables) {
@@ -124,8 +129,8 @@ NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
   const std::optional<std::size_t> survivor = surviving_side(cluster, resolved);
   if (!survivor || !resolved.scope.everything()) return {};
   NodeSet taken;
-  for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
-    if (!resolved.sides[*survivor].contains(node)) taken.insert(node);
+  for (std::size_t side = 0; side < resolved.sides.size(); ++side) {
+    if (side != *survivor) taken.insert(resolved.sides[side].begin(), resolved.sides[side].end());
   }
   return taken;
 }

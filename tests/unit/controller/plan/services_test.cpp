@@ -51,6 +51,13 @@ TEST_F(PlannedServices, StayWithinTheLimitsOfAClient) {
   EXPECT_EQ(kept_connections(client, std::chrono::seconds(1)), kMostKeptConnections);
 }
 
+TEST_F(PlannedServices, KeepEnoughConnectionsToReachEachZoneAtTheDefaultRates) {
+  for (const char* const method : {"GET", "POST"}) {
+    shop_.method = method;
+    for (const PlannedClient& client : planned().clients) EXPECT_EQ(kept_connections(client, shop_.timeout), 6U);
+  }
+}
+
 TEST_F(PlannedServices, ThatMayWriteSendRarelyUnlessTheUserSetsARate) {
   shop_.method = "POST";
   EXPECT_DOUBLE_EQ(planned().rate(), 6 * 2);

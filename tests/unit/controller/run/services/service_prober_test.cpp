@@ -59,7 +59,7 @@ TEST_F(ServiceReports, ComeFromProbesThatCauseLoadOnlyInARun) {
   const zonequake::Probe probe = prober_.probes().at(2).probe;
   EXPECT_EQ(probe.http().url(), "http://10.66.2.1/");
   EXPECT_EQ(probe.service().kept_rate(), 2.5);
-  EXPECT_EQ(probe.service().connections(), 4U);
+  EXPECT_EQ(probe.service().connections(), 6U);
   EXPECT_FALSE(ServiceProber(cluster_, shop(), nullptr).probes().at(2).probe.has_service());
 }
 
