@@ -16,6 +16,7 @@
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/plan/evaluate.h"
+#include "controller/plan/services.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
@@ -43,7 +44,8 @@ std::vector<std::string> reasons(const std::string& message) {
   return result;
 }
 
-Result<CatalogueEntry> entry_of(Experiment experiment, std::map<std::string, double> timers) {
+Result<CatalogueEntry> entry_of(Experiment experiment, std::map<std::string, double> timers, const Cluster* cluster) {
+  if (cluster != nullptr) add_recovery_bound(*cluster, timers);
   CatalogueEntry entry;
   entry.name = std::filesystem::path(experiment.path).stem().string();
   entry.topology = topology_of(experiment.caveat);
@@ -101,7 +103,7 @@ Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, d
   std::vector<CatalogueEntry> entries;
   for (const auto& [name, path] : shipped_files("catalogue")) {
     ZQ_TRY(Experiment experiment, load_experiment(path));
-    ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), timers));
+    ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), timers, cluster));
     const Status placed = cluster == nullptr ? Status{} : plan_there(entry, *cluster, timers);
     if (!placed) {
       entry.why_not = reasons(placed.error().message);
@@ -122,7 +124,7 @@ Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, d
 }
 
 Result<CatalogueEntry> plan_entry(Experiment experiment, const Cluster& cluster) {
-  ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), {}));
+  ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), {}, &cluster));
   ZQ_RETURN_IF_ERROR(plan_there(entry, cluster, {}));
   return entry;
 }
