@@ -108,7 +108,7 @@ std::string explain_stage(const PlannedService& service, const StageResult& resu
   if (!result.failing.empty()) text += ", mostly from " + describe_client_groups(result.failing);
   text += "; observed for " + rounded(result.stage.until - result.stage.from);
   if (result.outcome == ObjectiveOutcome::kStillFailing) text += ", which ended before a recovery";
-  if (result.outcome == ObjectiveOutcome::kTooFewRequests) text += ", which is too short at this rate";
+  if (result.outcome == ObjectiveOutcome::kTooFewRequests) text += ", which is too short to decide";
   return text;
 }
 

@@ -32,6 +32,15 @@ void excuse_departed_clients(const RecordedRun& recorded, const PlannedService& 
   }
 }
 
+// A fault that ended because one service had failed was too short to show that the others survive it.
+void doubt_shortened_fault(ServiceResult& service) {
+  const auto last = std::find_if(service.stages.rbegin(), service.stages.rend(),
+                                 [](const StageResult& result) { return result.stage.has_fault; });
+  if (last == service.stages.rend() || last->outcome != ObjectiveOutcome::kMet) return;
+  last->outcome = ObjectiveOutcome::kTooFewRequests;
+  last->recovered_after.reset();
+}
+
 // Applies the rule of judge.h for a testbed that was short of CPU.
 bool cpu_explains_miss(const RecordedRun& recorded, const StageResult& result) {
   if (result.miss != ObjectiveMiss::kLate)
@@ -103,6 +112,7 @@ std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
         recorded.plan.faults, start, mono_from_ns(recorded.healed_mono_ns()), mono_from_ns(end) - unreported);
     excuse_departed_clients(recorded, service, stages);
     results.push_back(judge_service(service, stages, recorded.requests));
+    if (has_event(recorded.events, EventKind::kEarlyEnd)) doubt_shortened_fault(results.back());
   }
   return results;
 }

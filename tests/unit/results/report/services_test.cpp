@@ -89,6 +89,14 @@ TEST_F(ServicesInReports, AMissNeedsAProvenFaultAndEnoughCpu) {
   EXPECT_THAT(judged(), ElementsAre("inconclusive", "fault-unproven", "held"));
 }
 
+TEST_F(ServicesInReports, AFaultThatEndedEarlyShowsOnlyAMiss) {
+  run_.events.push_back({kFault, EventKind::kEarlyEnd, "", "a service had missed its objective"});
+  send(shop_down(0, 0));
+  EXPECT_THAT(judged(), ElementsAre("inconclusive", "too-few-requests", "held"));
+  send(shop_down(0, 60));
+  EXPECT_THAT(judged(), ElementsAre("failed", "objective-missed", "held"));
+}
+
 TEST_F(ServicesInReports, AnExpectedOutageIsShownAndMustEnd) {
   run_.plan.expects_outage = true;
   send(shop_down(0, 62));
