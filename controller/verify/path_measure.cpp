@@ -33,6 +33,12 @@ void judge(MeasurementRecord& record, std::uint64_t enough) {
   record.within = within ? "yes" : "no";
 }
 
+bool is_rate_limited(const RequestedPath& path) { return path.rate_bps.high > 0; }
+
+// The cluster's own traffic may fill a rate limit, whose queue then delays and drops the probes too. That is the
+// requested fault, so only the lower end of the tolerance applies.
+void allow_full_queue(MeasurementRecord& record) { record.high = std::max(record.high, record.measured.value_or(0)); }
+
 // Compares the requested and the measured impairments of one node-to-node path in one interval of the run.
 class Path {
  public:
@@ -113,6 +119,7 @@ class Path {
     if (const auto arrived = fraction(counted_.received, counted_.sent)) {
       record.measured = 1 - std::min(1.0, *arrived);
     }
+    if (is_rate_limited(requested_) && counted_.received > 0) allow_full_queue(record);
     judge(record, kFewProbes);
     return record;
   }
@@ -163,6 +170,7 @@ class Path {
       record.measured = ns_to_ms(change);
       if (!one_way && !path_.agentless) *record.measured -= back_.mean_delay_ms;
     }
+    if (is_rate_limited(requested_) || (!one_way && is_rate_limited(back_))) allow_full_queue(record);
     judge(record, one_way ? kFewLatencies : kFewEchoes);
     if (then.count() < kFewEchoes) record.within = "unknown";
     return record;
@@ -221,6 +229,7 @@ class Path {
       const double then = ns_to_ms(reference_.one_way.p90_ns() - reference_.one_way.p50_ns());
       record.measured = std::max(0.0, now - then) / scale;
     }
+    if (is_rate_limited(requested_)) allow_full_queue(record);
     judge(record, kFewLatencies);
     if (clocks_moved() > kClockUncertainty) record.within = "unknown";
     return record;

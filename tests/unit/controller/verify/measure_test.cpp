@@ -33,6 +33,19 @@ TEST_F(Measure, ADelayThatIsNotThereMakesTheRunInvalid) {
                                 HasSubstr("the requested 50.000 ms"), HasSubstr("42.500 ms to 57.500 ms"))));
 }
 
+TEST_F(Measure, AFullRateLimitMayOnlyAddDelayAndLoss) {
+  delay(milliseconds(50));
+  const Reported queued{.sent = 500, .received = 400, .one_way_us = 131'000, .rtt_us = 132'000};
+  const auto flaws = [&](const Reported& reported) {
+    return assess_measurements(measure(reported)).texts(FindingEffect::kInvalid);
+  };
+  EXPECT_THAT(flaws(queued), SizeIs(2));
+  plan.impairments.back().rate_bps = 10'000'000;
+  EXPECT_THAT(flaws(queued), IsEmpty());
+  EXPECT_THAT(flaws({.sent = 500, .received = 500, .one_way_us = 1'300, .rtt_us = 2'500}), SizeIs(1));
+  EXPECT_EQ(row(measure({.sent = 500, .received = 0}), "loss").within, "no");
+}
+
 TEST_F(Measure, ClocksThatDriftAreCorrectedAndUncertainOnesLeaveItToTheRoundTrip) {
   delay(milliseconds(50));
   const Reported before{.one_way_us = 1'000, .rtt_us = 2'000};
