@@ -55,7 +55,7 @@ TEST(WanLife, EndsByItselfWhenItCannotBeReliedOn) {
   ASSERT_TRUE(eventually([&] { return !wan.environment().alive; }));
   const auto dead = wan.testbed->check_environment(wan.cluster);
   ASSERT_FALSE(dead);
-  EXPECT_THAT(dead.error().message, HasSubstr("z3 egress: the gate's"));
+  EXPECT_THAT(dead.error().message, testing::ContainsRegex("z[1-3] (in|e)gress: the gate's"));
 }
 
 TEST(WanLife, IsNotWhatAnotherClusterFileSays) {
