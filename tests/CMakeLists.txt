@@ -107,6 +107,7 @@ zq_test(judge_test PURE DIRS unit/results/verdict/history unit/results/verdict/e
 target_link_options(experiments_test PRIVATE
                     LINKER:--whole-archive,$<TARGET_FILE:zq_experiments>,$<TARGET_FILE:zq_toml>,--no-whole-archive)
 target_link_options(judge_test PRIVATE LINKER:--whole-archive,$<TARGET_FILE:zq_judge>,--no-whole-archive)
+target_link_options(plan_test PRIVATE LINKER:--whole-archive,$<TARGET_FILE:zq_plan>,--no-whole-archive)
 zq_test(check_test PURE DIRS unit/controller/check LINK zq_cluster LABELS unit)
 zq_test(results_test DIRS unit/results/compare unit/results/report unit/results/store unit/results/verdict/invariants
         unit/results/verdict/services LINK zq_results zq_plan LABELS unit TIMED timed)
