@@ -11,7 +11,7 @@ namespace zq::e2e {
 namespace {
 
 constexpr const char* kBalancedService =
-    "[[service]]\nname = 'app'\nhttp = 'http://10.66.9.9:8080/'\nrecover_within = '15s'\n";
+    "[[service]]\nname = 'web'\nhttp = 'http://10.66.9.9:8080/'\nrecover_within = '15s'\n";
 
 // `more` is added to the cluster file.
 Workspace app_workspace(const std::string& recipe, const std::string& more = "") {
@@ -33,7 +33,7 @@ Finished survive_on(const Workspace& work, std::vector<std::string> argv) {
 
 TEST(SurviveOnApps, FailsOnlyForTheZoneThatTheServiceNeeds) {
   const Workspace work =
-      app_workspace("backends", "[[service]]\nname = 'app'\nhttp = 'http://10.66.3.1:8080/'\nrecover_within = '15s'\n");
+      app_workspace("backends", "[[service]]\nname = 'web'\nhttp = 'http://10.66.3.1:8080/'\nrecover_within = '15s'\n");
   const Finished done = survive_on(work, {});
   ASSERT_EQ(done.exit_code, 1) << done.out;
   const Store store = work.store();
@@ -44,7 +44,7 @@ TEST(SurviveOnApps, FailsOnlyForTheZoneThatTheServiceNeeds) {
 
 TEST(SurviveOnApps, PowersOffOrSlowsDownAZone) {
   const Workspace work =
-      app_workspace("backends", "[[service]]\nname = 'app'\nhttp = 'http://10.66.3.1:8080/'\nrecover_within = '5s'\n");
+      app_workspace("backends", "[[service]]\nname = 'web'\nhttp = 'http://10.66.3.1:8080/'\nrecover_within = '5s'\n");
   const Finished slow = survive_on(work, {"--zone", "c", "--fault", "slow"});
   EXPECT_EQ(slow.exit_code, 0) << slow.out;
   const Finished down = survive_on(work, {"--zone", "c", "--fault", "down"});
