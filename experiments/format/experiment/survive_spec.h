@@ -22,6 +22,7 @@ struct SurviveSpec {
   std::vector<std::string> zones = {};  // empty = all
   bool regions = false;                 // the regions of those zones are lost as a whole
   Nanos measure = kTimeToMeasure;       // each fault lasts at least this much longer than the recovery time
+  bool replacements = false;            // each fault lasts until the scheduler can have replaced the lost instances
 
   [[nodiscard]] std::string level() const { return regions ? "region" : "zone"; }
   // Returns the word for the fault in "the loss of zone a".
