@@ -17,18 +17,6 @@ namespace {
 using namespace fields;
 using nlohmann::json;
 
-// Returns the kind and the name of the workload that a pod belongs to.
-std::pair<std::string, std::string> workload_of(const json& pod) {
-  for (const json& owner : json_list(pod, {"metadata", "ownerReferences"})) {
-    if (json_bool(owner, {"controller"}) != true) continue;
-    const std::string name = text_at(owner, {"name"});
-    const std::string hash = "-" + object_labels(pod)["pod-template-hash"];
-    if (name.ends_with(hash)) return {"Deployment", name.substr(0, name.size() - hash.size())};
-    return {text_at(owner, {"kind"}), name};
-  }
-  return {"Pod", object_name(pod)};
-}
-
 class FactReader {
  public:
   FactReader(const Cluster& cluster, const SystemSpec& system, const ListObjects& list, Facts& facts)
@@ -47,7 +35,7 @@ class FactReader {
       const std::string name_space = text_at(pod, {"metadata", "namespace"});
       by_node[node].push_back(&pod);
       by_namespace[name_space].push_back(&pod);
-      const auto [kind, name] = workload_of(pod);
+      const auto [kind, name] = owner_of(pod);
       if (kind == "Node") {
         add_static_pod(object_labels(pod)["component"], node);
       } else if (kind != "DaemonSet") {
@@ -131,7 +119,7 @@ class FactReader {
     app.instances = static_cast<unsigned>(pods.size());
     app.io_intensive = object_labels(*pods.front())["ZONEQUAKE_IO_INTENSIVE"] == "true";
     read_placement(pods, neighbours, nodes_, app);
-    const std::string kind = workload_of(*pods.front()).first;
+    const std::string kind = owner_of(*pods.front()).kind;
     if (kind == "StatefulSet") {
       app.stays_because = "Kubernetes does not replace its pods while their nodes are unreachable";
     } else if (kind == "Pod") {

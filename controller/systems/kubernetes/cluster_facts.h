@@ -1,17 +1,14 @@
 // Derives the facts of `zonequake check` from lists of Kubernetes objects, without agents.
 #pragma once
 
-#include <functional>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
 #include "controller/systems/adapter.h"
+#include "controller/systems/kubernetes/workloads.h"
 
 namespace zq::kubernetes {
-
-// Returns the items of the collection at an API path, as Client::list() does.
-using ListObjects = std::function<Result<nlohmann::json>(const std::string& path)>;
 
 // Returns one member for each of the Node objects, in their order.
 [[nodiscard]] std::vector<Member> node_members(const Cluster& cluster, const SystemSpec& system,

@@ -21,6 +21,9 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
 [[nodiscard]] inline std::string object_name(const nlohmann::json& object) {
   return text_at(object, {"metadata", "name"});
 }
+[[nodiscard]] inline std::string object_namespace(const nlohmann::json& object) {
+  return text_at(object, {"metadata", "namespace"});
+}
 [[nodiscard]] inline std::map<std::string, std::string> object_labels(const nlohmann::json& object) {
   return json_texts(object, {"metadata", "labels"});
 }

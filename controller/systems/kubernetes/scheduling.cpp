@@ -6,13 +6,13 @@
 
 #include "agent/base/list.h"
 #include "controller/systems/kubernetes/fields.h"
+#include "controller/systems/kubernetes/label_selector.h"
 
 namespace zq::kubernetes {
 namespace {
 
 using namespace fields;
 using nlohmann::json;
-using LabelMap = std::map<std::string, std::string>;
 
 constexpr const char* kGpu = "nvidia.com/gpu";
 
@@ -37,18 +37,6 @@ double pod_request(const json& pod, std::string_view resource) {
   }
   for (const json& container : json_list(pod, {"spec", "containers"})) lasting += of(container);
   return std::max(peak, lasting) + quantity_value(text_at(pod, {"spec", "overhead", resource}));
-}
-
-bool meets_all(const LabelMap& labels, const json& expressions) {
-  return std::ranges::all_of(expressions, [&](const json& expression) {
-    const std::string op = text_at(expression, {"operator"});
-    const auto label = labels.find(text_at(expression, {"key"}));
-    if (label == labels.end()) return op == "NotIn" || op == "DoesNotExist";
-    if (op == "In" || op == "NotIn")
-      return contains(json_list(expression, {"values"}), json(label->second)) == (op == "In");
-    const double excess = quantity_value(label->second) - quantity_value(text_at(first_at(expression, {"values"}), {}));
-    return op == "Exists" || (op == "Gt" && excess > 0) || (op == "Lt" && excess < 0);
-  });
 }
 
 bool tolerates_node(const json& pod, const json& node) {
@@ -128,9 +116,7 @@ void read_placement(const PodList& pods, const PodList& neighbours, const json& 
     app.stays_because = "its pods tolerate unreachable nodes forever";
   const auto counts_own_pods = [&](const json& rule, const char* what) {
     const auto is_selected = [&](const json* other) {
-      const LabelMap labels = object_labels(*other);
-      return std::ranges::includes(labels, json_texts(rule, {"labelSelector", "matchLabels"})) &&
-             meets_all(labels, json_list(rule, {"labelSelector", "matchExpressions"}));
+      return selects(json_at(rule, {"labelSelector"}), object_labels(*other));
     };
     if (!rule.contains("labelSelector")) return false;  // it selects no pod
     const bool is_own =

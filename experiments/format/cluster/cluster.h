@@ -2,6 +2,7 @@
 // testbed on this machine, its recipe. `zonequake help` describes the format.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -96,6 +97,7 @@ struct SystemSpec {
   AccessSpec access;
   Position position;
   std::vector<std::string> logs = {};  // absolute paths, in which "{name}" is the node, and systemd units
+  std::vector<std::string> namespaces = {};  // whose workloads become apps and services when the file is loaded
 
   // Returns the systemd unit that runs the system on that node; empty if none is configured.
   [[nodiscard]] std::string unit_on(const Node& node) const;
@@ -114,12 +116,36 @@ struct HookSpec {
   Position position;
 };
 
+// The object of a scheduler that controls an app's instances.
+struct AppOwner {
+  std::string kind = {};  // such as "Deployment", "StatefulSet", "DaemonSet", "Pod" or an operator's kind
+  std::string name = {};
+
+  bool operator==(const AppOwner&) const = default;
+};
+
+// Why discovery found no request to send to an app.
+enum class NoRequests {
+  kNoPort,         // it has neither a port nor a Service
+  kNoService,      // it has a port
+  kNoProbe,        // it has no readiness probe
+  kExecProbe,      // its readiness probe is a command
+  kProbeSecret,    // its readiness probe has credentials, which must not be stored
+  kPortNotExposed, // no Service exposes the port of its readiness probe
+  kHeadless,       // its Service has no cluster IP
+  kNodeLocal,      // its Service only serves the nodes that have one of its pods
+  kNetworkPolicy,  // a NetworkPolicy closes its Service to the nodes, where the clients run
+  kNotReady,       // its Service had no ready pod
+};
+// The values of the key `no_requests`, in the same order.
+inline constexpr std::array<const char*, 10> kNoRequestsNames = {"no-port", "no-service", "no-probe", "exec-probe", "probe-secret", "port-not-exposed", "headless", "node-local", "network-policy", "not-ready"};
+
 // An application whose instances are canaries (small test servers that run `zonequake-load canary`), or pods of the
 // user's own workload.
 struct AppSpec {
   std::string name;
   std::string system;
-  unsigned replicas = 1;
+  unsigned replicas = 1;  // of a canary; the system reports how many instances the user's own app should have
   // Each instance of this app listens on the first port of this range that is free on its node.
   std::uint16_t port_first = 0;
   std::uint16_t port_last = 0;
@@ -127,10 +153,15 @@ struct AppSpec {
   Position position;
   // These are only for systems that run pods.
   std::string name_space = {};
-  std::string selector = {};                        // the label selector of the user's own pods; empty = a canary
+  std::string selector = {};                        // the label selector of the user's own pods; may be empty
   std::map<std::string, std::string> options = {};  // how to deploy a canary; the system validates them
+  // Discovery fills in the rest. Without a selector, the app consists of the pods of `owner`. With one, `owner` is
+  // empty unless it selects exactly the pods of one workload.
+  AppOwner owner = {};
+  std::vector<std::string> services = {};      // the Kubernetes Services that select its pods
+  std::optional<NoRequests> no_requests = {};  // a service of the user may still belong to it
 
-  [[nodiscard]] bool is_canary() const { return selector.empty(); }
+  [[nodiscard]] bool is_canary() const { return selector.empty() && owner.name.empty(); }
 };
 
 // What a [[service]] and a [[signal]] have in common. In URLs and in `tcp`, "{ip}" and "{name}" stand for the node that
@@ -170,6 +201,8 @@ struct ServiceSpec : RequestSpec {
   double success = 0.99;         // the share of the requests that must succeed
   std::optional<Nanos> recover_within;
   std::vector<std::string> logs = {};  // as in SystemSpec; they may be on any node
+  std::vector<std::string> apps = {};  // the apps that answer its requests; a Kubernetes Service can select several
+  bool is_probe = false;               // it repeats a readiness probe, so any HTTP status from 200 to 399 succeeds
 };
 
 // A periodic query of a number or of alerts. Exactly one of `http`, `tcp`, `prometheus` and `command` is set.

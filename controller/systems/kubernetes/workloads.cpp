@@ -1,0 +1,127 @@
+#include "controller/systems/kubernetes/workloads.h"
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+
+#include "controller/systems/kubernetes/fields.h"
+
+namespace zq::kubernetes {
+namespace {
+
+using namespace fields;
+using nlohmann::json;
+
+void add_selecting_objects(const WorkloadObjects& objects, PodWorkload& workload) {
+  std::set<LabelMap> all{object_labels(workload.sample())};
+  for (const json* pod : workload.pods) all.insert(object_labels(*pod));
+  for (const json& service : objects.services) {
+    if (object_namespace(service) == workload.name_space &&
+        std::ranges::any_of(all, [&](const LabelMap& labels) { return service_selects(service, labels); }))
+      workload.services.push_back(&service);
+  }
+  for (const json& budget : objects.budgets) {
+    const json* const selector = json_at(budget, {"spec", "selector"});
+    if (object_namespace(budget) == workload.name_space &&
+        std::ranges::any_of(all, [&](const LabelMap& labels) { return selects(selector, labels); }))
+      workload.budgets.push_back(&budget);
+  }
+}
+
+// Owners of different kinds can have the same name, and a dot separates the parts of a signal's name.
+void name_workloads(std::vector<PodWorkload>& workloads) {
+  std::set<std::pair<std::string, std::string>> taken;
+  for (PodWorkload& workload : workloads) {
+    workload.name = workload.owner.name;
+    std::ranges::replace(workload.name, '.', '_');
+    while (!taken.emplace(workload.name_space, workload.name).second) workload.name += "_" + workload.owner.kind;
+  }
+}
+
+}  // namespace
+
+AppOwner owner_of(const json& pod) {
+  for (const json& owner : json_list(pod, {"metadata", "ownerReferences"})) {
+    if (json_bool(owner, {"controller"}) != true) continue;
+    AppOwner direct{.kind = text_at(owner, {"kind"}), .name = text_at(owner, {"name"})};
+    for (const auto& [kind, label] :
+         {std::pair{"Deployment", "pod-template-hash"}, std::pair{"Rollout", "rollouts-pod-template-hash"}}) {
+      const std::string hash = "-" + text_at(pod, {"metadata", "labels", label});
+      if (direct.name.ends_with(hash)) return {kind, direct.name.substr(0, direct.name.size() - hash.size())};
+    }
+    return direct;
+  }
+  return {.kind = "Pod", .name = object_name(pod)};
+}
+
+bool is_live(const json& pod) {
+  const std::string phase = text_at(pod, {"status", "phase"});
+  return phase != "Succeeded" && phase != "Failed" && !json_string(pod, {"metadata", "deletionTimestamp"});
+}
+
+unsigned desired_pods(const json& controller) {
+  return static_cast<unsigned>(json_number(controller, {"spec", "replicas"})
+                                   .value_or(json_number(controller, {"status", "desiredNumberScheduled"}).value_or(0)));
+}
+
+bool service_selects(const json& service, const LabelMap& labels) {
+  const LabelMap selector = json_texts(service, {"spec", "selector"});
+  return !selector.empty() && text_at(service, {"spec", "type"}) != "ExternalName" &&
+         std::ranges::includes(labels, selector);
+}
+
+bool is_instance_of(const AppSpec& app, const AppOwner& owner, const LabelMap& labels) {
+  if (app.selector.empty()) return app.owner == owner;
+  const Result<json> selector = parse_label_selector(app.selector);
+  return selector && selects(&*selector, labels);
+}
+
+Result<WorkloadObjects> list_workload_objects(const ListObjects& list, const std::string& name_space) {
+  const std::string scope = name_space.empty() ? "/" : "/namespaces/" + name_space + "/";
+  WorkloadObjects objects;
+  ZQ_TRY(objects.pods, list("/api/v1" + scope + "pods"));
+  ZQ_TRY(objects.services, list("/api/v1" + scope + "services"));
+  ZQ_TRY(objects.deployments, list("/apis/apps/v1" + scope + "deployments"));
+  ZQ_TRY(objects.stateful_sets, list("/apis/apps/v1" + scope + "statefulsets"));
+  ZQ_TRY(objects.daemon_sets, list("/apis/apps/v1" + scope + "daemonsets"));
+  ZQ_TRY(objects.budgets, list("/apis/policy/v1" + scope + "poddisruptionbudgets"));
+  return objects;
+}
+
+const json& PodWorkload::sample() const {
+  if (pods.empty()) {
+    const json* const from_template = json_at(*controller, {"spec", "template"});
+    return from_template == nullptr ? *controller : *from_template;
+  }
+  return *std::ranges::max(pods, {}, [](const json* pod) { return text_at(*pod, {"metadata", "creationTimestamp"}); });
+}
+
+std::vector<PodWorkload> find_workloads(const WorkloadObjects& objects) {
+  std::map<std::tuple<std::string, std::string, std::string>, PodWorkload> found;
+  const auto entry = [&](const json& object, const AppOwner& owner) -> PodWorkload& {
+    const PodWorkload empty{.name_space = object_namespace(object), .owner = owner};
+    return found.try_emplace(std::tuple(empty.name_space, owner.name, owner.kind), empty).first->second;
+  };
+  // The items of a list do not state their kind.
+  for (const auto& [kind, list] :
+       {std::pair{"Deployment", &objects.deployments}, std::pair{"StatefulSet", &objects.stateful_sets},
+        std::pair{"DaemonSet", &objects.daemon_sets}}) {
+    for (const json& controller : *list) entry(controller, {kind, object_name(controller)}).controller = &controller;
+  }
+  for (const json& pod : objects.pods) {
+    const AppOwner owner = owner_of(pod);
+    if (is_live(pod) && owner.kind != "Job" && owner.kind != "Node") entry(pod, owner).pods.push_back(&pod);
+  }
+  std::vector<PodWorkload> workloads;
+  for (auto& [key, workload] : found) {
+    workload.desired = workload.controller == nullptr ? static_cast<unsigned>(workload.pods.size())
+                                                      : desired_pods(*workload.controller);
+    if (workload.desired == 0) continue;
+    add_selecting_objects(objects, workload);
+    workloads.push_back(std::move(workload));
+  }
+  name_workloads(workloads);
+  return workloads;
+}
+
+}  // namespace zq::kubernetes
