@@ -10,6 +10,7 @@
 
 #include "agent/base/time.h"
 #include "experiments/format/cluster/promises.h"
+#include "results/records/planned_app.h"
 #include "results/records/requests.h"
 
 namespace zq {
@@ -22,7 +23,7 @@ struct RecordedFault {
   std::vector<std::string> nodes = {}, hit = {}, requests = {};
   std::vector<std::vector<std::string>> sides = {};
   std::int64_t from_ns = 0, until_ns = 0;
-  std::set<std::string> lost = {};  // the clients that do not count during the fault, by PlannedClient::node
+  std::set<std::string> lost = {};  // the nodes whose clients and instances do not count; "" is the controller
 };
 
 // A kill, stop, restart, pause or hook; see ProcessStep.
@@ -61,6 +62,7 @@ struct RecordedPlan {
   std::vector<PlannedService> services = {};
   bool expects_outage = false;             // see Experiment
   std::optional<std::uint32_t> seed = {};  // of random() in selectors
+  std::vector<PlannedApp> apps = {};
 };
 
 }  // namespace zq

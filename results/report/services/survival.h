@@ -4,6 +4,7 @@
 
 #include "experiments/format/experiment/survive_spec.h"
 #include "results/report/run_report.h"
+#include "results/report/services/predicted_survival.h"
 #include "results/report/services/service_summary.h"
 
 namespace zq {
@@ -34,6 +35,7 @@ struct Survival {
   std::vector<std::string> services;
   std::vector<SurvivalRun> runs = {};
   std::string ended = {};  // the error that ended the command early
+  PredictedSurvival predicted = {};
 
   // One failure answers the question. A pass needs every planned run.
   [[nodiscard]] RunVerdict verdict() const;

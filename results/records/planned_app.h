@@ -1,0 +1,26 @@
+// A workload of the user, which every run judges by itself. It is an [[app]] that is no canary.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "agent/base/time.h"
+#include "experiments/format/cluster/cluster.h"
+
+namespace zq {
+
+struct PlannedApp {
+  std::string name;
+  std::string kind = {};                       // of its owner, such as "Deployment"; empty if unknown
+  std::string name_space = {};                 // may be empty
+  bool is_replaced = false;                    // the scheduler replaces its instances on unreachable nodes
+  bool is_per_node = false;                    // each instance serves its own node, so no other can stand in
+  std::vector<std::string> services = {};      // the names of the PlannedServices that it answers
+  std::optional<NoRequests> no_requests = {};  // why discovery found no request for it
+  Nanos recover_within{};                      // from a fault until enough instances are ready
+  Nanos return_within{};                       // from the heal until as many are ready as before
+  std::optional<Nanos> replace_within = {};    // from a fault until all are ready elsewhere; empty = not expected
+};
+
+}  // namespace zq

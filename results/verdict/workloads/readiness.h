@@ -1,0 +1,55 @@
+// Decides whether a workload kept enough ready instances, from what its scheduler reported. Its requests are judged as
+// those of any service. A run in progress and the verdict use the same function, which has no side effects.
+// docs/reference/workloads.md explains the rules.
+#pragma once
+
+#include "experiments/format/expression/signal.h"
+#include "results/records/planned_app.h"
+#include "results/verdict/services/objective.h"
+
+namespace zq {
+
+// Ordered from the best to the worst.
+enum class AppOutcome {
+  kMet,
+  // These are inconclusive.
+  kNotObserved,   // no scheduler outside the lost nodes reported on it
+  kNotDue,        // the stage ended while instances were missing, but before their deadline
+  kBrokenBefore,  // it had no ready instance before the fault
+  // These fail.
+  kNotReplaced,  // fewer instances were ready than desired
+  kNotRestored,  // after the heal, fewer were ready than before the fault
+  kRestarted,    // instances on surviving nodes restarted after the time to recover
+  kDown,         // it lacked the ready instances that it needs after the time to recover
+};
+[[nodiscard]] constexpr bool is_failure(AppOutcome outcome) { return outcome >= AppOutcome::kNotReplaced; }
+
+// The counts leave out the instances on the nodes in `stage.lost`, which the scheduler calls ready for a while.
+struct AppStage {
+  ServiceStage stage;
+  AppOutcome outcome = AppOutcome::kNotObserved;
+  Nanos outage{};                          // the total time without the ready instances that it needs
+  Nanos unobserved{};                      // the total time without data
+  std::optional<MonoTime> missed_at = {};  // of a failure
+  unsigned before = 0, lost = 0;           // ready instances before the first fault: all, and those on lost nodes
+  // At `missed_at`, or else at the last observation.
+  unsigned ready = 0, wanted = 0;
+  unsigned waiting = 0;             // instances that cannot be placed
+  bool is_blocked = false;          // the scheduler rejects new instances, so they are not even queued
+  std::string empty_balancer = {};  // a Service that had no ready endpoint, although instances were ready
+  unsigned restarts = 0;            // in the whole stage
+};
+
+struct AppResult {
+  PlannedApp app;
+  std::vector<AppStage> stages;  // in order; the last is the one after the heal, if the run got there
+};
+
+// Returns the signals that judge_app_stage() reads.
+[[nodiscard]] const std::set<std::string>& readiness_signals();
+
+// `start` is T. `stage.lost` must have all lost nodes, not only those with clients.
+[[nodiscard]] AppStage judge_app_stage(const PlannedApp& app, const ServiceStage& stage, MonoTime start,
+                                       std::span<const Series> series);
+
+}  // namespace zq
