@@ -6,8 +6,8 @@
 #include <map>
 #include <utility>
 
+#include "agent/api/log_tally.h"
 #include "agent/base/text.h"
-#include "agent/logs/log_tally.h"
 #include "agent/os/thread.h"
 
 namespace zq {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "agent/api/log_tally.h"
 #include "agent/base/error.h"
 
 namespace zq {
@@ -16,12 +17,6 @@ inline constexpr std::size_t kLargestLogChunk = std::size_t{256} << 10;
 
 // Fails with kRefused unless the file or unit of this name may be read.
 using LogRule = std::function<Status(const std::string& name)>;
-
-struct LogChunk {
-  std::string text = {};            // any bytes; the last line may continue in the next chunk
-  std::uint64_t skipped_bytes = 0;  // before `text`, because the log grew too fast
-  bool follows_gap = false;         // `text` may begin inside a line
-};
 
 class LogSource {
  public:

@@ -10,9 +10,14 @@
 
 #include "agent.pb.h"
 #include "agent/base/time.h"
-#include "agent/logs/log_source.h"
 
 namespace zq {
+
+struct LogChunk {
+  std::string text = {};            // any bytes; the last line may continue in the next chunk
+  std::uint64_t skipped_bytes = 0;  // before `text`, because the log grew too fast
+  bool follows_gap = false;         // `text` may begin inside a line
+};
 
 class LogTally {
  public:

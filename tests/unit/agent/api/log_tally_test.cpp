@@ -1,4 +1,4 @@
-#include "agent/logs/log_tally.h"
+#include "agent/api/log_tally.h"
 
 #include <gmock/gmock.h>
 
