@@ -193,6 +193,9 @@ Result<std::string> export_json(const Store& store, RunId run) {
                              {"groups", list(all.connections.groups, record_json<ConnectionGroup>)},
                              {"listeners", list(all.connections.listeners, record_json<ListenerRecord>)},
                              {"entries", list(all.connections.entries, record_json<ServiceEntry>)}};
+  document["instances"] = list(all.instances.all, record_json<InstanceRecord>);
+  document["virtual_addresses"] = list(all.instances.addresses, record_json<VirtualAddress>);
+  document["instance_events"] = list(all.instances.events, record_json<InstanceEvent>);
   document["operations"] = list(all.operations, record_json<Operation>);
   document["requests"] = list(all.requests, record_json<RequestInterval>);
   document["failed_requests"] = list(all.failed_requests, record_json<FailedRequest>);

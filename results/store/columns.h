@@ -9,6 +9,7 @@
 #include "agent/base/operation.h"
 #include "results/records/connections.h"
 #include "results/records/gate_records.h"
+#include "results/records/instances.h"
 #include "results/records/logs.h"
 #include "results/records/records.h"
 #include "results/records/requests.h"
@@ -163,6 +164,44 @@ struct RecordTable<ServiceEntry> {
   static constexpr std::string_view kName = "service_entries", kOrder = "position";
   static constexpr std::tuple kColumns{Column{"service", &R::service}, Column{"address", &R::address},
                                        Column{"port", &R::port}, Column{"node", &R::node}};
+};
+
+template <>
+struct RecordTable<InstanceRecord> {
+  using R = InstanceRecord;
+  static constexpr std::string_view kName = "instances", kOrder = "position";
+  static constexpr std::tuple kColumns{Column{"name", &R::name},
+                                       Column{"scope", &R::scope},
+                                       Column{"workload_kind", &R::workload_kind},
+                                       Column{"workload", &R::workload},
+                                       Column{"apps", &R::apps},
+                                       Column{"node", &R::node},
+                                       Column{"owner", &R::owner},
+                                       Column{"addresses", &R::addresses},
+                                       Column{"services", &R::services},
+                                       Column{"was_ready", &R::was_ready},
+                                       Column{"is_new", &R::is_new}};
+};
+
+template <>
+struct RecordTable<VirtualAddress> {
+  using R = VirtualAddress;
+  static constexpr std::string_view kName = "virtual_addresses", kOrder = "position";
+  static constexpr std::tuple kColumns{Column{"name", &R::name}, Column{"scope", &R::scope},
+                                       Column{"address", &R::address}};
+};
+
+template <>
+struct RecordTable<InstanceEvent> {
+  using R = InstanceEvent;
+  static constexpr std::string_view kName = "instance_events", kOrder = "position";
+  static constexpr std::tuple kColumns{Column{"instance", &R::instance},
+                                       Column{"trouble", &R::trouble},
+                                       Column{"first_mono_ns", &R::first_mono_ns},
+                                       Column{"last_mono_ns", &R::last_mono_ns},
+                                       Column{"count", &R::count},
+                                       Column{"reason", &R::reason},
+                                       Column{"message", &R::message}};
 };
 
 template <>

@@ -29,6 +29,10 @@ Status hide_logs(Store& store) {
     for (const std::string_view table : {RecordTable<LogExcerpt>::kName, RecordTable<LogPattern>::kName}) {
       store.database().exec(fmt::format("CREATE TEMP VIEW IF NOT EXISTS {0} AS SELECT * FROM main.{0} WHERE 0", table));
     }
+    // The message of a failed probe has the program's output.
+    store.database().exec(
+        "CREATE TEMP VIEW IF NOT EXISTS instance_events AS SELECT run, position, instance, trouble, first_mono_ns, "
+        "last_mono_ns, count, reason, '' AS message FROM main.instance_events");
     return Status();
   });
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "results/store/connections.h"
+#include "results/store/instances.h"
 #include "results/store/logs.h"
 #include "results/store/requests.h"
 #include "results/store/store.h"
@@ -43,6 +44,7 @@ Result<RecordedRun> RecordedRun::load(const Store& store, RunId run,
   ZQ_TRY(recorded.requests, recorded_requests(store, run));
   ZQ_TRY(recorded.failed_requests, recorded_failed_requests(store, run));
   ZQ_TRY(recorded.connections, recorded_connections(store, run));
+  ZQ_TRY(recorded.instances, recorded_instances(store, run));
   ZQ_TRY(recorded.logs, recorded_logs(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
   std::erase_if(signals, std::not_fn(is_needed));

@@ -6,6 +6,7 @@
 #include "agent/base/operation.h"
 #include "results/records/connections.h"
 #include "results/records/gate_records.h"
+#include "results/records/instances.h"
 #include "results/records/logs.h"
 #include "results/records/recorded_plan.h"
 #include "results/store/store.h"
@@ -33,6 +34,7 @@ struct RecordedRun {
   std::vector<FailedRequest> failed_requests;
   RecordedConnections connections;
   RecordedLogs logs;
+  RecordedInstances instances;
   std::vector<Series> series;  // Only those of the signals that load() was asked for.
   // The result of missing_data(). That counts every sample, so load() leaves it to the callers that judge the run.
   std::vector<std::string> missing;

@@ -6,6 +6,7 @@
 
 #include "controller/run/clock.h"
 #include "results/store/connections.h"
+#include "results/store/instances.h"
 #include "results/store/logs.h"
 #include "results/store/requests.h"
 #include "results/store/store.h"
@@ -70,6 +71,10 @@ void Recorder::add_connections(RecordedConnections connections) {
 void Recorder::add_operations(std::vector<Operation> operations) {
   if (operations.empty()) return;
   put({"operations", [this, kept = std::move(operations)] { return put_operations(*store_, run_, kept); }});
+}
+
+void Recorder::put_instances(RecordedInstances instances) {
+  put({"instances", [this, kept = std::move(instances)] { return zq::put_instances(*store_, run_, kept); }});
 }
 
 void Recorder::add_logs(RecordedLogs logs) {

@@ -21,6 +21,7 @@
 #include "agent/base/time.h"
 #include "agent/os/thread.h"
 #include "results/records/connections.h"
+#include "results/records/instances.h"
 #include "results/records/logs.h"
 #include "results/records/requests.h"
 #include "results/store/store.h"
@@ -70,6 +71,7 @@ class Recorder {
   void add_event(EventRecord event) { put("an event", &Store::add_event, std::move(event)); }
   void update_run(RunRecord record);
   void add_samples(SampleBatch batch);
+  void put_instances(RecordedInstances instances);
   void add_logs(RecordedLogs logs);
   void add_connections(RecordedConnections connections);
   void add_operations(std::vector<Operation> operations);

@@ -8,6 +8,7 @@
 #include "results/records/gate_records.h"
 #include "results/store/connections.h"
 #include "results/store/database.h"
+#include "results/store/instances.h"
 #include "results/store/logs.h"
 #include "results/store/requests.h"
 #include "results/store/store.h"
@@ -70,6 +71,10 @@ class WholeRun : public ResultsTest {
     const FailedRequest failed{"shop", "a1", false, 0, FailureCause::kResponse, 503};
     expect(put_requests(store(), run, {&sent, 1}, {&failed, 1}));
     expect(put_connections(store(), run, some_connections()));
+    expect(put_instances(store(), run,
+                         {.all = {{.name = "db-0", .addresses = {"10.67.0.1"}}},
+                          .addresses = {{"db", "shop", "10.99.0.1"}},
+                          .events = {{.message = "no space left"}}}));
     expect(put_logs(store(), run, some_logs()));
     expect(store().add_event(run, {start + kOneSecond, EventKind::kNote, "a1", "steady, and \"quiet\""}));
     VerdictRecord verdict;

@@ -1,0 +1,63 @@
+// What a scheduler reported about its instances, such as Kubernetes' pods, before and after the faults of a run. It
+// explains failures, and no verdict depends on it. Texts are redacted. Times are on the controller's monotonic clock.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace zq {
+
+// A workload that has one of these records has them for all of its instances.
+struct InstanceRecord {
+  std::string name;
+  std::string scope = {};                         // the namespace of all names here
+  std::string workload_kind = {}, workload = {};  // see AppOwner
+  std::vector<std::string> apps = {};             // the user's own [[app]]s to which it belongs
+  std::string node = {};                          // empty if it was never placed
+  std::string owner = {};                         // of its sockets and logs; see connections.h
+  std::vector<std::string> addresses = {};        // none if it uses those of its node
+  std::vector<std::string> services = {};         // the VirtualAddress::name of those that lead to it
+  bool was_ready = false;                         // in the baseline
+  bool is_new = false;                            // it was created after the baseline
+
+  [[nodiscard]] bool is_replica_of(const InstanceRecord& other) const {
+    return scope == other.scope && workload_kind == other.workload_kind && workload == other.workload;
+  }
+  bool operator==(const InstanceRecord&) const = default;
+};
+
+// An address that nodes translate to those of instances, such as the cluster IP of a Kubernetes Service.
+struct VirtualAddress {
+  std::string name, scope, address;
+
+  bool operator==(const VirtualAddress&) const = default;
+};
+
+// Those that explain more come first: a failed liveness probe causes a restart, which makes the instance unready.
+enum class InstanceTrouble { kNotCreated, kNotPlaced, kLiveness, kRestart, kWarning, kReadiness };
+[[nodiscard]] std::string_view to_string(InstanceTrouble trouble);
+// Reads the result of to_string() for the store, which catches the exception for any other name.
+void read_stored(const std::string& name, InstanceTrouble& trouble);
+
+// Something that happened to an instance since the baseline, at unknown times from the first to the last.
+struct InstanceEvent {
+  std::uint32_t instance = 0;  // its position; for kNotCreated, that of any instance of the workload
+  InstanceTrouble trouble = InstanceTrouble::kWarning;
+  std::int64_t first_mono_ns = 0, last_mono_ns = 0;
+  std::uint32_t count = 0;                // 0 if only the instance's status shows it
+  std::string reason = {}, message = {};  // in the scheduler's words; either may be empty
+
+  bool operator==(const InstanceEvent&) const = default;
+};
+
+struct RecordedInstances {
+  std::vector<InstanceRecord> all = {};
+  std::vector<VirtualAddress> addresses = {};
+  std::vector<InstanceEvent> events = {};
+
+  bool operator==(const RecordedInstances&) const = default;
+};
+
+}  // namespace zq
