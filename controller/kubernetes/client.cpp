@@ -70,6 +70,14 @@ Status Client::for_each(const std::string& path, const std::function<void(const 
 }
 
 Result<json> Client::send(const std::string& method, const std::string& path, const json& body) const {
+  ZQ_TRY(const std::string text, exchange(method, path, body));
+  json reply = parse_json(text);
+  if (reply.is_object()) return reply;
+  return fail(ErrorCode::kUnavailable, "cannot {} {}: the response is not from Kubernetes", method,
+              path.substr(0, path.find('?')));
+}
+
+Result<std::string> Client::exchange(const std::string& method, const std::string& path, const json& body) const {
   zonequake::Probe probe;
   zonequake::HttpProbe& request = *probe.mutable_http();
   request.set_url(credentials_->context().server + path);
@@ -93,8 +101,8 @@ Result<json> Client::send(const std::string& method, const std::string& path, co
                 "cannot reach the Kubernetes API at {}: {}; check that `kubectl get nodes` works",
                 credentials_->context().server, result.error);
   }
-  json reply = parse_json(result.body);
-  if (result.status / 100 == 2 && reply.is_object()) return reply;
+  if (result.status / 100 == 2) return std::move(result.body);
+  const json reply = parse_json(result.body);
   return fail(code_of(result.status), "cannot {} {}: status {}: {}", method, path.substr(0, path.find('?')),
               result.status, json_string(reply, {"message"}).value_or("the response is not from Kubernetes"));
 }

@@ -33,6 +33,8 @@ class Client {
   // Sets how long each later request of this copy may take. Not thread-safe.
   void set_timeout(Nanos timeout) { timeout_ = timeout; }
   Result<nlohmann::json> get(const std::string& path) const { return send("GET", path); }
+  // Returns a body that is not JSON, such as a log.
+  Result<std::string> get_text(const std::string& path) const { return exchange("GET", path, nullptr); }
   // Returns an array with the items of all pages. The path may have a query.
   Result<nlohmann::json> list(const std::string& path) const;
   // Like list(), but keeps only one page in memory.
@@ -43,6 +45,7 @@ class Client {
 
  private:
   explicit Client(std::shared_ptr<const Credentials> credentials) : credentials_(std::move(credentials)) {}
+  Result<std::string> exchange(const std::string& method, const std::string& path, const nlohmann::json& body) const;
 
   std::shared_ptr<const Credentials> credentials_;
   std::string netns_;  // empty = that of the calling thread

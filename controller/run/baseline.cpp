@@ -283,10 +283,12 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(require_declared_services(run, preparation.plan, *watch.addresses()));
+  PodEvidence pods = begin_pod_evidence(run);
   FollowedLogs logs = follow_logs(run);
   NodeSet sampled = begin_sampling_connections(run);
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   baseline.flow_seed = flow_seed;
+  baseline.pods = std::move(pods);
   baseline.logs = std::move(logs);
   baseline.sampled = std::move(sampled);
   ZQ_RETURN_IF_ERROR(require_baseline_objectives(run, watch, preparation.plan, baseline.from));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "controller/run/causes/log_collection.h"
+#include "controller/run/causes/pod_evidence.h"
 #include "controller/run/preparation.h"
 #include "controller/run/watch.h"
 
@@ -14,6 +15,7 @@ struct Baseline {
   std::uint32_t flow_seed = 0;  // random seed that selects the connections a fault drops
   FollowedLogs logs = {};
   NodeSet sampled = {};  // the nodes whose agents sample their connections
+  PodEvidence pods = {};
 };
 
 // Arms the nodes, measures the paths and looks up the leaders again. If it fails, no fault has been injected.

@@ -13,8 +13,8 @@ namespace zq {
 
 // A bounded part of one log of one node.
 struct LogExcerpt {
-  std::string node;
-  std::string source;        // the path of the file, or the journal's unit
+  std::string node;    // empty if `error` is about a scheduler's API, and `source` says what was to be read from it
+  std::string source;  // the path of the file, or the journal's unit
   std::string subject = {};  // the system or service that names the log
   std::vector<std::string> lines = {};
   std::uint64_t skipped_bytes = 0;  // written during the run but not read, so the counts of patterns are too low

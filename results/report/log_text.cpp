@@ -73,6 +73,7 @@ std::string describe_unread_logs(const RecordedLogs& logs) {
   const auto first = std::ranges::find_if(logs.excerpts, is_unread);
   if (first == logs.excerpts.end()) return "";
   const auto others = std::ranges::count_if(logs.excerpts, is_unread) - 1;
+  if (first->node.empty()) return fmt::format("cannot read {}: {}", first->source, first->error);
   return fmt::format("cannot read the log {} on {}{}: {}", first->source, first->node,
                      others == 0 ? "" : fmt::format(" and {} more", others), first->error);
 }

@@ -17,7 +17,7 @@ inline constexpr std::size_t kMostSampledNodes = 200;
 [[nodiscard]] NodeSet fill_sampled_nodes(const Cluster& cluster, NodeSet chosen);
 
 // Records a first sample, and makes the armed agents continue by themselves. Returns their nodes, or none if the
-// cluster has neither a service nor a signal. A large cluster prefers the nodes that the services' requests reach.
+// cluster has no service, signal or own app. A large cluster prefers the nodes that the services' requests reach.
 [[nodiscard]] NodeSet begin_sampling_connections(const RunContext& run);
 // Records the later samples of `nodes`, and the services' entries. Call it after disarming, so that it cannot delay a
 // heal. `before` has the addresses at the start of the run.

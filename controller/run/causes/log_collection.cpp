@@ -28,6 +28,8 @@ void want_log(WantedLog log, std::vector<WantedLog>& logs) {
   if (!contains(names_of(logs), log.name)) logs.push_back(std::move(log));
 }
 
+}  // namespace
+
 std::string safe_log_text(std::string_view text) {
   std::string safe = to_plain_text(redact_line(text));
   for (const char space : {'\t', '\r', '\n'}) std::ranges::replace(safe, space, ' ');
@@ -58,8 +60,6 @@ void add_log_report(const NodeRecord& node, const WantedLog& log, const zonequak
     records.excerpts.push_back(std::move(excerpt));
   }
 }
-
-}  // namespace
 
 WantedLogs wanted_logs(const Cluster& cluster, const std::vector<Site::ProcessInfo>& processes) {
   WantedLogs wanted(cluster.nodes.size());

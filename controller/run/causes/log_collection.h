@@ -21,6 +21,12 @@ using WantedLogs = std::vector<std::vector<WantedLog>>;  // by node
 // `processes` are those of the testbed, if there is one.
 [[nodiscard]] WantedLogs wanted_logs(const Cluster& cluster, const std::vector<Site::ProcessInfo>& processes);
 
+// Returns another program's text as one redacted line without control characters.
+[[nodiscard]] std::string safe_log_text(std::string_view text);
+// Adds the patterns and the excerpt of one log, whose times are on the node's clock.
+void add_log_report(const NodeRecord& node, const WantedLog& log, const zonequake::LogReport& report,
+                    RecordedLogs& records);
+
 // Converts the agents' replies into redacted plain text on the controller's clock. A log that only some nodes lack, or
 // that had no lines, gets no record.
 [[nodiscard]] RecordedLogs log_records(const std::vector<NodeRecord>& nodes, const WantedLogs& wanted,
