@@ -96,6 +96,17 @@ struct AppFacts {
   std::vector<SpreadLimit> spread = {};
   std::string stays_because = {};         // for the user: why `reschedules` is false; may be empty
   std::vector<std::string> unknown = {};  // what else may restrict its placement, for the user
+
+  // The rest is the input of the table of workloads by zones.
+  std::string table_name = {};             // empty if it has no row, and only competes for resources
+  std::string spec_name = {};              // of its [[app]]; may be empty
+  std::vector<std::string> ready_on = {};  // the part of `running_on` that is ready
+  bool needs_majority = false;             // its instances, with those of its peers, likely form a quorum
+  bool serves_own_node = false;            // no other node misses a lost instance
+  // If it runs in only one zone, the ids of the apps that serve the same requests.
+  std::vector<std::string> peers = {};
+  // The load balancers that do not drop a lost instance, each with the part of `running_on` that it uses.
+  std::map<std::string, std::vector<std::string>> kept_endpoints = {};
 };
 
 // A service that the whole cluster depends on.
@@ -105,6 +116,8 @@ struct ServiceFacts {
   std::string name;
   std::vector<std::string> running_on = {};  // MemberFacts::id, one entry per ready instance
   std::string unknown = {};                  // why its instances are unknown; empty if they are known
+
+  bool operator==(const ServiceFacts&) const = default;
 };
 
 // A path between two nodes, measured by their agents.

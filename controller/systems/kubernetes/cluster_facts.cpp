@@ -8,6 +8,7 @@
 #include "controller/systems/common/member_nodes.h"
 #include "controller/systems/common/zone_labels.h"
 #include "controller/systems/kubernetes/fields.h"
+#include "controller/systems/kubernetes/redundancy.h"
 #include "controller/systems/kubernetes/scheduling.h"
 #include "controller/systems/topology_labels.h"
 
@@ -16,6 +17,35 @@ namespace {
 
 using namespace fields;
 using nlohmann::json;
+
+std::string workload_fact_id(const PodWorkload& workload) {
+  return fmt::format("{} {}/{}", workload.owner.kind, workload.name_space, workload.owner.name);
+}
+
+std::string why_owner_leaves_pods(const AppOwner& owner) {
+  if (owner.kind == "StatefulSet" || owner.kind == "DaemonSet")
+    return fmt::format("a {} does not replace the pods of unreachable nodes", owner.kind);
+  return owner.kind == "Pod" ? "no controller replaces it" : "only its operator can replace its pods";
+}
+
+bool webhook_rule_covers_new_pods(const json& rule) {
+  const auto has = [&](const char* key, const char* value) {
+    return std::ranges::any_of(json_list(rule, {key}), [&](const json& entry) {
+      const std::string text = text_at(entry, {});
+      return text == value || text == "*" || text == "*/*";
+    });
+  };
+  return has("apiGroups", "") && has("operations", "CREATE") &&
+         (has("resources", "pods") || has("resources", "pods/*") || has("resources", "pods/binding"));
+}
+
+// An EndpointSlice has the labels of its Service. These are those of kubeadm, CoreDNS's chart and OpenShift.
+bool is_cluster_dns_slice(const json& slice) {
+  LabelMap labels = object_labels(slice);
+  if (object_namespace(slice) != "kube-system") return labels.contains("dns.operator.openshift.io/owning-dns");
+  return labels["k8s-app"] == "kube-dns" || labels["k8s-app"] == "coredns" ||
+         labels["kubernetes.io/service-name"] == "kube-dns";
+}
 
 class FactReader {
  public:
@@ -26,53 +56,72 @@ class FactReader {
     ZQ_TRY(nodes_, list_("/api/v1/nodes"));
     const std::size_t first = facts_.members.size();
     add_members();
-    ZQ_TRY(const json pods, list_("/api/v1/pods?fieldSelector=status.phase!=Succeeded,status.phase!=Failed"));
+    ZQ_TRY(const bool has_all_pods, list_objects());
     volumes_ = list_("/api/v1/persistentvolumes");
-    std::map<std::string, PodList> by_node, by_namespace, by_app;
-    for (const json& pod : pods) {
+    std::map<std::string, PodList> by_node, by_namespace;
+    for (const json& pod : objects_.pods) {
       const std::string node = text_at(pod, {"spec", "nodeName"});
-      if (node.empty() || json_at(pod, {"metadata", "deletionTimestamp"}) != nullptr) continue;
-      const std::string name_space = text_at(pod, {"metadata", "namespace"});
+      if (node.empty() || !is_live(pod)) continue;
       by_node[node].push_back(&pod);
-      by_namespace[name_space].push_back(&pod);
-      const auto [kind, name] = owner_of(pod);
-      if (kind == "Node") {
-        add_static_pod(object_labels(pod)["component"], node);
-      } else if (kind != "DaemonSet") {
-        by_app[fmt::format("{} {}/{}", kind, name_space, name)].push_back(&pod);
-      }
+      by_namespace[object_namespace(pod)].push_back(&pod);
+      if (owner_of(pod).kind == "Node") add_static_pod(object_labels(pod)["component"], node);
     }
-    for (std::size_t i = 0; i < nodes_.size(); ++i)
+    for (std::size_t i = 0; has_all_pods && i < nodes_.size(); ++i)
       facts_.members[first + i].unused = unrequested(nodes_[i], by_node[object_name(nodes_[i])]);
-    for (const auto& [id, own] : by_app)
-      add_app(id, own, by_namespace[text_at(*own.front(), {"metadata", "namespace"})]);
+    workloads_ = find_workloads(objects_);
+    for (const PodWorkload& workload : workloads_) {
+      AppFacts app = read_app(workload, by_namespace[workload.name_space]);
+      if (is_in_scope(workload)) add_table_facts(workload, by_namespace[workload.name_space], app);
+      facts_.apps.push_back(std::move(app));
+    }
     return {};
   }
 
   void read_services() {
     using enum ServiceFacts::Kind;
     slices_ = list_("/apis/discovery.k8s.io/v1/endpointslices");
-    add_service({kDns, "the cluster's DNS"}, "kube-system", "k8s-app", "kube-dns");
+    // Some providers serve DNS without pods.
+    if (!slices_ || std::ranges::any_of(*slices_, is_cluster_dns_slice))
+      add_service({kDns, "the cluster's DNS"}, is_cluster_dns_slice);
+    const json namespaces = system_.namespaces.empty() ? json() : list_("/api/v1/namespaces").value_or(json());
     for (const std::string type : {"mutating", "validating"}) {
       const auto all = list_("/apis/admissionregistration.k8s.io/v1/" + type + "webhookconfigurations");
       if (!all) facts_.services.push_back({kWebhook, type + " webhooks", {}, all.error().message});
       for (const json& configuration : all.value_or(json())) {
         for (const json& hook : json_list(configuration, {"webhooks"})) {
-          if (text_at(hook, {"failurePolicy"}) == "Ignore") continue;
-          const std::string name = "webhook " + text_at(hook, {"name"});
-          auto service = json_texts(hook, {"clientConfig", "service"});
-          const std::string host = parse_url(text_at(hook, {"clientConfig", "url"})).host;
-          if (!service.empty()) {
-            add_service({kWebhook, name}, service["namespace"], "kubernetes.io/service-name", service["name"]);
-          } else if (host != "localhost" && host != "127.0.0.1") {  // these run next to each API server
-            facts_.services.push_back({kWebhook, name, {}, host + " is outside the cluster"});
-          }
+          if (can_reject(hook, namespaces)) add_webhook(hook);
         }
       }
     }
   }
 
  private:
+  [[nodiscard]] bool is_in_scope(const PodWorkload& workload) const {
+    return system_.namespaces.empty() || contains(system_.namespaces, workload.name_space);
+  }
+
+  // Returns whether the pods of all namespaces are known, without which the free resources are not.
+  Result<bool> list_objects() {
+    if (system_.namespaces.empty()) {
+      ZQ_TRY(objects_, list_workload_objects(list_, ""));
+      return true;
+    }
+    for (const std::string& name_space : system_.namespaces) {
+      ZQ_TRY(WorkloadObjects listed, list_workload_objects(list_, name_space));
+      for (const auto kind : {&WorkloadObjects::pods, &WorkloadObjects::deployments, &WorkloadObjects::stateful_sets,
+                              &WorkloadObjects::daemon_sets, &WorkloadObjects::services, &WorkloadObjects::budgets}) {
+        for (json& object : listed.*kind) (objects_.*kind).push_back(std::move(object));
+      }
+    }
+    Result<json> pods = list_("/api/v1/pods?fieldSelector=status.phase!=Succeeded,status.phase!=Failed");
+    if (!pods) {
+      facts_.missing.push_back(pods.error().message);
+      return false;
+    }
+    objects_.pods = std::move(*pods);
+    return true;
+  }
+
   void add_members() {
     const std::vector<Member> members = node_members(cluster_, system_, nodes_);
     std::erase_if(facts_.topology_labels, [&](const auto& claim) { return claim.system == system_.name; });
@@ -112,29 +161,47 @@ class FactReader {
     }
   }
 
-  void add_app(const std::string& id, const PodList& pods, const PodList& neighbours) {
-    AppFacts& app = facts_.apps.emplace_back();
+  [[nodiscard]] AppFacts read_app(const PodWorkload& workload, const PodList& neighbours) const {
+    AppFacts app;
     app.system = system_.name;
-    app.id = id;
-    app.instances = static_cast<unsigned>(pods.size());
-    app.io_intensive = object_labels(*pods.front())["ZONEQUAKE_IO_INTENSIVE"] == "true";
-    read_placement(pods, neighbours, nodes_, app);
-    const std::string kind = owner_of(*pods.front()).kind;
-    if (kind == "StatefulSet") {
-      app.stays_because = "Kubernetes does not replace its pods while their nodes are unreachable";
-    } else if (kind == "Pod") {
-      app.stays_because = "no controller replaces it";
-    } else if (kind != "Deployment" && kind != "ReplicaSet" && kind != "Job") {
-      app.unknown.emplace_back("its operator decides whether to replace its pods");
+    app.id = workload_fact_id(workload);
+    app.instances = workload.desired;
+    app.io_intensive = object_labels(workload.sample())["ZONEQUAKE_IO_INTENSIVE"] == "true";
+    PodList pods = workload.pods;
+    std::erase_if(pods, [](const json* pod) { return text_at(*pod, {"spec", "nodeName"}).empty(); });
+    if (!keeps_replica_count(workload.owner)) {
+      app.stays_because = why_owner_leaves_pods(workload.owner);
+    } else if (!pods.empty()) {
+      read_placement(pods, neighbours, nodes_, app);
     }
     for (const json* pod : pods) {
       app.running_on.push_back(text_at(*pod, {"spec", "nodeName"}));
       for (const json& volume : json_list(*pod, {"spec", "volumes"})) {
         if (const auto claim = json_string(volume, {"persistentVolumeClaim", "claimName"}))
-          add_claim(text_at(*pod, {"metadata", "namespace"}), *claim, app);
+          add_claim(workload.name_space, *claim, app);
       }
     }
     app.reschedules = app.stays_because.empty();
+    return app;
+  }
+
+  void add_table_facts(const PodWorkload& workload, const PodList& neighbours, AppFacts& app) const {
+    app.table_name = system_.namespaces.size() == 1 ? workload.name : workload.name_space + "/" + workload.name;
+    for (const AppSpec& spec : cluster_.apps) {
+      if (spec.name_space == workload.name_space && spec.owner == workload.owner) app.spec_name = spec.name;
+    }
+    read_redundancy(workload, neighbours, app);
+    std::set<std::string> zones;
+    for (const json* pod : workload.pods) {
+      const auto member = std::ranges::find(facts_.members, text_at(*pod, {"spec", "nodeName"}), &MemberFacts::id);
+      if (member == facts_.members.end()) continue;
+      zones.insert(member->zone.value_or(""));
+      if (member->active && condition_of(*pod, "Ready") == "True") app.ready_on.push_back(member->id);
+    }
+    if (zones.size() != 1) return;
+    for (const PodWorkload& other : workloads_) {
+      if (stands_in_for(other, workload)) app.peers.push_back(workload_fact_id(other));
+    }
   }
 
   void add_claim(const std::string& name_space, const std::string& claim, AppFacts& app) const {
@@ -159,26 +226,53 @@ class FactReader {
         app.excluded.insert(object_name(node));
       }
     }
-    if (zones.size() == 1)
-      app.stays_because = fmt::format("the volume of its claim {} exists only in zone {}", claim, *zones.begin());
+    if (zones.size() == 1) app.stays_because = "its volume cannot leave the zone";
   }
 
-  // An EndpointSlice has the labels of its Service.
-  void add_service(ServiceFacts service, const std::string& name_space, const char* label, const std::string& value) {
-    if (!slices_) return facts_.services.push_back({service.kind, service.name, {}, slices_.error().message});
+  // Returns whether the loss of the webhook matters. Unknown labels of a namespace are assumed to match.
+  [[nodiscard]] bool can_reject(const json& hook, const json& namespaces) const {
+    if (text_at(hook, {"failurePolicy"}) == "Ignore") return false;
+    if (system_.namespaces.empty()) return true;
+    const auto matches = [&](const char* selector, const json& object) {
+      return !hook.contains(selector) || selects(json_at(hook, {selector}), object_labels(object));
+    };
+    return std::ranges::any_of(json_list(hook, {"rules"}), webhook_rule_covers_new_pods) &&
+           std::ranges::any_of(workloads_, [&](const PodWorkload& workload) {
+             if (!is_in_scope(workload) || !matches("objectSelector", workload.sample())) return false;
+             const auto its = std::ranges::find(namespaces, workload.name_space, object_name);
+             return its == namespaces.end() || matches("namespaceSelector", *its);
+           });
+  }
+
+  void add_webhook(const json& hook) {
+    ServiceFacts webhook{ServiceFacts::Kind::kWebhook, "webhook " + text_at(hook, {"name"})};
+    auto service = json_texts(hook, {"clientConfig", "service"});
+    const std::string host = parse_url(text_at(hook, {"clientConfig", "url"})).host;
+    if (!service.empty()) {
+      add_service(webhook, [&](const json& slice) {
+        return object_namespace(slice) == service["namespace"] &&
+               text_at(slice, {"metadata", "labels", "kubernetes.io/service-name"}) == service["name"];
+      });
+    } else if (host != "localhost" && host != "127.0.0.1") {  // these run next to each API server
+      webhook.unknown = host + " is outside the cluster";
+      add_once(facts_.services, webhook);
+    }
+  }
+
+  void add_service(ServiceFacts service, const std::function<bool(const json&)>& is_its_slice) {
+    if (!slices_)
+      return add_once(facts_.services, ServiceFacts{service.kind, service.name, {}, slices_.error().message});
     bool exists = false;
     for (const json& slice : *slices_) {
-      if (text_at(slice, {"metadata", "namespace"}) != name_space ||
-          text_at(slice, {"metadata", "labels", label}) != value)
-        continue;
+      if (!is_its_slice(slice)) continue;
       exists = true;
       for (const json& endpoint : json_list(slice, {"endpoints"})) {
         if (json_bool(endpoint, {"conditions", "ready"}) != false)
           service.running_on.push_back(text_at(endpoint, {"nodeName"}));
       }
     }
-    if (!exists) service.unknown = fmt::format("Service {}/{} has no EndpointSlice", name_space, value);
-    facts_.services.push_back(std::move(service));
+    if (!exists) service.unknown = "its Service has no EndpointSlice";
+    add_once(facts_.services, service);
   }
 
   const Cluster& cluster_;
@@ -186,6 +280,8 @@ class FactReader {
   const ListObjects& list_;
   Facts& facts_;
   json nodes_;
+  WorkloadObjects objects_;
+  std::vector<PodWorkload> workloads_;  // they point into objects_
   Result<json> volumes_, slices_;
 };
 

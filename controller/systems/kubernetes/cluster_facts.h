@@ -15,7 +15,8 @@ namespace zq::kubernetes {
                                                const nlohmann::json& nodes);
 
 // Adds the nodes, workloads, control plane pods, webhooks and DNS of the whole cluster. What cannot be listed is
-// recorded as unknown, with the error's message.
+// recorded as unknown, with the error's message. If the system has `namespaces`, only their workloads get a row in
+// the table, and only the webhooks that can reject their pods are added.
 void add_cluster_facts(const Cluster& cluster, const SystemSpec& system, const ListObjects& list, Facts& facts);
 
 }  // namespace zq::kubernetes

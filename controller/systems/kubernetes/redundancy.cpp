@@ -1,0 +1,82 @@
+#include "controller/systems/kubernetes/redundancy.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "agent/base/list.h"
+#include "controller/systems/kubernetes/fields.h"
+
+namespace zq::kubernetes {
+namespace {
+
+using namespace fields;
+using nlohmann::json;
+
+bool balances_over_nodes(const json* service) {
+  if (text_at(*service, {"spec", "clusterIP"}) == "None") return false;
+  return text_at(*service, {"spec", "internalTrafficPolicy"}) != "Local";
+}
+
+// Returns a budget's number of pods. Kubernetes rounds a percentage of `all` up.
+std::optional<double> budget_amount(const json& budget, const char* key, double all) {
+  const std::string percent = text_at(budget, {"spec", key});
+  if (!percent.ends_with('%')) return json_number(budget, {"spec", key});
+  return std::ceil(all * quantity_value(percent.substr(0, percent.size() - 1)) / 100);
+}
+
+bool budget_asks_for_majority(const json& budget, const PodWorkload& workload, const PodList& neighbours) {
+  const auto is_covered = [&](const json* pod) {
+    return selects(json_at(budget, {"spec", "selector"}), object_labels(*pod));
+  };
+  // A budget for one role, such as a database's primary, says nothing about the whole.
+  if (!std::ranges::all_of(workload.pods, is_covered)) return false;
+  const auto covered = static_cast<unsigned>(std::ranges::count_if(neighbours, is_covered));
+  const double all = std::max(workload.desired, covered);
+  const double spare = budget_amount(budget, "maxUnavailable", all).value_or(all);
+  return 2 * budget_amount(budget, "minAvailable", all).value_or(all - spare) > all;
+}
+
+std::vector<json> container_programs(const PodWorkload& workload) {
+  std::vector<json> programs;
+  for (const json& container : json_list(workload.sample(), {"spec", "containers"})) {
+    programs.push_back(json::array(
+        {text_at(container, {"image"}), json_list(container, {"command"}), json_list(container, {"args"})}));
+  }
+  return programs;
+}
+
+}  // namespace
+
+bool keeps_replica_count(const AppOwner& owner) {
+  return owner.kind == "Deployment" || owner.kind == "ReplicaSet" || owner.kind == "Rollout" ||
+         owner.kind == "ReplicationController";
+}
+
+void read_redundancy(const PodWorkload& workload, const PodList& neighbours, AppFacts& app) {
+  if (workload.owner.kind == "DaemonSet") {
+    app.serves_own_node = std::ranges::none_of(workload.services, balances_over_nodes);
+  } else if (!keeps_replica_count(workload.owner)) {
+    app.needs_majority = std::ranges::any_of(
+        workload.budgets, [&](const json* budget) { return budget_asks_for_majority(*budget, workload, neighbours); });
+  }
+  for (const json* service : workload.services) {
+    if (json_bool(*service, {"spec", "publishNotReadyAddresses"}) != true || !balances_over_nodes(service)) continue;
+    const auto is_endpoint = [&](const json* pod) { return service_selects(*service, object_labels(*pod)); };
+    // Like a headless Service, one for a single pod only gives a member a stable address.
+    if (std::ranges::count_if(neighbours, is_endpoint) < 2) continue;
+    for (const json* pod : workload.pods) {
+      if (is_endpoint(pod)) app.kept_endpoints[object_name(*service)].push_back(text_at(*pod, {"spec", "nodeName"}));
+    }
+  }
+}
+
+bool stands_in_for(const PodWorkload& other, const PodWorkload& workload) {
+  if (&other == &workload || other.name_space != workload.name_space || workload.services.empty()) return false;
+  const bool is_balanced = std::ranges::any_of(workload.services, balances_over_nodes);
+  const bool shares_services = std::ranges::all_of(workload.services, [&](const json* service) {
+    return contains(other.services, service) || (is_balanced && !balances_over_nodes(service));
+  });
+  return shares_services && container_programs(other) == container_programs(workload);
+}
+
+}  // namespace zq::kubernetes
