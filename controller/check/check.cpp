@@ -27,7 +27,8 @@ struct Entry {
   // Runs the check. It records observations, failures and missing data in the result; these determine the status.
   void (*rule)(const CheckInput& input, CheckResult& result);
   const char* to_do;
-  // The remedy for Kubernetes. With one, the check applies to Kubernetes in every topology.
+  // The remedy for Kubernetes. With one, the check applies to Kubernetes in every topology. It is empty if each finding
+  // has its own.
   const char* to_do_for_pods = nullptr;
 };
 
@@ -60,16 +61,13 @@ const std::vector<Entry> kEntries{
      {kT1, kT2},
      rules::zone_level_resources,
      "loosen the constraints or move the volumes of the apps named above, or accept that they "
-     "are down while their zone is",
-     "use storage that spans zones and loosen the node selectors, or make sure that the pods in the other zones "
-     "suffice"},
+     "are down while their zone is"},
     {"P-04",
      "spare capacity",
      "Also ensure there is enough spare capacity in each zone to handle failover workload.",
      {kT1, kT2},
      rules::spare_capacity,
-     "add agents, or lower the reservations, until all instances still fit after the loss of any zone",
-     "add nodes, lower the requests or loosen the constraints; autoscaling and preemption are not counted"},
+     "add agents, or lower the reservations, until all instances still fit after the loss of any zone"},
     {"P-05",
      "quorum of masters",
      "Quorum size and placement of masters should tolerate zone failure. For example, for a "
@@ -140,14 +138,7 @@ const std::vector<Entry> kEntries{
      "give all masters the same region in their fault domain, or none; `zonequake explore limits` measures which "
      "latency, loss "
      "and bandwidth this cluster needs"},
-    {"P-13",
-     "spread over zones",
-     "",
-     {},
-     rules::spread,
-     nullptr,
-     "give these apps a topology spread constraint on topology.kubernetes.io/zone with nodeTaintsPolicy: Honor and no "
-     "minDomains, or with whenUnsatisfiable: ScheduleAnyway"},
+    {"P-13", "workloads after the loss of a zone", "", {}, rules::workloads, nullptr, ""},
     {"P-14",
      "admission webhooks",
      "",
@@ -177,6 +168,24 @@ constexpr std::array kNeedMasters{rules::scheduler_place, rules::quorum_placemen
 
 bool hides_masters(const Cluster& cluster) { return rules::runs_pods(cluster) && rules::master_nodes(cluster).empty(); }
 
+// Returns why a Kubernetes cluster cannot answer the check however sound it is, or null. A missing permission is no
+// such reason.
+const char* why_unanswerable(const CheckInput& input, const Entry& entry) {
+  constexpr std::array kNeedAgents{rules::latency, rules::addresses, rules::bounds, rules::start_at_boot};
+  if (entry.rule == rules::bandwidth && !input.throughput_requested) return "--throughput was not given";
+  if (entry.rule == rules::cluster_dns &&
+      std::ranges::count(input.facts.services, ServiceFacts::Kind::kDns, &ServiceFacts::kind) == 0)
+    return "kube-system has no DNS Service";
+  // Further systems run on the nodes, so that the agents could answer for them.
+  const bool asks_masters =
+      input.cluster.systems.size() == 1 && (entry.rule == rules::addresses || entry.rule == rules::bounds);
+  if (hides_masters(input.cluster) && (asks_masters || contains(kNeedMasters, entry.rule)))
+    return "the provider runs the control plane";
+  if (input.facts.unchecked.size() == input.cluster.nodes.size() && contains(kNeedAgents, entry.rule))
+    return "no agent answers";
+  return nullptr;
+}
+
 void settle(const char* remedy, CheckResult& result) {
   if (!result.wrong.empty()) {
     result.status = CheckStatus::kFailed;
@@ -185,6 +194,40 @@ void settle(const char* remedy, CheckResult& result) {
     result.status = CheckStatus::kUnknown;
     result.to_do = "provide the missing data listed above, and run the check again";
   }
+}
+
+CheckResult run_check(const CheckInput& input, const Entry& entry) {
+  const bool for_pods = entry.to_do_for_pods != nullptr && rules::runs_pods(input.cluster);
+  CheckResult result;
+  result.id = entry.id;
+  result.title = entry.title;
+  if (!rules::runs_pods(input.cluster)) result.recommendation = entry.recommendation;
+  result.topologies = for_pods ? std::set{kT1, kT2, kT3, kT4} : entry.topologies;
+  if (!result.topologies.contains(input.topology)) {
+    result.status = CheckStatus::kNotApplicable;
+    std::vector<std::string> names;
+    for (const Topology topology : entry.topologies) names.push_back(to_string(topology));
+    result.seen.push_back(fmt::format("the DC/OS guide wants this in topology {}; this is {}: {}",
+                                      fmt::join(names, " and "), to_string(input.topology), describe(input.topology)));
+  } else if (hides_masters(input.cluster) && contains(kNeedMasters, entry.rule)) {
+    result.status = CheckStatus::kUnknown;
+    result.unknown.emplace_back("the control plane runs on no node of the cluster file");
+    result.to_do = "make sure that your provider spreads the control plane over zones";
+  } else {
+    entry.rule(input, result);
+    // A check's function sets kNotApplicable itself if the cluster has nothing for it to check.
+    if (result.status != CheckStatus::kNotApplicable) settle(for_pods ? entry.to_do_for_pods : entry.to_do, result);
+  }
+  return result;
+}
+
+Status require_matching_platform(const Cluster& cluster, const Entry& entry) {
+  if (!rules::runs_pods(cluster)) {
+    if (entry.topologies.empty()) return fail(ErrorCode::kInput, "check {} is only for Kubernetes clusters", entry.id);
+  } else if (entry.rule == rules::zone_level_resources || entry.rule == rules::spare_capacity) {
+    return fail(ErrorCode::kInput, "cannot run check {}: on Kubernetes, P-13 includes it; choose P-13", entry.id);
+  }
+  return {};
 }
 
 std::vector<std::string> warnings_for(Topology topology) {
@@ -257,43 +300,27 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
   }
   CheckReport report;
   report.topology = input.topology;
-  report.warnings = warnings_for(input.topology);
-  if (hides_masters(input.cluster))
+  if (!input.workloads_only) report.warnings = warnings_for(input.topology);
+  if (!input.workloads_only && hides_masters(input.cluster))
     report.warnings.emplace_back("the control plane is hidden, so the topology is an assumption");
   for (MisplacedNode& mismatch : find_misplaced(input.cluster, input.facts.topology_labels)) {
     report.misplaced.push_back(std::move(mismatch.text));
   }
   report.losses = predict_losses(input.cluster, input.facts);
+  const bool omits = only.empty() && rules::runs_pods(input.cluster);
   for (const Entry& entry : kEntries) {
     if (!only.empty() && !only.contains(entry.id)) continue;
-    const bool for_pods = entry.to_do_for_pods != nullptr && rules::runs_pods(input.cluster);
-    if (!for_pods && entry.topologies.empty()) {
-      if (only.empty()) continue;
-      return fail(ErrorCode::kInput, "check {} is only for Kubernetes clusters", entry.id);
+    if (input.workloads_only && !entry.topologies.empty()) continue;
+    const Status matching = require_matching_platform(input.cluster, entry);
+    if (!matching && only.empty()) continue;
+    ZQ_RETURN_IF_ERROR(matching);
+    CheckResult result = run_check(input, entry);
+    const char* const why = omits && result.status == CheckStatus::kUnknown ? why_unanswerable(input, entry) : nullptr;
+    if (why != nullptr) {
+      report.omitted[why].push_back(result.title);
+    } else if (!omits || result.status != CheckStatus::kNotApplicable) {
+      report.checks.push_back(std::move(result));
     }
-    CheckResult& result = report.checks.emplace_back();
-    result.id = entry.id;
-    result.title = entry.title;
-    result.recommendation = entry.recommendation;
-    result.topologies = for_pods ? std::set{kT1, kT2, kT3, kT4} : entry.topologies;
-    if (!result.topologies.contains(input.topology)) {
-      result.status = CheckStatus::kNotApplicable;
-      std::vector<std::string> names;
-      for (const Topology topology : entry.topologies) names.push_back(to_string(topology));
-      result.seen.push_back(fmt::format("the DC/OS guide wants this in topology {}; this is {}: {}",
-                                        fmt::join(names, " and "), to_string(input.topology),
-                                        describe(input.topology)));
-      continue;
-    }
-    if (hides_masters(input.cluster) && contains(kNeedMasters, entry.rule)) {
-      result.status = CheckStatus::kUnknown;
-      result.unknown.emplace_back("the control plane runs on no node of the cluster file");
-      result.to_do = "make sure that your provider spreads the control plane over zones";
-      continue;
-    }
-    entry.rule(input, result);
-    // A check's function sets kNotApplicable itself if the cluster has nothing for it to check.
-    if (result.status != CheckStatus::kNotApplicable) settle(for_pods ? entry.to_do_for_pods : entry.to_do, result);
   }
   return report;
 }

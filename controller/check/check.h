@@ -3,6 +3,7 @@
 // The checks do no I/O: they evaluate the facts that cluster software and agents report (controller/systems/facts.h).
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -11,6 +12,7 @@
 #include "agent/base/error.h"
 #include "controller/check/placement_model.h"
 #include "controller/systems/facts.h"
+#include "results/report/services/predicted_survival.h"
 
 namespace zq {
 
@@ -32,13 +34,14 @@ enum class CheckStatus { kPassed, kFailed, kUnknown, kNotApplicable };
 struct CheckResult {
   std::string id;              // "P-04"
   std::string title;           // "spare capacity"
-  std::string recommendation;  // quoted from the DC/OS guide; empty if the check is not from there
+  std::string recommendation;  // quoted from the DC/OS guide; empty if it is not from there, and on Kubernetes
   std::set<Topology> topologies;
   CheckStatus status = CheckStatus::kPassed;
   std::vector<std::string> seen;     // observations, one line each
   std::vector<std::string> wrong;    // the observations that fail the check
   std::vector<std::string> unknown;  // descriptions of missing data
   std::string to_do;                 // remedy, if the status is failed or unknown
+  PredictedSurvival table = {};      // has workloads only in P-13
 };
 
 // The predicted placement of app instances after the loss of one zone.
@@ -52,6 +55,7 @@ struct CheckInput {
   const Facts& facts;
   Topology topology = Topology::kT1;
   bool throughput_requested = false;
+  bool workloads_only = false;  // leaves out the checks of the DC/OS guide and of the nodes
 };
 
 struct CheckReport {
@@ -60,9 +64,12 @@ struct CheckReport {
   std::vector<std::string> warnings;   // the guide's warnings about the cluster's topology
   std::vector<std::string> misplaced;  // zone or region labels that contradict the cluster file
   std::vector<ZonePrediction> losses;  // input of P-04 (spare capacity)
+  // The titles of the checks that were left out because this cluster does not offer their input, by the reason.
+  std::map<std::string, std::vector<std::string>> omitted;
 };
 
 // Runs the checks whose ids are in `only`, or all checks if it is empty. Fails with kInput for an unknown id.
+// On Kubernetes, "all" are those that apply and whose input the cluster offers, and P-13 replaces P-03 and P-04.
 Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::string>& only = {});
 
 [[nodiscard]] std::vector<ZonePrediction> predict_losses(const Cluster& cluster, const Facts& facts);

@@ -275,28 +275,25 @@ Prediction predict_loss(const Cluster& cluster, const Facts& facts, const std::s
 }
 
 AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts, const AppFacts& app,
-                                const std::string& zone) {
+                                const std::set<std::string>& zones) {
   Facts roomy;
   roomy.members = facts.members;
   roomy.voters = facts.voters;
   roomy.apps = {app};
   roomy.apps.front().each = {};
   for (MemberFacts& member : roomy.members) member.unused = member.total = Resources{};
-  return predict_loss(cluster, roomy, {zone}).apps.at({app.system, app.id});
+  return predict_loss(cluster, roomy, zones).apps.at({app.system, app.id});
 }
 
 std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts& app, const std::string& zone) {
-  if (!app.stays_because.empty()) return app.stays_because;
   if (!app.reschedules) return "the app's scheduler is configured not to replace lost instances";
   if (app.local_volumes) {
     return app.bound_to_volumes ? "its instances are bound to local volumes on the lost nodes"
                                 : "the app's volumes stay on the lost nodes: new instances start without them";
   }
-  AppFacts unspread = app;
-  unspread.spread.clear();
-  const AppPrediction predicted = predict_with_room(cluster, facts, unspread, zone);
+  const AppPrediction predicted = predict_with_room(cluster, facts, app, {zone});
   if (predicted.waiting == 0) return "";
-  std::string list = app.excluded.empty() ? "" : "node selection or taints";
+  std::string list;
   for (const PlacementConstraint& constraint : app.constraints) {
     list += fmt::format("{}{} {}{}{}", list.empty() ? "" : ", ", constraint.field, constraint.op,
                         constraint.value.empty() ? "" : " ", constraint.value);

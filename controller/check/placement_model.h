@@ -47,10 +47,9 @@ struct Prediction {
 
 // Like predict_loss(), for one app on members with unlimited resources, so that only its rules prevent a placement.
 [[nodiscard]] AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts, const AppFacts& app,
-                                              const std::string& zone);
+                                              const std::set<std::string>& zones);
 
 // Returns why the app's instances in `zone` could not move even with unlimited resources. Empty if they could.
-// It ignores spread limits, which have a check of their own.
 [[nodiscard]] std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts& app,
                                     const std::string& zone);
 

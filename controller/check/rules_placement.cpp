@@ -8,6 +8,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/check/rules.h"
+#include "controller/check/workload_losses.h"
 #include "controller/systems/topology_labels.h"
 
 namespace zq::rules {
@@ -86,12 +87,9 @@ bool none_reported(const CheckInput& input, CheckResult& result) {
   return true;
 }
 
-// Returns whether there are apps to check. Adds what is unknown about them to the result.
+// Returns whether there are apps to check.
 bool runs_apps_here(const CheckInput& input, CheckResult& result) {
   if (!runs_members(input, result)) return false;
-  for (const AppFacts& app : input.facts.apps) {
-    for (const std::string& why : app.unknown) result.unknown.push_back(app.id + ": " + why);
-  }
   if (!input.facts.apps.empty()) return true;
   if (input.facts.missing.empty()) {
     result.seen.push_back("no app runs");
@@ -202,7 +200,7 @@ void zone_level_resources(const CheckInput& input, CheckResult& result) {
       const std::string why = why_bound(input.cluster, input.facts, app, zone);
       if (!why.empty()) bound[why].push_back(zone);
     }
-    if (bound.empty() && app.unknown.empty()) ++free;
+    if (bound.empty()) ++free;
     for (const auto& [why, where] : bound) {
       blame(result,
             fmt::format("{} does not move when zone {} is lost: {}", app.id, fmt::join(where, ", or zone "), why));
@@ -338,37 +336,30 @@ void masters_in_zones(const CheckInput& input, CheckResult& result) {
   }
 }
 
-void spread(const CheckInput& input, CheckResult& result) {
+void workloads(const CheckInput& input, CheckResult& result) {
   if (!runs_apps_here(input, result)) return;
-  std::size_t replicated = 0, wide = 0;
-  for (const AppFacts& app : input.facts.apps) {
-    if (app.instances > 1) {
-      ++replicated;
-      if (!expect_several_zones(input, result, app.id, app.running_on).empty()) ++wide;
-    }
-    if (app.spread.empty()) continue;
-    AppFacts unlimited = app;
-    unlimited.spread.clear();
-    std::set<std::string> blocked = places_of(input, app, false);
-    std::erase_if(blocked, [&](const std::string& zone) {
-      return predict_with_room(input.cluster, input.facts, app, zone).waiting <=
-             predict_with_room(input.cluster, input.facts, unlimited, zone).waiting;
-    });
-    if (blocked.empty()) continue;
-    blame(result, fmt::format("{}: its spread constraint leaves new pods Pending when zone {} is lost", app.id,
-                              fmt::join(blocked, " or ")));
+  result.table = predict_survival(input.cluster, input.facts);
+  for (const std::string& line : result.table.findings()) blame(result, line);
+  result.unknown = result.table.unknown();
+  if (result.table.workloads.empty()) {
+    result.unknown.emplace_back("the namespace has no workload");
+  } else if (result.table.workloads.front().losses.empty()) {
+    result.unknown.emplace_back("no Node has a zone label");
   }
-  result.seen.push_back(fmt::format("{} of {} apps with several pods run in several zones", wide, replicated));
+  if (!result.unknown.empty()) copy_missing(input, result);
 }
 
 void webhooks(const CheckInput& input, CheckResult& result) {
   check_services(input, result, ServiceFacts::Kind::kWebhook);
-  if (result.seen.empty() && result.unknown.empty())
-    result.seen.emplace_back("no webhook with failurePolicy Fail depends on pods");
+  if (!result.seen.empty() || !result.unknown.empty()) return;
+  result.status = CheckStatus::kNotApplicable;
+  result.seen.emplace_back("no webhook with failurePolicy Fail depends on pods");
 }
 
 void cluster_dns(const CheckInput& input, CheckResult& result) {
   check_services(input, result, ServiceFacts::Kind::kDns);
+  if (result.seen.empty() && result.unknown.empty())
+    result.unknown.emplace_back("kube-system has no Service of kube-dns or CoreDNS");
 }
 
 void start_at_boot(const CheckInput& input, CheckResult& result) {

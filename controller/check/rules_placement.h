@@ -15,7 +15,7 @@ void masters_in_zones(const CheckInput& input, CheckResult& result);      // P-0
 void start_at_boot(const CheckInput& input, CheckResult& result);         // P-16
 
 // The checks of how pods are spread over zones. They apply only to Kubernetes.
-void spread(const CheckInput& input, CheckResult& result);       // P-13
+void workloads(const CheckInput& input, CheckResult& result);    // P-13
 void webhooks(const CheckInput& input, CheckResult& result);     // P-14
 void cluster_dns(const CheckInput& input, CheckResult& result);  // P-15
 

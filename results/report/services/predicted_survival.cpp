@@ -35,7 +35,6 @@ const LossHazardText& loss_hazard_text(LossHazard hazard) {
 }
 
 std::string loss_hazard_cause(const PredictedWorkload& workload, const PredictedLoss& loss, LossHazard hazard) {
-  const std::string replacements = plural(loss.waiting, "replacement");
   switch (hazard) {
     case LossHazard::kNotReady:
       return "it has no ready pod even now";
@@ -52,11 +51,11 @@ std::string loss_hazard_cause(const PredictedWorkload& workload, const Predicted
     case LossHazard::kEndpointsStay:
       return fmt::format("the lost pods remain endpoints of Service {}", fmt::join(loss.balancers, " and "));
     case LossHazard::kConstraints:
-      return "node selection, taints, volumes, host ports or anti-affinity leave no node for " + replacements;
+      return "node selection, taints, volumes, host ports or anti-affinity leave no node for its replacements";
     case LossHazard::kSpread:
-      return "its spread constraint blocks " + replacements;
+      return "its spread constraint blocks its replacements";
     case LossHazard::kNoRoom:
-      return "the other nodes have no room for " + replacements;
+      return "the other nodes have no room for its replacements";
   }
   return "";
 }

@@ -1,0 +1,129 @@
+#include "controller/check/workload_losses.h"
+
+#include <algorithm>
+
+#include "agent/base/list.h"
+#include "controller/check/placement_model.h"
+
+namespace zq {
+namespace {
+
+// The instances that do the same work: those of an app and of its peers.
+struct ServingGroup {
+  std::vector<std::string> ready_on;
+  unsigned quorum = 0;
+};
+
+ServingGroup serving_group(const Facts& facts, const AppFacts& app) {
+  ServingGroup group{.ready_on = app.ready_on};
+  unsigned size = app.instances;
+  for (const AppFacts& other : facts.apps) {
+    if (!contains(app.peers, other.id)) continue;
+    group.ready_on.insert(group.ready_on.end(), other.ready_on.begin(), other.ready_on.end());
+    size += other.instances;
+  }
+  if (app.needs_majority && size > 1) group.quorum = size / 2 + 1;
+  return group;
+}
+
+// The loss of one zone or region.
+class PlaceLoss {
+ public:
+  // `cluster` and `facts` must outlive it.
+  PlaceLoss(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones)
+      : cluster_(cluster), facts_(facts), zones_(zones), placement_(predict_loss(cluster, facts, zones)) {
+    for (const MemberFacts& member : facts.members) {
+      if (member.zone) is_lost_[member.id] = zones.contains(zone_of_member(cluster, member));
+    }
+  }
+
+  [[nodiscard]] PredictedLoss of(const AppFacts& app, const ServingGroup& group) const {
+    const Count ready = count(group.ready_on);
+    PredictedLoss loss{.left = ready.left, .stays_because = app.stays_because};
+    // A hazard is reported only if it holds wherever the nodes without a zone are.
+    const unsigned at_best = ready.left + ready.unknown;
+    if (ready.unknown > 0) loss.unknown.emplace_back("it runs on a node whose zone is unknown");
+    if (app.ready_on.empty()) {
+      loss.hazards.insert(LossHazard::kNotReady);
+    } else if (at_best == 0) {
+      if (!app.serves_own_node) loss.hazards.insert(LossHazard::kNoneLeft);
+    } else {
+      if (at_best < group.quorum) loss.hazards.insert(LossHazard::kNoQuorum);
+      for (const auto& [balancer, members] : app.kept_endpoints) {
+        if (count(members).lost > 0) loss.balancers.push_back(balancer);
+      }
+      if (!loss.balancers.empty()) loss.hazards.insert(LossHazard::kEndpointsStay);
+    }
+    // One app for each zone is meant to stay there.
+    if (app.peers.empty() || at_best == 0) add_replacements(app, loss);
+    return loss;
+  }
+
+ private:
+  struct Count {
+    unsigned lost = 0, left = 0, unknown = 0;
+  };
+
+  [[nodiscard]] Count count(const std::vector<std::string>& members) const {
+    Count counted;
+    for (const std::string& id : members) {
+      const auto found = is_lost_.find(id);
+      ++(found == is_lost_.end() ? counted.unknown : found->second ? counted.lost : counted.left);
+    }
+    return counted;
+  }
+
+  // Finds what blocks the replacements by applying one more restriction at a time.
+  void add_replacements(const AppFacts& app, PredictedLoss& loss) const {
+    const AppPrediction& placed = placement_.apps.at({app.system, app.id});
+    if (placed.moved + placed.waiting == 0) return;
+    loss.unknown.insert(loss.unknown.end(), app.unknown.begin(), app.unknown.end());
+    const bool knows_room = placement_.unknown.empty();
+    if (!knows_room) loss.unknown.emplace_back("the free resources for its replacements are unknown");
+    if (placed.waiting == 0) return;
+    AppFacts unspread = app;
+    unspread.spread.clear();
+    const unsigned by_constraints = predict_with_room(cluster_, facts_, unspread, zones_).waiting;
+    const unsigned by_all_rules = predict_with_room(cluster_, facts_, app, zones_).waiting;
+    loss.waiting = knows_room ? placed.waiting : by_all_rules;
+    if (by_constraints > 0) loss.hazards.insert(LossHazard::kConstraints);
+    if (by_all_rules > by_constraints) loss.hazards.insert(LossHazard::kSpread);
+    if (loss.waiting > by_all_rules) loss.hazards.insert(LossHazard::kNoRoom);
+  }
+
+  const Cluster& cluster_;
+  const Facts& facts_;
+  std::set<std::string> zones_;
+  Prediction placement_;
+  std::map<std::string, bool> is_lost_;  // by MemberFacts::id, for the members with a zone
+};
+
+}  // namespace
+
+PredictedSurvival predict_survival(const Cluster& cluster, const Facts& facts, bool regions) {
+  std::map<std::string, std::set<std::string>> zones;  // by place
+  for (const MemberFacts& member : facts.members) {
+    const std::string zone = zone_of_member(cluster, member);
+    const std::string place = regions ? region_of_member(cluster, member) : zone;
+    if (member.zone && !place.empty()) zones[place].insert(zone);
+  }
+  std::map<std::string, PlaceLoss> losses;
+  for (const auto& [place, lost] : zones) losses.try_emplace(place, cluster, facts, lost);
+
+  PredictedSurvival survival{.level = regions ? "region" : "zone"};
+  for (const AppFacts& app : facts.apps) {
+    if (app.table_name.empty()) continue;
+    const ServingGroup group = serving_group(facts, app);
+    PredictedWorkload workload{.id = app.id,
+                               .name = app.table_name,
+                               .app = app.spec_name,
+                               .desired = app.instances,
+                               .ready = static_cast<unsigned>(app.ready_on.size()),
+                               .quorum = group.quorum};
+    for (const auto& [place, loss] : losses) workload.losses[place] = loss.of(app, group);
+    survival.workloads.push_back(std::move(workload));
+  }
+  return survival;
+}
+
+}  // namespace zq
