@@ -1,6 +1,7 @@
 // Tests `zonequake check` on Kubernetes, without agents.
 #include "controller/check/check.h"
 
+#include "controller/check/workload_losses.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
 #include "controller/systems/kubernetes/scheduling.h"
 #include "tests/unit/controller/kubernetes/recorded.h"
@@ -12,20 +13,84 @@ using enum CheckStatus;
 
 class KubernetesCheck : public RecordedCluster {
  protected:
-  CheckStatus status(const std::string& id, const std::string& forbidden = "") {
-    const auto list = [&](const std::string& path) -> Result<json> {
-      const std::string kind(split(split(path, '?').front(), '/').back());
-      if (kind == forbidden) return fail(ErrorCode::kRefused, "forbidden");
-      return all(kind);
+  // `forbidden` is a kind, or the whole path of a list.
+  std::pair<Cluster, Facts> read(const std::string& forbidden = "") {
+    const auto list = [&](const std::string& query) -> Result<json> {
+      const std::string path(split(query, '?').front());
+      const std::string kind(split(path, '/').back());
+      if (kind == forbidden || path == forbidden) return fail(ErrorCode::kRefused, "forbidden");
+      const bool is_recorded = kind == "nodes" || kind == "pods" || kind == "persistentvolumes" ||
+                               kind == "endpointslices" || kind.ends_with("configurations");
+      return is_recorded ? all(kind) : written_[kind];
     };
-    const Cluster cluster = discovered(listing());
+    Cluster cluster = discovered(listing());
+    cluster.systems.front().namespaces = scope_;
+    AppSpec& app = cluster.apps.emplace_back();
+    app.name = "store";
+    app.name_space = "default";
+    app.owner = {.kind = "StatefulSet", .name = "db"};
     Facts facts;
     add_cluster_facts(cluster, cluster.systems.front(), list, facts);
+    for (NodeId id = 0; id < cluster.nodes.size(); ++id) facts.unchecked[id] = "it has no agent";
+    return {cluster, facts};
+  }
+  CheckStatus status(const std::string& id, const std::string& forbidden = "") {
+    const auto [cluster, facts] = read(forbidden);
     return run_checks({cluster, facts, detect_topology(cluster).value()}, {id}).value().checks.at(0).status;
+  }
+  // Returns the checks that run by default, as "P-01 passed; ".
+  std::string statuses(const std::string& forbidden = "") {
+    const auto [cluster, facts] = read(forbidden);
+    const CheckReport report =
+        run_checks({cluster, facts, detect_topology(cluster).value(), false, !scope_.empty()}).value();
+    std::string text;
+    for (const CheckResult& result : report.checks) text += result.id + " " + zq::to_string(result.status) + "; ";
+    return text;
+  }
+  // Returns the hazards of a workload in each zone, as "ok none-left+spread unknown".
+  std::string row(const std::string& name, const std::string& forbidden = "") {
+    const auto [cluster, facts] = read(forbidden);
+    std::string text;
+    for (const json& workload : predict_survival(cluster, facts).json()) {
+      if (!text_at(workload, {"id"}).ends_with("/" + name)) continue;
+      for (const json& loss : workload.at("losses")) {
+        std::string codes;
+        for (const json& code : loss.at("hazards")) codes += "+" + text_at(code, {});
+        text += " " + (codes.empty() ? text_at(loss, {"text"}) : codes.substr(1));
+      }
+    }
+    return std::string(trim(text));
   }
   void set_pods(const std::string& pointer, const std::string& value) {
     set("pods", "", "/spec/" + pointer, parse_json(value));
   }
+  // Makes this the only object of a kind that is not recorded.
+  json& write(const std::string& kind, const std::string& spec) {
+    json object = parse_json(R"({"metadata": {"namespace": "default", "name": "default"}})");
+    object["spec"] = parse_json(spec);
+    written_[kind] = json::array({object});
+    return written_[kind][0];
+  }
+  json& write_service() { return write("services", R"({"selector": {"app": "set"}})")["spec"]; }
+  // Replaces all pods by those of the workload "set". `zones` has a letter for each pod.
+  void place(const std::string& kind, const std::string& zones) {
+    all("pods") = json::array();
+    for (const char zone : zones) {
+      json pod = parse_json(R"({"metadata": {"namespace": "default", "labels": {"app": "set"}},
+                                "status": {"conditions": [{"type": "Ready", "status": "True"}]}})");
+      const std::string name = fmt::format("set-{}", all("pods").size());
+      pod["metadata"]["name"] = name;
+      pod["metadata"]["labels"]["pod"] = name;
+      pod["metadata"]["ownerReferences"][0] = {{"kind", kind}, {"name", "set"}, {"controller", true}};
+      pod["spec"]["nodeName"] = fmt::format("{}1", zone);
+      all("pods").push_back(pod);
+    }
+  }
+  void choose_namespace(const std::string& name) { scope_ = {name}; }
+
+ private:
+  std::vector<std::string> scope_;
+  std::map<std::string, json> written_;
 };
 
 TEST_F(KubernetesCheck, ZoneLabels) {
@@ -44,32 +109,168 @@ TEST_F(KubernetesCheck, ADeprecatedZoneLabelMustAgree) {
 }
 
 TEST_F(KubernetesCheck, EachRecordedWorkload) {
-  const json pods = all("pods");
-  using Row = std::array<CheckStatus, 3>;
-  for (const auto& [name, expected] : std::map<std::string, Row>{{"honor", {kPassed, kPassed, kPassed}},
-                                                                 {"ignore", {kPassed, kFailed, kFailed}},
-                                                                 {"pinned", {kFailed, kFailed, kFailed}},
-                                                                 {"zonal", {kFailed, kPassed, kPassed}},
-                                                                 {"db", {kFailed, kPassed, kPassed}},
-                                                                 {"zonequake-agent", {kPassed, kPassed, kPassed}}}) {
-    all("pods") = pods;
-    keep("pods", name);
-    EXPECT_EQ((Row{status("P-03"), status("P-04"), status("P-13")}), expected) << name;
-  }
-  for (const char* const id : {"P-03", "P-04", "P-05", "P-13"}) EXPECT_EQ(status(id, "pods"), kUnknown) << id;
+  EXPECT_EQ(row("honor"), "ok ok ok");
+  EXPECT_EQ(row("ignore"), "spread spread spread");
+  EXPECT_EQ(row("pinned"), "ok ok none-left+constraints");
+  EXPECT_EQ(row("zonal"), "ok none-left ok");
+  EXPECT_EQ(row("db"), "none-left ok ok");
+  EXPECT_EQ(row("zonequake-agent"), "ok ok ok");
+  EXPECT_EQ(status("P-13"), kFailed);
+  keep("pods", "honor");
+  EXPECT_EQ(status("P-13"), kPassed);
+  for (const char* const kind : {"nodes", "pods", "services", "deployments", "poddisruptionbudgets"})
+    EXPECT_EQ(status("P-13", kind), kUnknown) << kind;
 }
 
 TEST_F(KubernetesCheck, ARegionalVolumeCanMove) {
   keep("pods", "zonal");
+  const auto loss = [&](const std::string& forbidden) {
+    const auto [cluster, facts] = read(forbidden);
+    return predict_survival(cluster, facts).workloads.at(0).losses.at("b");
+  };
+  EXPECT_NE(loss("").stays_because, "");
   set("persistentvolumes", "", "/spec/nodeAffinity/required/nodeSelectorTerms/0/matchExpressions/0/values/-", "c");
-  EXPECT_EQ(status("P-03"), kPassed);
-  EXPECT_EQ(status("P-03", "persistentvolumes"), kUnknown);
+  EXPECT_EQ(loss("").stays_because, "");
+  EXPECT_FALSE(loss("persistentvolumes").unknown.empty());
   set("nodes", "c1", "/spec/taints/0", {{"key", "gpu"}, {"effect", "NoSchedule"}});
-  EXPECT_EQ(status("P-03"), kFailed);
+  EXPECT_EQ(loss("").waiting, 1U);
   set_pods("tolerations/-", R"({"key": "gpu", "operator": "Exists"})");
-  EXPECT_EQ(status("P-03"), kPassed);
+  EXPECT_EQ(loss("").waiting, 0U);
   set_pods("tolerations", R"([{"operator": "Exists"}])");
-  EXPECT_EQ(status("P-03"), kFailed) << "it is never evicted";
+  EXPECT_NE(loss("").stays_because, "") << "it is never evicted";
+}
+
+TEST_F(KubernetesCheck, ABudgetThatAsksForAMajoritySuggestsAQuorum) {
+  for (const auto& [kind, zones, budget, expected] :
+       std::vector<std::array<const char*, 4>>{{"StatefulSet", "abc", R"("minAvailable": 2)", "ok ok ok"},
+                                               {"StatefulSet", "aab", R"("minAvailable": 2)", "no-quorum ok ok"},
+                                               {"StatefulSet", "aab", R"("minAvailable": 1)", "ok ok ok"},
+                                               {"StatefulSet", "aab", R"("minAvailable": "51%")", "no-quorum ok ok"},
+                                               {"StatefulSet", "aab", R"("maxUnavailable": "50%")", "ok ok ok"},
+                                               {"StatefulSet", "ab", R"("maxUnavailable": 1)", "ok ok ok"},
+                                               {"StatefulSet", "aabc", R"("maxUnavailable": 1)", "no-quorum ok ok"},
+                                               {"StatefulSet", "aabbc", R"("maxUnavailable": 1)", "ok ok ok"},
+                                               {"Cluster", "abc", R"("maxUnavailable": 1)", "ok ok ok"},
+                                               {"Cluster", "abb", R"("maxUnavailable": 1)", "ok no-quorum ok"},
+                                               {"ReplicaSet", "aab", R"("minAvailable": 2)", "ok ok ok"}}) {
+    place(kind, zones);
+    write("poddisruptionbudgets", std::string(R"({"selector": {}, )") + budget + "}");
+    EXPECT_EQ(row("set"), expected) << kind << " " << zones << " " << budget;
+  }
+  place("Cluster", "aab");
+  write("poddisruptionbudgets", R"({"selector": {"matchLabels": {"pod": "set-0"}}, "maxUnavailable": 0})");
+  EXPECT_EQ(row("set"), "ok ok ok") << "the budget is only for the primary";
+}
+
+TEST_F(KubernetesCheck, OnlyReadyPodsOnReadyNodesAreLeft) {
+  place("StatefulSet", "abc");
+  write("poddisruptionbudgets", R"({"selector": {}, "minAvailable": 2})");
+  set("pods", "set-2", "/status/conditions/0/status", "False");
+  EXPECT_EQ(row("set"), "no-quorum no-quorum ok");
+  place("ReplicaSet", "ab");
+  set("nodes", "b1", "/status/conditions", json::array());
+  EXPECT_EQ(row("set"), "none-left ok ok");
+  write("deployments", R"({"replicas": 2})");
+  EXPECT_EQ(row("default"), "not-ready not-ready not-ready");
+}
+
+TEST_F(KubernetesCheck, ANodeWithoutAZoneProvesNoSpread) {
+  place("StatefulSet", "ab");
+  label("b1", fields::kZoneKey, nullptr);
+  EXPECT_EQ(row("set"), "unknown unknown");
+  label("", fields::kZoneKey, nullptr);
+  EXPECT_EQ(status("P-13"), kUnknown);
+}
+
+TEST_F(KubernetesCheck, EndpointsStayOnlyInAServiceThatBalancesOverUnreadyPods) {
+  place("StatefulSet", "ab");
+  write_service();
+  EXPECT_EQ(row("set"), "ok ok ok");
+  write_service()["publishNotReadyAddresses"] = true;
+  EXPECT_EQ(row("set"), "endpoints-stay endpoints-stay ok");
+  for (const char* const change :
+       {R"({"clusterIP": "None"})", R"({"internalTrafficPolicy": "Local"})", R"({"selector": {"pod": "set-0"}})"}) {
+    json& service = write_service();
+    service["publishNotReadyAddresses"] = true;
+    service.update(parse_json(change));
+    EXPECT_EQ(row("set"), "ok ok ok") << change;
+  }
+}
+
+TEST_F(KubernetesCheck, ADaemonSetIsMissedOnlyThroughAService) {
+  place("DaemonSet", "a");
+  EXPECT_EQ(row("set"), "ok ok ok");
+  write_service();
+  EXPECT_EQ(row("set"), "none-left ok ok");
+}
+
+TEST_F(KubernetesCheck, TheSameProgramBehindTheSameServiceStandsIn) {
+  place("ReplicaSet", "ab");
+  set("pods", "set-0", "/spec/nodeSelector", {{fields::kZoneKey, "a"}});
+  set("pods", "set-1", "/metadata/ownerReferences/0/name", "twin");
+  EXPECT_EQ(row("set"), "none-left+constraints ok ok");
+  write_service();
+  EXPECT_EQ(row("set"), "ok ok ok");
+  set("pods", "set-1", "/spec/containers/0/image", "another");
+  EXPECT_EQ(row("set"), "none-left+constraints ok ok");
+}
+
+TEST_F(KubernetesCheck, OtherNamespacesOnlyTakeRoom) {
+  choose_namespace("kube-system");
+  EXPECT_EQ(row("db"), "");
+  EXPECT_EQ(statuses(), "P-13 passed; P-15 passed; ");
+  EXPECT_EQ(row("kube-dns", "/api/v1/pods"), "unknown unknown ok");
+  set("pods", "honor", "/spec/containers/0/resources/requests/cpu", "2");
+  EXPECT_EQ(row("kube-dns"), "no-room no-room ok");
+  choose_namespace("default");
+  EXPECT_EQ(row("ignore", "/api/v1/pods"), "spread spread spread");
+  choose_namespace("empty");
+  EXPECT_EQ(status("P-13"), kUnknown);
+}
+
+TEST_F(KubernetesCheck, RowsKnowTheirAppAndColumnsCanBeRegions) {
+  keep("pods", "db");
+  label("", "topology.kubernetes.io/region", "near");
+  label("c1", "topology.kubernetes.io/region", "far");
+  const auto [cluster, facts] = read();
+  const PredictedWorkload db = predict_survival(cluster, facts, /*regions=*/true).workloads.at(0);
+  EXPECT_EQ(db.app, "store");
+  EXPECT_TRUE(db.losses.at("near").fails_requests());
+  EXPECT_FALSE(db.losses.at("far").fails_requests());
+}
+
+TEST_F(KubernetesCheck, ASoundManagedClusterOmitsWhatItCannotOffer) {
+  hide_master();
+  keep("pods", "honor");
+  keep("endpointslices", "kubernetes");
+  all("mutatingwebhookconfigurations").clear();
+  all("validatingwebhookconfigurations").clear();
+  EXPECT_EQ(statuses(), "P-01 passed; P-13 passed; ");
+  EXPECT_EQ(statuses("endpointslices"), "P-01 passed; P-13 passed; P-15 unknown; ");
+  set("nodes", "b1", "/spec/podCIDRs/0", "10.98.0.0/16");
+  EXPECT_EQ(statuses(), "P-01 passed; P-09 failed; P-13 passed; ");
+  const auto [cluster, facts] = read();
+  EXPECT_FALSE(run_checks({cluster, facts}, {"P-04"}));
+}
+
+TEST_F(KubernetesCheck, ANamespaceDependsOnlyOnTheWebhooksOfItsPods) {
+  choose_namespace("default");
+  write("namespaces", "{}");
+  json& hook = all("validatingwebhookconfigurations")[0]["webhooks"][0];
+  hook["rules"] = parse_json(R"([{"apiGroups": ["*"], "operations": ["CREATE"], "resources": ["ingresses"]}])");
+  EXPECT_EQ(status("P-14"), kNotApplicable);
+  hook["rules"][0]["resources"][0] = "pods";
+  EXPECT_EQ(status("P-14"), kFailed);
+  hook["namespaceSelector"]["matchLabels"]["mesh"] = "on";
+  EXPECT_EQ(status("P-14"), kNotApplicable);
+  EXPECT_EQ(status("P-14", "namespaces"), kFailed);
+  hook["objectSelector"]["matchLabels"]["mesh"] = "on";
+  EXPECT_EQ(status("P-14", "namespaces"), kNotApplicable);
+}
+
+TEST_F(KubernetesCheck, AWebhookInBothConfigurationsCountsOnce) {
+  all("mutatingwebhookconfigurations") = all("validatingwebhookconfigurations");
+  EXPECT_EQ(std::ranges::count(read().second.services, ServiceFacts::Kind::kWebhook, &ServiceFacts::kind), 1);
 }
 
 TEST_F(KubernetesCheck, CapacityCountsAllRequestsButNotTheTaintedMaster) {
@@ -77,18 +278,18 @@ TEST_F(KubernetesCheck, CapacityCountsAllRequestsButNotTheTaintedMaster) {
   keep("pods", "honor");
   set_pods("containers/0/resources/requests/cpu", R"("1")");
   set_pods("initContainers/0/resources/requests/cpu", R"("500m")");
-  EXPECT_EQ(status("P-04"), kPassed);
+  EXPECT_EQ(status("P-13"), kPassed);
   set_pods("initContainers/0/restartPolicy", R"("Always")");
-  EXPECT_EQ(status("P-04"), kFailed);
+  EXPECT_EQ(status("P-13"), kFailed);
   set_pods("initContainers", "[]");
   for (const json& pod : daemons) all("pods").push_back(pod);
-  EXPECT_EQ(status("P-04"), kFailed);
+  EXPECT_EQ(status("P-13"), kFailed);
 }
 
 TEST_F(KubernetesCheck, CapacityCountsPods) {
   keep("pods", "honor");
   set("nodes", "", "/status/allocatable/pods", "1");
-  EXPECT_EQ(status("P-04"), kFailed);
+  EXPECT_EQ(status("P-13"), kFailed);
 }
 
 TEST_F(KubernetesCheck, SpreadConstraints) {
@@ -105,9 +306,9 @@ TEST_F(KubernetesCheck, PodAffinities) {
   keep("pods", "honor");
   const char* const rule = R"([{"topologyKey": "kubernetes.io/hostname", "labelSelector": {}}])";
   set_pods(std::string("affinity/podAffinity/") + fields::kRequired, rule);
-  EXPECT_EQ(status("P-04"), kUnknown);
+  EXPECT_EQ(status("P-13"), kUnknown);
   set_pods(std::string("affinity/podAntiAffinity/") + fields::kRequired, rule);
-  EXPECT_EQ(status("P-04"), kFailed);
+  EXPECT_EQ(status("P-13"), kFailed);
 }
 
 TEST_F(KubernetesCheck, QuorumPlacement) {
@@ -153,6 +354,8 @@ TEST_F(KubernetesCheck, Webhooks) {
 }
 
 TEST_F(KubernetesCheck, Dns) {
+  EXPECT_EQ(status("P-15"), kPassed);
+  set("endpointslices", "kube-dns", "/metadata/labels", {{"k8s-app", "coredns"}});
   EXPECT_EQ(status("P-15"), kPassed);
   set("endpointslices", "kube-dns", "/endpoints/0/conditions/ready", false);
   EXPECT_EQ(status("P-15"), kFailed);
