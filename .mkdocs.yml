@@ -26,6 +26,7 @@ nav:
       - Services: reference/services.md
       - Logs: reference/logs.md
       - Survive: reference/survive.md
+      - Check: reference/check.md
       - Why: reference/why.md
       - Causes: reference/causes.md
       - Experiment file: reference/experiment.md

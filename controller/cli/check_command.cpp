@@ -1,8 +1,10 @@
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "controller/check/check.h"
+#include "controller/cli/cluster_arguments.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -55,8 +57,9 @@ std::string details(const CheckResult& result, const Digest& digest, bool color)
 std::string summary(const CheckReport& report) {
   std::map<CheckStatus, unsigned> counts;
   for (const CheckResult& result : report.checks) ++counts[result.status];
-  return fmt::format("{} passed, {} failed, {} unknown, {} not applicable\n", counts[CheckStatus::kPassed],
-                     counts[CheckStatus::kFailed], counts[CheckStatus::kUnknown], counts[CheckStatus::kNotApplicable]);
+  const unsigned others = counts[CheckStatus::kNotApplicable];
+  return fmt::format("{} passed, {} failed, {} unknown{}\n", counts[CheckStatus::kPassed], counts[CheckStatus::kFailed],
+                     counts[CheckStatus::kUnknown], others > 0 ? fmt::format(", {} not applicable", others) : "");
 }
 
 nlohmann::json prediction_json(const ZonePrediction& loss) {
@@ -106,10 +109,18 @@ std::string topology_heading(const std::optional<Topology>& topology) {
   return fmt::format("{} ({})", to_string(*topology), describe(*topology));
 }
 
-// Renders the report as text. With `table` (for a terminal), a one-line status of each check comes first.
+PredictedSurvival predicted_in(const CheckReport& report) {
+  for (const CheckResult& result : report.checks) {
+    if (!result.table.workloads.empty()) return result.table;
+  }
+  return {};
+}
+
+// Renders what follows the table of workloads. With `table` (for a terminal), a one-line status of each check comes
+// first.
 std::string render_checks(const CheckReport& report, const Cluster& cluster, const Facts& facts, bool table,
                           bool color) {
-  std::string text = fmt::format("{}: {}\n", cluster.name, topology_heading(report.topology));
+  std::string text;
   if (table && !report.checks.empty()) {
     text += "\n";
     for (const CheckResult& result : report.checks) text += "  " + status_line(result, color);
@@ -124,6 +135,8 @@ std::string render_checks(const CheckReport& report, const Cluster& cluster, con
   for (const std::string& warning : report.warnings) text += fmt::format("warning: {}\n", warning);
   for (const CheckResult& result : report.checks) text += details(result, digest, color);
   text += render_dependency_map(map_of_facts(cluster, facts));
+  for (const auto& [why, titles] : report.omitted)
+    text += fmt::format("not checked, as {}: {}\n", why, fmt::join(titles, ", "));
   if (facts.unchecked.size() == cluster.nodes.size())
     return text + fmt::format("no agent answers: {}\n", facts.unchecked.begin()->second) + summary(report);
   for (const auto& [node, why] : facts.unchecked) {
@@ -171,6 +184,8 @@ nlohmann::json checks_json(const CheckReport& report, const Cluster& cluster, co
           {"misplaced", report.misplaced},
           {"warnings", report.warnings},
           {"checks", std::move(checks)},
+          {"omitted", report.omitted},
+          {"workloads", predicted_in(report).json()},
           {"losses", std::move(losses)},
           {"paths", std::move(paths)},
           {"unchecked", std::move(unchecked)},
@@ -179,9 +194,12 @@ nlohmann::json checks_json(const CheckReport& report, const Cluster& cluster, co
 }
 
 struct CheckArguments {
-  std::string cluster, topology, page;
+  ClusterArguments cluster;
+  std::string topology, page;
   std::vector<std::string> only;
   bool throughput = false, no_paths = false, json = false;
+
+  [[nodiscard]] bool workloads_only() const { return !cluster.name_space.empty() && only.empty() && !throughput; }
 };
 
 int exit_code_of(const CheckReport& report) {
@@ -199,9 +217,15 @@ Status print_checks(const CheckArguments& arguments, const CheckReport& report, 
   if (arguments.json) {
     fmt::print("{}\n", checks_json(report, cluster, facts, SIZE_MAX).dump(2, ' ', false, kLenient));
   } else {
-    const bool terminal = ::isatty(STDOUT_FILENO) == 1;
-    fmt::print("{}",
-               fold(render_checks(report, cluster, facts, terminal, wants_color(STDOUT_FILENO)), terminal_width()));
+    const bool lists_checks = ::isatty(STDOUT_FILENO) == 1 && !arguments.workloads_only();
+    const bool color = wants_color(STDOUT_FILENO);
+    const std::size_t width = terminal_width();
+    const std::string subject =
+        arguments.workloads_only() ? "namespace " + arguments.cluster.name_space : topology_heading(report.topology);
+    fmt::print("{}", fold(fmt::format("{}: {}\n", cluster.name, subject), width));
+    if (const std::string table = predicted_in(report).table(width, color); !table.empty())
+      fmt::print("\nPredicted from the placement of the pods; `zonequake survive` measures it:\n{}\n", table);
+    fmt::print("{}", fold(render_checks(report, cluster, facts, lists_checks, color), width));
   }
   if (arguments.page.empty()) return {};
   nlohmann::json document = checks_json(report, cluster, facts, kDependenciesOnPage);
@@ -215,8 +239,12 @@ Result<CheckReport> run_chosen_checks(const CheckArguments& arguments, const Clu
   if (!chosen && cluster.systems.empty() && arguments.topology.empty() && arguments.only.empty()) return CheckReport();
   ZQ_TRY(const Topology topology, chosen);
   const std::set<std::string> only(arguments.only.begin(), arguments.only.end());
-  return run_checks(
-      {.cluster = cluster, .facts = facts, .topology = topology, .throughput_requested = arguments.throughput}, only);
+  return run_checks({.cluster = cluster,
+                     .facts = facts,
+                     .topology = topology,
+                     .throughput_requested = arguments.throughput,
+                     .workloads_only = arguments.workloads_only()},
+                    only);
 }
 
 Result<int> check_cluster(const CheckArguments& arguments) {
@@ -230,7 +258,12 @@ Result<int> check_cluster(const CheckArguments& arguments) {
   if (arguments.no_paths || planned.checks.empty()) options.paths = Nanos{0};
   if (!arguments.only.empty()) options.connections = Nanos{0};
   options.stop = interrupt_token();
-  ZQ_TRY(const Facts facts, gather_facts(cluster, testbed.get(), options));
+  Facts facts;
+  if (arguments.workloads_only()) {
+    ZQ_RETURN_IF_ERROR(add_api_facts(cluster, testbed.get(), options.stop, facts));
+  } else {
+    ZQ_TRY(facts, gather_facts(cluster, testbed.get(), options));
+  }
   ZQ_TRY(const CheckReport report, run_chosen_checks(arguments, cluster, facts));
   ZQ_RETURN_IF_ERROR(print_checks(arguments, report, cluster, facts));
   if (report.checks.empty() && facts.connections.samples.empty())
@@ -243,14 +276,16 @@ Result<int> check_cluster(const CheckArguments& arguments) {
 
 void add_check_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<CheckArguments>();
-  CLI::App* check = app.add_subcommand("check", "Check a cluster against the DC/OS multi-datacenter guide");
+  CLI::App* check = app.add_subcommand("check", "Find weak spots in a cluster or a namespace, without a fault");
   check->footer(
-      "Injects no fault. Queries the systems for their configuration, tests ports, and probes the network paths "
-      "for a few seconds. On Kubernetes, only the checks of the network and the timeouts need agents.\n"
+      "With --namespace, predicts what the loss of each zone does to each workload. That only reads the Kubernetes "
+      "API, and needs no agents; see `zonequake help check`.\n"
+      "Otherwise checks the cluster against the DC/OS multi-datacenter guide: queries the systems for their "
+      "configuration, tests ports, and probes the network paths for a few seconds. "
       "Also maps the dependencies between programs, and lists those seen in one zone only; see `zonequake help why`.\n"
       "Exit code: 0 all checks passed or do not apply, 1 a check failed or a system reports a different zone for "
       "a node than the cluster file, 2 a result is unknown, 64 bad input, 70 internal error.");
-  check->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+  add_cluster_options(*check, arguments->cluster);
   check->add_option("--topology", arguments->topology,
                     "Topology of the DC/OS guide, T1 to T4; default: derived from where the masters are");
   check->add_option("--only", arguments->only, "Only these checks, like P-04, and no dependencies");

@@ -8,6 +8,7 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "controller/check/workload_losses.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -16,6 +17,7 @@
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/series_screen.h"
 #include "controller/cli/variants.h"
+#include "controller/inspect/inspector.h"
 #include "controller/plan/services.h"
 #include "controller/survive/steps.h"
 #include "controller/survive/url_services.h"
@@ -50,6 +52,7 @@ class SurviveCommand {
     ZQ_RETURN_IF_ERROR(load_sides());
     if (!arguments_.save.empty()) return save_steps();
     for (Side& side : sides_) ZQ_RETURN_IF_ERROR(open_side(side));
+    ZQ_RETURN_IF_ERROR(predict());
     ZQ_TRY(std::vector<SeriesEntry> entries, make_entries());
     ZQ_TRY(Store store, open_store(arguments_.db));
     ZQ_TRY(const auto live, WebServer::open_live(arguments_.listen, arguments_.db, out_));
@@ -125,6 +128,18 @@ class SurviveCommand {
     return arguments_.safety.obtain_consent(side.cluster, intent, out_);
   }
 
+  // Does what `check` does, before the faults can move any pod. A testbed that is not up yet has no pods.
+  Status predict() {
+    const Side& side = sides_.front();
+    if (arguments_.spec.fault == SurviveSpec::kSlow || side.target->is_disposable() ||
+        std::ranges::all_of(side.cluster.apps, &AppSpec::is_canary))
+      return {};
+    Facts facts;
+    ZQ_RETURN_IF_ERROR(add_api_facts(side.cluster, side.target->testbed(), interrupt_token(), facts));
+    predicted_ = predict_survival(side.cluster, facts, arguments_.spec.regions);
+    return {};
+  }
+
   Result<std::vector<SeriesEntry>> make_entries() const {
     RunOptions options;
     ZQ_TRY(options.labels, parse_pairs(arguments_.labels, "--label"));
@@ -167,6 +182,7 @@ class SurviveCommand {
 
   Result<int> show_answer(const RunSeries& series, const Store& store, const Status& ended) {
     ZQ_TRY(Survival survival, read_survival(series, store));
+    survival.predicted = predicted_;
     if (!ended) {
       survival.ended = redact_line(ended.error().message);
       files_.add(ended.error());
@@ -218,6 +234,7 @@ class SurviveCommand {
   std::FILE* const out_ = arguments_.json ? stderr : stdout;
   std::vector<Side> sides_;
   std::vector<SurviveStep> steps_;
+  PredictedSurvival predicted_;
 };
 
 Result<int> run_survive(const SurviveArguments& arguments) {

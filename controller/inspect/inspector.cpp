@@ -31,6 +31,11 @@ constexpr std::uint64_t kEchoesUnderWay = 2;  // echo requests in flight per nod
 constexpr std::uint32_t kProbeEveryMs = 2000, kProbeTimeoutMs = 2000;
 constexpr std::string_view kPortProbe = "check/tcp/";  // probe ID prefix; an index follows
 
+Status require_inspection_wanted(const std::stop_token& stop) {
+  if (!stop.stop_requested()) return {};
+  return fail(ErrorCode::kCancelled, "stopped; nothing was changed");
+}
+
 // Tests TCP ports with agent probes and collects the results.
 class PortTrials {
  public:
@@ -103,25 +108,11 @@ class Inspector {
     ZQ_TRY(hub_, make_read_only_hub(cluster_, testbed_));
     ZQ_RETURN_IF_ERROR(describe());
     if (facts_.unchecked.size() < cluster_.nodes.size()) ZQ_RETURN_IF_ERROR(query_agents());
-    if (const SystemSpec* const system = kubernetes::pod_system(cluster_)) ZQ_RETURN_IF_ERROR(query_api(*system));
+    ZQ_RETURN_IF_ERROR(add_api_facts(cluster_, testbed_, options_.stop, facts_));
     return std::move(facts_);
   }
 
  private:
-  Status query_api(const SystemSpec& system) {
-    ZQ_TRY(const auto client, kubernetes::Client::connect(cluster_, testbed_));
-    Status usable;  // after one timeout, the other requests need not wait for theirs
-    const auto list = [&](const std::string& path) -> Result<nlohmann::json> {
-      if (usable) usable = check_stop();
-      ZQ_RETURN_IF_ERROR(usable);
-      auto items = client.list(path);
-      if (!items && items.error().code == ErrorCode::kUnavailable) usable = tl::unexpected(items.error());
-      return items;
-    };
-    kubernetes::add_cluster_facts(cluster_, system, list, facts_);
-    return check_stop();
-  }
-
   // Returns the systems that have yet to report. Only the agents of masters query Kubernetes.
   [[nodiscard]] std::vector<std::string> awaited_systems() const {
     std::vector<std::string> systems = hub_->not_ready();
@@ -200,10 +191,7 @@ class Inspector {
     }
   }
 
-  Status check_stop() const {
-    if (!options_.stop.stop_requested()) return {};
-    return fail(ErrorCode::kCancelled, "stopped; nothing was changed");
-  }
+  Status check_stop() const { return require_inspection_wanted(options_.stop); }
 
   Status pause(Nanos length) const {
     sleep_unless_stopped(length, options_.stop);
@@ -391,6 +379,22 @@ Plan plan_without_faults(const Cluster& cluster) {
   }
   std::ranges::sort(plan.address_map, {}, &MappedPrefix::prefix);
   return plan;
+}
+
+Status add_api_facts(const Cluster& cluster, const Testbed* testbed, const std::stop_token& stop, Facts& facts) {
+  const SystemSpec* const system = kubernetes::pod_system(cluster);
+  if (system == nullptr) return {};
+  ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
+  Status usable;  // after one timeout, the other requests need not wait for theirs
+  const auto list = [&](const std::string& path) -> Result<nlohmann::json> {
+    if (usable) usable = require_inspection_wanted(stop);
+    ZQ_RETURN_IF_ERROR(usable);
+    auto items = client.list(path);
+    if (!items && items.error().code == ErrorCode::kUnavailable) usable = tl::unexpected(items.error());
+    return items;
+  };
+  kubernetes::add_cluster_facts(cluster, *system, list, facts);
+  return require_inspection_wanted(stop);
 }
 
 Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed, const InspectOptions& options) {

@@ -29,6 +29,10 @@ struct InspectOptions {
 // Returns a plan with one node group per zone and no path targets, which is just enough to attach the packet filters.
 [[nodiscard]] Plan plan_without_faults(const Cluster& cluster);
 
+// Adds what the Kubernetes API reports, if the cluster has one, and contacts no agent. What cannot be listed is
+// recorded in `facts`. `testbed` may be null. Fails with kInput for bad credentials, or kCancelled on `stop`.
+Status add_api_facts(const Cluster& cluster, const Testbed* testbed, const std::stop_token& stop, Facts& facts);
+
 // Collects the facts that the agents and systems report. Unreachable nodes and systems are listed in the result. Fails
 // with kInput if an adapter rejects its settings, kRefused if a run holds a node, or kCancelled on `stop`.
 Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed, const InspectOptions& options);

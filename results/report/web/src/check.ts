@@ -1,4 +1,4 @@
-// Renders the page of `zonequake check`: the dependencies of a cluster without a fault, and the status of each check.
+// Renders the page of `zonequake check`: the predicted table of workloads, the dependencies, and each check's status.
 import type { DependencyMap } from './data';
 import { dependencySection } from './dependencies';
 import { h, headedTable, hintLine, listItem, scrollRegion, showPage, tableRow, titledSection, useZones } from './dom';
@@ -8,6 +8,8 @@ export interface Check {
   cluster: string;
   misplaced: string[];
   checks: { id: string; title: string; status: string; wrong: string[]; unknown: string[] }[];
+  omitted?: Record<string, string[]>;
+  workloads?: { name: string; losses: { place: string; text: string; hazards: string[] }[] }[];
   dependency_map: DependencyMap;
 }
 
@@ -29,15 +31,36 @@ function checkRow({ id, title, status, wrong, unknown }: Check['checks'][0]): HT
   );
 }
 
-export function showCheck({ cluster, misplaced, checks, dependency_map: map }: Check, into: HTMLElement) {
+function workloadSection({ workloads, checks }: Check): HTMLElement | false {
+  if (!workloads?.length) return false;
+  const heads = ['workload', ...workloads[0].losses.map(({ place }) => `zone ${place}`)];
+  const rows = workloads.map(({ name, losses }) =>
+    tableRow(
+      h('th', { scope: 'row' }, name),
+      ...losses.map(({ text, hazards }) => h('td', { class: hazards.length > 0 && 'bad' }, text)),
+    ),
+  );
+  const findings = checks.flatMap(({ id, wrong, unknown }) => (id === 'P-13' ? [...wrong, ...unknown] : []));
+  return titledSection(
+    'h-workloads',
+    'Predicted loss of each zone',
+    scrollRegion('Workloads', headedTable('rows', heads, rows)),
+    h('ul', {}, ...findings.map(text => listItem(text))),
+  );
+}
+
+export function showCheck(check: Check, into: HTMLElement) {
+  const { cluster, misplaced, checks, omitted = {}, dependency_map: map } = check;
+  const notes = Object.entries(omitted).map(([why, what]) => hintLine(`Not checked, as ${why}: ${what.join(', ')}`));
   useZones(map.zones);
   const table = scrollRegion('Checks', headedTable('rows', ['check', 'status', 'why'], checks.map(checkRow)));
   showPage(
     into,
     { verdict: 'check', failed: false, title: `The layout of ${cluster}`, meta: ['no fault was injected'], ended: '' },
     ...misplaced.map(text => h('p', { class: 'warning' }, text)),
+    workloadSection(check),
     singleZones(map),
     dependencySection(map),
-    checks.length > 0 && titledSection('h-checks', 'Checks', table),
+    checks.length > 0 && titledSection('h-checks', 'Checks', table, ...notes),
   );
 }

@@ -163,6 +163,16 @@ test('the page of check lists and marks the dependencies on one zone', async () 
   await picture(page, 'check');
 });
 
+test('the page of check marks the zones that a workload cannot lose', async () => {
+  const losses = [
+    { place: 'a', text: 'DOWN', hazards: ['none-left'] },
+    { place: 'b', text: 'ok', hazards: [] },
+  ];
+  const rest = { cluster: 'shop', misplaced: [], checks: [], dependency_map: shopMap() };
+  const page = await open({ format: 'zonequake-check', workloads: [{ name: 'cart', losses }], ...rest });
+  assert.deepEqual(await page.locator('tr:has(th:text-is("cart")) td.bad').allInnerTexts(), ['DOWN']);
+});
+
 test('what zonequake writes is what the report reads', async () => {
   const page = await open(JSON.parse(readFileSync('test/written.json', 'utf8')));
   const text = await page.locator('main').innerText();
