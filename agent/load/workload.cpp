@@ -12,8 +12,10 @@
 #include <cstdio>
 #include <ctime>
 
+#include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/os/unique_fd.h"
+#include "agent/probe/workload.h"
 
 namespace zq {
 namespace {
@@ -29,7 +31,13 @@ bool pass_input(std::string& pending, RunningWorkload& workload) {
   if (got <= 0) return got < 0 && (errno == EINTR || errno == EAGAIN);
   pending.append(buffer.data(), static_cast<std::size_t>(got));
   for (auto end = pending.find('\n'); end != std::string::npos; end = pending.find('\n')) {
-    workload.take_line(pending.substr(0, end));
+    const std::string line = pending.substr(0, end);
+    if (line.starts_with(kPinsLine)) {
+      const auto fields = split(line, ' ');
+      workload.take_pins(std::vector<std::string>(fields.begin() + 1, fields.end()));
+    } else {
+      workload.take_line(line);
+    }
     pending.erase(0, end + 1);
   }
   return true;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "agent/base/error.h"
 
@@ -20,7 +21,9 @@ class RunningWorkload {
   [[nodiscard]] virtual std::string report() = 0;
   // Makes a write workload stop writing and read the acknowledged values back, retrying until the read succeeds.
   virtual void read_back() {}
-  // Handles a line of standard input.
+  // Handles a line of standard input that begins with kPinsLine.
+  virtual void take_pins(const std::vector<std::string>& /*pins*/) {}
+  // Handles any other line of standard input.
   virtual void take_line(const std::string& /*line*/) {}
   // Returns true once after each step of reading back. The run waits for that, so the report is sent without delay.
   [[nodiscard]] virtual bool has_just_completed() { return false; }

@@ -19,6 +19,7 @@
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/load/client.h"
+#include "agent/load/following_target.h"
 #include "agent/load/member_check.h"
 #include "agent/load/shared_client.h"
 #include "agent/os/clocks.h"
@@ -61,14 +62,16 @@ Result<const WriteStore*> find_store(const WriteOptions& options);
 Result<std::unique_ptr<WriteTarget>> open_target(const WriteOptions& options, const std::string& prefix,
                                                  const std::stop_token& stop) {
   ZQ_TRY(const WriteStore* const store, find_store(options));
-  return store->open({.endpoint = options.endpoint,
-                      .names = options.names,
-                      .prefix = prefix,
-                      .timeout = options.timeout,
-                      .stop = stop,
-                      .given = options.given,
-                      .written = options.written,
-                      .owner = prefix == options.shared_prefix ? options.prefix : prefix});
+  WriteTargetOptions settings{.endpoint = options.endpoint,
+                              .names = options.names,
+                              .prefix = prefix,
+                              .timeout = options.timeout,
+                              .stop = stop,
+                              .given = options.given,
+                              .written = options.written,
+                              .owner = prefix == options.shared_prefix ? options.prefix : prefix};
+  if (!options.pins) return store->open(std::move(settings));
+  return open_following(*store, std::move(settings), options.pins);
 }
 
 // Deletes the keys of all prefixes below `root`, except those for which `keep` returns true.
@@ -117,6 +120,8 @@ class Workload : public RunningWorkload {
     reading_ = true;
     changed_.notify_all();
   }
+
+  void take_pins(const std::vector<std::string>& pins) override { options_.pins->set(pins); }
 
   bool has_just_completed() override {
     auto steps =
@@ -549,6 +554,8 @@ std::string write_stores() {
 
 Result<std::unique_ptr<RunningWorkload>> start_write(WriteOptions options) {
   options.written = std::make_shared<std::set<std::string>>();
+  options.pins = std::make_shared<CurrentPins>();
+  options.pins->set(options.names.texts());
   std::stop_source stop;
   ZQ_TRY(auto target, open_target(options, options.prefix, stop.get_token()));
   if (!options.clients.empty()) ZQ_RETURN_IF_ERROR(open_target(options, options.shared_prefix, {}));

@@ -98,6 +98,8 @@ struct WriteStore {
 };
 extern const WriteStore kEtcdStore, kPatroniStore, kRedisSentinelStore, kZooKeeperStore;
 
+class CurrentPins;
+
 struct WriteOptions {
   std::string store;  // WriteStore::name
   std::string endpoint;
@@ -112,6 +114,7 @@ struct WriteOptions {
   std::string shared_prefix = {};        // of their keys: the `prefix` of one of the run's nodes
   // Set by start_write(). A client of a store that cannot list keys cheaply notes here those that it has written.
   std::shared_ptr<std::set<std::string>> written = {};
+  std::shared_ptr<CurrentPins> pins = {};  // also set by start_write()
 };
 
 // Deletes the keys of all workloads below `prefix` ("/zonequake/"). Returns the prefixes that were cleaned.

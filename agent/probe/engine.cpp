@@ -187,7 +187,7 @@ class ProbeEngine::Impl {
       if (auto old = slots_.extract(probe.id())) slot = std::move(old.mapped());
       const bool runs = slot.is_running() || slot.next != MonoTime{};
       if (runs && is_same_work(slot.probe, probe)) {
-        if (slot.workload) slot.workload->follow(probe.workload());
+        if (slot.workload) slot.workload->follow(probe.workload(), http_.names());
         slot.probe = std::move(probe);
         continue;
       }

@@ -84,17 +84,19 @@ Result<std::unique_ptr<WorkloadProcess>> WorkloadProcess::start(const std::strin
   ZQ_TRY(Pipe errors, pipe_from_child());
   options.stdio = {input.read.get(), output.write.get(), errors.write.get()};
   ZQ_TRY(Subprocess child, Subprocess::start(options));
-  return std::unique_ptr<WorkloadProcess>(new WorkloadProcess(
-      std::move(child), std::move(input.write), std::move(output.read), std::move(errors.read), std::move(settings)));
+  return std::unique_ptr<WorkloadProcess>(new WorkloadProcess(std::move(child), std::move(input.write),
+                                                              std::move(output.read), std::move(errors.read),
+                                                              std::move(settings), names));
 }
 
 WorkloadProcess::WorkloadProcess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors,
-                                 std::string settings)
+                                 std::string settings, const PinnedNames& names)
     : child_(std::move(child)),
       input_(std::move(input)),
       output_(std::move(output)),
       errors_(std::move(errors)),
-      settings_(std::move(settings)) {}
+      settings_(std::move(settings)),
+      pins_(names.texts()) {}
 
 WorkloadProcess::~WorkloadProcess() {
   if (end_) return;
@@ -109,7 +111,13 @@ void WorkloadProcess::collect(std::vector<DescriptorWait>& waits) const {
   if (errors_) waits.push_back({.fd = errors_.get()});
 }
 
-void WorkloadProcess::follow(const zonequake::WorkloadProbe& probe) {
+void WorkloadProcess::follow(const zonequake::WorkloadProbe& probe, const PinnedNames& names) {
+  if (names.texts() != pins_) {
+    pins_ = names.texts();
+    settings_ += kPinsLine;
+    for (const std::string& pin : pins_) settings_ += ' ' + pin;
+    settings_ += '\n';
+  }
   while (lines_taken_ < probe.input_lines_size()) settings_ += probe.input_lines(lines_taken_++) + '\n';
   input_ends_ = probe.read_back();
 }

@@ -17,6 +17,9 @@ namespace zq {
 // The variable for a client program, whose folder may be closed to the workload's user.
 inline constexpr const char* kClientVariable = "ZONEQUAKE_CLIENT";
 
+// Begins a line of standard input that replaces the workload's pins. Each of PinnedNames::texts() follows a space.
+inline constexpr const char* kPinsLine = "pins";
+
 struct WorkloadReport {
   MonoTime at;  // when the program produced the report
   std::string body;
@@ -41,8 +44,9 @@ class WorkloadProcess {
   // Returns why zonequake-load ended or its output is unusable, or nullopt while it runs. The text never changes.
   [[nodiscard]] const std::optional<std::string>& end() const { return end_; }
 
-  // Passes the probe's new `input_lines` to zonequake-load, and then closes its standard input if `read_back` is set.
-  void follow(const zonequake::WorkloadProbe& probe);
+  // Passes changed `names` and the probe's new `input_lines` to zonequake-load, and then closes its standard input if
+  // `read_back` is set.
+  void follow(const zonequake::WorkloadProbe& probe, const PinnedNames& names);
 
   void request_stop();
   // After request_stop(), returns whether the destructor can run without waiting.
@@ -50,13 +54,15 @@ class WorkloadProcess {
   [[nodiscard]] MonoTime stop_deadline() const { return stop_deadline_; }
 
  private:
-  WorkloadProcess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors, std::string settings);
+  WorkloadProcess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors, std::string settings,
+                  const PinnedNames& names);
   void send_settings();
   void take_line(const std::string& line, std::vector<WorkloadReport>& reports);
 
   Subprocess child_;
   UniqueFd input_, output_, errors_;
   std::string settings_;  // standard input that is not written yet
+  std::vector<std::string> pins_;
   int lines_taken_ = 0;
   bool input_ends_ = false;
   std::string printed_;     // an incomplete line of standard output

@@ -202,5 +202,21 @@ TEST_F(ClientTest, TemplatesWriteToAStoreOverHttpAndFindALostWrite) {
   EXPECT_THAT(store->names(prefix), testing::IsEmpty());
 }
 
+TEST_F(ClientTest, FollowsAServerToItsNewAddressAndStillFindsTheWritesThatItLostBefore) {
+  start_program(
+      "if third: file.unlink()\ngone = file.with_name('gone')\n"
+      "if file.name.endswith('0000000005'): gone.touch()\n"
+      "if gone.exists() and '10.98.0.1'.endswith('.1'): "
+      "reply.update(outcome='unknown', error='old address')");
+  report_with("last_error", "old address");
+  probe_.mutable_workload()->set_read_back(true);
+  zonequake::ProbeSet moved = make_set({probe_});
+  zonequake::HostName& pin = *moved.add_names();
+  pin.set_name("10.98.0.1");
+  pin.add_addresses("10.98.0.2");
+  engine_.set_probes(moved);
+  EXPECT_EQ(report_with("read_back", "true")["lost"], 1);
+}
+
 }  // namespace
 }  // namespace zq::probe_test
