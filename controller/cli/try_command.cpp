@@ -53,7 +53,7 @@ Result<SystemSpec> system_of(const Cluster& cluster, const SystemKind& kind) {
 
 Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* testbed, const SystemSpec& system,
                                        std::vector<NodeProbe> probes) {
-  ZQ_TRY(const Access access, resolve_access(system));
+  ZQ_TRY(const Access access, resolve_access(cluster, system, testbed));
   std::erase_if(probes, [&](const NodeProbe& probe) { return !cluster.nodes[probe.node].has_agent(); });
   for (NodeProbe& probe : probes) access.attach(probe.probe);
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), "try");

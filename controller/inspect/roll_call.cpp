@@ -64,7 +64,7 @@ Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed, const
     queried.system = spec.name;
     queried.first = probes.size();
     ZQ_TRY(queried.adapter, make_adapter(cluster, with_dir(spec, testbed)));
-    ZQ_TRY(const Access access, resolve_access(spec));
+    ZQ_TRY(const Access access, resolve_access(cluster, spec, testbed));
     for (NodeProbe& probe : queried.adapter->probes()) {
       const bool lists_members = std::ranges::any_of(kind->member_probes, [&](std::string_view name) {
         return probe.probe.id() == fmt::format("{}/{}", spec.name, name);

@@ -98,6 +98,7 @@ class SecretFinder {
     if (name_.starts_with('-')) return check_option(rest);
     if (sign.empty() || sign.starts_with("==") || (sign[0] != '=' && sign[0] != ':') || !is_secret_name(name_)) return;
     const std::string_view value = first_argument(sign.substr(1));
+    if (secret_key_in(text_before(text_.substr(at_ - name_.size()), " \t\r\n\"'"))) return;
     if (parse_duration(value)) return;  // a timeout, such as that of Corosync's token
     if (!rest.starts_with(':') || (previous != '/' && !parse_port(value) && !is_sentence(rest))) add(value);
   }

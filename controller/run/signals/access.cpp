@@ -8,6 +8,7 @@
 #include "agent/base/base64.h"
 #include "agent/base/json.h"
 #include "agent/probe/login.h"
+#include "controller/kubernetes/member_pods.h"
 #include "controller/run/clock.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/options.h"
@@ -40,8 +41,9 @@ Result<ProbeResult> call_http(const zonequake::HttpProbe& request) {
 class AccessReader {
  public:
   // `position` and `whose`, such as "system 'x'", identify the settings in error messages.
-  AccessReader(const AccessSpec& spec, const Position& position, std::string whose, const Login& login)
-      : spec_(spec), position_(position), whose_(std::move(whose)), login_(login) {}
+  AccessReader(const AccessSpec& spec, const Position& position, std::string whose, const Login& login,
+               FindSecret find = {})
+      : spec_(spec), position_(position), whose_(std::move(whose)), login_(login), find_(std::move(find)) {}
 
   // Makes read() also keep the credentials for programs. `user` applies if they name none.
   AccessReader& with_user(const std::string& user) {
@@ -60,18 +62,18 @@ class AccessReader {
     ZQ_TRY(access_.key_pem_, read_pem("key", spec.key, "PRIVATE KEY-----"));
     access_.insecure_ = !spec.tls_verify;
     if (!spec.ca.empty()) {
-      auto pem = read_small_file(spec.ca);
+      auto pem = secret_key_in(spec.ca) ? read_secret(spec.ca, find_) : read_small_file(spec.ca);
       if (!pem) return wrong("ca", std::move(pem).error());
       if (pem->find("-----BEGIN CERTIFICATE-----") == std::string::npos)
         return wrong("ca", {ErrorCode::kInput, spec.ca + " contains no certificate in PEM format"});
       access_.ca_pem_ = std::move(*pem);
     }
     if (!spec.credentials.empty()) {
-      const auto secret = read_secret(spec.credentials);
+      const auto secret = read_credentials();
       if (!secret) return wrong("credentials", secret.error());
       if (Status read = take_secret(*secret); !read) return wrong("credentials", std::move(read).error());
     }
-    if (Status read = access_.secrets_.read(words); !read) return wrong(key, std::move(read).error());
+    if (Status read = access_.secrets_.read(words, find_); !read) return wrong(key, std::move(read).error());
     return access_;
   }
 
@@ -82,10 +84,20 @@ class AccessReader {
         std::move(error).with_context(fmt::format("{}: {} of {}", position_.to_string(), what, whose_)));
   }
 
+  // A Secret has the password in an entry of its own. "username" is the key of the type kubernetes.io/basic-auth.
+  Result<std::string> read_credentials() const {
+    ZQ_TRY(std::string secret, read_secret(spec_.credentials, find_));
+    const auto entry = secret_key_in(spec_.credentials);
+    if (!entry || secret.empty() || spec_.auth == "bearer") return secret;
+    ZQ_TRY(const auto entries, find_(entry->name));
+    const std::string user = entries.contains("username") ? entries.at("username") : access_.login_.at("user");
+    return user.empty() ? secret : user + ":" + secret;
+  }
+
   // Returns the PEM text of the secret `reference`, which must contain `mark`; empty if `reference` is empty.
   Result<std::string> read_pem(const char* key, const std::string& reference, std::string_view mark) const {
     if (reference.empty()) return "";
-    auto pem = read_secret(reference);
+    auto pem = read_secret(reference, find_);
     if (!pem) return wrong(key, std::move(pem).error());
     if (pem->find(mark) == std::string::npos || pem->find("ENCRYPTED") != std::string::npos) {
       return wrong(key, {ErrorCode::kInput, fmt::format("{} is not an unencrypted {} in PEM format", reference, key)});
@@ -155,6 +167,7 @@ class AccessReader {
   const Position position_;
   const std::string whose_;
   const Login& login_;
+  const FindSecret find_;
   Access access_;
 };
 
@@ -220,13 +233,24 @@ void Access::attach(zonequake::HttpProbe& request) const {
   if (insecure_) request.set_insecure(true);
 }
 
-Result<Access> resolve_access(const SystemSpec& system, const Login& login) {
-  return AccessReader(system.access, system.position, fmt::format("system '{}'", system.name), login)
+Result<Access> resolve_access(const SystemSpec& system, const Login& login, const FindSecret& find) {
+  return AccessReader(system.access, system.position, fmt::format("system '{}'", system.name), login, find)
       .with_user(option_text(system, "user"))
       .read("options", secret_settings(system));
 }
 
 Result<Access> resolve_access(const SystemSpec& system) { return resolve_access(system, call_http); }
+
+Result<Access> resolve_access(const Cluster& cluster, const SystemSpec& system, const Site* site) {
+  if (!system.is_in_pods()) return resolve_access(system);
+  std::optional<kubernetes::Client> client;
+  return resolve_access(system, call_http, [&](const std::string& name) -> Result<std::map<std::string, std::string>> {
+    if (!client) {
+      ZQ_TRY(client, kubernetes::Client::connect(cluster, site));
+    }
+    return kubernetes::read_secret_entries(*client, system.name_space, name);
+  });
+}
 
 Result<Access> resolve_access(const ServiceSpec& service) {
   return AccessReader(service.access, service.position, fmt::format("service '{}'", service.name), call_http)

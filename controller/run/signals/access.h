@@ -55,8 +55,10 @@ using Login = std::function<Result<ProbeResult>(const zonequake::HttpProbe&)>;
 //   {"uid", "password", "login_url"}     -> POST uid and password to login_url for a DC/OS ACS token
 //   anything else                        -> a DC/OS ACS token: "token=..."
 // Fails with kInput and the position in the file if something is missing or malformed, or kUnavailable if login fails.
-Result<Access> resolve_access(const SystemSpec& system, const Login& login);
+Result<Access> resolve_access(const SystemSpec& system, const Login& login, const FindSecret& find = {});
 Result<Access> resolve_access(const SystemSpec& system);
+// Also reads the Secrets of a system in pods. `site` may be null.
+Result<Access> resolve_access(const Cluster& cluster, const SystemSpec& system, const Site* site);
 Result<Access> resolve_access(const ServiceSpec& service);
 Result<Access> resolve_access(const SignalSpec& signal);
 Result<Access> resolve_access(const NoticeSpec& notice);

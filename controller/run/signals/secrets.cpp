@@ -5,6 +5,8 @@
 #include <fstream>
 #include <string_view>
 
+#include "agent/base/list.h"
+#include "agent/toml/hint.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "results/store/redact.h"
 
@@ -28,10 +30,23 @@ Result<std::string> read_small_file(const std::string& path) {
   return text;
 }
 
-Result<std::string> read_secret(const std::string& reference) {
+Result<std::string> read_secret(const std::string& reference, const FindSecret& find) {
   constexpr std::string_view kFile = "file:", kEnvironment = "env:";
   std::string secret;
-  if (reference.starts_with(kFile)) {
+  if (const auto entry = secret_key_in(reference)) {
+    if (!find) {
+      return fail(ErrorCode::kInput,
+                  "cannot read {}: only a [[system]] with 'namespace' and 'selector' has Secrets; "
+                  "use \"file:/PATH\" or \"env:NAME\"",
+                  reference);
+    }
+    ZQ_TRY(const auto entries, find(entry->name));
+    if (!entries.contains(entry->key)) {
+      return fail(ErrorCode::kInput, "the Secret {} has no key '{}'{}", entry->name, entry->key,
+                  nearest_hint(entry->key, names_of(entries), "it has"));
+    }
+    secret = entries.at(entry->key);
+  } else if (reference.starts_with(kFile)) {
     auto text = read_small_file(reference.substr(kFile.size()));
     if (!text) return fail(ErrorCode::kInput, "{}", text.error().message);
     secret = std::move(*text);
@@ -47,11 +62,11 @@ Result<std::string> read_secret(const std::string& reference) {
   return secret;
 }
 
-Status Secrets::read(const std::vector<std::string>& words) {
+Status Secrets::read(const std::vector<std::string>& words, const FindSecret& find) {
   for (const std::string& word : words) {
     const std::string reference(secret_reference_in(word));
     if (reference.empty() || values_.contains(reference)) continue;
-    ZQ_TRY(std::string secret, read_secret(reference));
+    ZQ_TRY(std::string secret, read_secret(reference, find));
     if (secret.empty() || secret.find('\0') != std::string::npos) {
       return fail(ErrorCode::kInput, "{} {}", reference,
                   secret.empty() ? "is empty" : "contains a NUL byte, which cannot be passed to a program");

@@ -14,15 +14,18 @@ namespace zq {
 // Reads a file of at most 1 MiB.
 Result<std::string> read_small_file(const std::string& path);
 
-// Returns the value of "env:NAME" or "file:/PATH" without trailing newlines, and makes redact_line() mask it. Fails
+// Returns the entries of the Kubernetes Secret with that name. Only a system in pods has such a function.
+using FindSecret = std::function<Result<std::map<std::string, std::string>>(const std::string& name)>;
+
+// Returns the value of a reference to a secret without trailing newlines, and makes redact_line() mask it. Fails
 // with kInput if it does not exist.
-Result<std::string> read_secret(const std::string& reference);
+Result<std::string> read_secret(const std::string& reference, const FindSecret& find = {});
 
 // The secrets that a command's arguments refer to (see secret_reference_in()).
 class Secrets {
  public:
   // Reads the secrets; errors are as for read_secret().
-  Status read(const std::vector<std::string>& words);
+  Status read(const std::vector<std::string>& words, const FindSecret& find = {});
 
   // Returns the argument with its reference replaced by the secret.
   [[nodiscard]] std::string put_into(const std::string& word) const;

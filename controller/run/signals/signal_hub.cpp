@@ -65,7 +65,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, testbed)));
     if (!may_write) adapter->stop_writing();
-    ZQ_TRY(Access access, resolve_access(with_dir(spec, testbed)));
+    ZQ_TRY(Access access, resolve_access(cluster, with_dir(spec, testbed), testbed));
     const Status login = access.log_in_agents(cluster, spec, testbed);
     hub->add_source(adapter, access, user_of(spec));
     hub->liveness_.follow(spec, adapter->probes());

@@ -107,6 +107,7 @@ Result<NodeSet> voters_of(const Cluster& cluster, const SystemSpec& system) {
   ZQ_TRY(NodeSet nodes, system.nodes.resolve(cluster, {}, nullptr));
   if (system.traits.voters == Voters::kAll) return nodes;
   if (system.traits.voters == Voters::kNone) return NodeSet{};
+  if (system.is_in_pods()) return nodes;
   NodeSet masters = nodes;
   std::erase_if(masters, [&](NodeId id) { return !cluster.nodes[id].has_role("master"); });
   // The voters of a managed Kubernetes control plane are on none of the nodes.

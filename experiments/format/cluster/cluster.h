@@ -70,15 +70,26 @@ struct External {
 
 // Authentication and TLS settings. They only refer to secrets, which controller/access reads when a run starts.
 struct AccessSpec {
-  std::string credentials;  // "file:/PATH" or "env:NAME"; empty = none
+  std::string credentials;  // see secret_reference.h; empty = none
   std::string auth;         // basic, dcos or bearer; empty = inferred from the credentials
-  std::string ca;           // path of a PEM file; empty = the node's trust store
+  std::string ca;           // path of a PEM file, or a reference to a Secret; empty = the node's trust store
   bool tls_verify = true;
   // The client certificate and its private key, as PEM: both references like `credentials`, or both empty.
   std::string cert = {}, key = {};
   // A kubeconfig that supplies all of the above instead: a path, or kDefaultKubeconfig; empty = none.
   std::string kubeconfig = {};
   std::string context = {};  // of the kubeconfig; empty = its current one
+};
+
+// A pod that runs a member of a system.
+struct MemberPod {
+  std::string name;
+  NodeId node = 0;
+  std::vector<IpAddress> addresses = {};  // at least one
+  std::string uid = {};
+  std::string dns_name = {};  // "HOSTNAME.SUBDOMAIN"; empty if it has none
+
+  bool operator==(const MemberPod&) const = default;
 };
 
 // Software under test; an adapter in controller/systems understands `kind`.
@@ -96,9 +107,14 @@ struct SystemSpec {
   std::string cgroup;                          // relative to the cgroup v2 root; excludes `units`
   AccessSpec access;
   Position position;
-  std::vector<std::string> logs = {};  // absolute paths, in which "{name}" is the node, and systemd units
+  std::vector<std::string> logs = {};        // absolute paths, in which "{name}" is the node, and systemd units
   std::vector<std::string> namespaces = {};  // whose workloads become apps and services when the file is loaded
+  // The namespace and the labels of the pods that are its members; both empty for a system on hosts.
+  std::string name_space = {}, selector = {};
+  // Filled in by controller/kubernetes/member_pods.h, which also narrows `nodes` from all nodes to theirs.
+  std::vector<MemberPod> members = {};
 
+  [[nodiscard]] bool is_in_pods() const { return !selector.empty(); }
   // Returns the systemd unit that runs the system on that node; empty if none is configured.
   [[nodiscard]] std::string unit_on(const Node& node) const;
 };
@@ -126,19 +142,21 @@ struct AppOwner {
 
 // Why discovery found no request to send to an app.
 enum class NoRequests {
-  kNoPort,         // it has neither a port nor a Service
-  kNoService,      // it has a port
-  kNoProbe,        // it has no readiness probe
-  kExecProbe,      // its readiness probe is a command
-  kProbeSecret,    // its readiness probe has credentials, which must not be stored
-  kPortNotExposed, // no Service exposes the port of its readiness probe
-  kHeadless,       // its Service has no cluster IP
-  kNodeLocal,      // its Service only serves the nodes that have one of its pods
-  kNetworkPolicy,  // a NetworkPolicy closes its Service to the nodes, where the clients run
-  kNotReady,       // its Service had no ready pod
+  kNoPort,          // it has neither a port nor a Service
+  kNoService,       // it has a port
+  kNoProbe,         // it has no readiness probe
+  kExecProbe,       // its readiness probe is a command
+  kProbeSecret,     // its readiness probe has credentials, which must not be stored
+  kPortNotExposed,  // no Service exposes the port of its readiness probe
+  kHeadless,        // its Service has no cluster IP
+  kNodeLocal,       // its Service only serves the nodes that have one of its pods
+  kNetworkPolicy,   // a NetworkPolicy closes its Service to the nodes, where the clients run
+  kNotReady,        // its Service had no ready pod
 };
 // The values of the key `no_requests`, in the same order.
-inline constexpr std::array<const char*, 10> kNoRequestsNames = {"no-port", "no-service", "no-probe", "exec-probe", "probe-secret", "port-not-exposed", "headless", "node-local", "network-policy", "not-ready"};
+inline constexpr std::array<const char*, 10> kNoRequestsNames = {
+    "no-port",          "no-service", "no-probe",   "exec-probe",     "probe-secret",
+    "port-not-exposed", "headless",   "node-local", "network-policy", "not-ready"};
 
 // An application whose instances are canaries (small test servers that run `zonequake-load canary`), or pods of the
 // user's own workload.

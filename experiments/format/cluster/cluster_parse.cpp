@@ -256,7 +256,8 @@ class ClusterReader {
           system.traits = kinds_.find(kind->value)->second;
         }
       }
-      read_system_nodes(table, system, nodes_known);
+      read_pods_of_system(table, system);
+      if (!system.is_in_pods()) read_system_nodes(table, system, nodes_known);
       read_endpoint(table, system);
       read_process_names(table, cluster_, system);
       system.logs = read_log_names(table);

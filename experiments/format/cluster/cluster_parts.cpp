@@ -210,6 +210,23 @@ void read_units(TomlTable& table, const Cluster& cluster, SystemSpec& system) {
   }
 }
 
+void read_pods_of_system(TomlTable& table, SystemSpec& system) {
+  if (!table.has("selector") && (!table.has("namespace") || !system.traits.coordinator)) return;
+  system.selector = table.required_text("selector", "the pods' labels, like \"app=store\"");
+  system.name_space = table.required_text("namespace", "the namespace of the pods");
+  system.nodes = Selector::parse("all", table.position()).value();
+  if (!system.traits.coordinator) {
+    table.report().add(table.key_position("selector"),
+                       "cannot select pods for a system of kind {}: it is not a replicated store; use 'nodes'",
+                       system.kind);
+  }
+  if (const auto nodes = table.string("nodes"); nodes && nodes->value != "all")
+    table.report().add(nodes->position, "the pods of 'selector' decide where the system runs; remove 'nodes'");
+  for (const char* const key : {"unit", "cgroup", "logs"}) {
+    if (table.has(key)) table.report().add(table.key_position(key), "'{}' does not apply to pods; remove it", key);
+  }
+}
+
 void read_process_names(TomlTable& table, const Cluster& cluster, SystemSpec& system) {
   TomlReport& report = table.report();
   read_units(table, cluster, system);
@@ -266,6 +283,8 @@ void read_access(TomlTable& table, AccessSpec& access) {
   if (const auto ca = table.string("ca")) {
     if (ca->value.starts_with("file:/")) {
       access.ca = ca->value.substr(kFile.size());
+    } else if (secret_key_in(ca->value)) {
+      access.ca = ca->value;
     } else {
       report.add(ca->position, "'{}' is not a file reference; expected one like file:/etc/zonequake/ca.pem", ca->value);
     }

@@ -27,6 +27,9 @@ std::vector<std::string> read_command(TomlTable& table, std::string_view key, co
 // Reads the [[hook]] entries. A program like "./power" is relative to `folder`, the cluster file's folder.
 std::vector<HookSpec> read_hooks(TomlTable& root, const std::filesystem::path& folder);
 
+// Reads `namespace` and `selector` of a [[system]], if it has one of them.
+void read_pods_of_system(TomlTable& table, SystemSpec& system);
+
 // Reads `unit` and `cgroup` of a [[system]].
 void read_process_names(TomlTable& table, const Cluster& cluster, SystemSpec& system);
 

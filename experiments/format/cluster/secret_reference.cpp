@@ -22,8 +22,22 @@ std::vector<std::string> secret_settings(const HookSpec& hook) {
 
 }  // namespace
 
+std::optional<SecretKey> secret_key_in(std::string_view text) {
+  constexpr std::string_view kPrefix = "secret:";
+  if (!text.starts_with(kPrefix)) return std::nullopt;
+  text.remove_prefix(kPrefix.size());
+  const std::size_t slash = text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.");
+  if (slash == 0 || slash == text.npos || text[slash] != '/') return std::nullopt;
+  const std::string_view key = text.substr(slash + 1);
+  const auto is_allowed = [](unsigned char letter) {
+    return std::isalnum(letter) != 0 || letter == '-' || letter == '_' || letter == '.';
+  };
+  if (key.empty() || !std::ranges::all_of(key, is_allowed)) return std::nullopt;
+  return SecretKey{std::string(text.substr(0, slash)), std::string(key)};
+}
+
 bool is_secret_reference(std::string_view text) {
-  if (text.starts_with("file:/")) return true;
+  if (text.starts_with("file:/") || secret_key_in(text)) return true;
   if (!text.starts_with(kVariablePrefix)) return false;
   text.remove_prefix(kVariablePrefix.size());
   return !text.empty() && std::isdigit(static_cast<unsigned char>(text.front())) == 0 &&

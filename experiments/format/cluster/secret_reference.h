@@ -11,7 +11,14 @@
 
 namespace zq {
 
-// Returns whether the text is "env:NAME" or "file:/PATH".
+// An entry of a Kubernetes Secret in the namespace of a system's pods.
+struct SecretKey {
+  std::string name, key;
+};
+// Parses "secret:NAME/KEY".
+[[nodiscard]] std::optional<SecretKey> secret_key_in(std::string_view text);
+
+// Returns whether the text is "env:NAME", "file:/PATH" or "secret:NAME/KEY".
 [[nodiscard]] bool is_secret_reference(std::string_view text);
 
 // Returns the secret reference in a command argument: the whole argument, or an option's value as in

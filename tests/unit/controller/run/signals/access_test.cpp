@@ -257,5 +257,26 @@ users: [{name: u, user: {token: token-of-the-operator}}]
   }
 }
 
+TEST_F(AccessTest, ASecretGivesThePasswordAndPerhapsTheUser) {
+  std::map<std::string, std::string> entries{{"password", "with:colon-of-the-test"}};
+  const FindSecret find = [&](const std::string&) { return entries; };
+  const auto variable = [&](const char* name) {
+    zonequake::Probe probe;
+    probe.mutable_workload();
+    resolve_access(system_, login_, find).value().attach(probe);
+    return probe.workload().login().variables().at(name);
+  };
+  system_.kind = "redis-sentinel";
+  system_.access.credentials = "secret:login/password";
+  EXPECT_EQ(variable("ZONEQUAKE_PASSWORD"), entries["password"]);
+  EXPECT_EQ(variable("ZONEQUAKE_USER"), "default");
+  EXPECT_THAT(redact_line(entries["password"]), Not(HasSubstr("colon")));
+  entries["username"] = "shop";
+  EXPECT_EQ(variable("ZONEQUAKE_USER"), "shop");
+  EXPECT_FALSE(resolve_access(system_, login_)) << "a system on hosts has no namespace";
+  entries.erase("password");
+  EXPECT_FALSE(resolve_access(system_, login_, find));
+}
+
 }  // namespace
 }  // namespace zq
