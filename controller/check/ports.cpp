@@ -27,7 +27,7 @@ std::map<NodeId, std::set<std::uint16_t>> ports_by_node(const Cluster& cluster) 
   for (const SystemSpec& system : cluster.systems) {
     const auto nodes = system.nodes.resolve(cluster, {}, nullptr);
     const SystemKind* const kind = find_kind(system.kind);
-    if (!nodes || kind == nullptr) continue;
+    if (!nodes || kind == nullptr || system.is_in_pods()) continue;
     for (const NodeId id : *nodes) {
       const Node& node = cluster.nodes[id];
       if (const auto port = endpoint_port(system.endpoint); port != 0 && kind->all_answer_endpoint) {

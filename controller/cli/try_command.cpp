@@ -16,6 +16,7 @@
 #include "controller/plan/evaluate.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/described/trial.h"
+#include "controller/systems/in_pods.h"
 #include "controller/systems/member_roles.h"
 #include "controller/systems/registry.h"
 #include "results/report/table.h"
@@ -101,15 +102,27 @@ Result<TryReport> try_live(const TryArguments& arguments, const std::string& pat
   ZQ_TRY(SystemSpec system, system_of(tried.cluster, *kind));
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(tried.cluster));
   system = with_dir(system, testbed.get());
-  ZQ_TRY(const auto adapter, DescribedAdapter::make(tried.cluster, system));
+  if (system.is_in_pods() && !arguments.save.empty())
+    return fail(ErrorCode::kInput,
+                "cannot save the answers of pods: a test case needs fixed nodes; use --json instead");
+  const MemberView view(tried.cluster, system);
+  ZQ_TRY(const auto adapter, DescribedAdapter::make(view.cluster(), view.system()));
   if (!arguments.write) adapter->stop_writing();
-  ZQ_TRY(const auto answers, query_once(tried.cluster, testbed.get(), system, adapter->probes()));
-  tried.trial = try_answers(*adapter, tried.cluster, answers);
+  std::vector<NodeProbe> probes = adapter->probes();
+  for (NodeProbe& probe : probes) probe = view.to_agent(probe);
+  ZQ_TRY(auto answers, query_once(tried.cluster, testbed.get(), system, probes));
+  for (Answer& answer : answers) answer = view.from_agent(answer);
+  tried.trial = try_answers(*adapter, view.cluster(), answers);
+  for (auto& step : tried.trial.steps) step.answer.node = view.agent_of(step.answer.node);
   tried.bounds = adapter->bounds();
   for (const ObserverProblem& problem : adapter->problems()) tried.problems.push_back(problem.text);
   if (kind->write_clients == nullptr) return tried;
   tried.client = "not tested; pass --write";
-  if (arguments.write) ZQ_RETURN_IF_ERROR(test_client(tried, testbed.get(), system, adapter->members()));
+  std::vector<Member> members = adapter->members();
+  for (Member& member : members) {
+    if (member.node) member.node = view.agent_of(*member.node);
+  }
+  if (arguments.write) ZQ_RETURN_IF_ERROR(test_client(tried, testbed.get(), system, members));
   return tried;
 }
 

@@ -4,9 +4,11 @@
 #include <iterator>
 #include <memory>
 
+#include "agent/base/list.h"
 #include "controller/kubernetes/client.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/signal_hub.h"
+#include "controller/systems/in_pods.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
 #include "controller/systems/registry.h"
 #include "controller/systems/topology_labels.h"
@@ -66,9 +68,7 @@ Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed, const
     ZQ_TRY(queried.adapter, make_adapter(cluster, with_dir(spec, testbed)));
     ZQ_TRY(const Access access, resolve_access(cluster, spec, testbed));
     for (NodeProbe& probe : queried.adapter->probes()) {
-      const bool lists_members = std::ranges::any_of(kind->member_probes, [&](std::string_view name) {
-        return probe.probe.id() == fmt::format("{}/{}", spec.name, name);
-      });
+      const bool lists_members = contains(kind->member_probes, name_of_probe(probe.probe.id()));
       if (!lists_members || !cluster.nodes[probe.node].has_agent()) continue;
       access.attach(probe.probe);
       probes.push_back(std::move(probe));

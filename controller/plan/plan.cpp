@@ -150,8 +150,8 @@ void note_partitions(const FaultDemands& demands, Plan& plan) {
 Result<SystemVoters> voters_to_plan_with(const PlanInput& input) {
   SystemVoters voters = input.voters;
   for (const SystemSpec& system : input.cluster.systems) {
-    ZQ_TRY(const NodeSet assumed, voters_of(input.cluster, system));
-    voters.emplace(system.name, voters_on(input.cluster, assumed));
+    ZQ_RETURN_IF_ERROR(voters_of(input.cluster, system));
+    voters.emplace(system.name, assumed_voters(input.cluster, system));
   }
   return voters;
 }

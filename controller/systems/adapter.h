@@ -63,6 +63,7 @@ struct Member {
   // How many voters, whichever they are, surely form a quorum. The largest value of all members counts, and never less
   // than a majority.
   std::size_t quorum = 0;
+  std::string pod = {};  // the name of its MemberPod, if it has one
 };
 
 // A reason not to trust the signals of an adapter or a workload. A run injects no fault while there is one.
@@ -79,6 +80,8 @@ class Adapter {
   [[nodiscard]] virtual std::vector<NodeProbe> probes() const = 0;
   // Removes kUpdateProbe. Call it before the first answer.
   virtual void stop_writing() {}
+  // Takes the current state of SystemSpec::members, in the same order.
+  virtual void move_members(const std::vector<MemberPod>& /*pods*/) {}
   // Returns those of probes() whose requests an answer has changed since the last call. Their ids never change.
   [[nodiscard]] virtual std::vector<NodeProbe> take_changed_probes() { return {}; }
 

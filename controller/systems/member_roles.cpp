@@ -9,20 +9,22 @@ namespace zq {
 namespace {
 
 // Returns the member that the node's probes and clients talk to, or null. If none has identified itself, it is the
-// one that promises the least.
-const Member* member_at_endpoint(NodeId node, const std::vector<Member>& members) {
+// one that promises the least. A `pod` narrows the choice.
+const Member* member_at_endpoint(NodeId node, const std::vector<Member>& members, const std::string& pod = {}) {
   const auto rank = [](const Member& member) {
     const bool is_worker = member.roles == std::vector<std::string>{"agent"};  // it may be listed besides a master
     return std::tuple(!member.is_probed, is_worker, member.votes, member.serves);
   };
   const Member* best = nullptr;
   for (const Member& member : members) {
+    if (!pod.empty() && member.pod != pod) continue;
     if (member.node == node && (best == nullptr || rank(member) < rank(*best))) best = &member;
   }
   return best;
 }
 
 std::string voter_name(const Cluster& cluster, const Member& member) {
+  if (!member.pod.empty()) return member.pod;
   if (member.node) return cluster.nodes[*member.node].name;
   return member.name.empty() && !member.addresses.empty() ? member.addresses.front().to_string() : member.name;
 }
@@ -36,13 +38,13 @@ std::vector<Voter> voters_among(const Cluster& cluster, const SystemSpec& system
   for (const Member& member : members) {
     quorum = std::max(quorum, member.quorum);
     if (!member.votes) continue;
-    const bool is_observed =
-        member.node && cluster.nodes[*member.node].has_agent() && member_at_endpoint(*member.node, members) == &member;
+    const bool is_observed = member.node && cluster.nodes[*member.node].has_agent() &&
+                             member_at_endpoint(*member.node, members, member.pod) == &member;
     voters.push_back(
         {voter_name(cluster, member), member.node, is_observed ? Voter::State::kUp : Voter::State::kUnobserved});
+    voters.back().pod = member.pod;
   }
-  // The parser of the cluster file has rejected a selector that cannot be resolved.
-  if (voters.empty()) voters = voters_on(cluster, voters_of(cluster, system).value_or(NodeSet()));
+  if (voters.empty()) voters = assumed_voters(cluster, system);
   for (Voter& voter : voters) voter.quorum = quorum;
   return voters;
 }

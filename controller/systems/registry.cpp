@@ -7,6 +7,7 @@
 #include "agent/toml/hint.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/files.h"
+#include "controller/systems/in_pods.h"
 #include "controller/systems/topology_labels.h"
 #include "controller/systems/trusted_files.h"
 
@@ -116,7 +117,10 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
   }
   ZQ_TRY(const Options options, Options::of(system));
   ZQ_RETURN_IF_ERROR(check_zone_names(cluster, system));
-  return (*kind)->make_adapter(cluster, system, options);
+  if (system.members.empty()) return (*kind)->make_adapter(cluster, system, options);
+  MemberView view(cluster, system);
+  ZQ_TRY(std::unique_ptr<Adapter> adapter, (*kind)->make_adapter(view.cluster(), view.system(), options));
+  return observe_in_pods(cluster, std::move(view), std::move(adapter));
 }
 
 }  // namespace zq

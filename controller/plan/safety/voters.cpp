@@ -35,6 +35,18 @@ std::vector<Voter> voters_on(const Cluster& cluster, const NodeSet& nodes) {
   return voters;
 }
 
+std::vector<Voter> assumed_voters(const Cluster& cluster, const SystemSpec& system) {
+  // The parser of the cluster file has rejected a selector that cannot be resolved.
+  if (system.members.empty() || system.traits.voters == Voters::kNone)
+    return voters_on(cluster, voters_of(cluster, system).value_or(NodeSet()));
+  std::vector<Voter> voters;
+  for (const MemberPod& pod : system.members) {
+    Voter& voter = voters.emplace_back(voters_on(cluster, {pod.node}).front());
+    voter.name = voter.pod = pod.name;
+  }
+  return voters;
+}
+
 std::vector<NodeId> nodes_of_voters(const std::vector<Voter>& voters) {
   std::vector<NodeId> nodes;
   for (const Voter& voter : voters) {

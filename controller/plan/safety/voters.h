@@ -25,12 +25,15 @@ struct Voter {
   // When it stopped serving or, if it is silent or has exited, answering. Unset if it never did in this run.
   std::optional<MonoTime> since = {};
   std::size_t quorum = 0;  // see Member::quorum
+  std::string pod = {};    // see Member::pod
 };
-// By the name of the system. The probes of a node observe at most one voter of each system.
+// By the name of the system. The probes observe at most one voter of each system on a host, or in a pod.
 using SystemVoters = std::map<std::string, std::vector<Voter>>;
 
 // Returns one voter for each node, which is assumed to be up if the node has an agent.
 [[nodiscard]] std::vector<Voter> voters_on(const Cluster& cluster, const NodeSet& nodes);
+// Returns the voters until the system lists them: its pods, or else one on each node of voters_of().
+[[nodiscard]] std::vector<Voter> assumed_voters(const Cluster& cluster, const SystemSpec& system);
 // Returns the node of each voter that has one, in the cluster's order. A node with two voters appears twice.
 [[nodiscard]] std::vector<NodeId> nodes_of_voters(const std::vector<Voter>& voters);
 // Returns how many of the voters must be up and connected: a majority, unless the system needs more.

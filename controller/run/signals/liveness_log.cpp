@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "agent/base/list.h"
+#include "controller/systems/in_pods.h"
 #include "controller/systems/registry.h"
 
 namespace zq {
@@ -39,13 +40,13 @@ void LivenessLog::follow(const SystemSpec& system, const std::vector<NodeProbe>&
   if (!has_process_faults_ || !kind) return;
   const MutexLock lock(mutex_);
   for (const NodeProbe& probe : probes) {
-    const std::string_view id = probe.probe.id();
-    if (!contains((*kind)->liveness_probes, id.substr(id.find('/') + 1))) continue;
+    const std::string_view name = name_of_probe(probe.probe.id());
+    if (!contains((*kind)->liveness_probes, name)) continue;
     followed_[{probe.node, probe.probe.id()}] = {.log = {.node = probe.node,
                                                          .system = system.name,
                                                          .period = std::chrono::milliseconds(probe.probe.interval_ms()),
                                                          .timeout = std::chrono::milliseconds(probe.probe.timeout_ms()),
-                                                         .name = std::string(id.substr(id.find('/') + 1))},
+                                                         .name = std::string(name)},
                                                  .is_command = probe.probe.has_exec()};
   }
 }

@@ -33,7 +33,7 @@ std::optional<MonoTime> ceased_at(const Series* series) {
 // The signals of one system at one instant.
 struct VoterSignals {
   const std::vector<Series>& all;
-  const std::map<std::string, std::map<std::string, std::size_t>>& positions;  // by signal and node
+  const std::map<std::string, std::map<std::string, std::size_t>>& positions;  // by signal, and node or pod
   MonoTime now;
 
   [[nodiscard]] bool has(std::span<const char* const> names) const {
@@ -95,7 +95,8 @@ void VoterReader::index_new_series(const std::vector<Series>& series) {
   for (; indexed_ < series.size(); ++indexed_) {
     const Labels& labels = series[indexed_].labels;
     if (labels.contains("system") && labels.contains("node") && !labels.contains("seen_by"))
-      positions_[labels.at("system")][series[indexed_].signal][labels.at("node")] = indexed_;
+      positions_[labels.at("system")][series[indexed_].signal][labels.at(labels.contains("pod") ? "pod" : "node")] =
+          indexed_;
   }
 }
 
@@ -111,7 +112,7 @@ SystemVoters VoterReader::read(MonoTime now) {
     const VoterSignals seen{series, positions_[system], now};
     for (Voter& voter : voters) {
       if (voter.node && voter.state != Voter::State::kUnobserved)
-        seen.read_state(cluster_.nodes[*voter.node].name, voter);
+        seen.read_state(voter.pod.empty() ? cluster_.nodes[*voter.node].name : voter.pod, voter);
     }
     voters.resize(std::max(voters.size(), seen.reported_voters()),
                   Voter{.name = "a further voter", .state = Voter::State::kUnobserved});

@@ -11,6 +11,7 @@
 #include "controller/systems/common/endpoint.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/placement.h"
+#include "controller/systems/in_pods.h"
 #include "controller/systems/registry.h"
 
 namespace zq {
@@ -289,7 +290,13 @@ Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluste
     return fail(ErrorCode::kInput, "{}: cannot run a write workload on system '{}' of kind {}; use a system of kind {}",
                 system.position.to_string(), system.name, system.kind, join_or(able));
   }
-  ZQ_TRY(const std::vector<WriteClient> clients, kind->write_clients(cluster, system));
+  const MemberView view(cluster, system);
+  ZQ_TRY(std::vector<WriteClient> clients, kind->write_clients(view.cluster(), view.system()));
+  // A history has one writer for each node, so of several pods on a node only the first gets one.
+  for (WriteClient& client : clients) {
+    client.node.id = view.agent_of(client.node.id);
+    client.node.name = cluster.nodes[client.node.id].name;
+  }
   return std::make_unique<SystemWorkload>(system, clients, run, settings);
 }
 

@@ -4,6 +4,7 @@
 #include "agent/base/text.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/described/evaluator.h"
+#include "controller/systems/in_pods.h"
 
 namespace zq::described {
 namespace {
@@ -142,14 +143,15 @@ Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const Sys
 }
 
 Result<ClientConnections> client_connections(const Cluster& cluster, const SystemSpec& system) {
-  ZQ_TRY(const Evaluator evaluator, Evaluator::make(cluster, system));
+  const MemberView view(cluster, system);
+  ZQ_TRY(const Evaluator evaluator, Evaluator::make(view.cluster(), view.system()));
   const ClientSpec& spec = evaluator.file.client;
   ClientConnections connections;
   for (const SystemNode& node : evaluator.nodes) {
     if (!spec.role.empty() && !node.has_role(spec.role)) continue;
     for (const std::string& entry : spec.servers) {
       ZQ_TRY(const std::vector<HostPort> servers, parse_client_servers(system, evaluator.expand(entry, node)));
-      for (const HostPort& server : servers) connections.emplace(node.id, server);
+      for (const HostPort& server : servers) connections.emplace(view.agent_of(node.id), server);
     }
   }
   return connections;

@@ -1,0 +1,87 @@
+#include "controller/systems/in_pods.h"
+
+#include <nlohmann/json.hpp>
+
+#include "controller/systems/common/write_workload.h"
+#include "controller/systems/member_roles.h"
+#include "tests/unit/controller/systems/support.h"
+
+namespace zq::test {
+namespace {
+
+// Two pods are on n3, and one is on n1.
+class InPodsTest : public testing::Test {
+ protected:
+  InPodsTest() {
+    system_.selector = "app=store";
+    system_.members = {pod_at("s-0", 2, "10.98.3.1"), pod_at("s-1", 2, "10.98.3.12"), pod_at("s-2", 0, "10.98.1.1")};
+    system_.traits = known_kinds().at("etcd");
+    adapter_ = adapter_of(cluster_);
+  }
+  static MemberPod pod_at(const char* name, NodeId node, const char* address) {
+    return {name, node, {IpAddress::parse(address).value()}};
+  }
+  std::vector<Sample> reports(std::size_t index, const std::string& role) {
+    const MemberPod& pod = system_.members[index];
+    return adapter_->interpret(answer(pod.node, "etcd/status@" + pod.name, fixture("etcd-status-" + role + ".json")));
+  }
+  static std::string target_of(const std::vector<NodeProbe>& probes, const std::string& pod) {
+    for (const NodeProbe& probe : probes) {
+      if (probe.probe.id() == "etcd/health@" + pod) return fmt::format("{} {}", probe.node, probe.probe.http().url());
+    }
+    return "";
+  }
+  std::vector<Voter> voters_at(const std::vector<std::string>& hosts) {
+    nlohmann::json list;
+    for (const std::string& host : hosts) list["members"].push_back({{"ID", host}, {"peerURLs", {"http://" + host}}});
+    adapter_->interpret(answer(0, "etcd/members@s-2", list.dump()));
+    return voters_among(cluster_, system_, adapter_->members());
+  }
+
+  Cluster cluster_ = coordinator_cluster("etcd", "http://{ip}:2379");
+  SystemSpec& system_ = cluster_.systems[0];
+  std::unique_ptr<Adapter> adapter_;
+};
+
+TEST_F(InPodsTest, EachPodOfANodeHasItsOwnProbesAndSeries) {
+  EXPECT_EQ(target_of(adapter_->probes(), "s-1"), "2 http://10.98.3.12:2379/health");
+  EXPECT_EQ(value_of(reports(1, "leader"), "coordinator.leads", {{"pod", "s-1"}, {"node", "n3"}, {"zone", "c"}}), 1);
+  EXPECT_EQ(value_of(reports(0, "follower"), "coordinator.leads", {{"pod", "s-0"}, {"node", "n3"}}), 0);
+  EXPECT_EQ(adapter_->leader(), 2U);
+  reports(0, "leader");
+  EXPECT_EQ(adapter_->leader(), std::nullopt);
+}
+
+TEST_F(InPodsTest, EachPodIsAVoterUnderItsAddressOrItsDnsName) {
+  const std::vector<NodeId> nodes{0, 2, 2};
+  EXPECT_EQ(nodes_of_voters(voters_among(cluster_, system_, {})), nodes);
+  const std::vector<Voter> voters = voters_at({"10.98.3.1", "s-1.store.shop.svc", "s-2"});
+  EXPECT_EQ(nodes_of_voters(voters), nodes);
+  EXPECT_TRUE(are_all_up(voters));
+  EXPECT_FALSE(are_all_up(voters_at({"s-0", "s-1", "s-2", "s-3"})));
+}
+
+TEST_F(InPodsTest, FollowsAPodToAnotherNodeAndAddress) {
+  std::vector<MemberPod> pods = system_.members;
+  pods[0] = pod_at("s-0", 1, "10.98.2.5");
+  adapter_->move_members(pods);
+  const std::vector<NodeProbe> changed = adapter_->take_changed_probes();
+  EXPECT_EQ(target_of(changed, "s-0"), "2 http://10.98.2.5:2379/health");
+  EXPECT_EQ(target_of(changed, "s-1"), "2 http://10.98.3.12:2379/health");
+  EXPECT_TRUE(adapter_->take_changed_probes().empty());
+  EXPECT_EQ(nodes_of_voters(voters_at({"10.98.2.5", "s-1", "s-2"})), (std::vector<NodeId>{0, 1, 2}));
+  reports(0, "leader");
+  reports(1, "follower");
+  EXPECT_EQ(adapter_->leader(), 1U);
+}
+
+TEST_F(InPodsTest, EachNodeWritesThroughOneOfItsPods) {
+  const auto probes =
+      make_write_workload(cluster_, system_, "run", {.every = std::chrono::seconds(1)}).value()->probes(false);
+  ASSERT_EQ(probes.size(), 2U);
+  EXPECT_EQ(probes[1].node, 2U);
+  EXPECT_EQ(probes[1].probe.workload().arguments(2), "http://10.98.3.1:2379");
+}
+
+}  // namespace
+}  // namespace zq::test
