@@ -23,11 +23,16 @@ class OwnerIndex {
     }
     for (const ConnectionGroup& group : connections.groups) {
       if (group.dialed_port != 0 && group.peer_node == group.node) add_published_port(group);
-      if (group.inbound || group.owner.empty() || group.owner == kOwnPrograms) continue;
+      if (group.inbound || group.owner.empty() || group.owner == kOwnPrograms ||
+          Party{group.node, group.owner}.is_pod())
+        continue;
       clients_[{group.node, {group.kind, group.address, group.port}}].insert(group.owner);
       clients_[{group.node, {group.kind, kAnyAddress, group.port}}].insert(group.owner);
     }
-    for (const ServiceEntry& entry : connections.entries) entries_.emplace(entry.node, entry.port);
+    for (const ServiceEntry& entry : connections.entries) {
+      entries_.emplace(entry.node, entry.port);
+      if (entry.node.empty()) virtual_entries_.emplace(entry.address, entry.port);
+    }
   }
 
   [[nodiscard]] Party server(const std::string& node, const ServerPort& to) const { return find(servers_, node, to); }
@@ -40,6 +45,8 @@ class OwnerIndex {
 
   [[nodiscard]] Party party_of(const ConnectionGroup& group) const {
     if (!group.owner.empty()) return {group.node, group.owner};
+    if (virtual_entries_.contains({group.dialed_address, group.dialed_port}))
+      return {group.node, std::string(kOwnPrograms)};
     if (group.inbound) return server(group.node, {group.kind, kAnyAddress, group.port});
     return client(group.node, group.peer_node, {group.kind, group.address, group.port});
   }
@@ -66,7 +73,8 @@ class OwnerIndex {
   }
 
   Owners servers_, clients_;
-  std::set<std::pair<std::string, std::uint16_t>> entries_;  // their nodes and ports
+  std::set<std::pair<std::string, std::uint16_t>> entries_;          // their nodes and ports
+  std::set<std::pair<std::string, std::uint16_t>> virtual_entries_;  // the addresses and ports of those without a node
 };
 
 using LinksByEnds = std::map<std::tuple<Party, bool, ServerPort, std::string>, PartyLink>;
@@ -163,7 +171,8 @@ std::map<Party, PartyReach> reached_parties(std::span<const PartyLink> links, co
     if (!reached.try_emplace(party, reach).second) continue;
     for (const Party& server : servers[party]) nearest.emplace(PartyReach{reach.guesses, reach.hops + 1}, server);
     const Party unknown{party.node, ""};
-    if (servers.contains(unknown)) nearest.emplace(PartyReach{reach.guesses + 1, reach.hops}, unknown);
+    if (servers.contains(unknown) && !party.is_pod())
+      nearest.emplace(PartyReach{reach.guesses + 1, reach.hops}, unknown);
   }
   return reached;
 }

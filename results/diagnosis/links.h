@@ -17,6 +17,9 @@ namespace zq {
 // An owner of sockets on a node. An empty node is outside the cluster, and an empty owner is unknown.
 struct Party {
   std::string node = {}, owner = {};
+
+  // A pod has a network namespace of its own, so even its closed sockets have their owner.
+  [[nodiscard]] bool is_pod() const { return owner.starts_with(std::string(kPodOwner) + " "); }
   auto operator<=>(const Party&) const = default;
 };
 
@@ -39,9 +42,10 @@ struct PartyLink {
 };
 
 // Returns the links ordered by party. Sockets without an owner count for the only owner on their node that ever used
-// their destination, or else their port, unless they lead to the entry of a service. A connection that only its server
-// saw also yields a link from its client's node, without groups, so the links that are not inbound are the whole graph
-// within the cluster. Its address is empty if no node saw it.
+// their destination, or else their port, unless that is a pod or they lead to the entry of a service. Those to a
+// translated entry count for kOwnPrograms. A connection that only its server saw also yields a link from its client's
+// node, without groups, so the links that are not inbound are the whole graph within the cluster. Its address is empty
+// if no node saw it.
 [[nodiscard]] std::vector<PartyLink> party_links(const RecordedConnections& connections);
 
 // Returns a link without groups to each address of the service. Its party is kOwnPrograms on no node.
