@@ -155,8 +155,8 @@ class WhyCommand {
       return;
     }
     if (inquiries_.empty()) {
-      print_paragraph(
-          fmt::format("Run {} ({}) has no failure of a [[service]] to explain.", record.id, to_string(record.verdict)));
+      print_paragraph(fmt::format("Run {} ({}) has no failed service or workload to explain.", record.id,
+                                  to_string(record.verdict)));
     }
     for (const Inquiry& inquiry : inquiries_)
       fmt::print("{}\n", inquiry_text(inquiry, terminal_width(), wants_color(STDOUT_FILENO)));
@@ -203,7 +203,7 @@ void add_why_command(CLI::App& app, int& exit_code) {
       "input or beyond the limits.\n\n"
       "Example:\nsudo zonequake why 1 --confirm --cluster shop --testbed");
   command->add_option("run", arguments->run, "Number of the run, or 'last' (default: the newest that failed)");
-  command->add_option("--service", arguments->service, "Explain only this service")->option_text("NAME");
+  command->add_option("--service", arguments->service, "Explain only this service or workload")->option_text("NAME");
   command->add_option("--db", arguments->db, kResultsHelp);
   command->add_flag("--json", arguments->json, "Print the result as JSON on stdout, progress on stderr");
 

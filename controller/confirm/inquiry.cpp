@@ -91,7 +91,10 @@ std::string doubt_about_traffic(const FailureScene& original, const FailureScene
 }  // namespace
 
 Result<RecordedRun> load_for_inquiry(const Store& store, RunId run) {
-  ZQ_TRY(RecordedRun recorded, RecordedRun::load(store, run, shows_roles));
+  const auto is_read = [](const std::string& signal) {
+    return shows_roles(signal) || readiness_signals().contains(signal);
+  };
+  ZQ_TRY(RecordedRun recorded, RecordedRun::load(store, run, is_read));
   ZQ_TRY(recorded.missing, missing_data(store, run));
   return recorded;
 }
@@ -107,6 +110,12 @@ Result<std::vector<RunRecord>> recorded_repeats(const Store& store, const RunRec
 std::string Inquiry::why_not_testable(std::size_t suspect) const {
   const std::vector<Suspect>& all = failure_.diagnosis.suspects;
   const Suspect& tested = all.at(suspect);
+  if (!tested.has_peer()) return "Kubernetes reported this, and it has no path that a fault could spare";
+  // A repeat would fail, and so seem to clear the suspect.
+  if (!tested.via.empty() && tested.crosses_fault && tested.alternatives.empty() &&
+      tested.symptom != Symptom::kConnects)
+    return "Kubernetes takes the pods of a lost node out of their Service, whatever is spared";
+  if (!failure_.diagnosis.has_requests) return "no requests failed by which a repeat could be judged";
   if (!failure_.diagnosis.stage.has_fault) return "the service failed while no fault was in force";
   if (tested.kind == CauseKind::kOverload) return "an overload has no path that a fault could spare";
   const std::vector<RecordedFault>& faults = original_->plan.faults;
@@ -175,7 +184,7 @@ RepeatResult Inquiry::read(const RecordedRun& repeat, const SuspectSet& spared) 
   const StageResult& judged = now.stages[index];
   result.requests = {judged.requests, judged.failed};
   for (const Diagnosis& again : diagnose_services(repeat)) {
-    if (again.service != diagnosis.service || again.stage.from != judged.stage.from) continue;
+    if (!again.has_requests || again.service != diagnosis.service || again.stage.from != judged.stage.from) continue;
     result.failed = true;
     for (const std::size_t i : candidates()) {
       if (std::ranges::count(again.suspects, diagnosis.suspects[i].to, &Suspect::to) > 0) result.suspected.insert(i);

@@ -8,10 +8,11 @@
 
 #include "agent/base/list.h"
 #include "agent/base/url.h"
+#include "results/diagnosis/instance_rules.h"
 #include "results/diagnosis/log_clues.h"
 #include "results/diagnosis/rules.h"
 #include "results/store/recorded_run.h"
-#include "results/verdict/services/service_verdict.h"
+#include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
 namespace {
@@ -29,12 +30,18 @@ double chance_of_involvement(const FailureScene& scene, const Party& party) {
   const auto found = scene.reached.find(party);
   if (found != scene.reached.end()) return std::max(kStrongDoubt, std::pow(kSlightDoubt, found->second.guesses));
   if (party.owner == kOwnPrograms) return 0;  // a probe or a workload
+  if (!scene.backends.empty()) return 0;      // the samples know the owners of all of their connections
   return scene.reached.empty() ? kSlightDoubt : kStrongDoubt;
 }
 
 // Traffic beyond the rate of the failures explains no more of them, so it counts only by its logarithm.
 double saturated_weight(double weight, double failure_rate) {
   return weight <= failure_rate ? weight : failure_rate * (1 + std::log10(weight / failure_rate));
+}
+
+std::string name_of_instances(const Suspect& suspect) {
+  if (!suspect.instances.empty()) return workload_name_of(suspect.instances.front());
+  return suspect.program.empty() ? suspect.parties.front().owner : suspect.program;
 }
 
 // Adds up the instances of one program that have the same trouble with one destination. The heaviest come first.
@@ -44,7 +51,7 @@ std::vector<WeighedSuspect> merge_instances(std::vector<WeighedSuspect> all) {
   std::vector<WeighedSuspect> merged;
   for (const WeighedSuspect& instance : all) {
     const Suspect& suspect = instance.suspect;
-    const std::string& name = suspect.program.empty() ? suspect.parties.front().owner : suspect.program;
+    const std::string name = name_of_instances(suspect);
     const auto [position, is_new] =
         positions.try_emplace({suspect.kind, suspect.inbound, suspect.peer.node, suspect.to, name}, merged.size());
     if (is_new) {
@@ -56,6 +63,7 @@ std::vector<WeighedSuspect> merge_instances(std::vector<WeighedSuspect> all) {
     sum.weight += instance.weight;
     sum.bonus = std::max(sum.bonus, instance.bonus);
     add_once(sum.suspect.parties, suspect.parties.front());
+    for (const InstanceRecord& record : suspect.instances) add_once(sum.suspect.instances, record);
     sum.suspect.attempts_per_second += suspect.attempts_per_second;
     if (suspect.kind != CauseKind::kOverload) sum.suspect.connections += suspect.connections;
   }
@@ -107,14 +115,40 @@ std::vector<FailedRequest> failures_in_scene(const FailureScene& scene, std::vec
 // An entry in the lost zone may have had only that zone's clients. The failed requests then all name other servers.
 bool is_unused_entry(const Suspect& suspect, std::span<const FailedRequest> failures) {
   if (!suspect.parties.front().node.empty() || !suspect.crosses_fault || failures.empty()) return false;
+  if (!suspect.via.empty()) return false;  // they name the address before its translation
   return std::ranges::all_of(failures, [&](const FailedRequest& failure) {
     const std::optional<HostPort> peer = split_host_port(failure.peer, PortRule::kRequired);
     return peer && peer->host != suspect.to.address;
   });
 }
 
+// Combines the suspects of the links with what the scheduler reported.
+std::vector<Suspect> with_instance_suspects(const FailureScene& scene, const RecordedInstances& records,
+                                            std::vector<Suspect> of_links) {
+  const std::optional<Suspect> lost = lost_instances(scene), missing = missing_replacements(scene, records);
+  std::vector<Suspect> reported;
+  for (const std::optional<Suspect>& found : {lost ? lost : failing_instances(scene, records), missing}) {
+    if (found) reported.push_back(*found);
+  }
+  // These are facts that need no further cause. Instances that fail mostly do, so their links come first.
+  if (lost || (missing && scene.lacks_instances)) return reported;
+  of_links.resize(std::min(of_links.size(), kMaxSuspects - reported.size()));
+  of_links.insert(of_links.end(), reported.begin(), reported.end());
+  return of_links;
+}
+
+std::set<std::string> failed_subjects(const RecordedRun& recorded, std::string_view key) {
+  std::set<std::string> failed;
+  for (const VerdictRecord& verdict : recorded.verdicts) {
+    if (verdict.temporal == key && verdict.verdict == to_string(VerdictKind::kRefuted))
+      failed.insert(service_of_verdict(verdict.expectation));
+  }
+  return failed;
+}
+
 Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene) {
-  Diagnosis diagnosis{.service = scene.service, .stage = scene.stage, .has_samples = scene.has_samples};
+  Diagnosis diagnosis{
+      .service = scene.service, .stage = scene.stage, .has_samples = scene.has_samples, .apps = scene.apps};
   if (scene.failure_rate == 0) return diagnosis;
   const LogClues clues(recorded.logs.patterns, scene);
   const std::vector<FailedRequest> failures = failures_in_scene(scene, recorded.failed_requests);
@@ -128,7 +162,8 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
     weight = factor * saturated_weight(weight, scene.failure_rate);
     bonus *= factor;
   }
-  diagnosis.suspects = likeliest_suspects(scene, merge_instances(std::move(all)));
+  diagnosis.suspects =
+      with_instance_suspects(scene, recorded.instances, likeliest_suspects(scene, merge_instances(std::move(all))));
   std::set<std::string> quoted;
   for (Suspect& suspect : diagnosis.suspects) {
     suspect.log = clues.quote_for(suspect);
@@ -141,19 +176,25 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
 }  // namespace
 
 std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
-  std::set<std::string> failed;
-  for (const VerdictRecord& verdict : recorded.verdicts) {
-    if (verdict.temporal == kServiceKey && verdict.verdict == to_string(VerdictKind::kRefuted))
-      failed.insert(service_of_verdict(verdict.expectation));
-  }
+  const std::set<std::string> failed = failed_subjects(recorded, kServiceKey);
+  std::set<std::string> unexplained = failed_subjects(recorded, kAppKey);
   std::vector<Diagnosis> diagnoses;
-  if (failed.empty() || recorded.run.verdict == RunVerdict::kInvalid) return diagnoses;
+  if ((failed.empty() && unexplained.empty()) || recorded.run.verdict == RunVerdict::kInvalid) return diagnoses;
   for (const ServiceResult& result : judge_services(recorded)) {
     const auto missed = std::ranges::find_if(result.stages, [&](const StageResult& stage) {
       return stage.outcome == ObjectiveOutcome::kMissed && !is_expected_outage(recorded.plan, result, stage);
     });
     if (missed == result.stages.end() || !failed.contains(result.service.name)) continue;
     diagnoses.push_back(diagnose_scene(recorded, FailureScene::of(recorded, result.service, *missed)));
+    for (const std::string& app : diagnoses.back().apps) unexplained.erase(app);
+  }
+  for (const AppResult& result : judge_apps(recorded)) {
+    const auto missed = std::ranges::find_if(result.stages, [&](const AppStage& judged) {
+      return is_failure(judged.outcome) && (!judged.stage.has_fault || !recorded.plan.expects_outage);
+    });
+    if (missed == result.stages.end() || !unexplained.contains(result.app.name)) continue;
+    diagnoses.push_back(diagnose_scene(recorded, FailureScene::of(recorded, result.app, *missed)));
+    diagnoses.back().has_requests = false;
   }
   return diagnoses;
 }

@@ -1,5 +1,5 @@
-// Explains why a service missed its objective, from the connections, logs and leaders that the run recorded. It has no
-// side effects, and no verdict depends on it. docs/reference/causes.md describes the rules.
+// Explains why a service or workload failed, from the connections, logs, instances and leaders that the run recorded.
+// It has no side effects, and no verdict depends on it. docs/reference/causes.md describes the rules.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "results/diagnosis/links.h"
+#include "results/records/instances.h"
 #include "results/verdict/services/objective.h"
 
 namespace zq {
@@ -16,7 +17,19 @@ struct RecordedRun;  // results/store/recorded_run.h
 
 inline constexpr std::size_t kMaxSuspects = 3;
 
-enum class CauseKind { kDeadConnection, kLostAddress, kSingleZone, kLostNameServer, kDemotedLeader, kOverload };
+enum class CauseKind {
+  kDeadConnection,
+  kLostAddress,
+  kSingleZone,
+  kLostNameServer,
+  kDemotedLeader,
+  kOverload,
+  kStaleEndpoint,
+  // These are about the instances of a workload, and have no peer.
+  kLostPods,
+  kFailingPods,
+  kNoReplacement,
+};
 
 // What a suspect's parties did while the service failed.
 enum class Symptom {
@@ -39,7 +52,7 @@ struct NewLeader {
   Nanos after{};  // since the start of the faults
 };
 
-// The traffic to one port of one server, and those who depended on it.
+// The traffic to one port of one server, and those who depended on it; or the instances of one workload.
 struct Suspect {
   CauseKind kind = CauseKind::kDeadConnection;
   std::vector<Party> parties = {};  // never empty; the most affected is first; without a node: the service's clients
@@ -57,17 +70,30 @@ struct Suspect {
   std::vector<std::string> alternatives = {};  // surviving nodes with the same server
   std::optional<NewLeader> new_leader = {};
   std::optional<QuotedLog> log = {};
+
+  // What a scheduler adds.
+  std::vector<InstanceRecord> instances = {};  // those of the parties; never empty without a peer
+  std::optional<InstanceRecord> server = {};   // that of the peer
+  std::string via = {};  // the Service that led to the peer; for kLostPods, one whose instances are not one workload's
+  std::size_t lost_replicas = 0;            // all ready instances of the peer's workload, or 0 if any survived
+  std::optional<InstanceEvent> event = {};  // of the first instance, for kFailingPods and kNoReplacement
+  std::uint32_t restarts = 0;               // of all instances
+
+  [[nodiscard]] bool has_peer() const { return kind < CauseKind::kLostPods; }
 };
 
 struct Diagnosis {
-  std::string service;
+  std::string service;                 // or the workload, without `has_requests`
   ServiceStage stage;                  // the first in which it missed its objective
   std::vector<Suspect> suspects = {};  // the likeliest first; empty = no cause was found
   std::vector<QuotedLog> logs = {};    // the most frequent new patterns that no suspect quotes
   bool has_samples = false;            // connections were sampled while the service failed
+  bool has_requests = true;
+  std::vector<std::string> apps = {};  // the workloads that it explains
 };
 
-// Returns a diagnosis for each service whose recorded verdict is a failure. Of the series, it reads those of leaders.
+// Returns a diagnosis for each service whose recorded verdict is a failure, and for each failed workload that has no
+// such service. Of the series, it reads those of leaders and of readiness_signals().
 [[nodiscard]] std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded);
 
 }  // namespace zq

@@ -7,7 +7,9 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "results/diagnosis/instance_index.h"
 #include "results/records/rounded.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/services/service_text.h"
@@ -16,19 +18,25 @@ namespace zq {
 namespace {
 
 constexpr std::size_t kSuspectNodesNamed = 3;
-constexpr std::size_t kLongestLogQuote = 200;  // bytes; the JSON has the whole line
+constexpr std::size_t kLongestLogQuote = 200;    // bytes; the JSON has the whole line
+constexpr std::size_t kLongestEventQuote = 400;  // the scheduler's message has a reason for each kind of node
+constexpr std::size_t kFindingsInBrief = 5;
 
 struct CauseWords {
   std::string_view code, remedy;
 };
 // In the order of CauseKind.
-constexpr std::array<CauseWords, 6> kCauseWords{{
+constexpr std::array<CauseWords, 10> kCauseWords{{
     {"dead-connection", "a socket timeout or keepalive"},
     {"lost-address", "health checks, or more addresses"},
     {"single-zone", "an instance in another zone"},
     {"lost-name-server", "a resolver on each node"},
     {"demoted-leader", "a check of the server's role"},
     {"overload", "fewer retries, or more capacity"},
+    {"stale-endpoint", "no publishNotReadyAddresses"},
+    {"lost-pods", "replicas in several zones"},
+    {"failing-pods", "probes that test only their pod"},
+    {"no-replacement", "looser constraints, or more room"},
 }};
 
 // Returns "b1", "b1 and c1" or "b1, b2, b3 and 4 more".
@@ -40,28 +48,44 @@ std::string some_node_names(std::vector<std::string> nodes) {
   return fmt::format("{} and {}", fmt::join(nodes, ", "), last);
 }
 
+// Returns "Deployment front".
+std::string workload_words(const InstanceRecord& instance) {
+  return instance.workload_kind + " " + workload_name_of(instance);
+}
+
+std::string nodes_of_suspect(const Suspect& suspect) {
+  std::set<std::string> nodes;
+  for (const Party& party : suspect.parties) nodes.insert(party.node);
+  return some_node_names({nodes.begin(), nodes.end()});
+}
+
 std::string suspect_subject(const Suspect& suspect) {
   const Party& first = suspect.parties.front();
   if (first.node.empty()) return "The clients";
-  std::set<std::string> nodes;
   std::string name = first.owner;
   for (const Party& party : suspect.parties) {
-    nodes.insert(party.node);
     if (party.owner != first.owner || party.owner == kOwnPrograms) name = suspect.program;
   }
-  return fmt::format("{} on {}", name.empty() ? "A program" : name, some_node_names({nodes.begin(), nodes.end()}));
+  if (!suspect.instances.empty()) name = workload_words(suspect.instances.front());
+  return fmt::format("{} on {}", name.empty() ? "A program" : name, nodes_of_suspect(suspect));
 }
 
 std::string suspect_destination(const Suspect& suspect) {
   if (suspect.to.kind == SocketKind::kUnix) return suspect.to.address;
-  const std::string& host = suspect.peer.node.empty() ? suspect.to.address : suspect.peer.node;
+  std::string host = suspect.peer.node.empty() ? suspect.to.address : suspect.peer.node;
+  if (suspect.server) host = suspect.server->name;
   if (suspect.inbound) return fmt::format("port {} from {}", suspect.to.port, host);
   return fmt::format("{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]", suspect.to.port);
 }
 
 std::string suspect_behaviour(const Suspect& suspect) {
   std::string server = suspect_destination(suspect);
-  if (!suspect.peer.owner.empty()) server += fmt::format(" ({})", suspect.peer.owner);
+  if (suspect.server) {
+    server += fmt::format(" on {} ({})", suspect.server->node,
+                          suspect.via.empty() ? workload_words(*suspect.server) : "Service " + suspect.via);
+  } else if (!suspect.peer.owner.empty()) {
+    server += fmt::format(" ({})", suspect.peer.owner);
+  }
   const std::string connections = plural(suspect.connections, "connection");
   if (suspect.kind == CauseKind::kOverload)
     return fmt::format("waited for {}, where {} queued up", server, connections);
@@ -76,6 +100,7 @@ std::string suspect_behaviour(const Suspect& suspect) {
         server += fmt::format(" with {:.0f} packets a second", suspect.attempts_per_second);
       return "kept trying to reach " + server;
     case Symptom::kStopped:
+      if (suspect.server && suspect.alternatives.empty()) return "had been using " + server;
       return fmt::format("stopped using {} and turned to no other server", server);
     case Symptom::kUses:
       break;
@@ -86,12 +111,19 @@ std::string suspect_behaviour(const Suspect& suspect) {
 // Returns the end of the sentence: what the parties could have used instead.
 std::string suspect_contrast(const Suspect& suspect) {
   if (suspect.kind == CauseKind::kOverload) return "";
+  if (suspect.server && suspect.alternatives.empty() && !suspect.inbound) {
+    const std::string workload = workload_words(*suspect.server);
+    if (suspect.lost_replicas == 1) return ", the only ready pod of " + workload;
+    if (suspect.lost_replicas > 1)
+      return fmt::format("; all {} ready pods of {} were lost", suspect.lost_replicas, workload);
+  }
   if (suspect.kind == CauseKind::kSingleZone) return "; no such server was seen on the remaining nodes";
   if (const std::optional<NewLeader>& leader = suspect.new_leader)
     return fmt::format(", although {} became the leader after {}", leader->node, rounded(leader->after));
   if (suspect.alternatives.empty()) return "";
   const std::string others = some_node_names(suspect.alternatives);
   if (suspect.kind == CauseKind::kDemotedLeader) return ", which may not be the leader; it also runs on " + others;
+  if (suspect.server) return ", although there were other pods on " + others;
   return ", although that port was also open on " + others;
 }
 
@@ -101,13 +133,53 @@ std::string quoted_log_text(const QuotedLog& log) {
                      short_log_quote(log.example, kLongestLogQuote));
 }
 
+std::string lost_pods_finding(const Suspect& suspect) {
+  const std::string whose = suspect.via.empty() ? workload_words(suspect.instances.front()) : "Service " + suspect.via;
+  const std::string pods = some_node_names(names_of(suspect.instances)), nodes = nodes_of_suspect(suspect);
+  if (suspect.instances.size() == 1) return fmt::format("The only ready pod of {}, {}, was on {}.", whose, pods, nodes);
+  return fmt::format("All ready pods of {} were on {}: {}.", whose, nodes, pods);
+}
+
+std::string trouble_of_pods(const Suspect& suspect, const InstanceEvent& event) {
+  const std::string workload = workload_words(suspect.instances.front());
+  const std::string pods = fmt::format(
+      "{} of {} ({})", plural(suspect.instances.size(), suspect.kind == CauseKind::kNoReplacement ? "new pod" : "pod"),
+      workload, some_node_names(names_of(suspect.instances)));
+  switch (event.trouble) {
+    case InstanceTrouble::kNotCreated:
+      return workload + " could not create a pod";
+    case InstanceTrouble::kNotPlaced:
+      return pods + " stayed Pending";
+    case InstanceTrouble::kLiveness:
+      return fmt::format("{} failed the liveness probe, with {}", pods, plural(suspect.restarts, "restart"));
+    case InstanceTrouble::kRestart:
+      return fmt::format("{} had {} ({})", pods, plural(suspect.restarts, "restart"), event.reason);
+    case InstanceTrouble::kWarning:
+      return fmt::format("{} had the warning {}", pods, event.reason);
+    case InstanceTrouble::kReadiness:
+      break;
+  }
+  return pods + " failed the readiness probe";
+}
+
+std::string finding_about_pods(const Suspect& suspect) {
+  if (!suspect.event) return lost_pods_finding(suspect);
+  const std::string& message = suspect.event->message;
+  // What the scheduler adds about preemption repeats the counts.
+  const std::string quote = short_log_quote(message.substr(0, message.find(" preemption:")), kLongestEventQuote);
+  return trouble_of_pods(suspect, *suspect.event) + (quote.empty() ? "." : fmt::format(": \"{}\"", quote));
+}
+
 SuspectText text_of_suspect(const Suspect& suspect) {
-  return {.destination = suspect_destination(suspect),
-          .finding =
-              fmt::format("{} {}{}.{}", suspect_subject(suspect), suspect_behaviour(suspect), suspect_contrast(suspect),
-                          suspect.is_reached ? "" : " No observed connection leads there from the service."),
-          .log = suspect.log ? quoted_log_text(*suspect.log) : "",
-          .remedy = fmt::format("Usual remedy: {}.", kCauseWords[static_cast<std::size_t>(suspect.kind)].remedy)};
+  return {
+      .destination = suspect.has_peer() ? suspect_destination(suspect) : "",
+      .finding = !suspect.has_peer()
+                     ? finding_about_pods(suspect)
+                     : fmt::format("{} {}{}.{}", suspect_subject(suspect), suspect_behaviour(suspect),
+                                   suspect_contrast(suspect),
+                                   suspect.is_reached ? "" : " No observed connection leads there from the service."),
+      .log = suspect.log ? quoted_log_text(*suspect.log) : "",
+      .remedy = fmt::format("Usual remedy: {}.", kCauseWords[static_cast<std::size_t>(suspect.kind)].remedy)};
 }
 
 // Returns which nodes' samples were incomplete, with one of the reasons, or nothing.
@@ -124,8 +196,47 @@ std::string incomplete_samples_note(std::span<const ConnectionSample> samples) {
 
 nlohmann::json suspect_party_json(const Party& party) { return {{"node", party.node}, {"owner", party.owner}}; }
 
+nlohmann::json suspect_pod_json(const InstanceRecord& pod) {
+  return {{"name", pod.name}, {"scope", pod.scope}, {"workload_kind", pod.workload_kind}, {"workload", pod.workload}};
+}
+
+// Returns the workload to which a failure goes back, or nothing.
+std::string root_of_failure(const ExplainedFailure& failure) {
+  if (failure.suspects.empty()) return "";
+  const Suspect& first = failure.diagnosis.suspects.front();
+  if (!first.has_peer()) return workload_words(first.instances.front());
+  return first.server ? workload_words(*first.server) : "";
+}
+
+FailureBrief brief_of_group(std::vector<const ExplainedFailure*> group) {
+  if (const ExplainedFailure& only = *group.front(); only.suspects.empty()) {
+    FailureBrief unexplained{only.title, only.notes};
+    unexplained.lines.resize(std::min<std::size_t>(only.notes.size(), 2));
+    return unexplained;
+  }
+  std::ranges::stable_partition(group,
+                                [](const auto* failure) { return !failure->diagnosis.suspects.front().has_peer(); });
+  std::vector<std::string> names, lines;
+  for (const ExplainedFailure* const failure : group) {
+    add_once(names, failure->diagnosis.service);
+    for (std::size_t i = 0; i < failure->suspects.size() && lines.size() < kFindingsInBrief; ++i) {
+      if (i == 0 || !failure->diagnosis.suspects[i].has_peer()) add_once(lines, failure->suspects[i].finding);
+    }
+  }
+  const auto quoting =
+      std::ranges::find_if(group, [](const auto* failure) { return !failure->suspects.front().log.empty(); });
+  if (quoting != group.end()) lines.push_back((*quoting)->suspects.front().log);
+  const ExplainedFailure& root = *group.front();
+  lines.push_back(fmt::format("{} zonequake help {}", root.suspects.front().remedy,
+                              to_string(root.diagnosis.suspects.front().kind)));
+  return {names.size() == 1 ? root.title : fmt::format("Why {} failed {}", some_node_names(names), root.when), lines};
+}
+
 nlohmann::json suspect_json(const Suspect& suspect, const SuspectText& text) {
-  nlohmann::json parties = nlohmann::json::array(), leader, log;
+  nlohmann::json parties = nlohmann::json::array(), pods = nlohmann::json::array(), leader, log, event;
+  for (const InstanceRecord& pod : suspect.instances) pods.push_back(suspect_pod_json(pod));
+  if (const std::optional<InstanceEvent>& seen = suspect.event)
+    event = {{"trouble", to_string(seen->trouble)}, {"reason", seen->reason}, {"message", seen->message}};
   for (const Party& party : suspect.parties) parties.push_back(suspect_party_json(party));
   if (suspect.new_leader)
     leader = {{"node", suspect.new_leader->node}, {"after_seconds", to_seconds(suspect.new_leader->after)}};
@@ -146,6 +257,11 @@ nlohmann::json suspect_json(const Suspect& suspect, const SuspectText& text) {
           {"alternatives", suspect.alternatives},
           {"new_leader", std::move(leader)},
           {"log", std::move(log)},
+          {"instances", std::move(pods)},
+          {"peer_instance", suspect.server ? suspect_pod_json(*suspect.server) : nlohmann::json()},
+          {"via", suspect.via},
+          {"event", std::move(event)},
+          {"restarts", suspect.restarts},
           {"text",
            {{"destination", text.destination}, {"finding", text.finding}, {"log", text.log}, {"remedy", text.remedy}}}};
 }
@@ -154,25 +270,26 @@ nlohmann::json suspect_json(const Suspect& suspect, const SuspectText& text) {
 
 std::string_view to_string(CauseKind kind) { return kCauseWords[static_cast<std::size_t>(kind)].code; }
 
-std::vector<std::string> ExplainedFailure::brief() const {
-  if (suspects.empty()) {
-    std::vector<std::string> first = notes;
-    first.resize(std::min<std::size_t>(first.size(), 2));
-    return first;
+std::vector<FailureBrief> failure_briefs(std::span<const ExplainedFailure> failures) {
+  std::vector<std::vector<const ExplainedFailure*>> groups;
+  for (const ExplainedFailure& failure : failures) {
+    const std::string root = root_of_failure(failure);
+    const auto same = std::ranges::find_if(groups, [&](const auto& group) {
+      return !root.empty() && root == root_of_failure(*group.front()) && failure.when == group.front()->when;
+    });
+    (same == groups.end() ? groups.emplace_back() : *same).push_back(&failure);
   }
-  const SuspectText& text = suspects.front();
-  std::vector<std::string> lines{text.finding};
-  if (!text.log.empty()) lines.push_back(text.log);
-  lines.push_back(fmt::format("{} zonequake help {}", text.remedy, to_string(diagnosis.suspects.front().kind)));
-  return lines;
+  std::vector<FailureBrief> briefs;
+  for (const auto& group : groups) briefs.push_back(brief_of_group(group));
+  return briefs;
 }
 
 std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded) {
   std::vector<ExplainedFailure> failures;
   for (const Diagnosis& diagnosis : diagnose_services(recorded)) {
+    const std::string when = name_of_stage(recorded, diagnosis.stage);
     ExplainedFailure failure{
-        .diagnosis = diagnosis,
-        .title = fmt::format("Why {} failed {}", diagnosis.service, name_of_stage(recorded, diagnosis.stage))};
+        .diagnosis = diagnosis, .title = fmt::format("Why {} failed {}", diagnosis.service, when), .when = when};
     for (const Suspect& suspect : diagnosis.suspects) failure.suspects.push_back(text_of_suspect(suspect));
     if (diagnosis.suspects.empty()) {
       failure.notes.emplace_back(diagnosis.has_samples ? "No cause was found in the sampled connections."
@@ -192,6 +309,7 @@ nlohmann::json diagnosis_json(const ExplainedFailure& failure) {
   for (std::size_t i = 0; i < diagnosis.suspects.size(); ++i)
     suspects.push_back(suspect_json(diagnosis.suspects[i], failure.suspects[i]));
   return {{"service", diagnosis.service},
+          {"workloads", diagnosis.apps},
           {"title", failure.title},
           {"from_mono_ns", to_ns(diagnosis.stage.from)},
           {"until_mono_ns", to_ns(diagnosis.stage.until)},

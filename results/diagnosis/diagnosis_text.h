@@ -14,7 +14,7 @@ namespace zq {
 [[nodiscard]] std::string_view to_string(CauseKind kind);
 
 struct SuspectText {
-  std::string destination;  // "a1:5432"
+  std::string destination;  // "a1:5432" or "db-0:5432"; empty without a peer
   std::string finding;      // "orders on b1 kept waiting on 4 connections to a1:5432 (postgres) ..."
   std::string log;          // "orders.log on b1, 212 times: ..."; may be empty
   std::string remedy;       // "Usual remedy: a socket timeout or keepalive."
@@ -25,10 +25,16 @@ struct ExplainedFailure {
   std::string title = {};                  // "Why shop failed without zone a"
   std::vector<SuspectText> suspects = {};  // in the order of the diagnosis
   std::vector<std::string> notes = {};     // that no cause was found, if so; other log patterns; gaps in the samples
-
-  // Returns what a verdict shows: the sentences of the first suspect with its help topic, or else the first notes.
-  [[nodiscard]] std::vector<std::string> brief() const;
+  std::string when = {};                   // "without zone a"
 };
+
+// What a verdict shows: the first suspect and what the scheduler reported, or else the first notes.
+struct FailureBrief {
+  std::string title;
+  std::vector<std::string> lines = {};
+};
+// Failures that go back to the same workload share one.
+[[nodiscard]] std::vector<FailureBrief> failure_briefs(std::span<const ExplainedFailure> failures);
 
 // Puts the results of diagnose_services() into words.
 [[nodiscard]] std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded);

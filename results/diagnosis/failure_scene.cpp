@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agent/base/list.h"
 #include "results/store/recorded_run.h"
 
 namespace zq {
@@ -11,6 +12,8 @@ namespace {
 constexpr double kBulkOfFailures = 0.95;
 // A run may end a fault just after the deadline. Counts of requests and log lines need a few seconds.
 constexpr Nanos kShortestFailure = std::chrono::seconds(3);
+// Stands in for the failed requests a second of a workload that gets none.
+constexpr double kProbesOfWorkload = 1;
 
 // The samples that describe one time.
 class SampledTime {
@@ -136,8 +139,9 @@ void measure_server_queues(FailureScene& scene, std::span<const ListenerRecord> 
 void find_reached_parties(FailureScene& scene, const RecordedConnections& connections,
                           std::span<const PartyLink> links) {
   std::set<Party> entries = entry_parties(connections, scene.service);
+  for (const InstanceRecord* const backend : scene.backends) entries.insert(Party{backend->node, backend->owner});
   // A command has no address, so its own sockets are the start.
-  if (std::ranges::none_of(scene.links, &LinkFacts::is_entry)) {
+  if (scene.apps.empty() && std::ranges::none_of(scene.links, &LinkFacts::is_entry)) {
     for (const PartyLink& link : links) {
       if (link.party.owner == kOwnPrograms) entries.insert(link.party);
     }
@@ -175,6 +179,61 @@ std::string program_of_link(const PartyLink& link) {
   return "";
 }
 
+void narrow_backends(FailureScene& scene, const VirtualAddress& service) {
+  InstanceList selected = scene.index.behind(service);
+  if (selected.empty()) return;
+  scene.backends = std::move(selected);
+  scene.backends_via = service.name;
+}
+
+void name_instances_of_links(FailureScene& scene) {
+  std::set<ServerPort> entries;  // their links come first
+  for (LinkFacts& facts : scene.links) {
+    const PartyLink& link = facts.link;
+    if (facts.is_entry) entries.insert(link.to);
+    facts.server = scene.index.find(link.peer, link.to.address);
+    for (const ConnectionGroup* const group : link.groups) {
+      const VirtualAddress* const dialed = scene.index.service_at(group->dialed_address);
+      if (dialed == nullptr || facts.is_of_clients) continue;
+      facts.via = dialed;
+      facts.is_of_clients =
+          link.party.owner == kOwnPrograms && entries.contains({link.to.kind, dialed->address, group->dialed_port});
+    }
+  }
+}
+
+// The scene must have its times, its backends and the links of its entries.
+void add_sampled_links(FailureScene& scene, const RecordedRun& recorded) {
+  const RecordedConnections& connections = recorded.connections;
+  const MonoTime start = mono_from_ns(recorded.run.fault_mono_ns.value_or(0));
+  const SampledTime before(connections.samples, MonoTime::min(), MonoTime::min(), start);
+  const SampledTime between(connections.samples, start, start, scene.stage.from);
+  const SampledTime now(connections.samples, scene.stage.from, scene.from, scene.until);
+  scene.has_samples = !now.empty();
+
+  const std::vector<PartyLink> all = party_links(connections);
+  for (const PartyLink& link : all) {
+    if (scene.stage.lost.contains(link.party.node)) continue;
+    scene.links.push_back({.link = link,
+                           .program = program_of_link(link),
+                           .before = before.load(link),
+                           .between = between.load(link),
+                           .now = now.load(link),
+                           .is_sampled = now.has(link.party.node)});
+  }
+  name_instances_of_links(scene);
+  mark_crossing_links(scene, recorded.plan.faults, start);
+  measure_server_queues(scene, connections.listeners, before, now);
+  find_reached_parties(scene, connections, all);
+  find_successors(scene, recorded.series, start);
+}
+
+// Pods of all kinds use the same few ports.
+bool may_lead_to_replicas(const LinkFacts& facts, const LinkFacts& other) {
+  if (facts.via != nullptr && other.via != nullptr) return facts.via == other.via;
+  return facts.server == nullptr || other.server == nullptr || facts.server->is_replica_of(*other.server);
+}
+
 const Party& party_of_facts(const LinkFacts& facts) { return facts.link.party; }
 
 }  // namespace
@@ -187,39 +246,54 @@ double LinkLoad::answered() const {
 }
 
 FailureScene FailureScene::of(const RecordedRun& recorded, const PlannedService& planned, const StageResult& missed) {
-  FailureScene scene{.service = planned.name, .stage = missed.stage};
+  FailureScene scene{.index = InstanceIndex(recorded.instances), .service = planned.name, .stage = missed.stage};
   find_failing_time(scene, recorded.requests, missed);
-  const RecordedConnections& connections = recorded.connections;
-  const MonoTime start = mono_from_ns(recorded.run.fault_mono_ns.value_or(0));
-  const SampledTime before(connections.samples, MonoTime::min(), MonoTime::min(), start);
-  const SampledTime between(connections.samples, start, start, scene.stage.from);
-  const SampledTime now(connections.samples, scene.stage.from, scene.from, scene.until);
-  scene.has_samples = !now.empty();
-
-  for (const PartyLink& link : entry_links(connections, planned.name))
-    scene.links.push_back({.link = link, .is_entry = true});
-  const std::vector<PartyLink> all = party_links(connections);
-  for (const PartyLink& link : all) {
-    if (scene.stage.lost.contains(link.party.node)) continue;
-    scene.links.push_back({.link = link,
-                           .program = program_of_link(link),
-                           .before = before.load(link),
-                           .between = between.load(link),
-                           .now = now.load(link),
-                           .is_sampled = now.has(link.party.node)});
+  for (const PlannedApp& app : recorded.plan.apps) {
+    if (contains(app.services, planned.name)) scene.apps.push_back(app.name);
   }
-  mark_crossing_links(scene, recorded.plan.faults, start);
-  measure_server_queues(scene, connections.listeners, before, now);
-  find_reached_parties(scene, connections, all);
-  find_successors(scene, recorded.series, start);
+  scene.backends = scene.index.of_apps(scene.apps);
+  for (const PartyLink& link : entry_links(recorded.connections, planned.name)) {
+    scene.links.push_back({.link = link, .is_entry = true});
+    if (const VirtualAddress* const entry = scene.index.service_at(link.to.address)) narrow_backends(scene, *entry);
+  }
+  add_sampled_links(scene, recorded);
   return scene;
+}
+
+FailureScene FailureScene::of(const RecordedRun& recorded, const PlannedApp& planned, const AppStage& missed) {
+  const ServiceStage& time = missed.stage;
+  FailureScene scene{
+      .index = InstanceIndex(recorded.instances),
+      .service = planned.name,
+      .stage = time,
+      .from = std::max(time.from, std::min(missed.missed_at.value_or(time.from), time.until - kShortestFailure)),
+      .until = time.until,
+      .failure_rate = kProbesOfWorkload,
+      .apps = {planned.name},
+      .lacks_instances = missed.outcome == AppOutcome::kNotReplaced || missed.outcome == AppOutcome::kNotRestored};
+  scene.backends = scene.index.of_apps(scene.apps);
+  narrow_backends(scene, {missed.empty_balancer, planned.name_space, ""});
+  add_sampled_links(scene, recorded);
+  return scene;
+}
+
+bool FailureScene::are_all_lost(const InstanceList& instances) const {
+  const auto is_lost = [this](const InstanceRecord* instance) { return stage.lost.contains(instance->node); };
+  return stage.has_fault && !instances.empty() && std::ranges::all_of(instances, is_lost);
+}
+
+InstanceList FailureScene::servers_like(const LinkFacts& facts) const {
+  if (facts.server == nullptr || facts.link.inbound) return {};
+  // A Service without a selector has none.
+  const InstanceList selected = facts.via == nullptr ? InstanceList() : index.behind(*facts.via);
+  return selected.empty() ? index.replicas_of(*facts.server) : selected;
 }
 
 std::vector<const LinkFacts*> FailureScene::siblings(const LinkFacts& facts) const {
   std::vector<const LinkFacts*> found;
   if (facts.link.inbound) return found;
   for (const LinkFacts& other : std::ranges::equal_range(links, facts.link.party, {}, party_of_facts)) {
-    if (&other == &facts || other.link.inbound || other.crosses_fault) continue;
+    if (&other == &facts || other.link.inbound || other.crosses_fault || !may_lead_to_replicas(facts, other)) continue;
     if (other.link.to.kind == facts.link.to.kind && other.link.to.port == facts.link.to.port) found.push_back(&other);
   }
   return found;
@@ -230,8 +304,10 @@ std::vector<std::string> FailureScene::alternatives(const LinkFacts& facts) cons
   if (link.inbound || link.to.kind == SocketKind::kUnix) return {};
   const std::string program = queue_of(link).program;
   std::set<std::string> nodes;
+  for (const InstanceRecord* const replica : servers_like(facts)) nodes.insert(replica->node);
   // A published port has no listener.
-  if (const auto on_port = servers.find({link.to.kind, link.to.port}); on_port != servers.end()) {
+  if (const auto on_port = servers.find({link.to.kind, link.to.port});
+      facts.server == nullptr && on_port != servers.end()) {
     for (const auto& [server, queue] : on_port->second) {
       const bool is_alike = may_be_same_program(program, queue.program);
       // A client and its server may share both the port and the interpreter.

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "results/diagnosis/diagnosis.h"
+#include "results/diagnosis/instance_index.h"
+#include "results/verdict/workloads/readiness.h"
 
 namespace zq {
 
@@ -24,6 +26,9 @@ struct LinkFacts {
   bool is_entry = false;                         // see entry_links()
   bool crosses_fault = false;                    // while the service failed
   bool crossed_fault = false;                    // then or earlier
+  const InstanceRecord* server = nullptr;        // that of the peer
+  const VirtualAddress* via = nullptr;           // the Service that the party dialed
+  bool is_of_clients = false;                    // of the service, whose entry is `via`
 };
 
 // The mean number of connections that waited for a server to accept or read them.
@@ -38,7 +43,9 @@ struct FailureScene {
   // The result points into `recorded`.
   [[nodiscard]] static FailureScene of(const RecordedRun& recorded, const PlannedService& planned,
                                        const StageResult& missed);
+  [[nodiscard]] static FailureScene of(const RecordedRun& recorded, const PlannedApp& planned, const AppStage& missed);
 
+  InstanceIndex index;
   std::string service;
   ServiceStage stage;
   MonoTime from = {}, until = {};  // when the service failed although it should have recovered
@@ -49,10 +56,19 @@ struct FailureScene {
   std::map<Party, PartyReach> reached = {};  // empty if it is unknown where requests enter the surviving nodes
   std::map<std::pair<SocketKind, std::uint16_t>, std::map<Party, ServerQueue>> servers = {};  // by port
   std::multimap<std::string, NewLeader> successors = {};  // by the node that led before the faults
+  std::vector<std::string> apps = {};                     // the workloads of the service, or the one that failed
+  InstanceList backends = {};                             // the instances that served it in the baseline
+  std::string backends_via = {};                          // the Service that selects exactly those
+  bool lacks_instances = false;                           // a workload served, but with too few
 
+  // Returns whether the list has instances, and all are on lost nodes.
+  [[nodiscard]] bool are_all_lost(const InstanceList& instances) const;
+  // Returns the instances that the link's party could have used, including its peer; none if that is no instance.
+  [[nodiscard]] InstanceList servers_like(const LinkFacts& facts) const;
   // Returns the party's links to other servers on the same port, except those across the fault.
   [[nodiscard]] std::vector<const LinkFacts*> siblings(const LinkFacts& facts) const;
-  // Returns the surviving nodes on which the peer's program listens on the same port, or to which a sibling leads.
+  // Returns the surviving nodes on which the peer's workload runs, or else its program listens on the same port, or to
+  // which a sibling leads.
   [[nodiscard]] std::vector<std::string> alternatives(const LinkFacts& facts) const;
   // Returns the queue of the link's server, which is empty if that was not seen.
   [[nodiscard]] ServerQueue queue_of(const PartyLink& link) const;

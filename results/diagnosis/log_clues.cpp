@@ -58,6 +58,7 @@ LogSeverity log_severity(std::string_view message) {
 bool tells_of_demotion(std::string_view message) { return has_any_phrase(message, kDemotionPhrases); }
 
 bool LogClues::Clue::is_about(const Suspect& suspect) const {
+  if (!suspect.has_peer()) return false;
   if (suspect.kind == CauseKind::kDemotedLeader) return is_demotion;
   const std::string& line = pattern->example;
   return pattern->node == suspect.parties.front().node && has_whole_word(line, std::to_string(suspect.to.port)) &&
@@ -70,6 +71,9 @@ LogClues::LogClues(std::span<const LogPattern> patterns, const FailureScene& sce
     if (count == 0 || std::ranges::count_if(pattern.pattern, is_letter) < kFewestLetters ||
         scene.stage.lost.contains(pattern.node))
       continue;
+    // The logs of all workloads are read, whether or not they have to do with this one.
+    const Party writer{pattern.node, pattern.owner};
+    if (writer.is_pod() && !scene.backends.empty() && !scene.reached.contains(writer)) continue;
     const bool is_demotion = tells_of_demotion(pattern.example);
     clues_.push_back(
         {&pattern, count, is_demotion || log_severity(pattern.example) != LogSeverity::kOther, is_demotion});

@@ -41,6 +41,14 @@ double hanging_sockets(const LinkFacts& facts) {
   return facts.now.stalled + (facts.link.inbound ? 0 : facts.now.awaiting);
 }
 
+bool only_sends(const LinkFacts& facts) { return facts.before.sent > 0 && facts.before.received == 0; }
+
+// A sample's counters may reach back to the time in which a Service still had its lost endpoints.
+bool keeps_connecting(const LinkFacts& facts) {
+  if (facts.via != nullptr && facts.link.to.kind == SocketKind::kTcp) return facts.now.connecting > 0;
+  return !facts.link.inbound && (facts.now.connecting >= kMostlyOneSocket || facts.now.attempts > 0);
+}
+
 class LinkRules {
  public:
   LinkRules(const FailureScene& scene, bool saw_demotion) : scene_(scene), saw_demotion_(saw_demotion) {
@@ -72,9 +80,14 @@ class LinkRules {
                                                                    facts.before.stalled + facts.before.connecting + 1;
     if (!facts.is_sampled || (!facts.crossed_fault && !hangs_outside)) return {};
     const auto [symptom, weight] = strongest_symptom(facts);
-    if (weight <= 0) return {};
     const bool is_blocked = symptom == Symptom::kWaits || symptom == Symptom::kConnects;
     const double doubt = doubt_about_waiting(facts);
+    // A Service without endpoints refuses connections at once, so the samples show nothing that hangs.
+    if (scene_.are_all_lost(scene_.servers_like(facts)) && !uses_siblings(facts, &LinkFacts::now) && !only_sends(facts))
+      return {lost_suspect(facts, symptom), std::max(kRarestDemand, weight) * doubt,
+              kSlightDoubt * doubt * scene_.failure_rate};
+    // A Service turns to its other endpoints by itself.
+    if (weight <= 0 || (facts.via != nullptr && symptom == Symptom::kStopped)) return {};
     return {lost_suspect(facts, symptom), weight * doubt, is_blocked && doubt == 1 ? bonus_of_blocked_link(facts) : 0};
   }
 
@@ -145,7 +158,7 @@ class LinkRules {
     double waits = 0, connects = 0;
     if (stuck >= kMostlyOneSocket)
       waits = std::max({kRarestDemand, unserved, kSlightDoubt * demand, stuck - facts.before.awaiting - 1});
-    if (!facts.link.inbound && (now.connecting >= kMostlyOneSocket || now.attempts > 0)) {
+    if (keeps_connecting(facts)) {
       const double tries =
           std::max({kRarestDemand, now.attempts, now.opened, now.connecting - facts.before.connecting - 1});
       connects = std::max(unserved, has_moved ? kSlightDoubt * tries : tries);
@@ -159,8 +172,7 @@ class LinkRules {
 
   // A rare call can stop all requests: it may renew a lease or a cached name, or block the party's few workers.
   [[nodiscard]] double bonus_of_blocked_link(const LinkFacts& facts) const {
-    const bool only_sends = facts.before.sent > 0 && facts.before.received == 0;
-    if (facts.link.inbound || only_sends) return 0;
+    if (facts.link.inbound || only_sends(facts)) return 0;
     // A resolver waits for its first server each time, although the next one answers.
     if (!leads_to_name_server(facts.link) && uses_siblings(facts, &LinkFacts::now)) return 0;
     return scene_.failure_rate * (congested_.contains(facts.link.party) ? kClearDoubt : kStrongDoubt);
@@ -189,6 +201,8 @@ class LinkRules {
       suspect.kind = CauseKind::kLostNameServer;
     } else if (facts.crosses_fault && !suspect.inbound && !suspect.peer.node.empty() && suspect.alternatives.empty()) {
       suspect.kind = CauseKind::kSingleZone;
+    } else if (facts.via != nullptr && symptom == Symptom::kConnects) {
+      suspect.kind = CauseKind::kStaleEndpoint;
     }
     return suspect;
   }
@@ -196,17 +210,24 @@ class LinkRules {
   [[nodiscard]] Suspect suspect_of(const LinkFacts& facts, CauseKind kind, Symptom symptom) const {
     const PartyLink& link = facts.link;
     Suspect suspect{.kind = kind,
-                    .parties = {link.party},
+                    .parties = {facts.is_of_clients ? Party{"", link.party.owner} : link.party},
                     .program = facts.program,
                     .peer = link.peer,
                     .inbound = link.inbound,
                     .to = link.to,
                     .crosses_fault = facts.crosses_fault,
-                    .is_reached = facts.is_entry || scene_.reached.contains(link.party),
+                    .is_reached = facts.is_entry || facts.is_of_clients || scene_.reached.contains(link.party),
                     .symptom = symptom,
                     .connections = whole_sockets(facts.now.established),
                     .attempts_per_second = facts.now.attempts,
                     .alternatives = scene_.alternatives(facts)};
+    if (const InstanceRecord* const instance = scene_.index.find(link.party)) suspect.instances = {*instance};
+    if (facts.via != nullptr) suspect.via = facts.via->name;
+    if (facts.server != nullptr) {
+      suspect.server = *facts.server;
+      const InstanceList replicas = scene_.index.replicas_of(*facts.server);
+      if (scene_.are_all_lost(replicas)) suspect.lost_replicas = replicas.size();
+    }
     for (const auto& [former, successor] : scene_.successors) {
       if (former != link.peer.node || !contains(suspect.alternatives, successor.node)) continue;
       // A balancer's servers may only share their nodes with the system that had the election.

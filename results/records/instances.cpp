@@ -8,7 +8,7 @@ namespace zq {
 namespace {
 
 constexpr std::array<std::string_view, 6> kInstanceTroubleNames{"not-created", "not-placed", "liveness",
-                                                                "restart",     "warning",    "readiness"};
+                                                                "restart",     "readiness",  "warning"};
 
 }  // namespace
 

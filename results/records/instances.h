@@ -36,7 +36,7 @@ struct VirtualAddress {
 };
 
 // Those that explain more come first: a failed liveness probe causes a restart, which makes the instance unready.
-enum class InstanceTrouble { kNotCreated, kNotPlaced, kLiveness, kRestart, kWarning, kReadiness };
+enum class InstanceTrouble { kNotCreated, kNotPlaced, kLiveness, kRestart, kReadiness, kWarning };
 [[nodiscard]] std::string_view to_string(InstanceTrouble trouble);
 // Reads the result of to_string() for the store, which catches the exception for any other name.
 void read_stored(const std::string& name, InstanceTrouble& trouble);

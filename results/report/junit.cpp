@@ -5,11 +5,12 @@
 
 #include <filesystem>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
-#include "results/verdict/services/service_verdict.h"
+#include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
 namespace {
@@ -41,11 +42,13 @@ std::string_view count_open(const RunRecord& run, Counts& counts) {
   return decides ? "error" : "skipped";
 }
 
-// Returns the first suspect if the verdict is the failure of a service that it explains.
+// Returns the first suspect if the verdict is the failure of a service or workload that it explains.
 std::string diagnosis_of_verdict(const ReportModel& model, const VerdictRecord& verdict) {
-  if (verdict.temporal != kServiceKey || verdict.verdict != to_string(VerdictKind::kRefuted)) return "";
+  if (verdict.verdict != to_string(VerdictKind::kRefuted)) return "";
+  const std::string name = service_of_verdict(verdict.expectation);
   for (const ExplainedFailure& failure : model.diagnoses) {
-    if (failure.diagnosis.service == service_of_verdict(verdict.expectation))
+    if ((verdict.temporal == kServiceKey && failure.diagnosis.service == name) ||
+        (verdict.temporal == kAppKey && contains(failure.diagnosis.apps, name)))
       return render_first_suspects({&failure, 1}, kWholeLines);
   }
   return "";

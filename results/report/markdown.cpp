@@ -47,9 +47,9 @@ std::string markdown_of_service(const ServiceSummary& summary) {
 
 std::string markdown_of_diagnoses(std::span<const ExplainedFailure> failures) {
   std::string text;
-  for (const ExplainedFailure& failure : failures) {
+  for (const FailureBrief& failure : failure_briefs(failures)) {
     text += fmt::format("**{}**\n\n", plain(failure.title));
-    for (const std::string& line : failure.brief()) text += fmt::format("- {}\n", plain(line));
+    for (const std::string& line : failure.lines) text += fmt::format("- {}\n", plain(line));
     text += "\n";
   }
   return text;

@@ -195,9 +195,9 @@ nlohmann::json traffic_for_page(const RunReport& report) {
 
 std::string render_first_suspects(std::span<const ExplainedFailure> failures, std::size_t width) {
   std::string text;
-  for (const ExplainedFailure& failure : failures) {
+  for (const FailureBrief& failure : failure_briefs(failures)) {
     text += "\n" + hanging("", failure.title, width);
-    for (const std::string& line : failure.brief()) text += hanging("  ", line, width);
+    for (const std::string& line : failure.lines) text += hanging("  ", line, width);
   }
   return text;
 }

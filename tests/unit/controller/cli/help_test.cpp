@@ -105,7 +105,7 @@ TEST(Help, HasEveryPageOfTheReference) {
 
 TEST(Help, HasAPageForEveryKindOfCause) {
   std::vector<std::string> codes;
-  for (int kind = 0; kind <= static_cast<int>(CauseKind::kOverload); ++kind)
+  for (int kind = 0; kind <= static_cast<int>(CauseKind::kNoReplacement); ++kind)
     codes.emplace_back(to_string(static_cast<CauseKind>(kind)));
   EXPECT_EQ(names_of(cause_topics()), codes);
 }
