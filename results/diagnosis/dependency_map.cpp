@@ -7,16 +7,23 @@
 #include <tuple>
 
 #include "agent/base/list.h"
+#include "results/diagnosis/instance_index.h"
 #include "results/store/recorded_run.h"
 
 namespace zq {
 namespace {
 
 // Returns the links from the clients of a service, also to the servers behind a translated address.
-std::vector<PartyLink> links_of_service(const RecordedConnections& connections, const std::string& service) {
+std::vector<PartyLink> links_of_service(const MapSources& sources, const std::string& service) {
+  const RecordedConnections& connections = sources.connections;
   std::vector<PartyLink> links = entry_links(connections, service);
   std::set<Party> translated = entry_parties(connections, service);
   for (const PartyLink& link : links) translated.erase(link.peer);
+  // A cluster IP is no server outside the cluster.
+  std::erase_if(links, [&](const PartyLink& link) {
+    return !translated.empty() &&
+           std::ranges::count(sources.instances.addresses, link.to.address, &VirtualAddress::address) > 0;
+  });
   for (const Party& server : translated) links.push_back({.party = {}, .peer = server});
   return links;
 }
@@ -24,7 +31,7 @@ std::vector<PartyLink> links_of_service(const RecordedConnections& connections, 
 // Assigns the parties to components.
 class MapComponents {
  public:
-  explicit MapComponents(const MapSources& sources) : sources_(sources) {
+  explicit MapComponents(const MapSources& sources) : sources_(sources), instances_(sources.instances) {
     for (const ListenerRecord& listener : sources.connections.listeners) {
       if (!listener.program.empty()) programs_[{listener.node, listener.owner}].insert(listener.program);
     }
@@ -74,8 +81,9 @@ class MapComponents {
  private:
   using Kind = MapComponent::Kind;
 
-  // Each pod and container has an ID of its own, so they go by their programs.
+  // Each pod and container has an ID of its own, so they go by their workloads, or else their programs.
   std::string name_of_replicas(const Party& party) {
+    if (const InstanceRecord* const instance = instances_.find(party)) return workload_name_of(*instance);
     const std::string word = party.owner.substr(0, party.owner.find(' '));
     if (word != kPodOwner && word != kContainerOwner) return party.owner;
     const std::set<std::string>& programs = programs_[party];
@@ -101,6 +109,8 @@ class MapComponents {
   }
 
   std::size_t outside(const ServerPort& to) {
+    if (const VirtualAddress* const known = instances_.service_at(to.address))
+      return index_of({Kind::kOutside, "Service " + known->name, {to.port}});
     const std::size_t index = index_of({Kind::kOutside, "", {to.port}});
     MapComponent& component = all_[index];
     component.addresses.insert(to.address);
@@ -110,6 +120,7 @@ class MapComponents {
   }
 
   const MapSources& sources_;
+  const InstanceIndex instances_;
   std::vector<MapComponent> all_;
   std::map<std::tuple<Kind, std::string, std::set<std::uint16_t>>, std::size_t> indexes_;
   std::map<Party, std::set<std::uint16_t>> ports_;
@@ -123,8 +134,7 @@ class MapBuilder {
     for (const RecordedFault& fault : sources.faults) divides_.emplace_back(fault);
     for (const ConnectionSample& sample : sources.connections.samples) sampled_.insert(sample.node);
     for (const ServiceEntry& entry : sources.connections.entries) {
-      if (!services_.contains(entry.service))
-        services_[entry.service] = links_of_service(sources.connections, entry.service);
+      if (!services_.contains(entry.service)) services_[entry.service] = links_of_service(sources, entry.service);
     }
   }
 
@@ -196,6 +206,7 @@ class MapBuilder {
     for (const Diagnosis& diagnosis : sources_.diagnoses) {
       for (std::size_t i = 0; i < diagnosis.suspects.size(); ++i) {
         const Suspect& suspect = diagnosis.suspects[i];
+        if (!suspect.has_peer()) continue;
         const bool has_same_end = suspect.inbound == link.inbound && suspect.to == link.to;
         if (has_same_end && contains(suspect.parties, link.party)) keep_least(rank, i + 1);
       }
@@ -247,7 +258,10 @@ DependencyMap DependencyMap::of(const MapSources& sources) {
 }
 
 DependencyMap DependencyMap::of_run(const RecordedRun& recorded, std::vector<Diagnosis> diagnoses) {
-  MapSources sources{.connections = recorded.connections, .zones = {}, .diagnoses = std::move(diagnoses)};
+  MapSources sources{.connections = recorded.connections,
+                     .zones = {},
+                     .diagnoses = std::move(diagnoses),
+                     .instances = recorded.instances};
   for (const NodeRecord& node : recorded.nodes) sources.zones[node.name] = node.zone;
   const std::optional<std::int64_t> start = recorded.run.fault_mono_ns;
   for (const RecordedFault& fault : recorded.plan.faults) {

@@ -19,7 +19,7 @@ namespace zq {
 struct MapComponent {
   enum class Kind {
     kService,  // zonequake's clients of a [[service]]
-    kProgram,  // the owners with the same name and ports; pods and containers have the names of their programs
+    kProgram,  // the owners with the same name and ports; pods go by their workloads, if known
     kUnknown,  // all clients without an owner, or all such servers on one port
     kOutside,  // the servers on one port that belong to no node
   };
@@ -51,6 +51,7 @@ struct MapSources {
   std::map<std::string, std::string> zones;  // of each node of the cluster
   std::vector<RecordedFault> faults = {};    // those that were injected
   std::vector<Diagnosis> diagnoses = {};
+  RecordedInstances instances = {};
 };
 
 struct DependencyMap {
