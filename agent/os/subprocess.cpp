@@ -33,6 +33,7 @@ struct ChildSetup {
   const SubprocessOptions& options;
   std::string path;
   std::vector<char*> argv, env;
+  std::vector<std::pair<std::string, std::string>> mounts;  // source and target
   pid_t parent;
   int report;  // where the child writes why it cannot start
 
@@ -56,11 +57,12 @@ struct ChildSetup {
       die_with_parent(0);
     }
     require(options.netns < 0 || ::setns(options.netns, CLONE_NEWNET) == 0, "setns: ");
-    if (options.hosts.empty()) return;
+    if (options.etc.empty()) return;
     // A slave mount namespace receives later mounts of the host, but does not propagate its own.
-    require(::unshare(CLONE_NEWNS) == 0 && ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
-                (::mount(options.hosts.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr) == 0 || errno == ENOENT),
-            "mounting /etc/hosts: ");
+    require(::unshare(CLONE_NEWNS) == 0 && ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0, "unshare: ");
+    for (const auto& [from, to] : mounts)
+      require(::mount(from.c_str(), to.c_str(), nullptr, MS_BIND, nullptr) == 0 || errno == ENOENT,
+              "mounting in /etc: ");
   }
 
   void arrange_descriptors() const {
@@ -154,6 +156,14 @@ std::vector<char*> pointers_to(const std::vector<std::string>& texts) {
   return pointers;
 }
 
+std::vector<std::pair<std::string, std::string>> mounts_of_etc(const std::string& directory) {
+  std::vector<std::pair<std::string, std::string>> mounts;
+  if (directory.empty()) return mounts;
+  for (const std::string name : {"/hosts", "/resolv.conf", "/nsswitch.conf"})
+    mounts.emplace_back(directory + name, "/etc" + name);
+  return mounts;
+}
+
 int reap(pid_t child) {
   int status = W_EXITCODE(255, 0);
   while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
@@ -215,6 +225,7 @@ Result<Subprocess> Subprocess::start(const SubprocessOptions& options) {
                          .path = options.program < 0 ? path_of_program(name) : "",
                          .argv = pointers_to(options.argv),
                          .env = options.env ? pointers_to(*options.env) : std::vector<char*>(),
+                         .mounts = mounts_of_etc(options.etc),
                          .parent = ::getpid(),
                          .report = options.unprivileged ? STDERR_FILENO : report.write.get()};
   // The parent's signal handlers must not run in the child.

@@ -36,7 +36,8 @@ struct SubprocessOptions {
   std::string directory = {};
   int cgroup = -1;  // the open cgroup.procs of the cgroup to join
   int netns = -1;
-  std::string hosts = {};  // a file to mount on /etc/hosts, for the child only
+  // A directory whose files hosts, resolv.conf and nsswitch.conf replace those of /etc, for the child only.
+  std::string etc = {};
   // Runs the child as kUnprivilegedId without any capability. The program's folder may be closed to that user. Its
   // other processes could stop the child before exec, so start() does not wait for that: a child that cannot start
   // prints the cause and exits with kCannotStart.

@@ -106,7 +106,7 @@ Launch begin_launch(const Layout& layout, const std::string& node, const std::st
   launch.node = node;
   launch.name = name;
   launch.request.cgroup = cgroup;
-  launch.request.hosts = layout.hosts_file();
+  launch.request.etc = layout.etc_dir();
   launch.request.directory = layout.node_dir(node);
   launch.request.env = usual_environment(launch.request.directory);
   launch.request.output = launch.request.errors = fmt::format("{}/{}.log", launch.request.directory, name);
@@ -173,7 +173,7 @@ Result<SpawnRequest> plan_step(const StepRecipe& step, const StepTarget& target,
   ZQ_TRY(request.env, environment(step.env, layout.steps_dir(), context));
   request.netns = layout.node_netns(target.node->name);
   request.cgroup = layout.steps_cgroup();
-  request.hosts = layout.hosts_file();
+  request.etc = layout.etc_dir();
   request.directory = layout.steps_dir();
   return request;
 }
@@ -259,7 +259,7 @@ void to_json(nlohmann::json& json, const Launch& launch) {
           {"env", request.env},       {"netns", request.netns},
           {"cgroup", request.cgroup}, {"directory", request.directory},
           {"output", request.output}, {"files", launch.files},
-          {"hosts", request.hosts},   {"logs", launch.logs}};
+          {"etc", request.etc},       {"logs", launch.logs}};
 }
 
 void from_json(const nlohmann::json& json, Launch& launch) {
@@ -274,7 +274,7 @@ void from_json(const nlohmann::json& json, Launch& launch) {
   json.at("directory").get_to(launch.request.directory);
   json.at("output").get_to(launch.request.output);
   launch.request.errors = launch.request.output;
-  json.at("hosts").get_to(launch.request.hosts);
+  launch.request.etc = json.value("etc", "");
   json.at("files").get_to(launch.files);
 }
 

@@ -70,7 +70,7 @@ Result<std::string> run_command(const ReadyCheck& check, const Layout& layout) {
   ZQ_RETURN_IF_ERROR(write_file(output, ""));
   const std::vector<std::string> env{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"};
   const SpawnRequest request{check.target,       env,    check.netns, layout.steps_cgroup(),
-                             layout.steps_dir(), output, output,      layout.hosts_file()};
+                             layout.steps_dir(), output, output,      layout.etc_dir()};
   ZQ_TRY(const int code, run_program(request, kAttempt));
   if (code != 0) return fail(ErrorCode::kUnavailable, "the command's exit code is {}", code);
   return read_file(output);

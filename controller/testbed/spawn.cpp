@@ -76,7 +76,7 @@ Result<Subprocess> spawn(const SpawnRequest& request) {
                             .directory = request.directory,
                             .cgroup = cgroup_fd.get(),
                             .netns = netns_fd.get(),
-                            .hosts = request.hosts});
+                            .etc = request.etc});
 }
 
 Identity detach(Subprocess child) {

@@ -37,7 +37,7 @@ struct SpawnRequest {
   // session, for interactive commands.
   std::string output;
   std::string errors;
-  std::string hosts = {};  // file mounted on /etc/hosts for the process; empty: the machine's
+  std::string etc = {};  // see SubprocessOptions::etc
 };
 
 // Returns the absolute path of a program. `names` is "NAME", "/USUAL/PATH/NAME", or several of these separated by '|'.

@@ -139,7 +139,7 @@ Status build(Startup& startup, const testbed::TemplateContext& context, const Te
     directories.push_back(layout.node_data_dir(node.name));
   }
   for (const std::string& path : directories) ZQ_RETURN_IF_ERROR(testbed::make_directories(path));
-  ZQ_RETURN_IF_ERROR(testbed::write_file(layout.hosts_file(), testbed::hosts_text(cluster)));
+  ZQ_RETURN_IF_ERROR(testbed::write_file(layout.etc_dir() + "/hosts", testbed::hosts_text(cluster)));
   ZQ_RETURN_IF_ERROR(testbed::build_network(layout, startup.addresses, startup.recipe.sysctls, options.progress));
   report_progress(options,
                   fmt::format("network: {} nodes in {} zones", cluster.nodes.size(), startup.addresses.size()));
@@ -380,7 +380,7 @@ Result<int> Testbed::exec(const std::string& node, const std::vector<std::string
   request.argv.insert(request.argv.end(), argv.begin(), argv.end());
   for (char** entry = environ; *entry != nullptr; ++entry) request.env.emplace_back(*entry);
   request.netns = netns(node);
-  request.hosts = impl_->layout.hosts_file();
+  request.etc = impl_->layout.etc_dir();
   request.cgroup = impl_->layout.exec_cgroup();
   // The terminal sends SIGINT and SIGQUIT to both processes, but only the command should react.
   struct sigaction ignore{};
