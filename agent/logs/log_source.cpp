@@ -11,6 +11,8 @@
 #include <optional>
 #include <utility>
 
+#include "agent/base/json.h"
+#include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
 
@@ -109,6 +111,37 @@ class LogFile final : public LogSource {
   bool was_missing_ = false;  // then all of the file is new
 };
 
+// Reads a file of Docker's logging driver json-file, which has a line {"log":"TEXT\n",...} for up to 16 KiB of output.
+class DockerLog final : public LogSource {
+ public:
+  DockerLog(std::string path, LogRule rule) : file_(std::move(path), std::move(rule)) {}
+
+  Result<LogChunk> read() override {
+    ZQ_TRY(const LogChunk raw, file_.read());
+    if (raw.follows_gap || unfinished_.size() > kLargestLogChunk) {
+      unfinished_.clear();
+      is_cut_ = true;
+    }
+    unfinished_ += raw.text;
+    const std::size_t whole = unfinished_.rfind('\n') + 1;
+    LogChunk chunk{.skipped_bytes = raw.skipped_bytes};
+    for (const std::string_view line : lines_of(std::string_view(unfinished_).substr(0, whole))) {
+      const nlohmann::json record = parse_exact_json(line);
+      if (std::exchange(is_cut_, false)) continue;
+      // Another program's file may have such a name too.
+      const bool is_dockers = record.contains("log") && record["log"].is_string();
+      chunk.text += is_dockers ? record["log"].get<std::string>() : std::string(line) + '\n';
+    }
+    unfinished_.erase(0, whole);
+    return chunk;
+  }
+
+ private:
+  LogFile file_;
+  std::string unfinished_;
+  bool is_cut_ = false;  // `unfinished_` begins inside a record
+};
+
 // Runs the node's journalctl. libsystemd would map the journal's files, so a truncated one would kill the agent.
 class UnitLog final : public LogSource {
  public:
@@ -152,6 +185,8 @@ class UnitLog final : public LogSource {
 }  // namespace
 
 std::unique_ptr<LogSource> make_log_source(std::string name, LogRule rule) {
+  if (name.starts_with('/') && name.ends_with("-json.log"))
+    return std::make_unique<DockerLog>(std::move(name), std::move(rule));
   if (name.starts_with('/')) return std::make_unique<LogFile>(std::move(name), std::move(rule));
   return std::make_unique<UnitLog>(std::move(name), std::move(rule));
 }

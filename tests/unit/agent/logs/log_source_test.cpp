@@ -35,6 +35,17 @@ TEST_F(LogFileTest, ReadsOnlyWhatIsAdded) {
   EXPECT_EQ(read_text(), "");
 }
 
+TEST_F(LogFileTest, UnwrapsTheRecordsOfDocker) {
+  const std::string path = dir_.path() + "/app-json.log";
+  source_ = make_log_source(path, [](const std::string&) { return Status(); });
+  append(path, "");
+  EXPECT_EQ(read_text(), "");
+  append(path, "{\"log\":\"first\\n\"}\n[1]\nbroken\n{\"log\":\"sec");
+  EXPECT_EQ(read_text(), "first\n[1]\nbroken\n");
+  append(path, "ond\\n\",\"stream\":\"stderr\"}\n");
+  EXPECT_EQ(read_text(), "second\n");
+}
+
 TEST_F(LogFileTest, ReadsAllOfAFileThatAppearsLater) {
   EXPECT_FALSE(source_->read());
   append(log_, "first\n");
