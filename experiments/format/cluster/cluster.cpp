@@ -7,6 +7,8 @@
 
 #include "agent/base/list.h"
 #include "agent/base/scope.h"
+#include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "agent/toml/hint.h"
 #include "experiments/format/cluster/cluster_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
@@ -54,8 +56,29 @@ std::string SystemSpec::unit_on(const Node& node) const {
 }
 
 bool Cluster::is_real() const {
-  return !testbed ||
+  return !testbed || (compose() != nullptr && compose()->is_attached) ||
          std::ranges::any_of(nodes, [](const Node& node) { return node.has_agent() && !node.agent.empty(); });
+}
+
+std::optional<IpAddress> Cluster::address_between(NodeId from, NodeId to, bool v4) const {
+  if (compose() == nullptr || compose()->networks.empty())
+    return nodes[from].host(v4) ? nodes[to].host(v4) : std::nullopt;
+  for (const auto& [network, subnets] : compose()->networks) {
+    for (const IpPrefix& subnet : subnets) {
+      const auto is_inside = [&](const IpPrefix& host) {
+        return host.is_v4() == v4 && subnet.contains(host.address());
+      };
+      const auto there = std::ranges::find_if(nodes[to].addresses, is_inside);
+      if (there != nodes[to].addresses.end() && std::ranges::any_of(nodes[from].addresses, is_inside))
+        return there->address();
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<IpAddress> Cluster::address_between(NodeId from, NodeId to) const {
+  const std::optional<IpAddress> v4 = address_between(from, to, true);
+  return v4 ? v4 : address_between(from, to, false);
 }
 
 const Node* Cluster::find_node(const std::string& node) const {
@@ -134,6 +157,14 @@ Status find_recipe(Cluster& cluster, const std::map<std::string, std::string>& r
               nearest_hint(name, names_of(recipes), "built-in recipes"));
 }
 
+NodeSet nodes_that_reach(const Cluster& cluster, const ServiceSpec& service) {
+  if (const ComposeSpec* const project = cluster.compose()) {
+    const auto found = project->clients.find(lower_case(parse_url(service.http + service.tcp).host));
+    if (found != project->clients.end()) return found->second;
+  }
+  return nodes_with_agents(cluster);
+}
+
 }  // namespace
 
 NodeSet nodes_with_agents(const Cluster& cluster) {
@@ -149,7 +180,8 @@ NodeSet client_nodes(const Cluster& cluster, const ServiceSpec& service) {
   // Where each client measures the server on its own node, covering the nodes matters more.
   const std::size_t most_in_zone = (service.http + service.tcp).find('{') == std::string::npos ? 3 : 10;
   constexpr std::size_t kZonesWithMost = 4;
-  const NodeSet allowed = service.from.empty() && service.command.empty() ? nodes_with_agents(cluster) : service.from;
+  const NodeSet allowed =
+      service.from.empty() && service.command.empty() ? nodes_that_reach(cluster, service) : service.from;
   std::map<std::string, std::vector<NodeId>> zones;
   for (const NodeId node : allowed) zones[cluster.nodes[node].zone].push_back(node);
   NodeSet sample;

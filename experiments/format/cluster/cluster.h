@@ -281,12 +281,32 @@ struct TestbedLink {
   Position position;
 };
 
+// The zone of a Compose project's entry points and excluded containers. No generated experiment takes it away.
+inline constexpr const char* kNeverLostZone = "never-lost";
+
+// The table [compose]: the nodes are the containers of a Compose project. See controller/compose/cluster.h.
+struct ComposeSpec {
+  std::vector<std::string> files = {};            // absolute paths
+  std::map<std::string, std::string> zones = {};  // by service or node; kNeverLostZone for an excluded one
+  // The subnets of each network. Two nodes reach each other only within one. While this is empty, the project has not
+  // started, and the nodes' addresses are placeholders.
+  std::map<std::string, std::vector<IpPrefix>> networks = {};
+  bool is_attached = false;  // the user has started the project
+
+  // The rest is not in the cluster's text.
+  std::string engine = {};                      // as in $DOCKER_HOST
+  std::string model = {};                       // the JSON of `docker compose config`, which may contain secrets
+  std::vector<std::string> unfiltered = {};     // the services that use a foreign network namespace, such as the host's
+  std::map<std::string, NodeSet> clients = {};  // for each host name of a container, the nodes that can reach it
+};
+
 struct TestbedSpec {
-  std::string recipe;  // absolute path of the recipe file
+  std::string recipe;  // absolute path of the recipe file; empty with `compose`
   std::vector<TestbedLink> links{};
   Position position{};
   std::string name{};                               // the testbed's name; empty = the cluster's name
   std::map<std::string, std::string> parameters{};  // values for the recipe's parameters
+  std::optional<ComposeSpec> compose{};
 };
 
 // The table [limits]: what the cluster's owner allows any experiment to do. A limit without a value is strict on a real
@@ -320,6 +340,14 @@ struct Cluster {
 
   // Returns whether faults can reach machines outside of a testbed, as they can with the address of any agent.
   [[nodiscard]] bool is_real() const;
+  // Returns null unless the nodes are the containers of a Compose project.
+  [[nodiscard]] const ComposeSpec* compose() const {
+    return testbed && testbed->compose ? &*testbed->compose : nullptr;
+  }
+  // Returns the address in one IP family at which `from` reaches `to`, if it does.
+  [[nodiscard]] std::optional<IpAddress> address_between(NodeId from, NodeId to, bool v4) const;
+  // Likewise for either family, and prefers IPv4.
+  [[nodiscard]] std::optional<IpAddress> address_between(NodeId from, NodeId to) const;
   [[nodiscard]] const Node* find_node(const std::string& name) const;
   [[nodiscard]] const SystemSpec* find_system(const std::string& name) const;
   [[nodiscard]] std::vector<std::string> roles() const;  // those of all nodes, sorted

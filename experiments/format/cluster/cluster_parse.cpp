@@ -15,6 +15,7 @@
 #include "experiments/format/cluster/address_check.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/cluster/cluster_parts.h"
+#include "experiments/format/cluster/compose_parse.h"
 #include "experiments/format/cluster/notice_parse.h"
 #include "experiments/format/cluster/service_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
@@ -44,8 +45,10 @@ class ClusterReader {
     UniqueNames own_name("cluster");
     cluster_.name = read_name(root, "name", NameRule::kPlain, "cluster", own_name);
     auto testbed = root.table("testbed");
-    has_testbed_ = root.has("testbed");
+    has_testbed_ = root.has("testbed") || root.has("compose");
     if (testbed) read_testbed(*testbed);
+    if (auto table = root.table("compose"))
+      cluster_.testbed = TestbedSpec{.recipe = {}, .compose = read_compose(*table, cluster_.path)};
     if (root.has("nodes_from")) root.ignore("pod_cidrs");
     root.ignore("nodes_from");       // controller/discover/current_nodes.h has appended the nodes
     root.strings("system_folders");  // controller/systems/files.h has added them to the kinds
