@@ -75,8 +75,10 @@ Result<std::unique_ptr<PathSender>> PathSender::make(const ArmOrder& order, cons
                                                      const std::vector<PathSocket>& sockets) {
   std::vector<Target> targets;
   for (const auto& where : order.targets) {
+    const std::optional<IpAddress> own = nearest_address(order.own, where.address);
     const auto socket = std::find_if(sockets.begin(), sockets.end(), [&](const PathSocket& s) {
-      return s.kind == socket_kind(where) && s.own.is_v4() == where.address.is_v4();
+      return s.kind == socket_kind(where) && s.own.is_v4() == where.address.is_v4() &&
+             (where.agentless || s.own == own);
     });
     if (socket == sockets.end()) {
       return fail(ErrorCode::kRefused, "cannot probe {} ({}): this node has no address of that IP family", where.node,

@@ -77,6 +77,19 @@ std::span<const std::uint8_t> without_ip_header(const IpAddress& own, std::span<
 
 }  // namespace
 
+std::optional<IpAddress> nearest_address(std::span<const IpAddress> own, const IpAddress& peer) {
+  const auto distance = [&](const IpAddress& address) {
+    std::array<std::uint8_t, 16> bits = address.bytes();
+    for (std::size_t i = 0; i < bits.size(); ++i) bits[i] ^= peer.bytes()[i];
+    return bits;
+  };
+  std::optional<IpAddress> nearest;
+  for (const IpAddress& address : own) {
+    if (address.is_v4() == peer.is_v4() && (!nearest || distance(address) < distance(*nearest))) nearest = address;
+  }
+  return nearest;
+}
+
 Result<PathSocket> open_path_socket(const IpAddress& own, std::uint16_t port) {
   const std::string name = fmt::format("path probe socket {} port {}", own.to_string(), port);
   ZQ_TRY(auto fd, open_socket(own, SOCK_DGRAM, 0, port, name));

@@ -27,6 +27,9 @@ struct PathSocket {
   Kind kind = Kind::kAgents;
 };
 
+// Returns the address of the peer's IP family that has the longest prefix in common with it: that in its subnet.
+[[nodiscard]] std::optional<IpAddress> nearest_address(std::span<const IpAddress> own, const IpAddress& peer);
+
 // Opens a non-blocking UDP socket on (own, port) in the calling thread's network namespace. Returns kRefused if the
 // address is not local or the port is in use. IPv4 probes are sent without a UDP checksum and carry their own, so that
 // the receiver can distinguish corruption from loss.

@@ -255,8 +255,8 @@ Result<Goodput> Throughput::measure(const IpAddress& peer, Nanos length) {
     return fail(ErrorCode::kInput, "throughput: {} is outside {} to {}", format_duration(length),
                 format_duration(kShortest), format_duration(kLongest));
   }
-  const auto from = std::ranges::find(own_, peer.is_v4(), &IpAddress::is_v4);
-  if (port_ == 0 || from == own_.end()) {
+  const auto from = nearest_address(own_, peer);
+  if (port_ == 0 || !from) {
     return fail(ErrorCode::kRefused, "cannot measure throughput to {}: this node has no {}", peer.to_string(),
                 port_ == 0 ? "probe port" : "address of that IP family");
   }

@@ -311,7 +311,7 @@ class Inspector {
     std::vector<PathFacts> paths;
     const PathSnapshot between = after.since(before);
     for (const auto& [key, counted] : between.paths()) {
-      const auto address = cluster_.nodes[key.to].host(key.v4);
+      const auto address = cluster_.address_between(key.from, key.to, key.v4);
       if (!address || !before.answered(key.from) || !after.answered(key.from)) continue;
       PathFacts& path = paths.emplace_back();
       path.from = key.from;
@@ -334,7 +334,7 @@ class Inspector {
       for (const auto& [other, to] : first) {
         if (zone == other || options_.stop.stop_requested()) continue;
         const Node& target = cluster_.nodes[to];
-        const auto address = target.host(true) ? target.host(true) : target.host(false);
+        const auto address = cluster_.address_between(from, to);
         if (!address) continue;
         const auto bps = fleet_.meters().measure_throughput({{from, *address}}, kThroughput)[from];
         if (!bps) {

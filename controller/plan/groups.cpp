@@ -55,6 +55,24 @@ void separate_containers(std::vector<std::uint32_t>& class_of, const std::vector
 // The members of a group that a node can probe, indexed by the node's address families: none, IPv4, IPv6, both.
 using Reachable = std::array<std::vector<NodeId>, 4>;
 
+// A Compose project is small, but not all of its containers share a network.
+std::vector<std::vector<NodeId>> targets_in_shared_networks(const Cluster& cluster,
+                                                            const std::vector<std::vector<NodeId>>& groups) {
+  std::vector<std::vector<NodeId>> targets(cluster.nodes.size());
+  for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
+    for (std::vector<NodeId> peers : groups) {
+      // The first peer at each of the node's addresses is enough. Each node begins at another one.
+      std::ranges::rotate(peers, peers.begin() + static_cast<std::ptrdiff_t>(node % peers.size()));
+      std::set<IpAddress> covered;
+      for (const NodeId peer : peers) {
+        const std::optional<IpAddress> own = cluster.address_between(peer, node);
+        if (peer != node && own && covered.insert(*own).second) targets[node].push_back(peer);
+      }
+    }
+  }
+  return targets;
+}
+
 }  // namespace
 
 std::vector<GroupId> partition_nodes(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
@@ -81,6 +99,7 @@ std::vector<GroupId> partition_nodes(const Cluster& cluster, const std::vector<R
 
 std::vector<std::vector<NodeId>> choose_path_targets(const Cluster& cluster,
                                                      const std::vector<std::vector<NodeId>>& groups) {
+  if (cluster.compose() != nullptr) return targets_in_shared_networks(cluster, groups);
   std::vector<std::size_t> family_of;
   for (const Node& node : cluster.nodes) {
     family_of.push_back((node.host(true) ? 1U : 0U) | (node.host(false) ? 2U : 0U));

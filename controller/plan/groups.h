@@ -23,7 +23,8 @@ inline constexpr std::size_t kMostProbers = 16;
 
 // Returns the nodes that each node probes: two of every other node group and one of its own, evenly. A target must
 // share an address family with the node. Nodes without an agent can be targets, but send no probes.
-// In a large cluster, a node probes at most one agent of every other group.
+// In a large cluster, a node probes at most one agent of every other group. In a Compose project, it probes one
+// member of every group in each of its networks.
 [[nodiscard]] std::vector<std::vector<NodeId>> choose_path_targets(const Cluster& cluster,
                                                                    const std::vector<std::vector<NodeId>>& groups);
 

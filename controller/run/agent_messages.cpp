@@ -8,6 +8,7 @@
 #include "agent/api/process_codec.h"
 #include "agent/api/schedule_codec.h"
 #include "agent/base/capability.h"
+#include "agent/base/list.h"
 #include "agent/base/schedule.h"
 #include "controller/verify/path_matrix.h"
 #include "results/store/message_json.h"
@@ -67,7 +68,7 @@ ArmRequests arm_requests(const Cluster& cluster, const Plan& plan, const zonequa
       own.own.push_back(*address);
       for (const NodeId target : schedule.path_targets) {
         const Node& peer = cluster.nodes[target];
-        if (const auto there = peer.host(v4)) {
+        if (const auto there = cluster.address_between(schedule.node, target, v4)) {
           own.targets.push_back({.node = peer.name,
                                  .address = *there,
                                  .group = plan.schedules[target].group,
@@ -75,6 +76,9 @@ ArmRequests arm_requests(const Cluster& cluster, const Plan& plan, const zonequa
                                  .tcp_port = peer.tcp_probe_port});
         }
       }
+    }
+    if (cluster.compose() != nullptr) {  // a container is probed in each of its networks
+      for (const IpPrefix& host : cluster.nodes[schedule.node].addresses) add_once(own.own, host.address());
     }
     requests.own.push_back(to_wire(own));
   }

@@ -137,8 +137,8 @@ std::vector<PlannedPath> planned_paths(const Cluster& cluster, const Plan& plan)
     if (!cluster.nodes[schedule.node].has_agent()) continue;
     for (const NodeId target : schedule.path_targets) {
       for (const bool v4 : {true, false}) {
-        const auto own = cluster.nodes[schedule.node].host(v4);
-        const auto address = cluster.nodes[target].host(v4);
+        const auto own = cluster.address_between(target, schedule.node, v4);
+        const auto address = cluster.address_between(schedule.node, target, v4);
         if (!own || !address) continue;
         paths.push_back({.key = {.from = schedule.node, .to = target, .v4 = v4},
                          .own = *own,

@@ -12,8 +12,8 @@ constexpr std::size_t kMostStreamsToANode = 48;
 
 Result<BulkFlow> flow_between(const Cluster& cluster, NodeId from, NodeId to) {
   for (const bool v4 : {true, false}) {
-    const auto own = cluster.nodes[from].host(v4);
-    const auto peer = cluster.nodes[to].host(v4);
+    const auto own = cluster.address_between(to, from, v4);
+    const auto peer = cluster.address_between(from, to, v4);
     if (own && peer) return BulkFlow{.from = from, .to = to, .from_address = *own, .to_address = *peer};
   }
   return fail(ErrorCode::kInput, "nodes '{}' and '{}' have no IP address family in common", cluster.nodes[from].name,
