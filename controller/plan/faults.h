@@ -18,6 +18,9 @@ struct ResolvedFault {
   Window window;                    // empty for kRestart
   std::vector<Places> places = {};  // the non-node addresses of each of `sides`
   Scope scope = {};                 // see resolve_scope()
+
+  // Returns whether the sides are written as "X" and "!X". X is then the isolated one if the zones do not decide.
+  [[nodiscard]] bool opposes_the_rest() const { return sides.size() == 2 && fault->b.text() == "!" + fault->a.text(); }
 };
 
 // Resolves all faults in the order of their phases, and adds the leaders that it queries to `targets`. Fails with

@@ -186,6 +186,8 @@ Result<Plan> make_plan(const PlanInput& input) {
   plan.faults = describe_faults(input, faults);
   for (std::size_t i = 0; i < faults.size(); ++i) {
     plan.faults[i].taken = nodes_taken_by(input.cluster, faults[i]);
+    // One of two zones may have most of the nodes.
+    plan.faults[i].hit.insert(plan.faults[i].taken.begin(), plan.faults[i].taken.end());
     plan.faults[i].lost = lost_clients(input, faults[i]);
   }
   plan.controller = input.controller;

@@ -85,8 +85,8 @@ struct PlannedFault {
 // An impairment that reaches Plan::threshold counts as a partition here.
 struct BlastRadius {
   // The zones that are cut off or have process faults, in the cluster's order. A partition counts the zones of all its
-  // sides except the largest (most zones, then most nodes, then named last). With three or more sides it counts all of
-  // them, unless one has the most zones.
+  // sides except the largest (most zones, then the "!X" of an X, then most nodes, then named last). With three or more
+  // sides it counts all of them, unless one has the most zones.
   std::vector<std::string> zones_cut;
   std::vector<NodeId> nodes_impaired;  // nodes with a network or process fault
   std::size_t pairs_impaired = 0;      // ordered node pairs with a network fault

@@ -11,15 +11,16 @@ namespace zq {
 namespace {
 
 // Returns the index of the larger side of a fault whose two sides hold all nodes: the one with more zones, or with
-// more nodes if both span the same zones. Returns nothing on a tie and for any other fault.
-std::optional<std::size_t> find_remaining_side(const Cluster& cluster, const std::vector<NodeSet>& sides) {
+// more nodes if both span the same zones. On a tie, that is the rest. Returns nothing for any other fault.
+std::optional<std::size_t> find_remaining_side(const Cluster& cluster, const ResolvedFault& fault) {
+  const std::vector<NodeSet>& sides = fault.sides;
   if (sides.size() != 2 || sides[0].size() + sides[1].size() != cluster.nodes.size()) return {};
   std::set<std::string> zones[2];
   for (std::size_t i = 0; i < 2; ++i) {
     for (const NodeId node : sides[i]) zones[i].insert(cluster.nodes[node].zone);
   }
   const auto size = [&](std::size_t i) { return zones[0] == zones[1] ? sides[i].size() : zones[i].size(); };
-  if (size(0) == size(1)) return {};
+  if (size(0) == size(1) && !fault.opposes_the_rest()) return {};
   return size(0) > size(1) ? 0U : 1U;
 }
 
@@ -84,7 +85,7 @@ Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, 
   const Fault& spec = *fault.fault;
   ZQ_RETURN_IF_ERROR(check_choices(cluster, spec));
   ExternalSides placed;
-  std::optional<std::size_t> usual = find_remaining_side(cluster, fault.sides);
+  std::optional<std::size_t> usual = find_remaining_side(cluster, fault);
   std::set<GroupId> taken;
   for (const Places& places : fault.places) {
     std::set<GroupId> groups = externals_in(plan, places.zones);

@@ -102,6 +102,7 @@ std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<Res
     for (std::size_t i = 0; i < sizes.size() && largest < sizes.size(); ++i) {
       if (sizes[i] >= sizes[largest]) largest = i;
     }
+    if (largest == 0 && fault.opposes_the_rest() && sizes[0].first == sizes[1].first) largest = 1;
     // If a fault has three or more sides, the largest is cut off too, unless it has more zones than each other one.
     const auto is_as_wide = [&](const auto& size) { return size.first == sizes[largest].first; };
     if (sizes.size() > 2 && std::ranges::count_if(sizes, is_as_wide) > 1) largest = sizes.size();

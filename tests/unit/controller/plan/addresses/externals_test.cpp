@@ -97,6 +97,19 @@ TEST(Externals, WithoutAClearlyIsolatedSideTheExperimentMustSay) {
   EXPECT_EQ(partition_of("'zone:a', 'zone:b'", "externals = 'unreachable'"), "a1: in-b lb; b1: a2 in-a lb; c1:");
 }
 
+TEST(Externals, StayWithTheRestOfTwoZonesEvenIfThatHasFewerNodes) {
+  Cluster cluster = test::three_zones();
+  cluster.zones.pop_back();
+  cluster.nodes.resize(3);
+  cluster.externals.push_back({"lb", {*IpPrefix::parse("10.66.9.9")}});
+  const Fault cut = test::fault(FaultKind::kPartition, "zone:a", "!zone:a");
+  const Plan plan = test::plan_of(cluster, test::experiment({test::phase("cut", "5s", {cut})})).value();
+  EXPECT_NE(test::find_entry(plan.schedules[0], Direction::kEgress, plan.external_ids.first), nullptr);
+  EXPECT_EQ(test::find_entry(plan.schedules[2], Direction::kEgress, plan.external_ids.first), nullptr);
+  EXPECT_THAT(plan.blast.zones_cut, testing::ElementsAre("a"));
+  EXPECT_TRUE(plan.faults[0].hit.contains(0));
+}
+
 TEST(Externals, OnlyTheWordOutsideSelectsIt) {
   EXPECT_EQ(partition_of("'zone:a', 'outside'"), "a1: lb customer; b1:; c1:");
   EXPECT_EQ(partition_of("'outside', '!outside'"), "a1: lb customer; b1: lb customer; c1: lb customer");
