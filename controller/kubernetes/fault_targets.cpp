@@ -8,7 +8,10 @@
 #include "agent/base/list.h"
 #include "agent/base/url.h"
 #include "controller/systems/common/json.h"
+#include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/fields.h"
+#include "controller/systems/kubernetes/objects.h"
+#include "controller/systems/kubernetes/workloads.h"
 #include "experiments/format/experiment/process_target.h"
 
 namespace zq::kubernetes {
@@ -32,6 +35,16 @@ void add_service_ports(const nlohmann::json& service, const nlohmann::json& slic
       add_once(all, {text_at(service, {"metadata", "namespace"}), protocol, number(port), number(target)});
     }
   }
+}
+
+bool is_placed_for_app(const Cluster& cluster, const nlohmann::json& pod) {
+  const AppOwner owner = owner_of(pod);
+  const std::string name_space = text_at(pod, {"metadata", "namespace"});
+  return owner.kind != "DaemonSet" && std::ranges::any_of(cluster.apps, [&](const AppSpec& app) {
+           if (app.name_space != name_space) return false;
+           return app.is_canary() ? text_at(pod, {"metadata", "labels", kAppLabel}) == app.name
+                                  : is_instance_of(app, owner, fields::object_labels(pod));
+         });
 }
 
 }  // namespace
@@ -119,22 +132,40 @@ std::optional<double> toleration_of_node_loss(const nlohmann::json& pod) {
   return shortest;
 }
 
-std::optional<ShortestToleration> read_shortest_toleration(const Cluster& cluster, const Site* site) {
-  std::optional<ShortestToleration> shortest;
-  const auto take = [&shortest](const nlohmann::json& pod) {
-    const std::optional<double> tolerated = toleration_of_node_loss(pod);
-    if (!tolerated || (shortest && shortest->seconds <= *tolerated)) return;
-    shortest = ShortestToleration{
-        *tolerated,
-        fmt::format("the toleration of {}/{}", text_at(pod, {"metadata", "namespace"}), fields::object_name(pod))};
+Result<PodPlacement> read_pod_placement(const Cluster& cluster, const VisitItems& visit_items) {
+  std::map<std::string, NodeId> listed;  // by name and by address
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    listed[cluster.nodes[id].name] = id;
+    for (const IpPrefix& prefix : cluster.nodes[id].addresses) {
+      if (prefix.is_host()) listed[prefix.address().to_string()] = id;
+    }
+  }
+  std::map<std::string, PodPlacement::Host> hosts;
+  const auto add_host = [&](const nlohmann::json& object) {
+    const NodeState state = NodeState::parse(object);
+    PodPlacement::Host& host = hosts[state.hosts.front()];
+    host = {.name = state.hosts.front(), .zone = fields::node_topology(object).zone, .is_ready = state.ready == "True"};
+    for (const std::string& name : state.hosts) {
+      if (!host.node && listed.contains(name)) host.node = listed.at(name);
+    }
   };
-  const auto read_all = [&]() -> Status {
-    ZQ_TRY(const Client client, Client::connect(cluster, site));
-    return client.for_each("/api/v1/pods", take);
+  const auto add_pod = [&](const nlohmann::json& pod) {
+    const auto host = hosts.find(text_at(pod, {"spec", "nodeName"}));
+    const bool is_agent = text_at(pod, {"metadata", "labels", "app.kubernetes.io/name"}) == "zonequake-agent";
+    if (host == hosts.end() || is_agent || !is_live(pod)) return;
+    host->second.pods.push_back({text_at(pod, {"metadata", "namespace"}), fields::object_name(pod),
+                                 toleration_of_node_loss(pod), is_placed_for_app(cluster, pod)});
   };
-  if (const Status listed = read_all(); !listed)
-    return ShortestToleration{0, "the tolerations are unknown: " + listed.error().message};
-  return shortest;
+  ZQ_RETURN_IF_ERROR(visit_items("/api/v1/nodes", add_host));
+  PodPlacement placement;
+  if (const Status all = visit_items("/api/v1/pods", add_pod); !all) {
+    placement.incomplete = all.error().message;
+    for (auto& [name, host] : hosts) host.pods.clear();
+    for (const std::string& name_space : app_namespaces(cluster))
+      ZQ_RETURN_IF_ERROR(visit_items("/api/v1" + namespace_path(name_space) + "/pods", add_pod));
+  }
+  for (auto& [name, host] : hosts) placement.hosts.push_back(std::move(host));
+  return placement;
 }
 
 }  // namespace zq::kubernetes

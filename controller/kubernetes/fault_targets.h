@@ -24,11 +24,11 @@ Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& 
 // Returns for how many seconds a Pod may stay on a lost node, or nullopt if no eviction would stop it.
 [[nodiscard]] std::optional<double> toleration_of_node_loss(const nlohmann::json& pod);
 
-struct ShortestToleration {
-  double seconds = 0;
-  std::string reason;
-};
-// Reads the pods of all namespaces. Returns nullopt if none can be evicted, and 0 s if they cannot be listed.
-[[nodiscard]] std::optional<ShortestToleration> read_shortest_toleration(const Cluster& cluster, const Site* site);
+// Passes each item of the collection at an API path to `visit`, as Client::for_each() does.
+using VisitItems =
+    std::function<Status(const std::string& path, const std::function<void(const nlohmann::json&)>& visit)>;
+// Reads the Nodes and the pods of all namespaces, or else those of the apps' namespaces. Fails like `visit_items` if
+// not even these can be listed.
+Result<PodPlacement> read_pod_placement(const Cluster& cluster, const VisitItems& visit_items);
 
 }  // namespace zq::kubernetes

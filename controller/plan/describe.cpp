@@ -13,6 +13,7 @@
 #include "agent/base/wan_links.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/faults.h"
+#include "controller/plan/safety/evictions.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/plan/scopes.h"
 #include "controller/plan/services.h"
@@ -264,8 +265,7 @@ std::string describe_radius(const BlastRadius& blast, const Cluster& cluster) {
   }
   if (!blast.nodes_killed.empty())
     text += fmt::format("  whole nodes that can go down: {}\n", list_nodes(cluster, blast.nodes_killed, kNodesShown));
-  if (!blast.evicting.empty())
-    text += fmt::format("  evictions: {} can evict all pods of the lost nodes\n", join_or_none(blast.evicting));
+  for (const std::string& line : describe_harm_to_pods(blast)) text += "  " + line + "\n";
   if (!blast.quorum_not_counted.empty())
     text +=
         fmt::format("  not counted, as no fault reaches their voters: {}\n", join_or_none(blast.quorum_not_counted));

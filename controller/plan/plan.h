@@ -82,6 +82,18 @@ struct PlannedFault {
   NodeSet taken = {};               // see nodes_taken_by()
 };
 
+// How close the faults come to the eviction of a pod from a node that cannot report to the control plane.
+struct EvictionOutlook {
+  Nanos lost_for{};  // in total, because a node need not recover in a pause between two faults
+  Nanos safe_for{};  // the longest loss that evicts no pod
+  // The pods that `lost_for` can evict, with their tolerations in seconds, shortest first. They are "NAMESPACE/NAME".
+  std::vector<std::pair<double, std::string>> pods = {};
+  std::string incomplete = {};  // these are as in PodPlacement
+  bool detection_is_assumed = false;
+
+  [[nodiscard]] bool evicts() const { return lost_for > safe_for; }
+};
+
 // An impairment that reaches Plan::threshold counts as a partition here.
 struct BlastRadius {
   // The zones that are cut off or have process faults, in the cluster's order. A partition counts the zones of all its
@@ -101,6 +113,9 @@ struct BlastRadius {
   std::vector<std::string> evicting = {};  // the systems that lose nodes for long enough to evict their pods
   // The systems whose voters have no agents and no faults, such as a managed control plane.
   std::vector<std::string> quorum_not_counted = {};
+  std::optional<EvictionOutlook> eviction = {};  // empty if no fault of any length would evict a pod
+  // The number of pods on the harmed nodes in each namespace that has no app. Empty for an offline plan.
+  std::map<std::string, std::size_t> other_namespaces = {};
 };
 
 // A pair of groups between which a fault cannot be fully enforced for multicast and broadcast packets, because the

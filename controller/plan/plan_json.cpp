@@ -225,6 +225,20 @@ json limits_json(const Plan& plan, const Cluster& cluster) {
            {{"loss", threshold.loss}, {"rate_bps", threshold.rate_bps}, {"delay_ns", threshold.delay.count()}}}};
 }
 
+json blast_json(const BlastRadius& blast, const Cluster& cluster) {
+  json document = {{"zones_cut", blast.zones_cut},
+                   {"nodes_impaired", names(cluster, blast.nodes_impaired)},
+                   {"pairs_impaired", blast.pairs_impaired},
+                   {"pairs_total", blast.pairs_total},
+                   {"nodes_killed", names(cluster, blast.nodes_killed)},
+                   {"evicting", blast.evicting},
+                   {"quorum_not_counted", blast.quorum_not_counted},
+                   {"quorum_at_risk", blast.quorum_at_risk}};
+  if (!blast.other_namespaces.empty()) document["other_namespaces"] = blast.other_namespaces;
+  if (blast.eviction) document["evicts_after_ns"] = blast.eviction->safe_for.count();
+  return document;
+}
+
 }  // namespace
 
 std::string plan_to_json(const Plan& plan, const Cluster& cluster, const ClusterSettings& settings) {
@@ -264,7 +278,6 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
   for (const Exemption& exemption : cluster.exempt) exempt.push_back(exemption.to_string());
   json disconnected = json::object();
   for (const auto& [node, from] : plan.disconnected) disconnected[cluster.nodes[node].name] = from.count();
-  const BlastRadius& blast = plan.blast;
   json document = {{"cluster", cluster.name},
                    {"groups", std::move(groups)},
                    {"external_groups", std::move(externals)},
@@ -282,15 +295,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
                    {"environment", std::move(environment)},
                    {"disconnected_from_ns", std::move(disconnected)},
                    {"fault_end_ns", plan.fault_end().count()},
-                   {"blast",
-                    {{"zones_cut", blast.zones_cut},
-                     {"nodes_impaired", names(cluster, blast.nodes_impaired)},
-                     {"pairs_impaired", blast.pairs_impaired},
-                     {"pairs_total", blast.pairs_total},
-                     {"nodes_killed", names(cluster, blast.nodes_killed)},
-                     {"evicting", blast.evicting},
-                     {"quorum_not_counted", blast.quorum_not_counted},
-                     {"quorum_at_risk", blast.quorum_at_risk}}}};
+                   {"blast", blast_json(plan.blast, cluster)}};
   document["limits"] = limits_json(plan, cluster);
   if (plan.seed) document["seed"] = *plan.seed;
   if (!plan.services.empty()) {

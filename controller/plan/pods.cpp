@@ -47,6 +47,10 @@ std::vector<std::string> service_namespaces(const Cluster& cluster, const Fault&
   const Scope& scope = fault.scope;
   if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty()) return {};
   if (!fault.pods.name_space.empty()) return {fault.pods.name_space};
+  return app_namespaces(cluster);
+}
+
+std::vector<std::string> app_namespaces(const Cluster& cluster) {
   std::vector<std::string> namespaces;
   for (const AppSpec& app : cluster.apps) {
     if (!app.name_space.empty()) add_once(namespaces, app.name_space);

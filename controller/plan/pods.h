@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,9 +12,6 @@
 #include "experiments/format/experiment/experiment.h"
 
 namespace zq {
-
-// The variable with the shortest time for which any pod of the cluster may stay on a lost node, in seconds.
-inline constexpr const char* kShortestToleration = "shortest_toleration";
 
 // A pod that is assigned to a node.
 struct SelectedPod {
@@ -36,14 +34,38 @@ struct ServicePort {
   bool operator==(const ServicePort&) const = default;
 };
 
+// Where the pods of a Kubernetes cluster run.
+struct PodPlacement {
+  struct Pod {
+    std::string name_space, name;
+    std::optional<double> toleration = {};  // seconds for which it may stay on a lost node; empty = for ever
+    bool is_app = false;                    // an instance of an [[app]] other than a DaemonSet, which is everywhere
+  };
+  // A Node object.
+  struct Host {
+    std::string name;
+    std::string zone = {};            // its label, which may differ from the name in the cluster file
+    std::optional<NodeId> node = {};  // empty if the cluster file does not list it as a node
+    bool is_ready = true;
+    std::vector<Pod> pods = {};  // without the agents, and those that have ended or are being deleted
+  };
+  std::vector<Host> hosts = {};
+  std::string incomplete = {};        // why only the pods of the apps' namespaces are known
+  bool detection_is_assumed = false;  // the bound unreachable_min rests on a default
+};
+
 // Empty for an offline plan, which assumes that every node runs selected pods.
 struct PodReading {
   SelectedPods pods = {};
   std::vector<ServicePort> services = {};
+  std::optional<PodPlacement> placement = {};
 };
 
 // Returns the distinct pod selectors of the network faults. Scope::pod_set is 1 + an index into this list.
 [[nodiscard]] std::vector<PodSelector> pod_sets_of(const Experiment& experiment);
+
+// Returns the distinct namespaces of the cluster's apps.
+[[nodiscard]] std::vector<std::string> app_namespaces(const Cluster& cluster);
 
 // Returns the namespaces whose Services the fault's ports may name: its own, or else those of the cluster's apps.
 [[nodiscard]] std::vector<std::string> service_namespaces(const Cluster& cluster, const Fault& fault);

@@ -7,7 +7,6 @@
 #include "controller/fleet/session.h"
 #include "controller/kubernetes/fault_targets.h"
 #include "controller/plan/evaluate.h"
-#include "controller/plan/safety/limits.h"
 #include "controller/plan/services.h"
 #include "controller/plan/targets.h"
 #include "controller/run/agent_messages.h"
@@ -184,16 +183,17 @@ Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& 
   return path;
 }
 
-// Listing all pods is expensive, so it is done only where the limits depend on it.
-void read_tolerations(const RunContext& run, LiveReading& reading) {
-  if (kubernetes::pod_system(run.cluster) == nullptr || limits_of(run.cluster).evictions) return;
-  const auto shortest = kubernetes::read_shortest_toleration(run.cluster, &run.site);
-  if (!shortest) return;
-  reading.variables[kShortestToleration] = shortest->seconds;
-  const std::string text = fmt::format("evictions can begin {} after a node is marked as lost ({})",
-                                       format_duration(from_seconds(shortest->seconds)), shortest->reason);
-  run.log.event(EventKind::kBound, text);
-  run.listener.step(text);
+// Needs LiveReading::settings.
+Status read_placement(const RunContext& run, LiveReading& reading) {
+  const SystemSpec* const system = kubernetes::pod_system(run.cluster);
+  if (system == nullptr) return {};
+  ZQ_TRY(const auto client, kubernetes::Client::connect(run.cluster, &run.site));
+  ZQ_TRY(PodPlacement placement,
+         kubernetes::read_pod_placement(run.cluster, std::bind_front(&kubernetes::Client::for_each, &client)));
+  placement.detection_is_assumed =
+      !assumptions_by_variable(reading.settings)[system->name + ".unreachable_min"].empty();
+  reading.pods.placement = std::move(placement);
+  return {};
 }
 
 // Notes where each bound and mode comes from.
@@ -226,7 +226,6 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   ZQ_RETURN_IF_ERROR(run.hub.systems().agents_login());
   ZQ_RETURN_IF_ERROR(pin_host_names(run));
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
-  read_tolerations(run, reading);
   watch.observe();
   if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
   ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, {}));
@@ -251,6 +250,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
     record.variables = reading.variables;
   });
   read_settings(run, reading);
+  ZQ_RETURN_IF_ERROR(read_placement(run, reading));
   ZQ_RETURN_IF_ERROR(check_times(run.experiment, reading.variables));
   ZQ_TRY(reading.control, read_control_path(run, reading));
   return reading;

@@ -5,6 +5,7 @@
 #include "agent/base/assert.h"
 #include "controller/plan/describe.h"
 #include "controller/plan/plan_json.h"
+#include "controller/plan/safety/evictions.h"
 #include "controller/plan/shortening.h"
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
@@ -179,6 +180,10 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
   }
   for (const std::string& system : result.plan.blast.quorum_not_counted) {
     const std::string text = fmt::format("the quorum of {} is not counted, as no fault reaches its voters", system);
+    run.log.event(EventKind::kNote, text);
+    run.listener.step(text);
+  }
+  for (const std::string& text : describe_harm_to_pods(result.plan.blast)) {
     run.log.event(EventKind::kNote, text);
     run.listener.step(text);
   }

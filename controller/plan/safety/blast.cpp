@@ -8,7 +8,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "controller/plan/pods.h"
+#include "controller/plan/safety/evictions.h"
 #include "controller/plan/safety/quorum.h"
 
 namespace zq {
@@ -30,49 +30,6 @@ std::set<const Fault*> partitioning_faults(const FaultDemands& demands) {
     }
   }
   return faults;
-}
-
-// Returns for how long in total some node may be unable to report to the system's control plane. The faults add up,
-// because a node need not recover in a pause between them.
-Nanos time_with_lost_nodes(const SystemSpec& system, const Plan& plan, const FaultDemands& demands) {
-  std::set<Window> windows;
-  for (const auto& [pair, list] : demands) {
-    for (const FaultDemand& demand : list) {
-      if (demand.cuts_connections()) windows.insert(demand.window);
-    }
-  }
-  for (const ProcessStep& step : plan.processes) {
-    if (!step.system.empty() && step.system != system.name) continue;
-    const bool hits_node_daemon = step.component != nullptr && !step.component->votes;
-    if (step.part.empty() || hits_node_daemon) windows.insert(Window{step.at, step.undo_at});
-  }
-  Nanos total{}, counted_until{};
-  for (const Window& window : windows) {
-    if (window.until <= counted_until) continue;
-    total += window.until - std::max(window.from, counted_until);
-    counted_until = window.until;
-  }
-  return total;
-}
-
-// Returns how soon after the loss of a node its pods can be evicted.
-Nanos time_to_eviction(const std::map<std::string, double>& bounds) {
-  // The defaults of Kubernetes, in seconds: a grace period of 40 less a renewal interval, and tolerationSeconds.
-  constexpr double kUsualDetection = 30, kUsualToleration = 300;
-  const auto bound = [&](const char* name, double usual) { return bounds.contains(name) ? bounds.at(name) : usual; };
-  // reschedule_max includes the toleration, and stands in for it in a plan whose bounds are only assumed.
-  const double toleration = bound("toleration", bound("reschedule_max", kUsualToleration));
-  const double shortest = std::min({toleration, bound(kShortestToleration, kUsualToleration), kUsualToleration});
-  return from_seconds(bound("unreachable_min", kUsualDetection) + shortest);
-}
-
-std::vector<std::string> evicting_systems(const PlanInput& input, const Plan& plan, const FaultDemands& demands) {
-  std::vector<std::string> names;
-  for (const SystemSpec& system : input.cluster.systems) {
-    if (system.traits.pods && time_with_lost_nodes(system, plan, demands) > time_to_eviction(input.variables))
-      names.push_back(system.name);
-  }
-  return names;
 }
 
 std::vector<NodeId> killed_nodes(const Plan& plan) {
@@ -132,7 +89,7 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, cons
   BlastRadius blast;
   blast.zones_cut = zones_cut(input.cluster, faults, demands);
   blast.nodes_killed = killed_nodes(plan);
-  blast.evicting = evicting_systems(input, plan, demands);
+  add_harm_to_pods(input, plan, faults, demands, blast);
 
   std::vector<bool> impaired(plan.group_count(), false);
   for (const auto& [pair, list] : demands) {

@@ -4,6 +4,7 @@
 
 #include "agent/base/text.h"
 #include "controller/plan/faults.h"
+#include "controller/plan/safety/evictions.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -37,9 +38,12 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
                         "node_kills = true", "--node-kills", given.node_kills.has_value()});
   }
   if (!allowed.evictions && !blast.evicting.empty()) {
+    // The numbers of an offline plan are only assumed.
+    const bool is_read = blast.eviction && (!blast.eviction->pods.empty() || !blast.eviction->incomplete.empty());
     exceeded.push_back({RefusalCode::kEvictionsForbidden,
-                        fmt::format("last until {} evicts pods", fmt::join(blast.evicting, ", ")), "evictions = true",
-                        "--evictions", given.evictions.has_value()});
+                        fmt::format("last until {} evicts pods{}", fmt::join(blast.evicting, ", "),
+                                    is_read ? " (" + describe_eviction(*blast.eviction) + ")" : ""),
+                        "evictions = true", "--evictions", given.evictions.has_value()});
   }
   return exceeded;
 }

@@ -15,7 +15,6 @@ namespace {
 using nlohmann::json;
 using CanaryOptions = std::map<std::string, std::string>;
 
-constexpr const char* kAppLabel = "zonequake/app";
 constexpr int kCanaryPort = 8080;
 constexpr int kServicePort = 80;
 

@@ -10,6 +10,9 @@
 
 namespace zq::kubernetes {
 
+// The label of a canary's pods that has its name.
+inline constexpr const char* kAppLabel = "zonequake/app";
+
 // The ConfigMap that exists for as long as a run does. It keeps other runs away from the canaries, and the adapter
 // updates it to see whether writes commit.
 inline constexpr const char* kRunConfigMap = "zonequake-run";

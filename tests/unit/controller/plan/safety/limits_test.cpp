@@ -172,10 +172,6 @@ TEST_F(OwnersLimits, AFaultThatOutlastsATolerationEvicts) {
   EXPECT_EQ(refusal({cut}), std::nullopt);
   bounds_["toleration"] = 2;
   EXPECT_EQ(refusal({cut}), RefusalCode::kEvictionsForbidden);
-  bounds_ = {{"unreachable_min", 2}, {"toleration", 300}, {kShortestToleration, 3}};
-  EXPECT_EQ(refusal({cut}), std::nullopt);
-  bounds_[kShortestToleration] = 2;
-  EXPECT_EQ(refusal({cut}), RefusalCode::kEvictionsForbidden);
   cluster_.limits.evictions = true;
   EXPECT_EQ(refusal({cut}), std::nullopt);
 }

@@ -1,0 +1,194 @@
+#include "controller/plan/safety/evictions.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/toml/hint.h"
+
+namespace zq {
+namespace {
+
+// The defaults of Kubernetes, in seconds: a grace period of 40 less a renewal interval, and tolerationSeconds.
+constexpr double kUsualDetection = 30, kUsualToleration = 300;
+// A toleration runs on after the heal, until the node is Ready. The kubelet first waits out its backoff, which grows
+// with the loss up to client-go's limit. Then come its status update (every 10 s) and the node monitor (every 5 s).
+constexpr double kLongestKubeletBackoff = 60, kReadyAgain = 15;
+constexpr std::size_t kEvictedPodsShown = 5;
+
+// The nodes that may be unable to report to the control plane, and when.
+struct NodeLoss {
+  NodeSet nodes;
+  bool is_everywhere = false;     // the control plane itself is harmed
+  bool reaches_unlisted = false;  // also Nodes that are no nodes of the cluster file
+  bool restarts = false;          // processes have to start before a node reports again
+  std::set<Window> windows;
+
+  [[nodiscard]] bool covers(const PodPlacement::Host& host) const {
+    return is_everywhere || (host.node ? nodes.contains(*host.node) : reaches_unlisted && host.is_ready);
+  }
+  [[nodiscard]] Nanos total() const {
+    Nanos sum{}, counted_until{};
+    for (const Window& window : windows) {
+      if (window.until <= counted_until) continue;
+      sum += window.until - std::max(window.from, counted_until);
+      counted_until = window.until;
+    }
+    return sum;
+  }
+};
+
+bool has_control_plane_node(const Cluster& cluster, const auto& nodes) {
+  return std::ranges::any_of(nodes, [&](NodeId id) { return cluster.nodes[id].has_role("master"); });
+}
+
+NodeLoss find_node_loss(const Cluster& cluster, const SystemSpec& system, const Plan& plan,
+                        const std::vector<ResolvedFault>& faults, const FaultDemands& demands,
+                        const BlastRadius& blast) {
+  NodeLoss loss;
+  const auto note_separation = [&](GroupId group, GroupId peer) {
+    const bool may_be_api = plan.is_external(peer)
+                                ? !contains(blast.zones_cut, plan.externals[peer - plan.groups.size()].zone)
+                                : has_control_plane_node(cluster, plan.groups[peer]);
+    if (!may_be_api) return;
+    if (plan.is_external(group)) {
+      loss.reaches_unlisted = true;
+    } else {
+      loss.nodes.insert(plan.groups[group].begin(), plan.groups[group].end());
+    }
+  };
+  std::set<const Fault*> cutting;
+  for (const auto& [pair, list] : demands) {
+    for (const FaultDemand& demand : list) {
+      if (!demand.cuts_connections()) continue;
+      loss.windows.insert(demand.window);
+      cutting.insert(demand.fault);
+      note_separation(pair.first, pair.second);
+      note_separation(pair.second, pair.first);
+    }
+  }
+  // The cluster file need not say where the API is.
+  for (std::size_t i = 0; i < faults.size(); ++i) {
+    const NodeSet& nodes = plan.faults[i].taken.empty() ? plan.faults[i].nodes : plan.faults[i].taken;
+    if (cutting.contains(faults[i].fault)) loss.nodes.insert(nodes.begin(), nodes.end());
+  }
+  for (const ProcessStep& step : plan.processes) {
+    const bool hits_node_daemon = step.part.empty() || (step.component != nullptr && !step.component->votes);
+    if (!hits_node_daemon || (!step.system.empty() && step.system != system.name)) continue;
+    loss.windows.insert(Window{step.at, step.undo_at});
+    loss.nodes.insert(step.nodes.begin(), step.nodes.end());
+    loss.restarts = true;
+  }
+  // The kubelets of all zones may be connected to a lost API server.
+  loss.is_everywhere = has_control_plane_node(cluster, loss.nodes);
+  return loss;
+}
+
+std::optional<EvictionOutlook> foresee_eviction(const PlanInput& input, const SystemSpec& system,
+                                                const NodeLoss& loss) {
+  const auto bound = [&](const std::string& name, double usual) {
+    for (const std::string& key : {system.name + "." + name, name}) {
+      if (input.variables.contains(key)) return input.variables.at(key);
+    }
+    return usual;
+  };
+  if (loss.windows.empty()) return std::nullopt;
+  EvictionOutlook outlook{.lost_for = loss.total()};
+  if (!input.pods.placement) {
+    // reschedule_max includes the toleration, and stands in for it in a plan whose bounds are only assumed.
+    const double toleration =
+        std::min(bound("toleration", bound("reschedule_max", kUsualToleration)), kUsualToleration);
+    outlook.safe_for = from_seconds(bound("unreachable_min", kUsualDetection) + toleration);
+    return outlook;
+  }
+  const PodPlacement& placement = *input.pods.placement;
+  outlook.incomplete = placement.incomplete;
+  outlook.detection_is_assumed = placement.detection_is_assumed;
+  // The real grace period may be much shorter than an assumed one.
+  const double detection = placement.detection_is_assumed ? 0 : bound("unreachable_min", 0);
+  const double unnoticed = placement.detection_is_assumed ? 0 : bound("safe_cut_max", 0);
+  const double start = loss.restarts ? bound("start_max", 0) : 0;
+  outlook.safe_for = Nanos::max();
+  const auto admit = [&](double toleration) {
+    constexpr double kYear = 365.0 * 86400;  // prevents an overflow
+    const double time = detection + std::min(toleration, kYear) - start - kReadyAgain;
+    const Nanos safe = from_seconds(std::floor(std::max({unnoticed, time / 2, time - kLongestKubeletBackoff})));
+    outlook.safe_for = std::min(outlook.safe_for, safe);
+    return safe;
+  };
+  if (!placement.incomplete.empty()) admit(0);
+  // Canaries exist only during a run.
+  if (std::ranges::any_of(input.cluster.apps, &AppSpec::is_canary)) admit(bound("toleration", kUsualToleration));
+  for (const PodPlacement::Host& host : placement.hosts) {
+    if (!loss.covers(host)) continue;
+    for (const PodPlacement::Pod& pod : host.pods) {
+      if (pod.toleration && admit(*pod.toleration) < outlook.lost_for)
+        outlook.pods.emplace_back(*pod.toleration, pod.name_space + "/" + pod.name);
+    }
+  }
+  std::ranges::sort(outlook.pods);
+  return outlook.safe_for == Nanos::max() ? std::nullopt : std::optional(outlook);
+}
+
+std::map<std::string, std::size_t> count_other_pods(const PlanInput& input, const Plan& plan,
+                                                    const std::vector<ResolvedFault>& faults) {
+  if (!input.pods.placement) return {};
+  NodeSet harmed;
+  for (std::size_t i = 0; i < faults.size(); ++i) {
+    const PlannedFault& fault = plan.faults[i];
+    harmed.insert(fault.taken.begin(), fault.taken.end());
+    if (fault.taken.empty() && fault.packets && faults[i].fault->pods.empty())
+      harmed.insert(fault.hit.begin(), fault.hit.end());
+  }
+  std::map<std::string, std::size_t> counts;
+  for (const PodPlacement::Host& host : input.pods.placement->hosts) {
+    if (!host.node || !harmed.contains(*host.node)) continue;
+    for (const PodPlacement::Pod& pod : host.pods) ++counts[pod.name_space];
+  }
+  for (const std::string& own : app_namespaces(input.cluster)) counts.erase(own);
+  return counts;
+}
+
+}  // namespace
+
+void add_harm_to_pods(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
+                      const FaultDemands& demands, BlastRadius& blast) {
+  for (const SystemSpec& system : input.cluster.systems) {
+    if (!system.traits.pods) continue;
+    blast.eviction =
+        foresee_eviction(input, system, find_node_loss(input.cluster, system, plan, faults, demands, blast));
+    if (blast.eviction && blast.eviction->evicts()) blast.evicting.push_back(system.name);
+  }
+  blast.other_namespaces = count_other_pods(input, plan, faults);
+}
+
+std::string describe_eviction(const EvictionOutlook& outlook) {
+  std::vector<std::string> pods;
+  pods.reserve(outlook.pods.size());
+  for (const auto& [toleration, name] : outlook.pods)
+    pods.push_back(fmt::format("{} (tolerates {:g}s)", name, toleration));
+  std::string text = fmt::format("a loss of more than {} can evict {}", format_duration(outlook.safe_for),
+                                 pods.empty() ? "pods" : join_first(pods, kEvictedPodsShown));
+  if (!outlook.incomplete.empty())
+    text += "; the tolerations in other namespaces are unknown, and count as 0s: " + outlook.incomplete;
+  if (outlook.detection_is_assumed) text += "; the grace period counts as 0s without the option grace_period_ms";
+  return text;
+}
+
+std::vector<std::string> describe_harm_to_pods(const BlastRadius& blast) {
+  std::vector<std::string> lines, others;
+  others.reserve(blast.other_namespaces.size());
+  for (const auto& [name, pods] : blast.other_namespaces)
+    others.push_back(fmt::format("{} ({})", name, plural(pods, "pod")));
+  if (blast.eviction && !blast.eviction->incomplete.empty()) others = {"unknown, as their pods cannot be listed"};
+  if (!others.empty()) lines.push_back(fmt::format("other namespaces affected: {}", fmt::join(others, ", ")));
+  if (!blast.evicting.empty())
+    lines.push_back("evictions: " +
+                    (blast.eviction ? describe_eviction(*blast.eviction) : "all pods of the lost nodes"));
+  return lines;
+}
+
+}  // namespace zq

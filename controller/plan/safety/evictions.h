@@ -1,0 +1,20 @@
+// Computes what faults on nodes do to the pods there: which namespaces they affect, and when pods are evicted.
+#pragma once
+
+#include "controller/plan/fault_demands.h"
+#include "controller/plan/faults.h"
+#include "controller/plan/plan.h"
+
+namespace zq {
+
+// Fills in `eviction`, `evicting` and `other_namespaces`. Needs `zones_cut`, and the plan's groups, faults and
+// processes.
+void add_harm_to_pods(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
+                      const FaultDemands& demands, BlastRadius& blast);
+
+// Returns "a loss of more than 42s can evict shop/web-0 (tolerates 60s)", and what that assumes.
+[[nodiscard]] std::string describe_eviction(const EvictionOutlook& outlook);
+// Returns a line for the other namespaces and one for evictions, where they apply. They have no newline.
+[[nodiscard]] std::vector<std::string> describe_harm_to_pods(const BlastRadius& blast);
+
+}  // namespace zq
