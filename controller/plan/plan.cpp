@@ -19,6 +19,7 @@
 #include "controller/plan/refutable.h"
 #include "controller/plan/safety/blast.h"
 #include "controller/plan/safety/disconnection.h"
+#include "controller/plan/safety/evictions.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/plan/services.h"
 #include "experiments/format/refusal.h"
@@ -215,6 +216,12 @@ Result<Plan> make_plan(const PlanInput& input) {
   note_partitions(demands, plan);
   ZQ_TRY(plan.voters, voters_to_plan_with(input));
   ZQ_TRY(plan.blast, measure_blast(input, plan, faults, demands));
+  ZQ_TRY(auto lengths, shorten_before_evictions(input, plan));
+  if (lengths != input.lengths) {
+    PlanInput shorter = input;
+    shorter.lengths = std::move(lengths);
+    return make_plan(shorter);
+  }
   ZQ_RETURN_IF_ERROR(check_limits(input, plan.blast));
   ZQ_RETURN_IF_ERROR(plan_disconnection(input, demands, plan));
   ScheduleMaker maker(input, plan);

@@ -188,7 +188,7 @@ struct PlanInput {
   std::vector<std::map<std::string, NodeId>> leaders = {};
   std::optional<NodeId> controller = {};  // the node that runs the controller, if any
   PodReading pods = {};
-  std::map<std::string, Nanos> lengths = {};  // of the phases that Phase::until has ended, by name
+  std::map<std::string, Nanos> lengths = {};  // of the phases that end before their `lasts`, by name
   SystemVoters voters = {};                   // for a system that is missing here, voters_of() is assumed
 };
 

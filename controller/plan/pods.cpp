@@ -50,6 +50,14 @@ std::vector<std::string> service_namespaces(const Cluster& cluster, const Fault&
   return app_namespaces(cluster);
 }
 
+NodeSet PodPlacement::app_nodes() const {
+  NodeSet nodes;
+  for (const Host& host : hosts) {
+    if (host.node && std::ranges::any_of(host.pods, &Pod::is_app)) nodes.insert(*host.node);
+  }
+  return nodes;
+}
+
 std::vector<std::string> app_namespaces(const Cluster& cluster) {
   std::vector<std::string> namespaces;
   for (const AppSpec& app : cluster.apps) {

@@ -52,6 +52,8 @@ struct PodPlacement {
   std::vector<Host> hosts = {};
   std::string incomplete = {};        // why only the pods of the apps' namespaces are known
   bool detection_is_assumed = false;  // the bound unreachable_min rests on a default
+
+  [[nodiscard]] NodeSet app_nodes() const;  // those with a pod for which `is_app` holds
 };
 
 // Empty for an offline plan, which assumes that every node runs selected pods.

@@ -133,6 +133,7 @@ Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t ph
     return leader;
   }};
   for (const auto& [name, voters] : input.voters) live.voters[name] = nodes_of_voters(voters);
+  if (input.pods.placement) live.app_nodes = input.pods.placement->app_nodes();
   const LiveCluster* const leaders = input.live == nullptr ? nullptr : &live;
   ResolvedSelector found;
   ZQ_TRY(found.nodes, selector.resolve(input.cluster, targets.selections, leaders));

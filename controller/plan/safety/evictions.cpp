@@ -8,6 +8,8 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
+#include "controller/plan/evaluate.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -165,6 +167,33 @@ void add_harm_to_pods(const PlanInput& input, const Plan& plan, const std::vecto
   blast.other_namespaces = count_other_pods(input, plan, faults);
 }
 
+Result<std::map<std::string, Nanos>> shorten_before_evictions(const PlanInput& input, const Plan& plan) {
+  const std::vector<Phase>& phases = input.experiment.phases;
+  const bool avoids = std::ranges::any_of(phases, [](const Phase& phase) { return phase.shorten_to.has_value(); });
+  if (!avoids || !plan.blast.eviction || !plan.blast.eviction->evicts()) return input.lengths;
+  const EvictionOutlook& outlook = *plan.blast.eviction;
+  std::map<std::string, Nanos> lengths = input.lengths;
+  Nanos excess = outlook.lost_for - outlook.safe_for;
+  for (std::size_t i = 0; i < phases.size(); ++i) {
+    if (!phases[i].shorten_to || lengths.contains(phases[i].name)) continue;
+    ZQ_TRY(const double least, evaluate_number(*phases[i].shorten_to, input.variables));
+    const Nanos length = plan.phases[i].until - plan.phases[i].from;
+    const Nanos saved = std::min(excess, length - std::max(from_seconds(least), Nanos{1}));
+    if (saved <= Nanos{}) continue;
+    lengths[phases[i].name] = length - saved;
+    excess -= saved;
+  }
+  if (excess == Nanos{}) return lengths;
+  const std::optional<bool>& allowed = input.cluster.limits.evictions;
+  if (allowed.value_or(false)) return input.lengths;
+  return fail(RefusalCode::kEvictionsForbidden,
+              "the faults must last {} for a verdict, but {}; {}, or allow evictions {}",
+              format_duration(outlook.safe_for + excess), describe_eviction(outlook),
+              outlook.incomplete.empty() ? "raise the pods' tolerationSeconds"
+                                         : "get the permission to list all pods (the chart's value listAllPods)",
+              allowed.has_value() ? "in [limits] of " + input.cluster.path : "with --evictions");
+}
+
 std::string describe_eviction(const EvictionOutlook& outlook) {
   std::vector<std::string> pods;
   pods.reserve(outlook.pods.size());
@@ -188,6 +217,9 @@ std::vector<std::string> describe_harm_to_pods(const BlastRadius& blast) {
   if (!blast.evicting.empty())
     lines.push_back("evictions: " +
                     (blast.eviction ? describe_eviction(*blast.eviction) : "all pods of the lost nodes"));
+  if (blast.eviction && blast.eviction->lost_for > Nanos{} && blast.eviction->lost_for == blast.eviction->safe_for)
+    lines.push_back(
+        fmt::format("the faults end after {}, so that no pod is evicted", format_duration(blast.eviction->safe_for)));
   return lines;
 }
 

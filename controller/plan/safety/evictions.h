@@ -12,6 +12,10 @@ namespace zq {
 void add_harm_to_pods(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
                       const FaultDemands& demands, BlastRadius& blast);
 
+// Returns PlanInput::lengths with the phases that Phase::shorten_to lets end before an eviction. If that is not enough,
+// it fails with kRefused, or shortens nothing if the limit `evictions` is set; a testbed's default does not count.
+Result<std::map<std::string, Nanos>> shorten_before_evictions(const PlanInput& input, const Plan& plan);
+
 // Returns "a loss of more than 42s can evict shop/web-0 (tolerates 60s)", and what that assumes.
 [[nodiscard]] std::string describe_eviction(const EvictionOutlook& outlook);
 // Returns a line for the other namespaces and one for evictions, where they apply. They have no newline.

@@ -98,6 +98,7 @@ struct Phase {
   Position position;
   std::optional<Expression> until = {};  // ends the phase before `lasts` once it is true
   bool until_steady = false;  // the recovery may end before `lasts`, once its expectations have held for a while
+  std::optional<Expression> shorten_to = {};  // like `lasts`: the least to which avoiding evictions may shorten it
 };
 
 enum class Temporal { kAlways, kNever, kEventually, kOnce };

@@ -43,6 +43,7 @@ class Checker {
     if (report_.empty()) check_bulk();
     for (const Phase& phase : experiment_.phases) {
       check_expression(phase.lasts);
+      if (phase.shorten_to) check_expression(*phase.shorten_to);
       if (phase.until) check_expression(*phase.until);
       for (const Fault& fault : phase.faults) check_fault(fault);
     }

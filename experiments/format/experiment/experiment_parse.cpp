@@ -32,8 +32,9 @@ constexpr std::string_view kRecovery = "recovery";
 
 // These names are keywords in selectors.
 bool is_reserved(std::string_view name) {
-  static constexpr std::array<std::string_view, 10> kNames{"all",      "outside", "one",     "leader",    "majority",
-                                                           "minority", "zone_of", "node_of", "region_of", "random"};
+  static constexpr std::array<std::string_view, 11> kNames{"all",       "outside",  "one",      "leader",
+                                                           "majority",  "minority", "zone_of",  "node_of",
+                                                           "region_of", "random",   "with_apps"};
   return contains(kNames, name);
 }
 
@@ -221,6 +222,10 @@ class ExperimentReader {
         const std::string& through = phase.faults.back().through;
         if (through.empty()) continue;
         throughs_.push_back({experiment_.phases.size(), {through, fault.value_position("through")}});
+      }
+      if (const auto least = table.string("shorten_to")) {
+        phase.shorten_to = read_seconds(*least, "shorten_to", report_);
+        if (phase.faults.empty()) report_.add(least->position, "'shorten_to' needs a phase with faults");
       }
       read_until(table, phase);
       table.finish();

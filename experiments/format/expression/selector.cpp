@@ -66,6 +66,8 @@ class Resolver {
         return combine(term);
       case Kind::kRandom:
         return draw(term);
+      case Kind::kWithApps:
+        return with_apps(term);
       case Kind::kZoneOf:
         return around(term, &Node::zone);
       case Kind::kRegionOf:
@@ -179,6 +181,13 @@ class Resolver {
       }
     }
     return result;
+  }
+
+  Result<NodeSet> with_apps(const Term& term) const {
+    ZQ_TRY(const NodeSet candidates, resolve(*term.operands.front()));
+    NodeSet found = candidates;
+    std::erase_if(found, [&](NodeId id) { return live_ == nullptr || !live_->app_nodes.contains(id); });
+    return found.empty() ? candidates : found;
   }
 
   // Ranks the nodes by a hash of seed and name, so that a seed selects the same nodes on every

@@ -26,6 +26,7 @@ struct LiveCluster {
   std::function<Result<std::uint32_t>(const std::string& system)> leader;
   // The node of each voter by system, sorted, for majority() and minority(). Otherwise they use voters_of().
   std::map<std::string, std::vector<std::uint32_t>> voters = {};
+  NodeSet app_nodes = {};  // those that are known to run an instance of an app, for with_apps()
 };
 
 // The addresses that a selector covers in addition to its nodes.

@@ -33,7 +33,7 @@ const std::vector<std::string>& kinds() {
 }
 const std::vector<std::string>& functions() {
   static const std::vector<std::string> kNames{"one",       "majority", "minority", "zone_of",
-                                               "region_of", "node_of",  "random"};
+                                               "region_of", "node_of",  "random",   "with_apps"};
   return kNames;
 }
 
@@ -178,7 +178,8 @@ class SelectorParser {
     if (++depth_ > kDeepestSelector) return too_deep();
     advance();
     auto result = make_term(Term::Kind::kOne, "", function.offset);
-    if (function.text == "one" || function.text == "random") {
+    if (function.text == "one" || function.text == "random" || function.text == "with_apps") {
+      if (function.text == "with_apps") result->kind = Term::Kind::kWithApps;
       if (function.text == "random") ZQ_RETURN_IF_ERROR(read_amount(*result));
       ZQ_TRY(TermPtr operand, either());
       result->operands.push_back(std::move(operand));

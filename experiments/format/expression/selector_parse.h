@@ -27,6 +27,7 @@ struct Selector::Term {
     kOr,
     kOne,
     kRandom,
+    kWithApps,
     kZoneOf,  // all nodes in the zones of the operand's nodes
     kRegionOf,
     kMajority,
