@@ -62,7 +62,8 @@ Result<Draft> query_nodes(const NodeSource& source, bool is_urgent, const std::s
 }
 
 Result<Cluster> list_urgently(const std::string& text, const std::string& path, const std::stop_token& stop) {
-  ZQ_TRY(const NodeSource source, read_node_source(text, path));
+  ZQ_TRY(NodeSource source, read_node_source(text, path));
+  source.hints.keeps = [](const std::string&) { return true; };  // the nodes to heal are not Ready
   ZQ_TRY(const Draft draft, query_nodes(source, /*is_urgent=*/true, stop));
   return parse_cluster_offline(text + kListedHeading + topology_text(draft), path);
 }
@@ -82,8 +83,11 @@ bool has_nodes_from(const std::string& text) {
   return document && TomlTable(*document, "", report).has("nodes_from");
 }
 
-Result<Cluster> with_current_nodes(const std::string& text, const std::string& path) {
-  ZQ_TRY(const NodeSource source, read_node_source(text, path));
+Result<Cluster> with_current_nodes(const std::string& text, const std::string& path, const Cluster* previous) {
+  ZQ_TRY(NodeSource source, read_node_source(text, path));
+  source.hints.keeps = [&](const std::string& name) {
+    return previous != nullptr && previous->find_node(name) != nullptr;
+  };
   ZQ_TRY(const Draft draft, query_nodes(source, /*is_urgent=*/false));
   ZQ_TRY(Cluster cluster, parse_cluster(text + kListedHeading + topology_text(draft), path));
   ZQ_RETURN_IF_ERROR(refuse_health_checks(cluster));
@@ -117,7 +121,8 @@ Result<Cluster> relist_nodes(const Cluster& last, const std::stop_token& stop) {
 
 Result<Cluster> refresh_nodes(const Cluster& cluster) {
   if (!has_nodes_from(cluster.text)) return cluster;
-  ZQ_TRY(Cluster current, with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path));
+  ZQ_TRY(Cluster current,
+         with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path, &cluster));
   current.limits = cluster.limits;  // with the command's flags
   // A command may have changed the services too. Only the numbers of their nodes are new.
   const std::vector<ServiceSpec> listed = std::exchange(current.services, cluster.services);

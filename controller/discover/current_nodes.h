@@ -13,8 +13,9 @@ namespace zq {
 [[nodiscard]] bool has_nodes_from(const std::string& text);
 
 // Parses such a file with the current nodes, and saves those for with_last_nodes(). Fails like kubernetes::Client, and
-// with kInput for mistakes in the file.
-Result<Cluster> with_current_nodes(const std::string& text, const std::string& path);
+// with kInput for mistakes in the file. The nodes of `previous` stay if they are not Ready, so that a run waits for
+// those that the last one has lost.
+Result<Cluster> with_current_nodes(const std::string& text, const std::string& path, const Cluster* previous = nullptr);
 
 // Like with_current_nodes(), for commands that must work during a fault. It returns the saved nodes at once, and
 // queries the API only if there are none.

@@ -1,6 +1,7 @@
 // Merges what agents and systems report about nodes into a draft of a cluster file. Does no I/O.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -65,6 +66,8 @@ struct DraftHints {
   std::vector<std::pair<IpPrefix, std::string>> zones;  // address prefix and its zone
   std::string region;                                   // default region
   bool pod_cidrs = false;                               // pods get addresses from their Node's spec.podCIDRs
+  // Returns whether a Kubernetes worker with this name stays a node although it is not Ready. May be empty.
+  std::function<bool(const std::string&)> keeps = {};
 };
 
 struct ListedSystem {

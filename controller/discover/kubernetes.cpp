@@ -81,7 +81,7 @@ class Drafter {
   }
 
   Draft draft(const DraftHints& hints) {
-    for (const json& node : listing_.nodes) add_node(node);
+    for (const json& node : listing_.nodes) add_node(node, hints);
     draft_ = make_draft(agents_, {system_}, hints);
     move_unfit_nodes();
     if (hints.pod_cidrs) add_pod_prefixes();
@@ -91,7 +91,7 @@ class Drafter {
   }
 
  private:
-  void add_node(const json& node) {
+  void add_node(const json& node, const DraftHints& hints) {
     const std::string name = object_name(node);
     const std::vector<IpAddress> addresses = primary_addresses(node);
     if (addresses.empty()) return noted_["have no address and are left out"].push_back(name);
@@ -99,20 +99,29 @@ class Drafter {
     const IpAddress& own = addresses.front();
     std::string agent = fmt::format(fmt::runtime(own.is_v4() ? "{}:{:g}" : "[{}]:{:g}"), own.to_string(),
                                     ports_.contains(name) ? ports_[name] : kChartPort);
+    const bool serves_api = contains(api_servers_, own);
+    const std::vector<std::string> roles = node_roles(node, serves_api);
+    const bool is_master = roles.front() == "master";  // it counts for the quorum in any state
     if (!can_run_agent(node) || !is_name(name, NameRule::kHost)) {
       agent.clear();
+      noted_["are never lost, because no agent runs on Windows, on virtual nodes or with a name of over 63 characters"]
+          .push_back(name);
+    } else if (condition_of(node, "Ready") != "True" && !is_master && !(hints.keeps && hints.keeps(name))) {
+      agent.clear();
+      noted_["are not Ready, and are left out"].push_back(name);
     } else if (!ports_.empty() && !ports_.contains(name)) {
-      agent = kNoAgent;
-      noted_["have no agent; check the chart's nodeSelector and tolerations"].push_back(name);
+      agent = is_master ? kNoAgent : "";
+      if (roles.back() == "agent")
+        noted_["have no agent; check the chart's nodeSelector and tolerations"].push_back(name);
     }
-    if (condition_of(node, "Ready") != "True") noted_["are not Ready"].push_back(name);
-    const bool serves_api = contains(api_servers_, own);
+    if (is_master && condition_of(node, "Ready") != "True")
+      noted_["are masters and not Ready, which prevents runs"].push_back(name);
     if (serves_api && api_port_ != kUsualApiPort)
       system_.source.endpoint = fmt::format("https://{{ip}}:{:g}", api_port_);
     system_.members.push_back({.node = static_cast<NodeId>(agents_.size()),
                                .name = name,
                                .addresses = addresses,
-                               .roles = node_roles(node, serves_api),
+                               .roles = roles,
                                .where = {node_topology(node)}});
     agents_.push_back({.name = name, .agent = agent, .addresses = {}});
   }
@@ -127,26 +136,21 @@ class Drafter {
     for (DraftNode& node : draft_.nodes) node.pod_prefixes = prefixes[node.name];
   }
 
-  // Nodes that can never have an agent become external addresses. As nodes, two of them would prevent every partition.
+  // Workers without a usable agent become external addresses. As nodes, two of them would prevent every partition. They
+  // get no zone: no gate could separate them from a managed control plane, so their pods would stay ready endpoints.
   void move_unfit_nodes() {
-    std::set<std::string> zones;
     for (DraftNode& node : draft_.nodes) {
       if (node.agent.empty()) continue;
       if (node.zone.empty()) {
         node.zone = plain_name("no-zone-" + node.region, NameRule::kPlain);
         noted_[fmt::format("are in zone {}; give them the label {}", node.zone, kZoneKey)].push_back(node.name);
       }
-      zones.insert(node.zone);
     }
     for (const DraftNode& node : draft_.nodes) {
       if (!node.agent.empty()) continue;
-      noted_
-          ["are [[external]], because no agent runs on Windows, on virtual nodes or with a name "
-           "of over 63 characters"]
-              .push_back(node.name);
       for (const IpAddress& address : node.addresses) {
         taken_.erase(std::ranges::find(taken_, IpPrefix::host(address)));
-        add_external("nodes", zones.contains(node.zone) ? node.zone : "", address);
+        add_external("nodes", "", address);
       }
     }
     std::erase_if(draft_.nodes, [](const DraftNode& node) { return node.agent.empty(); });
@@ -245,7 +249,7 @@ Result<Draft> draft_of(const Listing& listing, DraftHints hints, const std::vect
   Draft draft = Drafter(listing, declared).draft(hints);
   if (!draft.nodes.empty()) return draft;
   return fail(ErrorCode::kUnavailable,
-              "cannot use this Kubernetes cluster: none of its {} Nodes can run an agent; add Linux nodes",
+              "cannot use this Kubernetes cluster: none of its {} Nodes is Ready and can run an agent; add Linux nodes",
               listing.nodes.size());
 }
 

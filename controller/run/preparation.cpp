@@ -10,6 +10,7 @@
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/voter_reader.h"
+#include "controller/verify/never_lost.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -187,6 +188,9 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
     run.log.event(EventKind::kNote, text);
     run.listener.step(text);
   }
+  if (result.pods.placement && !result.plan.faults.empty())
+    run.log.merge(
+        assess_never_lost(run.cluster, result.plan, *result.pods.placement, run.experiment.verify.service_paths));
   if (result.plan.seed) {
     run.log.event(EventKind::kFault, describe_seed(*result.plan.seed));
     run.listener.step(describe_seed(*result.plan.seed));

@@ -80,6 +80,12 @@ ZQ_FINDING(kExternalsNotSeparated, "externals-not-separated", kNote, kRun,
 ZQ_FINDING(kServiceAroundFault, "service-around-fault", kInconclusive, kRun,
   "The requests of a service could avoid the fault: through an undeclared address, through an exemption, or between two hosts without an agent.",
   "Declare the address as [[external]] with its `backends`, limit the [[exempt]] to an address outside the cluster, or run an agent on one of the hosts.")
+ZQ_FINDING(kNeverLost, "never-lost", kNote, kRun,
+  "The faults left out machines that the loss of their zone would take, so the verdict says nothing about losing them.",
+  "List them as nodes with agents. For a control plane, see `zonequake help survive`.")
+ZQ_FINDING(kPodNeverLost, "pod-never-lost", kInconclusive, kRun,
+  "A pod of an app runs on a node that the faults left out, so it may have served although its zone was lost.",
+  "Run an agent on that node, or move the pod to a worker that has one.")
 ZQ_FINDING(kFreshContact, "fresh-contact", kInvalid, kPackets,
   "A system kept receiving new messages across a complete partition, so some path bypasses the packet filters.",
   "Look for a proxy, gateway or tunnel among the undeclared addresses of the run, and declare it as [[external]].")

@@ -81,10 +81,19 @@ TEST_F(KubernetesDiscovery, WindowsAndFargateNodesAreExternal) {
   label("c1", "eks.amazonaws.com/compute-type", "fargate");
   const Cluster cluster = discovered(listing());
   EXPECT_THAT(names_of(cluster.nodes), ElementsAre("m1", "b1"));
-  EXPECT_EQ(cluster.externals.at(0).zone, "a");
-  EXPECT_EQ(cluster.externals.at(1).zone, "");
+  EXPECT_EQ(cluster.externals.at(0).addresses.size(), 2U);
+  EXPECT_EQ(cluster.externals.at(0).zone, "");
   label("", "kubernetes.io/os", "windows");
   EXPECT_FALSE(draft_of(listing(), {}));
+}
+
+TEST_F(KubernetesDiscovery, AWorkerThatIsNotReadyIsExternalUnlessItIsKept) {
+  for (const char* const name : {"m1", "c1"}) set("nodes", name, "/status/conditions", json::array());
+  set("nodes", "b1", "/spec/unschedulable", true);
+  EXPECT_THAT(names_of(discovered(listing()).nodes), testing::UnorderedElementsAre("a1", "m1", "b1"));
+  DraftHints hints;
+  hints.keeps = [](const std::string& name) { return name == "c1"; };
+  EXPECT_EQ(discovered(listing(), hints).nodes.size(), 4U);
 }
 
 TEST(NodesFrom, MistakesHaveAPosition) {

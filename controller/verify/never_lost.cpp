@@ -1,0 +1,56 @@
+#include "controller/verify/never_lost.h"
+
+#include <fmt/format.h>
+
+#include "agent/toml/hint.h"
+
+namespace zq {
+namespace {
+
+constexpr std::size_t kNeverLostShown = 5;
+
+const char* why_never_lost(const Cluster& cluster, const PodPlacement::Host& host) {
+  if (!host.is_ready) return "not Ready";
+  if (!host.node) return "no agent, or not in the cluster file";
+  const Node& node = cluster.nodes[*host.node];
+  return !node.has_agent() ? "no agent" : node.has_role("master") ? "control plane" : "not selected";
+}
+
+}  // namespace
+
+Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPlacement& placement, bool whole_zones) {
+  NodeSet lost;
+  for (const PlannedFault& fault : plan.faults) {
+    if (whole_zones && !fault.sides.empty()) lost.insert(fault.sides.front().begin(), fault.sides.front().end());
+  }
+  std::set<std::string> lost_zones, lost_labels, labels;
+  for (const NodeId node : lost) lost_zones.insert(cluster.nodes[node].zone);
+  for (const PodPlacement::Host& host : placement.hosts) {
+    if (!host.node) continue;
+    if (cluster.nodes[*host.node].has_role("agent")) labels.insert(host.zone);
+    if (lost.contains(*host.node)) lost_labels.insert(host.zone);
+  }
+  const bool replaces = std::ranges::any_of(plan.apps, [](const auto& app) { return app.replace_within.has_value(); });
+  std::vector<std::string> nodes, pods;
+  for (const PodPlacement::Host& host : placement.hosts) {
+    if (host.node && (lost.contains(*host.node) || !lost_zones.contains(cluster.nodes[*host.node].zone))) continue;
+    nodes.push_back(fmt::format("{}{}{} ({})", host.name, host.zone.empty() ? "" : " in zone ", host.zone,
+                                why_never_lost(cluster, host)));
+    // Those on unlisted Nodes never count as survivors anyway.
+    if (replaces && host.node && cluster.nodes[*host.node].has_role("agent"))
+      pods.push_back("any replacement on " + host.name);
+    const bool is_due = host.node || lost_labels.contains(host.zone) || !labels.contains(host.zone);
+    for (const PodPlacement::Pod& pod : host.pods) {
+      if (whole_zones && is_due && host.is_ready && pod.is_app)
+        pods.push_back(fmt::format("{}/{} on {}", pod.name_space, pod.name, host.name));
+    }
+  }
+  Findings findings;
+  if (!nodes.empty()) findings.add({FindingCode::kNeverLost, "never lost: " + join_first(nodes, kNeverLostShown)});
+  if (!pods.empty())
+    findings.add(
+        {FindingCode::kPodNeverLost, "pods were not lost with their zone: " + join_first(pods, kNeverLostShown)});
+  return findings;
+}
+
+}  // namespace zq

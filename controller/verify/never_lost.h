@@ -1,0 +1,14 @@
+// Finds the machines that a run leaves alone although the loss of their zone would take them.
+#pragma once
+
+#include "controller/plan/plan.h"
+#include "results/records/findings.h"
+
+namespace zq {
+
+// Names the Nodes that are no nodes of the cluster file. With `whole_zones`, the first side of each fault stands for
+// its zones: their other nodes are named too, and an app's pod there, or in a zone without nodes, prevents a pass.
+[[nodiscard]] Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPlacement& placement,
+                                         bool whole_zones);
+
+}  // namespace zq
