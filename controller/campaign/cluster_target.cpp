@@ -73,11 +73,15 @@ RunSetup ClusterTarget::setup() const {
 
 Result<RunTarget::Versions> ClusterTarget::live_versions(const CampaignContext& context, const Experiment& experiment) {
   if (current_.testbed || current_.systems.empty()) return Versions();
-  // The interrupted run that is being resumed may still hold the agents.
+  ZQ_TRY(const LiveReading reading, read(context, experiment));
+  return reading.versions;
+}
+
+Result<LiveReading> ClusterTarget::read(const CampaignContext& context, const Experiment& experiment) {
+  // An interrupted run may still hold the agents.
   ZQ_RETURN_IF_ERROR(start(context));
   RunListener silent;
-  ZQ_TRY(const LiveReading reading, read_live(experiment, current_, nullptr, silent, context.stop));
-  return reading.versions;
+  return read_live(experiment, current_, testbed_.get(), silent, context.stop);
 }
 
 void ClusterTarget::set_recovery_time(const std::string& service, Nanos time) {

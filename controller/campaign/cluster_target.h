@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "controller/campaign/target.h"
+#include "controller/run/live_reading.h"
 
 namespace zq {
 
@@ -34,6 +35,8 @@ class ClusterTarget final : public RunTarget {
   Status discard() override;
   Status release() override { return lifetime_ == Lifetime::kKept ? Status() : discard(); }
 
+  // Calls start(), and works like read_live().
+  Result<LiveReading> read(const CampaignContext& context, const Experiment& experiment);
   // Returns null for a real cluster, and while a disposable testbed is not up.
   [[nodiscard]] const Testbed* testbed() const { return testbed_.get(); }
 

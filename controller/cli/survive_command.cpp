@@ -18,9 +18,13 @@
 #include "controller/cli/series_screen.h"
 #include "controller/cli/variants.h"
 #include "controller/inspect/inspector.h"
+#include "controller/kubernetes/client.h"
+#include "controller/plan/safety/evictions.h"
 #include "controller/plan/services.h"
+#include "controller/run/offline_plan.h"
 #include "controller/survive/steps.h"
 #include "controller/survive/url_services.h"
+#include "controller/verify/never_lost.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/html.h"
 #include "results/report/services/survival.h"
@@ -52,9 +56,10 @@ class SurviveCommand {
     ZQ_RETURN_IF_ERROR(load_sides());
     if (!arguments_.save.empty()) return save_steps();
     for (Side& side : sides_) ZQ_RETURN_IF_ERROR(open_side(side));
+    ZQ_TRY(Store store, open_store(arguments_.db));
+    for (Side& side : sides_) ZQ_RETURN_IF_ERROR(obtain_consent(side, store));
     ZQ_RETURN_IF_ERROR(predict());
     ZQ_TRY(std::vector<SeriesEntry> entries, make_entries());
-    ZQ_TRY(Store store, open_store(arguments_.db));
     ZQ_TRY(const auto live, WebServer::open_live(arguments_.listen, arguments_.db, out_));
     Campaign campaign(store, interrupt_token(), printing_to(out_), arguments_.safety.keep_going);
     const bool compares = arguments_.variants.given();
@@ -90,10 +95,9 @@ class SurviveCommand {
       }
       sides_.push_back({variant, std::move(cluster), nullptr});
     }
-    SurviveSpec spec = arguments_.spec;
-    ZQ_TRY(spec.measure, parse_duration_of("--measure", arguments_.measure));
+    ZQ_TRY(spec_.measure, parse_duration_of("--measure", arguments_.measure));
     // Only runs of the same experiment can be compared.
-    ZQ_TRY(steps_, survive_steps(sides_.front().cluster, spec));
+    ZQ_TRY(steps_, survive_steps(sides_.front().cluster, spec_));
     return {};
   }
 
@@ -107,24 +111,65 @@ class SurviveCommand {
     return kExitPassed;
   }
 
+  // Returns the lines about a step. `reading` may be null.
+  static Result<std::string> plan_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading) {
+    ZQ_TRY(CatalogueEntry entry, plan_entry(step.experiment, cluster));
+    if (reading == nullptr) return fmt::format("  {} ({})\n", step.experiment.title, describe_blast(entry));
+    const PlanAssumptions given{reading->variables, {}, reading->inventories, reading->pods, reading->voters};
+    ZQ_TRY(const OfflinePlan live, plan_offline(step.experiment, cluster, given));
+    ZQ_RETURN_IF_ERROR(check_control_path(cluster, live.plan, reading->control));
+    entry.blast = live.plan.blast;
+    std::string text = fmt::format("  {} for {} ({})\n", step.experiment.title, format_duration(live.plan.fault_end()),
+                                   describe_blast(entry));
+    for (const std::string& line : describe_harm_to_pods(live.plan.blast)) text += "    " + line + "\n";
+    const Findings spared = assess_never_lost(cluster, live.plan, *reading->pods.placement, /*whole_zones=*/true);
+    for (const RunFinding& finding : spared.all()) text += "    " + finding.text + "\n";
+    return text;
+  }
+
   // Checks every step against the limits, so that none is refused after others have done harm.
-  Status open_side(Side& side) const {
-    std::string intent =
-        fmt::format("{} of each of these on {}:\n", plural(arguments_.repeat, "run"), side.cluster.name);
+  Result<std::string> plan_steps(const Cluster& cluster, const LiveReading* reading) const {
+    std::string text = fmt::format("{} of each of these on {}:\n", plural(arguments_.repeat, "run"), cluster.name);
+    std::optional<Error> refusal;
     for (const SurviveStep& step : steps_) {
-      Result<CatalogueEntry> entry = plan_entry(step.experiment, side.cluster);
-      if (!entry) {
-        const std::string what = fmt::format("cannot test {} {}", arguments_.spec.level(), step.place);
-        return tl::unexpected(std::move(entry).error().with_context(what));
+      Result<std::string> lines = plan_step(step, cluster, reading);
+      if (lines) {
+        text += *lines;
+        continue;
       }
-      intent += fmt::format("  {} ({})\n", step.experiment.title, describe_blast(*entry));
+      Error error = std::move(lines).error().with_context(fmt::format("cannot test {} {}", spec_.level(), step.place));
+      if (!refusal) {
+        refusal = std::move(error);
+      } else if (reading != nullptr) {
+        refusal->message += "\n" + error.message;  // each zone has other pods to name
+      }
     }
-    intent += fmt::format("Each lasts for the services' time to recover, plus at least {}.\n", arguments_.measure);
+    if (refusal) return tl::unexpected(*std::move(refusal));
+    if (reading != nullptr) return text;
+    return text + fmt::format("Each lasts for the services' time to recover, plus at least {}.\n", arguments_.measure);
+  }
+
+  Status open_side(Side& side) const {
+    ZQ_RETURN_IF_ERROR(plan_steps(side.cluster, nullptr));
+    ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
+    return {};
+  }
+
+  Status obtain_consent(Side& side, Store& store) {
+    std::optional<LiveReading> reading;
+    // The testbeds of variants cannot be up at the same time.
+    const bool can_read = sides_.size() == 1 || !side.target->is_disposable();
+    if (can_read && kubernetes::pod_system(side.cluster) != nullptr) {
+      ZQ_TRY(reading, side.target->read({store, interrupt_token(), printing_to(out_)}, steps_.front().experiment));
+      if (&side == &sides_.front()) {
+        ZQ_TRY(steps_, survive_steps(side.target->cluster(), spec_, reading->control));
+      }
+    }
+    ZQ_TRY(std::string intent, plan_steps(side.target->cluster(), reading ? &*reading : nullptr));
     if (arguments_.spec.fault != SurviveSpec::kSlow)
       intent += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
     for (const PlannedService& service : plan_services(side.cluster, {}))
       intent += fmt::format("Clients send {:g} requests a second to {}\n", service.rate(), service.target);
-    ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
     return arguments_.safety.obtain_consent(side.cluster, intent, out_);
   }
 
@@ -232,6 +277,7 @@ class SurviveCommand {
   const SurviveArguments& arguments_;
   ResultFiles& files_;
   std::FILE* const out_ = arguments_.json ? stderr : stdout;
+  SurviveSpec spec_ = arguments_.spec;  // with the parsed --measure
   std::vector<Side> sides_;
   std::vector<SurviveStep> steps_;
   PredictedSurvival predicted_;
@@ -264,6 +310,8 @@ void add_survive_command(CLI::App& app, int& exit_code) {
       ->option_text("KIND");
   command->add_option("--measure", arguments->measure, "How long each fault goes on after the time to recover")
       ->capture_default_str();
+  command->add_flag("--replacements", arguments->spec.replacements,
+                    "Wait until the lost pods are replaced; this evicts all pods of the zone");
   command->add_option("--save", arguments->save, "Write each step as an experiment file, and run nothing")
       ->option_text("DIR");
   arguments->safety.add_options(*command);

@@ -7,6 +7,7 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
+#include "controller/kubernetes/client.h"
 #include "controller/plan/services.h"
 #include "controller/systems/files.h"
 #include "experiments/format/expression/signal_names.h"
@@ -19,10 +20,12 @@ namespace {
 constexpr double kSpareRequests = 1.5;
 // All clients count after the heal. At the default rate, they send 600 requests in this time.
 constexpr Nanos kTimeToMeasureHeal = std::chrono::seconds(20);
+// The least that a fault goes on after the time to recover, if evictions leave no more.
+constexpr Nanos kLeastTimeToMeasure = std::chrono::seconds(15);
 
 constexpr const char* kSurviveFile = R"toml(# Written by `zonequake survive`. The services' objectives decide.
 title = "The {event} of {level} {place}"
-
+{replacements}
 [limits]
 quorum_loss = true  # if the cluster's limits allow it
 
@@ -35,14 +38,14 @@ lasts = "5s"
 
 [[phase]]
 name  = "fault"
-lasts = "recover_max + {during:.0f}s"
+{length}
 [[phase.fault]]
 {fault}
 
 [[phase]]
 name  = "recovery"
 lasts = "recover_max + {after:.0f}s"
-)toml";
+{until})toml";
 
 const std::string& place_of_node(const Node& node, const SurviveSpec& spec) {
   return spec.regions ? node.region : node.zone;
@@ -66,8 +69,55 @@ Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const Su
               cluster.name);
 }
 
-std::string survive_fault(const SurviveSpec& spec, const std::string& place) {
-  const std::string lost = spec.level() + ":" + place;
+// Returns the selector of what a step takes away, or nothing for a place that has only nodes of a control plane to
+// spare.
+Result<std::string> nodes_to_lose(const Cluster& cluster, const SurviveSpec& spec, const std::string& place,
+                                  const ControlPath& control) {
+  const std::string whole = spec.level() + ":" + place;
+  if (kubernetes::pod_system(cluster) == nullptr) return whole;
+  std::size_t masters = 0, masters_there = 0;
+  for (const Node& node : cluster.nodes) {
+    if (!node.has_role("master")) continue;
+    ++masters;
+    if (place_of_node(node, spec) == place) ++masters_there;
+  }
+  // An isolated quorum would mark all other zones unreachable, and nothing would remove the lost endpoints.
+  const bool keeps_quorum = 2 * masters_there >= masters && !cluster.limits.quorum_loss.value_or(false);
+  const bool spares_masters = spec.fault != SurviveSpec::kSlow && (keeps_quorum || control.through_api);
+  std::string spared;
+  bool loses_any = false, has_workers = false;
+  for (const Node& node : cluster.nodes) {
+    if (place_of_node(node, spec) != place) continue;
+    has_workers |= node.has_role("agent");
+    if (!node.has_agent() || (spares_masters && node.has_role("master"))) {
+      spared += " & !node:" + node.name;
+    } else {
+      loses_any = true;
+    }
+  }
+  if (loses_any) return spared.empty() ? whole : "(" + whole + spared + ")";
+  if (!has_workers && spec.zones.empty()) return std::string();
+  return fail(ErrorCode::kInput,
+              "cannot lose {} {}: its nodes have no agents, or run a control plane that must stay; choose other zones "
+              "with --zone, or see `zonequake help survive`",
+              spec.level(), place);
+}
+
+// Returns the keys for the length of the fault. `seconds` is the time that the clients need.
+std::string survive_length(const Cluster& cluster, const SurviveSpec& spec, double seconds) {
+  const double during = std::max(seconds, to_seconds(spec.measure));
+  const double least = std::max(seconds, to_seconds(kLeastTimeToMeasure));
+  if (spec.replacements)
+    return fmt::format("lasts = \"max(recover_max, unreachable_max + reschedule_max) + {:.0f}s\"",
+                       std::max(during, least));
+  std::string keys = fmt::format("lasts = \"recover_max + {:.0f}s\"", during);
+  if (kubernetes::pod_system(cluster) != nullptr)
+    keys +=
+        fmt::format("\nshorten_to = \"recover_max + {:.0f}s\"  # if pods would be evicted", std::min(during, least));
+  return keys;
+}
+
+std::string survive_fault(const SurviveSpec& spec, const std::string& lost) {
   if (spec.fault == SurviveSpec::kDown) return fmt::format("kind  = \"zone-down\"\nnodes = \"{}\"", lost);
   // `outside` takes the zone from load balancers and from the controller's client too.
   if (spec.fault == SurviveSpec::kIsolate)
@@ -122,8 +172,15 @@ Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& s
 
 }  // namespace
 
-Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec) {
-  if (cluster.services.empty()) {
+Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec,
+                                               const ControlPath& control) {
+  const bool has_workloads = !std::ranges::all_of(cluster.apps, &AppSpec::is_canary);
+  if (spec.replacements && (!has_workloads || spec.fault == SurviveSpec::kSlow)) {
+    return fail(
+        ErrorCode::kInput, "cannot wait for replacements: {}",
+        has_workloads ? "a slow zone loses no pods; choose another fault" : "there is no workload; name a namespace");
+  }
+  if (cluster.services.empty() && !has_workloads) {
     return fail(ErrorCode::kInput,
                 "cannot tell what has to survive: cluster '{}' has no [[service]]; add one, or pass a URL to "
                 "`zonequake survive`",
@@ -132,16 +189,22 @@ Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const Sur
   ZQ_TRY(const std::vector<std::string> places, places_to_lose(cluster, spec));
   std::vector<SurviveStep> steps;
   for (const std::string& place : places) {
+    ZQ_TRY(const std::string lost, nodes_to_lose(cluster, spec, place, control));
+    if (lost.empty()) continue;
     ZQ_TRY(const double seconds, seconds_for_requests(cluster, spec, place));
     std::string text = fmt::format(
         fmt::runtime(kSurviveFile), fmt::arg("event", spec.event()), fmt::arg("level", spec.level()),
         fmt::arg("place", place), fmt::arg("steady", survive_steady_table(cluster)),
-        fmt::arg("fault", survive_fault(spec, place)), fmt::arg("during", std::max(seconds, to_seconds(spec.measure))),
+        fmt::arg("fault", survive_fault(spec, lost)), fmt::arg("length", survive_length(cluster, spec, seconds)),
+        fmt::arg("replacements", spec.replacements ? "expects_replacements = true\n" : ""),
+        fmt::arg("until", has_workloads ? "until = \"steady\"\n" : ""),
         fmt::arg("after", std::max(seconds, to_seconds(kTimeToMeasureHeal))));
     ZQ_TRY(Experiment experiment, parse_experiment(std::move(text), spec.name_for(place) + ".toml"));
     steps.push_back({place, std::move(experiment)});
   }
-  return steps;
+  if (!steps.empty()) return steps;
+  return fail(ErrorCode::kInput, "cannot lose a {}: cluster '{}' has no worker with an agent; install the agents",
+              spec.level(), cluster.name);
 }
 
 }  // namespace zq

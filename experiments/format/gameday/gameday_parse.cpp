@@ -187,6 +187,7 @@ class GameDayReader {
     SurviveSpec spec{.fault = fault->value, .regions = table.boolean("regions").value_or(false)};
     for (const TomlString& zone : table.strings("zones")) spec.zones.push_back(zone.value);
     spec.measure = table.duration("measure").value_or(spec.measure);
+    spec.replacements = table.boolean("replacements").value_or(false);
     return spec;
   }
 

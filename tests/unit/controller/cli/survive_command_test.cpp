@@ -73,6 +73,35 @@ TEST_F(SurviveSteps, LastUntilTheSurvivingClientsHaveSentEnough) {
   EXPECT_FALSE(survive_steps(cluster_, {}));
 }
 
+TEST_F(SurviveSteps, SpareTheMastersThatTheQuorumOrTheControllerNeeds) {
+  cluster_ = find_cluster("kubernetes-small").value();
+  cluster_.apps[0].selector = "app=web";
+  EXPECT_THAT(plan_without_a().faults[0].taken, ElementsAre(1U));
+  cluster_.limits.quorum_loss = true;
+  EXPECT_THAT(plan_without_a().faults[0].taken, ElementsAre(0U, 1U));
+  const ControlPath forwarded{.through_api = true};
+  EXPECT_FALSE(check_control_path(cluster_, plan_without_a(), forwarded));
+  const auto steps = survive_steps(cluster_, {}, forwarded).value();
+  for (const SurviveStep& step : steps)
+    EXPECT_TRUE(check_control_path(cluster_, plan_offline(step.experiment, cluster_, {}).value().plan, forwarded));
+  cluster_.nodes[0].agent = kNoAgent;
+  EXPECT_THAT(plan_without_a().faults[0].taken, ElementsAre(1U));
+  cluster_.nodes[1].agent = kNoAgent;
+  EXPECT_FALSE(survive_steps(cluster_, {})) << "a zone with workers must not be skipped";
+}
+
+TEST_F(SurviveSteps, EvictOnlyToWaitForReplacements) {
+  EXPECT_FALSE(survive_steps(cluster_, {.replacements = true})) << "it has no workload";
+  cluster_ = find_cluster("kubernetes-small").value();
+  cluster_.apps[0].selector = "app=web";
+  const auto evicts = [&](const SurviveSpec& spec) {
+    const auto steps = survive_steps(cluster_, spec).value();
+    return !plan_offline(steps.at(0).experiment, cluster_, {}).value().plan.blast.evicting.empty();
+  };
+  EXPECT_FALSE(evicts({.measure = 1h}));
+  EXPECT_TRUE(evicts({.replacements = true}));
+}
+
 TEST_F(SurviveSteps, NameAUrlAfterItsHostUnlessItHasAService) {
   const auto services = services_for_urls(cluster_, {"https://www.My-Cart.example/", "http://shop/a", "http://shop/a",
                                                      "http://10.66.1.1/", "http://net/", cluster_.services[0].http});
