@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/base/list.h"
 #include "agent/base/time.h"
 #include "experiments/format/cluster/cluster.h"
 
@@ -21,6 +22,14 @@ struct PlannedApp {
   Nanos recover_within{};                      // from a fault until enough instances are ready
   Nanos return_within{};                       // from the heal until as many are ready as before
   std::optional<Nanos> replace_within = {};    // from a fault until all are ready elsewhere; empty = not expected
+  bool must_return = true;        // false if the experiment's own expectations say what becomes of it after the heal
+  bool has_own_requests = false;  // one of `services` is more than a repetition of its readiness probe
+  bool has_sole_service = false;  // one of `services` is answered by no other app
 };
+
+// Returns whether one of the apps answers the service.
+[[nodiscard]] inline bool is_service_of_app(const std::vector<PlannedApp>& apps, const std::string& service) {
+  return std::ranges::any_of(apps, [&](const PlannedApp& app) { return contains(app.services, service); });
+}
 
 }  // namespace zq

@@ -14,7 +14,9 @@ constexpr std::array<std::string_view, 5> kTaintLabels{"node", "zone", "system",
 constexpr std::array<std::string_view, 4> kEndpointLabels{"app", "zone", "system", "seen_by"};
 constexpr std::array<std::string_view, 3> kServiceLabels{"app", "node", "zone"};
 constexpr std::array<std::string_view, 3> kAppWaitingLabels{"app", "system", "seen_by"};
-constexpr std::array<std::string_view, 4> kAnswerLabels{"app", "instance", "node", "zone"};
+constexpr std::array<std::string_view, 5> kAnswerLabels{"app", "instance", "node", "zone", "source"};
+constexpr std::array<std::string_view, 6> kReadyLabels{"app", "service", "node", "zone", "system", "seen_by"};
+constexpr std::array<std::string_view, 5> kAppRestartLabels{"app", "node", "zone", "system", "seen_by"};
 constexpr std::array<std::string_view, 2> kRequestedLabels{"node", "zone"};
 constexpr std::array<std::string_view, 2> kAlertLabels{"alertname", "severity"};
 constexpr std::array<std::string_view, 4> kPathLabels{"from", "to", "from_zone", "to_zone"};
@@ -44,7 +46,17 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
     {signals::kAppInstances, kInstanceLabels,
      "number of the app's instances in that state, as reported by node seen_by; source is "
      "scheduler, master, or node for the node's own instances"},
-    {signals::kAppAnswers, kAnswerLabels, "1 while the instance answers a local health check on its node, else 0", 1},
+    {signals::kAppAnswers, kAnswerLabels,
+     "1 while the instance answers a local health check on its node, else 0; a pod of your own only has to run, and "
+     "source is scheduler if it has no port to query",
+     1},
+    {signals::kAppReady, kReadyLabels,
+     "number of your workload's ready pods on the node, as reported by node seen_by; with the label service, those "
+     "that are its endpoints"},
+    {signals::kAppDesired, kAppWaitingLabels,
+     "number of pods that your workload should have, as reported by node seen_by"},
+    {signals::kAppRestarts, kAppRestartLabels,
+     "restarts of the containers of your workload's present pods on the node, as reported by node seen_by"},
     {signals::kAppWaiting, kAppWaitingLabels,
      "number of the app's instances that the scheduler cannot place, as reported by node seen_by"},
     {signals::kAppBlocked, kAppWaitingLabels,

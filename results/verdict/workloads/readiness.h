@@ -17,7 +17,7 @@ enum class AppOutcome {
   kNotDue,        // the stage ended while instances were missing, but before their deadline
   kBrokenBefore,  // it had no ready instance before the fault
   // These fail.
-  kNotReplaced,  // fewer instances were ready than desired
+  kNotReplaced,  // lost instances had no ready replacement in time
   kNotRestored,  // after the heal, fewer were ready than before the fault
   kRestarted,    // instances on surviving nodes restarted after the time to recover
   kDown,         // it lacked the ready instances that it needs after the time to recover
@@ -38,6 +38,7 @@ struct AppStage {
   bool is_blocked = false;          // the scheduler rejects new instances, so they are not even queued
   std::string empty_balancer = {};  // a Service that had no ready endpoint, although instances were ready
   unsigned restarts = 0;            // in the whole stage
+  bool has_balancer = false;        // instances were endpoints of a Service before the fault
 };
 
 struct AppResult {

@@ -1,0 +1,257 @@
+#include "results/verdict/workloads/readiness.h"
+
+#include <algorithm>
+#include <map>
+
+#include "results/verdict/expectations/sweep.h"
+
+namespace zq {
+namespace {
+
+// A scheduler that has missed one query lists its objects again in this time.
+constexpr Nanos kToleratedBlindness = std::chrono::seconds(3);
+// A pass needs data and enough instances in this last part of a stage. The counts before the fault may be as old.
+constexpr Nanos kSettledFor = std::chrono::seconds(5);
+
+std::string app_label(const Series& series, const char* name) {
+  const auto found = series.labels.find(name);
+  return found == series.labels.end() ? "" : found->second;
+}
+
+// Ready instances. Those on nodes that the run does not know may be in the lost zone, and yet not be lost.
+struct ReadyCount {
+  unsigned surviving = 0, lost = 0, unlisted = 0;
+
+  [[nodiscard]] unsigned all() const { return surviving + lost + unlisted; }
+};
+
+// What one scheduler reported at one instant.
+struct AppSnapshot {
+  std::map<std::string, ReadyCount> ready;  // by Service; "" has all instances
+  unsigned desired = 0, waiting = 0;
+  bool is_blocked = false;
+
+  [[nodiscard]] ReadyCount behind(const std::string& balancer) const {
+    return ready.contains(balancer) ? ready.at(balancer) : ReadyCount{};
+  }
+};
+
+// The series of one workload, as they count in one stage.
+class AppObservations {
+ public:
+  AppObservations(const std::string& app, const std::set<std::string>& lost, std::span<const Series> all)
+      : lost_(lost) {
+    for (const Series& series : all) {
+      if (!readiness_signals().contains(series.signal) || app_label(series, "app") != app) continue;
+      // A scheduler on a lost node takes the surviving nodes for the lost ones.
+      if (const std::string seen_by = app_label(series, "seen_by"); !lost.contains(seen_by))
+        by_observer_[seen_by].push_back(&series);
+    }
+  }
+
+  // Returns both ends, and each instant between them at which a value changes.
+  [[nodiscard]] std::set<MonoTime> edges(MonoTime from, MonoTime until) const {
+    std::set<MonoTime> all{from, until};
+    for (const auto& [observer, group] : by_observer_) {
+      for (const Series* const series : group) {
+        for (std::size_t i = 0; i < series->segments.size(); ++i) {
+          for (const MonoTime edge : {series->segments[i].from, segment_end(*series, i)}) {
+            if (edge > from && edge < until) all.insert(edge);
+          }
+        }
+      }
+    }
+    return all;
+  }
+
+  // Returns the worst of the complete reports.
+  [[nodiscard]] std::optional<AppSnapshot> at(MonoTime time) const {
+    std::optional<AppSnapshot> worst;
+    for (const auto& [observer, group] : by_observer_) {
+      std::optional<AppSnapshot> seen = snapshot(group, time);
+      if (seen && (!worst || seen->behind("").surviving < worst->behind("").surviving)) worst = std::move(seen);
+    }
+    return worst;
+  }
+
+  [[nodiscard]] std::optional<AppSnapshot> last_before(MonoTime time) const {
+    const std::set<MonoTime> all = edges(time - kSettledFor, time - Nanos{1});
+    for (auto edge = all.rbegin(); edge != all.rend(); ++edge) {
+      if (auto seen = at(*edge)) return seen;
+    }
+    return std::nullopt;
+  }
+
+  // Returns when instances on surviving nodes were seen to have restarted, by the scheduler that saw the most.
+  [[nodiscard]] std::multiset<MonoTime> restarts(MonoTime from, MonoTime until) const {
+    std::multiset<MonoTime> most;
+    for (const auto& [observer, group] : by_observer_) {
+      std::multiset<MonoTime> seen;
+      for (const Series* const series : group) {
+        if (series->signal != signals::kAppRestarts || is_lost(app_label(*series, "node"))) continue;
+        std::optional<double> previous;
+        for (const Segment& segment : series->segments) {
+          if (previous && segment.value > previous && segment.from >= from && segment.from < until)
+            seen.insert(segment.from);
+          if (segment.value) previous = segment.value;
+        }
+      }
+      if (seen.size() > most.size()) most = std::move(seen);
+    }
+    return most;
+  }
+
+ private:
+  // The empty name in `lost_` is the controller.
+  [[nodiscard]] bool is_lost(const std::string& node) const { return !node.empty() && lost_.contains(node); }
+
+  [[nodiscard]] std::optional<AppSnapshot> snapshot(const SeriesRefs& group, MonoTime time) const {
+    AppSnapshot seen;
+    for (const Series* const series : group) {
+      if (series->segments.empty() || series->segments.front().from > time) continue;
+      const std::optional<double> value = series->at(time);
+      const auto number = static_cast<unsigned>(value.value_or(0));
+      if (series->signal == signals::kAppDesired) seen.desired = number;
+      if (series->signal == signals::kAppWaiting) seen.waiting = number;
+      if (series->signal == signals::kAppBlocked) seen.is_blocked = number > 0;
+      if (series->signal != signals::kAppReady) continue;
+      if (!value) return std::nullopt;
+      const std::string node = app_label(*series, "node");
+      ReadyCount& count = seen.ready[app_label(*series, "service")];
+      if (node.empty() && !lost_.empty()) {
+        count.unlisted += number;
+      } else {
+        (is_lost(node) ? count.lost : count.surviving) += number;
+      }
+    }
+    // A workload that is scaled to 0 shows nothing.
+    if (seen.ready.empty() || seen.desired == 0) return std::nullopt;
+    return seen;
+  }
+
+  const std::set<std::string>& lost_;
+  std::map<std::string, SeriesRefs> by_observer_;
+};
+
+class ReadinessJudge {
+ public:
+  ReadinessJudge(const PlannedApp& app, const ServiceStage& stage, const AppSnapshot& before)
+      : app_(app), stage_(stage), before_(before) {
+    result_.stage = stage;
+    result_.outcome = AppOutcome::kMet;
+    result_.before = before.behind("").all();
+    result_.lost = before.behind("").lost;
+    result_.has_balancer = before.ready.size() > 1;
+  }
+
+  AppStage judge(const AppObservations& observations) && {
+    const std::set<MonoTime> edges = observations.edges(stage_.from, stage_.until);
+    for (auto edge = edges.begin(); *edge < stage_.until; ++edge) {
+      const std::optional<AppSnapshot> now = observations.at(*edge);
+      if (!now || !take(*now, *edge, *std::next(edge))) take_gap(*edge, *std::next(edge));
+    }
+    const Nanos length = stage_.until - stage_.from;
+    if (blind_ > kToleratedBlindness || result_.unobserved >= length) worsen(AppOutcome::kNotObserved);
+    const std::multiset<MonoTime> restarts = observations.restarts(stage_.from, stage_.until);
+    result_.restarts = static_cast<unsigned>(restarts.size());
+    if (const auto late = restarts.upper_bound(deadline()); late != restarts.end() && worsen(AppOutcome::kRestarted))
+      result_.missed_at = *late;
+    return std::move(result_);
+  }
+
+ private:
+  [[nodiscard]] MonoTime deadline() const {
+    if (stage_.is_undisturbed) return stage_.from;
+    return stage_.from + (stage_.has_fault ? app_.recover_within : app_.return_within);
+  }
+
+  bool worsen(AppOutcome outcome) {
+    if (outcome <= result_.outcome) return false;
+    result_.outcome = outcome;
+    return true;
+  }
+
+  void take_gap(MonoTime from, MonoTime until) {
+    result_.unobserved += until - from;
+    const MonoTime counts_from = std::max(from, std::min(deadline(), stage_.until - kSettledFor));
+    blind_ += std::max(until - counts_from, Nanos{});
+  }
+
+  // A number of ready instances that the workload must have from some time on.
+  struct Demand {
+    AppOutcome failure;
+    unsigned wanted;
+    MonoTime due;
+    std::string balancer = {};
+  };
+
+  // Returns them with the gravest first.
+  [[nodiscard]] std::vector<Demand> demands(const AppSnapshot& now) const {
+    const unsigned on_each = std::clamp(before_.behind("").surviving, 1U, now.desired);
+    std::vector<Demand> all{{AppOutcome::kDown, app_.is_per_node && stage_.has_fault ? on_each : 1U, deadline()}};
+    for (const auto& [balancer, count] : before_.ready) {
+      if (!balancer.empty() && count.all() > 0) all.push_back({AppOutcome::kDown, 1, deadline(), balancer});
+    }
+    // The fault is not to blame for instances that were missing before it, or that an autoscaler has just asked for.
+    const unsigned whole = std::min(result_.before, now.desired);
+    if (!stage_.has_fault) {
+      all.push_back({AppOutcome::kNotRestored, whole, stage_.from + app_.return_within});
+    } else if (app_.replace_within) {
+      all.push_back({AppOutcome::kNotReplaced, whole, stage_.from + *app_.replace_within});
+    }
+    return all;
+  }
+
+  // Returns false if the outcome depends on instances on unknown nodes.
+  bool take(const AppSnapshot& now, MonoTime from, MonoTime until) {
+    bool is_certain = true;
+    for (const Demand& demand : demands(now)) {
+      const ReadyCount count = now.behind(demand.balancer);
+      is_certain = is_certain && count.surviving >= demand.wanted;
+      if (count.surviving + count.unlisted >= demand.wanted) continue;
+      if (demand.failure == AppOutcome::kDown) result_.outage += until - from;
+      if (until > demand.due && worsen(demand.failure)) {
+        note(now, demand);
+        result_.missed_at = std::max(from, demand.due);
+      } else if (until > stage_.until - kSettledFor && worsen(AppOutcome::kNotDue)) {
+        note(now, demand);
+      }
+      return true;
+    }
+    if (result_.outcome == AppOutcome::kMet) note(now, {AppOutcome::kMet, now.desired, until});
+    return is_certain;
+  }
+
+  void note(const AppSnapshot& now, const Demand& demand) {
+    result_.ready = now.behind("").surviving;
+    result_.wanted = demand.wanted;
+    result_.waiting = now.waiting;
+    result_.is_blocked = now.is_blocked;
+    result_.empty_balancer = demand.balancer;
+  }
+
+  const PlannedApp& app_;
+  const ServiceStage& stage_;
+  const AppSnapshot& before_;
+  AppStage result_;
+  Nanos blind_{};  // the time without data in which the workload could have failed
+};
+
+}  // namespace
+
+const std::set<std::string>& readiness_signals() {
+  static const std::set<std::string> kNames{signals::kAppReady, signals::kAppDesired, signals::kAppRestarts,
+                                            signals::kAppWaiting, signals::kAppBlocked};
+  return kNames;
+}
+
+AppStage judge_app_stage(const PlannedApp& app, const ServiceStage& stage, MonoTime start,
+                         std::span<const Series> series) {
+  const AppObservations observations(app.name, stage.lost, series);
+  const std::optional<AppSnapshot> before = observations.last_before(start);
+  if (!before || stage.until <= stage.from) return {.stage = stage, .unobserved = stage.until - stage.from};
+  if (before->behind("").all() == 0) return {.stage = stage, .outcome = AppOutcome::kBrokenBefore};
+  return ReadinessJudge(app, stage, *before).judge(observations);
+}
+
+}  // namespace zq
