@@ -20,6 +20,7 @@
 #include "controller/plan/safety/voters.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
+#include "results/records/planned_app.h"
 #include "results/records/requests.h"
 
 namespace zq {
@@ -164,6 +165,7 @@ struct Plan {
   std::vector<PlannedService> services = {};
   bool expects_outage = false;            // see Experiment
   std::optional<NodeId> controller = {};  // see PlanInput
+  std::vector<PlannedApp> apps = {};
 
   [[nodiscard]] GroupId group_count() const { return static_cast<GroupId>(groups.size() + externals.size()); }
   [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }

@@ -56,6 +56,7 @@ JudgeContext selections_of(const Cluster& cluster, const Plan& plan) {
     return names;
   };
   JudgeContext context;
+  context.apps = plan.apps;
   SelectedNames names = names_of(plan.selections);
   context.selected_nodes = std::move(names.nodes);
   context.selected_zones = std::move(names.zones);

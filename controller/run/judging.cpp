@@ -10,7 +10,9 @@
 #include "results/store/inventory.h"
 #include "results/store/recorded_context.h"
 #include "results/store/recorded_run.h"
+#include "results/verdict/expectations/app_subjects.h"
 #include "results/verdict/invariants/invariants.h"
+#include "results/verdict/workloads/readiness.h"
 
 namespace zq {
 namespace {
@@ -58,7 +60,7 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record, con
 
 // Returns the signals that can affect the expectations' verdicts, which are few of those of a large cluster.
 std::vector<std::string> signals_to_judge(const Experiment& experiment, std::span<const KnownDeviation> deviations) {
-  std::vector<std::string> signals{signals::kCpuWait};
+  std::vector<std::string> signals{signals::kCpuWait, signals::kAppDesired};
   const auto add = [&](const Expectation& expectation) {
     for (const std::string& signal : expectation.condition.signals()) {
       signals.push_back(signal);
@@ -128,7 +130,7 @@ Result<Judgement> judge_recorded(const Store& store, RunId run, const Experiment
   ZQ_TRY(const std::vector<KnownDeviation> known, deviations_of(record, experiment, deviations));
   const std::vector<std::string> used = signals_to_judge(experiment, known);
   const auto is_needed = [&](const std::string& signal) {
-    return contains(used, signal) || is_used_by_invariants(signal);
+    return contains(used, signal) || is_used_by_invariants(signal) || readiness_signals().contains(signal);
   };
   ZQ_TRY(RecordedRun recorded, RecordedRun::load(store, run, is_needed));
   ZQ_TRY(recorded.missing, missing_data(store, run));
@@ -168,7 +170,7 @@ bool all_is_decided(const Experiment& experiment, const JudgeContext& context, s
                     bool writes_are_read_back) {
   const std::string& recovery = context.phases.back().name;
   return writes_are_read_back && std::ranges::all_of(experiment.expectations, [&](const Expectation& expectation) {
-           if (!is_about(expectation, recovery)) return true;
+           if (!is_about(expectation, recovery) || !applies_to_run(expectation, context, series)) return true;
            return expectation.has_bound() ? has_settled(expectation, recovery, context, series)
                                           : is_about_writes(expectation);
          });

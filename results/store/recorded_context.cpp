@@ -29,6 +29,7 @@ JudgeContext recorded_context(const RunRecord& run, std::span<const PhaseRecord>
 }
 
 void add_selections(const RecordedPlan& plan, std::span<const NodeRecord> nodes, JudgeContext& context) {
+  context.apps = plan.apps;
   context.selected_nodes = plan.selections;
   context.selected_zones = with_zones(plan.selections, nodes).zones;
   for (const auto& [phase, selections] : plan.selections_in) context.selected_in[phase] = with_zones(selections, nodes);

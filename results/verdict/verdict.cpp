@@ -8,6 +8,7 @@
 #include "agent/toml/hint.h"
 #include "results/store/recorded_context.h"
 #include "results/store/recorded_run.h"
+#include "results/verdict/expectations/app_subjects.h"
 #include "results/verdict/invariants/invariants.h"
 #include "results/verdict/services/service_verdict.h"
 
@@ -104,7 +105,10 @@ class RunJudge {
 
   Judgement judge() && {
     const std::vector<Verdict> verdicts = judge_all(experiment_, context_, recorded_.series);
-    for (std::size_t i = 0; i < verdicts.size(); ++i) add_expectation(experiment_.expectations[i], verdicts[i]);
+    for (std::size_t i = 0; i < verdicts.size(); ++i) {
+      const Expectation& expectation = experiment_.expectations[i];
+      if (applies_to_run(expectation, context_, recorded_.series)) add_expectation(expectation, verdicts[i]);
+    }
     for (const Invariant code : required_invariants()) add_invariant(code);
     for (const ServiceVerdict& service : service_verdicts(recorded_)) add_service(service);
 

@@ -37,8 +37,9 @@ std::map<std::string, double> SystemsView::variables() const {
   }
   double replicas = 0;
   for (const AppSpec& app : cluster_.apps) {
-    replicas += app.replicas;
-    if (cluster_.apps.size() > 1) result.emplace(app.name + ".replicas", app.replicas);
+    const unsigned fixed = app.is_canary() ? app.replicas : 0;  // see JudgeContext::apps
+    replicas += fixed;
+    if (cluster_.apps.size() > 1) result.emplace(app.name + ".replicas", fixed);
   }
   if (!cluster_.apps.empty()) result["replicas"] = replicas;
   return result;

@@ -57,6 +57,13 @@ class CompiledMatcher {
   std::map<std::string, bool> pattern_results_;  // cached regex result per label value
 };
 
+bool is_about_subject(const Series& series, const JudgeContext& context) {
+  if (!context.subject || !series.labels.contains("app")) return true;
+  const std::string& app = series.labels.at("app");
+  return context.subject->empty() ? std::ranges::count(context.apps, app, &PlannedApp::name) == 0
+                                  : app == *context.subject;
+}
+
 class Compiler {
  public:
   Compiler(const Expression& expression, const JudgeContext& context, const SeriesRefs& series)
@@ -69,7 +76,7 @@ class Compiler {
     }
     if (const auto* named = std::get_if<VariableExpr>(&node.value)) {
       ZQ_TRY(const Interval value, variable(node, named->name));
-      return add(value);
+      return with_desired(named->name, value);
     }
     if (const auto* baseline = std::get_if<BaselineExpr>(&node.value)) {
       const ExprNode* of = baseline->of ? baseline->of.get() : other;
@@ -114,6 +121,22 @@ class Compiler {
       return Interval::point(found->second);
     }
     return fail(ErrorCode::kNotFound, "{}", describe_unknown(expression_, node, context_.variables));
+  }
+
+  // Adds what the user's workloads desire to the variables `replicas` and `APP.replicas`, as autoscalers change that.
+  std::size_t with_desired(const std::string& name, const Interval& value) {
+    static const ExprNode kDesired{AggregateExpr{AggregateOp::kMax, signals::kAppDesired, {}, {}, true}};
+    const bool is_total = name == "replicas";
+    std::size_t sum = add(is_total && !context_.subject.value_or("").empty() ? Interval::point(0) : value);
+    for (const PlannedApp& app : context_.apps) {
+      if (is_total ? context_.subject.value_or(app.name) != app.name : name != app.name + ".replicas") continue;
+      AggregateExpr of_app = std::get<AggregateExpr>(kDesired.value);
+      of_app.matchers.push_back({.label = "app", .value = app.name, .quoted = true});
+      compiled_.aggregates.push_back({&kDesired, of_app.op, {}, matching_series(of_app, {}, series_), of_app.known});
+      const std::size_t desired = add(AggregateRef{compiled_.aggregates.size() - 1});
+      sum = add(CompiledArithmetic{ArithmeticOp::kAdd, {sum, desired}});
+    }
+    return sum;
   }
 
   Result<Interval> at_baseline(const ExprNode& node) const {
@@ -191,7 +214,7 @@ SeriesRefs matching_series(const AggregateExpr& aggregate, const JudgeContext& c
   const std::string name = aggregate.series_name();
   SeriesRefs result;
   for (const Series* const time_series : series) {
-    if (time_series->signal != name) continue;
+    if (time_series->signal != name || !is_about_subject(*time_series, context)) continue;
     const bool all =
         std::ranges::all_of(matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(time_series->labels); });
     if (all) result.push_back(time_series);

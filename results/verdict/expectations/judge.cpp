@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <tuple>
 
 #include "agent/base/list.h"
 #include "results/verdict/expectations/always.h"
+#include "results/verdict/expectations/app_subjects.h"
 #include "results/verdict/expectations/compiled_expression.h"
 #include "results/verdict/expectations/eventually.h"
 #include "results/verdict/expectations/interval.h"
@@ -77,6 +79,11 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
     {"not-observed", VerdictKind::kInconclusive,
      "All clients of a service were on lost nodes, or one did not send or report its requests.",
      "Place clients in other zones with `from`, or check the load and the agent of the node that the evidence names."},
+    {"pods-not-ready", VerdictKind::kRefuted,
+     "A workload lacked ready pods on the surviving nodes, or they kept restarting, after its time to recover.",
+     "`zonequake why` names the pods and what they depended on. Spread at least two replicas over the zones."},
+    {"broken-before", VerdictKind::kInconclusive, "A workload had no ready pod even before the fault.",
+     "Repair it or scale it to 0, and run it again."},
     {"searched", VerdictKind::kFound, "An expectation with `among` reports in which phases it held, and cannot fail.",
      "Nothing needs to be done."},
 });
@@ -185,7 +192,7 @@ Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run,
 }
 
 // Adds the rule of lost_nodes.h to judge_series().
-Verdict judge_statement(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series) {
+Verdict judge_subject(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series) {
   Verdict verdict = judge_series(expectation, context, series);
   if (context.lost_nodes.empty() || verdict.code == VerdictCode::kNotEvaluated) return verdict;
   const auto judge_remaining = [&](MonoTime since) {
@@ -205,6 +212,31 @@ Verdict judge_statement(const Expectation& expectation, const JudgeContext& cont
   if (verdict.kind != VerdictKind::kInconclusive && holds(verdict) != holds(unchanged))
     decide(verdict, VerdictCode::kNoData, verdict.evidence + "; but that depends on the missing data of a lost node");
   return verdict;
+}
+
+// Returns the worst verdict of the expectation's subjects, with the names of those that share it.
+Verdict judge_statement(const Expectation& expectation, const JudgeContext& of_run, std::span<const Series> series) {
+  const auto subjects = subjects_of(expectation, of_run, series);
+  if (!subjects) return judge_subject(expectation, of_run, series);
+  if (subjects->empty()) return not_evaluated("it applies to no app of the cluster");
+  JudgeContext context = of_run;
+  std::vector<std::pair<std::string, Verdict>> all;
+  for (const std::string& subject : *subjects) {
+    context.subject = subject;
+    all.emplace_back(subject.empty() ? "the canaries" : subject, judge_subject(expectation, context, series));
+  }
+  std::ranges::stable_sort(all, {}, [](const auto& entry) {
+    const Verdict& of = entry.second;
+    return std::tuple(of.kind != VerdictKind::kRefuted, of.kind == VerdictKind::kConfirmed, of.margin);
+  });
+  Verdict worst = all.front().second;
+  std::vector<std::string> others;
+  for (const auto& [name, verdict] : std::span(all).subspan(1)) {
+    if (verdict.kind == worst.kind && verdict.kind != VerdictKind::kConfirmed) others.push_back(name);
+  }
+  const std::string also = others.empty() ? "" : fmt::format(" (also {})", fmt::join(others, ", "));
+  worst.evidence = fmt::format("{}{}: {}", all.front().first, also, worst.evidence);
+  return worst;
 }
 
 // Returns when a known deviation stops being an excuse: at the bound of its confirmed `instead`, or with its phases.

@@ -43,6 +43,7 @@
 #include "experiments/format/cluster/settings.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/expression/signal.h"
+#include "results/records/planned_app.h"
 
 namespace zq {
 
@@ -84,6 +85,10 @@ struct JudgeContext {
   std::set<std::string> lost_nodes = {};
   std::map<std::string, Assumptions> assumptions = {};                    // by variable
   std::map<std::string, std::vector<std::string>> length_variables = {};  // those in `lasts`, by phase
+  // The user's workloads. The variable `replicas` has only the canaries, and conditions add what these desire.
+  std::vector<PlannedApp> apps = {};
+  // Limits the signals of apps and `replicas` to one of `apps`, or with "" to the canaries.
+  std::optional<std::string> subject = {};
 
   // Returns the context with the zones and nodes that the [select] entries stand for in the phase.
   [[nodiscard]] JudgeContext in_phase(const std::string& phase) const;
@@ -118,6 +123,8 @@ enum class VerdictCode {
   kStillFailing,
   kTooFewRequests,
   kNotObserved,
+  kPodsNotReady,
+  kBrokenBefore,
   kSearched,
 };
 struct VerdictCodeInfo {

@@ -18,6 +18,7 @@ bool has_departed(const Series& series, const JudgeContext& context, MonoTime at
 std::vector<Series> remaining_series(const Expectation& expectation, const JudgeContext& context,
                                      std::span<const Series> series, MonoTime since) {
   std::vector<std::string> signals = expectation.condition.signals();
+  signals.emplace_back(signals::kAppDesired);  // for `replicas`
   if (expectation.within) std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
   const MonoTime end = context.phases.back().until;
   std::vector<Series> remaining;

@@ -62,7 +62,8 @@ WindowSeries series_in_window(const Expression& condition, std::span<const Serie
     if (aggregate == nullptr || aggregate->function == SeriesFunction::kValue) return;
     counters.emplace(aggregate->series_name(), aggregate);
   });
-  const std::vector<std::string> signals = condition.signals();
+  std::vector<std::string> signals = condition.signals();
+  signals.emplace_back(signals::kAppDesired);  // for `replicas`
   WindowSeries result;
   const auto keep = [&](Series series) {
     return result.derived.emplace_back(std::make_unique<Series>(std::move(series))).get();

@@ -68,7 +68,10 @@ class SignalChecks {
   }
 
   void instances() {
-    const Group all = run_.by(signals::kAppAnswers, "")[""];
+    Group all = run_.by(signals::kAppAnswers, "")[""];
+    // The user's workloads have verdicts of their own.
+    const std::vector<std::string> workloads = names_of(run_.recorded.plan.apps);
+    std::erase_if(all, [&](const Series* series) { return contains(workloads, label_of(*series, "app")); });
     const TallyLine everywhere(all, true), outside(spared(all), true);
     const Tally before = outside.at(run_.faulty.from - 1ms);
     const auto below = [&](double least) {

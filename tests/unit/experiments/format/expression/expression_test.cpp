@@ -324,7 +324,7 @@ TEST(ExpressionErrors, MutatedInputsNeverCrash) {
 TEST(Signals, AreFoundByName) {
   ASSERT_NE(find_signal("net.rtt_ms"), nullptr);
   EXPECT_THAT(find_signal("net.rtt_ms")->labels, ElementsAre("from", "to", "from_zone", "to_zone"));
-  EXPECT_THAT(find_signal("app.answers")->labels, ElementsAre("app", "instance", "node", "zone"));
+  EXPECT_THAT(find_signal("app.answers")->labels, ElementsAre("app", "instance", "node", "zone", "source"));
   EXPECT_NE(find_signal("write.attempted"), nullptr);
   EXPECT_EQ(find_signal("net.rtt"), nullptr);
   for (const SignalInfo& signal : known_signals()) {
