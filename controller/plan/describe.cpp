@@ -11,6 +11,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/wan_links.h"
+#include "controller/plan/apps.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/faults.h"
 #include "controller/plan/safety/evictions.h"
@@ -316,6 +317,7 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
   };
   section("Process faults", describe_processes(plan, cluster));
   section("Services that clients measure during the whole run", describe_planned_services(plan, cluster));
+  section("Workloads that are judged one by one", describe_planned_apps(plan));
   section("Bulk traffic during the whole run", describe_bulk(cluster, experiment));
   section("Tasks launched during the whole run, on agents in the launching node's zone",
           describe_workloads(cluster, experiment, WorkloadKind::kLaunches));

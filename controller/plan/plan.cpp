@@ -9,6 +9,7 @@
 #include "agent/base/capability.h"
 #include "controller/plan/addresses/externals.h"
 #include "controller/plan/addresses/multicast.h"
+#include "controller/plan/apps.h"
 #include "controller/plan/capabilities.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/fault_demands.h"
@@ -193,6 +194,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   }
   plan.controller = input.controller;
   plan.services = plan_services(input.cluster, input.variables);
+  plan.apps = plan_apps(input.cluster, input.experiment, input.variables);
   plan.expects_outage = input.experiment.expects_outage;
   ZQ_RETURN_IF_ERROR(plan_processes(input, faults, plan));
 

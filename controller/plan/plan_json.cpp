@@ -142,6 +142,26 @@ json planned_services_json(const Plan& plan) {
   return list;
 }
 
+json planned_apps_json(const Plan& plan) {
+  json list = json::array();
+  for (const PlannedApp& app : plan.apps) {
+    list.push_back({{"name", app.name},
+                    {"kind", app.kind},
+                    {"is_replaced", app.is_replaced},
+                    {"is_per_node", app.is_per_node},
+                    {"services", app.services},
+                    {"must_return", app.must_return},
+                    {"has_own_requests", app.has_own_requests},
+                    {"has_sole_service", app.has_sole_service},
+                    {"namespace", app.name_space},
+                    {"recover_within_ns", app.recover_within.count()},
+                    {"return_within_ns", app.return_within.count()}});
+    if (app.replace_within) list.back()["replace_within_ns"] = app.replace_within->count();
+    if (app.no_requests) list.back()["no_requests"] = kNoRequestsNames.at(static_cast<std::size_t>(*app.no_requests));
+  }
+  return list;
+}
+
 json settings_json(const ClusterSettings& settings) {
   json list = json::array();
   const auto add = [&](const std::string& system, const std::string& option, SettingOrigin origin) -> json& {
@@ -298,7 +318,8 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
                    {"blast", blast_json(plan.blast, cluster)}};
   document["limits"] = limits_json(plan, cluster);
   if (plan.seed) document["seed"] = *plan.seed;
-  if (!plan.services.empty()) {
+  if (!plan.apps.empty()) document["workloads"] = planned_apps_json(plan);
+  if (!plan.services.empty() || !plan.apps.empty()) {
     document["services"] = planned_services_json(plan);
     document["expects_outage"] = plan.expects_outage;
   }

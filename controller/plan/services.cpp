@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "agent/api/protocol.h"
+#include "agent/base/list.h"
 #include "experiments/format/expression/bound.h"
 
 namespace zq {
@@ -111,6 +112,15 @@ std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map
   return services;
 }
 
+std::optional<Nanos> app_recovery_time(const Cluster& cluster, const AppSpec& app,
+                                       const std::map<std::string, double>& variables) {
+  std::optional<Nanos> longest;
+  for (const ServiceSpec& service : cluster.services) {
+    if (contains(service.apps, app.name)) longest = std::max(longest, recovery_time(cluster, service, variables));
+  }
+  return longest ? longest : recovery_time(cluster, ServiceSpec(), variables);
+}
+
 void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& variables) {
   Nanos longest{};
   for (const ServiceSpec& service : cluster.services) {
@@ -118,7 +128,12 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
     if (!time) return;
     longest = std::max(longest, *time);
   }
-  if (!cluster.services.empty()) variables.emplace(kRecoverMax, to_seconds(longest));
+  for (const AppSpec& app : cluster.apps) {
+    const std::optional<Nanos> time = app.is_canary() ? Nanos{} : app_recovery_time(cluster, app, variables);
+    if (!time) return;
+    longest = std::max(longest, *time);
+  }
+  if (!cluster.services.empty() || cluster.has_own_apps()) variables.emplace(kRecoverMax, to_seconds(longest));
 }
 
 NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
@@ -137,11 +152,12 @@ NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
 
 std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault) {
   const Cluster& cluster = input.cluster;
-  if (cluster.services.empty()) return {};
+  if (cluster.services.empty() && !cluster.has_own_apps()) return {};
   const NodeSet taken = nodes_taken_by(cluster, fault);
   if (taken.size() == cluster.nodes.size()) return {};  // no zone is lost more than another
   std::set<std::string> nodes, lost;
   for (const NodeId node : taken) nodes.insert(cluster.nodes[node].name);
+  if (cluster.has_own_apps()) lost = nodes;
   if (input.controller && taken.contains(*input.controller)) nodes.emplace();
   for (const ServiceSpec& service : cluster.services) {
     for (const PlannedClient& client : place_clients(cluster, service)) {
@@ -153,10 +169,12 @@ std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& 
 
 std::string describe_planned_services(const Plan& plan, const Cluster& cluster) {
   std::string text;
+  std::set<std::string> all_clients;
   for (std::size_t i = 0; i < plan.services.size(); ++i) {
     const PlannedService& service = plan.services[i];
     std::set<std::string> clients;
     for (const PlannedClient& client : service.clients) clients.insert(client.node);
+    all_clients.insert(clients.begin(), clients.end());
     text += fmt::format("  {}: {:g} requests a second to {}\n    from {}\n", service.name, service.rate(),
                         service.target, list_clients(clients));
     const Objective& objective = service.objective;
@@ -167,8 +185,10 @@ std::string describe_planned_services(const Plan& plan, const Cluster& cluster) 
                         100 * objective.success, format_duration(objective.timeout));
   }
   for (const PlannedFault& fault : plan.faults) {
-    if (fault.lost.empty()) continue;
-    text += fmt::format("  clients that do not count in phase '{}': {}\n", fault.phase, list_clients(fault.lost));
+    std::set<std::string> lost;
+    std::ranges::set_intersection(fault.lost, all_clients, std::inserter(lost, lost.end()));
+    if (lost.empty()) continue;
+    text += fmt::format("  clients that do not count in phase '{}': {}\n", fault.phase, list_clients(lost));
   }
   if (plan.expects_outage && !text.empty()) text += "  the experiment expects an outage during its faults\n";
   return text;

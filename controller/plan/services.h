@@ -22,7 +22,11 @@ namespace zq {
 // `variables` has the systems' bounds in seconds.
 [[nodiscard]] std::vector<PlannedService> plan_services(const Cluster& cluster,
                                                         const std::map<std::string, double>& variables);
-// Adds kRecoverMax, unless the cluster has no service or `variables` lacks a bound that it depends on.
+// Returns the longest time to recover of the app's services, or without any the default of a service. Returns nothing
+// if `variables` lacks a bound that this depends on.
+[[nodiscard]] std::optional<Nanos> app_recovery_time(const Cluster& cluster, const AppSpec& app,
+                                                     const std::map<std::string, double>& variables);
+// Adds kRecoverMax, unless the cluster has no service and no workload, or `variables` lacks a bound that it depends on.
 void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& variables);
 
 // Returns the nodes that the fault stops as a whole, or separates from the side that has to keep serving.
@@ -30,6 +34,7 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
 
 // Returns the clients that the fault takes away with their nodes, by PlannedClient::node. Their requests do not count
 // while it lasts. See "Which clients count" in docs/reference/services.md.
+// If the cluster has workloads, it adds all other nodes that the fault takes, because their pods do not count either.
 [[nodiscard]] std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault);
 
 // Returns the lines that `zonequake plan` prints about the services.

@@ -235,7 +235,8 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   for (const auto& [name, value] : run.hub.systems().variables()) reading.variables[name] = value;
   add_recovery_bound(run.cluster, reading.variables);
-  if (!run.cluster.services.empty()) reading.derivations[kRecoverMax] = "the longest recovery time of the services";
+  if (reading.variables.contains(kRecoverMax))
+    reading.derivations[kRecoverMax] = "the longest recovery time of the services";
   reading.versions = run.hub.systems().versions();
   for (const AgentHealth& agent : run.fleet.streams().health()) {
     reading.inventories.push_back(agent.inventory);

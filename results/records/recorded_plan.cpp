@@ -115,6 +115,28 @@ PlannedService read_planned_service(const PlanObject& stored) {
   return service;
 }
 
+PlannedApp read_planned_app(const PlanObject& stored) {
+  PlannedApp app;
+  stored.read("name", app.name);
+  stored.read("kind", app.kind);
+  stored.read("is_replaced", app.is_replaced);
+  stored.read("is_per_node", app.is_per_node);
+  stored.read("services", app.services);
+  stored.read("must_return", app.must_return);
+  stored.read("has_own_requests", app.has_own_requests);
+  stored.read("has_sole_service", app.has_sole_service);
+  stored.read("namespace", app.name_space);
+  app.recover_within = Nanos{stored.get<std::int64_t>("recover_within_ns")};
+  app.return_within = Nanos{stored.get<std::int64_t>("return_within_ns")};
+  if (stored.object.contains("replace_within_ns"))
+    app.replace_within = Nanos{stored.get<std::int64_t>("replace_within_ns")};
+  if (stored.object.contains("no_requests")) {
+    stored.read_enum("no_requests", app.no_requests.emplace(), kNoRequestsNames,
+                     [](const char* name) { return std::string(name); });
+  }
+  return app;
+}
+
 void read_setting(const PlanObject& stored, ClusterSettings& settings) {
   SystemSettings& system = settings[stored.get("system")];
   SettingOrigin origin = SettingOrigin::kAssumed;
@@ -143,6 +165,9 @@ RecordedPlan RecordedPlan::parse(const std::string& text) {
   if (document.contains("services") || document.contains("expects_outage")) {
     for (const PlanObject& service : stored.list("services")) plan.services.push_back(read_planned_service(service));
     stored.read("expects_outage", plan.expects_outage);
+  }
+  if (document.contains("workloads")) {
+    for (const PlanObject& app : stored.list("workloads")) plan.apps.push_back(read_planned_app(app));
   }
   if (document.contains("seed")) plan.seed = stored.get<std::uint32_t>("seed");
   stored.read("selections", plan.selections);

@@ -11,6 +11,7 @@
 #include "results/verdict/expectations/app_subjects.h"
 #include "results/verdict/invariants/invariants.h"
 #include "results/verdict/services/service_verdict.h"
+#include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
 namespace {
@@ -110,7 +111,8 @@ class RunJudge {
       if (applies_to_run(expectation, context_, recorded_.series)) add_expectation(expectation, verdicts[i]);
     }
     for (const Invariant code : required_invariants()) add_invariant(code);
-    for (const ServiceVerdict& service : service_verdicts(recorded_)) add_service(service);
+    for (const ServiceVerdict& service : service_verdicts(recorded_)) add_objective(service, kServiceKey);
+    for (const ServiceVerdict& app : app_verdicts(recorded_)) add_objective(app, kAppKey);
 
     if (ids_.contains(VerdictKind::kRefuted)) return {RunVerdict::kFailed, list(VerdictKind::kRefuted), records_};
     std::string doubt = unproven_;
@@ -169,11 +171,11 @@ class RunJudge {
     return required;
   }
 
-  void add_service(const ServiceVerdict& service) {
+  void add_objective(const ServiceVerdict& service, std::string_view key) {
     add_expectation({}, service.verdict);
     VerdictRecord& record = records_.back();
     record.title = service.title;
-    record.temporal = kServiceKey;
+    record.temporal = key;
     record.definition = service.definition;
   }
 

@@ -2,6 +2,7 @@
 // testbed on this machine, its recipe. `zonequake help` describes the format.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -340,6 +341,8 @@ struct Cluster {
 
   // Returns whether faults can reach machines outside of a testbed, as they can with the address of any agent.
   [[nodiscard]] bool is_real() const;
+  // Returns whether it has an app that is no canary. Every run judges those, as it does the services.
+  [[nodiscard]] bool has_own_apps() const { return !std::ranges::all_of(apps, &AppSpec::is_canary); }
   // Returns null unless the nodes are the containers of a Compose project.
   [[nodiscard]] const ComposeSpec* compose() const {
     return testbed && testbed->compose ? &*testbed->compose : nullptr;

@@ -220,6 +220,8 @@ struct Experiment {
   std::vector<Invariant> invariants = {};  // those that an [[expect]] names
   // Services may miss their objectives while a fault is in force. They must still recover after the heal.
   bool expects_outage = false;
+  // The lost instances of each workload must be replaced during the fault, if its kind has replacements.
+  bool expects_replacements = false;
 
   [[nodiscard]] const Phase* find_phase(const std::string& phase) const {
     const auto found = std::ranges::find(phases, phase, &Phase::name);

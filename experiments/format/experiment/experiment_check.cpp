@@ -34,7 +34,8 @@ class Checker {
     check_needs();
     // Stop here, because an unsuitable cluster would cause many follow-up errors.
     if (!report_.empty()) return;
-    if (experiment_.expectations.empty() && experiment_.invariants.empty() && cluster_.services.empty()) {
+    if (experiment_.expectations.empty() && experiment_.invariants.empty() && cluster_.services.empty() &&
+        !cluster_.has_own_apps()) {
       report_.add(Position{experiment_.path, 1, 1},
                   "the experiment has no [[expect]]; add at least one, or add a [[service]] to the cluster file");
     }

@@ -86,6 +86,7 @@ class ExperimentReader {
     read_phases(root);
     read_expectations(root);
     experiment_.expects_outage = root.boolean("expects_outage").value_or(false);
+    experiment_.expects_replacements = root.boolean("expects_replacements").value_or(false);
     const auto seed = root.integer("seed", {0, std::numeric_limits<std::uint32_t>::max()});
     set_seed(experiment_, seed ? *seed : std::random_device()());
     root.finish();

@@ -95,7 +95,7 @@ class LabelChecker {
       return;
     }
     if (name == kRecoverMax) {
-      if (cluster_.services.empty())
+      if (cluster_.services.empty() && !cluster_.has_own_apps())
         add(at, "'{}' needs a service, but cluster '{}' has no [[service]]", name, cluster_.name);
       return;
     }

@@ -1,0 +1,150 @@
+#include "results/verdict/workloads/app_verdict.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "agent/base/text.h"
+#include "results/records/rounded.h"
+#include "results/store/recorded_run.h"
+
+namespace zq {
+namespace {
+
+std::string describe_shortage(const AppStage& result) {
+  if (!result.empty_balancer.empty()) return fmt::format("Service {} had no ready endpoint", result.empty_balancer);
+  if (result.ready == 0) return "no pod was ready";
+  return fmt::format("only {} of {} pods were ready", result.ready, result.wanted);
+}
+
+std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) {
+  switch (result.outcome) {
+    case AppOutcome::kMet:
+      return fmt::format("{} of {} pods were ready at the end{}", result.ready, result.wanted,
+                         result.outage > Nanos{} ? ", after an outage of " + rounded(result.outage) : "");
+    case AppOutcome::kNotObserved:
+      return "its ready pods on the surviving nodes were unknown for " + rounded(result.unobserved);
+    case AppOutcome::kNotDue:
+      return describe_shortage(result) + " near the end, which came before they were due";
+    case AppOutcome::kBrokenBefore:
+      return "it had no ready pod even before the fault";
+    case AppOutcome::kNotReplaced:
+    case AppOutcome::kNotRestored:
+      return fmt::format("{} after {}", describe_shortage(result), rounded(*result.missed_at - result.stage.from));
+    case AppOutcome::kRestarted:
+      return "its pods still restarted after " + rounded(*result.missed_at - result.stage.from);
+    case AppOutcome::kDown:
+      break;
+  }
+  return fmt::format("{} for {}{}", describe_shortage(result), rounded(result.outage),
+                     app.is_per_node && result.ready > 0 ? ", and each node needs its own" : "");
+}
+
+std::string describe_app_objective(const PlannedApp& app) {
+  return fmt::format("have a ready pod on {} surviving node within {}{}", app.is_per_node ? "each" : "a",
+                     format_duration(app.recover_within),
+                     app.replace_within ? ", and all within " + format_duration(*app.replace_within) : "");
+}
+
+VerdictCode code_of_app_stage(const RecordedRun& recorded, const AppStage& result) {
+  if (is_failure(result.outcome)) {
+    return was_short_of_cpu(recorded.series, result.stage.from, result.stage.until) ? VerdictCode::kShortOfCpu
+                                                                                    : VerdictCode::kPodsNotReady;
+  }
+  if (result.outcome == AppOutcome::kBrokenBefore) return VerdictCode::kBrokenBefore;
+  if (result.outcome == AppOutcome::kNotDue) return VerdictCode::kStillFailing;
+  return result.outcome == AppOutcome::kMet ? VerdictCode::kHeld : VerdictCode::kNoData;
+}
+
+Verdict verdict_of_app_stage(const RecordedRun& recorded, const PlannedApp& app, const AppStage* result,
+                             const char* suffix) {
+  Verdict verdict;
+  verdict.expectation = app.name + suffix;
+  verdict.unit = "s";
+  if (result == nullptr) {
+    verdict.evidence = "the run ended before that time";
+    return verdict;
+  }
+  verdict.code = code_of_app_stage(recorded, *result);
+  verdict.kind = info_of(verdict.code).kind;
+  verdict.evidence = explain_app_stage(app, *result);
+  if (verdict.code == VerdictCode::kShortOfCpu) verdict.evidence += "; but the testbed was short of CPU";
+  verdict.watched = to_seconds(result->stage.until - result->stage.from);
+  verdict.at = result->missed_at;
+  verdict.bound = to_seconds(result->stage.has_fault ? app.recover_within : app.return_within);
+  if (result->outcome == AppOutcome::kMet) {
+    verdict.measured = to_seconds(result->outage);
+    verdict.margin = *verdict.bound - *verdict.measured;
+  }
+  return verdict;
+}
+
+}  // namespace
+
+std::string_view to_string(AppOutcome outcome) {
+  static constexpr std::string_view kNames[] = {"met",          "not-observed", "not-due",   "broken-before",
+                                                "not-replaced", "not-restored", "restarted", "down"};
+  return kNames[static_cast<std::size_t>(outcome)];
+}
+
+std::string explain_app_stage(const PlannedApp& app, const AppStage& result) {
+  std::string text = describe_app_outcome(app, result);
+  if (result.lost > 0 && result.lost == result.before) {
+    text += result.lost == 1 ? "; its only ready pod was on a lost node"
+                             : fmt::format("; all {} ready pods were on lost nodes", result.lost);
+  }
+  if (result.waiting > 0) text += fmt::format("; {} cannot be placed", plural(result.waiting, "pod"));
+  if (result.is_blocked) text += "; the creation of new pods is rejected";
+  if (result.restarts > 0) text += "; pods restarted " + plural(result.restarts, "time");
+  if (result.outcome != AppOutcome::kNotObserved && result.unobserved >= std::chrono::seconds(1))
+    text += "; there was no data for " + rounded(result.unobserved);
+  return text;
+}
+
+std::vector<AppResult> judge_apps(const RecordedRun& recorded) {
+  std::int64_t end = 0;
+  for (const PhaseRecord& phase : recorded.phases) end = std::max(end, phase.until_mono_ns.value_or(0));
+  const MonoTime start = mono_from_ns(recorded.run.fault_mono_ns.value_or(end));
+  const std::vector<ServiceStage> stages =
+      service_stages(recorded.plan.faults, start, mono_from_ns(recorded.healed_mono_ns()), mono_from_ns(end));
+  std::vector<AppResult> results;
+  for (const PlannedApp& app : recorded.plan.apps) {
+    results.push_back({app, {}});
+    for (const ServiceStage& stage : stages)
+      results.back().stages.push_back(judge_app_stage(app, stage, start, recorded.series));
+  }
+  return results;
+}
+
+const AppStage* worst_app_stage(const AppResult& result, bool has_fault) {
+  const AppStage* worst = nullptr;
+  for (const AppStage& judged : result.stages) {
+    if (judged.stage.has_fault != has_fault) continue;
+    // A pause between two faults may be too short for the instances to return.
+    if (!has_fault && &judged != &result.stages.back() && !is_failure(judged.outcome)) continue;
+    if (worst == nullptr || std::pair(judged.outcome, judged.outage) > std::pair(worst->outcome, worst->outage))
+      worst = &judged;
+  }
+  return worst;
+}
+
+std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded) {
+  std::vector<ServiceVerdict> verdicts;
+  for (const AppResult& result : judge_apps(recorded)) {
+    const PlannedApp& app = result.app;
+    const AppStage* const faulty = recorded.plan.expects_outage ? nullptr : worst_app_stage(result, true);
+    // Requests show more than the scheduler does, but they do not show replacements.
+    const bool requests_suffice = app.has_sole_service && !app.replace_within;
+    if (faulty != nullptr && !(faulty->outcome == AppOutcome::kNotObserved && requests_suffice)) {
+      verdicts.push_back({verdict_of_app_stage(recorded, app, faulty, kReadyDuringFault),
+                          app.name + " had enough ready pods", describe_app_objective(app)});
+    }
+    if (!app.must_return) continue;
+    verdicts.push_back({verdict_of_app_stage(recorded, app, worst_app_stage(result, false), kReadyAfterHeal),
+                        app.name + " got its pods back",
+                        "have as many ready pods as before within " + format_duration(app.return_within)});
+  }
+  return verdicts;
+}
+
+}  // namespace zq
