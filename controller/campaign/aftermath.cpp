@@ -2,6 +2,7 @@
 
 #include "agent/base/list.h"
 #include "results/report/run_report.h"
+#include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
 namespace {
@@ -31,6 +32,15 @@ std::string find_safety_violation(const Invariants& invariants) {
   return "";
 }
 
+std::string find_app_not_back(const RecordedRun& recorded) {
+  for (const AppResult& result : judge_apps(recorded)) {
+    if (result.stages.empty() || result.stages.back().stage.has_fault) continue;
+    const AppStage& last = result.stages.back();
+    if (is_failure(last.outcome)) return fmt::format("{}: {}", result.app.name, explain_app_stage(result.app, last));
+  }
+  return "";
+}
+
 }  // namespace
 
 std::string find_damage(const Findings& findings, const Invariants& invariants) {
@@ -48,8 +58,9 @@ Aftermath read_aftermath(const Store& store, RunId run) {
   if (!report) return {.unhealed = report.error().message};
   const Findings findings = findings_in(report->events);
   const Invariants invariants = check_invariants(*report, prove_faults(*report));
+  const std::string damage = find_damage(findings, invariants);
   return {.unhealed = find_unhealed(findings, report->processes),
-          .damage = find_damage(findings, invariants),
+          .damage = damage.empty() ? find_app_not_back(*report) : damage,
           .violation = find_safety_violation(invariants)};
 }
 

@@ -232,9 +232,11 @@ class FaultPhases {
     const PathSnapshot first = watch_.begin_stage(t + window.until - bulk - kMeasureSettle);
     if (const auto& condition = run_.experiment.find_phase(phase.name)->until) {
       ZQ_RETURN_IF_ERROR(end_at_event(*condition, phase, window));
-    } else if (run_.options.until_failed && !plan_.expects_outage) {
+    } else if (run_.options.until_failed && !plan_.expects_outage && plan_.apps.empty()) {
+      // With workloads, the first to fail would leave all others undecided.
       ZQ_RETURN_IF_ERROR(end_once_failed(phase, window));
-    } else if (run_.options.until_decided && plan_.services.empty()) {  // a service may fail at any time
+    } else if (run_.options.until_decided && plan_.services.empty() &&
+               plan_.apps.empty()) {  // these may fail at any time
       ZQ_RETURN_IF_ERROR(end_once_decided(phase, window));
     }
     const MonoTime count_until = t + window.until - bulk - fan_out_;

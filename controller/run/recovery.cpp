@@ -9,6 +9,7 @@
 #include "controller/run/judging.h"
 #include "controller/run/services/service_progress.h"
 #include "controller/verify/evidence.h"
+#include "results/verdict/workloads/readiness.h"
 
 namespace zq {
 namespace {
@@ -101,6 +102,16 @@ auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, Mono
   };
 }
 
+// Returns whether a workload has yet to get its instances back, and still has time for that. `start` is T.
+bool awaits_apps(const RunContext& run, const Plan& plan, MonoTime start) {
+  const ServiceStage stage{.from = start + plan.phases.back().from, .until = run.clock.now()};
+  return std::ranges::any_of(plan.apps, [&](const PlannedApp& app) {
+    if (!app.must_return || stage.until > stage.from + app.return_within + kEarlyEndHold) return false;
+    const AppOutcome outcome = judge_app_stage(app, stage, start, run.hub.series().recent()).outcome;
+    return outcome == AppOutcome::kNotDue || outcome == AppOutcome::kNotObserved;
+  });
+}
+
 // Waits until the phase ends; see watch_recovery().
 Status watch_phase(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
                    const HealResult& healed) {
@@ -128,7 +139,7 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   ZQ_RETURN_IF_ERROR(watch.wait(whole + at_least, progress));
   ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least), progress));
   const auto may_end = [&] {
-    if (!run.experiment.phases.back().until_steady) return false;
+    if (!run.experiment.phases.back().until_steady || awaits_apps(run, preparation.plan, fault.at)) return false;
     if (awaits_server(run, preparation.plan) || !services_have_recovered(run, preparation.plan, from)) return false;
     // An expected invariant may be violated until the cluster is steady.
     return (has_settled || run.experiment.invariants.empty()) && is_decided(run, watch, preparation.plan);
@@ -147,6 +158,8 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
     return {};
   }
   ZQ_RETURN_IF_ERROR(watch.wait(until, progress));
+  while (awaits_apps(run, preparation.plan, fault.at))
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSettle, progress));
   const MonoTime deadline = run.clock.now() + kReadBackTimeout;
   const auto is_too_short = [&] {
     return services_need_longer(run, preparation.plan, from) ||

@@ -11,6 +11,7 @@
 #include "results/report/alerts.h"
 #include "results/report/table.h"
 #include "results/verdict/invariants/invariants.h"
+#include "results/verdict/workloads/readiness.h"
 
 namespace zq {
 namespace {
@@ -28,7 +29,7 @@ void name_groups(RunReport& report) {
 
 Result<RunReport> RunReport::load(const Store& store, RunId run) {
   const auto is_needed = [](const std::string& signal) {
-    return is_used_by_invariants(signal) || is_alert_signal(signal);
+    return is_used_by_invariants(signal) || is_alert_signal(signal) || readiness_signals().contains(signal);
   };
   RunReport report;
   RecordedRun& recorded = report;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "results/verdict/workloads/readiness.h"
+
 namespace zq {
 namespace {
 
@@ -31,7 +33,7 @@ void append_sample(Series& series, MonoTime at, std::optional<double> value, Nan
 }
 
 std::set<std::string> signals_to_await(const Experiment& experiment) {
-  std::set<std::string> signals;
+  std::set<std::string> signals = readiness_signals();
   for (const Expectation& expectation : experiment.expectations) {
     for (const std::string& signal : expectation.condition.signals()) {
       if (expectation.has_bound()) signals.insert(signal);
