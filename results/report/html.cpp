@@ -92,6 +92,7 @@ bool is_drawn(const RunReport& report, const std::string& signal, bool impaired)
   if (contains(names_of(report.plan.services), own_signal(signal).value_or("")))
     return signal.ends_with(signals::kOwnP99);
   if (signal == signals::kAppInstances || signal == signals::kNetReachable) return false;
+  if (signal == signals::kAppReady || signal == signals::kAppDesired || signal == signals::kAppRestarts) return false;
   if (signal == signals::kProbeLatency || signal == signals::kProcessUp || signal == signals::kProcessRestarts)
     return false;
   return impaired || (signal != signals::kNetRtt && signal != signals::kNetLoss);

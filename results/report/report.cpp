@@ -115,6 +115,8 @@ std::string render_verdicts(const RunReport& report) {
   std::string text;
   for (const ServiceSummary& service : model.services) text += render_service(report, service, service.rows.size());
   if (!text.empty()) text.insert(0, report.heading("Services"));
+  if (const std::string apps = render_apps(report, model.apps); !apps.empty())
+    text.insert(0, report.heading("Workloads") + apps);
   if (!report.verdicts.empty()) text += report.heading("Expectations");
   for (const VerdictRecord& verdict : report.verdicts) {
     const VerdictDisplay display = describe_verdict(report, verdict);

@@ -99,6 +99,13 @@ std::string describe_recovery(const RunReport& report) {
   return fmt::format("The recovery was observed for {}.", rounded(Nanos{*last.until_mono_ns - *last.from_mono_ns}));
 }
 
+// Returns whether nothing but its verdicts could keep the run from passing.
+bool could_pass(const RunReport& report, const ReportModel& model) {
+  return says_something(report.run.verdict) && !model.findings.has(FindingEffect::kUnproven) &&
+         !model.findings.has(FindingEffect::kInconclusive) &&
+         std::ranges::count(model.proofs, ProofStatus::kUnproven, &FaultProof::status) == 0;
+}
+
 nlohmann::json finding_list(const Findings& findings) {
   nlohmann::json list = nlohmann::json::array();
   for (const RunFinding& finding : findings.all()) {
@@ -125,6 +132,7 @@ ReportModel make_report_model(const RunReport& report) {
   if (const std::string recovery = describe_recovery(report); !recovery.empty())
     model.cleanup += (model.cleanup.empty() ? "" : " ") + recovery;
   model.services = summarize_services(report);
+  model.apps = summarize_apps(report, model.services, could_pass(report, model));
   model.diagnoses = explain_failures(report);
   model.alerts = find_alerts(report, model.proofs);
   // Violations of an invalid run may have the same cause that made it invalid.
@@ -218,6 +226,7 @@ nlohmann::json model_json(const ReportModel& model) {
           {"restored", model.restored ? json(*model.restored) : json()},
           {"expectations", std::move(expectations)},
           {"services", service_summaries_json(model.services)},
+          {"workloads", app_summaries_json(model.apps)},
           {"diagnoses", diagnoses_json(model.diagnoses)},
           {"alerts", alerts_json(model.alerts)},
           {"violations", std::move(violations)},

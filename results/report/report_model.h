@@ -10,6 +10,7 @@
 #include "results/diagnosis/diagnosis_text.h"
 #include "results/records/findings.h"
 #include "results/report/alerts.h"
+#include "results/report/services/app_summary.h"
 #include "results/report/services/service_summary.h"
 #include "results/report/verdict_text.h"
 #include "results/store/store.h"
@@ -46,6 +47,7 @@ struct ReportModel {
   Invariants invariants;
   Alerts alerts;
   std::vector<ServiceSummary> services;
+  std::vector<AppSummary> apps;
   std::vector<ExplainedFailure> diagnoses;
 
   // Returns `injected` and `cleanup` as one paragraph.

@@ -16,6 +16,7 @@
 #include "results/report/table.h"
 #include "results/report/verdict_text.h"
 #include "results/verdict/services/service_verdict.h"
+#include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
 namespace {
@@ -135,7 +136,8 @@ std::string render_expectations(const RunReport& report, const ReportModel& mode
     }
   }
   for (const ExpectationResult& expectation : model.expectations) {
-    if (expectation.record.temporal == kServiceKey) continue;  // its table shows that it held
+    // Their tables show that they held.
+    if (expectation.record.temporal == kServiceKey || expectation.record.temporal == kAppKey) continue;
     if (expectation.display.mark == "ok") held.push_back(&expectation);
   }
   const std::string all = invocation.command(fmt::format("show {} --expectations", report.run.id));
@@ -306,8 +308,9 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
       (model.alerts.rules.empty() ? "" : paragraph(report, model.alerts.summary)) +
       (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +
       next_steps(report, model, invocation);
-  std::string middle;
+  std::string middle = render_apps(report, model.apps);
   for (const ServiceSummary& service : model.services) {
+    if (is_service_of_app(report.plan.apps, service.service.name)) continue;
     middle += render_service(report, service, report.width == kWholeLines ? kWholeLines : kStagesShown);
   }
   if (!model.reason.empty()) {

@@ -14,6 +14,7 @@
 #include "results/verdict/expectations/interval.h"
 #include "results/verdict/expectations/judge.h"
 #include "results/verdict/services/service_verdict.h"
+#include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
 namespace {
@@ -257,7 +258,7 @@ VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& ve
     display.measured = found(verdict);
   } else if (verdict.temporal == kInvariantKey) {
     display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "violated";
-  } else if (verdict.temporal == kServiceKey) {
+  } else if (verdict.temporal == kServiceKey || verdict.temporal == kAppKey) {
     describe_service_result(verdict, display);
   } else if (verdict.unit == "s") {
     describe_timing(report, verdict, display);

@@ -99,7 +99,7 @@ std::vector<ServiceSummary> summarize_services(const RunReport& report) {
 }
 
 std::vector<std::string> service_remarks(const RunReport& report, std::span<const ServiceSummary> services) {
-  std::vector<std::string> remarks;
+  std::vector<std::string> remarks, hung;
   for (const ServiceSummary& summary : services) {
     RequestCount expected;
     for (const StageRow& row : summary.rows) {
@@ -116,8 +116,17 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
     }
     std::vector<std::string> dead = dead_connections(report, summary);
     if (dead.empty()) continue;
+    if (is_service_of_app(report.plan.apps, service.name)) {
+      hung.push_back(service.name);
+      continue;
+    }
     remarks.push_back(fmt::format("Note: clients of {} closed dead connections, on which yours may hang: {}",
                                   summary.service.name, join_first(std::move(dead), kDeadPeersNamed)));
+  }
+  if (!hung.empty()) {
+    remarks.push_back(fmt::format(
+        "Note: open connections to lost pods of {} hung until our clients closed them; yours may hang for longer",
+        join_first(std::move(hung), kDeadPeersNamed)));
   }
   return remarks;
 }

@@ -47,6 +47,7 @@ class StageJudge {
     } else {
       judge_without_miss();
     }
+    result_.outage = total_outage();
     return std::move(result_);
   }
 
@@ -78,6 +79,16 @@ class StageJudge {
     return outage_ && outage_->is_over && outage_->until <= deadline_;
   }
   [[nodiscard]] bool is_overdue() const { return outage_ && counts_.misses({deadline_, outage_->until}); }
+
+  [[nodiscard]] Nanos total_outage() const {
+    Nanos sum{};
+    for (auto outage = counts_.first_outage(since(0)); outage; outage = counts_.first_outage(since(outage->until))) {
+      // The last requests of a stage are not judged.
+      if (end_ - outage->until < slots_in(kEndOfStage)) return sum + (result_.stage.until - time_of(outage->from));
+      sum += length_of_slots(outage->until - outage->from);
+    }
+    return sum;
+  }
 
   [[nodiscard]] bool ends_in_outage() const {
     return counts_.first_outage(since(end_ - std::min(end_, slots_in(kEndOfStage)))).has_value();

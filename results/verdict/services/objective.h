@@ -71,6 +71,7 @@ struct StageResult {
   std::optional<MonoTime> missed_at = {};  // the end of the time to recover, or the start of the later outage
   std::vector<ClientGroup> failing = {};   // the groups that missed the objective, unless all did
   std::set<std::string> unobserved = {};   // the clients with gaps or too many unknown requests
+  Nanos outage{};                          // the total length of the outages, also without a recovery
 };
 
 struct ServiceResult {

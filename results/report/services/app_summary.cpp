@@ -1,0 +1,189 @@
+#include "results/report/services/app_summary.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "agent/base/list.h"
+#include "agent/toml/hint.h"
+#include "results/report/run_report.h"
+#include "results/verdict/workloads/app_verdict.h"
+
+namespace zq {
+namespace {
+
+constexpr std::size_t kProbedAppsNamed = 6;
+
+// In the order of NoRequests.
+constexpr auto kWhyNoRequests = std::to_array<const char*>(
+    {"no port", "no Service", "no readiness probe", "an exec probe", "its probe has credentials",
+     "no Service exposes its probe's port", "a headless Service", "a node-local Service",
+     "a NetworkPolicy closes its Service to our clients", "its Service did not serve before the fault"});
+static_assert(kWhyNoRequests.size() == kNoRequestsNames.size());
+
+std::string outage_seconds(Nanos time) { return fmt::format("{:.0f} s", std::max(1.0, to_seconds(time))); }
+
+// The requests to a workload's services while faults were in force.
+struct RequestsUnderFault {
+  Nanos outage{};
+  bool has_missed = false;
+};
+
+RequestsUnderFault requests_under_fault(const PlannedApp& app, std::span<const ServiceSummary> services) {
+  RequestsUnderFault worst;
+  for (const ServiceSummary& summary : services) {
+    if (!contains(app.services, summary.service.name)) continue;
+    for (const StageRow& row : summary.rows) {
+      if (!row.result.stage.has_fault) continue;
+      worst.outage = std::max(worst.outage, row.result.outage);
+      worst.has_missed |= row.result.outcome == ObjectiveOutcome::kMissed;
+    }
+  }
+  return worst;
+}
+
+std::string cell_of_app(const AppSummary& summary, const AppStage& pods, const RequestsUnderFault& requests) {
+  const std::string time = outage_seconds(summary.outage);
+  const bool had_outage = summary.outage > Nanos{};
+  if (summary.standing == AppSummary::Standing::kSurvived) {
+    if (!had_outage) return "ok";
+    return fmt::format("{} for {}", pods.outage > Nanos{} ? "down" : "errors", time);
+  }
+  if (pods.outcome == AppOutcome::kBrokenBefore) return "broken before";
+  if (summary.standing == AppSummary::Standing::kUndecided) return had_outage ? "undecided, " + time : "undecided";
+  if (pods.outcome == AppOutcome::kDown) return "DOWN " + time;
+  if (requests.has_missed) return had_outage ? "FAILING " + time : "FAILING";
+  if (pods.outcome == AppOutcome::kRestarted) return "RESTARTING";
+  return pods.outcome == AppOutcome::kNotReplaced ? "NOT REPLACED" : "NOT RECOVERED";
+}
+
+// Takes the standing from the stored verdicts, so that a table cannot contradict its run.
+void read_app_verdicts(const RunReport& report, bool is_sound, AppSummary& summary) {
+  bool has_any = false, has_failed = false;
+  for (const VerdictRecord& record : report.verdicts) {
+    if (!summary.owns(record.expectation)) continue;
+    has_any = true;
+    if (record.verdict == to_string(VerdictKind::kConfirmed)) continue;
+    has_failed |= record.verdict == to_string(VerdictKind::kRefuted);
+    std::string detail = record.evidence;
+    if (record.temporal == kServiceKey && summary.result.app.services.size() > 1)
+      detail = fmt::format("at {}, {}", service_of_verdict(record.expectation), detail);
+    if (record.expectation.ends_with("after-heal") && record.code != to_string(VerdictCode::kBrokenBefore))
+      detail.insert(0, "after the heal, ");
+    add_once(summary.details, detail);
+  }
+  if (has_failed && report.run.verdict != RunVerdict::kInvalid) summary.standing = AppSummary::Standing::kFailed;
+  if (has_any && is_sound && summary.details.empty()) summary.standing = AppSummary::Standing::kSurvived;
+}
+
+nlohmann::json app_stage_json(const PlannedApp& app, const AppStage& result) {
+  return {{"from_mono_ns", to_ns(result.stage.from)},
+          {"until_mono_ns", to_ns(result.stage.until)},
+          {"has_fault", result.stage.has_fault},
+          {"outcome", to_string(result.outcome)},
+          {"outage_ns", result.outage.count()},
+          {"ready", result.ready},
+          {"waiting", result.waiting},
+          {"restarts", result.restarts},
+          {"evidence", explain_app_stage(app, result)}};
+}
+
+}  // namespace
+
+bool AppSummary::owns(const std::string& verdict) const {
+  const std::string name = service_of_verdict(verdict);
+  if (verdict == name + kReadyDuringFault || verdict == name + kReadyAfterHeal) return name == result.app.name;
+  return name != verdict && contains(result.app.services, name);
+}
+
+Style AppSummary::style() const {
+  if (standing == Standing::kSurvived) return outage > Nanos{} ? Style::kPlain : Style::kGood;
+  return standing == Standing::kFailed ? Style::kBad : Style::kWarning;
+}
+
+std::string AppSummary::judged_by() const {
+  const PlannedApp& app = result.app;
+  if (!app.services.empty()) return app.has_own_requests ? "requests" : "probe";
+  return std::ranges::any_of(result.stages, &AppStage::has_balancer) ? "endpoints" : "pod status";
+}
+
+std::vector<AppSummary> summarize_apps(const RunReport& report, std::span<const ServiceSummary> services,
+                                       bool is_sound) {
+  std::vector<AppSummary> all;
+  for (AppResult& result : judge_apps(report)) {
+    AppSummary summary{.result = std::move(result)};
+    read_app_verdicts(report, is_sound, summary);
+    const AppStage* const worst = worst_app_stage(summary.result, true);
+    const AppStage pods = worst != nullptr ? *worst : AppStage();
+    const RequestsUnderFault requests = requests_under_fault(summary.result.app, services);
+    summary.outage = std::max(pods.outage, requests.outage);
+    summary.cell = cell_of_app(summary, pods, requests);
+    all.push_back(std::move(summary));
+  }
+  return all;
+}
+
+std::vector<std::string> app_caveats(std::span<const AppSummary> apps) {
+  std::vector<std::string> caveats, probed, reasons;
+  std::map<std::optional<NoRequests>, std::vector<std::string>> unmeasured;
+  for (const AppSummary& summary : apps) {
+    const PlannedApp& app = summary.result.app;
+    if (app.services.empty()) unmeasured[app.no_requests].push_back(app.name);
+    if (!app.services.empty() && !app.has_own_requests) probed.push_back(app.name);
+  }
+  if (!probed.empty()) {
+    caveats.push_back(
+        fmt::format("Only the request of the readiness probe was sent to {}. It can succeed while real requests fail; "
+                    "pass their URLs to `zonequake survive` to measure them.",
+                    join_first(std::move(probed), kProbedAppsNamed)));
+  }
+  for (const auto& [why, names] : unmeasured) {
+    reasons.push_back(fmt::to_string(fmt::join(names, ", ")));
+    if (why) reasons.back() += fmt::format(" ({})", kWhyNoRequests.at(static_cast<std::size_t>(*why)));
+  }
+  if (!reasons.empty()) {
+    caveats.push_back(
+        fmt::format("Not measured with requests: {}. A ready pod shows little: it may still fail at its work, and "
+                    "requests that go to the lost pods are not seen.",
+                    fmt::join(reasons, "; ")));
+  }
+  return caveats;
+}
+
+std::string render_apps(const RunReport& report, std::span<const AppSummary> apps) {
+  if (apps.empty() || apps.front().result.stages.empty()) return "";
+  Table table;
+  for (const AppSummary& summary : apps) {
+    table.add({{"Workload", summary.result.app.name},
+               {"Result", summary.cell, summary.style()},
+               {"Judged by", summary.judged_by()}});
+  }
+  std::string text = table.render(report.width, report.color);
+  for (const std::string& caveat : app_caveats(apps)) text += hanging("", caveat, report.width);
+  return text;
+}
+
+nlohmann::json app_summaries_json(std::span<const AppSummary> apps) {
+  static constexpr std::array kStandings{"survived", "undecided", "failed"};
+  nlohmann::json all = nlohmann::json::array();
+  for (const AppSummary& summary : apps) {
+    const PlannedApp& app = summary.result.app;
+    nlohmann::json stages = nlohmann::json::array(), no_requests;
+    for (const AppStage& stage : summary.result.stages) stages.push_back(app_stage_json(app, stage));
+    if (app.no_requests) no_requests = kNoRequestsNames.at(static_cast<std::size_t>(*app.no_requests));
+    all.push_back({{"name", app.name},
+                   {"kind", app.kind},
+                   {"namespace", app.name_space},
+                   {"services", app.services},
+                   {"no_requests", std::move(no_requests)},
+                   {"judged_by", summary.judged_by()},
+                   {"result", kStandings.at(static_cast<std::size_t>(summary.standing))},
+                   {"outage_ns", summary.outage.count()},
+                   {"stages", std::move(stages)}});
+  }
+  return all;
+}
+
+}  // namespace zq
