@@ -174,7 +174,7 @@ Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& s
 
 Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec,
                                                const ControlPath& control) {
-  const bool has_workloads = !std::ranges::all_of(cluster.apps, &AppSpec::is_canary);
+  const bool has_workloads = cluster.has_own_apps();
   if (spec.replacements && (!has_workloads || spec.fault == SurviveSpec::kSlow)) {
     return fail(
         ErrorCode::kInput, "cannot wait for replacements: {}",

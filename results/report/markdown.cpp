@@ -106,10 +106,12 @@ std::string render_markdown(const Survival& survival) {
   const RunVerdict verdict = survival.verdict();
   std::string text = fmt::format("## {} {}: {}\n\n", icon_of(verdict), to_string(verdict), plain(survival.headline()));
   for (const SurvivalTable& table : survival.tables()) {
-    text += fmt::format("{}:\n\n{}|---|--:|---|---|---|\n", plain(table.heading),
-                        line(table.rows.front(), &Table::Cell::title));
+    text += fmt::format("{}:\n\n{}|", plain(table.heading), line(table.rows.front(), &Table::Cell::title));
+    for (const Table::Cell& cell : table.rows.front()) text += cell.align == Table::Align::kRight ? "--:|" : "---|";
+    text += "\n";
     for (const std::vector<Table::Cell>& cells : table.rows) text += line(cells, &Table::Cell::text);
     text += "\n";
+    for (const std::string& note : table.notes) text += plain(note) + "\n\n";
   }
   for (const SurvivalRun& run : survival.runs) text += markdown_of_diagnoses(run.diagnoses);
   return text;

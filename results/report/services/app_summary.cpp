@@ -7,21 +7,41 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
-#include "agent/toml/hint.h"
 #include "results/report/run_report.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
 namespace {
 
-constexpr std::size_t kProbedAppsNamed = 6;
-
-// In the order of NoRequests.
-constexpr auto kWhyNoRequests = std::to_array<const char*>(
-    {"no port", "no Service", "no readiness probe", "an exec probe", "its probe has credentials",
-     "no Service exposes its probe's port", "a headless Service", "a node-local Service",
-     "a NetworkPolicy closes its Service to our clients", "its Service did not serve before the fault"});
-static_assert(kWhyNoRequests.size() == kNoRequestsNames.size());
+const char* why_no_requests(NoRequests why) {
+  switch (why) {
+    case NoRequests::kNoPort:
+      return "no port";
+    case NoRequests::kNoService:
+      return "no Service";
+    case NoRequests::kHeadless:
+      return "a headless Service";
+    case NoRequests::kNoProbe:
+      return "no readiness probe";
+    case NoRequests::kExecProbe:
+      return "an exec probe";
+    case NoRequests::kPortNotExposed:
+      return "no Service exposes its probe's port";
+    case NoRequests::kMixedProbes:
+      return "its Service's pods have different probes";
+    case NoRequests::kProbeSecret:
+      return "its probe has credentials";
+    case NoRequests::kNodeLocal:
+      return "a node-local Service";
+    case NoRequests::kNetworkPolicy:
+      return "a NetworkPolicy closes its Service to our clients";
+    case NoRequests::kUnanswered:
+      return "its Service failed our requests even before the fault";
+    case NoRequests::kNotReady:
+      break;
+  }
+  return "no ready pod at the start";
+}
 
 std::string outage_seconds(Nanos time) { return fmt::format("{:.0f} s", std::max(1.0, to_seconds(time))); }
 
@@ -137,11 +157,11 @@ std::vector<std::string> app_caveats(std::span<const AppSummary> apps) {
     caveats.push_back(
         fmt::format("Only the request of the readiness probe was sent to {}. It can succeed while real requests fail; "
                     "pass their URLs to `zonequake survive` to measure them.",
-                    join_first(std::move(probed), kProbedAppsNamed)));
+                    some_names(std::move(probed))));
   }
   for (const auto& [why, names] : unmeasured) {
     reasons.push_back(fmt::to_string(fmt::join(names, ", ")));
-    if (why) reasons.back() += fmt::format(" ({})", kWhyNoRequests.at(static_cast<std::size_t>(*why)));
+    if (why) reasons.back() += fmt::format(" ({})", why_no_requests(*why));
   }
   if (!reasons.empty()) {
     caveats.push_back(

@@ -79,6 +79,15 @@ nlohmann::json stage_row_json(const StageRow& row) {
 
 }  // namespace
 
+std::string some_names(std::vector<std::string> names) {
+  constexpr std::size_t kMostNames = 5;
+  if (names.size() == 1) return names.front();
+  const std::string last =
+      names.size() > kMostNames ? fmt::format("{} more", names.size() - kMostNames + 1) : names.back();
+  names.resize(std::min(names.size(), kMostNames) - 1);
+  return fmt::format("{} and {}", fmt::join(names, ", "), last);
+}
+
 Style StageRow::style() const {
   if (result.outcome == ObjectiveOutcome::kMet) return Style::kGood;
   return result.outcome == ObjectiveOutcome::kMissed && !is_expected ? Style::kBad : Style::kWarning;
@@ -126,7 +135,7 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
   if (!hung.empty()) {
     remarks.push_back(fmt::format(
         "Note: open connections to lost pods of {} hung until our clients closed them; yours may hang for longer",
-        join_first(std::move(hung), kDeadPeersNamed)));
+        some_names(std::move(hung))));
   }
   return remarks;
 }

@@ -30,6 +30,9 @@ struct ServiceSummary {
   std::vector<StageRow> rows;
 };
 
+// Returns "a, b and c", or "a, b, c, d and 7 more". There must be a name.
+[[nodiscard]] std::string some_names(std::vector<std::string> names);
+
 [[nodiscard]] std::vector<ServiceSummary> summarize_services(const RunReport& report);
 // Returns sentences on expected outages, and on connections that the clients closed because their peer was dead.
 [[nodiscard]] std::vector<std::string> service_remarks(const RunReport& report,

@@ -28,17 +28,111 @@ std::string losses_in(const Survival& survival, const std::function<bool(const S
   return fmt::format("the {} of {} {}", survival.spec.event(), survival.spec.level(), join_or(places));
 }
 
+// Returns the workloads as the first run with a fault has summarized them.
+std::span<const AppSummary> apps_in(const Survival& survival) {
+  std::span<const AppSummary> apps;
+  for (const SurvivalRun& run : survival.runs) {
+    if (!run.apps.empty() && (apps.empty() || apps.front().result.stages.empty())) apps = run.apps;
+  }
+  return apps;
+}
+
+std::vector<std::string> services_without_app(const Survival& survival) {
+  std::vector<std::string> names = survival.services;
+  for (const AppSummary& summary : apps_in(survival))
+    std::erase_if(names, [&](const std::string& name) { return contains(summary.result.app.services, name); });
+  return names;
+}
+
 std::string headline_of_failure(const Survival& survival) {
-  std::vector<std::string> parts;
-  const auto add = [&](const std::string& who, const std::function<bool(const SurvivalRun&)>& has_failed) {
-    const std::string losses = losses_in(survival, has_failed);
-    if (!losses.empty()) parts.push_back(fmt::format("{} does not survive {}", who, losses));
+  std::vector<std::string> names = services_without_app(survival), parts;
+  for (const AppSummary& summary : apps_in(survival)) add_once(names, summary.result.app.name);
+  std::map<std::string, std::vector<std::string>> by_losses;
+  for (const std::string& name : names)
+    by_losses[losses_in(survival, [&](const SurvivalRun& run) { return run.failed.contains(name); })].push_back(name);
+  const auto failed_otherwise = [](const SurvivalRun& run) {
+    return run.verdict == RunVerdict::kFailed && run.failed.empty();
   };
-  for (const std::string& service : survival.services)
-    add(service, [&](const SurvivalRun& run) { return run.failed.contains(service); });
-  add("cluster " + survival.cluster,
-      [](const SurvivalRun& run) { return run.verdict == RunVerdict::kFailed && run.failed.empty(); });
+  by_losses[losses_in(survival, failed_otherwise)].push_back("cluster " + survival.cluster);
+  by_losses.erase("");
+  for (const auto& [losses, who] : by_losses)
+    parts.push_back(fmt::format("{} {} not survive {}", some_names(who), who.size() == 1 ? "does" : "do", losses));
   return fmt::to_string(fmt::join(parts, "; "));
+}
+
+// Returns "shop survives" or "all 5 workloads survive".
+std::string who_survives(const Survival& survival) {
+  std::vector<std::string> names = services_without_app(survival);
+  const std::span<const AppSummary> apps = apps_in(survival);
+  const bool is_single = names.size() + apps.size() <= 1;
+  if (!apps.empty())
+    names.push_back(apps.size() == 1 ? apps.front().result.app.name : fmt::format("all {} workloads", apps.size()));
+  if (names.empty()) names.push_back("cluster " + survival.cluster);
+  return fmt::format("{} survive{}", fmt::join(names, " and "), is_single ? "s" : "");
+}
+
+// Returns the worst of the workload's results without the place, or null if there is none.
+const AppSummary* worst_without(const Survival& survival, const std::string& place, const std::string& app) {
+  const AppSummary* worst = nullptr;
+  for (const SurvivalRun& run : survival.runs) {
+    for (const AppSummary& summary : run.apps) {
+      if (run.place != place || summary.result.app.name != app || summary.result.stages.empty()) continue;
+      if (worst == nullptr || std::pair(summary.standing, summary.outage) > std::pair(worst->standing, worst->outage))
+        worst = &summary;
+    }
+  }
+  return worst;
+}
+
+SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary> apps) {
+  std::vector<std::string> places;
+  for (const SurvivalRun& run : survival.runs) add_once(places, run.place);
+  SurvivalTable table;
+  std::set<Nanos> times;
+  for (const AppSummary& first : apps) {
+    const PlannedApp& app = first.result.app;
+    times.insert(app.recover_within);
+    std::vector<Table::Cell>& row = table.rows.emplace_back();
+    row.emplace_back("workload", app.name);
+    for (const std::string& place : places) {
+      const AppSummary* const worst = worst_without(survival, place, app.name);
+      row.emplace_back(survival.spec.level() + " " + place, worst != nullptr ? worst->cell : "not run",
+                       worst != nullptr ? worst->style() : Style::kWarning);
+      if (worst == nullptr || worst->standing == AppSummary::Standing::kUndecided) continue;
+      std::string difference = survival.predicted.difference(
+          app.name, place, worst->standing == AppSummary::Standing::kSurvived, survival.spec.replacements);
+      if (!difference.empty()) table.notes.push_back(std::move(difference));
+    }
+    row.emplace_back("judged by", first.judged_by());
+  }
+  table.heading =
+      fmt::format("Each workload must recover {}{}",
+                  times.size() == 1 ? fmt::format("within {:.0f} s", to_seconds(*times.begin())) : "in its time",
+                  survival.spec.replacements ? ", and get the replacements that its kind has" : "");
+  std::ranges::move(app_caveats(apps), std::back_inserter(table.notes));
+  return table;
+}
+
+void add_app_results(SurvivalRun& run) {
+  for (const AppSummary& summary : run.apps) {
+    const std::string& name = summary.result.app.name;
+    const bool has_failed = summary.standing == AppSummary::Standing::kFailed;
+    if (has_failed) run.failed.insert(name);
+    if (!summary.details.empty() && (has_failed || says_something(run.verdict)))
+      run.notes.push_back(fmt::format("{}: {}", name, fmt::join(summary.details, "; ")));
+    for (const AppStage& judged : summary.result.stages) {
+      if (judged.stage.has_fault) run.fault_lasted = std::max(run.fault_lasted, judged.stage.until - judged.stage.from);
+    }
+  }
+}
+
+// Returns the notes that each of several runs has.
+std::vector<std::string> notes_of_all(const std::vector<SurvivalRun>& runs) {
+  if (runs.size() < 2) return {};
+  std::vector<std::string> common = runs.front().notes;
+  for (const SurvivalRun& run : runs)
+    std::erase_if(common, [&](const std::string& note) { return !contains(run.notes, note); });
+  return common;
 }
 
 // Returns the worst stage with or without a fault, or one that shows as "-".
@@ -78,7 +172,7 @@ nlohmann::json survival_table_json(const SurvivalTable& table) {
       cells.push_back({{"column", cell.title}, {"text", cell.text}, {"missed", cell.style == Style::kBad}});
     rows.push_back(std::move(cells));
   }
-  return {{"heading", table.heading}, {"rows", std::move(rows)}};
+  return {{"heading", table.heading}, {"rows", std::move(rows)}, {"notes", table.notes}};
 }
 
 }  // namespace
@@ -90,13 +184,16 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
                   .verdict = report.run.verdict,
                   .services = model.services,
                   .proof = model.fault_summary(),
-                  .diagnoses = model.diagnoses};
+                  .diagnoses = model.diagnoses,
+                  .apps = model.apps};
   // What an aborted run could not measure would only hide why it ended.
   if (run.verdict != RunVerdict::kAborted) run.notes = model.findings.texts(FindingEffect::kInconclusive);
   std::erase_if(run.notes, [&](const std::string& note) { return model.reason.find(note) != std::string::npos; });
   if (!model.reason.empty())
     run.notes.push_back(model.codes.empty() ? model.reason : fmt::format("{} [{}]", model.reason, model.codes.front()));
   for (const auto& [record, display] : model.expectations) {
+    const std::string& verdict_id = record.expectation;
+    if (std::ranges::any_of(run.apps, [&](const AppSummary& app) { return app.owns(verdict_id); })) continue;
     // Any other refuted verdict is among the violations.
     if (record.verdict == to_string(VerdictKind::kRefuted) && record.temporal == kServiceKey)
       run.failed.insert(service_of_verdict(record.expectation));
@@ -111,6 +208,7 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
         run.notes.push_back(fmt::format("{} {}: {}", summary.service.name, row.when, row.evidence));
     }
   }
+  add_app_results(run);
   for (const InvariantViolation& violation : merged_violations(report, model)) {
     if (type_of(violation.code).of != InvariantClass::kNote) run.notes.push_back(violation.full_text());
   }
@@ -131,8 +229,7 @@ std::string Survival::headline() const {
   const bool passed = verdict() == RunVerdict::kPassed;
   const std::string losses =
       losses_in(*this, [passed](const SurvivalRun& run) { return passed || run.verdict != RunVerdict::kPassed; });
-  const std::string claim =
-      fmt::format("{} survive{} {}", fmt::join(services, " and "), services.size() == 1 ? "s" : "", losses);
+  const std::string claim = who_survives(*this) + " " + losses;
   if (!passed) return "cannot tell whether " + claim;
   // A pass says nothing about a longer fault.
   const Nanos shortest = std::ranges::min_element(runs, {}, &SurvivalRun::fault_lasted)->fault_lasted;
@@ -141,7 +238,9 @@ std::string Survival::headline() const {
 
 std::vector<SurvivalTable> Survival::tables() const {
   std::vector<SurvivalTable> all;
-  for (const std::string& service : services) {
+  if (const auto apps = apps_in(*this); !apps.empty() && !apps.front().result.stages.empty())
+    all.push_back(table_of_apps(*this, apps));
+  for (const std::string& service : services_without_app(*this)) {
     SurvivalTable table;
     for (const SurvivalRun& run : runs) {
       std::span<const StageRow> stages;
@@ -165,10 +264,16 @@ std::string Survival::text(std::size_t width, bool color) const {
     Table table;
     for (const std::vector<Table::Cell>& row : service.rows) table.add(row);
     lines += "\n" + hanging("", service.heading + ":", width) + table.render(width, color);
+    for (const std::string& note : service.notes) lines += hanging("  - ", note, width);
   }
+  const std::vector<std::string> common = notes_of_all(runs);
+  if (!common.empty()) lines += "\nAll runs:\n";
+  for (const std::string& note : common) lines += hanging("  - ", note, width);
   for (const SurvivalRun& run : runs) {
-    if (!run.notes.empty()) lines += fmt::format("\nRun {}, {} {}:\n", run.id, spec.level(), run.place);
-    for (const std::string& note : run.notes) lines += hanging("  - ", note, width);
+    if (run.notes.size() > common.size()) lines += fmt::format("\nRun {}, {} {}:\n", run.id, spec.level(), run.place);
+    for (const std::string& note : run.notes) {
+      if (!contains(common, note)) lines += hanging("  - ", note, width);
+    }
     lines += render_first_suspects(run.diagnoses, width);
   }
   return ended.empty() ? lines : lines + "\n" + hanging("Ended early: ", ended, width);
@@ -181,6 +286,7 @@ nlohmann::json Survival::json() const {
                       {"run", run.id == 0 ? nlohmann::json() : nlohmann::json(run.id)},
                       {"verdict", run.id == 0 ? nlohmann::json() : nlohmann::json(to_string(run.verdict))},
                       {"services", service_summaries_json(run.services)},
+                      {"workloads", app_summaries_json(run.apps)},
                       {"notes", run.notes},
                       {"diagnoses", diagnoses_json(run.diagnoses)},
                       {"proof", run.proof}});

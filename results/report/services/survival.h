@@ -4,6 +4,7 @@
 
 #include "experiments/format/experiment/survive_spec.h"
 #include "results/report/run_report.h"
+#include "results/report/services/app_summary.h"
 #include "results/report/services/predicted_survival.h"
 #include "results/report/services/service_summary.h"
 
@@ -14,19 +15,21 @@ struct SurvivalRun {
   RunId id = 0;       // 0 if it was not run
   RunVerdict verdict = RunVerdict::kInconclusive;
   std::vector<ServiceSummary> services = {};
-  std::set<std::string> failed = {};    // the services that failed the run
+  std::set<std::string> failed = {};    // the workloads that failed the run, and the services of none
   std::vector<std::string> notes = {};  // why it did not pass, and all that qualifies its verdict
   std::string proof = {};               // see ReportModel::fault_summary()
   Nanos fault_lasted = {};
   std::vector<ExplainedFailure> diagnoses = {};
+  std::vector<AppSummary> apps = {};
 
   [[nodiscard]] static SurvivalRun of(const std::string& lost, const RunReport& report);
 };
 
-// The table of one service, with a row for each run.
+// The table of the workloads by places, or that of one service, with a row for each run.
 struct SurvivalTable {
   std::string heading;
   std::vector<std::vector<Table::Cell>> rows = {};
+  std::vector<std::string> notes = {};  // what it cannot show, and where `predicted` differs from it
 };
 
 struct Survival {
@@ -41,7 +44,7 @@ struct Survival {
   [[nodiscard]] RunVerdict verdict() const;
   // Returns "shop does not survive the loss of zone a".
   [[nodiscard]] std::string headline() const;
-  // Leaves out a service that no run has measured during a fault.
+  // Leaves out a service that no run has measured during a fault, and those of workloads.
   [[nodiscard]] std::vector<SurvivalTable> tables() const;
 
   [[nodiscard]] std::string text(std::size_t width, bool color) const;

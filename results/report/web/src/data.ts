@@ -177,6 +177,7 @@ export interface Report {
   restored: boolean | null;
   expectations: Expectation[];
   services?: Service[];
+  workloads?: { name: string }[];
   diagnoses?: Diagnosis[];
   new_in_logs?: string[];
   violations: Violation[];

@@ -110,7 +110,8 @@ export function overlaps(role: Role, until: number): Overlap[] {
 
 // Returns the requested number of instances.
 export function replicas(run: Run): number {
-  const reported = run.document.run.variables.replicas;
+  // The variable has only the canaries.
+  const reported = run.document.report.workloads?.length ? undefined : run.document.run.variables.replicas;
   return reported ?? run.answering([...run.nodes.keys()]).at(Math.min(-0.01, run.end));
 }
 

@@ -16,24 +16,28 @@ export interface Survival {
   cluster: string;
   level: string;
   ended: string;
-  tables: { heading: string; rows: Cell[][] }[];
+  tables: { heading: string; rows: Cell[][]; notes?: string[] }[];
   runs: { place: string; run: number | null; verdict: string | null; notes: string[]; proof: string }[];
   pages: Record<string, Document>; // by run
 }
 
+const kNumbers = /^failed/; // the titles of columns that are aligned to the right
+const kMostPlots = 6; // with more services, only those that missed their objective are plotted
 const kPlot = 40; // pixels of a step in which all requests failed
 const kLeastBar = 4; // keeps a single failure visible
 
-function table({ heading, rows }: Survival['tables'][0]): HTMLElement {
+function table({ heading, rows, notes = [] }: Survival['tables'][0]): HTMLElement {
   const heads = rows[0].map(({ column }) => column);
-  const row = ([place, failed, ...others]: Cell[]) =>
+  const row = ([subject, ...others]: Cell[]) =>
     tableRow(
-      h('th', { scope: 'row' }, place.text),
-      h('td', { class: 'num' }, failed.text),
-      ...others.map(({ text, missed }) => h('td', { class: missed && 'missed' }, text)),
+      h('th', { scope: 'row' }, subject.text),
+      ...others.map(({ column, text, missed }) =>
+        h('td', { class: kNumbers.test(column) ? 'num' : missed && 'missed' }, text),
+      ),
     );
-  const body = headedTable('rows', heads, rows.map(row), /^failed/);
-  return h('div', { class: 'service' }, paragraph(`${heading}.`), scrollRegion(heading, body));
+  const body = headedTable('rows', heads, rows.map(row), kNumbers);
+  const hints = notes.map(note => hintLine(note));
+  return h('div', { class: 'service' }, paragraph(`${heading}.`), scrollRegion(heading, body), ...hints);
 }
 
 // Returns the steps in which requests of the clients that count failed, with the failed share.
@@ -83,13 +87,15 @@ function runSection(data: Survival, { place, run: id, verdict, notes, proof }: S
   if (id === null) return h('section', {}, heading);
   const run = new Run(data.pages[id]);
   useZones(run.zones);
+  const isPlotted = ({ stages }: Service) =>
+    stages.some(({ outcome }) => run.services.length <= kMostPlots || outcome !== 'met');
   // The maps of the other runs would look much the same.
   const hasMap = run.document === Object.values(data.pages).find(marksSuspect);
   return h(
     'section',
     { class: 'service' },
     heading,
-    ...run.services.filter(({ stages }) => stages.length).map(service => outagePlot(run, service)),
+    ...run.services.filter(isPlotted).map(service => outagePlot(run, service)),
     ...diagnoses(run),
     notes.length > 0 && h('ul', {}, ...notes.map(note => listItem(note))),
     hintLine(proof),
