@@ -44,6 +44,17 @@ TEST_F(InquiryInputs, LeaveOutSuspectsWithoutAPathOfTheirOwn) {
   EXPECT_THAT(inquiry().candidates(), testing::ElementsAre(0U));
 }
 
+TEST_F(InquiryInputs, SpareAPodOnlyIfTrafficWouldStillReachIt) {
+  Suspect& suspect = failure_.diagnosis.suspects[0];
+  suspect.via = "kube-dns";
+  suspect.symptom = Symptom::kStopped;
+  EXPECT_TRUE(inquiry().candidates().empty());
+  suspect.symptom = Symptom::kConnects;
+  EXPECT_FALSE(inquiry().candidates().empty());
+  failure_.diagnosis.has_requests = false;
+  EXPECT_TRUE(inquiry().candidates().empty());
+}
+
 TEST_F(InquiryInputs, HaveNothingToSpareOnANodeThatIsDown) {
   original_.plan.faults[0].processes = true;
   EXPECT_EQ(inquiry().state().outcome, SparingOutcome::kNotTestable);

@@ -145,5 +145,13 @@ TEST_F(DependencyMapTest, ASuspectedClientMarksTheArrowToItsServer) {
   EXPECT_EQ(DependencyMap::of(sources_).dependencies.at(0).suspect, 1U);
 }
 
+TEST_F(DependencyMapTest, KnownPodsGoByTheirWorkloads) {
+  sources_.instances.all = {{"cart-1", "shop", "Deployment", "cart", {"cart"}, "a1", "pod 1"},
+                            {"db-0", "data", "StatefulSet", "db", {}, "b1", "pod 2"}};
+  listens({"b1", "pod 2"}, 80);
+  calls({"a1", "pod 1"}, "b1", 80);
+  EXPECT_THAT(pairs(), testing::ElementsAre("cart>data/db"));
+}
+
 }  // namespace
 }  // namespace zq

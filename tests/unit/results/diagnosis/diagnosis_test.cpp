@@ -5,9 +5,11 @@
 
 #include "results/diagnosis/diagnosis_text.h"
 #include "results/diagnosis/failure_scene.h"
+#include "results/diagnosis/instance_rules.h"
 #include "results/store/recorded_run.h"
-#include "results/verdict/services/service_verdict.h"
+#include "results/verdict/workloads/app_verdict.h"
 #include "tests/unit/results/verdict/services/shop_traffic.h"
+#include "tests/unit/results/verdict/workloads/ready_pods.h"
 
 namespace zq {
 namespace {
@@ -286,6 +288,149 @@ TEST_F(DiagnosedShop, ALinkThatAnswersIsASuspectOnlyIfItIsImpaired) {
   EXPECT_THAT(suspects(), IsEmpty());
   run_.plan.faults[0].requests = {"delay"};
   EXPECT_EQ(first().symptom, Symptom::kUses);
+}
+
+// The workload "shop" has a pod on a1 and on b1. All pods run one program on one port, behind a Service each.
+class DiagnosedPods : public DiagnosedShop {
+ protected:
+  static constexpr std::uint32_t kLostPod = 0, kSurvivingPod = 1;
+
+  void SetUp() override {
+    DiagnosedShop::SetUp();
+    run_.connections.entries = {{"shop", "shop.ip", 80}, {"db", "db.ip", 80}};
+    run_.plan.apps = {{.name = "shop", .services = {"shop"}}};
+    deploys("shop", {"a1", "b1"});
+  }
+
+  void deploys(const std::string& name, std::initializer_list<const char*> nodes) {
+    run_.instances.addresses.push_back({name, "prod", name + ".ip"});
+    for (const char* node : nodes) {
+      const std::string pod = name + "-" + node;
+      run_.instances.all.push_back({pod, "prod", "Deployment", name, {name}, node, "pod " + pod, {pod}, {name}, true});
+      run_.connections.listeners.push_back({node, at(40), "pod " + pod, "java", SocketKind::kTcp, {pod}, 8080});
+    }
+  }
+
+  // The client is on b1. Those of a service have no name.
+  static ConnectionGroup dials(const std::string& client, const std::string& server, const std::string& node) {
+    ConnectionGroup group = link(client.empty() ? "" : "pod " + client + "-b1", node, 8080);
+    group.address = server + "-" + node;
+    group.dialed_address = server + ".ip";
+    group.dialed_port = 80;
+    return group;
+  }
+
+  void happens(std::uint32_t pod, InstanceTrouble trouble, double from, double until) {
+    run_.instances.events.push_back({pod, trouble, at(from), at(until), 2});
+  }
+};
+
+TEST_F(DiagnosedPods, TheOnlyReadyPodWasLost) {
+  EXPECT_THAT(suspects(), IsEmpty());
+  run_.instances.all[kSurvivingPod].was_ready = false;
+  talks(dials("", "shop", "a1"), kBusy, kDead);
+  EXPECT_THAT(suspects(), ElementsAre("lost-pods pod shop-a1 :0"));
+  EXPECT_EQ(first().via, "");
+}
+
+TEST_F(DiagnosedPods, AFailedWorkloadIsExplainedOnceWithOrWithoutRequests) {
+  deploys("cart", {"a1"});
+  run_.plan.apps.push_back({.name = "cart"});
+  run_.series = {test::pods_ready_on("a1", 1), test::app_series(signals::kAppDesired, {}, 1)};
+  VerdictRecord& verdict = run_.verdicts.emplace_back();
+  verdict.expectation = std::string("cart") + kReadyDuringFault;
+  verdict.verdict = to_string(VerdictKind::kRefuted);
+  verdict.temporal = kAppKey;
+  const Diagnosis cart = diagnose_services(run_).at(1);
+  EXPECT_FALSE(cart.has_requests);
+  EXPECT_EQ(cart.suspects.at(0).instances.at(0).name, "cart-a1");
+  run_.plan.apps.back().services = {"shop"};
+  EXPECT_EQ(diagnose_services(run_).size(), 1U);
+}
+
+TEST_F(DiagnosedPods, AServiceMaySelectOnlyThePrimary) {
+  run_.instances.all[kSurvivingPod].services.clear();
+  EXPECT_EQ(first().kind, CauseKind::kLostPods);
+  EXPECT_EQ(first().via, "shop");
+}
+
+TEST_F(DiagnosedPods, TheRootIsNamedAlthoughNothingHangs) {
+  deploys("api", {"a1", "b1"});
+  deploys("db", {"a1"});
+  talks(dials("shop", "api", "a1"), kBusy, {});
+  talks(dials("shop", "api", "b1"), kBusy, kBusy);
+  talks(dials("api", "shop", "b1"), kBusy, kBusy);
+  talks(dials("api", "db", "a1"), {.opened = 0.2}, {});
+  EXPECT_THAT(suspects(), ElementsAre("single-zone pod api-b1 a1:8080"));
+  EXPECT_EQ(first().server.value().name, "db-a1");
+  EXPECT_EQ(first().via, "db");
+  EXPECT_EQ(first().lost_replicas, 1U);
+}
+
+TEST_F(DiagnosedPods, TheTroubleOfAnUnrelatedWorkloadIsNoCause) {
+  deploys("mail", {"b1"});
+  deploys("db", {"a1"});
+  talks(dials("shop", "shop", "b1"), kBusy, kBusy);
+  talks(dials("", "db", "a1"), kBusy, kRetrying);
+  talks(dials("mail", "db", "a1"), kBusy, kRetrying);
+  happens(2, InstanceTrouble::kReadiness, 5, 62);
+  logs("read-only", 35);
+  run_.logs.patterns[0].owner = "pod mail-b1";
+  EXPECT_THAT(suspects(), IsEmpty());
+  EXPECT_THAT(diagnose_services(run_).at(0).logs, IsEmpty());
+}
+
+TEST_F(DiagnosedPods, AServiceKeepsALostEndpoint) {
+  talks(dials("", "shop", "a1"), kBusy, kRetrying);
+  run_.failed_requests.push_back({.service = "shop", .node = "b1", .at_mono_ns = at(40), .peer = "shop.ip:80"});
+  EXPECT_EQ(first().kind, CauseKind::kStaleEndpoint);
+  EXPECT_THAT(first().alternatives, ElementsAre("b1"));
+}
+
+TEST_F(DiagnosedPods, AllNameServersWereLost) {
+  deploys("dns", {"a1"});
+  ConnectionGroup queries = dials("shop", "dns", "a1");
+  queries.kind = SocketKind::kUdp;
+  queries.dialed_port = 53;
+  talks(queries, {.opened = 1}, {});
+  EXPECT_EQ(first().kind, CauseKind::kLostNameServer);
+  EXPECT_EQ(first().lost_replicas, 1U);
+}
+
+TEST_F(DiagnosedPods, AProbeCountsOnlyOnASurvivorAndDuringTheFailure) {
+  happens(kLostPod, InstanceTrouble::kReadiness, 5, 62);
+  happens(kSurvivingPod, InstanceTrouble::kReadiness, 2, 8);
+  happens(kSurvivingPod, InstanceTrouble::kLiveness, 10, 50);
+  EXPECT_THAT(suspects(), IsEmpty());
+  happens(kSurvivingPod, InstanceTrouble::kRestart, 20, 50);
+  EXPECT_EQ(first().event.value().trouble, InstanceTrouble::kLiveness);
+  EXPECT_EQ(first().restarts, 2U);
+}
+
+TEST_F(DiagnosedPods, WhatAProbeNeedsComesFirstAndSharesItsBrief) {
+  deploys("db", {"a1"});
+  talks(dials("shop", "db", "a1"), kBusy, {});
+  happens(kSurvivingPod, InstanceTrouble::kReadiness, 5, 62);
+  EXPECT_THAT(suspects(), ElementsAre("single-zone pod shop-b1 a1:8080", "failing-pods pod shop-b1 :0"));
+  std::vector<ExplainedFailure> failures = explain_failures(run_);
+  run_.connections.entries[0].address = "db.ip";
+  failures.push_back(explain_failures(run_).at(0));
+  ASSERT_EQ(failure_briefs(failures).size(), 1U);
+  EXPECT_THAT(failure_briefs(failures)[0].lines,
+              ElementsAre(failures[1].suspects[0].finding, failures[0].suspects[0].finding,
+                          failures[0].suspects[1].finding, testing::_));
+}
+
+TEST_F(DiagnosedPods, TheSlowStartOfANewPodMattersOnlyIfItIsMissed) {
+  deploys("shop", {"c1"});
+  run_.instances.all[2].was_ready = false;
+  run_.instances.all[2].is_new = true;
+  happens(2, InstanceTrouble::kReadiness, 20, 62);
+  EXPECT_THAT(suspects(), IsEmpty());
+  const AppStage missed{.stage = diagnose_services(run_).at(0).stage, .outcome = AppOutcome::kNotReplaced};
+  EXPECT_TRUE(missing_replacements(FailureScene::of(run_, run_.plan.apps[0], missed), run_.instances));
+  happens(2, InstanceTrouble::kNotPlaced, 10, 10);
+  EXPECT_THAT(suspects(), ElementsAre("no-replacement pod shop-c1 :0"));
 }
 
 }  // namespace
