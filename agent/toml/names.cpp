@@ -55,6 +55,15 @@ std::string plain_name(std::string_view text, NameRule rule) {
   return is_name(name, rule) ? name : "";
 }
 
+std::string unused_name(const std::string& stem, NameRule rule, const std::vector<std::string>& taken) {
+  std::string name = stem.substr(0, kLongestOther);
+  for (int number = 2; contains(taken, name); ++number) {
+    const std::string suffix = fmt::format("{}{}", rule == NameRule::kSignal ? '_' : '-', number);
+    name = stem.substr(0, kLongestOther - suffix.size()) + suffix;
+  }
+  return name;
+}
+
 void check_name(const TomlString& name, NameRule rule, std::string_view what, TomlReport& report) {
   if (is_name(name.value, rule)) return;
   if (name.value == kToFillIn) {

@@ -27,6 +27,9 @@ inline constexpr std::string_view kToFillIn = "?";
 // Converts any text to a valid kPlain or kHost name. Returns "" if that is not possible.
 [[nodiscard]] std::string plain_name(std::string_view text, NameRule rule);
 
+// Returns the name, shortened to 40 characters, and with a number at its end if it is taken: "web-2" or "web_2".
+[[nodiscard]] std::string unused_name(const std::string& stem, NameRule rule, const std::vector<std::string>& taken);
+
 // Reports a name that breaks the rule. `what` is the kind of object, such as "node" or "zone".
 void check_name(const TomlString& name, NameRule rule, std::string_view what, TomlReport& report);
 

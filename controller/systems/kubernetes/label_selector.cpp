@@ -1,10 +1,10 @@
 #include "controller/systems/kubernetes/label_selector.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
+#include <regex>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/scheduling.h"
 
@@ -32,22 +32,23 @@ bool selects(const json* selector, const LabelMap& labels) {
 }
 
 Result<json> parse_label_selector(std::string_view text) {
-  static const RE2 kExists(R"(\s*(!?)\s*([\w./-]+)\s*(?:,|$))");
-  static const RE2 kEquals(R"(\s*([\w./-]+)\s*(==?|!=)\s*([\w.-]*)\s*(?:,|$))");
-  static const RE2 kAmong(R"(\s*([\w./-]+)\s+(in|notin)\s*\(([\w\s.,-]*)\)\s*(?:,|$))");
-  static const RE2 kValue(R"(([\w.-]+))");
+  static const std::regex kExists(R"(\s*(!?)\s*([\w./-]+)\s*(?:,|$))");
+  static const std::regex kEquals(R"(\s*([\w./-]+)\s*(==?|!=)\s*([\w.-]*)\s*(?:,|$))");
+  static const std::regex kAmong(R"(\s*([\w./-]+)\s+(in|notin)\s*\(([\w\s.,-]*)\)\s*(?:,|$))");
   json expressions = json::array();
-  for (re2::StringPiece rest(text.data(), text.size()); !rest.empty();) {
-    std::string key, op, list;
-    if (RE2::Consume(&rest, kExists, &op, &key)) {
-      expressions.push_back({{"key", key}, {"operator", op.empty() ? "Exists" : "DoesNotExist"}});
-    } else if (RE2::Consume(&rest, kEquals, &key, &op, &list) || RE2::Consume(&rest, kAmong, &key, &op, &list)) {
+  std::smatch term;
+  for (std::string rest(text); !rest.empty(); rest = term.suffix().str()) {
+    const auto begins_with = [&](const std::regex& form) {
+      return std::regex_search(rest, term, form, std::regex_constants::match_continuous);
+    };
+    if (begins_with(kExists)) {
+      expressions.push_back({{"key", term.str(2)}, {"operator", term.str(1).empty() ? "Exists" : "DoesNotExist"}});
+    } else if (begins_with(kEquals) || begins_with(kAmong)) {
+      const std::string op = term.str(2), list = term.str(3);
       json values = json::array();
-      re2::StringPiece listed(list);
-      for (std::string value; RE2::FindAndConsume(&listed, kValue, &value);) values.push_back(value);
-      if (values.empty()) values.push_back("");
+      for (const std::string_view value : split(list, ',')) values.push_back(std::string(trim(value)));
       const bool is_negated = op == "!=" || op == "notin";
-      expressions.push_back({{"key", key}, {"operator", is_negated ? "NotIn" : "In"}, {"values", values}});
+      expressions.push_back({{"key", term.str(1)}, {"operator", is_negated ? "NotIn" : "In"}, {"values", values}});
     } else {
       return fail(ErrorCode::kInput, "cannot read the label selector '{}'; write it like app=web,tier in (a, b)", text);
     }

@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "agent/toml/names.h"
 #include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
@@ -28,13 +29,13 @@ void add_selecting_objects(const WorkloadObjects& objects, PodWorkload& workload
   }
 }
 
-// Owners of different kinds can have the same name, and a dot separates the parts of a signal's name.
+// Owners of different kinds can have the same name, and so can long names once they are shortened.
 void name_workloads(std::vector<PodWorkload>& workloads) {
-  std::set<std::pair<std::string, std::string>> taken;
+  std::map<std::string, std::vector<std::string>> by_namespace;
   for (PodWorkload& workload : workloads) {
-    workload.name = workload.owner.name;
-    std::ranges::replace(workload.name, '.', '_');
-    while (!taken.emplace(workload.name_space, workload.name).second) workload.name += "_" + workload.owner.kind;
+    std::vector<std::string>& taken = by_namespace[workload.name_space];
+    workload.name = unused_name(plain_name(workload.owner.name, NameRule::kPlain), NameRule::kPlain, taken);
+    taken.push_back(workload.name);
   }
 }
 
@@ -60,8 +61,9 @@ bool is_live(const json& pod) {
 }
 
 unsigned desired_pods(const json& controller) {
-  return static_cast<unsigned>(json_number(controller, {"spec", "replicas"})
-                                   .value_or(json_number(controller, {"status", "desiredNumberScheduled"}).value_or(0)));
+  return static_cast<unsigned>(
+      json_number(controller, {"spec", "replicas"})
+          .value_or(json_number(controller, {"status", "desiredNumberScheduled"}).value_or(0)));
 }
 
 bool service_selects(const json& service, const LabelMap& labels) {

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "agent/base/error.h"
@@ -26,6 +27,8 @@ using NodeId = std::uint32_t;  // index into Cluster::nodes
 inline constexpr const char* kNoAgent = "none";
 // Stands for $KUBECONFIG, else ~/.kube/config, else the service account of the pod that zonequake runs in.
 inline constexpr const char* kDefaultKubeconfig = "default";
+// Begins the name, and the Cluster::path, of a context of kubectl that is used without a cluster file.
+inline constexpr std::string_view kContextPrefix = "context:";
 // The default Kubernetes namespace of zonequake's Helm release and canaries.
 inline constexpr const char* kOwnNamespace = "zonequake";
 
@@ -141,23 +144,25 @@ struct AppOwner {
   bool operator==(const AppOwner&) const = default;
 };
 
-// Why discovery found no request to send to an app.
+// Why discovery found no request to send to an app. If several apply, it reports the last.
 enum class NoRequests {
   kNoPort,          // it has neither a port nor a Service
   kNoService,       // it has a port
+  kHeadless,        // its Service has no cluster IP
   kNoProbe,         // it has no readiness probe
   kExecProbe,       // its readiness probe is a command
-  kProbeSecret,     // its readiness probe has credentials, which must not be stored
   kPortNotExposed,  // no Service exposes the port of its readiness probe
-  kHeadless,        // its Service has no cluster IP
+  kMixedProbes,     // the pods behind its Service have different readiness probes
+  kProbeSecret,     // its readiness probe has credentials, which must not be stored
   kNodeLocal,       // its Service only serves the nodes that have one of its pods
   kNetworkPolicy,   // a NetworkPolicy closes its Service to the nodes, where the clients run
-  kNotReady,        // its Service had no ready pod
+  kUnanswered,      // its Service failed a node's trial requests
+  kNotReady,        // it had no ready pod
 };
-// The values of the key `no_requests`, in the same order.
-inline constexpr std::array<const char*, 10> kNoRequestsNames = {
-    "no-port",          "no-service", "no-probe",   "exec-probe",     "probe-secret",
-    "port-not-exposed", "headless",   "node-local", "network-policy", "not-ready"};
+// Their names in JSON, in the same order.
+inline constexpr std::array<const char*, 12> kNoRequestsNames = {
+    "no-port",      "no-service",   "headless",   "no-probe",       "exec-probe", "port-not-exposed",
+    "mixed-probes", "probe-secret", "node-local", "network-policy", "unanswered", "not-ready"};
 
 // An application whose instances are canaries (small test servers that run `zonequake-load canary`), or pods of the
 // user's own workload.
@@ -178,7 +183,7 @@ struct AppSpec {
   // empty unless it selects exactly the pods of one workload.
   AppOwner owner = {};
   std::vector<std::string> services = {};      // the Kubernetes Services that select its pods
-  std::optional<NoRequests> no_requests = {};  // a service of the user may still belong to it
+  std::optional<NoRequests> no_requests = {};  // with kNetworkPolicy or kUnanswered, others may get requests
 
   [[nodiscard]] bool is_canary() const { return selector.empty() && owner.name.empty(); }
 };
@@ -222,6 +227,8 @@ struct ServiceSpec : RequestSpec {
   std::vector<std::string> logs = {};  // as in SystemSpec; they may be on any node
   std::vector<std::string> apps = {};  // the apps that answer its requests; a Kubernetes Service can select several
   bool is_probe = false;               // it repeats a readiness probe, so any HTTP status from 200 to 399 succeeds
+  // The address of the Kubernetes Service that its host names. Clients connect to it instead of resolving the name.
+  std::optional<IpAddress> cluster_ip = {};
 };
 
 // A periodic query of a number or of alerts. Exactly one of `http`, `tcp`, `prometheus` and `command` is set.
@@ -338,6 +345,7 @@ struct Cluster {
   std::optional<TestbedSpec> testbed;
   std::vector<std::string> warnings = {};  // about the nodes that `nodes_from` found
   ClusterLimits limits = {};               // the file's, and the command's flags where the file is silent
+  bool has_file = true;                    // if not, zonequake generated the text, and only flags set limits
 
   // Returns whether faults can reach machines outside of a testbed, as they can with the address of any agent.
   [[nodiscard]] bool is_real() const;
