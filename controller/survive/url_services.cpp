@@ -5,24 +5,11 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "agent/toml/names.h"
-#include "experiments/format/cluster/request_parse.h"
-#include "experiments/format/expression/signal.h"
-#include "experiments/format/expression/signal_names.h"
+#include "experiments/format/cluster/service_parse.h"
 #include "experiments/format/inline_secrets.h"
 
 namespace zq {
 namespace {
-
-std::string service_name_for(std::string_view host, const std::vector<std::string>& taken) {
-  if (host.starts_with("www.")) host.remove_prefix(host.find('.') + 1);
-  std::string stem = lower_case(host.substr(0, host.find('.')));
-  replace_all(stem, "-", "_");
-  if (!is_name(stem, NameRule::kSignal) || !own_signal(stem + signals::kOwnOk)) stem = "service";
-  std::string name = stem;
-  for (int number = 2; contains(taken, name); ++number) name = fmt::format("{}_{}", stem, number);
-  return name;
-}
 
 Status check_service_url(const std::string& url) {
   if (!find_inline_secrets(url).empty()) {

@@ -183,7 +183,11 @@ NodeSet client_nodes(const Cluster& cluster, const ServiceSpec& service) {
   const NodeSet allowed =
       service.from.empty() && service.command.empty() ? nodes_that_reach(cluster, service) : service.from;
   std::map<std::string, std::vector<NodeId>> zones;
-  for (const NodeId node : allowed) zones[cluster.nodes[node].zone].push_back(node);
+  for (const NodeId node : allowed) {
+    // A node of the control plane need not run kube-proxy.
+    if (service.cluster_ip && service.from.empty() && !cluster.nodes[node].has_role("agent")) continue;
+    zones[cluster.nodes[node].zone].push_back(node);
+  }
   NodeSet sample;
   for (const auto& [zone, nodes] : zones) {
     const auto count = std::clamp<std::size_t>(kZonesWithMost * most_in_zone / zones.size(), 1, most_in_zone);

@@ -266,6 +266,7 @@ class ClusterReader {
       system.logs = read_log_names(table);
       if (system.traits.pods) {
         read_kubeconfig(table, cluster_.path, system.access);
+        system.namespaces = read_namespaces(table);
       } else {
         read_access(table, system.access);
       }
@@ -444,6 +445,7 @@ Result<Cluster> parse_cluster(std::string text, const std::string& path, const K
                               const LookUpNames& look_up) {
   Cluster cluster;
   cluster.path = path;
+  cluster.has_file = !path.starts_with(kContextPrefix);
   cluster.text = std::move(text);
   ZQ_TRY(const TomlValue document, parse_toml(cluster.text, path));
   TomlReport report(cluster.text);

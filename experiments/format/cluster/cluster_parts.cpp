@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "experiments/format/cluster/secret_reference.h"
@@ -66,6 +67,12 @@ std::map<std::string, std::string> read_environment(TomlTable& hook, const std::
     environment.emplace(entry.name.value, entry.value.value);
   }
   return environment;
+}
+
+std::string checked_namespace(const TomlString& name, TomlReport& report) {
+  if (!is_namespace_name(name.value))
+    report.add(name.position, "'{}' is not a namespace; expected lower-case letters, digits and '-'", name.value);
+  return name.value;
 }
 
 }  // namespace
@@ -321,21 +328,32 @@ void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file
   access.kubeconfig = path->value.starts_with('{') ? path->value : (cluster_file.parent_path() / path->value).string();
 }
 
+bool is_namespace_name(std::string_view name) { return is_name(name, NameRule::kHost) && !contains(name, '.'); }
+
+std::vector<std::string> read_namespaces(TomlTable& table) {
+  std::vector<std::string> names;
+  for (const TomlString& name : table.strings("namespaces")) add_once(names, checked_namespace(name, table.report()));
+  return names;
+}
+
 void read_pods_of_app(TomlTable& table, const SystemSpec& system, AppSpec& app) {
-  if (!table.has("selector") && !table.has("namespace")) {
+  if (!table.has("selector") && !table.has("owner") && !table.has("namespace")) {
     app.options = table.scalars("options");
     app.name_space = system.options.contains("namespace") ? system.options.at("namespace") : kOwnNamespace;
     return;
   }
-  if (!table.has("replicas")) table.add_missing("replicas", "how many of the pods should run");
-  app.selector = table.required_text("selector", "the pods' labels, like \"app=shop\"");
-  const auto name_space = table.required_string("namespace", "the namespace of the pods");
-  if (!name_space) return;
-  app.name_space = name_space->value;
-  if (app.name_space.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
-    table.report().add(name_space->position, "'{}' is not a namespace; expected lower-case letters, digits and '-'",
-                       app.name_space);
+  if (const auto name_space = table.required_string("namespace", "the namespace of the pods"))
+    app.name_space = checked_namespace(*name_space, table.report());
+  const auto owner = table.string("owner");
+  if (!owner) {
+    app.selector = table.required_text("selector", "the pods' labels, like \"app=shop\", or 'owner' instead");
+    return;
   }
+  table.refuse("selector", "'owner' and 'selector' in one [[app]]; expected one of them");
+  const std::vector<std::string_view> parts = split(owner->value, '/');
+  if (parts.size() != 2 || parts[0].empty() || parts[1].empty())
+    return table.report().add(owner->position, "'{}' is not KIND/NAME, like Deployment/shop", owner->value);
+  app.owner = {std::string(parts[0]), std::string(parts[1])};
 }
 
 }  // namespace zq

@@ -42,7 +42,11 @@ void read_access(TomlTable& table, AccessSpec& access);
 // Reads the keys `kubeconfig` and `context` of a [[system]]. A relative path starts at the cluster file's directory.
 void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file, AccessSpec& access);
 
-// Reads the keys `namespace`, `selector` and `options` of an [[app]] whose instances are pods.
+[[nodiscard]] bool is_namespace_name(std::string_view name);
+// Reads the key `namespaces` of a [[system]] that runs pods.
+[[nodiscard]] std::vector<std::string> read_namespaces(TomlTable& table);
+
+// Reads the keys `namespace`, `owner`, `selector` and `options` of an [[app]] whose instances are pods.
 void read_pods_of_app(TomlTable& table, const SystemSpec& system, AppSpec& app);
 
 }  // namespace zq

@@ -4,8 +4,11 @@
 #include <utility>
 
 #include "agent/api/protocol.h"
+#include "agent/base/text.h"
 #include "agent/toml/value_reader.h"
 #include "experiments/format/cluster/cluster_parts.h"
+#include "experiments/format/expression/signal.h"
+#include "experiments/format/expression/signal_names.h"
 
 namespace zq {
 namespace {
@@ -25,6 +28,8 @@ class ServiceReader {
     read_rate();
     read_objective();
     spec_.logs = read_log_names(table_);
+    // Discovery adds further apps, so the names are checked after it.
+    for (const TomlString& app : table_.strings("apps")) spec_.apps.push_back(app.value);
     table_.finish();
     return std::move(spec_);
   }
@@ -81,6 +86,14 @@ std::vector<ServiceSpec> read_services(TomlTable& root, RequestContext& context)
   std::vector<ServiceSpec> services;
   for (TomlTable& table : root.tables("service")) services.push_back(ServiceReader(table, context).read());
   return services;
+}
+
+std::string service_name_for(std::string_view host, const std::vector<std::string>& taken) {
+  if (host.starts_with("www.")) host.remove_prefix(host.find('.') + 1);
+  std::string stem = plain_name(host.substr(0, host.find('.')), NameRule::kPlain);
+  replace_all(stem, "-", "_");
+  if (!is_name(stem, NameRule::kSignal) || !own_signal(stem + signals::kOwnOk)) stem = "service";
+  return unused_name(stem, NameRule::kSignal, taken);
 }
 
 }  // namespace zq

@@ -9,4 +9,7 @@ namespace zq {
 
 std::vector<ServiceSpec> read_services(TomlTable& root, RequestContext& context);
 
+// Returns a valid name that is not taken: "shop" for the host www.shop.example.
+[[nodiscard]] std::string service_name_for(std::string_view host, const std::vector<std::string>& taken);
+
 }  // namespace zq
