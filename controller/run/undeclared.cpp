@@ -59,6 +59,9 @@ std::vector<ServiceAddress> service_addresses(const RunContext& run, const Plan&
   std::vector<ServiceAddress> all;
   for (const ResolvedTarget& target : resolve_targets(run, targets)) {
     const bool from_controller = target.node == kController && !plan.controller;
+    // A node replaces a cluster IP by the address of a pod before the packet reaches its gate.
+    const auto has_it = [&](const ServiceSpec& service) { return service.cluster_ip == target.address; };
+    if (!from_controller && std::ranges::any_of(run.cluster.services, has_it)) continue;
     all.push_back({target.service, target.address, from_controller, addresses.moves().was_on_node(target.address)});
   }
   return all;

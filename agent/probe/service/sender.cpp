@@ -91,7 +91,9 @@ std::optional<std::string> RequestSender::flaw_of(const ProbeResult& answer) con
     return answer.error.empty() ? answer.body : answer.error;
   }
   const auto wanted = static_cast<int>(probe_.service().status());
-  if (wanted == 0 ? answer.status / 100 != 2 : answer.status != wanted) return answer.body;
+  // Like the kubelet, a client accepts a redirect that it is not meant to follow.
+  const bool is_usual = answer.status / 100 == 2 || (answer.status / 100 == 3 && !probe_.http().follow_redirects());
+  if (wanted == 0 ? !is_usual : answer.status != wanted) return answer.body;
   if (probe_.service().protocol() == ServiceProbe::GRPC_HEALTH) return flaw_of_health(answer);
   // A maintenance page has the status 200 too.
   if (wanted_text_.empty() && !answer.moved_to.empty() && answer.moved_to != first_moved_to_.value_or(answer.moved_to))

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "controller/plan/services.h"
 #include "controller/systems/common/request_probe.h"
 #include "results/store/redact.h"
@@ -25,6 +27,21 @@ zonequake::ServiceProbe::Protocol wire_protocol(ServiceSpec::Protocol protocol) 
       break;
   }
   return zonequake::ServiceProbe::PLAIN;
+}
+
+// Nodes do not use the cluster's DNS. The server still sees the name, as it does from a pod.
+void aim_at_cluster_ip(const IpAddress& address, zonequake::Probe& probe) {
+  if (probe.has_tcp()) return probe.mutable_tcp()->set_host(address.to_string());
+  zonequake::HttpProbe& request = *probe.mutable_http();
+  std::string text = request.url();
+  const Url url = parse_http_url(text);
+  const std::size_t from = text.find("//") + 2, length = text.substr(from).find_first_of("/?#");
+  bool has_host = false;
+  for (const auto& header : request.headers()) has_host |= lower_case(header.first) == "host";
+  if (!has_host) (*request.mutable_headers())["Host"] = text.substr(from, length);
+  if (url.scheme == "https" && !IpAddress::parse(url.host)) request.set_server_name(url.host);
+  const std::string host = address.is_v4() ? address.to_string() : "[" + address.to_string() + "]";
+  request.set_url(text.replace(from, length, fmt::format("{}:{}", host, url.port)));
 }
 
 // It redacts first, because a secret is harder to recognise in an excerpt. An error page rarely says why in its first
@@ -69,6 +86,8 @@ std::vector<NodeProbe> ServiceProber::probes() const {
     zonequake::Probe& probe = all.back().probe;
     probe.set_id("[[service]]/" + spec_.name);  // no system's probe ids have this prefix
     if (probe.has_exec()) probe.mutable_exec()->set_unprivileged(node != kController);
+    if (spec_.cluster_ip) aim_at_cluster_ip(*spec_.cluster_ip, probe);
+    if (spec_.is_probe && probe.has_http()) probe.mutable_http()->set_follow_redirects(false);
     if (log_ == nullptr) continue;
     zonequake::ServiceProbe& service = *probe.mutable_service();
     service.set_protocol(wire_protocol(spec_.protocol));
