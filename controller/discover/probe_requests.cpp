@@ -1,0 +1,213 @@
+#include "controller/discover/probe_requests.h"
+
+#include <algorithm>
+#include <set>
+
+#include "agent/base/text.h"
+#include "agent/base/url.h"
+#include "controller/systems/kubernetes/fields.h"
+#include "experiments/format/cluster/secret_reference.h"
+#include "experiments/format/inline_secrets.h"
+
+namespace zq::kubernetes {
+namespace {
+
+using namespace fields;
+using nlohmann::json;
+
+// New connections a second, of all clients together; HTTP adds as many requests on kept-alive ones. If one pod of three
+// is lost, the surviving zones then see about two failures a second, which dates the outage's end to within 2 s.
+constexpr double kProbeConnectionRate = 8;
+
+bool is_tcp_port(const json& port) { return json_string(port, {"protocol"}).value_or("TCP") == "TCP"; }
+bool is_ready_pod(const json* pod) { return condition_of(*pod, "Ready") == "True"; }
+
+// Returns the port that `holder[key]` gives by number or by name; 0 if the pod has none of that name.
+double pod_port(const json& pod, const json& holder, std::string_view key) {
+  const auto name = json_string(holder, {key});
+  for (const json& container : json_list(pod, {"spec", "containers"})) {
+    for (const json& port : json_list(container, {"ports"})) {
+      if (name == text_at(port, {"name"})) return json_number(port, {"containerPort"}).value_or(0);
+    }
+  }
+  return json_number(holder, {key}).value_or(0);
+}
+
+// The parts of a readiness probe that decide what it sends.
+struct ExposedProbe {
+  std::string kind;  // empty if there is no such probe
+  json handler = {};
+  double timeout_s = 1;
+};
+
+// Returns the pod's readiness probe at the target of a Service's port.
+ExposedProbe exposed_probe(const json& pod, const json& port) {
+  const double target = is_tcp_port(port) ? pod_port(pod, port, "targetPort") : 0;
+  for (const json& container : json_list(pod, {"spec", "containers"})) {
+    for (const char* const kind : {"httpGet", "grpc", "tcpSocket"}) {
+      const json* const handler = json_at(container, {"readinessProbe", kind});
+      // With `host`, the kubelet probes another address than the Service's endpoint.
+      if (handler == nullptr || handler->contains("host")) continue;
+      if (target == 0 || pod_port(pod, *handler, "port") != target) continue;
+      ExposedProbe probe{kind, *handler, json_number(container, {"readinessProbe", "timeoutSeconds"}).value_or(1)};
+      probe.handler.erase("port");
+      return probe;
+    }
+  }
+  return {};
+}
+
+NoRequests why_no_probe_is_exposed(const json& pod) {
+  NoRequests why = NoRequests::kNoProbe;
+  for (const json& container : json_list(pod, {"spec", "containers"})) {
+    if (json_at(container, {"readinessProbe", "exec"}) != nullptr) return NoRequests::kExecProbe;
+    if (container.contains("readinessProbe")) why = NoRequests::kPortNotExposed;
+  }
+  return why;
+}
+
+// The kubelet escapes these too. Braces would also be read as placeholders.
+std::string escaped_probe_path(const std::string& path) {
+  std::string escaped = path.starts_with('/') ? "" : "/";
+  for (const char letter : path) {
+    const std::string text(1, letter);
+    escaped += letter <= ' ' || letter >= '{' ? percent_encoded(text) : text;
+  }
+  return escaped;
+}
+
+ServiceSpec request_of_probe(const ExposedProbe& probe, const std::string& server) {
+  ServiceSpec service;
+  service.is_probe = true;
+  service.timeout = from_seconds(probe.timeout_s);
+  service.rate = 2 * kProbeConnectionRate;
+  if (probe.kind == "tcpSocket") {
+    service.tcp = server;
+    service.rate = kProbeConnectionRate;
+  } else if (probe.kind == "grpc") {
+    service.protocol = ServiceSpec::Protocol::kGrpcHealth;
+    service.http = "http://" + server + escaped_probe_path(text_at(probe.handler, {"service"}));
+  } else {
+    const bool uses_tls = text_at(probe.handler, {"scheme"}) == "HTTPS";
+    service.http = (uses_tls ? "https://" : "http://") + server + escaped_probe_path(text_at(probe.handler, {"path"}));
+    service.access.tls_verify = !uses_tls;  // like the kubelet
+    for (const json& header : json_list(probe.handler, {"httpHeaders"}))
+      service.headers[text_at(header, {"name"})] = text_at(header, {"value"});
+  }
+  return service;
+}
+
+// The results store the URL. A run resolves a header such as "file:/PATH", so a pod's owner could read the controller's
+// files with it.
+bool involves_secret(const ServiceSpec& service) {
+  return !find_inline_secrets(service.http).empty() || std::ranges::any_of(service.headers, [](const auto& header) {
+    return !secret_reference_in(header.second).empty() || is_secret_reference(header.second) ||
+           !find_inline_secrets(header.first + ": " + header.second).empty();
+  });
+}
+
+bool rule_opens_port(const json& rule, const json& pod, double target) {
+  const json& ports = json_list(rule, {"ports"});
+  return ports.empty() || std::ranges::any_of(ports, [&](const json& port) {
+           const double first = pod_port(pod, port, "port");
+           const bool is_within = first <= target && target <= json_number(port, {"endPort"}).value_or(first);
+           return is_tcp_port(port) && (is_within || !port.contains("port"));
+         });
+}
+
+}  // namespace
+
+ServiceRoute::ServiceRoute(const Cluster& cluster, const NamespaceListing& listing, const json& service)
+    : listing_(listing), service_(service) {
+  for (const json& pod : listing.objects.pods) {
+    if (is_live(pod) && service_selects(service, object_labels(pod))) pods_.push_back(&pod);
+  }
+  // Any of them may get a client, as nodes come and go between the runs.
+  for (const Node& node : cluster.nodes) {
+    if (node.has_agent() && node.has_role("agent")) clients_.push_back(&node);
+  }
+}
+
+std::optional<IpAddress> ServiceRoute::cluster_ip() const {
+  if (const auto address = IpAddress::parse(text_at(service_, {"spec", "clusterIP"}))) return *address;
+  return std::nullopt;
+}
+
+std::optional<NoRequests> ServiceRoute::obstacle(const json& port) const {
+  if (!cluster_ip()) return NoRequests::kHeadless;
+  if (std::ranges::none_of(pods_, is_ready_pod)) return NoRequests::kNotReady;
+  if (text_at(service_, {"spec", "internalTrafficPolicy"}) == "Local" && !has_pod_on_each_client())
+    return NoRequests::kNodeLocal;
+  if (std::ranges::any_of(pods_, [&](const json* pod) { return is_closed(*pod, pod_port(*pod, port, "targetPort")); }))
+    return NoRequests::kNetworkPolicy;
+  return std::nullopt;
+}
+
+std::variant<ServiceSpec, NoRequests> ServiceRoute::probe_service() const {
+  if (pods_.empty()) return NoRequests::kNotReady;
+  NoRequests why = why_no_probe_is_exposed(*pods_.front());
+  for (const json& port : json_list(service_, {"spec", "ports"})) {
+    std::vector<ExposedProbe> probes;
+    probes.reserve(pods_.size());
+    for (const json* pod : pods_) probes.push_back(exposed_probe(*pod, port));
+    const ExposedProbe& probe = *std::ranges::max_element(probes, {}, &ExposedProbe::timeout_s);
+    const auto is_same = [&](const ExposedProbe& other) {
+      return other.kind == probe.kind && other.handler == probe.handler;
+    };
+    if (!std::ranges::all_of(probes, is_same)) {
+      why = NoRequests::kMixedProbes;
+    } else if (!probe.kind.empty()) {
+      ServiceSpec service = request_of_probe(probe, fmt::format("{}.{}.svc:{:g}", object_name(service_), listing_.name,
+                                                                json_number(port, {"port"}).value_or(0)));
+      service.cluster_ip = cluster_ip();
+      const std::optional<NoRequests> blocked = obstacle(port);
+      if (!blocked && !involves_secret(service)) return service;
+      why = blocked.value_or(NoRequests::kProbeSecret);
+    }
+  }
+  return why;
+}
+
+bool ServiceRoute::has_pod_on_each_client() const {
+  std::set<std::string> nodes;
+  for (const json* pod : pods_) {
+    if (is_ready_pod(pod)) nodes.insert(text_at(*pod, {"spec", "nodeName"}));
+  }
+  return std::ranges::all_of(clients_, [&](const Node* node) { return nodes.contains(node->name); });
+}
+
+// A pod that any policy selects accepts only what some rule of those policies allows.
+bool ServiceRoute::is_closed(const json& pod, double port) const {
+  bool is_isolated = false;
+  json peers = json::array();
+  for (const json& policy : listing_.policies) {
+    if (json_list(policy, {"spec", "policyTypes"}) == json::array({"Egress"}) ||
+        !selects(json_at(policy, {"spec", "podSelector"}), object_labels(pod)))
+      continue;
+    is_isolated = true;
+    for (const json& rule : json_list(policy, {"spec", "ingress"})) {
+      if (!rule_opens_port(rule, pod, port)) continue;
+      if (json_list(rule, {"from"}).empty()) return false;
+      for (const json& peer : json_list(rule, {"from"})) peers.push_back(peer);
+    }
+  }
+  return is_isolated && !covers_clients(peers);
+}
+
+// The clients use their nodes' network, so no selector of pods or namespaces matches them.
+bool ServiceRoute::covers_clients(const json& peers) const {
+  const std::optional<IpAddress> target = cluster_ip();
+  return std::ranges::all_of(clients_, [&](const Node* node) {
+    const std::optional<IpAddress> source = node->host(target && target->is_v4());
+    const auto is_in = [&](const json& cidr) {
+      const auto prefix = IpPrefix::parse(text_at(cidr, {}));
+      return source && prefix && prefix->contains(*source);
+    };
+    return std::ranges::any_of(peers, [&](const json& peer) {
+      return is_in(json(text_at(peer, {"ipBlock", "cidr"}))) &&
+             std::ranges::none_of(json_list(peer, {"ipBlock", "except"}), is_in);
+    });
+  });
+}
+
+}  // namespace zq::kubernetes

@@ -1,0 +1,44 @@
+// Decides which requests clients may send to a Kubernetes workload: those of its readiness probe, through its Services.
+// Does no I/O.
+#pragma once
+
+#include <variant>
+
+#include "controller/systems/kubernetes/workloads.h"
+
+namespace zq::kubernetes {
+
+// What the API lists in one namespace.
+struct NamespaceListing {
+  std::string name;
+  WorkloadObjects objects = {};
+  nlohmann::json policies = {};  // its NetworkPolicies
+};
+
+// One Service of a namespace, as clients on the cluster's workers see it.
+class ServiceRoute {
+ public:
+  // All arguments must outlive this object.
+  ServiceRoute(const Cluster& cluster, const NamespaceListing& listing, const nlohmann::json& service);
+
+  // Returns the live pods that the Service selects.
+  [[nodiscard]] const std::vector<const nlohmann::json*>& pods() const { return pods_; }
+  // Returns nothing for a headless Service.
+  [[nodiscard]] std::optional<IpAddress> cluster_ip() const;
+  // Returns why the clients cannot use an entry of the Service's `ports`, if they cannot.
+  [[nodiscard]] std::optional<NoRequests> obstacle(const nlohmann::json& port) const;
+  // Returns a service without a name that repeats the readiness probe of all of pods(), or why there is none.
+  [[nodiscard]] std::variant<ServiceSpec, NoRequests> probe_service() const;
+
+ private:
+  [[nodiscard]] bool has_pod_on_each_client() const;
+  [[nodiscard]] bool is_closed(const nlohmann::json& pod, double port) const;
+  [[nodiscard]] bool covers_clients(const nlohmann::json& peers) const;
+
+  const NamespaceListing& listing_;
+  const nlohmann::json& service_;
+  std::vector<const nlohmann::json*> pods_;
+  std::vector<const Node*> clients_;
+};
+
+}  // namespace zq::kubernetes
