@@ -64,16 +64,21 @@ Result<Experiment> read_experiment(const std::string& name, std::optional<std::u
   return experiment;
 }
 
+void print_warnings(std::span<const std::string> warnings) {
+  for (const std::string& warning : warnings)
+    fmt::print(stderr, "{}", fold("zonequake: warning: " + warning + "\n", terminal_width(STDERR_FILENO)));
+}
+
 Result<Cluster> find_cluster(const std::string& name, HostNames names) {
   const auto warn = [](Cluster cluster) {
-    for (const std::string& warning : cluster.warnings) {
-      fmt::print(stderr, "{}", fold("zonequake: warning: " + warning + "\n", terminal_width(STDERR_FILENO)));
-    }
+    print_warnings(cluster.warnings);
     return cluster;
   };
+  const bool is_urgent = names == HostNames::kLeaveOpen;
+  if (name.starts_with(kContextPrefix))
+    return cluster_of_context(name.substr(kContextPrefix.size()), is_urgent).map(warn);
   std::error_code error;
   if (names_a_file(name) && fs::is_regular_file(name, error)) {
-    const bool is_urgent = names == HostNames::kLeaveOpen;
     // A halt runs no command of the file, and must work with that of a colleague.
     if (!is_urgent) ZQ_RETURN_IF_ERROR(check_trusted(name));
     ZQ_TRY(std::string text, is_urgent ? read_text_file(name) : read_file_without_secrets(name));

@@ -35,8 +35,11 @@ inline constexpr const char* kClusterHelp = "Cluster file, or the name of a buil
 // Whether host names in node addresses are resolved. Commands that only need the agents skip this, because a fault may
 // have made DNS unreachable. They also accept secrets written in the cluster file, as they do not store it.
 enum class HostNames { kLookUp, kLeaveOpen };
-// Loads a cluster file or a built-in cluster ("swarm-one-zone"). A file may refer to a built-in testbed recipe.
+// Loads a cluster file, a built-in cluster ("swarm-one-zone") or a context of kubectl ("context:prod"). A file may
+// refer to a built-in testbed recipe.
 Result<Cluster> find_cluster(const std::string& name, HostNames names = HostNames::kLookUp);
+// Prints warnings about a cluster to stderr.
+void print_warnings(std::span<const std::string> warnings);
 
 // Opens the cluster's testbed, or returns null for a real cluster. If the testbed is not up, fails with kInput and a
 // message that has `advice` before the command that starts it.

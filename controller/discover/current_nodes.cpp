@@ -1,10 +1,13 @@
 #include "controller/discover/current_nodes.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <utility>
 
 #include "agent/base/text.h"
+#include "agent/toml/names.h"
 #include "controller/discover/cluster_text.h"
 #include "controller/discover/kubernetes.h"
 #include "controller/fleet/credentials.h"
@@ -25,6 +28,7 @@ struct NodeSource {
   std::string name_space = kOwnNamespace;
   std::vector<IpPrefix> externals;
   DraftHints hints;
+  bool has_file = false;
 };
 
 Result<NodeSource> read_node_source(const std::string& text, const std::string& path) {
@@ -35,6 +39,7 @@ Result<NodeSource> read_node_source(const std::string& text, const std::string& 
     root.refuse(key, "'{}' cannot be combined with 'nodes_from'; remove one of them", key);
   const std::string name = root.optional_text("nodes_from", "the name of a [[system]]");
   NodeSource source;
+  source.has_file = !path.starts_with(kContextPrefix);
   source.hints.pod_cidrs = root.boolean("pod_cidrs").value_or(false);
   for (TomlTable& system : root.tables("system")) {
     if (system.optional_text("name", "a name") != name || system.optional_text("kind", "a kind") != "kubernetes")
@@ -57,6 +62,7 @@ Result<Draft> query_nodes(const NodeSource& source, bool is_urgent, const std::s
   ZQ_TRY(auto client, kubernetes::Client::connect(source.access.kubeconfig, source.access.context, stop));
   if (is_urgent) client.set_timeout(kUrgentTimeout);
   ZQ_TRY(kubernetes::Listing listing, kubernetes::list_nodes(client, source.name_space));
+  listing.expects_agents = source.has_file;  // otherwise the commands that need them call require_chart()
   if (!is_urgent) kubernetes::find_api(client, listing);
   return kubernetes::draft_of(listing, source.hints, source.externals);
 }
@@ -68,11 +74,28 @@ Result<Cluster> list_urgently(const std::string& text, const std::string& path, 
   return parse_cluster_offline(text + kListedHeading + topology_text(draft), path);
 }
 
+std::string default_kubeconfigs() {
+  return fmt::to_string(fmt::join(kubernetes::kubeconfig_paths(kDefaultKubeconfig), ":"));
+}
+
 std::string saved_nodes_path(const std::string& path) {
   std::error_code error;
-  return std::filesystem::path(audit_path())
-      .replace_filename(
-          fmt::format("nodes-{:016x}.toml", short_hash(std::filesystem::weakly_canonical(path, error).string())));
+  // A context has the same name in the kubeconfig of every kubeadm cluster.
+  const std::string key = path.starts_with(kContextPrefix) ? path + default_kubeconfigs()
+                                                           : std::filesystem::weakly_canonical(path, error).string();
+  return std::filesystem::path(audit_path()).replace_filename(fmt::format("nodes-{:016x}.toml", short_hash(key)));
+}
+
+Result<Cluster> with_draft(const std::string& text, const std::string& path, const Draft& draft) {
+  ZQ_TRY(Cluster cluster, parse_cluster(text + kListedHeading + topology_text(draft), path));
+  ZQ_RETURN_IF_ERROR(refuse_health_checks(cluster));
+  cluster.warnings.insert(cluster.warnings.end(), draft.notes.begin(), draft.notes.end());
+  if (const Status saved = testbed::write_file(saved_nodes_path(path), cluster.text); !saved) {
+    cluster.warnings.push_back(
+        fmt::format("cannot save the nodes for `zonequake halt`: {}; set XDG_STATE_HOME to a writable directory",
+                    saved.error().message));
+  }
+  return cluster;
 }
 
 }  // namespace
@@ -89,15 +112,7 @@ Result<Cluster> with_current_nodes(const std::string& text, const std::string& p
     return previous != nullptr && previous->find_node(name) != nullptr;
   };
   ZQ_TRY(const Draft draft, query_nodes(source, /*is_urgent=*/false));
-  ZQ_TRY(Cluster cluster, parse_cluster(text + kListedHeading + topology_text(draft), path));
-  ZQ_RETURN_IF_ERROR(refuse_health_checks(cluster));
-  cluster.warnings.insert(cluster.warnings.end(), draft.notes.begin(), draft.notes.end());
-  if (const Status saved = testbed::write_file(saved_nodes_path(path), cluster.text); !saved) {
-    cluster.warnings.push_back(
-        fmt::format("cannot save the nodes for `zonequake halt`: {}; set XDG_STATE_HOME to a writable directory",
-                    saved.error().message));
-  }
-  return cluster;
+  return with_draft(text, path, draft);
 }
 
 Result<Cluster> with_last_nodes(const std::string& text, const std::string& path) {
@@ -115,8 +130,31 @@ Result<Cluster> with_last_nodes(const std::string& text, const std::string& path
 
 Result<Cluster> relist_nodes(const Cluster& last, const std::stop_token& stop) {
   if (!has_nodes_from(last.text)) return last;
+  if (!last.has_file) return list_urgently(last.text.substr(0, last.text.rfind(kListedHeading)), last.path, stop);
   ZQ_TRY(const std::string text, read_text_file(last.path));
   return list_urgently(text, last.path, stop);
+}
+
+Result<Cluster> cluster_of_context(const std::string& name, bool is_urgent) {
+  ZQ_TRY(const kubernetes::Context context, kubernetes::load_context(kDefaultKubeconfig, name));
+  Draft draft;
+  SystemSource& system = draft.systems.emplace_back().source;
+  draft.nodes_from = system.name = system.kind = "kubernetes";
+  // Switching the context between two runs must not send faults to another cluster.
+  if (!context.name.empty()) system.settings = {{"context", context.name}, {"kubeconfig", default_kubeconfigs()}};
+  // The name of an EKS context is an ARN, which ends with that of the cluster.
+  const std::string plain = plain_name(context.name.substr(context.name.rfind('/') + 1), NameRule::kPlain);
+  const auto text = [&] { return cluster_text(draft, plain.empty() ? system.name : plain, "Kubernetes"); };
+  const std::string path = std::string(kContextPrefix) + context.name;
+  if (is_urgent) return with_last_nodes(text(), path);
+  ZQ_TRY(const NodeSource source, read_node_source(text(), path));
+  ZQ_TRY(const Draft listed, query_nodes(source, /*is_urgent=*/false));
+  system.endpoint = listed.systems.front().source.endpoint;
+  return with_draft(text(), path, listed);
+}
+
+void add_tables(Cluster& cluster, const std::string& tables) {
+  cluster.text.insert(std::min(cluster.text.rfind(kListedHeading), cluster.text.size()), tables);
 }
 
 Result<Cluster> refresh_nodes(const Cluster& cluster) {
@@ -124,6 +162,9 @@ Result<Cluster> refresh_nodes(const Cluster& cluster) {
   ZQ_TRY(Cluster current,
          with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path, &cluster));
   current.limits = cluster.limits;  // with the command's flags
+  current.apps = cluster.apps;
+  for (std::size_t i = 0; i < cluster.systems.size(); ++i)
+    current.systems[i].namespaces = cluster.systems[i].namespaces;
   // A command may have changed the services too. Only the numbers of their nodes are new.
   const std::vector<ServiceSpec> listed = std::exchange(current.services, cluster.services);
   for (ServiceSpec& service : current.services) {

@@ -24,6 +24,13 @@ Result<Cluster> with_last_nodes(const std::string& text, const std::string& path
 // copy of any other cluster.
 Result<Cluster> relist_nodes(const Cluster& last, const std::stop_token& stop);
 
+// Works like with_current_nodes(), or if `is_urgent` like with_last_nodes(), on the file that `discover --all-nodes`
+// would write for a context of kubectl, without its canary. An empty name means the current context.
+Result<Cluster> cluster_of_context(const std::string& name, bool is_urgent);
+
+// Adds tables to the cluster's text, so that refresh_nodes() keeps them.
+void add_tables(Cluster& cluster, const std::string& tables);
+
 // Lists the nodes again if the cluster takes them from Kubernetes, and otherwise returns a copy. Reads no cluster file.
 Result<Cluster> refresh_nodes(const Cluster& cluster);
 

@@ -20,6 +20,7 @@ using nlohmann::json;
 
 constexpr double kChartPort = 7667, kUsualApiPort = 6443;
 constexpr std::size_t kNamedNodes = 3;
+constexpr const char* kNoZonePrefix = "no-zone-";
 
 // Returns the first address of each IP family, which Kubernetes uses. Clouds also list those of further interfaces.
 std::vector<IpAddress> primary_addresses(const json& node) {
@@ -142,7 +143,7 @@ class Drafter {
     for (DraftNode& node : draft_.nodes) {
       if (node.agent.empty()) continue;
       if (node.zone.empty()) {
-        node.zone = plain_name("no-zone-" + node.region, NameRule::kPlain);
+        node.zone = plain_name(kNoZonePrefix + node.region, NameRule::kPlain);
         noted_[fmt::format("are in zone {}; give them the label {}", node.zone, kZoneKey)].push_back(node.name);
       }
     }
@@ -194,12 +195,8 @@ class Drafter {
   void add_notes() {
     for (const auto& [what, names] : noted_)
       draft_.notes.push_back(fmt::format("some nodes ({}) {}", join_first(names, kNamedNodes), what));
-    if (!ports_.empty()) return;
-    draft_.notes.push_back(
-        fmt::format("cannot find the agents in namespace {0}: {1}; runs need them: `helm install zonequake "
-                    "zonequake-chart.tar.gz --namespace {0} --create-namespace`, or name the namespace of your release",
-                    listing_.name_space,
-                    listing_.agents ? "DaemonSet zonequake-agent has no pods there" : listing_.agents.error().message));
+    if (ports_.empty() && listing_.expects_agents)
+      draft_.notes.push_back(describe_missing_agents(listing_.name_space, listing_.agents));
   }
 
   const Listing& listing_;
@@ -217,11 +214,30 @@ class Drafter {
 
 Result<Listing> list_nodes(const Client& client, const std::string& name_space) {
   ZQ_TRY(json nodes, client.list("/api/v1/nodes"));
-  return Listing{.name_space = name_space,
-                 .nodes = std::move(nodes),
-                 .agents = client.list(
-                     fmt::format("/api/v1/namespaces/{}/pods?labelSelector=app.kubernetes.io/name=zonequake-agent",
-                                 percent_encoded(name_space)))};
+  return Listing{.name_space = name_space, .nodes = std::move(nodes), .agents = list_agents(client, name_space)};
+}
+
+Result<json> list_agents(const Client& client, const std::string& name_space) {
+  return client.list(fmt::format("/api/v1/namespaces/{}/pods?labelSelector=app.kubernetes.io/name=zonequake-agent",
+                                 percent_encoded(name_space)));
+}
+
+std::string describe_missing_agents(const std::string& name_space, const Result<json>& agents) {
+  return fmt::format(
+      "cannot find the agents in namespace {0}: {1}; runs need them: `helm install zonequake zonequake-chart.tar.gz "
+      "--namespace {0} --create-namespace`, or pass the namespace of your release to `zonequake discover kubernetes`",
+      name_space, agents ? "DaemonSet zonequake-agent has no pods there" : agents.error().message);
+}
+
+Status require_zones(const Cluster& cluster) {
+  std::vector<std::string> names;
+  for (const Node& node : cluster.nodes) {
+    if (node.has_role("agent") && node.zone.starts_with(kNoZonePrefix)) names.push_back(node.name);
+  }
+  if (names.empty()) return {};
+  return fail(ErrorCode::kInput,
+              "cannot tell which pods share a zone: some nodes ({}) have no zone; run `kubectl label node {} {}=ZONE`",
+              join_first(names, kNamedNodes), names.front(), kZoneKey);
 }
 
 void find_api(const Client& client, Listing& listing) {
@@ -265,13 +281,7 @@ name = "web"
 system = "kubernetes"
 replicas = {}
 
-# Or your own workload. zonequake observes its pods at their readiness probe.
-# [[app]]
-# name = "shop"
-# system = "kubernetes"
-# namespace = "shop"
-# selector = "app=shop"
-# replicas = 3
+# For your own workloads, add namespaces = ["shop"] to the [[system]].
 )";
   return zones.empty() ? "" : fmt::format(kApps, 2 * zones.size());
 }

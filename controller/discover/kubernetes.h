@@ -18,10 +18,15 @@ struct Listing {
   Result<nlohmann::json> agents;            // the pods of the chart's DaemonSet
   Result<nlohmann::json> api_servers = {};  // the EndpointSlice of the Service `kubernetes`
   std::vector<FoundName> api_hosts = {};    // where zonequake and the nodes reach the API
+  bool expects_agents = true;               // whether the draft notes that there are none
 };
 
 // Lists the Nodes and the agents' pods. Fails like the client if the Nodes cannot be listed.
 Result<Listing> list_nodes(const Client& client, const std::string& name_space);
+// Lists only the agents' pods.
+Result<nlohmann::json> list_agents(const Client& client, const std::string& name_space);
+// Returns the message for a result of that function without pods.
+[[nodiscard]] std::string describe_missing_agents(const std::string& name_space, const Result<nlohmann::json>& agents);
 // Fills in `api_servers` and `api_hosts`. Resolving host names takes at most 10 s.
 void find_api(const Client& client, Listing& listing);
 
@@ -29,7 +34,10 @@ void find_api(const Client& client, Listing& listing);
 // kUnavailable if no Node can run an agent. Does no I/O.
 Result<Draft> draft_of(const Listing& listing, DraftHints hints, const std::vector<IpPrefix>& declared = {});
 
-// Returns the [[app]] table of a canary with two pods in each zone, and an example for the user's own pods.
+// Fails with kInput if the zone of a worker was not found. Its pods would seem to survive the loss of every zone.
+Status require_zones(const Cluster& cluster);
+
+// Returns the [[app]] table of a canary with two pods in each zone, and a hint about the user's own pods.
 [[nodiscard]] std::string apps_text(const Draft& draft);
 
 }  // namespace zq::kubernetes

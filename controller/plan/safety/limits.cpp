@@ -81,6 +81,8 @@ Status add_limit_flags(Cluster& cluster, const ClusterLimits& flags) {
     if (flag) limit = flag;
     return {};
   };
+  // Where there is a file, only its owner may allow sparing.
+  if (!cluster.has_file) cluster.limits.sparing = flags.sparing;
   ZQ_RETURN_IF_ERROR(add("max_zones_cut", cluster.limits.max_zones_cut, flags.max_zones_cut));
   ZQ_RETURN_IF_ERROR(add("quorum_loss", cluster.limits.quorum_loss, flags.quorum_loss));
   ZQ_RETURN_IF_ERROR(add("node_kills", cluster.limits.node_kills, flags.node_kills));
@@ -93,9 +95,10 @@ Status check_cluster_limits(const Cluster& cluster, const BlastRadius& blast, co
   std::vector<std::string> lines;
   lines.reserve(exceeded.size());
   for (const ExceededLimit& limit : exceeded) {
-    lines.push_back(
-        fmt::format("{}: the faults {}, which the limits of {} do not allow; that needs {} in [limits] of {}{}", source,
-                    limit.effect, cluster.name, limit.setting, cluster.path, limit.is_set ? "" : ", or " + limit.flag));
+    const std::string in_file =
+        fmt::format("{} in [limits] of {}{}", limit.setting, cluster.path, limit.is_set ? "" : ", or " + limit.flag);
+    lines.push_back(fmt::format("{}: the faults {}, which the limits of {} do not allow; that needs {}", source,
+                                limit.effect, cluster.name, cluster.has_file ? in_file : limit.flag));
   }
   return fail(exceeded.front().code, "{}", fmt::join(lines, "\n"));
 }
@@ -123,8 +126,8 @@ Status check_sparing_allowed(const Cluster& cluster) {
   if (cluster.limits.sparing.value_or(!cluster.is_real())) return {};
   return fail(RefusalCode::kSparingForbidden,
               "cannot spare a suspect on {}: an isolated primary could accept real writes and lose them; that needs "
-              "sparing = true in [limits] of {}",
-              cluster.name, cluster.path);
+              "{}",
+              cluster.name, cluster.has_file ? "sparing = true in [limits] of " + cluster.path : "--sparing");
 }
 
 }  // namespace zq

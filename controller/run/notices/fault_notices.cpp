@@ -36,7 +36,9 @@ void describe_update(const RunContext& run, const PlannedFault& fault, FaultUpda
       fmt::format("zonequake run {} on {}: {}, phase '{}'", id, own_host_name(), run.experiment.title, fault.phase);
   const std::string length = format_duration(std::chrono::round<std::chrono::seconds>(update.until - update.from));
   std::error_code error;
-  const std::string file = shell_word(std::filesystem::absolute(run.cluster.path, error).string());
+  const std::string& path = run.cluster.path;
+  const std::string file =
+      shell_word(path.starts_with(kContextPrefix) ? path : std::filesystem::absolute(path, error).string());
   std::string verb = "ended", remark = fmt::format("It lasted {}.", length);
   if (!update.is_over()) {
     verb = "started";
