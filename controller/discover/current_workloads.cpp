@@ -1,0 +1,105 @@
+#include "controller/discover/current_workloads.h"
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/base/url.h"
+#include "controller/discover/kubernetes.h"
+#include "controller/discover/namespace_apps.h"
+#include "controller/inspect/probe_once.h"
+#include "controller/run/services/service_prober.h"
+
+namespace zq {
+namespace {
+
+constexpr int kTrialRequests = 3;  // the kubelet's default failureThreshold
+constexpr int kFirstFailedStatus = 400;
+
+Result<kubernetes::NamespaceListing> list_namespace(const kubernetes::Client& client, const std::string& name) {
+  const auto list = [&](const std::string& path) -> Result<nlohmann::json> {
+    Result<nlohmann::json> items = client.list(path);
+    if (items || items.error().code != ErrorCode::kRefused) return items;
+    return fail(ErrorCode::kRefused,
+                "{}; add your user to the Helm chart's value 'operators', and {} to 'appNamespaces'",
+                items.error().message, name);
+  };
+  kubernetes::NamespaceListing listing{.name = name};
+  ZQ_TRY(listing.objects, kubernetes::list_workload_objects(list, name));
+  ZQ_TRY(listing.policies, list("/apis/networking.k8s.io/v1/namespaces/" + name + "/networkpolicies"));
+  return listing;
+}
+
+// Returns a probe for each client, with the service's name as its ID.
+std::vector<NodeProbe> trial_requests(const Cluster& cluster) {
+  std::vector<NodeProbe> all;
+  for (ServiceSpec service : cluster.services) {
+    if (!service.is_probe) continue;
+    if (service.protocol == ServiceSpec::Protocol::kGrpcHealth) {  // only a run's clients speak it
+      const Url url = parse_http_url(std::exchange(service.http, ""));
+      service.tcp = fmt::format("{}:{}", url.host, url.port);
+    }
+    for (NodeProbe& trial : ServiceProber(cluster, service, nullptr).probes()) {
+      trial.probe.set_id(service.name);
+      if (!service.access.tls_verify) trial.probe.mutable_http()->set_insecure(true);
+      if (trial.node != kController) all.push_back(std::move(trial));
+    }
+  }
+  return all;
+}
+
+}  // namespace
+
+std::vector<std::string> workload_namespaces(const Cluster& cluster) {
+  const SystemSpec* const system = kubernetes::pod_system(cluster);
+  if (system == nullptr) return {};
+  std::vector<std::string> names = system->namespaces;
+  for (const AppSpec& app : cluster.apps) {
+    if (!app.is_canary()) add_once(names, app.name_space);
+  }
+  return names;
+}
+
+Status add_current_workloads(Cluster& cluster, const Testbed* testbed) {
+  ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
+  for (const std::string& name : workload_namespaces(cluster)) {
+    ZQ_TRY(const auto listing, list_namespace(client, name));
+    ZQ_RETURN_IF_ERROR(kubernetes::add_namespace(cluster, listing));
+  }
+  return {};
+}
+
+Status require_chart(const Cluster& cluster) {
+  ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, nullptr));
+  const auto agents = kubernetes::list_agents(client, kOwnNamespace);
+  if (agents && !agents->empty()) return {};
+  return fail(ErrorCode::kInput, "{}", kubernetes::describe_missing_agents(kOwnNamespace, agents));
+}
+
+std::vector<std::string> remove_unanswered_probes(Cluster& cluster, const Testbed* testbed) {
+  std::vector<NodeProbe> open = trial_requests(cluster);
+  if (open.empty()) return {};
+  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "discover-" + cluster.name);
+  std::map<std::string, std::string> failures;  // of the last attempt, by service
+  for (int attempt = 0; attempt < kTrialRequests && !open.empty(); ++attempt) {
+    const std::vector<NodeProbe> sent = std::exchange(open, {});
+    const auto answers = probe_once(fleet, cluster, sent, {});
+    failures.clear();
+    for (std::size_t i = 0; i < sent.size(); ++i) {
+      if (!answers[i]) continue;
+      const bool is_answer = answers[i]->outcome() == zonequake::Observation::ANSWER;
+      if (is_answer && answers[i]->status() < kFirstFailedStatus) continue;
+      open.push_back(sent[i]);
+      failures[sent[i].probe.id()] =
+          fmt::format("{}: {}", cluster.nodes[sent[i].node].name,
+                      is_answer ? fmt::format("status {}", answers[i]->status()) : to_plain_text(answers[i]->error()));
+    }
+  }
+  std::vector<std::string> warnings;
+  for (const auto& [service, why] : failures) {
+    warnings.push_back(
+        fmt::format("cannot measure service '{}': without any fault, its readiness probe fails from {}", service, why));
+    kubernetes::remove_unanswered(cluster, service);
+  }
+  return warnings;
+}
+
+}  // namespace zq

@@ -1,0 +1,23 @@
+// Reads the workloads of a cluster from Kubernetes. A command does that once, so all its runs judge the same ones.
+#pragma once
+
+#include "controller/testbed/testbed.h"
+
+namespace zq {
+
+// Returns the system's `namespaces`, and those of the user's own apps.
+[[nodiscard]] std::vector<std::string> workload_namespaces(const Cluster& cluster);
+
+// Applies kubernetes::add_namespace() to each of them. `testbed` may be null. Fails like that function and like
+// kubernetes::Client.
+Status add_current_workloads(Cluster& cluster, const Testbed* testbed);
+
+// Fails with kInput if the Helm chart has no agents in the default namespace. The cluster must have a pod_system().
+Status require_chart(const Cluster& cluster);
+
+// Has the clients' nodes try each service that repeats a probe, and removes those that a node cannot
+// use. The API does not show all causes, such as a mesh or a check of the Host header, and a run does not start while
+// any service fails. If an agent does not answer, that is left for the run to report. Returns a warning for each.
+[[nodiscard]] std::vector<std::string> remove_unanswered_probes(Cluster& cluster, const Testbed* testbed);
+
+}  // namespace zq

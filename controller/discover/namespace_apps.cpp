@@ -1,0 +1,210 @@
+#include "controller/discover/namespace_apps.h"
+
+#include <algorithm>
+#include <set>
+
+#include "agent/base/list.h"
+#include "agent/base/url.h"
+#include "agent/toml/names.h"
+#include "agent/toml/toml_writer.h"
+#include "controller/discover/current_nodes.h"
+#include "controller/kubernetes/client.h"
+#include "controller/systems/kubernetes/fields.h"
+#include "experiments/format/cluster/service_parse.h"
+
+namespace zq::kubernetes {
+namespace {
+
+using namespace fields;
+using nlohmann::json;
+
+// Returns whether a pod of the Service's namespace would resolve the host to the Service.
+bool is_host_of(const json& service, const std::string& host) {
+  const std::string name = object_name(service), qualified = name + "." + object_namespace(service);
+  return host == name || host == qualified || host == qualified + ".svc" || host.starts_with(qualified + ".svc.") ||
+         host == json_string(service, {"spec", "clusterIP"});
+}
+
+// Such a Service is lost with its pod's zone by design.
+bool is_for_one_member(const json& service) {
+  const LabelMap selector = json_texts(service, {"spec", "selector"});
+  return selector.contains("statefulset.kubernetes.io/pod-name") || selector.contains("apps.kubernetes.io/pod-index");
+}
+
+const char* describe_obstacle(NoRequests obstacle) {
+  if (obstacle == NoRequests::kHeadless) return "is headless; use a Service with a cluster IP";
+  if (obstacle == NoRequests::kNotReady) return "has no ready pod; see `kubectl get pods`";
+  if (obstacle == NoRequests::kNodeLocal) return "serves only the nodes that have one of its pods; use another Service";
+  return "is closed by a NetworkPolicy to the nodes, where the clients run; allow their addresses with an ipBlock";
+}
+
+class NamespaceReader {
+ public:
+  NamespaceReader(Cluster& cluster, const NamespaceListing& listing)
+      : cluster_(cluster), listing_(listing), workloads_(find_workloads(listing.objects)) {}
+
+  Status read() {
+    for (AppSpec& app : cluster_.apps) {
+      if (is_here(app)) ZQ_RETURN_IF_ERROR(find_owner(app));
+    }
+    if (contains(pod_system(cluster_)->namespaces, listing_.name)) ZQ_RETURN_IF_ERROR(add_apps());
+    for (AppSpec& app : cluster_.apps) {
+      if (is_here(app)) find_services(app);
+    }
+    for (ServiceSpec& service : cluster_.services) ZQ_RETURN_IF_ERROR(resolve(service));
+    for (AppSpec& app : cluster_.apps) {
+      const auto is_given = [&](const ServiceSpec& spec) { return !spec.is_probe && contains(spec.apps, app.name); };
+      if (is_here(app) && std::ranges::none_of(cluster_.services, is_given)) app.no_requests = add_probes(app);
+    }
+    return {};
+  }
+
+ private:
+  [[nodiscard]] bool is_here(const AppSpec& app) const { return !app.is_canary() && app.name_space == listing_.name; }
+
+  [[nodiscard]] std::vector<const json*> pods_of(const AppSpec& app) const {
+    std::vector<const json*> pods;
+    for (const PodWorkload& workload : workloads_) {
+      for (const json* pod : workload.pods) {
+        if (is_instance_of(app, workload.owner, object_labels(*pod))) pods.push_back(pod);
+      }
+    }
+    return pods;
+  }
+
+  Status find_owner(AppSpec& app) const {
+    const std::string context = fmt::format("{}: cannot observe app '{}'", app.position.to_string(), app.name);
+    if (const auto selector = parse_label_selector(app.selector); !selector)
+      return fail(ErrorCode::kInput, "{}: {}", context, selector.error().message);
+    const std::vector<const json*> pods = pods_of(app);
+    if (pods.empty()) {
+      return fail(ErrorCode::kInput, "{}: no pod in namespace {} matches '{}'; see `kubectl get pods -n {}`", context,
+                  listing_.name, app.selector.empty() ? app.owner.kind + "/" + app.owner.name : app.selector,
+                  listing_.name);
+    }
+    const auto workload = std::ranges::find(workloads_, pods, &PodWorkload::pods);
+    if (workload != workloads_.end()) app.owner = workload->owner;
+    return {};
+  }
+
+  Status add_apps() {
+    if (workloads_.empty()) {
+      return fail(ErrorCode::kInput,
+                  "cannot find workloads in namespace {} of cluster {}: it does not exist, or has no pods that keep "
+                  "running; check the name with `kubectl get pods -A`",
+                  listing_.name, cluster_.name);
+    }
+    for (const PodWorkload& workload : workloads_) {
+      const auto is_same = [&](const AppSpec& app) { return is_here(app) && app.owner == workload.owner; };
+      if (std::ranges::any_of(cluster_.apps, is_same)) continue;
+      AppSpec app;
+      app.name = unused_name(workload.name, NameRule::kPlain, names_of(cluster_.apps));
+      app.system = pod_system(cluster_)->name;
+      app.position = pod_system(cluster_)->position;
+      app.name_space = listing_.name;
+      app.owner = workload.owner;
+      // A run stores the text, and only runs with the same text resume each other.
+      add_tables(cluster_, fmt::format("\n[[app]]\nname = {}\nsystem = {}\nnamespace = {}\nowner = {}\n",
+                                       toml_string(app.name), toml_string(app.system), toml_string(app.name_space),
+                                       toml_string(app.owner.kind + "/" + app.owner.name)));
+      cluster_.apps.push_back(std::move(app));
+    }
+    return {};
+  }
+
+  void find_services(AppSpec& app) const {
+    const std::vector<const json*> pods = pods_of(app);
+    for (const json& service : listing_.objects.services) {
+      if (std::ranges::any_of(pods, [&](const json* pod) { return service_selects(service, object_labels(*pod)); }))
+        app.services.push_back(object_name(service));
+    }
+  }
+
+  [[nodiscard]] std::vector<std::string> apps_behind(const json& service) const {
+    std::vector<std::string> names;
+    for (const AppSpec& app : cluster_.apps) {
+      if (is_here(app) && contains(app.services, object_name(service))) names.push_back(app.name);
+    }
+    return names;
+  }
+
+  Status resolve(ServiceSpec& spec) const {
+    const Url url = parse_http_url(spec.http);
+    const HostPort target = split_host_port(spec.tcp).value_or(HostPort{url.host, url.port});
+    for (const json& service : listing_.objects.services) {
+      // Without a selector, its endpoints may be anywhere.
+      if (!is_host_of(service, target.host) || json_texts(service, {"spec", "selector"}).empty()) continue;
+      const auto refuse = [&](const std::string& why) {
+        return fail(ErrorCode::kInput, "cannot send requests to {}{}: Service {}/{} {}", spec.http, spec.tcp,
+                    listing_.name, object_name(service), why);
+      };
+      if (spec.cluster_ip) return refuse("is not the only one of that name; write NAME.NAMESPACE");
+      const json& ports = json_list(service, {"spec", "ports"});
+      const auto port =
+          std::ranges::find_if(ports, [&](const json& entry) { return json_number(entry, {"port"}) == target.port; });
+      if (port == ports.end()) return refuse(fmt::format("has no port {}; see `kubectl get services`", target.port));
+      const ServiceRoute route(cluster_, listing_, service);
+      // With `from`, the user has chosen nodes that can use it.
+      if (const auto obstacle = route.obstacle(*port); obstacle && (spec.from.empty() || !route.cluster_ip()))
+        return refuse(describe_obstacle(*obstacle));
+      spec.cluster_ip = route.cluster_ip();
+      if (spec.apps.empty()) spec.apps = apps_behind(service);
+    }
+    return {};
+  }
+
+  // Returns why the app gets no requests, if it gets none.
+  std::optional<NoRequests> add_probes(const AppSpec& app) {
+    const std::vector<const json*> pods = pods_of(app);
+    if (std::ranges::none_of(pods, [](const json* pod) { return condition_of(*pod, "Ready") == "True"; }))
+      return NoRequests::kNotReady;
+    const bool has_port = std::ranges::any_of(json_list(*pods.front(), {"spec", "containers"}),
+                                              [](const json& container) { return container.contains("ports"); });
+    NoRequests why = has_port ? NoRequests::kNoService : NoRequests::kNoPort;
+    bool is_measured = false;
+    for (const json& service : listing_.objects.services) {
+      if (!contains(app.services, object_name(service)) || (is_for_one_member(service) && pods.size() > 1)) continue;
+      auto found = ServiceRoute(cluster_, listing_, service).probe_service();
+      if (ServiceSpec* const spec = std::get_if<ServiceSpec>(&found)) {
+        add_probe(std::move(*spec), service);
+        is_measured = true;
+      } else if (std::get<NoRequests>(found) != NoRequests::kNotReady) {  // the app has ready pods elsewhere
+        why = std::max(why, std::get<NoRequests>(found));
+      }
+    }
+    // An open Service must not hide that another was not measured.
+    if (is_measured && why != NoRequests::kNetworkPolicy) return std::nullopt;
+    return why;
+  }
+
+  void add_probe(ServiceSpec spec, const json& service) {
+    if (!probed_.insert(&service).second) return;
+    std::vector<std::string> taken = names_of(cluster_.services);
+    for (const SignalSpec& signal : cluster_.signals) taken.push_back(signal.name);
+    spec.name = service_name_for(object_name(service), taken);
+    spec.position = pod_system(cluster_)->position;
+    spec.apps = apps_behind(service);
+    cluster_.services.push_back(std::move(spec));
+  }
+
+  Cluster& cluster_;
+  const NamespaceListing& listing_;
+  const std::vector<PodWorkload> workloads_;
+  std::set<const json*> probed_;
+};
+
+}  // namespace
+
+Status add_namespace(Cluster& cluster, const NamespaceListing& listing) {
+  return NamespaceReader(cluster, listing).read();
+}
+
+void remove_unanswered(Cluster& cluster, const std::string& service) {
+  const auto found = std::ranges::find(cluster.services, service, &ServiceSpec::name);
+  for (AppSpec& app : cluster.apps) {
+    if (contains(found->apps, app.name)) app.no_requests = NoRequests::kUnanswered;
+  }
+  cluster.services.erase(found);
+}
+
+}  // namespace zq::kubernetes

@@ -1,0 +1,19 @@
+// Turns the workloads of a Kubernetes namespace into the apps and services of a cluster. Does no I/O.
+#pragma once
+
+#include "controller/discover/probe_requests.h"
+
+namespace zq::kubernetes {
+
+// Completes the cluster, which must have a pod_system(), from one namespace:
+// - If that system's `namespaces` has it, each workload becomes an app, unless the cluster file has one for it.
+// - The user's apps in it get their owners and Services.
+// - A service that names one of its Services gets that cluster IP, and belongs to the apps behind it.
+// - Every other app gets services that repeat its readiness probe, or the reason why it gets none.
+// Fails with kInput if the namespace or an app has no workload, or if the clients cannot use a service of the user.
+Status add_namespace(Cluster& cluster, const NamespaceListing& listing);
+
+// Removes a service that repeats a probe. Its apps become NoRequests::kUnanswered.
+void remove_unanswered(Cluster& cluster, const std::string& service);
+
+}  // namespace zq::kubernetes
