@@ -1,5 +1,7 @@
 #include "controller/campaign/cluster_target.h"
 
+#include <fmt/ranges.h>
+
 #include <filesystem>
 #include <ranges>
 
@@ -37,6 +39,8 @@ Result<RunSetup> setup_without_testbed(const Cluster& cluster) {
   for (const ServiceSpec& service : cluster.services) add_programs(service.command, setup);
   for (const SignalSpec& signal : cluster.signals) add_programs(signal.command, setup);
   for (const SystemSpec& system : cluster.systems) {
+    if (!system.namespaces.empty())
+      setup.insert({SetupKind::kOption, kNamespaceOption, fmt::to_string(fmt::join(system.namespaces, " "))});
     ZQ_TRY(const SystemKind* kind, require_kind(system.kind));
     if (kind->file == nullptr) continue;
     setup.insert({SetupKind::kSystem, system.kind + ".toml", digest_of(kind->file->text), kind->file->text});

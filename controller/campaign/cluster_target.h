@@ -8,6 +8,9 @@
 
 namespace zq {
 
+// The part of a run's setup that has SystemSpec::namespaces, separated by spaces.
+inline constexpr const char* kNamespaceOption = "--namespace";
+
 class ClusterTarget final : public RunTarget {
  public:
   enum class Lifetime {

@@ -304,7 +304,7 @@ Result<int> print_catalogue(const CatalogueArguments& arguments) {
   ZQ_TRY(const auto given, parse_bounds(arguments.timers));
   std::optional<Cluster> cluster;
   if (!arguments.cluster.empty()) {
-    ZQ_TRY(cluster, find_limited_cluster(arguments.cluster, arguments.limits));
+    ZQ_TRY(cluster, find_limited_cluster({arguments.cluster}, arguments.limits, AgentUse::kNone));
     ZQ_RETURN_IF_ERROR(check_systems(*cluster));
   }
   const Cluster* const on = cluster ? &*cluster : nullptr;

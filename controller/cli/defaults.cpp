@@ -94,6 +94,12 @@ void relax_cluster(CLI::App& command, std::set<CLI::Option*>& relaxed) {
   for (CLI::App* inner : command.get_subcommands(nullptr)) relax_cluster(*inner, relaxed);
 }
 
+// Returns the option if the command line has it, and else null.
+const CLI::Option* given_option(const CLI::App& command, const std::string& name) {
+  const CLI::Option* const option = command.get_option_no_throw(name);
+  return option == nullptr || option->empty() ? nullptr : option;
+}
+
 Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) {
   if (const auto called = command.get_subcommands(); !called.empty()) return apply_defaults(*called.front(), relaxed);
   // Reading the defaults adds their system files, without which built-in ones of the same names would apply.
@@ -106,11 +112,18 @@ Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) 
     return tl::unexpected(defaults().error());
   CLI::Option* const cluster = command.get_option_no_throw("--cluster");
   if (!relaxed.contains(cluster) || !cluster->empty()) return {};
+  const CLI::Option* const context = given_option(command, "--context");
+  // A default cluster goes before the current context, so that its limits apply.
+  if (context != nullptr ||
+      (given_option(command, "--namespace") != nullptr && defaults() && defaults()->cluster.empty())) {
+    cluster->add_result(std::string(kContextPrefix) + (context == nullptr ? "" : context->results().front()));
+    cluster->run_callback();
+    return {};
+  }
   if (!std::ranges::all_of(cluster->get_excludes(), &CLI::Option::empty)) return {};
   if (std::ranges::any_of(cluster->get_needs(), &CLI::Option::empty)) return {};
   // Variants can name their own clusters.
-  const CLI::Option* const variant = command.get_option_no_throw("--variant");
-  if (variant != nullptr && !variant->empty() && defaults() && defaults()->cluster.empty()) return {};
+  if (given_option(command, "--variant") != nullptr && defaults() && defaults()->cluster.empty()) return {};
   return take_cluster(*cluster);
 }
 

@@ -28,7 +28,8 @@ namespace zq {
 namespace {
 
 struct PlanArguments {
-  std::string experiment, cluster;
+  std::string experiment;
+  ClusterArguments cluster;
   std::vector<std::string> timers, leaders;
   ClusterLimits limits;
   std::optional<std::uint32_t> seed;
@@ -146,7 +147,8 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
 }
 
 Result<int> print_plan(const PlanArguments& arguments) {
-  ZQ_TRY(const Cluster cluster, find_limited_cluster(arguments.cluster, arguments.limits));
+  ZQ_TRY(const Cluster cluster, find_limited_cluster(arguments.cluster, arguments.limits,
+                                                     arguments.live ? AgentUse::kNeeded : AgentUse::kNone));
   ZQ_TRY(const Experiment experiment, read_experiment(arguments.experiment, arguments.seed));
   if (arguments.expanded) {
     fmt::print("{}", experiment.text);
@@ -199,12 +201,12 @@ void add_plan_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<PlanArguments>();
   CLI::App* plan = app.add_subcommand("plan", "Show an experiment's faults, their targets and the blast radius");
   plan->footer(
-      "Changes nothing, and contacts the cluster only with --live. Bounds (time limits derived from a system's "
+      "Changes nothing, and contacts the agents only with --live. Bounds (time limits derived from a system's "
       "timeouts) that the phases need are assumed to be 30s unless given.\n"
       "Exit code: 0 planned, 2 cluster unreachable, 64 bad input or the experiment exceeds its limits, 70 "
       "internal error.");
   plan->add_option("experiment", arguments->experiment, "Experiment file, or a name from the catalogue")->required();
-  plan->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+  add_cluster_options(*plan, arguments->cluster);
   plan->add_option("--bound", arguments->timers, kBoundHelp)->allow_extra_args(false);
   plan->add_option("--leader", arguments->leaders,
                    "SYSTEM=NODE: the node to assume as leader, for faults that target a leader")

@@ -33,7 +33,7 @@ namespace {
 struct RunArguments {
   std::vector<std::string> experiments;
   std::vector<std::string> clusters;
-  std::string testbed_name;
+  std::string name_space, testbed_name;
   std::string db = default_db();
   TestbedArguments testbed;
   SafetyArguments safety;
@@ -160,8 +160,8 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
   for (const Variant& variant : variants) {
     Part& part = parts.emplace_back();
     part.variant = variant;
-    ZQ_TRY(part.cluster, find_limited_cluster(variant.cluster, arguments.safety.limits));
-    if (part.cluster.testbed) part.cluster.testbed->name = arguments.testbed_name;
+    const ClusterArguments chosen_cluster{variant.cluster, arguments.name_space, arguments.testbed_name};
+    ZQ_TRY(part.cluster, find_limited_cluster(chosen_cluster, arguments.safety.limits));
     const std::size_t unfit_before = unfit.size();
     ZQ_TRY(part.experiments, arguments.from_catalogue() ? load_catalogue(arguments, part.cluster, taken, unfit)
                                                         : load_named(arguments, part.cluster));
@@ -321,6 +321,8 @@ void add_run_command(CLI::App& app, int& exit_code) {
                   std::string(kClusterHelp) + "; may be repeated to run on each cluster in turn")
       ->required()
       ->allow_extra_args(false);
+  add_context_option(*run);
+  add_namespace_option(*run, arguments->name_space);
   run->add_flag("--all", arguments->all,
                 "Run the whole catalogue, each experiment on the first cluster that supports it");
   run->add_option(

@@ -4,14 +4,15 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 
-#include "experiments/format/cluster/cluster.h"
+#include "controller/cli/cluster_arguments.h"
 
 namespace zq {
 
 // Adds a flag for each limit. `flags` must outlive the command.
 void add_limit_options(CLI::App& command, ClusterLimits& flags);
-// Works like find_cluster() and then add_limit_flags().
-Result<Cluster> find_limited_cluster(const std::string& name, const ClusterLimits& flags);
+// Works like find_cluster(), add_limit_flags() and add_workloads().
+Result<Cluster> find_limited_cluster(const ClusterArguments& arguments, const ClusterLimits& flags,
+                                     AgentUse agents = AgentUse::kNeeded);
 
 // The options of a command that injects one fault after another.
 struct SafetyArguments {

@@ -20,6 +20,7 @@
 #include "controller/inspect/inspector.h"
 #include "controller/kubernetes/client.h"
 #include "controller/plan/safety/evictions.h"
+#include "controller/plan/safety/limits.h"
 #include "controller/plan/services.h"
 #include "controller/run/offline_plan.h"
 #include "controller/survive/steps.h"
@@ -36,7 +37,7 @@ namespace {
 struct SurviveArguments {
   std::vector<std::string> urls, labels;
   SurviveSpec spec;
-  std::string cluster, db = default_db(), page, save, measure = format_duration(kTimeToMeasure);
+  std::string cluster, name_space, db = default_db(), page, save, measure = format_duration(kTimeToMeasure);
   TestbedArguments testbed;
   SafetyArguments safety;
   VariantArguments variants;
@@ -89,10 +90,13 @@ class SurviveCommand {
     ZQ_TRY(const auto variants, parse_variants(arguments_.variants.texts, clusters, arguments_.testbed));
     if (variants.empty()) return fail(ErrorCode::kInput, "cannot choose a cluster: --cluster is empty");
     for (const Variant& variant : variants) {
-      ZQ_TRY(Cluster cluster, find_limited_cluster(variant.cluster, arguments_.safety.limits));
+      const ClusterArguments chosen{variant.cluster, arguments_.name_space};
+      ZQ_TRY(Cluster cluster, find_cluster(chosen));
+      ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
       if (!arguments_.urls.empty()) {
         ZQ_TRY(cluster.services, services_for_urls(cluster, arguments_.urls));
       }
+      ZQ_RETURN_IF_ERROR(add_workloads(cluster));
       sides_.push_back({variant, std::move(cluster), nullptr});
     }
     ZQ_TRY(spec_.measure, parse_duration_of("--measure", arguments_.measure));
@@ -298,9 +302,11 @@ void add_survive_command(CLI::App& app, int& exit_code) {
       "within 30 s, and 99% of their requests must then succeed within 1 s. A [[service]] in the cluster file sets "
       "other requests and objectives. See `zonequake help survive`.\n"
       "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 bad input or beyond the limits.\n\n"
-      "Example:\nsudo zonequake survive --cluster shop --testbed --zone a");
+      "Examples:\nzonequake survive --namespace shop\nsudo zonequake survive --cluster shop --testbed --zone a");
   command->add_option("url", arguments->urls, "URLs to send GET requests to (default: the cluster file's services)");
   command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+  add_context_option(*command);
+  add_namespace_option(*command, arguments->name_space);
   command->add_option("--zone", arguments->spec.zones, "Lose only this zone; may be repeated")->allow_extra_args(false);
   command->add_flag("--regions", arguments->spec.regions, "Lose whole regions: each, or those of the --zone options");
   command

@@ -107,8 +107,10 @@ class WhyCommand {
   Status test(Inquiry& inquiry) const {
     if (original_.run.labels.contains(kRepeatsLabel))
       return fail(ErrorCode::kInput, "cannot repeat run {}: it is a repeat; name the first run", original_.run.id);
-    ZQ_TRY(const Cluster given, find_limited_cluster(arguments_.cluster, arguments_.safety.limits));
-    ZQ_TRY(const Cluster cluster, cluster_to_repeat(original_.run, given));
+    ZQ_TRY(Cluster given, find_cluster(arguments_.cluster));
+    ZQ_RETURN_IF_ERROR(add_limit_flags(given, arguments_.safety.limits));
+    ZQ_TRY(Cluster cluster, cluster_to_repeat(original_.run, given));
+    ZQ_RETURN_IF_ERROR(add_workloads(cluster));
     ZQ_TRY(const Experiment experiment, experiment_to_repeat(original_));
     ZQ_TRY(const auto target, open_target(arguments_.testbed, cluster));
     ZQ_RETURN_IF_ERROR(check_same_parameters(original_.run, target->setup()));
@@ -211,6 +213,12 @@ void add_why_command(CLI::App& app, int& exit_code) {
   CLI::Option* const confirms =
       command->add_flag("--confirm", arguments->confirms, "Repeat the fault with suspects spared, and then with none");
   command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required()->needs(confirms);
+  add_context_option(*command);
+  command
+      ->add_flag_callback(
+          "--sparing", [arguments] { arguments->safety.limits.sparing = true; },
+          "Allow sparing on a real cluster that has no cluster file")
+      ->needs(confirms);
   command->add_option("--suspect", arguments->suspect, "Spare only the suspect with this number")
       ->check(CLI::Range(std::size_t{1}, kMaxSuspects))
       ->needs(confirms);

@@ -1,6 +1,7 @@
 #include "controller/confirm/same_inputs.h"
 
 #include "agent/base/text.h"
+#include "controller/campaign/cluster_target.h"
 #include "controller/survive/url_services.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_parse.h"
@@ -20,10 +21,15 @@ Result<Cluster> cluster_to_repeat(const RunRecord& original, Cluster cluster) {
                 original.id, cluster.name, original.cluster_name);
   }
   for (const SetupPart& part : original.setup) {
-    if (part.kind != SetupKind::kOption || part.name != kUrlOption) continue;
-    std::vector<std::string> urls;
-    for (const std::string_view url : split(part.value, ' ')) urls.emplace_back(url);
-    ZQ_TRY(cluster.services, services_for_urls(cluster, urls));
+    if (part.kind != SetupKind::kOption) continue;
+    std::vector<std::string> values;
+    for (const std::string_view value : split(part.value, ' ')) values.emplace_back(value);
+    if (part.name == kUrlOption) {
+      ZQ_TRY(cluster.services, services_for_urls(cluster, values));
+    }
+    for (SystemSpec& system : cluster.systems) {
+      if (part.name == kNamespaceOption && system.traits.pods) system.namespaces = values;
+    }
   }
   return cluster;
 }

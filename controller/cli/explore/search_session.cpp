@@ -64,7 +64,7 @@ std::string SearchSession::folder() const {
 }
 
 Status SearchSession::prepare() {
-  ZQ_TRY(cluster_, find_limited_cluster(arguments_.cluster, arguments_.safety.limits));
+  ZQ_TRY(cluster_, find_limited_cluster({arguments_.cluster}, arguments_.safety.limits));
   if (cluster_.testbed) cluster_.testbed->name = arguments_.testbed_name;
   ZQ_TRY(subject_, explore::choose_subject(cluster_, arguments_.system));
   if (arguments_.no_writes) subject_.traits.writes = false;

@@ -130,7 +130,7 @@ Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimit
   PlannedGameDay planned;
   ZQ_TRY(planned.day, read_trusted_game_day(game_day_file(file)));
   const GameDay& day = planned.day;
-  ZQ_TRY(planned.cluster, referred_from(day.path, find_limited_cluster(seen_from(day, day.cluster), flags)));
+  ZQ_TRY(planned.cluster, referred_from(day.path, find_limited_cluster({seen_from(day, day.cluster)}, flags)));
   ZQ_RETURN_IF_ERROR(check_systems(planned.cluster));
   ZQ_RETURN_IF_ERROR(check_guards(day, planned.cluster));
   for (const GameDayExperiment& listed : std::exchange(planned.day.experiments, {}))

@@ -15,6 +15,7 @@
 #include "agent/os/clocks.h"
 #include "agent/os/thread.h"
 #include "agent/toml/hint.h"
+#include "controller/cli/cluster_arguments.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -298,6 +299,7 @@ void add_halt_command(CLI::App& app, int& exit_code) {
       "zonequake halt --cluster prod.toml --reason 'checkout is slow'\n"
       "zonequake halt --lift --cluster prod.toml --reason 'rolled back'");
   command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+  add_context_option(*command);
   command->add_option("--reason", arguments->why,
                       "Reason shown to anyone who starts a run; with --lift, why runs are safe again");
   command->add_flag("--lift", arguments->lift,

@@ -1,0 +1,81 @@
+#include "controller/cli/cluster_arguments.h"
+
+#include <algorithm>
+
+#include "agent/base/list.h"
+#include "agent/toml/hint.h"
+#include "controller/discover/current_workloads.h"
+#include "controller/discover/kubernetes.h"
+#include "experiments/format/cluster/cluster_parts.h"
+
+namespace zq {
+namespace {
+
+Status list_workloads(Cluster& cluster, AgentUse agents) {
+  if (workload_namespaces(cluster).empty()) return {};
+  const auto testbed = running_testbed(cluster, "its workloads must run before they can be listed, so ");
+  // The apps of a file can be planned as they are, and a recipe may be about to deploy them.
+  const bool has_all_apps = kubernetes::pod_system(cluster)->namespaces.empty();
+  if (has_all_apps && (agents == AgentUse::kNone || !testbed)) return {};
+  if (!testbed) return tl::unexpected(testbed.error());
+  ZQ_RETURN_IF_ERROR(add_current_workloads(cluster, testbed->get()));
+  if (agents == AgentUse::kNone) return {};
+  if (!cluster.has_file) ZQ_RETURN_IF_ERROR(require_chart(cluster));
+  print_warnings(remove_unanswered_probes(cluster, testbed->get()));
+  return {};
+}
+
+}  // namespace
+
+void add_cluster_options(CLI::App& command, ClusterArguments& arguments) {
+  command.add_option("--cluster,-c", arguments.cluster, kClusterHelp)->required();
+  add_context_option(command);
+  add_namespace_option(command, arguments.name_space);
+}
+
+void add_context_option(CLI::App& command) {
+  command.add_option("--context")
+      ->description("Use this context of kubectl instead of a cluster file")
+      ->option_text("NAME")
+      ->excludes("--cluster");
+}
+
+void add_namespace_option(CLI::App& command, std::string& name_space) {
+  command
+      .add_option("--namespace,-n", name_space,
+                  "The workloads of this Kubernetes namespace; without a cluster file, in kubectl's current context")
+      ->option_text("NAME")
+      ->check([](const std::string& name) -> std::string {
+        return is_namespace_name(name) ? "" : "expected lower-case letters, digits and '-'";
+      });
+}
+
+Result<Cluster> find_cluster(const ClusterArguments& arguments) {
+  ZQ_TRY(Cluster cluster, find_cluster(arguments.cluster));
+  if (cluster.testbed && !arguments.testbed_name.empty()) cluster.testbed->name = arguments.testbed_name;
+  const auto system = std::ranges::find_if(cluster.systems, [](const SystemSpec& spec) { return spec.traits.pods; });
+  if (system == cluster.systems.end()) {
+    if (arguments.name_space.empty()) return cluster;
+    return fail(ErrorCode::kInput,
+                "cannot use --namespace: {} has no [[system]] that runs pods; choose the cluster with --context",
+                cluster.path);
+  }
+  if (!arguments.name_space.empty()) system->namespaces = {arguments.name_space};
+  if (!system->namespaces.empty()) ZQ_RETURN_IF_ERROR(kubernetes::require_zones(cluster));
+  return cluster;
+}
+
+Status add_workloads(Cluster& cluster, AgentUse agents) {
+  ZQ_RETURN_IF_ERROR(list_workloads(cluster, agents));
+  const std::vector<std::string> known = names_of(cluster.apps);
+  for (const ServiceSpec& service : cluster.services) {
+    for (const std::string& app : service.apps) {
+      if (contains(known, app)) continue;
+      return fail(ErrorCode::kInput, "{}: no app or workload has the name '{}'{}", service.position.to_string(), app,
+                  nearest_hint(app, known, "there are"));
+    }
+  }
+  return {};
+}
+
+}  // namespace zq
