@@ -9,6 +9,7 @@
 #include "controller/systems/common/options.h"
 #include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/objects.h"
+#include "results/store/identity.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -20,6 +21,16 @@ constexpr Nanos kClearTimeout = std::chrono::seconds(60);
 constexpr Nanos kDeployTimeout = std::chrono::seconds(120);
 // A run holds the nodes at the latest this long after it has created the ConfigMap.
 constexpr Nanos kLongestStart = kClearTimeout + kDeployTimeout + std::chrono::seconds(120);
+
+// The annotations of the ConfigMap that identify its creator, so that the next command need not wait for a killed one.
+constexpr const char *kPidKey = "zonequake/pid", *kStartKey = "zonequake/start-ticks", *kBootKey = "zonequake/boot-id";
+
+ProcessIdentity creator_of(const json& config_map) {
+  auto notes = json_texts(config_map, {"metadata", "annotations"});
+  return {.pid = parse_integer<std::int64_t>(notes[kPidKey]).value_or(0),
+          .start_ticks = parse_integer<std::uint64_t>(notes[kStartKey]).value_or(0),
+          .boot_id = notes[kBootKey]};
+}
 
 Result<json> get_agents(const Client& client, const SystemSpec& system) {
   return client.get(collection_path("apps/v1", option_text(system, "namespace"), "daemonsets/zonequake-agent"));
@@ -69,12 +80,16 @@ RunObjects::RunObjects(Client client, const Cluster& cluster, std::stop_token st
 }
 
 Status RunObjects::claim() const {
-  Status created = create(run_config_map());
+  ZQ_TRY(const ProcessIdentity self, own_identity());
+  json own = run_config_map();
+  own["metadata"]["annotations"] = {
+      {kPidKey, std::to_string(self.pid)}, {kStartKey, std::to_string(self.start_ticks)}, {kBootKey, self.boot_id}};
+  Status created = create(own);
   if (created || created.error().code != ErrorCode::kExists) return created;
   ZQ_TRY(const json other, client_.get(run_config_map_path(own_namespace_)));
   absl::Time since = absl::Now();
   absl::ParseTime(absl::RFC3339_full, text_at(other, {"metadata", "creationTimestamp"}), &since, nullptr);
-  if (absl::ToChronoNanoseconds(absl::Now() - since) < kLongestStart) {
+  if (absl::ToChronoNanoseconds(absl::Now() - since) < kLongestStart && life_of(creator_of(other)) != Life::kGone) {
     return fail(ErrorCode::kRefused,
                 "cannot start: another run has just created the ConfigMap {}/{}; if that run has "
                 "crashed, run `zonequake canary remove --cluster {}`",
@@ -83,7 +98,7 @@ Status RunObjects::claim() const {
   // Of two runs that try this at once, one fails.
   const json unchanged{{"preconditions", {{"uid", text_at(other, {"metadata", "uid"})}}}};
   ZQ_RETURN_IF_ERROR(client_.send("DELETE", run_config_map_path(own_namespace_), unchanged));
-  return create(run_config_map());
+  return create(own);
 }
 
 Status RunObjects::deploy() const {
