@@ -17,7 +17,10 @@ Result<AgentAccounts> log_in_accounts(const Client& client, const std::string& n
     });
   };
   AgentAccounts accounts;
-  ZQ_TRY(accounts.observer, log_in("zonequake-observer"));
+  // Only administrators get a token of the account that watches all namespaces.
+  auto observer = log_in("zonequake-cluster-observer");
+  if (!observer && observer.error().code != ErrorCode::kUnavailable) observer = log_in("zonequake-observer");
+  ZQ_TRY(accounts.observer, std::move(observer));
   ZQ_TRY(accounts.metrics, log_in("zonequake-metrics"));
   return accounts;
 }

@@ -7,10 +7,12 @@ imagePullSecrets: []
 
 # RBAC subjects that may inject faults, such as {kind: Group, name: sre}. Cluster administrators always may.
 operators: []
-# Other namespaces, in which operators and Jobs may read pods and Services: those of your own apps and of faults on pods.
+# Other namespaces, in which operators and Jobs may read workloads, Services, events and the pods' logs: those of your
+# own apps and of faults on pods. Cluster administrators need no entry.
 appNamespaces: []
-# Lets operators and Jobs list the pods of all namespaces, including their `env`. Without it they cannot read the pods'
-# tolerations, so every fault that lasts until a node is marked as lost needs the permission for evictions.
+# Lets operators and Jobs list the Services, volumes and pods of all namespaces, including the pods' `env`. Without it
+# they cannot read the pods' tolerations, so every fault that lasts until a node is marked as lost needs the permission
+# for evictions.
 listAllPods: false
 # By default, Helm creates the Secret zonequake-operator with a CA. To supply that Secret yourself, put its tls.crt here.
 operatorCertificate: ""

@@ -15,7 +15,7 @@ kind: ClusterRole
 metadata: {name: "zonequake:observer"}
 rules:
 - {apiGroups: [""], resources: [nodes, pods, services], verbs: [list, watch]}
-- {apiGroups: [apps], resources: [replicasets], verbs: [list, watch]}
+- {apiGroups: [apps], resources: [daemonsets, deployments, replicasets, statefulsets], verbs: [list, watch]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch]}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [zonequake-run], verbs: [patch]}

@@ -24,3 +24,10 @@ kind: {{ $kind }}
 metadata: {{ pick . "name" "namespace" | toJson }}
 rules:
 {{- end }}
+
+{{/* The rules for what the adapter watches in the namespaces of apps. */}}
+{{- define "zonequake.watchApps" }}
+- {apiGroups: [""], resources: [pods, services], verbs: [list, watch]}
+- {apiGroups: [apps], resources: [daemonsets, deployments, replicasets, statefulsets], verbs: [list, watch]}
+- {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
+{{- end }}

@@ -2,10 +2,11 @@
 {{- $all := append .Values.operators (dict "kind" "ServiceAccount" "name" "zonequake-controller" "namespace" $own) }}
 {{- $observer := dict "kind" "ServiceAccount" "name" "zonequake-observer" "namespace" $own }}
 {{- $metrics := dict "kind" "ServiceAccount" "name" "zonequake-metrics" "namespace" $own }}
-{{- $watchers := append $all $observer }}
+{{- $clusterObserver := dict "kind" "ServiceAccount" "name" "zonequake-cluster-observer" "namespace" $own }}
+{{- $watchers := concat $all (list $observer $clusterObserver) }}
 
 {{- /* The agents on masters get tokens of these accounts; see controller/kubernetes/agent_accounts.h. */}}
-{{- range list $observer $metrics }}
+{{- range list $observer $clusterObserver $metrics }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -40,14 +41,24 @@ metadata: {{ omit . "kind" | toJson }}
 
 {{- range append .Values.appNamespaces $own | uniq }}
 {{- include "zonequake.grant" (dict "name" "zonequake-apps" "namespace" . "subjects" $watchers) }}
-- {apiGroups: [""], resources: [pods, services], verbs: [list, watch]}
-- {apiGroups: [apps], resources: [replicasets], verbs: [list, watch]}
-- {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
+{{- include "zonequake.watchApps" . }}
+{{- end }}
+
+{{- /* Operators and Jobs get no token of this account, or they could read the pods of all namespaces. */}}
+{{- include "zonequake.grant" (dict "name" "zonequake-all-apps" "subjects" (list $clusterObserver)) }}
+{{- include "zonequake.watchApps" . }}
+
+{{- range uniq .Values.appNamespaces }}
+{{- include "zonequake.grant" (dict "name" "zonequake-workloads" "namespace" . "subjects" $all) }}
+- {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
+- {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list]}
+- {apiGroups: [""], resources: [events], verbs: [list]}
+- {apiGroups: [""], resources: [pods/log], verbs: [get]}
 {{- end }}
 
 {{- include "zonequake.grant" (dict "name" "zonequake-system" "namespace" "kube-system" "subjects" $all) }}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kube-proxy], verbs: [get]}
-- {apiGroups: [""], resources: [pods], verbs: [list]}
+- {apiGroups: [""], resources: [pods, services], verbs: [list]}
 
 {{- include "zonequake.grant" (dict "name" "zonequake" "namespace" "kube-public" "subjects" $all) }}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [cluster-info], verbs: [get]}
@@ -57,7 +68,7 @@ metadata: {{ omit . "kind" | toJson }}
 
 {{- if .Values.listAllPods }}
 {{- include "zonequake.grant" (dict "name" "zonequake-pods" "subjects" $all) }}
-- {apiGroups: [""], resources: [pods], verbs: [list]}
+- {apiGroups: [""], resources: [pods, services, persistentvolumes], verbs: [list]}
 {{- end }}
 
 {{- with .Values.operators }}
