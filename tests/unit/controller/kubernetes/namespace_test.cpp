@@ -1,0 +1,227 @@
+// Tests how the objects of a namespace become workloads, apps and services.
+#include "agent/base/list.h"
+#include "controller/discover/namespace_apps.h"
+#include "controller/run/services/service_prober.h"
+#include "controller/survive/url_services.h"
+#include "tests/unit/controller/kubernetes/recorded.h"
+
+namespace zq::kubernetes {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+// Begins with the Deployment front, whose pods on a1 and b1 are behind the Service front.
+class NamespaceApps : public RecordedCluster {
+ protected:
+  NamespaceApps() {
+    given_.apps.clear();
+    given_.systems.at(0).namespaces = {"shop"};
+    for (const char* const node : {"a1", "b1"}) add_pod("ReplicaSet", "front-5d", "front")["spec"]["nodeName"] = node;
+    add_service("front");
+  }
+
+  json& add_pod(const std::string& kind, const std::string& owner, const std::string& app) {
+    json pod = parse_json(R"({
+      "metadata": {"name": "pod", "namespace": "shop", "labels": {"pod-template-hash": "5d"}},
+      "spec": {"containers": [{"ports": [{"name": "web", "containerPort": 8080}],
+                               "readinessProbe": {"httpGet": {"path": "/ready", "port": 8080}, "timeoutSeconds": 3}}]},
+      "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}})");
+    pod["metadata"]["labels"]["app"] = app;
+    pod["metadata"]["ownerReferences"][0] = {{"kind", kind}, {"name", owner}, {"controller", !kind.empty()}};
+    return shop_.objects.pods.emplace_back(std::move(pod));
+  }
+  json& add_service(const std::string& name) {
+    json service = parse_json(R"({"spec": {"selector": {"app": "front"}, "clusterIP": "10.99.0.5",
+      "ports": [{"port": 9090, "targetPort": 9090}, {"port": 80, "targetPort": "web"}]}})");
+    service["metadata"] = {{"name", name}, {"namespace", "shop"}};
+    return shop_.objects.services.emplace_back(std::move(service));
+  }
+  json& front_spec() { return shop_.objects.services[0]["spec"]; }
+  void set_probe(const std::string& text) {
+    for (json& pod : shop_.objects.pods) pod["spec"]["containers"][0]["readinessProbe"] = parse_json(text);
+  }
+  void set_ingress(const std::string& rules) {
+    shop_.policies[0]["spec"] = {{"podSelector", json::object()}, {"ingress", parse_json(rules)}};
+  }
+
+  Result<Cluster> found(const std::vector<std::string>& urls = {}) {
+    Cluster cluster = given_;
+    ZQ_TRY(cluster.services, services_for_urls(cluster, urls));
+    ZQ_RETURN_IF_ERROR(add_namespace(cluster, shop_));
+    return cluster;
+  }
+  std::optional<NoRequests> why() {
+    const Cluster cluster = found().value();
+    EXPECT_EQ(cluster.services.empty(), cluster.apps.at(0).no_requests.has_value());
+    return cluster.apps.at(0).no_requests;
+  }
+  static std::vector<NodeProbe> sent(const Cluster& cluster) {
+    return ServiceProber(cluster, cluster.services.at(0), nullptr).probes();
+  }
+
+  Cluster given_ = discovered(listing());
+  NamespaceListing shop_{.name = "shop"};
+};
+
+TEST_F(NamespaceApps, AreTheOwnersOfPodsThatKeepRunning) {
+  add_pod("StatefulSet", "front", "x");
+  add_pod("Cluster", "pg.main", "x");
+  add_pod("", "", "x");
+  add_pod("Job", "backup", "x");
+  add_pod("Workflow", "done", "x")["status"]["phase"] = "Succeeded";
+  shop_.objects.deployments = parse_json(R"([
+    {"metadata": {"name": "off", "namespace": "shop"}, "spec": {"replicas": 0}},
+    {"metadata": {"name": "stuck", "namespace": "shop"}, "spec": {"replicas": 2}}])");
+  const Cluster cluster = found().value();
+  ASSERT_THAT(names_of(cluster.apps), ElementsAre("front", "front-2", "pg-main", "pod", "stuck"));
+  EXPECT_EQ(cluster.apps[0].owner, (AppOwner{"Deployment", "front"}));
+  EXPECT_EQ(cluster.apps[1].no_requests, NoRequests::kNoService);
+  EXPECT_EQ(cluster.apps[4].no_requests, NoRequests::kNotReady);
+  EXPECT_EQ(parse_cluster(cluster.text, "stored").value().apps.back().owner, cluster.apps[4].owner);
+}
+
+TEST_F(NamespaceApps, GetValidNamesHoweverLongTheirOwnersAre) {
+  for (const char* const end : {"a", "b"}) add_pod("DaemonSet", std::string(60, 'x') + end, "x");
+  EXPECT_TRUE(parse_cluster(found().value().text, "stored"));
+}
+
+TEST_F(NamespaceApps, AreRequiredAndNeedZones) {
+  shop_.objects.pods.clear();
+  EXPECT_FALSE(found());
+  label("m1", fields::kZoneKey, nullptr);
+  EXPECT_TRUE(require_zones(discovered(listing())));
+  label("c1", fields::kZoneKey, nullptr);
+  EXPECT_FALSE(require_zones(discovered(listing())));
+}
+
+TEST_F(NamespaceApps, GetTheirProbeFromTheWorkersThroughTheClusterIp) {
+  const std::vector<NodeProbe> probes = sent(found().value());
+  ASSERT_EQ(probes.size(), 3U);
+  EXPECT_EQ(probes[0].probe.http().url(), "http://10.99.0.5:80/ready");
+  EXPECT_EQ(probes[0].probe.timeout_ms(), 3000U);
+  EXPECT_FALSE(probes[0].probe.http().follow_redirects());
+
+  set_probe(R"({"httpGet": {"scheme": "HTTPS", "path": "{ip}", "port": "web",
+                            "httpHeaders": [{"name": "host", "value": "shop.example"}]}})");
+  front_spec()["clusterIP"] = "fd66::5";
+  EXPECT_EQ(sent(found().value())[0].probe.http().url(), "https://[fd66::5]:80/%7Bip%7D");
+  EXPECT_EQ(sent(found().value())[0].probe.http().headers().size(), 1U);
+  EXPECT_FALSE(found()->services.at(0).access.tls_verify);
+  set_probe(R"({"tcpSocket": {"port": 8080}})");
+  EXPECT_EQ(sent(found().value())[0].probe.tcp().host(), "fd66::5");
+  set_probe(R"({"grpc": {"port": 9090, "service": "cart"}})");
+  EXPECT_EQ(found()->services.at(0).http, "http://front.shop.svc:9090/cart");
+  EXPECT_EQ(found()->services.at(0).protocol, ServiceSpec::Protocol::kGrpcHealth);
+}
+
+TEST_F(NamespaceApps, GetNoRequestThatTheirProbeDoesNotSend) {
+  set_probe(R"({"exec": {}})");
+  EXPECT_EQ(why(), NoRequests::kExecProbe);
+  set_probe(R"({"httpGet": {"port": 15020}})");
+  EXPECT_EQ(why(), NoRequests::kPortNotExposed);
+  set_probe(R"({"httpGet": {"port": 8080, "path": "/other"}})");
+  add_pod("StatefulSet", "next", "front");
+  EXPECT_EQ(why(), NoRequests::kMixedProbes);
+  for (json& pod : shop_.objects.pods) pod["spec"]["containers"][0] = json::object();
+  EXPECT_EQ(why(), NoRequests::kNoProbe);
+  shop_.objects.services.clear();
+  EXPECT_EQ(why(), NoRequests::kNoPort);
+}
+
+TEST_F(NamespaceApps, CannotReadOrStoreSecretsWithAProbe) {
+  for (const std::string part :
+       {R"("path": "/?token=abc")", R"("httpHeaders": [{"name": "X", "value": "file:/etc/shadow"}])",
+        R"("httpHeaders": [{"name": "Authorization", "value": "Bearer abc"}])"}) {
+    set_probe(R"({"httpGet": {"port": 8080, )" + part + "}}");
+    EXPECT_EQ(why(), NoRequests::kProbeSecret) << part;
+  }
+}
+
+TEST_F(NamespaceApps, NeedAServiceThatEveryClientCanUse) {
+  front_spec()["internalTrafficPolicy"] = "Local";
+  EXPECT_EQ(why(), NoRequests::kNodeLocal);
+  add_pod("ReplicaSet", "front-5d", "front")["spec"]["nodeName"] = "c1";
+  EXPECT_EQ(why(), std::nullopt);
+  front_spec()["clusterIP"] = "None";
+  EXPECT_EQ(why(), NoRequests::kHeadless);
+  add_service("open");
+  EXPECT_EQ(why(), std::nullopt);
+  for (json& pod : shop_.objects.pods) pod["status"].erase("conditions");
+  EXPECT_EQ(why(), NoRequests::kNotReady);
+}
+
+TEST_F(NamespaceApps, AreNotMeasuredBehindANetworkPolicy) {
+  for (const char* const open :
+       {"[{}]", R"([{"ports": [{"port": "web"}]}])", R"([{"ports": [{"port": 8000, "endPort": 9000}]}])",
+        R"([{"from": [{"ipBlock": {"cidr": "10.66.0.0/16"}}]}])"}) {
+    set_ingress(open);
+    EXPECT_EQ(why(), std::nullopt) << open;
+  }
+  for (const char* const closed : {"[]", R"([{"ports": [{"port": 80}]}])", R"([{"ports": [{"protocol": "UDP"}]}])",
+                                   R"([{"from": [{"namespaceSelector": {}}]}])",
+                                   R"([{"from": [{"ipBlock": {"cidr": "0.0.0.0/0", "except": ["10.66.3.0/24"]}}]}])"}) {
+    set_ingress(closed);
+    EXPECT_EQ(why(), NoRequests::kNetworkPolicy) << closed;
+    EXPECT_FALSE(found({"http://front/"})) << closed;
+  }
+  shop_.policies[0]["spec"]["policyTypes"] = json::array({"Egress"});
+  EXPECT_EQ(why(), std::nullopt);
+}
+
+TEST_F(NamespaceApps, ShareAServiceButIgnoreThatOfOneMember) {
+  const json member = {{"statefulset.kubernetes.io/pod-name", "next-0"}};
+  add_pod("StatefulSet", "next", "front")["metadata"]["labels"].update(member);
+  add_pod("StatefulSet", "next", "front");
+  add_service("next-0")["spec"]["selector"] = member;
+  Cluster cluster = found().value();
+  ASSERT_THAT(names_of(cluster.services), ElementsAre("front"));
+  EXPECT_THAT(cluster.services[0].apps, ElementsAre("front", "next"));
+  remove_unanswered(cluster, "front");
+  EXPECT_TRUE(cluster.services.empty());
+  EXPECT_EQ(cluster.apps.at(1).no_requests, NoRequests::kUnanswered);
+}
+
+TEST_F(NamespaceApps, AnswerAUrlInsteadOfTheirProbe) {
+  for (const std::string host : {"front", "front.shop:80", "front.shop.svc.cluster.local", "10.99.0.5"}) {
+    const Cluster cluster = found({"http://" + host + "/pay?x=1"}).value();
+    ASSERT_EQ(cluster.services.size(), 1U) << host;
+    EXPECT_THAT(cluster.services[0].apps, ElementsAre("front"));
+    EXPECT_EQ(sent(cluster)[0].probe.http().url(), "http://10.99.0.5:80/pay?x=1");
+    EXPECT_EQ(sent(cluster)[0].probe.http().headers().at("Host"), host);
+  }
+  const Cluster elsewhere = found({"http://front.example/"}).value();
+  ASSERT_THAT(names_of(elsewhere.services), ElementsAre("front", "front_2"));
+  EXPECT_FALSE(elsewhere.services[0].cluster_ip);
+  EXPECT_THAT(found({"http://front:81/"}).error().message, HasSubstr("port 81"));
+}
+
+TEST_F(NamespaceApps, OfTheFileGetAnOwnerOnlyIfTheyAreOneWholeWorkload) {
+  AppSpec& own = given_.apps.emplace_back();
+  own.name = "mine";
+  own.name_space = "shop";
+  own.selector = "app=front";
+  EXPECT_THAT(names_of(found()->apps), ElementsAre("mine"));
+  EXPECT_EQ(found()->apps.at(0).owner.name, "front");
+  EXPECT_EQ(why(), std::nullopt);
+  add_pod("StatefulSet", "next", "front");
+  EXPECT_EQ(found()->apps.at(0).owner.name, "");
+  own.selector = "app=none";
+  EXPECT_FALSE(found());
+}
+
+TEST(LabelSelectorText, MatchesAsKubectlDoes) {
+  const auto matches = [](const char* text) {
+    const nlohmann::json selector = parse_label_selector(text).value();
+    return selects(&selector, {{"app", "web"}, {"a.io/tier", "b"}});
+  };
+  for (const char* const text : {"app", "app==web, !test", "a.io/tier in (a, b),app!=db", "x notin (y)"})
+    EXPECT_TRUE(matches(text)) << text;
+  for (const char* const text : {"!app", "app=web,test", "app=", "app=we", "a.io/tier notin (a,b)"})
+    EXPECT_FALSE(matches(text)) << text;
+  EXPECT_FALSE(parse_label_selector("app: web"));
+  EXPECT_FALSE(selects(nullptr, {}));
+}
+
+}  // namespace
+}  // namespace zq::kubernetes
