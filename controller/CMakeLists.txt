@@ -3,7 +3,7 @@
 zq_library(zq_plan DIRS plan verify LINK zq_codec zq_store)
 zq_library(zq_systems DIRS systems LINK zq_jq zq_plan)
 target_compile_definitions(zq_systems PRIVATE ZQ_DATA_DIR="${PROJECT_SOURCE_DIR}/experiments")
-zq_library(zq_cluster DIRS check fleet kubernetes testbed
+zq_library(zq_cluster DIRS check compose fleet kubernetes testbed
            APART fleet/tunnel/port_forward.cpp  # Beast takes long to compile
            LINK zq_probe zq_results zq_systems absl::time OpenSSL::SSL PkgConfig::NL yaml-cpp)
 zq_library(zq_run DIRS run LINK zq_cluster)

@@ -1,0 +1,62 @@
+// The containers of a Compose project, as its model plans them or as Docker reports them. The model is the JSON of
+// `docker compose config`.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "agent/base/ip.h"
+#include "controller/compose/engine.h"
+
+namespace zq::compose {
+
+// The labels by which the containers of a copy (see copy.h) name those that they stand for.
+inline constexpr const char* kServiceLabel = "zonequake.service";
+inline constexpr const char* kNumberLabel = "zonequake.number";
+// "holder", or "job" for a container that is on no node.
+inline constexpr const char* kRoleLabel = "zonequake.role";
+
+struct Container {
+  struct Address {
+    IpAddress host;
+    IpPrefix subnet;
+  };
+
+  std::string service;
+  unsigned number = 1;  // of the replica
+  // The node is named after the container that owns the network namespace: "app-2". It is empty if none of the project
+  // does, as with `network_mode: host`.
+  std::string node = {};
+  bool owns_network = false;
+  std::string zone = {};  // from its label; may be empty
+  std::string image = {};
+  std::set<std::string> host_names = {};                      // in lower case
+  std::map<std::string, std::vector<Address>> networks = {};  // by name; it has addresses only while it runs
+  std::map<std::string, std::string> published = {};          // its port for each of the host's
+
+  // Only Docker reports the following.
+  std::string id = {};
+  bool is_holder = false;
+  std::string state = {};   // such as "running", "restarting" or "exited"
+  std::string health = {};  // "starting", "healthy" or "unhealthy"; empty without a health check
+  int pid = 0, exit_code = 0;
+  std::string restart = {};                            // the policy, as for `docker update --restart`
+  std::string log = {}, hosts = {}, resolv_conf = {};  // paths; `log` is empty unless the driver is json-file
+
+  [[nodiscard]] std::string name() const;
+  [[nodiscard]] bool has_ended() const { return pid == 0 && state != "restarting"; }
+};
+
+// Converts any text to a name that a testbed or a node can have. A long text gets a hash.
+[[nodiscard]] std::string short_name(std::string_view text);
+
+// Both return the containers sorted by service and number, without those that have no network.
+// This one also leaves out jobs, for whose completion other services wait.
+[[nodiscard]] std::vector<Container> planned_containers(const nlohmann::json& model);
+// This one reads the array of `docker inspect`, and also leaves out the containers of `docker compose run`.
+[[nodiscard]] std::vector<Container> inspected_containers(const nlohmann::json& inspected);
+
+// Returns the inspected_containers() of a project, with the stopped ones.
+Result<std::vector<Container>> read_containers(const Engine& engine, const std::string& project);
+
+}  // namespace zq::compose
