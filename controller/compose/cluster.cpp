@@ -1,0 +1,311 @@
+#include "controller/compose/cluster.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/base/url.h"
+#include "agent/toml/hint.h"
+#include "agent/toml/names.h"
+#include "agent/toml/toml_writer.h"
+#include "controller/systems/common/json.h"
+#include "controller/systems/files.h"
+#include "controller/systems/trusted_files.h"
+#include "experiments/format/cluster/compose_parse.h"
+#include "experiments/format/cluster/signal_parse.h"
+
+namespace zq::compose {
+namespace {
+
+constexpr const char* kContainersHeading = "\n# zonequake listed the following for [compose].\n";
+constexpr std::uint32_t kFirstPlaceholder = 0xc6120001;  // 198.18.0.1, which RFC 2544 reserves for tests
+constexpr std::size_t kDefaultZones = 3;
+
+std::string head_of(const Cluster& cluster) { return cluster.text.substr(0, cluster.text.rfind(kContainersHeading)); }
+
+std::string toml_list(std::vector<std::string> texts) {
+  for (std::string& text : texts) text = toml_string(text);
+  return fmt::format("[{}]", fmt::join(texts, ", "));
+}
+
+std::string listed_text(const ComposeSpec& spec, const std::vector<Node>& nodes) {
+  std::string text = fmt::format("{}[compose.listed]\nattached = {}\n", kContainersHeading, spec.is_attached);
+  for (const auto& [network, subnets] : spec.networks) {
+    for (const IpPrefix& subnet : subnets)
+      text += fmt::format("subnets.\"{}\" = {}\n", subnet.to_string(), toml_string(network));
+  }
+  std::map<std::string, std::string> zones;
+  for (const Node& node : nodes) {
+    std::vector<std::string> addresses;
+    for (const IpPrefix& host : node.addresses) addresses.push_back(host.address().to_string());
+    zones[node.zone] += fmt::format("  {{ name = \"{}\", roles = {}, addresses = {} }},\n", node.name,
+                                    toml_list(node.roles), toml_list(addresses));
+  }
+  text += "\n[[region]]\nname = \"local\"\n";
+  for (const auto& [zone, lines] : zones)
+    text += fmt::format("\n[[region.zone]]\nname = \"{}\"\nnode = [\n{}]\n", zone, lines);
+  return text;
+}
+
+// Returns the nodes that a URL or a HOST:PORT names.
+Result<std::set<std::string>> entry_points(const std::string& target, const std::vector<Container>& containers) {
+  std::set<std::string> nodes;
+  const Url url = parse_url(target);
+  if (url.host.empty() || target.find("//{") != std::string::npos || target.starts_with('{')) return nodes;
+  std::vector<std::string> services;
+  std::string hint;
+  for (const Container& container : containers) {
+    if (!container.owns_network) continue;
+    if (container.host_names.contains(lower_case(url.host))) nodes.insert(container.node);
+    add_once(services, container.service);
+    if (const auto port = container.published.find(std::to_string(url.port)); port != container.published.end())
+      hint = fmt::format("; the clients run inside its networks, so write {}:{}", container.service, port->second);
+  }
+  if (!nodes.empty()) return nodes;
+  return fail(ErrorCode::kInput, "cannot send requests to '{}': no container of the project has that name{}", url.host,
+              hint.empty() ? nearest_hint(url.host, services, "it has") : hint);
+}
+
+// Returns the zones that the user has chosen, by node. An option beats a label, and that of a node beats its service's.
+Result<std::map<std::string, std::string>> chosen_zones(const ComposeSpec& spec,
+                                                        const std::vector<Container>& containers) {
+  std::map<std::string, std::string> zones;
+  std::vector<std::string> names;
+  for (const Container& container : containers) {
+    if (!container.zone.empty() && (container.owns_network || !zones.contains(container.node)))
+      zones[container.node] = container.zone;
+  }
+  for (const Container& container : containers) {
+    for (const std::string& name : {container.service, container.name()}) {
+      add_once(names, name);
+      if (spec.zones.contains(name)) zones[container.node] = spec.zones.at(name);
+    }
+  }
+  zones.erase("");
+  for (const std::string& name : names_of(spec.zones)) {
+    if (contains(names, name)) continue;
+    return fail(ErrorCode::kInput, "cannot place or exclude '{}': the project has no such service or container{}", name,
+                nearest_hint(name, names, "it has"));
+  }
+  for (auto& [node, zone] : zones) {
+    zone = plain_name(zone, NameRule::kPlain);
+    if (zone.empty())
+      return fail(ErrorCode::kInput, "cannot place {}: its zone has no name; use letters and digits", node);
+  }
+  return zones;
+}
+
+// Gives the remaining nodes a zone in turn, but keeps those of a family apart: "app-1" and "app-2", or "db1-1" and
+// "db2-1".
+void spread_over_zones(std::vector<Node>& nodes) {
+  const auto family_of = [](const Node& node) {
+    return node.name.substr(0, node.name.find_last_not_of("0123456789-") + 1);
+  };
+  std::set<std::string> names;
+  for (const Node& node : nodes) {
+    if (!node.zone.empty() && node.zone != kNeverLostZone) names.insert(node.zone);
+  }
+  if (names.size() < 2) {
+    for (char letter = 'a'; names.size() < kDefaultZones; ++letter) names.emplace(1, letter);
+  }
+  std::vector<std::string> turns(names.begin(), names.end());
+  for (Node& node : nodes) {
+    if (!node.zone.empty()) continue;
+    const auto relatives_in = [&](const std::string& zone) {
+      return std::ranges::count_if(
+          nodes, [&](const Node& other) { return other.zone == zone && family_of(other) == family_of(node); });
+    };
+    const auto best = std::ranges::min_element(turns, {}, relatives_in);
+    node.zone = *best;
+    std::rotate(best, best + 1, turns.end());
+  }
+}
+
+std::vector<Node> nodes_of(const std::vector<Container>& containers, std::map<std::string, std::string> zones) {
+  std::vector<Node> nodes;
+  for (const Container& owner : containers) {
+    if (!owner.owns_network) continue;
+    const IpAddress placeholder = IpAddress::from_v4(kFirstPlaceholder + static_cast<std::uint32_t>(nodes.size()));
+    Node& node = nodes.emplace_back();
+    node.name = owner.node;
+    node.zone = zones[owner.node];
+    node.addresses = {IpPrefix::host(placeholder)};
+    for (const Container& container : containers) {
+      // The role `master` would make the node a voter.
+      if (container.node == node.name && container.service != "master")
+        add_once(node.roles, plain_name(container.service, NameRule::kPlain));
+    }
+  }
+  spread_over_zones(nodes);
+  return nodes;
+}
+
+std::map<std::string, NodeSet> clients_by_host(const Cluster& cluster, const std::vector<Container>& containers) {
+  std::map<std::string, NodeSet> clients;
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    const Container& client = *std::ranges::find(containers, cluster.nodes[id].name, &Container::name);
+    const auto is_shared = [&](const auto& network) { return client.networks.contains(network.first); };
+    for (const Container& server : containers) {
+      if (std::ranges::none_of(server.networks, is_shared)) continue;
+      for (const std::string& name : server.host_names) clients[name].insert(id);
+    }
+  }
+  return clients;
+}
+
+// Reads what listing the containers needs. The parser reports the other mistakes once the file has its nodes.
+Result<ComposeSpec> read_head(const std::string& path, const std::string& text, std::vector<std::string>& urls) {
+  ZQ_TRY(const TomlValue document, parse_toml(text, path));
+  TomlReport report(text);
+  TomlTable root(document, "the cluster file", report);
+  for (const char* const key : {"region", "testbed", "nodes_from"})
+    root.refuse(key, "'{}' cannot be combined with [compose]; remove one of them", key);
+  ComposeSpec spec;
+  if (auto table = root.table("compose")) spec = read_compose(*table, path);
+  for (TomlTable& service : root.tables("service")) {
+    for (const char* const key : {"http", "grpc", "tcp"}) {
+      if (const auto target = service.string(key)) urls.push_back(target->value);
+    }
+  }
+  ZQ_RETURN_IF_ERROR(report.status());
+  return spec;
+}
+
+Result<std::string> read_model(const Engine& engine, const std::vector<std::string>& files) {
+  std::vector<std::string> arguments;
+  for (const std::string& file : files) {
+    if (std::error_code error; !std::filesystem::is_regular_file(file, error))
+      return fail(ErrorCode::kInput, "there is no Compose file {}", file);
+    ZQ_RETURN_IF_ERROR(check_trusted(file));
+    arguments.insert(arguments.end(), {"--file", file});
+  }
+  arguments.insert(arguments.end(), {"config", "--format", "json"});
+  Result<std::string> model = engine.compose(arguments);
+  if (model) return model;
+  return fail(ErrorCode::kInput, "cannot read the Compose project of {}: {}", files.front(), model.error().message);
+}
+
+}  // namespace
+
+bool is_compose_file(std::string_view path) { return path.ends_with(".yaml") || path.ends_with(".yml"); }
+
+bool has_compose_table(const std::string& text) {
+  const auto document = parse_toml(text, "");
+  TomlReport report(text);
+  return document && TomlTable(*document, "", report).has("compose");
+}
+
+Result<Cluster> read_cluster(const std::string& path, const std::string& text, const Options& options) {
+  ComposeSpec spec{.files = {path}};
+  std::vector<std::string> urls = options.urls;
+  if (!text.empty()) {
+    ZQ_TRY(spec, read_head(path, text, urls));
+  }
+  spec.files.insert(spec.files.end(), options.more_files.begin(), options.more_files.end());
+  for (std::error_code error; std::string & file : spec.files)
+    file = std::filesystem::absolute(file, error).lexically_normal();
+  for (const auto& [name, zone] : options.zones) spec.zones[name] = zone;
+  ZQ_TRY(const Engine engine, Engine::connect());
+  spec.engine = engine.host;
+  ZQ_TRY(spec.model, read_model(engine, spec.files));
+  const nlohmann::json model = parse_json(spec.model);
+  const std::string project = text_at(model, {"name"});
+  const std::vector<Container> planned = planned_containers(model);
+  ZQ_TRY(std::vector<Container> running, read_containers(engine, project));
+  std::erase_if(running, [](const Container& container) { return container.has_ended(); });
+  spec.is_attached = !running.empty();
+  std::vector<std::string> excluded = names_of(spec.zones);
+  std::erase_if(excluded, [&](const std::string& name) { return spec.zones.at(name) != kNeverLostZone; });
+  const std::string head = !text.empty() ? text
+                                         : fmt::format("name = \"{}\"\n\n[compose]\nfiles = {}\nexclude = {}\n",
+                                                       short_name(project), toml_list(spec.files), toml_list(excluded));
+  if (running.empty()) return cluster_of(path, head, spec, planned, urls);
+  ZQ_TRY(Cluster cluster, cluster_of(path, head, spec, running, urls));
+  for (const Container& container : planned) {
+    if (std::ranges::count(running, container.service, &Container::service) == 0)
+      add_once(cluster.warnings, fmt::format("the project {} runs without its service {}", project, container.service));
+  }
+  return with_addresses(std::move(cluster), running);
+}
+
+Result<Cluster> cluster_of(const std::string& path, const std::string& head, ComposeSpec spec,
+                           const std::vector<Container>& containers, const std::vector<std::string>& urls) {
+  ZQ_TRY(auto zones, chosen_zones(spec, containers));
+  for (const std::string& url : urls) {
+    ZQ_TRY(const std::set<std::string> entries, entry_points(url, containers));
+    for (const std::string& node : entries) zones.try_emplace(node, kNeverLostZone);
+  }
+  const std::vector<Node> nodes = nodes_of(containers, zones);
+  if (std::ranges::count(nodes, std::string(kNeverLostZone), &Node::zone) == std::ssize(nodes)) {
+    return fail(ErrorCode::kInput,
+                "cannot lose any container of {}: each is an entry point, is excluded or has no network of its own; "
+                "give them zones with --place or the label topology.kubernetes.io/zone",
+                path);
+  }
+  ZQ_TRY(Cluster cluster, parse_cluster(head + listed_text(spec, nodes), path));
+  ZQ_RETURN_IF_ERROR(refuse_health_checks(cluster));
+  for (const Container& container : containers) {
+    if (container.node.empty()) add_once(spec.unfiltered, container.service);
+  }
+  cluster.has_file = !is_compose_file(path);
+  spec.clients = clients_by_host(cluster, containers);
+  cluster.testbed->compose = std::move(spec);
+  return cluster;
+}
+
+Result<Cluster> with_addresses(Cluster cluster, const std::vector<Container>& containers) {
+  const auto refuse = [&](const std::string& node, std::string_view why) {
+    return fail(ErrorCode::kRefused,
+                "cannot use the project {}: its container {} {}; repeat the command once `docker compose ps` shows no "
+                "more changes",
+                cluster.name, node, why);
+  };
+  ComposeSpec& spec = *cluster.testbed->compose;
+  spec.networks.clear();
+  for (Node& node : cluster.nodes) node.addresses.clear();
+  for (const Container& container : containers) {
+    if (!container.owns_network || container.has_ended()) continue;
+    const auto node = std::ranges::find(cluster.nodes, container.node, &Node::name);
+    if (node == cluster.nodes.end()) return refuse(container.node, "is new");
+    for (const auto& [network, addresses] : container.networks) {
+      for (const Container::Address& address : addresses) {
+        node->addresses.push_back(IpPrefix::host(address.host));
+        add_once(spec.networks[network], address.subnet);
+      }
+    }
+  }
+  for (const Node& node : cluster.nodes) {
+    if (node.addresses.empty()) return refuse(node.name, "is not running");
+  }
+  cluster.text = head_of(cluster) + listed_text(spec, cluster.nodes);
+  return cluster;
+}
+
+Result<Cluster> arranged_like(const Cluster& stored, const Cluster& given) {
+  Options options{.zones = stored.compose()->zones};
+  for (const Node& node : stored.nodes) options.zones[node.name] = node.zone;
+  const std::vector<std::string>& files = stored.compose()->files;
+  if (given.compose()->files == std::vector{files.front()}) options.more_files.assign(files.begin() + 1, files.end());
+  ZQ_TRY(Cluster cluster, read_cluster(given.path, is_compose_file(given.path) ? "" : head_of(given), options));
+  cluster.limits = given.limits;
+  const bool is_running = !given.compose()->networks.empty();
+  for (Node& node : cluster.nodes) {
+    const Node* const before = stored.find_node(node.name);
+    const Node* const now = given.find_node(node.name);
+    const bool has_address =
+        before != nullptr && (is_running ? now != nullptr && now->addresses == before->addresses : !stored.is_real());
+    if (!has_address) {
+      return fail(ErrorCode::kInput,
+                  "cannot repeat the run: {} no longer has its address of that run; run `zonequake survive` again",
+                  node.name);
+    }
+    node.addresses = before->addresses;
+  }
+  cluster.testbed->compose->networks = stored.compose()->networks;
+  return cluster;
+}
+
+}  // namespace zq::compose
