@@ -1,0 +1,222 @@
+#include "controller/compose/copy.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+
+#include "agent/base/list.h"
+#include "agent/os/clocks.h"
+#include "controller/systems/common/json.h"
+#include "controller/systems/swarm/link_image.h"
+
+namespace zq::compose {
+namespace {
+
+using nlohmann::json;
+
+constexpr Nanos kUpTimeout = std::chrono::hours(1);  // it may pull and build images
+constexpr Nanos kHealthTimeout = std::chrono::minutes(5);
+constexpr Nanos kEnginePoll = std::chrono::milliseconds(500);
+constexpr int kRemovalAttempts = 20;
+
+// Docker accepts these keys only for the container that owns the network.
+constexpr std::array kNetworkKeys{"networks",    "network_mode", "ports",         "expose",     "hostname",
+                                  "domainname",  "dns",          "dns_opt",       "dns_search", "extra_hosts",
+                                  "mac_address", "links",        "external_links"};
+
+std::string holder_image(const std::string& project) { return project + ":holder"; }
+std::string holder_service(const std::string& service, unsigned number) {
+  return fmt::format("{}-{}-holder", service, number);
+}
+// Each replica joins another holder, so it must be a service of its own.
+std::string replica_service(const Container& container) {
+  return container.number == 1 ? container.service : fmt::format("{}.{}", container.service, container.number);
+}
+bool is_external(const json& object) { return json_bool(object, {"external"}).value_or(false); }
+
+class ModelCopier {
+ public:
+  ModelCopier(const Cluster& cluster, std::string project)
+      : cluster_(cluster),
+        project_(std::move(project)),
+        original_(parse_exact_json(cluster.compose()->model)),
+        copy_(original_),
+        containers_(planned_containers(original_)) {}
+
+  json run() {
+    copy_["name"] = project_;
+    for (const char* const kind : {"networks", "volumes"}) {
+      if (!copy_.contains(kind)) continue;
+      for (const auto& entry : copy_[kind].items()) {
+        if (!is_external(entry.value())) entry.value()["name"] = project_ + "_" + entry.key();
+      }
+    }
+    for (const auto& entry : copy_["services"].items()) adapt(entry.key(), entry.value());
+    const json adapted = copy_["services"];
+    for (const Container& container : containers_) {
+      if (!container.node.empty()) add_replica(container, adapted[container.service]);
+    }
+    return copy_;
+  }
+
+ private:
+  // Makes the changes that every service needs, even one that is on no node.
+  void adapt(const std::string& name, json& service) const {
+    service.erase("container_name");  // a stopped container of the user may have it
+    service.erase("profiles");        // the model has only the active ones
+    service["labels"][kRoleLabel] = "job";
+    service["logging"] = {{"driver", "json-file"}, {"options", {{"max-size", "50m"}, {"max-file", "2"}}}};
+    if (!service.contains("image")) service["image"] = text_at(original_, {"name"}) + "-" + name;
+    for (const Container& other : containers_) {
+      const json* const need = json_at(service, {"depends_on", other.service});
+      if (need != nullptr && !other.node.empty()) service["depends_on"][replica_service(other)] = *need;
+    }
+    if (!service.contains("links")) return;
+    for (json& link : service["links"]) {
+      const std::string text = text_at(link, {}), target = text.substr(0, text.find(':'));
+      const auto linked = std::ranges::find(containers_, target, &Container::service);
+      if (linked != containers_.end() && linked->owns_network)
+        link = holder_service(target, 1) + ":" + text.substr(text.find(':') + 1);
+    }
+  }
+
+  void add_replica(const Container& container, json service) {
+    service.erase("scale");
+    if (service.contains("deploy")) service["deploy"].erase("replicas");
+    if (container.number > 1 && service.erase("build") > 0) service["pull_policy"] = "never";
+    service["labels"].erase(kRoleLabel);
+    service["labels"].update(identity_of(container));
+    const Container& owner = *std::ranges::find(containers_, container.node, &Container::name);
+    const std::string holder = holder_service(owner.service, owner.number);
+    if (container.owns_network) copy_["services"][holder] = take_network(container, service);
+    service["network_mode"] = "service:" + holder;
+    copy_["services"][replica_service(container)] = std::move(service);
+  }
+
+  static json identity_of(const Container& container) {
+    return {{kServiceLabel, container.service}, {kNumberLabel, std::to_string(container.number)}};
+  }
+
+  // Moves the service's network settings to a new holder.
+  json take_network(const Container& container, json& service) {
+    json holder{{"image", holder_image(project_)},
+                {"pull_policy", "never"},
+                {"command", json::array({"/usr/bin/sleep", "infinity"})},
+                {"volumes", json::array({"/usr:/usr:ro"})},
+                {"user", "65534"},
+                {"cap_drop", json::array({"ALL"})},
+                {"labels", identity_of(container)}};
+    holder["labels"][kRoleLabel] = "holder";
+    for (const char* const key : kNetworkKeys) {
+      if (service.contains(key)) holder[key] = service[key];
+      service.erase(key);
+    }
+    const std::string name =
+        json_string(original_, {"services", container.service, "container_name"})
+            .value_or(fmt::format("{}-{}-{}", text_at(original_, {"name"}), container.service, container.number));
+    for (const std::string& network : names_of(container.networks)) {
+      json& endpoint = holder["networks"][network];
+      for (const std::string& alias : {container.service, name}) {
+        if (!contains(json_list(endpoint, {"aliases"}), json(alias))) endpoint["aliases"].push_back(alias);
+      }
+      pin_addresses(*cluster_.find_node(container.node), network, endpoint);
+    }
+    return holder;
+  }
+
+  void pin_addresses(const Node& node, const std::string& network, json& endpoint) {
+    const auto known = cluster_.compose()->networks.find(project_ + "_" + network);
+    if (known == cluster_.compose()->networks.end()) return;
+    json config = json::array();
+    for (const IpPrefix& subnet : known->second) {
+      config.push_back(json::object({{"subnet", subnet.to_string()}}));
+      for (const IpPrefix& host : node.addresses) {
+        if (subnet.contains(host.address()))
+          endpoint[host.is_v4() ? "ipv4_address" : "ipv6_address"] = host.address().to_string();
+      }
+    }
+    json& ipam = copy_["networks"][network]["ipam"];
+    if (!ipam.contains("config")) ipam["config"] = config;
+  }
+
+  const Cluster& cluster_;
+  const std::string project_;
+  const json original_;
+  json copy_;
+  const std::vector<Container> containers_;
+};
+
+// `docker compose up --wait` would fail for each container that does its work and exits.
+Status await_health(const Engine& engine, const std::string& project, const std::stop_token& stop) {
+  for (const MonoTime deadline = mono_now() + kHealthTimeout; sleep_unless_stopped(kEnginePoll, stop);) {
+    ZQ_TRY(const std::vector<Container> containers, read_containers(engine, project));
+    bool is_settled = true;
+    for (const Container& container : containers) {
+      if (container.has_ended() && container.exit_code == 0) continue;
+      if (container.has_ended())
+        return fail(ErrorCode::kUnavailable, "{} has exited with code {}", container.name(), container.exit_code);
+      const std::string& state = container.pid == 0 ? container.state : container.health;
+      if (state.empty() || state == "healthy") continue;
+      if (state == "unhealthy" || mono_now() > deadline)
+        return fail(ErrorCode::kUnavailable, "{} is {}", container.name(), state);
+      is_settled = false;
+    }
+    if (is_settled) return {};
+  }
+  return fail(ErrorCode::kCancelled, "stopped");
+}
+
+// Returns whether there was anything to remove.
+Result<bool> remove_objects(const Engine& engine, const std::string& project, Status& removed) {
+  bool found = false;
+  const auto remove = [&](const std::vector<std::string>& arguments) {
+    found = true;
+    if (const auto done = engine.docker(arguments); !done) removed = tl::unexpected(done.error());
+  };
+  for (const std::string kind : {"container", "network", "volume"}) {
+    ZQ_TRY(std::vector<std::string> arguments, engine.list(kind, project));
+    if (arguments.empty()) continue;
+    if (kind == "container") arguments.insert(arguments.begin(), "-fv");
+    arguments.insert(arguments.begin(), {kind, "rm"});
+    remove(arguments);
+  }
+  if (engine.docker({"image", "inspect", holder_image(project)})) remove({"image", "rm", holder_image(project)});
+  return found;
+}
+
+}  // namespace
+
+json model_of_copy(const Cluster& cluster, const std::string& project) { return ModelCopier(cluster, project).run(); }
+
+Status start_copy(const Cluster& cluster, const std::string& project, Call call) {
+  const Engine engine{cluster.compose()->engine};
+  ZQ_RETURN_IF_ERROR(remove_copy(engine, project));  // a reboot removes the testbed's state, but no container
+  ZQ_RETURN_IF_ERROR(engine.docker({"import", "-", holder_image(project)}, {.input = link_image()}));
+  const json model = model_of_copy(cluster, project);
+  call.input = model.dump();
+  call.timeout = kUpTimeout;
+  const std::string folder = std::filesystem::path(cluster.compose()->files.front()).parent_path();
+  const std::vector<std::string> up{"--project-name", project, "--project-directory", folder, "--file", "-", "up",
+                                    "--detach"};
+  // The holders come first, so that no job takes one of their addresses.
+  std::vector<std::string> holders_up = up;
+  for (const auto& entry : model["services"].items()) {
+    if (text_at(entry.value(), {"labels", kRoleLabel}) == "holder") holders_up.push_back(entry.key());
+  }
+  ZQ_RETURN_IF_ERROR(engine.compose(holders_up, call));
+  ZQ_RETURN_IF_ERROR(engine.compose(up, call));
+  return await_health(engine, project, call.stop);
+}
+
+Status remove_copy(const Engine& engine, const std::string& project) {
+  Status removed;
+  // The engine finishes the requests of an interrupted `docker compose up`, so objects may still appear or be in use.
+  for (int attempt = 0; attempt < kRemovalAttempts; ++attempt) {
+    ZQ_TRY(const bool found, remove_objects(engine, project, removed));
+    if (!found) return {};
+    (void)sleep_unless_stopped(kEnginePoll, {});
+  }
+  return removed;
+}
+
+}  // namespace zq::compose

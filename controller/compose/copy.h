@@ -1,0 +1,22 @@
+// Starts and removes a disposable copy of a Compose project, with its own containers, networks and volumes.
+//
+// Docker gives a container a new network namespace at each start, in which it would escape its agent and the fault. In
+// a copy, an idle container called the holder owns the network of each, as the pause container does for a pod.
+#pragma once
+
+#include "controller/compose/containers.h"
+#include "experiments/format/cluster/cluster.h"
+
+namespace zq::compose {
+
+// Returns the model of the copy with the name `project`. If the cluster has real addresses, the containers get those.
+[[nodiscard]] nlohmann::json model_of_copy(const Cluster& cluster, const std::string& project);
+
+// Pulls or builds missing images, starts the copy, and waits for its health checks. Fails with kUnavailable if a
+// container fails. Call remove_copy() in any case.
+Status start_copy(const Cluster& cluster, const std::string& project, Call call);
+
+// Removes the copy's containers, networks and volumes, and the holders' image. Idempotent.
+Status remove_copy(const Engine& engine, const std::string& project);
+
+}  // namespace zq::compose
