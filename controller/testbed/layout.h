@@ -26,6 +26,8 @@ struct Layout {
   [[nodiscard]] std::string shared_dir() const { return data_dir() + "/.shared"; }
   [[nodiscard]] std::string node_dir(const std::string& node) const { return run_dir() + "/" + node; }
   [[nodiscard]] std::string node_data_dir(const std::string& node) const { return data_dir() + "/" + node; }
+  // Returns the directory with the resolver files of a node that is a container.
+  [[nodiscard]] std::string node_etc_dir(const std::string& node) const { return node_dir(node) + "/etc"; }
   // Returns the directory for the output of the recipe's steps.
   [[nodiscard]] std::string steps_dir() const { return run_dir() + "/.steps"; }
 

@@ -241,6 +241,15 @@ Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zon
   return {};
 }
 
+Status name_netns(const std::string& name, int pid) {
+  ZQ_TRY(const UniqueFd lock, lock_netns_directory());
+  ZQ_RETURN_IF_ERROR(prepare_netns_directory());
+  const std::string path = std::string(kNetnsDir) + "/" + name;
+  ZQ_RETURN_IF_ERROR(open_file(path, O_RDONLY | O_CREAT | O_EXCL));
+  if (::mount(fmt::format("/proc/{}/ns/net", pid).c_str(), path.c_str(), "none", MS_BIND, nullptr) == 0) return {};
+  return fail_errno(errno, "mounting " + path);
+}
+
 Status remove_netns(const std::string& name) {
   const std::string path = std::string(kNetnsDir) + "/" + name;
   // EINVAL: the network namespace's file was created, but the namespace was not yet mounted on it.

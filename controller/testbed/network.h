@@ -28,6 +28,8 @@ Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zon
                      const std::map<std::string, std::string>& node_sysctls,
                      const std::function<void(const std::string&)>& progress);
 
+// Gives the network namespace of a process a name.
+Status name_netns(const std::string& name, int pid);
 // Removes a namespace's name; the kernel frees the namespace once it is unused. Succeeds if the name does not exist.
 Status remove_netns(const std::string& name);
 // Unmounts and removes /run/netns if a testbed created it and it is no longer in use.

@@ -20,6 +20,7 @@ class Site {
     int pid = 0;
     bool alive = false;
     std::vector<std::string> logs = {};  // the paths of its output and of its other logs, if the recipe started it
+    std::string cgroup = {};             // only of a container, below the cgroup v2 root
   };
 
   virtual ~Site() = default;
@@ -32,10 +33,13 @@ class Site {
   [[nodiscard]] virtual std::string netns(const std::string& /*node*/) const { return {}; }
   // Sends SIGKILL to all recipe processes of the nodes at once. Their agents keep running.
   virtual Status kill(const std::vector<std::string>& /*nodes*/) { return refuse(); }
+  // Keeps a supervisor from restarting the nodes' processes before restart() does. Does not wait.
+  virtual void expect_kill(const std::vector<std::string>& /*nodes*/) {}
   // Restarts killed processes with the same directories. Does not wait for them to become ready.
   virtual Status restart(const std::vector<std::string>& /*nodes*/) { return refuse(); }
   [[nodiscard]] virtual Result<std::vector<ProcessInfo>> status() const { return {}; }
-  // Returns kUnavailable if the WAN emulator has died, so that packets between zones are no longer impaired.
+  // Returns kUnavailable if the WAN emulator has died, so that packets between zones are no longer impaired, and
+  // like ProjectControl::check().
   [[nodiscard]] virtual Status environment_alive() const { return {}; }
   // Returns the total time for which the nodes' processes have waited for a CPU; see cgroup_cpu_wait().
   [[nodiscard]] virtual std::optional<Nanos> cpu_wait() const { return std::nullopt; }

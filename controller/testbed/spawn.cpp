@@ -29,6 +29,8 @@ constexpr const char* kUsualPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/us
 
 }  // namespace
 
+Identity identity_of(pid_t pid) { return {pid, read_process_stat(pid).value_or(ProcessStat{}).start_ticks}; }
+
 bool is_alive(const Identity& identity) { return is_process_alive(identity.pid, identity.start_ticks); }
 
 Status write_identity(const std::string& path, const Identity& identity) {
@@ -80,9 +82,7 @@ Result<Subprocess> spawn(const SpawnRequest& request) {
 }
 
 Identity detach(Subprocess child) {
-  // The child may already be a zombie, whose start time is still readable.
-  const auto stat = read_process_stat(child.pid());
-  const Identity identity{child.pid(), stat ? stat->start_ticks : 0};
+  const Identity identity = identity_of(child.pid());
   child.detach();
   return identity;
 }

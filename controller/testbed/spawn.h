@@ -21,6 +21,8 @@ struct Identity {
   pid_t pid = 0;
   std::uint64_t start_ticks = 0;  // since boot, from /proc/PID/stat
 };
+// Returns the identity of a process, which may be a zombie.
+[[nodiscard]] Identity identity_of(pid_t pid);
 // Returns whether the process is running. A zombie does not count.
 [[nodiscard]] bool is_alive(const Identity& identity);
 // Write and read a PID file (NODE_DIR/NAME.pid) in the format "PID TICKS", where TICKS is the process's start time.

@@ -18,6 +18,7 @@
 #include "controller/testbed/cgroups.h"
 #include "controller/testbed/files.h"
 #include "controller/testbed/network.h"
+#include "controller/testbed/project.h"
 #include "controller/testbed/spawn.h"
 
 namespace zq::testbed {
@@ -77,12 +78,17 @@ struct flock whole_file() {
 
 }  // namespace
 
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Identity, pid, start_ticks)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ProjectState::Container, node, service, id, cgroup, restart, log)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ProjectState, engine, name, is_attached, command, containers, networks)
+
 Status save_state(const State& state) {
   nlohmann::json json{{"version", kVersion},      {"cluster", state.cluster},       {"complete", state.complete},
                       {"netns", state.netns},     {"agents", state.agents},         {"launches", state.launches},
                       {"bin_dir", state.bin_dir}, {"parameters", state.parameters}, {"env", state.env}};
   for (const SetupPart& part : state.setup) json["setup"].push_back({part.kind, part.name, part.value, part.text});
   if (state.environment) json["environment"] = *state.environment;
+  if (state.project) json["project"] = *state.project;
   return write_file(Layout{state.cluster}.state_file(), json.dump(1) + "\n");
 }
 
@@ -109,6 +115,7 @@ Result<State> load_state(const std::string& cluster) {
     }
     for (const nlohmann::json& part : json.value("setup", nlohmann::json::array()))
       state.setup.insert(SetupPart{part.at(0).get<SetupKind>(), part.at(1), part.at(2), part.at(3)});
+    if (json.contains("project")) state.project = json.at("project").get<ProjectState>();
     state.bin_dir = json.value("bin_dir", "");
     state.parameters = json.value("parameters", state.parameters);
     state.env = json.value("env", state.env);
@@ -185,7 +192,9 @@ Status tear_down(const State& state) {
     const auto identity = read_identity(launch.pid_file(layout));
     if (identity) note(await_death(*identity, kAgentRest));
   }
-  std::ranges::move(foreign_processes_that_stay(state.netns), std::back_inserter(problems));
+  if (state.project) note(leave_project(state));
+  if (!state.project || !state.project->is_attached)
+    std::ranges::move(foreign_processes_that_stay(state.netns), std::back_inserter(problems));
   for (const std::string& directory : {layout.run_dir(), layout.data_dir()}) {
     note(unmount_below(directory));
   }

@@ -13,6 +13,20 @@
 
 namespace zq::testbed {
 
+// The Compose project whose containers are the nodes; see project.h.
+struct ProjectState {
+  struct Container {
+    std::string node, service, id, cgroup;
+    std::string restart;  // its own policy
+    std::string log;      // may be empty
+  };
+  std::string engine, name;
+  bool is_attached = false;  // it is the user's, and must stay as it is
+  Identity command = {};     // the process with which the testbed ends; PID 0 = none
+  std::vector<Container> containers = {};
+  std::map<std::string, Identity> networks = {};  // by node, the process whose exit ends its network
+};
+
 struct State {
   std::string cluster;
   bool complete = false;              // up() finished
@@ -24,6 +38,7 @@ struct State {
   Parameters parameters = {};         // those that were given to the recipe
   std::vector<std::string> env = {};  // the recipe's [env], as "NAME=value"
   RunSetup setup = {};
+  std::optional<ProjectState> project = {};
 };
 
 Status save_state(const State& state);

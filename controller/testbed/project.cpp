@@ -1,0 +1,249 @@
+#include "controller/testbed/project.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <thread>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/os/cgroup.h"
+#include "agent/os/file.h"
+#include "controller/compose/cluster.h"
+#include "controller/compose/copy.h"
+#include "controller/systems/common/json.h"
+#include "controller/testbed/cgroups.h"
+#include "controller/testbed/files.h"
+#include "controller/testbed/network.h"
+#include "controller/testbed/setup.h"
+
+namespace zq::testbed {
+namespace {
+
+// A killed agent's guardian holds the state directory until it has resumed paused containers.
+constexpr Nanos kCleanTimeout = std::chrono::seconds(5);
+
+// Returns the model, the images that exist, and the single files that containers mount.
+RunSetup setup_of_project(const ComposeSpec& spec) {
+  RunSetup setup{model_part(spec)};
+  const nlohmann::json model = parse_json(spec.model);
+  std::set<std::string> images;
+  for (const compose::Container& container : compose::planned_containers(model)) {
+    images.insert(container.image);
+    for (const nlohmann::json& volume : json_list(model, {"services", container.service, "volumes"})) {
+      const std::string source = text_at(volume, {"source"});
+      if (std::error_code missing; !source.starts_with('/') || !std::filesystem::is_regular_file(source, missing))
+        continue;
+      if (const auto part = identify_file(source)) setup.insert(*part);
+    }
+  }
+  for (const std::string& image : images) {
+    const auto id = compose::Engine{spec.engine}.docker({"image", "inspect", "--format={{.Id}}", image});
+    if (id) setup.insert({SetupKind::kProgram, image, digest_of(*id)});
+  }
+  return setup;
+}
+
+// Also proves that the PID is this machine's, as an agent must never start in the network of another process.
+Result<std::string> cgroup_of_container(const compose::Container& container) {
+  const std::string path = cgroup_of(container.pid);
+  if (const std::size_t at = path.find(container.id); at != std::string::npos)
+    return path.substr(0, path.find('/', at)).substr(1);
+  return fail(ErrorCode::kRefused,
+              "cannot find the process of {} in a cgroup v2 of this machine: it has just exited, or Docker runs in a "
+              "virtual machine or another container; run zonequake beside the engine",
+              container.name());
+}
+
+Status enter_network(const compose::Container& owner, State& state) {
+  const Layout layout{state.cluster};
+  state.project->networks[owner.node] = identity_of(owner.pid);
+  ZQ_RETURN_IF_ERROR(name_netns(layout.node_netns(owner.node), owner.pid));
+  const std::string etc = layout.node_etc_dir(owner.node);
+  std::ranges::find(state.agents, owner.node, &Launch::node)->request.etc = etc;
+  for (const auto& [name, path] : {std::pair("/hosts", owner.hosts), std::pair("/resolv.conf", owner.resolv_conf)}) {
+    ZQ_TRY(const std::string text, read_file(path));
+    ZQ_RETURN_IF_ERROR(write_file(etc + name, text));
+  }
+  // The host's resolver service does not know Docker's names.
+  return write_file(etc + "/nsswitch.conf", "hosts: files dns\n");
+}
+
+// Links the container's log among the testbed's logs, which are saved after a failure.
+void link_log(const compose::Container& container, const Layout& layout) {
+  if (container.log.empty() || container.is_holder || container.node.empty()) return;
+  const std::string link = fmt::format("{}/{}-json.log", layout.node_dir(container.node), container.service);
+  std::error_code ignored;
+  std::filesystem::create_symlink(container.log, link, ignored);
+}
+
+Status start_project(const Cluster& cluster, const State& state, const std::stop_token& stop) {
+  const Layout layout{state.cluster};
+  ZQ_TRY(const std::string cgroup, create_cgroup(layout.steps_cgroup()));
+  ZQ_TRY(const UniqueFd members, open_file(cgroup + "/cgroup.procs", O_WRONLY));
+  Status started = compose::start_copy(cluster, state.project->name, {.stop = stop, .cgroup = members.get()});
+  if (started || started.error().code == ErrorCode::kCancelled) return started;
+  if (const auto containers = compose::read_containers({state.project->engine}, state.project->name)) {
+    for (const compose::Container& container : *containers) link_log(container, layout);
+  }
+  return tl::unexpected(std::move(started).error().with_context("cannot start the project of " + cluster.path));
+}
+
+Status clean_after_agent(const Launch& agent, const Layout& layout) {
+  const std::vector<std::string> argv{agent.request.argv.front(),         "clean",   "--state-dir",
+                                      agent.request.directory + "/agent", "--netns", layout.node_netns(agent.node)};
+  for (const MonoTime deadline = mono_now() + kCleanTimeout;;) {
+    const SubprocessOptions options{.argv = argv, .group = SubprocessOptions::Group::kNewSession};
+    ZQ_TRY(const CapturedOutput output, run_and_capture(options, Capture::kOutputAndErrors));
+    if (output.exit_code == 0) return {};
+    if (mono_now() > deadline) return fail(ErrorCode::kKernel, "cannot clean {}: {}", agent.node, trim(output.text));
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+}
+
+}  // namespace
+
+SetupPart model_part(const ComposeSpec& spec) {
+  return {SetupKind::kFile, spec.is_attached ? "running Compose project" : "Compose project", digest_of(spec.model)};
+}
+
+Result<State> plan_project(const Cluster& cluster) {
+  const ComposeSpec& spec = *cluster.compose();
+  for (const std::string& service : spec.unfiltered) {
+    if (spec.zones.contains(service) && spec.zones.at(service) == kNeverLostZone) continue;
+    return fail(ErrorCode::kInput,
+                "cannot lose the service {0}: it uses the network of the host or of a foreign container; remove its "
+                "`network_mode`, or exclude it, as with `survive --exclude {0}`",
+                service);
+  }
+  const Layout layout{cluster.testbed_name()};
+  State state;
+  state.cluster = layout.cluster;
+  state.setup = setup_of_project(spec);
+  state.project = ProjectState{.engine = spec.engine,
+                               .name = spec.is_attached ? text_at(parse_json(spec.model), {"name"})
+                                                        : "zonequake-" + compose::short_name(layout.cluster),
+                               .is_attached = spec.is_attached};
+  for (const Node& node : cluster.nodes) state.netns.push_back(layout.node_netns(node.name));
+  return state;
+}
+
+Status enter_project(const Cluster& cluster, State& state, const std::stop_token& stop) {
+  ProjectState& project = *state.project;
+  if (!project.is_attached) {
+    ZQ_RETURN_IF_ERROR(start_project(cluster, state, stop));
+    state.setup = setup_of_project(*cluster.compose());  // with the images that were missing
+  }
+  ZQ_TRY(const auto containers, compose::read_containers({project.engine}, project.name));
+  ZQ_RETURN_IF_ERROR(compose::with_addresses(cluster, containers));
+  for (const compose::Container& container : containers) {
+    if (container.node.empty() || container.has_ended()) continue;
+    const Result<std::string> cgroup = cgroup_of_container(container);
+    // The holder has shown that the engine is local, so this container has only just done its work.
+    if (!cgroup && !container.owns_network && container.restart == "no") continue;
+    if (!cgroup) return tl::unexpected(cgroup.error());
+    if (container.owns_network) ZQ_RETURN_IF_ERROR(enter_network(container, state));
+    if (container.is_holder) continue;
+    project.containers.push_back(
+        {container.node, container.service, container.id, *cgroup, container.restart, container.log});
+    link_log(container, Layout{state.cluster});
+  }
+  return {};
+}
+
+Status leave_project(const State& state) {
+  if (!state.project->is_attached) return compose::remove_copy({state.project->engine}, state.project->name);
+  Status all;
+  const Layout layout{state.cluster};
+  for (const Launch& agent : state.agents) {
+    if (!path_exists(agent.pid_file(layout))) continue;
+    if (Status cleaned = clean_after_agent(agent, layout); !cleaned) all = std::move(cleaned);
+  }
+  return all;
+}
+
+std::vector<Site::ProcessInfo> ProjectControl::status() const {
+  std::vector<Site::ProcessInfo> infos;
+  for (const ProjectState::Container& container : state_.containers) {
+    Site::ProcessInfo info{
+        .node = container.node, .name = container.service, .system = container.service, .cgroup = container.cgroup};
+    const auto cgroup = ProcessCgroup::find(container.cgroup);
+    const std::vector<int> pids = cgroup ? cgroup->processes() : std::vector<int>();
+    info.alive = !pids.empty();
+    if (info.alive) info.pid = pids.front();
+    if (!container.log.empty()) info.logs = {container.log};
+    infos.push_back(std::move(info));
+  }
+  return infos;
+}
+
+void ProjectControl::queue(std::vector<std::string> arguments) {
+  const auto run = [](const std::string& host, const std::vector<std::string>& words,
+                      const std::shared_future<Status>& previous) -> Status {
+    Status before = previous.valid() ? previous.get() : Status();
+    const Result<std::string> done = compose::Engine{host}.docker(words);
+    if (done || !before) return before;
+    return fail(ErrorCode::kUnavailable, "cannot {} a container: {}", words.front(), done.error().message);
+  };
+  queued_ = std::async(std::launch::async, run, state_.engine, std::move(arguments), queued_).share();
+}
+
+void ProjectControl::expect_kill(const std::vector<std::string>& nodes) {
+  std::vector<std::string> ids;
+  for (const ProjectState::Container& container : state_.containers) {
+    if (container.restart != "no" && contains(nodes, container.node)) ids.push_back(container.id);
+  }
+  if (ids.empty()) return;
+  ids.insert(ids.begin(), {"update", "--restart=no"});
+  queue(std::move(ids));
+}
+
+void ProjectControl::revive(const ProjectState::Container& container) {
+  if (container.restart != "no") queue({"update", "--restart=" + container.restart, container.id});
+  queue({"start", container.id});
+}
+
+void ProjectControl::restart(const std::vector<std::string>& nodes) {
+  for (const ProjectState::Container& container : state_.containers) {
+    if (!contains(nodes, container.node)) continue;
+    // Docker ignores a start until it has noticed the exit.
+    const auto cgroup = ProcessCgroup::find(container.cgroup);
+    if (!cgroup || !cgroup->populated()) queue({"stop", container.id});
+    revive(container);
+  }
+}
+
+Status ProjectControl::check() const {
+  for (const auto& [node, owner] : state_.networks) {
+    if (is_alive(owner)) continue;
+    return fail(
+        ErrorCode::kUnavailable, "cannot follow the container {}: it has stopped or restarted, and so left its agent{}",
+        node,
+        state_.is_attached ? "; stop the project, so that zonequake starts a copy whose containers may restart" : "");
+  }
+  return queued_.valid() && queued_.wait_for(Nanos(0)) == std::future_status::ready ? queued_.get() : Status();
+}
+
+Status ProjectControl::prepare_run() {
+  if (state_.is_attached) return {};
+  if (queued_.valid()) std::exchange(queued_, {}).wait();
+  ZQ_TRY(const auto containers, compose::read_containers({state_.engine}, state_.name));
+  for (const compose::Container& now : containers) {
+    const auto known = std::ranges::find(state_.containers, now.id, &ProjectState::Container::id);
+    if (known == state_.containers.end()) continue;
+    if (now.restart != known->restart || (now.has_ended() && now.exit_code != 0)) {
+      revive(*known);
+    } else if (now.has_ended()) {
+      state_.containers.erase(known);
+    }
+  }
+  return queued_.valid() ? queued_.get() : Status();
+}
+
+Result<Cluster> ProjectControl::locate(const Cluster& cluster) const {
+  ZQ_TRY(const auto containers, compose::read_containers({state_.engine}, state_.name));
+  return compose::with_addresses(cluster, containers);
+}
+
+}  // namespace zq::testbed
