@@ -224,6 +224,13 @@ FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::Proc
       return fail(ErrorCode::kNotFound, "the testbed runs no process on {}", name);
     }
     if (!capabilities[node].contains(capability::kFreezer)) return std::vector<ProcessTarget>{};
+    // A system is not told apart from the sidecars of its container.
+    std::vector<ProcessTarget> containers;
+    for (const Testbed::ProcessInfo& process : processes) {
+      if (process.node == name && !process.cgroup.empty())
+        containers.push_back({.unit = {}, .cgroup = process.cgroup, .process = process.name});
+    }
+    if (!containers.empty()) return containers;
     const std::string cgroup = testbed::Layout{cluster.testbed_name()}.node_cgroup(name);
     if (system.empty()) return std::vector<ProcessTarget>{{.unit = {}, .cgroup = cgroup}};
     ZQ_TRY(const SystemSpec* spec, find_system_by(cluster, system));

@@ -98,6 +98,16 @@ ProcessSteps::ProcessSteps(const Cluster& cluster, Clock& clock, Site& site, std
                            MonoTime fault_at, Log log)
     : cluster_(cluster), clock_(clock), site_(site), fault_at_(fault_at), log_(std::move(log)) {
   add(std::move(steps));
+  announce_kills();
+}
+
+void ProcessSteps::announce_kills() {
+  std::vector<std::string> nodes;
+  for (const State& state : states_) {
+    const bool is_ahead = clock_.now() < fault_at_ + state.step.since;
+    if (state.step.verb == ProcessVerb::kStart && !state.begun && is_ahead) nodes.push_back(state.record.node);
+  }
+  site_.expect_kill(nodes);
 }
 
 void ProcessSteps::add(std::vector<ControllerStep> steps) {
@@ -142,6 +152,7 @@ void ProcessSteps::replace(std::vector<ControllerStep> steps) {
     known.step = same->step;
     *same = std::move(known);
   }
+  announce_kills();
 }
 
 bool ProcessSteps::wanted(const State& state) const {
@@ -261,6 +272,7 @@ void ProcessSteps::begin(State& state) {
   if (!state.step.verb) return begin_hook(state);
   const Status done = *state.step.verb == ProcessVerb::kKill ? site_.kill({state.record.node}) : restart(state);
   end(state, done ? "" : done.error().message);
+  announce_kills();
 }
 
 Status ProcessSteps::restart(const State& state) {

@@ -61,6 +61,8 @@ class ProcessSteps {
   };
 
   void add(std::vector<ControllerStep> steps);
+  // Calls Site::expect_kill() for the nodes that a later step restarts.
+  void announce_kills();
   void record(State& state);
   // Skips a step that has already been recorded.
   void skip(State& state, const std::string& why);

@@ -1,6 +1,7 @@
 #include "controller/testbed/testbed.h"
 
 #include <signal.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -15,6 +16,7 @@
 #include "controller/testbed/layout.h"
 #include "controller/testbed/network.h"
 #include "controller/testbed/program.h"
+#include "controller/testbed/project.h"
 #include "controller/testbed/readiness.h"
 #include "controller/testbed/recipe.h"
 #include "controller/testbed/setup.h"
@@ -70,6 +72,15 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
                 node.position.to_string(), node.name, node.agent);
   }
   Startup startup;
+  if (cluster.compose() != nullptr) {
+    if (!context.bin_dir.empty() || !cluster.testbed->parameters.empty())
+      return fail(
+          ErrorCode::kInput,
+          "cannot use --set or --bin-dir: a Compose project has no recipe; set its variables in the environment");
+    ZQ_TRY(startup.state, testbed::plan_project(cluster));
+    startup.state.agents = testbed::plan_agents(cluster, context.agent_binary);
+    return startup;
+  }
   ZQ_TRY(startup.addresses, testbed::plan_addresses(cluster));
   ZQ_TRY(startup.recipe, testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
   ZQ_RETURN_IF_ERROR(testbed::check_families(startup.recipe, *context.cluster));
@@ -139,10 +150,17 @@ Status build(Startup& startup, const testbed::TemplateContext& context, const Te
     directories.push_back(layout.node_data_dir(node.name));
   }
   for (const std::string& path : directories) ZQ_RETURN_IF_ERROR(testbed::make_directories(path));
-  ZQ_RETURN_IF_ERROR(testbed::write_file(layout.etc_dir() + "/hosts", testbed::hosts_text(cluster)));
-  ZQ_RETURN_IF_ERROR(testbed::build_network(layout, startup.addresses, startup.recipe.sysctls, options.progress));
-  report_progress(options,
-                  fmt::format("network: {} nodes in {} zones", cluster.nodes.size(), startup.addresses.size()));
+  if (state.project) {
+    report_progress(
+        options, fmt::format("{} the Compose project {}",
+                             state.project->is_attached ? "attaching to" : "starting a copy as", state.project->name));
+    ZQ_RETURN_IF_ERROR(testbed::enter_project(cluster, state, options.stop));
+  } else {
+    ZQ_RETURN_IF_ERROR(testbed::write_file(layout.etc_dir() + "/hosts", testbed::hosts_text(cluster)));
+    ZQ_RETURN_IF_ERROR(testbed::build_network(layout, startup.addresses, startup.recipe.sysctls, options.progress));
+    report_progress(options,
+                    fmt::format("network: {} nodes in {} zones", cluster.nodes.size(), startup.addresses.size()));
+  }
   if (state.environment) {  // start the WAN emulator before any process that uses the network
     ZQ_RETURN_IF_ERROR(start_all({*state.environment}, layout, options));
     for (const TestbedLink& link : cluster.testbed->links) {
@@ -207,6 +225,8 @@ struct Testbed::Impl {
   Layout layout;
   State state;
   UniqueFd used = {};  // lock that keeps other runs off the testbed; see prepare_run()
+  std::optional<testbed::ProjectControl> project = {};
+  bool ends_with_object = false;
 
   [[nodiscard]] ProcessInfo info_of(const Launch& launch) const {
     ProcessInfo info{.node = launch.node, .name = launch.name, .system = launch.system, .logs = launch.logs};
@@ -224,10 +244,15 @@ struct Testbed::Impl {
   }
 };
 
-Testbed::Testbed(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Testbed::Testbed(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {
+  if (impl_->state.project) impl_->project.emplace(*impl_->state.project);
+}
 Testbed::Testbed(Testbed&&) noexcept = default;
 Testbed& Testbed::operator=(Testbed&&) noexcept = default;
-Testbed::~Testbed() = default;
+Testbed::~Testbed() {
+  // After a failure the state remains, for remove_abandoned().
+  if (impl_ && impl_->ends_with_object) (void)down();
+}
 
 Result<RunSetup> Testbed::check(const Cluster& cluster, const TestbedOptions& options) {
   ZQ_TRY(const Startup startup, plan_startup(cluster, context_of(cluster, options)));
@@ -237,6 +262,8 @@ Result<RunSetup> Testbed::check(const Cluster& cluster, const TestbedOptions& op
 Result<Testbed> Testbed::up(const Cluster& cluster, const TestbedOptions& options) {
   const testbed::TemplateContext context = context_of(cluster, options);
   ZQ_TRY(Startup startup, plan_startup(cluster, context));
+  const bool is_temporary = options.is_temporary && startup.state.project;
+  if (is_temporary) startup.state.project->command = testbed::identity_of(::getpid());
   ZQ_TRY(const UniqueFd lock, claim(startup, options));
   Status built = build(startup, context, options);
   if (!built) {
@@ -246,7 +273,8 @@ Result<Testbed> Testbed::up(const Cluster& cluster, const TestbedOptions& option
     if (!removed) built.error().message += "; and " + removed.error().message;
     return tl::unexpected(std::move(built).error());
   }
-  return Testbed(std::make_unique<Impl>(Impl{Layout{cluster.testbed_name()}, std::move(startup.state)}));
+  return Testbed(std::make_unique<Impl>(
+      Impl{.layout = {cluster.testbed_name()}, .state = std::move(startup.state), .ends_with_object = is_temporary}));
 }
 
 Result<Testbed> Testbed::open(const Cluster& cluster) { return open(cluster.testbed_name()); }
@@ -265,6 +293,7 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
   if (!impl_->used) {
     ZQ_TRY(impl_->used, testbed::use_testbed(impl_->layout.cluster));
   }
+  if (impl_->project) return impl_->project->prepare_run();
   // A controller that was killed during a run may have left processes dead.
   for (const Launch& launch : impl_->state.launches) {
     if (impl_->info_of(launch).alive) continue;
@@ -286,6 +315,28 @@ Result<std::vector<std::string>> Testbed::names() {
   return std::vector<std::string>(names.begin(), names.end());
 }
 
+std::vector<std::string> Testbed::remove_abandoned() {
+  std::vector<std::string> lines;
+  for (const std::string& name : testbed::list_directory(testbed::kRunRoot)) {
+    const auto is_abandoned = [&] {
+      const Result<State> state = testbed::load_state(name);
+      return state && state->project && state->project->command.pid != 0 && !testbed::is_alive(state->project->command);
+    };
+    if (!is_abandoned()) continue;
+    // Another command may have replaced it meanwhile.
+    const auto lock = testbed::lock_testbed(name, false);
+    if (!lock || !is_abandoned()) continue;
+    const Status removed =
+        testbed::load_state(name).and_then([](const State& state) { return testbed::tear_down(state); });
+    lines.push_back(removed ? "removed what a killed command had started for " + name : removed.error().message);
+  }
+  return lines;
+}
+
+Result<Cluster> Testbed::locate(const Cluster& cluster) const {
+  return impl_->project ? impl_->project->locate(cluster) : Result<Cluster>(cluster);
+}
+
 const RunSetup& Testbed::setup() const { return impl_->state.setup; }
 const std::string& Testbed::bin_dir() const { return impl_->state.bin_dir; }
 std::string Testbed::agent_endpoint(const std::string& node) const { return "unix:" + node_dir(node) + "/agent.sock"; }
@@ -295,6 +346,7 @@ std::string Testbed::cluster_data() const { return impl_->layout.shared_dir(); }
 std::string Testbed::netns(const std::string& node) const { return impl_->layout.node_netns(node); }
 
 Status Testbed::kill(const std::vector<std::string>& nodes) {
+  if (impl_->project) return fail(ErrorCode::kRefused, "only an agent with cgroup v2 can kill a container");
   std::vector<std::string> cgroups;
   for (const std::string& node : nodes) {
     ZQ_RETURN_IF_ERROR(impl_->check_node(node));
@@ -309,9 +361,14 @@ Status Testbed::kill(const std::vector<std::string>& nodes) {
   return {};
 }
 
+void Testbed::expect_kill(const std::vector<std::string>& nodes) {
+  if (impl_->project) impl_->project->expect_kill(nodes);
+}
+
 Status Testbed::restart(const std::vector<std::string>& nodes) {
   for (const std::string& node : nodes) ZQ_RETURN_IF_ERROR(impl_->check_node(node));
   ZQ_TRY(const UniqueFd lock, testbed::lock_testbed(impl_->layout.cluster, false));
+  if (impl_->project) impl_->project->restart(nodes);
   for (const Launch& launch : impl_->state.launches) {
     if (!contains(nodes, launch.node) || impl_->info_of(launch).alive) continue;
     ZQ_RETURN_IF_ERROR(start(launch, impl_->layout));
@@ -321,6 +378,7 @@ Status Testbed::restart(const std::vector<std::string>& nodes) {
 
 Result<std::vector<Testbed::ProcessInfo>> Testbed::status() const {
   std::vector<ProcessInfo> infos;
+  if (impl_->project) infos = impl_->project->status();
   if (impl_->state.environment) infos.push_back(impl_->info_of(*impl_->state.environment));
   for (const auto* launches : {&impl_->state.agents, &impl_->state.launches}) {
     for (const Launch& launch : *launches) infos.push_back(impl_->info_of(launch));
@@ -339,6 +397,15 @@ Result<std::vector<std::string>> Testbed::environment() const {
 }
 
 Status Testbed::check_environment(const Cluster& cluster) const {
+  if (impl_->project || cluster.compose() != nullptr) {
+    if (cluster.compose() != nullptr && setup().contains(testbed::model_part(*cluster.compose())) &&
+        environment_alive())
+      return {};
+    return fail(ErrorCode::kRefused,
+                "cannot use the running testbed {0}: it has other containers than {1} has now; remove it: zonequake "
+                "testbed down --name {0}",
+                cluster.testbed_name(), cluster.path);
+  }
   ZQ_TRY(const auto addresses, testbed::plan_addresses(cluster));
   ZQ_TRY(const auto stated, testbed::plan_environment(cluster, addresses));
   std::optional<WanConfig> built;
@@ -357,6 +424,7 @@ Status Testbed::check_environment(const Cluster& cluster) const {
 std::optional<Nanos> Testbed::cpu_wait() const { return testbed::cgroup_cpu_wait(impl_->layout.nodes_cgroup()); }
 
 Status Testbed::environment_alive() const {
+  if (impl_->project) return impl_->project->check();
   const auto& environment = impl_->state.environment;
   if (!environment || impl_->info_of(*environment).alive) return {};
   const std::string& log = environment->request.output;
@@ -380,7 +448,7 @@ Result<int> Testbed::exec(const std::string& node, const std::vector<std::string
   request.argv.insert(request.argv.end(), argv.begin(), argv.end());
   for (char** entry = environ; *entry != nullptr; ++entry) request.env.emplace_back(*entry);
   request.netns = netns(node);
-  request.etc = impl_->layout.etc_dir();
+  request.etc = impl_->project ? impl_->layout.node_etc_dir(node) : impl_->layout.etc_dir();
   request.cgroup = impl_->layout.exec_cgroup();
   // The terminal sends SIGINT and SIGQUIT to both processes, but only the command should react.
   struct sigaction ignore{};
@@ -409,7 +477,11 @@ Status Testbed::check_unused(const std::string& name) {
               *user, name);
 }
 
-Status Testbed::down() { return down_by_name(impl_->layout.cluster); }
+Status Testbed::down() {
+  impl_->ends_with_object = false;
+  impl_->project.reset();  // waits for its commands
+  return down_by_name(impl_->layout.cluster);
+}
 
 Status Testbed::down_by_name(const std::string& name) {
   ZQ_RETURN_IF_ERROR(testbed::check_name("testbed", name, Position{}));

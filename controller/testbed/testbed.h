@@ -1,6 +1,6 @@
 // A testbed is a cluster on this machine: the regions, zones and nodes of a cluster file as network namespaces, running
 // the processes of a recipe. Its state is in /run/zonequake/testbed/NAME. It outlives the command that started it,
-// until down() removes it completely.
+// until down() removes it completely. The nodes can also be the containers of a Compose project; see project.h.
 #pragma once
 
 #include <functional>
@@ -24,6 +24,8 @@ struct TestbedOptions {
   std::stop_token stop;                              // makes up() tear down and return kCancelled
   // A failed up() keeps the logs in a new directory below this one, unless this is empty.
   std::string failure_logs = "/var/tmp";
+  // The testbed of a Compose project ends with the object that up() returns, or else with remove_abandoned().
+  bool is_temporary = false;
 };
 
 class Testbed final : public Site {
@@ -40,21 +42,26 @@ class Testbed final : public Site {
   // one. Reserves the testbed until this object is destroyed. Returns kExists if another process has reserved it.
   Status prepare_run(const Cluster& cluster, const TestbedOptions& options);
   static Result<std::vector<std::string>> names();  // lists the existing testbeds
+  // Removes the temporary testbeds whose commands have died, and returns a line about each.
+  static std::vector<std::string> remove_abandoned();
 
   Testbed(Testbed&&) noexcept;
   Testbed& operator=(Testbed&&) noexcept;
-  ~Testbed() override;  // leaves the testbed up
+  ~Testbed() override;  // leaves the testbed up, unless it is temporary
 
   [[nodiscard]] bool is_testbed() const override { return true; }
   [[nodiscard]] std::string node_dir(const std::string& node) const override;
   [[nodiscard]] std::string cluster_data() const override;
   [[nodiscard]] std::string netns(const std::string& node) const override;
   Status kill(const std::vector<std::string>& nodes) override;
+  void expect_kill(const std::vector<std::string>& nodes) override;
   Status restart(const std::vector<std::string>& nodes) override;
   [[nodiscard]] Result<std::vector<ProcessInfo>> status() const override;
   [[nodiscard]] Status environment_alive() const override;
   [[nodiscard]] std::optional<Nanos> cpu_wait() const override;
 
+  // Returns the cluster with the addresses that Docker has given its nodes, or unchanged if they are no containers.
+  [[nodiscard]] Result<Cluster> locate(const Cluster& cluster) const;
   // Returns the recipe, parameters and programs as up() found them.
   [[nodiscard]] const RunSetup& setup() const;
   // Returns the TestbedOptions::bin_dir that was given to up(), which prepare_run() also uses.
@@ -64,7 +71,8 @@ class Testbed final : public Site {
 
   // Returns one line for each emulated WAN link of the testbed.
   [[nodiscard]] Result<std::vector<std::string>> environment() const;
-  // Like environment_alive(), but also returns kRefused if the cluster file's links differ from the testbed's.
+  // Like environment_alive(), but also returns kRefused if the cluster file's links or Compose project differ from the
+  // testbed's.
   [[nodiscard]] Status check_environment(const Cluster& cluster) const;
 
   // Runs a command in a node's network namespace on the caller's terminal and returns its exit code.
