@@ -103,7 +103,7 @@ Status RunObjects::claim() const {
 
 Status RunObjects::deploy() const {
   for (const AppSpec& app : cluster_.apps) {
-    if (!app.is_canary()) ZQ_RETURN_IF_ERROR(check_own_app(app));
+    if (!app.selector.empty()) ZQ_RETURN_IF_ERROR(check_own_app(app));
   }
   if (canaries_.empty()) return {};
   ZQ_TRY(const CanaryImage image, find_canary_image(client_, system_));
@@ -169,22 +169,6 @@ Status RunObjects::check_own_app(const AppSpec& app) const {
   if (pods.empty()) {
     return fail(ErrorCode::kInput, "{}: cannot observe app '{}': no pod in namespace {} matches '{}'",
                 app.position.to_string(), app.name, app.name_space, app.selector);
-  }
-  for (const json& object : pods) {
-    const PodState pod = PodState::parse(object);
-    for (const json& container : json_list(object, {"spec", "containers"})) {
-      const double seconds = json_number(container, {"readinessProbe", "timeoutSeconds"}).value_or(0);
-      if (seconds <= 1 || system_.options.contains("pod_timeout_ms")) continue;
-      return fail(ErrorCode::kInput,
-                  "{}: cannot observe app '{}': the readiness probe of pod {} may take {} s, but zonequake "
-                  "waits 1 s; set options = {{ pod_timeout_ms = {} }} in system '{}'",
-                  app.position.to_string(), app.name, pod.name, seconds, seconds * 1000, system_.name);
-    }
-    if (!pod.has_address || !pod.queries.empty()) continue;
-    return fail(ErrorCode::kInput,
-                "{}: cannot observe app '{}': pod {} has no address to query; give it an HTTP, TCP "
-                "or gRPC readiness probe, or declare a container port",
-                app.position.to_string(), app.name, pod.name);
   }
   return {};
 }

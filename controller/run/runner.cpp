@@ -223,7 +223,10 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   RunRecord record;
   record.started_wall_ns = static_cast<std::int64_t>(fleet.run().epoch());
   record.started_mono_ns = to_ns(world.clock.now());
-  ZQ_TRY(hub, SignalHub::make(cluster, experiment, fleet.run().run(), &world.site, options.arm.probe_port));
+  std::vector<Expression> guards;
+  for (const GameDayGuard& guard : options.guards) guards.push_back(guard.holds);
+  ZQ_TRY(hub, SignalHub::make(cluster, experiment, fleet.run().run(), &world.site, options.arm.probe_port, make_adapter,
+                              /*may_write=*/true, guards));
   record.title = experiment.title;
   record.caveat = experiment.caveat;
   record.experiment_path = experiment.path;

@@ -80,6 +80,8 @@ class Adapter {
   [[nodiscard]] virtual std::vector<NodeProbe> probes() const = 0;
   // Removes kUpdateProbe. Call it before the first answer.
   virtual void stop_writing() {}
+  // Removes the probes that connect to the user's own apps, for app.answers and app.reachable. Likewise.
+  virtual void spare_own_apps() {}
   // Takes the current state of SystemSpec::members, in the same order.
   virtual void move_members(const std::vector<MemberPod>& /*pods*/) {}
   // Returns those of probes() whose requests an answer has changed since the last call. Their ids never change.

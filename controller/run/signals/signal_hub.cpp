@@ -51,6 +51,22 @@ std::vector<SeriesPoint> with_failure_starts(const std::vector<Sample>& samples,
   return all;
 }
 
+bool needs_answers_of_apps(const Experiment& experiment, std::vector<Expression> conditions) {
+  conditions.insert(conditions.end(), experiment.steady.holds.begin(), experiment.steady.holds.end());
+  if (experiment.limits.abort_if) conditions.push_back(*experiment.limits.abort_if);
+  for (const Expectation& expectation : experiment.expectations) conditions.push_back(expectation.condition);
+  for (const Phase& phase : experiment.phases) {
+    if (phase.until) conditions.push_back(*phase.until);
+  }
+  for (const Expression& condition : conditions) {
+    for (const std::string& signal : condition.signals()) {
+      if (signal == signals::kAppAnswers || signal == signals::kAppReachable || signal == signals::kAppInstances)
+        return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 SignalHub::SignalHub(const Cluster& cluster, const Experiment& experiment)
@@ -59,12 +75,13 @@ SignalHub::SignalHub(const Cluster& cluster, const Experiment& experiment)
 Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const Experiment& experiment,
                                                    const std::string& run, const Site* testbed,
                                                    std::uint16_t probe_port, const MakeAdapter& adapter_for,
-                                                   bool may_write) {
+                                                   bool may_write, const std::vector<Expression>& guards) {
   std::unique_ptr<SignalHub> hub(new SignalHub(cluster, experiment));
   const MutexLock lock(hub->mutex_);
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, testbed)));
     if (!may_write) adapter->stop_writing();
+    if (!needs_answers_of_apps(experiment, guards)) adapter->spare_own_apps();
     ZQ_TRY(Access access, resolve_access(cluster, with_dir(spec, testbed), testbed));
     const Status login = access.log_in_agents(cluster, spec, testbed);
     hub->add_source(adapter, access, user_of(spec));

@@ -49,11 +49,12 @@ class SignalHub {
   // Fails with kInput if an adapter rejects its settings, or with an error of resolve_access(). `testbed` may be null.
   // `probe_port` is the agents' port to which bulk traffic workloads send their data.
   // Without `may_write`, it leaves out kUpdateProbe, requests with a method other than GET or HEAD, and the load of
-  // services.
+  // services. The user's own apps are queried only if the experiment or one of the game day's `guards` needs that.
   static Result<std::unique_ptr<SignalHub>> make(const Cluster& cluster, const Experiment& experiment,
                                                  const std::string& run, const Site* testbed,
                                                  std::uint16_t probe_port = 0,
-                                                 const MakeAdapter& adapter_for = make_adapter, bool may_write = true);
+                                                 const MakeAdapter& adapter_for = make_adapter, bool may_write = true,
+                                                 const std::vector<Expression>& guards = {});
 
   // The following functions wait for the adapters, so they must not be called during a fault.
 

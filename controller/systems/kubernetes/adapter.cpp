@@ -8,6 +8,9 @@
 #include <algorithm>
 #include <deque>
 
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "controller/systems/common/canary_scheduler.h"
 #include "controller/systems/common/member_nodes.h"
 #include "controller/systems/common/system_adapter.h"
 #include "controller/systems/common/zone_labels.h"
@@ -23,6 +26,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using Samples = std::vector<Sample>;
+using AppViews = std::vector<AppView*>;
 
 constexpr auto kStateInterval = 500ms;
 constexpr auto kHealthInterval = 1s;
@@ -39,6 +43,7 @@ constexpr int kConfigAttempts = 3;  // including the failure with which every pr
 constexpr const char* kMasterEndpoint = "https://{ip}:6443";
 constexpr const char* kKubeletHealth = "http://127.0.0.1:10248/healthz";
 constexpr const char* kCoordination = "coordination.k8s.io/v1";
+constexpr std::array kControllerKinds{"Deployment", "StatefulSet", "DaemonSet"};
 
 // A process on each master of which one instance leads. Its lease is named "kube-NAME".
 struct ElectedComponent {
@@ -93,6 +98,23 @@ struct Server {
   bool is_remote() const { return node.id == kController; }
 };
 
+// Returns the handler of a watch that only keeps the collection up to date.
+template <class Object, class... Count>
+auto filling(Collection<Object>& collection, const Count&... count) {
+  return [&collection, count...](const Answer& answer) {
+    collection.take(answer.observation, count...);
+    return Samples();
+  };
+}
+
+// Returns a Collection::Count that passes each object to all the apps.
+template <class Object>
+auto counting(const AppViews& apps, void (AppView::*count)(const Object&, int)) {
+  return [apps, count](const Object& object, int sign) {
+    for (AppView* const app : apps) (app->*count)(object, sign);
+  };
+}
+
 class KubernetesAdapter final : public SystemAdapter {
  public:
   KubernetesAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
@@ -121,6 +143,15 @@ class KubernetesAdapter final : public SystemAdapter {
     }
   }
 
+  void spare_own_apps() override {
+    queries_own_apps_ = false;
+    for (const AppSpec& app : apps_) {
+      if (is_queried(app)) continue;
+      leave_out("answers/" + app.name);
+      leave_out("service/" + app.name);
+    }
+  }
+
   std::map<std::string, Bound> bounds() const override {
     if (versions_.empty()) return {};
     // During an upgrade the masters' settings differ, and any of them may lead.
@@ -146,7 +177,7 @@ class KubernetesAdapter final : public SystemAdapter {
     const auto has_objects = [](const Server& server) {
       const ApiView& view = server.view;
       return view.is_fresh(view.nodes) && view.is_fresh(view.node_leases) &&
-             std::ranges::all_of(view.apps, [&](const auto& app) { return view.is_fresh(app.second.pods); });
+             std::ranges::all_of(view.namespaces, [&](const auto& space) { return view.is_fresh(space.second); });
     };
     return !versions_.empty() && std::ranges::all_of(servers_, has_settings) &&
            std::ranges::any_of(servers_, has_objects);
@@ -157,7 +188,7 @@ class KubernetesAdapter final : public SystemAdapter {
 
   std::vector<Member> members() const override {
     std::vector<Member> all;
-    for (const auto& [name, node] : best_view().nodes.objects()) {
+    for (const auto& [name, node] : best_server().view.nodes.objects()) {
       const bool is_master = node.labels.contains("node-role.kubernetes.io/control-plane");
       all.push_back(members_.member(node.hosts, {is_master ? "master" : "agent"}));
       all.back().votes = is_master;
@@ -206,38 +237,46 @@ class KubernetesAdapter final : public SystemAdapter {
     (*update.mutable_headers())["Content-Type"] = "application/json-patch+json";
   }
 
+  void watch(Server& server, const std::string& name, const std::string& path, Handler take,
+             const std::string& filter = "") {
+    auto& stream = *poll(server.node, name, kHealthInterval, kListTimeout, std::move(take)).mutable_stream();
+    stream.mutable_request()->set_url(fmt::format("{}{}?{}", server.node.endpoint, path, filter));
+    stream.set_framing(zonequake::StreamProbe::LIST_AND_WATCH);
+    stream.set_silence_ms(kWatchSilence.count());
+    server.streams.push_back(name);
+  }
+
   void add_watches(Server& server) {
-    const auto into = [](auto& collection, auto... count) {
-      return [&collection, count...](const Answer& answer) {
-        collection.take(answer.observation, count...);
-        return Samples();
-      };
-    };
-    const auto watch = [&](const std::string& name, const std::string& path, const Handler& take,
-                           const std::string& filter = "") {
-      auto& stream = *poll(server.node, name, kHealthInterval, kListTimeout, take).mutable_stream();
-      stream.mutable_request()->set_url(fmt::format("{}{}?{}", server.node.endpoint, path, filter));
-      stream.set_framing(zonequake::StreamProbe::LIST_AND_WATCH);
-      stream.set_silence_ms(kWatchSilence.count());
-      server.streams.push_back(name);
-    };
-    watch("nodes", "/api/v1/nodes",
-          into(server.view.nodes, std::bind_front(&KubernetesAdapter::count_node, this, std::ref(server))));
-    watch("node-leases", collection_path(kCoordination, "kube-node-lease", "leases"),
+    watch(server, "nodes", "/api/v1/nodes",
+          filling(server.view.nodes, std::bind_front(&KubernetesAdapter::count_node, this, std::ref(server))));
+    watch(server, "node-leases", collection_path(kCoordination, "kube-node-lease", "leases"),
           std::bind_front(&KubernetesAdapter::take_node_lease, this, std::ref(server)));
+    std::map<std::string, AppViews> by_namespace;
     for (const AppSpec& app : apps_) {
+      NamespaceView& space = server.view.namespaces[app.name_space];
+      if (contains(kControllerKinds, app.owner.kind)) space.controllers[app.owner.kind];
       AppView& view = server.view.apps[app.name];
-      const auto watch_app = [&](const char* api_version, const std::string& resource, const Handler& take,
-                                 const std::string& filter) {
-        watch(resource + "/" + app.name, collection_path(api_version, app.name_space, resource), take, filter);
-      };
-      watch_app("v1", "pods", std::bind_front(&KubernetesAdapter::take_pods, this, std::ref(server), app.name),
-                pods_query(app));
-      watch_app("apps/v1", "replicasets", into(view.replica_sets), pods_query(app));
-      watch_app("discovery.k8s.io/v1", "endpointslices",
-                into(view.slices, std::bind_front(&AppView::count_slice, &view)), "");
-      watch_app("v1", "services", into(view.services), "");
+      view.spec = app;
+      view.space = &space;
+      by_namespace[app.name_space].push_back(&view);
     }
+    for (const auto& [name, apps] : by_namespace) watch_namespace(server, name, apps);
+  }
+
+  void watch_namespace(Server& server, const std::string& name, const AppViews& apps) {
+    NamespaceView& space = server.view.namespaces.at(name);
+    // The canaries' namespace also has an agent's pod for each node.
+    const bool only_canaries = std::ranges::all_of(apps, [](const AppView* app) { return app->spec.is_canary(); });
+    const std::string ours = only_canaries ? fmt::format("labelSelector={}%3D{}", kCanaryLabel, kCanaryLabelValue) : "";
+    const auto follow = [&](const char* api_version, const std::string& resource, Handler take,
+                            const std::string& filter = "") {
+      watch(server, resource + "/" + name, collection_path(api_version, name, resource), std::move(take), filter);
+    };
+    follow("v1", "pods", std::bind_front(&KubernetesAdapter::take_pods, this, std::ref(server), name, apps), ours);
+    follow("apps/v1", "replicasets", filling(space.replica_sets, counting(apps, &AppView::count_set)), ours);
+    follow("discovery.k8s.io/v1", "endpointslices", filling(space.slices, counting(apps, &AppView::count_slice)));
+    follow("v1", "services", filling(space.services));
+    for (auto& [kind, controllers] : space.controllers) follow("apps/v1", lower_case(kind) + "s", filling(controllers));
   }
 
   void add_component_probes(Server& server) {
@@ -351,7 +390,8 @@ class KubernetesAdapter final : public SystemAdapter {
     SeriesValues values = lease_series(server, kManager, answer);
     for (auto& [name, app] : server.view.apps) {
       add_app_series(server, name, values);
-      if (server.view.is_fresh(app.pods)) update_targets(name, app);
+      if (!app.spec.is_canary()) add_workload_series(server, app, values);
+      if (is_queried(app.spec) && server.view.is_fresh(app.space->pods)) update_targets(name, app);
     }
     Samples samples = series_.settle(answer, values);
     add_node_samples(server, {answer.at, Nanos{answer.observation.took_ns()}}, samples);
@@ -420,7 +460,7 @@ class KubernetesAdapter final : public SystemAdapter {
   void add_app_series(const Server& server, const std::string& name, SeriesValues& values) const {
     const ApiView& view = server.view;
     const AppView& app = view.apps.at(name);
-    const bool known = view.is_fresh(app.pods) && view.is_fresh(view.nodes);
+    const bool known = view.is_fresh(app.space->pods) && view.is_fresh(view.nodes);
     const SeriesId waiting = waiting_series(name, server.node);
     const auto instances = [&](const std::string& zone, const std::string& state) {
       return instance_series(name, zone, state, "scheduler", server.node);
@@ -433,12 +473,11 @@ class KubernetesAdapter final : public SystemAdapter {
     for (const auto& [zone, size] : zones_) {
       for (const char* const state : {"running", "unready", "pending", "terminating"})
         values[instances(zone, state)] = zero_if(known);
-      values[endpoints(zone)] = zero_if(known && view.is_fresh(app.slices));
+      values[endpoints(zone)] = zero_if(known && view.is_fresh(app.space->slices));
     }
     values[waiting] = zero_if(known);
-    values[{signals::kAppBlocked, waiting.second}] = value_if(
-        view.is_fresh(app.replica_sets) && !app.replica_sets.objects().empty(),
-        std::ranges::any_of(app.replica_sets.objects(), [](const auto& set) { return set.second.cannot_create_pods; }));
+    values[{signals::kAppBlocked, waiting.second}] =
+        value_if(view.is_fresh(app.space->replica_sets) && app.sets > 0, app.blocked_sets > 0);
     if (!known) return;
     values[waiting] = app.unschedulable;
     std::map<std::string, AppView::OnNode> by_zone;
@@ -454,13 +493,45 @@ class KubernetesAdapter final : public SystemAdapter {
     }
   }
 
+  void add_workload_series(const Server& server, AppView& app, SeriesValues& values) const {
+    const bool known = server.view.is_fresh(*app.space) && server.view.is_fresh(server.view.nodes);
+    if (known && !app.live_at_first) app.live_at_first = app.live;
+    Labels labels = waiting_series(app.spec.name, server.node).second;
+    values[{signals::kAppDesired, labels}] = known || is_api_down() ? app.desired() : std::nullopt;
+    // The series without a node has the pods on nodes that are not in the cluster file.
+    values[{signals::kAppReady, labels}] = zero_if(known);
+    if (!known) return;
+    const auto& services = app.space->services.objects();
+    for (auto& [host, pods] : app.nodes) {
+      Labels there = labels;
+      if (const SystemNode* const node = host.empty() ? nullptr : node_of(host)) {
+        there["node"] = node->name;
+        there["zone"] = node->zone;
+      }
+      add_count(values, {signals::kAppReady, there}, pods.in_state["running"]);
+      add_count(values, {signals::kAppRestarts, there}, pods.restarts);
+      for (const auto& [service, count] : pods.ready_behind) {
+        if (service.empty()) continue;
+        there["service"] = service;
+        const bool counts = services.contains(service) && !services.at(service).is_for_single_pod;
+        add_count(values, {signals::kAppReady, there}, counts ? count : 0);
+      }
+    }
+  }
+
   // Waiting for the next take_state() would add to the observed time at which a new pod answers.
-  Samples take_pods(Server& server, const std::string& name, const Answer& answer) {
-    AppView& app = server.view.apps.at(name);
-    const PodState* const pod = app.pods.take(answer.observation, std::bind_front(&AppView::count_pod, &app));
-    if (pod != nullptr && server.view.is_fresh(app.pods)) update_targets_on(pod->node, app.nodes[pod->node], name, app);
+  Samples take_pods(Server& server, const std::string& name_space, const AppViews& apps, const Answer& answer) {
+    Collection<PodState>& pods = server.view.namespaces.at(name_space).pods;
+    const PodState* const pod = pods.take(answer.observation, counting(apps, &AppView::count_pod));
+    if (!server.view.is_fresh(pods) || pod == nullptr) return {};
+    for (AppView* const app : apps) {
+      if (is_queried(app->spec) && app->nodes.contains(pod->node))
+        update_targets_on(pod->node, app->nodes.at(pod->node), app->spec.name, *app);
+    }
     return {};
   }
+
+  bool is_queried(const AppSpec& app) const { return app.is_canary() || queries_own_apps_; }
 
   // Tells the agents about new pods, and about the app's Service.
   void update_targets(const std::string& name, AppView& app) {
@@ -475,27 +546,49 @@ class KubernetesAdapter final : public SystemAdapter {
   void update_targets_on(const std::string& host, AppView::OnNode& pods, const std::string& name, const AppView& app) {
     const SystemNode* const node = node_of(host);
     const bool has_agent = node != nullptr && targets_.contains(node->id);
-    if ((has_agent ? pods.without_query : pods.with_address) > 0) hidden_apps_.insert(name);
+    if (!has_agent && pods.with_address > 0) hidden_apps_.insert(name);
     if (!has_agent) return;
     bool has_news = false;
     for (const std::string& pod : std::exchange(pods.changed, {}))
-      has_news |= targets_.at(node->id).learn(name, app.pods.objects().at(pod));
+      has_news |= targets_.at(node->id).learn(name, app.space->pods.objects().at(pod));
     if (has_news) send_targets(node->id);
   }
 
   void send_targets(NodeId node) {
-    for (const AppSpec& app : apps_)
-      *change_probe(node, "answers/" + app.name).mutable_instances() = targets_.at(node).probe(app.name);
+    for (const AppSpec& app : apps_) {
+      if (is_queried(app))
+        *change_probe(node, "answers/" + app.name).mutable_instances() = targets_.at(node).probe(app.name);
+    }
   }
 
-  // Returns whether the agents query all pods of the app. While no API server works, no pod can be created.
-  bool queries_all_pods(const std::string& app) const {
-    const auto lists_pods = [&](const Server& server) { return server.view.is_fresh(server.view.apps.at(app).pods); };
-    const auto is_down = [](const Server& server) {
+  // While no API server works, no object can change.
+  bool is_api_down() const {
+    return std::ranges::all_of(servers_, [](const Server& server) {
       return !server.is_remote() && server.view.quorum == ApiView::Quorum::kLost;
+    });
+  }
+
+  // Returns whether the agents know all pods of the app.
+  bool queries_all_pods(const std::string& app) const {
+    const auto lists_pods = [&](const Server& server) {
+      return server.view.is_fresh(server.view.apps.at(app).space->pods);
     };
-    return !hidden_apps_.contains(app) &&
-           (std::ranges::any_of(servers_, lists_pods) || std::ranges::all_of(servers_, is_down));
+    return !hidden_apps_.contains(app) && (std::ranges::any_of(servers_, lists_pods) || is_api_down());
+  }
+
+  // Returns the app's pods on the node that have no port to query, each with whether it runs by its status. That is
+  // unknown unless the kubelet can report it.
+  std::map<std::string, std::optional<double>> unqueried_pods(const SystemNode& node, const std::string& name) const {
+    const Server& server = best_server();
+    const AppView& app = server.view.apps.at(name);
+    std::map<std::string, std::optional<double>> pods;
+    if (!server.listed.contains(node.id)) return pods;
+    for (const auto& [host, state] : server.listed.at(node.id)) {
+      if (!app.nodes.contains(host)) continue;
+      const bool known = server.view.is_fresh(app.space->pods) && state->ready != "Unknown";
+      for (const auto& [pod, runs] : app.nodes.at(host).unqueried) pods[pod] = value_if(known, runs);
+    }
+    return pods;
   }
 
   Samples take_answers(const SystemNode& node, const std::string& app, const Answer& answer) {
@@ -513,9 +606,15 @@ class KubernetesAdapter final : public SystemAdapter {
     for (const auto& [pod, is_healthy] : pods) {
       if (is_healthy) values[series(pod)] = 1;
     }
+    for (const auto& [pod, runs] : unqueried_pods(node, app)) {
+      SeriesId id = series(pod);
+      id.second["source"] = "scheduler";
+      values[id] = runs;
+      running = running && runs ? std::optional(*running + *runs) : std::nullopt;
+    }
     const auto is_gone = [&](const std::string& pod) {
       return !pods.contains(pod) && std::ranges::none_of(servers_, [&](const Server& server) {
-        return server.view.apps.at(app).pods.objects().contains(pod);
+        return server.view.apps.at(app).space->pods.objects().contains(pod);
       });
     };
     if (targets_.at(node.id).forget(app, is_gone)) send_targets(node.id);
@@ -558,10 +657,9 @@ class KubernetesAdapter final : public SystemAdapter {
     return leader_of_most(beliefs, beliefs.size());  // each of these reads had etcd's quorum
   }
 
-  const ApiView& best_view() const {
-    return std::ranges::max_element(servers_, {},
-                                    [](const Server& server) { return server.view.is_fresh(server.view.nodes); })
-        ->view;
+  const Server& best_server() const {
+    return *std::ranges::max_element(servers_, {},
+                                     [](const Server& server) { return server.view.is_fresh(server.view.nodes); });
   }
 
   Timeouts timeouts_of_objects() const {
@@ -571,7 +669,8 @@ class KubernetesAdapter final : public SystemAdapter {
       for (const auto& [name, lease] : server.view.node_leases.objects())
         node_lease = std::max(node_lease, {lease.duration_s});
       for (const auto& [name, app] : server.view.apps) {
-        for (const auto& [pod_name, pod] : app.pods.objects()) {
+        for (const auto& [pod_name, pod] : app.space->pods.objects()) {
+          if (!app.owns(pod.owner, pod.labels)) continue;
           timeouts.toleration = std::max(timeouts.toleration, pod.toleration_s);
           timeouts.stop_grace = std::max(timeouts.stop_grace, {pod.stop_grace_s});
         }
@@ -583,6 +682,7 @@ class KubernetesAdapter final : public SystemAdapter {
   }
 
   const Options options_;
+  bool queries_own_apps_ = true;
   unsigned restarts_ = 0;  // of streams
   MemberNodes members_;
   std::vector<AppSpec> apps_;

@@ -1,43 +1,82 @@
 #include "controller/systems/kubernetes/api_view.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "controller/systems/kubernetes/canary.h"
 
 namespace zq::kubernetes {
 
+void AppView::Endpoint::add_to_node(int sign) const {
+  if (node == nullptr || ready_in.empty()) return;
+  node->ready_endpoints += sign;
+  for (const auto& [service, slices] : ready_in) node->ready_behind[service] += is_ready ? sign : 0;
+}
+
+bool AppView::owns(const AppOwner& owner, const LabelMap& labels) const {
+  if (!spec.is_canary()) return is_instance_of(spec, owner, labels);
+  return labels.contains(kAppLabel) && labels.at(kAppLabel) == spec.name;
+}
+
 void AppView::count_pod(const PodState& pod, int sign) {
-  if (pod.state == "ended") return;
+  if (pod.state == "ended" || !owns(pod.owner, pod.labels)) return;
   OnNode& node = nodes[pod.node];
   node.in_state[pod.state] += sign;
+  node.restarts += sign * pod.restarts;
+  if (pod.state != "terminating") live += sign;
   if (pod.unschedulable) unschedulable += sign;
   if (pod.has_address) node.with_address += sign;
-  if (pod.has_address && pod.queries.empty()) node.without_query += sign;
+  node.unqueried.erase(pod.name);
   node.changed.erase(pod.name);
+  if (sign > 0 && pod.has_address && pod.queries.empty()) node.unqueried[pod.name] = pod.runs;
   if (sign > 0 && !pod.queries.empty()) node.changed.insert(pod.name);
   Endpoint& endpoint = endpoints[pod.uid];
+  endpoint.add_to_node(-1);
   endpoint.node = sign > 0 ? &node : nullptr;
-  if (endpoint.ready_in > 0) node.ready_endpoints += sign;
-  if (endpoint.ready_in == 0 && endpoint.node == nullptr) endpoints.erase(pod.uid);
+  endpoint.is_ready = pod.state == "running";
+  endpoint.add_to_node(1);
+  if (endpoint.ready_in.empty() && endpoint.node == nullptr) endpoints.erase(pod.uid);
 }
 
 void AppView::count_slice(const EndpointSliceState& slice, int sign) {
   for (const std::string& uid : slice.ready_pods) {
     Endpoint& endpoint = endpoints[uid];
-    const bool was_ready = endpoint.ready_in > 0;
-    endpoint.ready_in += sign;
-    if (endpoint.node != nullptr && was_ready != (endpoint.ready_in > 0)) endpoint.node->ready_endpoints += sign;
-    if (endpoint.ready_in == 0 && endpoint.node == nullptr) endpoints.erase(uid);
+    endpoint.add_to_node(-1);
+    endpoint.ready_in[slice.service] += sign;
+    if (endpoint.ready_in[slice.service] == 0) endpoint.ready_in.erase(slice.service);
+    endpoint.add_to_node(1);
+    if (endpoint.ready_in.empty() && endpoint.node == nullptr) endpoints.erase(uid);
   }
 }
 
+void AppView::count_set(const ControllerState& set, int sign) {
+  if (!owns(set.owner, set.labels)) return;
+  sets += sign;
+  desired_by_sets += sign * static_cast<int>(set.desired);
+  if (set.cannot_create_pods) blocked_sets += sign;
+}
+
+std::optional<double> AppView::desired() const {
+  if (!live_at_first) return std::nullopt;
+  if (!space->controllers.contains(spec.owner.kind)) return sets > 0 ? desired_by_sets : *live_at_first;
+  const auto& controllers = space->controllers.at(spec.owner.kind).objects();
+  return controllers.contains(spec.owner.name) ? controllers.at(spec.owner.name).desired : 0U;
+}
+
 std::string AppView::service_url() const {
-  for (const auto& [name, slice] : slices.objects()) {
-    const auto service = services.objects().find(slice.service);
-    if (service == services.objects().end() || service->second.url.empty()) continue;
+  for (const auto& [name, slice] : space->slices.objects()) {
+    const auto service = space->services.objects().find(slice.service);
+    if (service == space->services.objects().end() || service->second.url.empty()) continue;
     for (const std::string& uid : slice.ready_pods) {
       if (endpoints.at(uid).node != nullptr) return service->second.url;
     }
   }
   return "";
+}
+
+bool ApiView::is_fresh(const NamespaceView& space) const {
+  return is_fresh(space.pods) && is_fresh(space.replica_sets) && is_fresh(space.slices) && is_fresh(space.services) &&
+         std::ranges::all_of(space.controllers, [this](const auto& of_kind) { return this->is_fresh(of_kind.second); });
 }
 
 bool ApiView::take_quorum_read(const zonequake::Observation& seen) {
@@ -53,7 +92,10 @@ bool ApiView::take_quorum_read(const zonequake::Observation& seen) {
     (collections.invalidate(), ...);
   };
   invalidate(nodes, node_leases);
-  for (auto& [name, app] : apps) invalidate(app.pods, app.replica_sets, app.slices, app.services);
+  for (auto& [name, space] : namespaces) {
+    invalidate(space.pods, space.replica_sets, space.slices, space.services);
+    for (auto& [kind, controllers] : space.controllers) invalidate(controllers);
+  }
   return false;
 }
 

@@ -8,35 +8,51 @@
 
 namespace zq::kubernetes {
 
+// The objects of a namespace that has apps. All its apps share these watches.
+struct NamespaceView {
+  Collection<PodState> pods;
+  Collection<ControllerState> replica_sets;
+  Collection<EndpointSliceState> slices;
+  Collection<ServiceState> services;
+  std::map<std::string, Collection<ControllerState>> controllers;  // by kind: only those that own one of the apps
+};
+
 // The counts follow each event, so that no report has to go through all pods.
 struct AppView {
   // The app's pods on one node that have not ended.
   struct OnNode {
     std::map<std::string, int> in_state;
     int ready_endpoints = 0, with_address = 0;
-    int without_query = 0;          // of those with an address
-    std::set<std::string> changed;  // pods with a query that the node's agent may not have yet
+    std::map<std::string, int> ready_behind;  // by Service: its endpoints whose pods are ready too
+    double restarts = 0;
+    std::map<std::string, bool> unqueried;  // the pods with an address and no query, and whether they run
+    std::set<std::string> changed;          // pods with a query that the node's agent may not have yet
   };
   struct Endpoint {
-    int ready_in = 0;        // the number of slices
-    OnNode* node = nullptr;  // null unless it is a pod of the app
+    std::map<std::string, int> ready_in;  // by Service: the number of slices, which is never 0
+    OnNode* node = nullptr;               // null unless it is a pod of the app
+    bool is_ready = false;                // the pod itself; a Service may publish addresses that are not
+
+    void add_to_node(int sign) const;
   };
 
-  Collection<PodState> pods;
-  Collection<ReplicaSetState> replica_sets;
-  // These two have all objects of the app's namespace.
-  Collection<EndpointSliceState> slices;
-  Collection<ServiceState> services;
-
+  AppSpec spec;
+  const NamespaceView* space = nullptr;
   std::map<std::string, OnNode> nodes;        // by name; entries are never removed
   std::map<std::string, Endpoint> endpoints;  // by the pod's UID
-  int unschedulable = 0;
+  int unschedulable = 0, live = 0, blocked_sets = 0, sets = 0, desired_by_sets = 0;
+  std::optional<int> live_at_first;  // in the first complete list
 
-  // These are the Collection::Count of `pods` and `slices`.
+  [[nodiscard]] bool owns(const AppOwner& owner, const LabelMap& labels) const;
+  // These are the Collection::Count of the namespace's collections.
   void count_pod(const PodState& pod, int sign);
   void count_slice(const EndpointSliceState& slice, int sign);
+  void count_set(const ControllerState& set, int sign);
   // Returns the URL of a Service that has one of the pods as a ready endpoint, or an empty string.
   [[nodiscard]] std::string service_url() const;
+  // Returns how many pods it should have, as last seen. An operator's own objects are not watched, so for those it is
+  // the number of pods that it had at first.
+  [[nodiscard]] std::optional<double> desired() const;
 };
 
 // The watches of an API server that has lost etcd's quorum stay open and silent, and its cache answers with old data
@@ -47,7 +63,8 @@ struct ApiView {
 
   Collection<NodeState> nodes;
   Collection<LeaseState> node_leases;
-  std::map<std::string, AppView> apps;
+  std::map<std::string, NamespaceView> namespaces;
+  std::map<std::string, AppView> apps;  // they point into `namespaces`
   Quorum quorum = Quorum::kUnknown;
   bool must_relist = false;
 
@@ -58,6 +75,7 @@ struct ApiView {
   [[nodiscard]] bool is_fresh(const Collection<Object>& collection) const {
     return quorum == Quorum::kReached && collection.is_current();
   }
+  [[nodiscard]] bool is_fresh(const NamespaceView& space) const;
 };
 
 // Returns 1 if a request to an API server succeeded, and 0 if the server is down, hangs or reports an error of its own.

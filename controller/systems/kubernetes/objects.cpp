@@ -1,5 +1,6 @@
 #include "controller/systems/kubernetes/objects.h"
 
+#include "controller/systems/common/canary_scheduler.h"
 #include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
@@ -21,46 +22,26 @@ std::optional<double> port_of(const json& handler, const json& container) {
   return json_number(handler, {"port"});
 }
 
-// The probe's key `host` is ignored, because a pod's owner could aim the agent at any address with it.
-bool read_probe(const json& container, std::string_view probe, const IpAddress& address, PodQuery& query) {
-  for (const std::string_view kind : {"httpGet", "tcpSocket", "grpc"}) {
-    const json* const handler = json_at(container, {probe, kind});
-    const auto port = handler == nullptr ? std::nullopt : port_of(*handler, container);
-    if (!port) continue;
-    query.set_url(url_of("tcp", address, *port));
-    if (kind != "httpGet") return true;
-    const std::string path = text_at(*handler, {"path"});
-    query.set_url(url_of(text_at(*handler, {"scheme"}) == "HTTPS" ? "https" : "http", address, *port) +
-                  (path.starts_with('/') ? "" : "/") + path);
-    for (const json& header : json_list(*handler, {"httpHeaders"}))
-      (*query.mutable_headers())[text_at(header, {"name"})] = text_at(header, {"value"});
-    return true;
-  }
-  return false;
-}
-
-std::optional<PodQuery> query_of(const json& container, const IpAddress& address) {
-  PodQuery query;
+// The probe's key `host` is ignored, because a pod's owner could aim the agent at any address with it. Other ports are
+// left alone: MySQL, for one, blocks a host that keeps connecting without logging in.
+std::optional<std::string> probed_url(const json& container, const IpAddress& address, bool is_canary) {
   for (const std::string_view probe : {"readinessProbe", "livenessProbe"}) {
-    if (read_probe(container, probe, address, query)) return query;
-  }
-  for (const json& port : json_list(container, {"ports"})) {
-    if (text_at(port, {"protocol"}) != "TCP") continue;
-    query.set_url(url_of("tcp", address, json_number(port, {"containerPort"}).value_or(0)));
-    return query;
+    for (const std::string_view kind : {"httpGet", "tcpSocket", "grpc"}) {
+      const json* const handler = json_at(container, {probe, kind});
+      const auto port = handler == nullptr ? std::nullopt : port_of(*handler, container);
+      if (port) return is_canary ? url_of("http", address, *port) + "/healthz" : url_of("tcp", address, *port);
+    }
   }
   return std::nullopt;
 }
 
 std::vector<PodQuery> queries_of(const json& pod, const IpAddress& address) {
-  std::vector<PodQuery> probed, first;
+  const bool is_canary = text_at(pod, {"metadata", "labels", kCanaryLabel}) == kCanaryLabelValue;
+  std::vector<PodQuery> queries;
   for (const json& container : json_list(pod, {"spec", "containers"})) {
-    const std::optional<PodQuery> query = query_of(container, address);
-    if (!query) continue;
-    if (first.empty()) first = {*query};
-    if (container.contains("readinessProbe") || container.contains("livenessProbe")) probed.push_back(*query);
+    if (const auto url = probed_url(container, address, is_canary)) queries.emplace_back().set_url(*url);
   }
-  return probed.empty() ? first : probed;
+  return queries;
 }
 
 std::string state_of(const json& pod) {
@@ -100,6 +81,8 @@ PodState PodState::parse(const json& object) {
   PodState pod;
   pod.uid = text_at(object, {"metadata", "uid"});
   pod.node = text_at(object, {"spec", "nodeName"});
+  pod.owner = owner_of(object);
+  pod.labels = object_labels(object);
   pod.state = state_of(object);
   pod.unschedulable = pod.state == "pending" && condition_of(object, "PodScheduled") == "False";
   pod.name = text_at(object, {"metadata", "name"});
@@ -107,15 +90,21 @@ PodState PodState::parse(const json& object) {
   const auto address = IpAddress::parse(text_at(object, {"status", "podIP"}));
   pod.has_address = address && pod.state != "ended";
   if (pod.has_address) pod.queries = queries_of(object, *address);
-  for (const json& status : json_list(object, {"status", "containerStatuses"}))
+  pod.runs = pod.state != "pending" && pod.state != "ended";
+  for (const json& status : json_list(object, {"status", "containerStatuses"})) {
     pod.restarts += json_number(status, {"restartCount"}).value_or(0);
+    pod.runs = pod.runs && json_at(status, {"state", "running"}) != nullptr;
+  }
   pod.toleration_s = seconds_until_eviction(object, kUnreachableTaint);
   pod.stop_grace_s = json_number(object, {"spec", "terminationGracePeriodSeconds"}).value_or(0);
   return pod;
 }
 
-ReplicaSetState ReplicaSetState::parse(const json& object) {
-  return {.cannot_create_pods = condition_of(object, "ReplicaFailure") == "True"};
+ControllerState ControllerState::parse(const json& object) {
+  return {.owner = owner_of(object),
+          .labels = object_labels(object),
+          .desired = desired_pods(object),
+          .cannot_create_pods = condition_of(object, "ReplicaFailure") == "True"};
 }
 
 EndpointSliceState EndpointSliceState::parse(const json& object) {
@@ -129,12 +118,16 @@ EndpointSliceState EndpointSliceState::parse(const json& object) {
 }
 
 ServiceState ServiceState::parse(const json& object) {
+  ServiceState service;
+  const LabelMap selector = json_texts(object, {"spec", "selector"});
+  service.is_for_single_pod =
+      selector.contains("statefulset.kubernetes.io/pod-name") || selector.contains("apps.kubernetes.io/pod-index");
   const auto address = IpAddress::parse(text_at(object, {"spec", "clusterIP"}));
   for (const json& port : json_list(object, {"spec", "ports"})) {
-    if (address && text_at(port, {"protocol"}) == "TCP")
-      return {.url = url_of("tcp", *address, json_number(port, {"port"}).value_or(0))};
+    if (address && service.url.empty() && text_at(port, {"protocol"}) == "TCP")
+      service.url = url_of("tcp", *address, json_number(port, {"port"}).value_or(0));
   }
-  return {};
+  return service;
 }
 
 }  // namespace zq::kubernetes

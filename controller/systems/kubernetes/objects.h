@@ -10,6 +10,7 @@
 
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/system_adapter.h"
+#include "controller/systems/kubernetes/workloads.h"
 
 namespace zq::kubernetes {
 
@@ -36,14 +37,16 @@ using PodQuery = zonequake::InstancesProbe::Instance;
 
 struct PodState {
   std::string name, uid, node;
+  AppOwner owner;
+  LabelMap labels;
   // "running" (and ready), "unready", "pending", "terminating" or "ended". The phase alone says little: the pods of a
   // lost node stay Running.
   std::string state;
   bool unschedulable = false;
   bool has_address = false;
-  // For each container, the request of its readiness probe. If that does not use the network, this is the request of
-  // its liveness probe, or else a connection to its first TCP port. Containers without any probe count only if no
-  // container has one, and then only the first.
+  bool runs = false;  // all of its containers, as its kubelet last reported
+  // For each container, a connection to the port of its readiness probe, or else of its liveness probe. That shows that
+  // it runs, whether or not it is ready. A canary gets its probe's whole request.
   std::vector<PodQuery> queries;
   double restarts = 0;
   // How long it may stay on an unreachable node; empty = for ever.
@@ -53,10 +56,14 @@ struct PodState {
   static PodState parse(const nlohmann::json& object);
 };
 
-struct ReplicaSetState {
+// A Deployment, StatefulSet, DaemonSet or ReplicaSet.
+struct ControllerState {
+  AppOwner owner;
+  LabelMap labels;
+  unsigned desired = 0;
   bool cannot_create_pods = false;
 
-  static ReplicaSetState parse(const nlohmann::json& object);
+  static ControllerState parse(const nlohmann::json& object);
 };
 
 struct EndpointSliceState {
@@ -67,7 +74,8 @@ struct EndpointSliceState {
 };
 
 struct ServiceState {
-  std::string url;  // "tcp://CLUSTER-IP:PORT"; empty if it is headless or has no TCP port
+  std::string url;                 // "tcp://CLUSTER-IP:PORT"; empty if it is headless or has no TCP port
+  bool is_for_single_pod = false;  // it selects a pod by its name, so it is lost with that pod by design
 
   static ServiceState parse(const nlohmann::json& object);
 };

@@ -60,7 +60,7 @@ class Kubernetes : public testing::Test {
     reply("nodes", recorded("nodes"));
     reply("node-leases", {{"items", json::array({recorded_item("leases", "c1")})}});
     for (const std::string resource : {"pods", "replicasets", "endpointslices", "services"})
-      reply(resource + "/web", recorded(resource));
+      reply(resource + "/zonequake", recorded(resource));
     return state();
   }
   zonequake::Probe probe_on(NodeId node, const std::string& name) const {
@@ -117,8 +117,8 @@ TEST_F(Kubernetes, ReportsAHealthyCluster) {
 TEST_F(Kubernetes, ThePodsOfALostNodeAreNotRunningAlthoughTheirPhaseIs) {
   list_all();
   event("nodes", "MODIFIED", recorded_item("nodes-cut", "c1"));
-  reply("pods/web", recorded("pods-cut"));
-  reply("endpointslices/web", recorded("endpointslices-cut"));
+  reply("pods/zonequake", recorded("pods-cut"));
+  reply("endpointslices/zonequake", recorded("endpointslices-cut"));
   const auto samples = state();
   EXPECT_EQ(value_of(samples, "member.unreachable", {{"node", "c1"}}), 1);
   EXPECT_EQ(value_of(samples, "member.unreachable", {{"node", "b1"}}), 0);
@@ -139,17 +139,17 @@ TEST_F(Kubernetes, TheCountsFollowEventsOfPodsAndSlicesInAnyOrder) {
   json pod = recorded_item("pods", kPodOnC1), slice;
   slice["metadata"]["name"] = "of-another-service";
   slice["endpoints"][0]["targetRef"]["uid"] = pod["metadata"]["uid"];
-  event("endpointslices/web", "ADDED", slice);
+  event("endpointslices/zonequake", "ADDED", slice);
   EXPECT_EQ(running_and_endpoints(), std::pair(1.0, 1.0));
-  event("pods/web", "DELETED", pod);
+  event("pods/zonequake", "DELETED", pod);
   EXPECT_EQ(running_and_endpoints(), std::pair(0.0, 0.0));
-  reply("endpointslices/web", {{"items", json::array({slice})}});
-  event("pods/web", "ADDED", pod);
+  reply("endpointslices/zonequake", {{"items", json::array({slice})}});
+  event("pods/zonequake", "ADDED", pod);
   EXPECT_EQ(running_and_endpoints(), std::pair(1.0, 1.0));
-  event("endpointslices/web", "DELETED", slice);
+  event("endpointslices/zonequake", "DELETED", slice);
   EXPECT_EQ(running_and_endpoints(), std::pair(1.0, 0.0));
   pod["status"]["phase"] = "Failed";
-  event("pods/web", "MODIFIED", pod);
+  event("pods/zonequake", "MODIFIED", pod);
   EXPECT_EQ(running_and_endpoints(), std::pair(0.0, 0.0));
 }
 
@@ -158,11 +158,11 @@ TEST_F(Kubernetes, APodOnAnUnknownNodeMayBeInAnyZone) {
   const Labels running{{"zone", "c"}, {"state", "running"}};
   json pod = recorded_item("pods", "cjlls");  // a ready endpoint in zone b
   pod["spec"]["nodeName"] = "elsewhere";
-  event("pods/web", "MODIFIED", pod);
+  event("pods/zonequake", "MODIFIED", pod);
   EXPECT_EQ(value_of(state(), "app.instances", running), std::nullopt);
   EXPECT_EQ(value_of(state(), "app.endpoints", {{"zone", "c"}}), std::nullopt);
   EXPECT_EQ(value_of(state(), "app.instances", {{"zone", "c"}, {"state", "terminating"}}), 0);
-  event("pods/web", "DELETED", pod);
+  event("pods/zonequake", "DELETED", pod);
   EXPECT_EQ(value_of(state(), "app.instances", running), 1);
 }
 
@@ -171,7 +171,7 @@ TEST_F(Kubernetes, AChangedPodChangesOnlyItsNodesProbe) {
   EXPECT_GT(adapter_->take_changed_probes().size(), 1U);
   json pod = recorded_item("pods", kPodOnC1);
   pod["status"]["podIP"] = "10.98.6.99";
-  event("pods/web", "MODIFIED", pod);
+  event("pods/zonequake", "MODIFIED", pod);
   EXPECT_THAT(adapter_->take_changed_probes(), testing::ElementsAre(testing::Field(&NodeProbe::node, kC1)));
 }
 
@@ -248,7 +248,7 @@ TEST_F(Kubernetes, AnEndedWatchAndAPartOfAListAreUnknown) {
 TEST_F(Kubernetes, ADeletedPodIsQueriedUntilItStopsAnswering) {
   list_all();
   EXPECT_EQ(queried_on_c1().at(kPodOnC1), "http://10.98.6.4:8080/healthz");
-  event("pods/web", "DELETED", recorded_item("pods", kPodOnC1));
+  event("pods/zonequake", "DELETED", recorded_item("pods", kPodOnC1));
   const auto answers_with = [&](const json& statuses) {
     state();
     const auto samples = reply_on(kC1, "answers/web", statuses);
@@ -266,7 +266,7 @@ TEST_F(Kubernetes, AHealthySidecarDoesNotAnswerForItsPod) {
   reply("nodes", recorded("nodes"));
   json pod = recorded_item("pods", kPodOnC1);
   pod["spec"]["containers"].push_back(json(pod["spec"]["containers"][0]));
-  reply("pods/web", {{"items", json::array({pod})}});
+  reply("pods/zonequake", {{"items", json::array({pod})}});
   state();
   json statuses;
   for (const auto& [name, url] : queried_on_c1()) statuses[name] = 200;
@@ -283,8 +283,8 @@ TEST_F(Kubernetes, AHealthySidecarDoesNotAnswerForItsPod) {
 TEST_F(Kubernetes, AReusedAddressAnswersOnlyForItsNewPod) {
   list_all();
   json heir = recorded_item("pods", kPodOnC1);
-  heir["metadata"] = {{"name", "heir"}, {"uid", "2"}};
-  event("pods/web", "ADDED", heir);
+  heir["metadata"]["name"] = heir["metadata"]["uid"] = "heir";
+  event("pods/zonequake", "ADDED", heir);
   state();
   state();
   EXPECT_THAT(queried_on_c1(), testing::ElementsAre(testing::Key("heir")));
@@ -302,7 +302,7 @@ TEST_F(Kubernetes, TheNumberOfPodsIsUnknownWhileSomeMayBeUnseen) {
   list_all();
   json pod = recorded_item("pods", kPodOnC1);
   pod["spec"]["nodeName"] = "added-by-the-autoscaler";
-  event("pods/web", "MODIFIED", pod);
+  event("pods/zonequake", "MODIFIED", pod);
   state();
   EXPECT_EQ(unqueried_pods(), std::nullopt);
 }
@@ -407,17 +407,17 @@ TEST(KubernetesPod, IsQueriedWhereItsProbesPoint) {
   const auto url_with = [](const char* container) {
     json pod = recorded("pods")["items"][0];
     pod["status"]["podIP"] = "fd66::5";
+    pod["metadata"].erase("labels");
     pod["spec"]["containers"][0] = parse_json(container);
     const auto queries = kubernetes::PodState::parse(pod).queries;
     return queries.empty() ? "" : queries.front().url();
   };
   EXPECT_EQ(url_with(R"({"ports": [{"name": "web", "containerPort": 8443}], "readinessProbe":
                 {"httpGet": {"port": "web", "scheme": "HTTPS", "path": "@x/up", "host": "169.254.169.254"}}})"),
-            "https://[fd66::5]:8443/@x/up");
+            "tcp://[fd66::5]:8443");
   EXPECT_EQ(url_with(R"({"readinessProbe": {"exec": {}}, "livenessProbe": {"grpc": {"port": 9}}})"),
             "tcp://[fd66::5]:9");
-  EXPECT_EQ(url_with(R"({"ports": [{"protocol": "TCP", "containerPort": 5432}]})"), "tcp://[fd66::5]:5432");
-  EXPECT_EQ(url_with(R"({"ports": [{"protocol": "UDP", "containerPort": 53}]})"), "");
+  EXPECT_EQ(url_with(R"({"ports": [{"protocol": "TCP", "containerPort": 5432}]})"), "");
 }
 
 TEST(KubernetesTolerations, TheFirstThatMatchesDecidesTheEviction) {
