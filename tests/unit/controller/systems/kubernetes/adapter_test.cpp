@@ -117,7 +117,9 @@ TEST_F(Kubernetes, ReportsAHealthyCluster) {
 TEST_F(Kubernetes, ThePodsOfALostNodeAreNotRunningAlthoughTheirPhaseIs) {
   list_all();
   event("nodes", "MODIFIED", recorded_item("nodes-cut", "c1"));
-  reply("pods/zonequake", recorded("pods-cut"));
+  json pods = recorded("pods-cut");
+  for (json& pod : pods["items"]) pod["metadata"]["labels"][kubernetes::kAppLabel] = "web";
+  reply("pods/zonequake", pods);
   reply("endpointslices/zonequake", recorded("endpointslices-cut"));
   const auto samples = state();
   EXPECT_EQ(value_of(samples, "member.unreachable", {{"node", "c1"}}), 1);
@@ -386,6 +388,85 @@ TEST_F(Kubernetes, RejectsWrongOptionsOfACanary) {
     cluster_.apps[0].options = {{key, "DaemonSet"}};
     EXPECT_EQ(make_adapter(cluster_, cluster_.systems[0]).error().code, ErrorCode::kInput);
   }
+}
+
+// The recorded canary stands for a Deployment of the user, next to another workload.
+class KubernetesOwnApp : public Kubernetes {
+ protected:
+  KubernetesOwnApp() {
+    cluster_.apps.push_back(cluster_.apps[0]);
+    cluster_.apps[0].owner = {"Deployment", "zonequake-web"};
+    cluster_.apps[1].name = "other";
+    cluster_.apps[1].owner = {"Deployment", "other"};
+    adapter_ = adapter_of(cluster_);
+  }
+  void scale_to(int replicas) {
+    const json deployment{{"metadata", {{"name", "zonequake-web"}}}, {"spec", {{"replicas", replicas}}}};
+    reply("deployments/zonequake", {{"items", json::array({deployment})}});
+  }
+  // Publishes the address of the pod there first, which the recording has not done yet.
+  std::optional<double> endpoints_on_c1() {
+    json slice = recorded_item("endpointslices", "");
+    for (json& endpoint : slice["endpoints"]) endpoint["conditions"]["ready"] = true;
+    event("endpointslices/zonequake", "MODIFIED", slice);
+    return value_of(state(), "app.ready", {{"node", "c1"}, {"service", "zonequake-web"}});
+  }
+};
+
+TEST_F(KubernetesOwnApp, SharesTheWatchesOfItsNamespaceAndFollowsItsScale) {
+  EXPECT_EQ(value_of(list_all(), "app.desired", {{"app", "web"}}), std::nullopt);
+  for (const int replicas : {3, 4}) {
+    scale_to(replicas);
+    EXPECT_EQ(value_of(state(), "app.desired", {{"app", "web"}}), replicas);
+  }
+  EXPECT_EQ(endpoints_on_c1(), 1);
+  EXPECT_EQ(value_of(state(), "app.ready", {{"app", "other"}}), 0);
+  EXPECT_TRUE(all_unknown(reply("state", recorded("504"), 504)));
+}
+
+TEST_F(KubernetesOwnApp, APublishedAddressOfAnUnreadyPodIsNotReady) {
+  scale_to(3);
+  list_all();
+  json pod = recorded_item("pods", kPodOnC1);
+  pod["status"].erase("conditions");
+  pod["status"]["containerStatuses"][0]["restartCount"] = 2;
+  event("pods/zonequake", "MODIFIED", pod);
+  EXPECT_EQ(endpoints_on_c1(), 0);
+  EXPECT_EQ(value_of(state(), "app.restarts", {{"node", "c1"}}), 2);
+}
+
+TEST_F(KubernetesOwnApp, AServiceForASinglePodIsNotCounted) {
+  scale_to(3);
+  list_all();
+  json service = recorded_item("services", "zonequake-web");
+  service["spec"]["selector"]["statefulset.kubernetes.io/pod-name"] = kPodOnC1;
+  event("services/zonequake", "MODIFIED", service);
+  EXPECT_EQ(endpoints_on_c1(), 0);
+}
+
+TEST_F(KubernetesOwnApp, APodWithoutAPortRunsByItsStatusWhileItsNodeReports) {
+  list_all();
+  json pod = recorded_item("pods", kPodOnC1);
+  pod["spec"]["containers"][0].erase("readinessProbe");
+  event("pods/zonequake", "MODIFIED", pod);
+  const auto runs = [&] {
+    return value_of(reply_on(kC1, "answers/web", json::object()), "app.answers", {{"source", "scheduler"}});
+  };
+  EXPECT_EQ(runs(), 1);
+  pod["status"]["containerStatuses"][0].erase("state");
+  event("pods/zonequake", "MODIFIED", pod);
+  EXPECT_EQ(runs(), 0);
+  event("nodes", "MODIFIED", recorded_item("nodes-cut", "c1"));
+  EXPECT_EQ(runs(), std::nullopt);
+}
+
+TEST_F(KubernetesOwnApp, ASparedAppGetsNoConnections) {
+  adapter_->spare_own_apps();
+  scale_to(3);
+  list_all();
+  event("pods/zonequake", "MODIFIED", recorded_item("pods", kPodOnC1));
+  for (const NodeProbe& probe : adapter_->probes()) EXPECT_FALSE(probe.probe.has_instances());
+  EXPECT_EQ(endpoints_on_c1(), 1);
 }
 
 TEST(KubernetesApp, AForgottenSelectorDoesNotMakeItACanary) {
