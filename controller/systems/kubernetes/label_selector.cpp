@@ -1,7 +1,6 @@
 #include "controller/systems/kubernetes/label_selector.h"
 
 #include <algorithm>
-#include <regex>
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
@@ -9,8 +8,37 @@
 #include "controller/systems/kubernetes/scheduling.h"
 
 namespace zq::kubernetes {
+namespace {
 
 using nlohmann::json;
+
+// Returns the entry of matchExpressions for one requirement of a selector, or null if it is malformed.
+json selector_expression(std::string_view rest) {
+  const auto skip = [&rest](std::string_view start) {
+    if (!rest.starts_with(start)) return false;
+    rest = trim(rest.substr(start.size()));
+    return true;
+  };
+  const auto take_word = [&] {
+    const auto is_inside = [](char letter) { return is_name_character(letter) || letter == '/'; };
+    std::string word(rest.begin(), std::ranges::find_if_not(rest, is_inside));
+    skip(word);
+    return word;
+  };
+  const bool is_absent = skip("!");
+  const std::string key = take_word();
+  if (key.empty()) return nullptr;
+  if (rest.empty()) return {{"key", key}, {"operator", is_absent ? "DoesNotExist" : "Exists"}};
+  const bool is_negated = skip("!=") || skip("notin");
+  if (is_absent || !(is_negated || skip("==") || skip("=") || skip("in"))) return nullptr;
+  const bool is_list = skip("(");
+  json values = json::array({take_word()});
+  while (skip(",")) values.push_back(take_word());
+  if (rest != (is_list ? ")" : "")) return nullptr;
+  return {{"key", key}, {"operator", is_negated ? "NotIn" : "In"}, {"values", values}};
+}
+
+}  // namespace
 
 bool meets_all(const LabelMap& labels, const json& expressions) {
   return std::ranges::all_of(expressions, [&](const json& expression) {
@@ -32,26 +60,14 @@ bool selects(const json* selector, const LabelMap& labels) {
 }
 
 Result<json> parse_label_selector(std::string_view text) {
-  static const std::regex kExists(R"(\s*(!?)\s*([\w./-]+)\s*(?:,|$))");
-  static const std::regex kEquals(R"(\s*([\w./-]+)\s*(==?|!=)\s*([\w.-]*)\s*(?:,|$))");
-  static const std::regex kAmong(R"(\s*([\w./-]+)\s+(in|notin)\s*\(([\w\s.,-]*)\)\s*(?:,|$))");
   json expressions = json::array();
-  std::smatch term;
-  for (std::string rest(text); !rest.empty(); rest = term.suffix().str()) {
-    const auto begins_with = [&](const std::regex& form) {
-      return std::regex_search(rest, term, form, std::regex_constants::match_continuous);
-    };
-    if (begins_with(kExists)) {
-      expressions.push_back({{"key", term.str(2)}, {"operator", term.str(1).empty() ? "Exists" : "DoesNotExist"}});
-    } else if (begins_with(kEquals) || begins_with(kAmong)) {
-      const std::string op = term.str(2), list = term.str(3);
-      json values = json::array();
-      for (const std::string_view value : split(list, ',')) values.push_back(std::string(trim(value)));
-      const bool is_negated = op == "!=" || op == "notin";
-      expressions.push_back({{"key", term.str(1)}, {"operator", is_negated ? "NotIn" : "In"}, {"values", values}});
-    } else {
+  for (std::string_view rest = text; !rest.empty();) {
+    const std::size_t end = rest.find(',', rest.find('(') < rest.find(',') ? rest.find(')') : 0);
+    json expression = selector_expression(trim(rest.substr(0, end)));
+    if (expression.is_null())
       return fail(ErrorCode::kInput, "cannot read the label selector '{}'; write it like app=web,tier in (a, b)", text);
-    }
+    expressions.push_back(std::move(expression));
+    rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
   }
   return json{{"matchExpressions", expressions}};
 }
