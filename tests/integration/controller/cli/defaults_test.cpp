@@ -37,6 +37,16 @@ TEST_F(DefaultsFile, WithoutOneTheClusterIsRequired) {
   }
 }
 
+TEST_F(DefaultsFile, ANamespaceIsInTheDefaultClusterOrElseInTheCurrentContext) {
+  const std::string nowhere = "KUBECONFIG=/nonexistent";
+  EXPECT_THAT(plan(nowhere, "-n shop").err, HasSubstr("kubeconfig"));
+  EXPECT_THAT(plan(nowhere, "-n ../shop").err, HasSubstr("--namespace"));
+  write_cluster("c.toml", "from-here");
+  write("zonequake.toml", "cluster = 'c.toml'\n");
+  EXPECT_THAT(plan(nowhere, "-n shop").err, HasSubstr("cannot use --namespace"));
+  EXPECT_THAT(plan(nowhere, "-n shop --context prod").err, HasSubstr("context 'prod'"));
+}
+
 TEST_F(DefaultsFile, TheCommandLineWinsOverTheDirectoryAndTheDirectoryOverTheHome) {
   write_cluster("../.config/c.toml", "from-home");
   write_cluster("c.toml", "from-here");

@@ -3,7 +3,9 @@
 
 #include <gmock/gmock.h>
 
+#include "controller/campaign/cluster_target.h"
 #include "controller/confirm/same_inputs.h"
+#include "controller/plan/safety/limits.h"
 #include "controller/survive/url_services.h"
 
 namespace zq {
@@ -75,6 +77,24 @@ TEST_F(InquiryInputs, IncludeThePlacementOfApps) {
   }
   const RunOptions options = inquiry().options_for({}, {});
   EXPECT_THAT(options.repeat->roles, testing::ElementsAre(HeldRole{"web", "a", 2}));
+}
+
+TEST_F(InquiryInputs, IncludeTheNamespace) {
+  original_.run.setup.insert({SetupKind::kOption, kNamespaceOption, "shop"});
+  Cluster cluster;
+  cluster.name = original_.run.cluster_name;
+  cluster.systems.emplace_back().traits.pods = true;
+  EXPECT_THAT(cluster_to_repeat(original_.run, cluster).value().systems[0].namespaces, testing::ElementsAre("shop"));
+}
+
+TEST(SparingFlag, CountsOnlyWithoutAClusterFile) {
+  for (const bool has_file : {true, false}) {
+    Cluster cluster;
+    cluster.has_file = has_file;
+    EXPECT_FALSE(check_sparing_allowed(cluster));
+    ASSERT_TRUE(add_limit_flags(cluster, {.sparing = true}));
+    EXPECT_NE(check_sparing_allowed(cluster).has_value(), has_file);
+  }
 }
 
 TEST_F(InquiryInputs, AreTheClusterUrlsAndParametersOfTheRun) {

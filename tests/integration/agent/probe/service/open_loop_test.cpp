@@ -157,6 +157,18 @@ TEST(OpenLoop, DoesNotTakeANewRedirectForASuccess) {
   EXPECT_THAT(client.await(ServiceReport::RESPONSE).detail(), HasSubstr("/sorry"));
 }
 
+TEST(OpenLoop, AcceptsARedirectThatItIsNotToFollow) {
+  std::atomic<int> status{302};
+  const Server server = Server::tcp([&](int connection) {
+    (void)read_head(connection);
+    write_all(connection, fmt::format("HTTP/1.0 {} X\r\nLocation: /login\r\n\r\n", status.load()));
+  });
+  DrivenClient client(http_service(server.url(), 40, 0));
+  EXPECT_TRUE(client.is_served());
+  status = 400;
+  EXPECT_EQ(client.await(ServiceReport::RESPONSE).status(), 400);
+}
+
 TEST(OpenLoop, NamesTheCauseOfAnError) {
   const Certificate certificate;
   const Server untrusted = Server::tcp(over_tls(certificate, [](SSL*) {}));
