@@ -24,6 +24,7 @@ nav:
   - Reference:
       - Cluster file: reference/cluster.md
       - Services: reference/services.md
+      - Namespaces: reference/namespaces.md
       - Logs: reference/logs.md
       - Survive: reference/survive.md
       - Check: reference/check.md
