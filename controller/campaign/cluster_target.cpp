@@ -12,6 +12,7 @@
 #include "controller/systems/registry.h"
 #include "controller/testbed/files.h"
 #include "controller/testbed/layout.h"
+#include "controller/testbed/project.h"
 #include "controller/testbed/setup.h"
 #include "controller/testbed/spawn.h"
 
@@ -95,11 +96,14 @@ void ClusterTarget::set_recovery_time(const std::string& service, Nanos time) {
 }
 
 Status ClusterTarget::start(const CampaignContext& context) {
+  // A container that has restarted needs a new agent.
+  if (configured_.compose() != nullptr && testbed_ && !testbed_->environment_alive()) ZQ_RETURN_IF_ERROR(discard());
   if (is_disposable() && !testbed_) {
     ZQ_TRY(Testbed created, Testbed::up(configured_, options_in(context)));
     testbed_ = std::make_unique<Testbed>(std::move(created));
   }
   ZQ_TRY(current_, refresh_nodes(configured_));
+  ZQ_TRY(current_, testbed::locate_containers(current_));
   end_abandoned(context.store, current_, testbed_.get(), context.print);
   return {};
 }

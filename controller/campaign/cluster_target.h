@@ -46,7 +46,11 @@ class ClusterTarget final : public RunTarget {
  private:
   ClusterTarget() = default;
   [[nodiscard]] TestbedOptions options_in(const CampaignContext& context) const {
-    return {options_.agent_binary, options_.bin_dir, context.print, context.stop};
+    return {.agent_binary = options_.agent_binary,
+            .bin_dir = options_.bin_dir,
+            .progress = context.print,
+            .stop = context.stop,
+            .is_temporary = lifetime_ == Lifetime::kTemporary};
   }
 
   Cluster configured_;  // as given to open()

@@ -50,8 +50,33 @@ void add_namespace_option(CLI::App& command, std::string& name_space) {
       });
 }
 
+void ComposeArguments::add_options(CLI::App& command) {
+  const auto add = [&](const char* name, std::vector<std::string>& values, const char* value, const char* help) {
+    return command.add_option(name, values, help)->option_text(value)->allow_extra_args(false)->group("Compose");
+  };
+  add("--compose", files, "FILE", "Test this Compose project; may be repeated, like `docker compose -f`; requires root")
+      ->excludes("--cluster")
+      ->excludes("--context")
+      ->excludes("--namespace")
+      ->check([](const std::string& file) -> std::string {
+        return compose::is_compose_file(file) ? "" : "expected a file that ends with .yaml or .yml";
+      });
+  add("--place", places, "NAME=ZONE", "Put a service, or a container such as app-2, into a zone; may be repeated");
+  add("--exclude", excluded, "NAME", "Never lose this service or container; may be repeated");
+}
+
+Result<compose::Options> ComposeArguments::parse(const std::vector<std::string>& urls) const {
+  compose::Options options{.urls = urls};
+  if (!files.empty()) options.more_files.assign(files.begin() + 1, files.end());
+  ZQ_TRY(options.zones, parse_pairs(places, "--place"));
+  for (const std::string& name : excluded) options.zones[name] = kNeverLostZone;
+  return options;
+}
+
 Result<Cluster> find_cluster(const ClusterArguments& arguments) {
-  ZQ_TRY(Cluster cluster, find_cluster(arguments.cluster));
+  ZQ_TRY(Cluster cluster, find_cluster(arguments.cluster, HostNames::kLookUp, arguments.project));
+  if (cluster.compose() == nullptr && !arguments.project.zones.empty())
+    return fail(ErrorCode::kInput, "cannot use --place or --exclude: {} is no Compose project", cluster.path);
   if (cluster.testbed && !arguments.testbed_name.empty()) cluster.testbed->name = arguments.testbed_name;
   const auto system = std::ranges::find_if(cluster.systems, [](const SystemSpec& spec) { return spec.traits.pods; });
   if (system == cluster.systems.end()) {

@@ -9,6 +9,16 @@ struct ClusterArguments {
   std::string cluster = {};       // a name for find_cluster(); --context sets it too
   std::string name_space = {};    // replaces the `namespaces` of the cluster's Kubernetes; may be empty
   std::string testbed_name = {};  // see TestbedSpec::name
+  compose::Options project = {};
+};
+
+// The options --compose, --place and --exclude. use_defaults() passes the first file to --cluster.
+struct ComposeArguments {
+  std::vector<std::string> files, places, excluded;
+
+  void add_options(CLI::App& command);
+  // `urls` are those of the command line. Fails with kInput.
+  [[nodiscard]] Result<compose::Options> parse(const std::vector<std::string>& urls) const;
 };
 
 // Adds --cluster, --context and --namespace. `arguments` must outlive the command.

@@ -112,6 +112,10 @@ Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) 
     return tl::unexpected(defaults().error());
   CLI::Option* const cluster = command.get_option_no_throw("--cluster");
   if (!relaxed.contains(cluster) || !cluster->empty()) return {};
+  if (const CLI::Option* const files = given_option(command, "--compose")) {
+    cluster->add_result(files->results().front())->run_callback();
+    return {};
+  }
   const CLI::Option* const context = given_option(command, "--context");
   // A default cluster goes before the current context, so that its limits apply.
   if (context != nullptr ||

@@ -17,9 +17,11 @@
 #include "agent/toml/toml_document.h"
 #include "controller/cli/defaults.h"
 #include "controller/cli/exit_code.h"
+#include "controller/cli/interrupt.h"
 #include "controller/discover/current_nodes.h"
 #include "controller/systems/files.h"
 #include "controller/systems/trusted_files.h"
+#include "controller/testbed/project.h"
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/refusal.h"
@@ -32,7 +34,9 @@ namespace zq {
 
 namespace fs = std::filesystem;
 
-bool names_a_file(const std::string& name) { return name.find('/') != std::string::npos || name.ends_with(".toml"); }
+bool names_a_file(const std::string& name) {
+  return name.find('/') != std::string::npos || name.ends_with(".toml") || compose::is_compose_file(name);
+}
 
 Result<std::string> find_experiment(const std::string& name) {
   std::error_code error;
@@ -69,7 +73,19 @@ void print_warnings(std::span<const std::string> warnings) {
     fmt::print(stderr, "{}", fold("zonequake: warning: " + warning + "\n", terminal_width(STDERR_FILENO)));
 }
 
-Result<Cluster> find_cluster(const std::string& name, HostNames names) {
+namespace {
+
+Result<Cluster> find_project(const std::string& path, const std::string& text, const compose::Options& options) {
+  if (::geteuid() == 0) print_warnings(remove_abandoned_testbeds());
+  ZQ_TRY(Cluster cluster, compose::read_cluster(path, text, options));
+  const Result<Testbed> running = Testbed::open(cluster);
+  if (running && running->check_environment(cluster)) return testbed::locate_containers(cluster);
+  return cluster;
+}
+
+}  // namespace
+
+Result<Cluster> find_cluster(const std::string& name, HostNames names, const compose::Options& project) {
   const auto warn = [](Cluster cluster) {
     print_warnings(cluster.warnings);
     return cluster;
@@ -77,11 +93,13 @@ Result<Cluster> find_cluster(const std::string& name, HostNames names) {
   const bool is_urgent = names == HostNames::kLeaveOpen;
   if (name.starts_with(kContextPrefix))
     return cluster_of_context(name.substr(kContextPrefix.size()), is_urgent).map(warn);
+  if (compose::is_compose_file(name)) return find_project(name, "", project).map(warn);
   std::error_code error;
   if (names_a_file(name) && fs::is_regular_file(name, error)) {
     // A halt runs no command of the file, and must work with that of a colleague.
     if (!is_urgent) ZQ_RETURN_IF_ERROR(check_trusted(name));
     ZQ_TRY(std::string text, is_urgent ? read_text_file(name) : read_file_without_secrets(name));
+    if (compose::has_compose_table(text)) return find_project(name, text, project).map(warn);
     if (has_nodes_from(text))
       return (is_urgent ? with_last_nodes(text, name) : with_current_nodes(text, name)).map(warn);
     if (is_urgent) return parse_cluster_offline(std::move(text), name).map(warn);
@@ -103,7 +121,15 @@ Result<Cluster> find_cluster(const std::string& name, HostNames names) {
 Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster, const std::string& advice) {
   if (!cluster.testbed) return nullptr;
   auto running = Testbed::open(cluster);
-  if (!running && running.error().code == ErrorCode::kNotFound) {
+  const bool is_missing = !running && running.error().code == ErrorCode::kNotFound;
+  if (running && cluster.compose() != nullptr) ZQ_RETURN_IF_ERROR(running->check_environment(cluster));
+  if (is_missing && cluster.compose() != nullptr && cluster.is_real()) {
+    TestbedOptions options;
+    options.agent_binary = default_agent();
+    options.stop = interrupt_token();
+    options.is_temporary = true;
+    running = Testbed::up(cluster, options);
+  } else if (is_missing) {
     return fail(ErrorCode::kInput, "the testbed '{}' is not up; {}start it with: zonequake testbed up --cluster {}",
                 cluster.testbed_name(), advice, shell_word(cluster.path));
   }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "controller/compose/cluster.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
@@ -22,8 +23,8 @@
 
 namespace zq {
 
-// Returns whether an argument has a slash or ends with ".toml". Any other is a built-in name, whatever files exist,
-// because another user may be able to create files in the current directory.
+// Returns whether an argument has a slash or ends with ".toml", ".yaml" or ".yml". Any other is a built-in name,
+// whatever files exist, because another user may be able to create files in the current directory.
 [[nodiscard]] bool names_a_file(const std::string& name);
 // Returns the path of an experiment. `name` is a path, a catalogue name ("t1-c2-agent-zone-partitioned") or a unique
 // substring of one. Fails with kInput and lists the candidates.
@@ -31,18 +32,19 @@ Result<std::string> find_experiment(const std::string& name);
 // Finds and reads an experiment. `seed`, the value of --seed, replaces the experiment's own.
 Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed);
 inline constexpr const char* kSeedHelp = "Seed of random() in selectors, to select the same nodes again";
-inline constexpr const char* kClusterHelp = "Cluster file, or the name of a built-in one such as bare-3-zones";
+inline constexpr const char* kClusterHelp = "Cluster file, Compose file, or a built-in cluster such as bare-3-zones";
 // Whether host names in node addresses are resolved. Commands that only need the agents skip this, because a fault may
 // have made DNS unreachable. They also accept secrets written in the cluster file, as they do not store it.
 enum class HostNames { kLookUp, kLeaveOpen };
-// Loads a cluster file, a built-in cluster ("swarm-one-zone") or a context of kubectl ("context:prod"). A file may
-// refer to a built-in testbed recipe.
-Result<Cluster> find_cluster(const std::string& name, HostNames names = HostNames::kLookUp);
+// Loads a cluster file, a Compose file, a built-in cluster ("swarm-one-zone") or a context of kubectl ("context:prod").
+// A file may refer to a built-in testbed recipe.
+Result<Cluster> find_cluster(const std::string& name, HostNames names = HostNames::kLookUp,
+                             const compose::Options& project = {});
 // Prints warnings about a cluster to stderr.
 void print_warnings(std::span<const std::string> warnings);
 
 // Opens the cluster's testbed, or returns null for a real cluster. If the testbed is not up, fails with kInput and a
-// message that has `advice` before the command that starts it.
+// message that has `advice` before the command that starts it. A running Compose project gets temporary agents instead.
 Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster, const std::string& advice = "");
 // Returns the default of --agent: zonequake-agent in the directory of this binary.
 std::string default_agent();

@@ -38,6 +38,7 @@ struct SurviveArguments {
   std::vector<std::string> urls, labels;
   SurviveSpec spec;
   std::string cluster, name_space, db = default_db(), page, save, measure = format_duration(kTimeToMeasure);
+  ComposeArguments project;
   TestbedArguments testbed;
   SafetyArguments safety;
   VariantArguments variants;
@@ -90,7 +91,8 @@ class SurviveCommand {
     ZQ_TRY(const auto variants, parse_variants(arguments_.variants.texts, clusters, arguments_.testbed));
     if (variants.empty()) return fail(ErrorCode::kInput, "cannot choose a cluster: --cluster is empty");
     for (const Variant& variant : variants) {
-      const ClusterArguments chosen{variant.cluster, arguments_.name_space};
+      ClusterArguments chosen{variant.cluster, arguments_.name_space};
+      ZQ_TRY(chosen.project, arguments_.project.parse(arguments_.urls));
       ZQ_TRY(Cluster cluster, find_cluster(chosen));
       ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
       if (!arguments_.urls.empty()) {
@@ -156,6 +158,11 @@ class SurviveCommand {
   Status open_side(Side& side) const {
     ZQ_RETURN_IF_ERROR(plan_steps(side.cluster, nullptr));
     ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
+    if (side.cluster.compose() == nullptr) return {};
+    // No file shows the zones that zonequake has chosen.
+    std::map<std::string, std::vector<std::string>> zones;
+    for (const Node& node : side.cluster.nodes) zones[node.zone].push_back(node.name);
+    for (const auto& [zone, nodes] : zones) printing_to(out_)(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
     return {};
   }
 
@@ -302,7 +309,9 @@ void add_survive_command(CLI::App& app, int& exit_code) {
       "within 30 s, and 99% of their requests must then succeed within 1 s. A [[service]] in the cluster file sets "
       "other requests and objectives. See `zonequake help survive`.\n"
       "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 bad input or beyond the limits.\n\n"
-      "Examples:\nzonequake survive --namespace shop\nsudo zonequake survive --cluster shop --testbed --zone a");
+      "Examples:\nzonequake survive --namespace shop\nsudo zonequake survive --compose compose.yaml "
+      "http://proxy:8080/\n"
+      "sudo zonequake survive --cluster shop --testbed --zone a");
   command->add_option("url", arguments->urls, "URLs to send GET requests to (default: the cluster file's services)");
   command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
   add_context_option(*command);
@@ -320,6 +329,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
                     "Wait until the lost pods are replaced; this evicts all pods of the zone");
   command->add_option("--save", arguments->save, "Write each step as an experiment file, and run nothing")
       ->option_text("DIR");
+  arguments->project.add_options(*command);
   arguments->safety.add_options(*command);
 
   command->option_defaults()->group("Testbed");

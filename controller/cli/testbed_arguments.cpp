@@ -45,7 +45,9 @@ Result<std::unique_ptr<ClusterTarget>> open_target(const TestbedArguments& argum
   TestbedOptions options;
   options.agent_binary = std::filesystem::absolute(arguments.agent).string();
   options.bin_dir = arguments.bin_dir;
-  if (!arguments.make) {
+  // A Compose project needs no --testbed.
+  const bool starts_project = cluster.compose() != nullptr && !Testbed::open(cluster);
+  if (!arguments.make && !starts_project) {
     ZQ_TRY(std::unique_ptr<Testbed> running, running_testbed(cluster, "add --testbed to create it for this run, or "));
     if (running) ZQ_RETURN_IF_ERROR(running->check_environment(cluster));
     std::error_code missing;
@@ -65,7 +67,7 @@ Result<std::unique_ptr<ClusterTarget>> open_target(const TestbedArguments& argum
                 "processes to start)",
                 cluster.path);
   }
-  if (::geteuid() != 0) return fail(ErrorCode::kInput, "--testbed requires root; try sudo");
+  if (arguments.make && ::geteuid() != 0) return fail(ErrorCode::kInput, "--testbed requires root; try sudo");
   ZQ_RETURN_IF_ERROR(find_agent(arguments.agent));
   ZQ_TRY(Cluster configured, with_parameters(cluster, arguments.settings));
   return ClusterTarget::open(std::move(configured), arguments.keep ? Lifetime::kKept : Lifetime::kTemporary, options,

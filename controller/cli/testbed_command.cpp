@@ -66,7 +66,7 @@ Result<int> take_down(const TestbedCommandArguments& arguments) {
   ZQ_TRY(const std::vector<std::string> known, Testbed::names());
   Status first_error;
   for (const std::string& name : names) {
-    Status status = arguments.force ? Status{} : Testbed::check_unused(name);
+    Status status = arguments.force ? Status{} : check_testbed_unused(name);
     if (status) status = Testbed::down_by_name(name);
     if (status) {
       fmt::print("{}\n", contains(known, name) ? name + " is down" : "there was no testbed " + name);

@@ -2,6 +2,7 @@
 
 #include "agent/base/text.h"
 #include "controller/campaign/cluster_target.h"
+#include "controller/compose/cluster.h"
 #include "controller/survive/url_services.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_parse.h"
@@ -19,6 +20,10 @@ Result<Cluster> cluster_to_repeat(const RunRecord& original, Cluster cluster) {
   if (cluster.name != original.cluster_name) {
     return fail(ErrorCode::kInput, "cannot repeat run {} on cluster '{}': it ran on '{}'; pass that with --cluster",
                 original.id, cluster.name, original.cluster_name);
+  }
+  if (cluster.compose() != nullptr && compose::has_compose_table(original.cluster_text)) {
+    ZQ_TRY(const Cluster stored, parse_cluster_offline(original.cluster_text, original.cluster_path));
+    ZQ_TRY(cluster, compose::arranged_like(stored, cluster));
   }
   for (const SetupPart& part : original.setup) {
     if (part.kind != SetupKind::kOption) continue;

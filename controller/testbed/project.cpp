@@ -1,6 +1,7 @@
 #include "controller/testbed/project.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -23,6 +24,11 @@ namespace {
 
 // A killed agent's guardian holds the state directory until it has resumed paused containers.
 constexpr Nanos kCleanTimeout = std::chrono::seconds(5);
+
+std::string project_name(const Cluster& cluster) {
+  if (cluster.compose()->is_attached) return text_at(parse_json(cluster.compose()->model), {"name"});
+  return "zonequake-" + compose::short_name(cluster.testbed_name());
+}
 
 // Returns the model, the images that exist, and the single files that containers mount.
 RunSetup setup_of_project(const ComposeSpec& spec) {
@@ -110,6 +116,8 @@ SetupPart model_part(const ComposeSpec& spec) {
 
 Result<State> plan_project(const Cluster& cluster) {
   const ComposeSpec& spec = *cluster.compose();
+  if (::geteuid() != 0)
+    return fail(ErrorCode::kInput, "cannot start agents for the containers: that needs root; try sudo");
   for (const std::string& service : spec.unfiltered) {
     if (spec.zones.contains(service) && spec.zones.at(service) == kNeverLostZone) continue;
     return fail(ErrorCode::kInput,
@@ -121,10 +129,7 @@ Result<State> plan_project(const Cluster& cluster) {
   State state;
   state.cluster = layout.cluster;
   state.setup = setup_of_project(spec);
-  state.project = ProjectState{.engine = spec.engine,
-                               .name = spec.is_attached ? text_at(parse_json(spec.model), {"name"})
-                                                        : "zonequake-" + compose::short_name(layout.cluster),
-                               .is_attached = spec.is_attached};
+  state.project = ProjectState{.engine = spec.engine, .name = project_name(cluster), .is_attached = spec.is_attached};
   for (const Node& node : cluster.nodes) state.netns.push_back(layout.node_netns(node.name));
   return state;
 }
@@ -241,8 +246,9 @@ Status ProjectControl::prepare_run() {
   return queued_.valid() ? queued_.get() : Status();
 }
 
-Result<Cluster> ProjectControl::locate(const Cluster& cluster) const {
-  ZQ_TRY(const auto containers, compose::read_containers({state_.engine}, state_.name));
+Result<Cluster> locate_containers(const Cluster& cluster) {
+  if (cluster.compose() == nullptr) return cluster;
+  ZQ_TRY(const auto containers, compose::read_containers({cluster.compose()->engine}, project_name(cluster)));
   return compose::with_addresses(cluster, containers);
 }
 

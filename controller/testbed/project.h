@@ -20,6 +20,9 @@ Result<State> plan_project(const Cluster& cluster);
 // their resolver files, and adds the containers to `state`.
 Status enter_project(const Cluster& cluster, State& state, const std::stop_token& stop);
 
+// Works like compose::with_addresses() for a cluster whose testbed is up. Returns any but a project unchanged.
+Result<Cluster> locate_containers(const Cluster& cluster);
+
 // Removes the copy, or what the agents have left in the user's containers. The agents must have ended.
 Status leave_project(const State& state);
 
@@ -38,8 +41,6 @@ class ProjectControl {
 
   // Starts the containers of a copy that have failed, and forgets those that have done their work.
   Status prepare_run();
-  // Works like compose::with_addresses().
-  [[nodiscard]] Result<Cluster> locate(const Cluster& cluster) const;
 
  private:
   void queue(std::vector<std::string> arguments);

@@ -250,7 +250,7 @@ Testbed::Testbed(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {
 Testbed::Testbed(Testbed&&) noexcept = default;
 Testbed& Testbed::operator=(Testbed&&) noexcept = default;
 Testbed::~Testbed() {
-  // After a failure the state remains, for remove_abandoned().
+  // After a failure the state remains, for remove_abandoned_testbeds().
   if (impl_ && impl_->ends_with_object) (void)down();
 }
 
@@ -315,7 +315,7 @@ Result<std::vector<std::string>> Testbed::names() {
   return std::vector<std::string>(names.begin(), names.end());
 }
 
-std::vector<std::string> Testbed::remove_abandoned() {
+std::vector<std::string> remove_abandoned_testbeds() {
   std::vector<std::string> lines;
   for (const std::string& name : testbed::list_directory(testbed::kRunRoot)) {
     const auto is_abandoned = [&] {
@@ -331,10 +331,6 @@ std::vector<std::string> Testbed::remove_abandoned() {
     lines.push_back(removed ? "removed what a killed command had started for " + name : removed.error().message);
   }
   return lines;
-}
-
-Result<Cluster> Testbed::locate(const Cluster& cluster) const {
-  return impl_->project ? impl_->project->locate(cluster) : Result<Cluster>(cluster);
 }
 
 const RunSetup& Testbed::setup() const { return impl_->state.setup; }
@@ -467,7 +463,7 @@ std::optional<int> Testbed::other_user() const {
   return impl_->used ? std::nullopt : testbed::user_of_testbed(impl_->layout.cluster);
 }
 
-Status Testbed::check_unused(const std::string& name) {
+Status check_testbed_unused(const std::string& name) {
   ZQ_RETURN_IF_ERROR(testbed::check_name("testbed", name, Position{}));
   const std::optional<int> user = testbed::user_of_testbed(name);
   if (!user) return {};

@@ -24,7 +24,7 @@ struct TestbedOptions {
   std::stop_token stop;                              // makes up() tear down and return kCancelled
   // A failed up() keeps the logs in a new directory below this one, unless this is empty.
   std::string failure_logs = "/var/tmp";
-  // The testbed of a Compose project ends with the object that up() returns, or else with remove_abandoned().
+  // The testbed of a Compose project ends with the object that up() returns, or else with remove_abandoned_testbeds().
   bool is_temporary = false;
 };
 
@@ -42,8 +42,6 @@ class Testbed final : public Site {
   // one. Reserves the testbed until this object is destroyed. Returns kExists if another process has reserved it.
   Status prepare_run(const Cluster& cluster, const TestbedOptions& options);
   static Result<std::vector<std::string>> names();  // lists the existing testbeds
-  // Removes the temporary testbeds whose commands have died, and returns a line about each.
-  static std::vector<std::string> remove_abandoned();
 
   Testbed(Testbed&&) noexcept;
   Testbed& operator=(Testbed&&) noexcept;
@@ -60,8 +58,6 @@ class Testbed final : public Site {
   [[nodiscard]] Status environment_alive() const override;
   [[nodiscard]] std::optional<Nanos> cpu_wait() const override;
 
-  // Returns the cluster with the addresses that Docker has given its nodes, or unchanged if they are no containers.
-  [[nodiscard]] Result<Cluster> locate(const Cluster& cluster) const;
   // Returns the recipe, parameters and programs as up() found them.
   [[nodiscard]] const RunSetup& setup() const;
   // Returns the TestbedOptions::bin_dir that was given to up(), which prepare_run() also uses.
@@ -80,8 +76,6 @@ class Testbed final : public Site {
 
   // Returns the PID of another process that has reserved the testbed.
   [[nodiscard]] std::optional<int> other_user() const;
-  // Returns kRefused if another process has a run on the testbed.
-  static Status check_unused(const std::string& name);
   // Removes processes, mounts, namespaces, cgroups and files. Idempotent.
   Status down();
   // Like down(), but needs only the name, for when the cluster file is gone or up() was interrupted.
@@ -92,6 +86,11 @@ class Testbed final : public Site {
   explicit Testbed(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;
 };
+
+// Removes the temporary testbeds whose commands have died, and returns a line about each.
+std::vector<std::string> remove_abandoned_testbeds();
+// Returns kRefused if another process has a run on the testbed.
+Status check_testbed_unused(const std::string& name);
 
 // Returns each node's agent address: the one in the cluster file, or else that of `testbed`, which may be null. The
 // address is empty for a node without an agent.

@@ -279,9 +279,17 @@ Result<int> lift_halt(const HaltArguments& arguments, const Cluster& cluster, co
   return name_silent(cluster, digest, replies, [](const std::string&) { return "; it may still be halted"; });
 }
 
+// A halt must start no agents for a Compose project, and must work although the project has changed.
+Result<std::unique_ptr<Testbed>> testbed_to_halt(const Cluster& cluster) {
+  if (cluster.compose() == nullptr) return running_testbed(cluster);
+  Result<Testbed> running = Testbed::open(cluster);
+  if (running) return std::make_unique<Testbed>(std::move(*running));
+  return fail(ErrorCode::kInput, "cannot halt {}: it has no agents, and so no fault", cluster.name);
+}
+
 Result<int> halt_or_lift(const HaltArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
-  ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
+  ZQ_TRY(const std::unique_ptr<Testbed> testbed, testbed_to_halt(cluster));
   if (arguments.lift) return lift_halt(arguments, with_listed_nodes(cluster, {}), testbed.get());
   return halt(arguments, cluster, testbed.get());
 }

@@ -149,7 +149,7 @@ TEST_F(RecipeRun, IsNotTakenFromUnderTheRunOfAnotherProcess) {
     const std::string file = folder_.write("reported", "");
     const pid_t pid = ::fork();
     if (pid == 0) {
-      const Status unused = Testbed::check_unused(name_);
+      const Status unused = check_testbed_unused(name_);
       std::ofstream(file) << (unused ? "unused" : unused.error().message);
       ::_exit(0);
     }
