@@ -54,8 +54,9 @@ const std::string& place_of_node(const Node& node, const SurviveSpec& spec) {
 Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const SurviveSpec& spec) {
   std::vector<std::string> zones, all, chosen;
   for (const Node& node : cluster.nodes) {
-    add_once(zones, node.zone);
     add_once(all, place_of_node(node, spec));
+    if (cluster.compose() != nullptr && node.zone == kNeverLostZone) continue;
+    add_once(zones, node.zone);
     if (spec.zones.empty() || contains(spec.zones, node.zone)) add_once(chosen, place_of_node(node, spec));
   }
   for (const std::string& zone : spec.zones) {
