@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "agent/api/protocol.h"
 #include "agent/base/list.h"
 #include "agent/base/prefix_map.h"
 #include "agent/base/text.h"
@@ -161,8 +162,16 @@ class ConnectionCollector {
                             .interval_ns = reported.interval_ns(),
                             .omitted = reported.omitted()};
     for (const std::string& text : reported.missing()) sample.missing.push_back(to_plain_text(text));
-    for (const auto& group : reported.groups()) records.groups.push_back(group_record(sample, group, holders_));
-    for (const auto& listener : reported.listeners()) records.listeners.push_back(listener_record(sample, listener));
+    // The node's role is its Compose service. Sidecars are told apart by their programs.
+    const auto named = [&](auto record) {
+      const std::vector<std::string>& roles = cluster_.nodes[node].roles;
+      if (cluster_.compose() != nullptr && record.owner.starts_with(kContainerOwner))
+        record.owner = roles.size() == 1 ? roles.front() : record.program;
+      return record;
+    };
+    for (const auto& group : reported.groups()) records.groups.push_back(named(group_record(sample, group, holders_)));
+    for (const auto& listener : reported.listeners())
+      records.listeners.push_back(named(listener_record(sample, listener)));
     records.samples.push_back(std::move(sample));
   }
 
