@@ -2,7 +2,9 @@
 
 #include <gmock/gmock.h>
 
+#include "controller/plan/apps.h"
 #include "controller/plan/fault_outlook.h"
+#include "controller/plan/plan_json.h"
 #include "results/records/recorded_plan.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
@@ -141,6 +143,27 @@ TEST_F(PlannedServices, AreReadBackFromTheStoredPlan) {
   EXPECT_EQ(service.objective.recover_within, 30_sec);
   EXPECT_EQ(service.objective.success, 0.99);
   EXPECT_EQ(service.objective.timeout, 1_sec);
+}
+
+TEST_F(PlannedServices, WorkloadsAreStoredWithTheDeadlinesOfTheirKind) {
+  Experiment waiting = experiment({});
+  waiting.expects_replacements = true;
+  Plan plan = plan_of(cluster_, waiting).value();
+  cluster_.apps.assign(3, AppSpec());  // the last is a canary
+  cluster_.apps[0].name = "front";
+  cluster_.apps[0].owner = {"Deployment", "front"};
+  cluster_.apps[1].owner = {"StatefulSet", "db"};
+  cluster_.apps[1].no_requests = NoRequests::kExecProbe;
+  shop_.apps = {"front"};
+  shop_.recover_within = std::chrono::seconds(7);
+  plan.apps = plan_apps(cluster_, waiting, {{"unreachable_max", 50}, {"reschedule_max", 300}, {"reregister_max", 90}});
+  const std::vector<PlannedApp> apps = RecordedPlan::parse(plan_to_json(plan, cluster_, {})).apps;
+  ASSERT_EQ(apps.size(), 2U);
+  EXPECT_THAT(apps[0].services, ElementsAre("shop"));
+  EXPECT_EQ(to_seconds(apps[0].return_within), 97);
+  EXPECT_EQ(to_seconds(apps[0].replace_within.value()), 350);
+  EXPECT_FALSE(apps[1].replace_within);
+  EXPECT_EQ(apps[1].no_requests, NoRequests::kExecProbe);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "results/verdict/verdict.h"
 #include "tests/unit/results/report/summary_fixture.h"
 #include "tests/unit/results/verdict/services/shop_traffic.h"
+#include "tests/unit/results/verdict/workloads/ready_pods.h"
 
 namespace zq {
 namespace {
@@ -176,6 +177,61 @@ TEST_F(ServicesInReports, SurvivalSaysWhyGoodNumbersDoNotPass) {
   const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
   EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
   EXPECT_THAT(survival.text(80, false), HasSubstr("10.66.9.9"));
+}
+
+// "front" answers the service, and "cart" has a single pod and no service.
+class WorkloadsInReports : public ServicesInReports {
+ protected:
+  void place_cart(const std::string& node, double ready = 1) {
+    run_.plan.apps = {test::planned_workload("front"), test::planned_workload("cart")};
+    run_.plan.apps[0].services = {"shop"};
+    run_.plan.apps[0].has_sole_service = true;
+    run_.plan.apps[1].no_requests = NoRequests::kNetworkPolicy;
+    run_.series = {test::pods_ready_on(node, ready), test::app_series(signals::kAppDesired, {}, 1),
+                   test::app_series(signals::kAppReady, {{"app", "front"}, {"node", "a1"}}, 1),
+                   test::app_series(signals::kAppDesired, {{"app", "front"}}, 1)};
+  }
+  Survival answer() {
+    judged();
+    return {.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+  }
+  // Returns the verdict and the cells of both workloads.
+  std::vector<std::string> cells() {
+    const Survival survival = answer();
+    const SurvivalTable table = survival.tables().at(0);
+    return {std::string(to_string(survival.verdict())), table.rows.at(0).at(1).text, table.rows.at(1).at(1).text};
+  }
+};
+
+TEST_F(WorkloadsInReports, EachHasItsOwnOutage) {
+  send(shop_down(0, 12));
+  place_cart("a1");
+  EXPECT_THAT(cells(), ElementsAre("passed", "errors for 12 s", "ok"));
+  place_cart("b1");
+  EXPECT_THAT(cells(), ElementsAre("failed", "errors for 12 s", "DOWN 60 s"));
+  EXPECT_THAT(answer().runs.at(0).failed, ElementsAre("cart"));
+  EXPECT_EQ(answer().json().at("runs").at(0).at("workloads").at(1).at("outage_ns").get<std::int64_t>(), 60 * kSecond);
+  for (const std::string& shown : {answer().text(80, false), render_markdown(answer()), render_summary(run_, {})})
+    EXPECT_THAT(shown, testing::AllOf(HasSubstr("DOWN 60 s"), HasSubstr("NetworkPolicy")));
+}
+
+TEST_F(WorkloadsInReports, ReadyPodsDoNotMakeUpForFailedRequests) {
+  place_cart("a1");
+  send(shop_down(4, 60));
+  EXPECT_THAT(cells(), ElementsAre("failed", "FAILING 56 s", "ok"));
+  send(shop_down(60, 120));
+  EXPECT_THAT(cells(), ElementsAre("failed", "NOT RECOVERED", "ok"));
+}
+
+TEST_F(WorkloadsInReports, WhatWasNotShownHasNotSurvived) {
+  send(shop_down(0, 0));
+  place_cart("a1", 0);
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "broken before"));
+  place_cart("a1");
+  run_.plan.faults[0].lost.insert("api");
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "undecided"));
+  run_.evidence.clear();
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "undecided", "undecided"));
 }
 
 }  // namespace

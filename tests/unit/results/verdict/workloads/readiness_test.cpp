@@ -1,0 +1,110 @@
+#include <gtest/gtest.h>
+
+#include "tests/unit/results/verdict/workloads/ready_pods.h"
+
+namespace zq::test::readiness {
+namespace {
+
+// Node b1 is lost for 60 s. The scheduler never notices, and keeps calling the pod there ready.
+class Readiness : public testing::Test {
+ protected:
+  AppStage judged(std::vector<Series> others) const {
+    others.push_back(on_b1_);
+    others.push_back(desired_);
+    return judge_app_stage(app_, stage_, shop_time(0), others);
+  }
+  std::string_view outcome(std::vector<Series> others) const { return to_string(judged(std::move(others)).outcome); }
+
+  PlannedApp app_ = planned_workload("cart");
+  ServiceStage stage_{.from = shop_time(0), .until = shop_time(60), .has_fault = true, .lost = {"b1"}};
+  Series on_b1_ = pods_ready_on("b1", 1), desired_ = app_series(signals::kAppDesired, {}, 3);
+};
+
+TEST_F(Readiness, OnlyItsOwnPodsOnSurvivingNodesCount) {
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "met");
+  const AppStage alone = judged({app_series(signals::kAppReady, {{"app", "front"}, {"node", "a1"}}, 1)});
+  EXPECT_EQ(alone.outcome, AppOutcome::kDown);
+  EXPECT_EQ(to_seconds(alone.outage), 60);
+  EXPECT_EQ(alone.missed_at, shop_time(30));
+  EXPECT_EQ(alone.lost, alone.before);
+}
+
+TEST_F(Readiness, AnOutageMustEndInTimeAndNotReturn) {
+  const AppStage brief = judged({pods_ready_on("a1", 1, {{5, 0}, {29, 1}})});
+  EXPECT_EQ(brief.outcome, AppOutcome::kMet);
+  EXPECT_EQ(to_seconds(brief.outage), 24);
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1, {{5, 0}, {31, 1}})}), "down");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1, {{40, 0}, {41, 1}})}), "down");
+}
+
+TEST_F(Readiness, AFaultThatEndsDuringAnEarlyOutageDecidesNothing) {
+  stage_.until = shop_time(20);
+  EXPECT_EQ(outcome({}), "not-due");
+}
+
+TEST_F(Readiness, APassNeedsDataAfterTheTimeToRecover) {
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1, {{1, std::nullopt}, {20, 1}})}), "met");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1, {{40, std::nullopt}, {45, 1}})}), "not-observed");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1, {{-8, std::nullopt}, {1, 1}})}), "not-observed");
+  Series silent = pods_ready_on("a1", 1);
+  silent.segments.back().last = shop_time(50);
+  EXPECT_EQ(outcome({silent}), "not-observed");
+  stage_.lost.insert("api");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "not-observed");
+}
+
+TEST_F(Readiness, APodOnAnUnknownNodeMayBeInTheLostZone) {
+  EXPECT_EQ(outcome({pods_ready_on("", 1)}), "not-observed");
+  EXPECT_EQ(outcome({pods_ready_on("", 1), pods_ready_on("a1", 1)}), "met");
+}
+
+TEST_F(Readiness, AWorkloadThatWasBrokenBeforeHasNotSurvived) {
+  on_b1_ = pods_ready_on("b1", 0);
+  EXPECT_EQ(outcome({pods_ready_on("a1", 0, {{1, 1}})}), "broken-before");
+}
+
+TEST_F(Readiness, EachServiceNeedsAnEndpoint) {
+  const auto primary_on = [](const char* node, double before, const AppChanges& changes) {
+    return app_series(signals::kAppReady, {{"node", node}, {"service", "primary"}}, before, changes);
+  };
+  const AppStage stuck = judged({pods_ready_on("a1", 1), primary_on("b1", 1, {})});
+  EXPECT_EQ(stuck.outcome, AppOutcome::kDown);
+  EXPECT_EQ(stuck.empty_balancer, "primary");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1), primary_on("b1", 1, {}), primary_on("a1", 0, {{20, 1}})}), "met");
+}
+
+TEST_F(Readiness, ADaemonIsNeededOnEachSurvivingNode) {
+  const std::vector<Series> degraded{pods_ready_on("a1", 1), pods_ready_on("c1", 1, {{9, 0}})};
+  EXPECT_EQ(outcome(degraded), "met");
+  app_.is_per_node = true;
+  EXPECT_EQ(outcome(degraded), "down");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1), pods_ready_on("c1", 1)}), "met");
+}
+
+TEST_F(Readiness, SurvivingPodsMustStopRestarting) {
+  const auto with_restart = [&](const char* node, double second) {
+    return outcome({pods_ready_on("a1", 1), app_series(signals::kAppRestarts, {{"node", node}}, 4, {{second, 5}})});
+  };
+  EXPECT_EQ(with_restart("a1", 10), "met");
+  EXPECT_EQ(with_restart("a1", 40), "restarted");
+  EXPECT_EQ(with_restart("b1", 40), "met");
+}
+
+TEST_F(Readiness, ReplacementsAreDueUnlessItIsScaledDown) {
+  app_.replace_within = std::chrono::seconds(45);
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2, {{44, 3}})}), "met");
+  const AppStage pending = judged({pods_ready_on("a1", 2), app_series(signals::kAppWaiting, {}, 0, {{40, 1}})});
+  EXPECT_EQ(pending.outcome, AppOutcome::kNotReplaced);
+  EXPECT_EQ(pending.waiting, 1U);
+  desired_ = app_series(signals::kAppDesired, {}, 3, {{20, 2}});
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2)}), "met");
+}
+
+TEST_F(Readiness, AllPodsMustReturnAfterTheHeal) {
+  stage_ = {.from = shop_time(60), .until = shop_time(120)};
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2, {{9, 1}, {99, 2}})}), "met");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2, {{9, 1}})}), "not-restored");
+}
+
+}  // namespace
+}  // namespace zq::test::readiness
