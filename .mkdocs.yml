@@ -27,6 +27,7 @@ nav:
       - Namespaces: reference/namespaces.md
       - Logs: reference/logs.md
       - Survive: reference/survive.md
+      - Workloads: reference/workloads.md
       - Check: reference/check.md
       - Why: reference/why.md
       - Causes: reference/causes.md

@@ -12,7 +12,7 @@ zq_library(zq_campaign DIRS campaign confirm discover explore gameday inspect su
 zq_library(zq_cli DIRS cli ../agent/usage LINK zq_campaign)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
-foreach(topic cluster services survive check why causes experiment faults expressions signals verdicts invariants
+foreach(topic cluster services survive check workloads why causes experiment faults expressions signals verdicts invariants
               explore codes results gameday alerts logs namespaces system recipe deviations config agent glossary)
   set(page ${PROJECT_SOURCE_DIR}/docs/reference/${topic}.md)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
