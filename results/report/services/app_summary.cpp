@@ -150,7 +150,9 @@ std::vector<std::string> app_caveats(std::span<const AppSummary> apps) {
   std::map<std::optional<NoRequests>, std::vector<std::string>> unmeasured;
   for (const AppSummary& summary : apps) {
     const PlannedApp& app = summary.result.app;
-    if (app.services.empty()) unmeasured[app.no_requests].push_back(app.name);
+    const bool has_closed_service =
+        app.no_requests == NoRequests::kNetworkPolicy || app.no_requests == NoRequests::kUnanswered;
+    if (app.services.empty() || has_closed_service) unmeasured[app.no_requests].push_back(app.name);
     if (!app.services.empty() && !app.has_own_requests) probed.push_back(app.name);
   }
   if (!probed.empty()) {

@@ -27,7 +27,8 @@ std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) 
     case AppOutcome::kNotDue:
       return describe_shortage(result) + " near the end, which came before they were due";
     case AppOutcome::kBrokenBefore:
-      return "it had no ready pod even before the fault";
+      return app.no_requests == NoRequests::kUnanswered ? "its Service failed requests even before the fault"
+                                                        : "it had no ready pod even before the fault";
     case AppOutcome::kNotReplaced:
     case AppOutcome::kNotRestored:
       return fmt::format("{} after {}", describe_shortage(result), rounded(*result.missed_at - result.stage.from));

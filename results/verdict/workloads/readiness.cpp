@@ -249,9 +249,12 @@ AppStage judge_app_stage(const PlannedApp& app, const ServiceStage& stage, MonoT
                          std::span<const Series> series) {
   const AppObservations observations(app.name, stage.lost, series);
   const std::optional<AppSnapshot> before = observations.last_before(start);
-  if (!before || stage.until <= stage.from) return {.stage = stage, .unobserved = stage.until - stage.from};
-  if (before->behind("").all() == 0) return {.stage = stage, .outcome = AppOutcome::kBrokenBefore};
-  return ReadinessJudge(app, stage, *before).judge(observations);
+  if (before && before->behind("").all() == 0) return {.stage = stage, .outcome = AppOutcome::kBrokenBefore};
+  AppStage result{.stage = stage, .unobserved = stage.until - stage.from};
+  if (before && stage.from < stage.until) result = ReadinessJudge(app, stage, *before).judge(observations);
+  if (stage.has_fault && app.no_requests == NoRequests::kUnanswered)
+    result.outcome = std::max(result.outcome, AppOutcome::kBrokenBefore);
+  return result;
 }
 
 }  // namespace zq

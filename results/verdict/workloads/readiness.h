@@ -15,7 +15,7 @@ enum class AppOutcome {
   // These are inconclusive.
   kNotObserved,   // no scheduler outside the lost nodes reported on it
   kNotDue,        // the stage ended while instances were missing, but before their deadline
-  kBrokenBefore,  // it had no ready instance before the fault
+  kBrokenBefore,  // before the fault, it had no ready instance or failed requests
   // These fail.
   kNotReplaced,  // lost instances had no ready replacement in time
   kNotRestored,  // after the heal, fewer were ready than before the fault

@@ -61,6 +61,8 @@ TEST_F(Readiness, APodOnAnUnknownNodeMayBeInTheLostZone) {
 TEST_F(Readiness, AWorkloadThatWasBrokenBeforeHasNotSurvived) {
   on_b1_ = pods_ready_on("b1", 0);
   EXPECT_EQ(outcome({pods_ready_on("a1", 0, {{1, 1}})}), "broken-before");
+  app_.no_requests = NoRequests::kUnanswered;
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "broken-before");
 }
 
 TEST_F(Readiness, EachServiceNeedsAnEndpoint) {
