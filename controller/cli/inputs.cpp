@@ -19,6 +19,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/interrupt.h"
 #include "controller/discover/current_nodes.h"
+#include "controller/kubernetes/member_pods.h"
 #include "controller/systems/files.h"
 #include "controller/systems/trusted_files.h"
 #include "controller/testbed/project.h"
@@ -83,9 +84,7 @@ Result<Cluster> find_project(const std::string& path, const std::string& text, c
   return cluster;
 }
 
-}  // namespace
-
-Result<Cluster> find_cluster(const std::string& name, HostNames names, const compose::Options& project) {
+Result<Cluster> read_named_cluster(const std::string& name, HostNames names, const compose::Options& project) {
   const auto warn = [](Cluster cluster) {
     print_warnings(cluster.warnings);
     return cluster;
@@ -116,6 +115,17 @@ Result<Cluster> find_cluster(const std::string& name, HostNames names, const com
   const auto all = std::views::keys(known);
   return fail(ErrorCode::kInput, "'{}' is neither a cluster file nor the name of one in {}/clusters{}", name,
               data_dir(), nearest_hint(name, std::vector<std::string>(all.begin(), all.end()), "built-in clusters"));
+}
+
+}  // namespace
+
+Result<Cluster> find_cluster(const std::string& name, HostNames names, const compose::Options& project) {
+  ZQ_TRY(Cluster cluster, read_named_cluster(name, names, project));
+  if (names == HostNames::kLeaveOpen || std::ranges::none_of(cluster.systems, &SystemSpec::is_in_pods)) return cluster;
+  if (!cluster.testbed) return kubernetes::with_member_pods(std::move(cluster), nullptr);
+  // The command may be about to start the testbed. Each run lists the pods again.
+  const auto running = Testbed::open(cluster);
+  return running ? kubernetes::with_member_pods(cluster, &*running).value_or(cluster) : cluster;
 }
 
 Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster, const std::string& advice) {

@@ -6,6 +6,7 @@
 
 #include "controller/fleet/session.h"
 #include "controller/kubernetes/fault_targets.h"
+#include "controller/kubernetes/member_pods.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/services.h"
 #include "controller/plan/targets.h"
@@ -100,6 +101,17 @@ Status pin_host_names(const RunContext& run) {
   for (const std::string& pinned : names.pinned) run.log.event(EventKind::kName, pinned);
   if (names.problems.empty()) return {};
   return fail(ErrorCode::kUnavailable, "{}; no fault was injected", fmt::join(names.problems, "; "));
+}
+
+void note_member_pods(const RunContext& run) {
+  for (const SystemSpec& system : run.cluster.systems) {
+    if (!system.is_in_pods()) continue;
+    std::vector<std::string> pods;
+    for (const MemberPod& pod : system.members) pods.push_back(pod.name + " on " + run.cluster.nodes[pod.node].name);
+    const std::string text = fmt::format("{} runs in the pods {}", system.name, fmt::join(pods, ", "));
+    run.log.event(EventKind::kNote, text);
+    run.listener.step(text);
+  }
 }
 
 bool knows_all_clocks(const RunContext& run) {
@@ -226,6 +238,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   ZQ_RETURN_IF_ERROR(run.hub.systems().agents_login());
   ZQ_RETURN_IF_ERROR(pin_host_names(run));
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
+  note_member_pods(run);
   watch.observe();
   if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
   ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, {}));
@@ -257,8 +270,9 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   return reading;
 }
 
-Result<LiveReading> read_live(const Experiment& experiment, const Cluster& cluster, Testbed* testbed,
+Result<LiveReading> read_live(const Experiment& experiment, const Cluster& configured, Testbed* testbed,
                               RunListener& listener, const std::stop_token& stop) {
+  ZQ_TRY(const Cluster cluster, kubernetes::with_member_pods(configured, testbed, stop));
   const RunOptions options;
   Recorder recorder;
   std::unique_ptr<SignalHub> hub;  // must outlive the agent streams that write to it

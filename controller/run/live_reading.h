@@ -47,7 +47,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch);
 
 // Reads the cluster outside a run: arms no node, stores nothing and starts no workload. It holds the agents meanwhile,
 // so it fails while a run is in progress.
-Result<LiveReading> read_live(const Experiment& experiment, const Cluster& cluster, Testbed* testbed,
+Result<LiveReading> read_live(const Experiment& experiment, const Cluster& configured, Testbed* testbed,
                               RunListener& listener, const std::stop_token& stop);
 
 }  // namespace zq

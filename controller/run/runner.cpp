@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "controller/fleet/session.h"
+#include "controller/kubernetes/member_pods.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/run/announcer.h"
 #include "controller/run/causes/connections.h"
@@ -75,7 +76,12 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
       notices.follow(preparation->plan, fault->at, turn.now);
       return {};
     };
-    const Watch::During monitors(watch, {{.check = notify, .in_polls = true}});
+    const auto check_sides = [&](const Watch::Turn& turn) -> Status {
+      if (auto moved = watch.members().on_wrong_side(preparation->plan, turn.now - fault->at))
+        return run.log.end_with(std::move(*moved));
+      return {};
+    };
+    const Watch::During monitors(watch, {{.check = notify, .in_polls = true}, {.check = check_sides}});
     return sustain_fault(run, watch, *preparation, *fault);
   });
   const FaultInForce* set = fault ? &*fault : nullptr;
@@ -257,8 +263,10 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   return conclude(run, conducted, store);
 }
 
-Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster, Testbed* testbed, Store& store,
-                                  const RunOptions& options, RunListener& listener, const std::stop_token& stop) {
+Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& configured, Testbed* testbed,
+                                  Store& store, const RunOptions& options, RunListener& listener,
+                                  const std::stop_token& stop) {
+  ZQ_TRY(const Cluster cluster, kubernetes::with_member_pods(configured, testbed, stop));
   PodCanaries canaries(listener);
   ZQ_RETURN_IF_ERROR(canaries.deploy(cluster, testbed, stop));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), cluster.name);

@@ -114,7 +114,8 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
                                   Store& store, const RunOptions& options, RunListener& listener,
                                   const std::stop_token& stop);
 // Runs an experiment on the real cluster. `testbed` may be null if the cluster file has the agents' addresses.
-Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster, Testbed* testbed, Store& store,
-                                  const RunOptions& options, RunListener& listener, const std::stop_token& stop);
+Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& configured, Testbed* testbed,
+                                  Store& store, const RunOptions& options, RunListener& listener,
+                                  const std::stop_token& stop);
 
 }  // namespace zq

@@ -63,6 +63,7 @@ Watch::Watch(const RunContext& run) : run_(run) {
       {.check = call(&Watch::check_addresses), .in_polls = true},
       // The run is valid only while the testbed's emulated network between the zones is up.
       {.check = [this](const Turn&) { return run_.site.environment_alive(); }, .in_polls = true},
+      {.check = call(&Watch::follow_members)},
       {.check = call(&Watch::follow_probes), .in_pauses = true},
       {.check = call(&Watch::rejoin_agents), .in_polls = true, .in_pauses = true},
       {.check = call(&Watch::check_observers)},
@@ -80,6 +81,29 @@ Watch::Watch(const RunContext& run) : run_(run) {
 Status Watch::check_addresses(const Turn& turn) {
   if (!addresses_ || !run_.fleet.faults().may_be_armed()) return {};
   return addresses_->follow(turn.health, churn_);
+}
+
+Status Watch::follow_members(const Turn& turn) {
+  if (probes_.empty() || !members_.follow(turn.now)) return {};
+  for (const NodeId node : pin_member_names()) run_.fleet.streams().update_probes(node, probes_[node]);
+  return {};
+}
+
+NodeSet Watch::pin_member_names() {
+  NodeSet nodes;
+  for (const SystemSpec& system : run_.cluster.systems) {
+    for (const MemberPod& pod : system.members) {
+      if (run_.fleet.has_agent(pod.node)) nodes.insert(pod.node);
+    }
+  }
+  for (const NodeId node : nodes) {
+    auto& pinned = *probes_[node].mutable_names();
+    std::vector<zonequake::HostName> names =
+        resolved_names_.try_emplace(node, pinned.begin(), pinned.end()).first->second;
+    members().update_names(names);
+    pinned = {names.begin(), names.end()};
+  }
+  return nodes;
 }
 
 Status Watch::follow_probes(const Turn&) {
@@ -134,6 +158,7 @@ void Watch::observe() {
   streams.hold();
   hub.seed(run_.clock.now());
   probes_ = hub.probe_sets(run_.fleet.run(), false);
+  pin_member_names();
   own_probes_ = hub.own_probes();
   streams.start_observing(probes_, [&hub, &streams, &time = run_.clock](std::size_t i, const auto& batch) {
     const ClockEstimate clock = streams.clock(i).value_or(clock_by_arrival(batch, time.now()));

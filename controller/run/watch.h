@@ -15,6 +15,7 @@
 #include "controller/run/monitors/churn.h"
 #include "controller/run/monitors/disconnected.h"
 #include "controller/run/monitors/hook_targets.h"
+#include "controller/run/monitors/member_follower.h"
 #include "controller/run/own_machine.h"
 #include "controller/verify/clock_watch.h"
 #include "controller/verify/path_matrix.h"
@@ -94,6 +95,7 @@ class Watch {
   // Is empty before follow_addresses().
   [[nodiscard]] const std::optional<AddressFollower>& addresses() const { return addresses_; }
   [[nodiscard]] DisconnectedAgents& disconnected() { return disconnected_; }
+  [[nodiscard]] const MemberPlaces& members() const { return members_.places(); }
   [[nodiscard]] Churn& churn() { return churn_; }
   [[nodiscard]] HookTargets& hook_targets() { return hook_targets_; }
   // Returns whether the run goes on although an agent has failed with `error`, because of a hook or of max_churn.
@@ -114,10 +116,13 @@ class Watch {
   // Runs the periodic checks that are due, up to the first error. With `only`, it skips those that lack this flag.
   Status take_turn(MonoTime now, const Progress& progress, bool Monitor::* only = nullptr);
   void update_probes();
+  // Sets the host names in the probe sets of the nodes that query pods of systems, and returns those nodes.
+  NodeSet pin_member_names();
 
   // The monitors of every phase.
   Status check_agents(const Turn& turn);
   Status check_addresses(const Turn& turn);
+  Status follow_members(const Turn& turn);
   Status follow_probes(const Turn& turn);
   Status rejoin_agents(const Turn& turn);
   Status check_observers(const Turn& turn);
@@ -147,6 +152,8 @@ class Watch {
   std::set<std::string> lost_;          // nodes whose agent is lost
   std::optional<Error> found_in_poll_;  // an error for the next wait() to return
   std::optional<AddressFollower> addresses_;
+  MemberFollower members_{run_};
+  std::map<NodeId, std::vector<zonequake::HostName>> resolved_names_;  // before pin_member_names()
   Churn churn_{run_};
   HookTargets hook_targets_{run_};
   DisconnectedAgents disconnected_{run_};

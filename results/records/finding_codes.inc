@@ -150,6 +150,12 @@ ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
 ZQ_FINDING(kObserverBroken, "observer-broken", kInvalid, kRun,
   "An expression of a system file exceeded its limits, a client broke the protocol or was too slow to read its writes back, or the history of a workload has a gap.",
   "Correct what the message names; `zonequake systems try --write` tests a system file and its client.")
+ZQ_FINDING(kMemberNotFollowed, "member-not-followed", kInvalid, kRun,
+  "A system in pods got a pod with a new name, or a pod moved to another side of a fault or to an unknown node.",
+  "Repeat the run when no rollout is in progress; it finds the pods anew.")
+ZQ_FINDING(kMemberReplaced, "member-replaced", kNote, kRun,
+  "Kubernetes replaced a pod of a system. The probes and clients followed it, and its signals keep their first node and zone.",
+  "If the fault evicted the pod, shorten the fault or raise the pod's tolerationSeconds.")
 ZQ_FINDING(kSlowProbes, "slow-probes", kUnproven, kRun,
   "A system marked a node unreachable that no fault affected, while zonequake's own queries of that node were slow. The queries may have overloaded it, so the run does not blame the cluster.",
   "Read that node's log, and check the signal probe.latency_ms. Check whether the queried endpoint waits for a name server or a disk.")

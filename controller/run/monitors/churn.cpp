@@ -8,7 +8,7 @@ Status Churn::begin(const Plan& plan) {
   if (run_.experiment.limits.max_churn == 0) return {};
   plan_ = &plan;
   for (const SystemSpec& system : run_.cluster.systems) {
-    for (const Member& member : run_.hub.members(system.name, /*waits=*/true))
+    for (const Member& member : run_.hub.members().of(system.name, /*waits=*/true))
       first_members_.emplace(member.name, member.addresses);
   }
   return reset_rule();
@@ -49,7 +49,7 @@ std::string Churn::refusal(std::size_t node) const {
 
 void Churn::find_joiners(bool is_last) {
   for (const SystemSpec& system : run_.cluster.systems) {
-    for (const Member& member : run_.hub.members(system.name, /*waits=*/is_last)) {
+    for (const Member& member : run_.hub.members().of(system.name, /*waits=*/is_last)) {
       // A lost node may come back under its name with a new address.
       if (member.node && !lost_.contains(*member.node)) continue;
       if (first_members_.contains({member.name, member.addresses})) continue;

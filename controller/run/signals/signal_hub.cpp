@@ -79,6 +79,9 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
   std::unique_ptr<SignalHub> hub(new SignalHub(cluster, experiment));
   const MutexLock lock(hub->mutex_);
   for (const SystemSpec& spec : cluster.systems) {
+    if (spec.is_in_pods() && spec.members.empty())
+      return fail(ErrorCode::kUnavailable, "cannot observe system '{}': its pods were not found; deploy them first",
+                  spec.name);
     ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, testbed)));
     if (!may_write) adapter->stop_writing();
     if (!needs_answers_of_apps(experiment, guards)) adapter->spare_own_apps();
@@ -271,7 +274,10 @@ void SignalHub::publish_locked() {
   for (const auto& [name, user, adapter, access, login] : systems_) {
     summary.leaders[name] = adapter->leader();
     summary.scheduler_leaders[name] = adapter->scheduler_leader();
-    publish_probes(adapter->take_changed_probes(), access);
+    std::vector<NodeProbe> changed = adapter->take_changed_probes();
+    std::erase_if(changed,
+                  [this](const NodeProbe& probe) { return probe.node != kController && !is_made_by_agent(probe); });
+    publish_probes(std::move(changed), access);
   }
   bool has_new_input = false;
   for (const auto& workload : workloads_) has_new_input |= workload->take_change();
@@ -317,17 +323,6 @@ Result<NodeId> SignalHub::leader(const std::string& system) const {
   const auto& leaders = system == kSchedulerLeader ? summary_.scheduler_leaders : summary_.leaders;
   if (const std::optional<NodeId> node = leaders.at(spec->name)) return *node;
   return fail(ErrorCode::kUnavailable, "{} has no leader that a majority agrees on", system);
-}
-
-std::vector<Member> SignalHub::members(const std::string& system, bool waits) {
-  queue_.post([this, system]() ZQ_REQUIRES(mutex_) {
-    auto listed = redact_members(std::ranges::find(systems_, system, &System::name)->adapter->members());
-    const MutexLock lock(published_mutex_);
-    if (!listed.empty()) members_[system].swap(listed);  // a system without a quorum may list none
-  });
-  if (waits) queue_.catch_up();
-  const MutexLock lock(published_mutex_);
-  return members_[system];
 }
 
 void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset, Nanos uncertainty) {

@@ -21,6 +21,7 @@
 #include "controller/run/signals/adapter_queue.h"
 #include "controller/run/signals/client_log.h"
 #include "controller/run/signals/liveness_log.h"
+#include "controller/run/signals/member_lists.h"
 #include "controller/run/signals/series_cache.h"
 #include "controller/run/signals/systems_view.h"
 #include "controller/systems/adapter.h"
@@ -117,9 +118,7 @@ class SignalHub {
                                          std::span<const Series> series) const;
   // Fails with kUnavailable if the system has no leader, or if the adapters are too far behind to know it.
   [[nodiscard]] Result<NodeId> leader(const std::string& system) const;
-  // Returns the members that the system of this name lists. The list may be the one that an earlier call
-  // requested, unless this one `waits`.
-  [[nodiscard]] std::vector<Member> members(const std::string& system, bool waits);
+  [[nodiscard]] MemberLists& members() { return members_; }
   struct Summary {
     std::vector<ObserverProblem> problems;  // of all adapters and workloads, the final ones first
     std::map<std::string, std::optional<NodeId>> leaders, scheduler_leaders;  // see leader()
@@ -188,10 +187,10 @@ class SignalHub {
   FaultOutlook faults_ ZQ_GUARDED_BY(mutex_);
   bool reads_back_ ZQ_GUARDED_BY(mutex_) = false;
   const SystemsView view_{cluster_, systems_, mutex_};
+  MemberLists members_{&systems_, &queue_};
 
   mutable Mutex published_mutex_;  // never held while an adapter runs
   Summary summary_ ZQ_GUARDED_BY(published_mutex_);
-  std::map<std::string, std::vector<Member>> members_ ZQ_GUARDED_BY(published_mutex_);  // by system
   // By [[service]] or [[signal]], and node.
   std::map<std::pair<std::string, NodeId>, std::string> own_troubles_ ZQ_GUARDED_BY(published_mutex_);
   std::vector<NodeProbe> changed_probes_ ZQ_GUARDED_BY(published_mutex_);

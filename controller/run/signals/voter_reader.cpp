@@ -87,7 +87,7 @@ struct VoterSignals {
 void VoterReader::read_members() {
   for (const SystemSpec& system : cluster_.systems) {
     if (system.traits.voters == Voters::kNone) continue;
-    listed_[system.name] = voters_among(cluster_, system, hub_.members(system.name, waits_));
+    listed_[system.name] = voters_among(cluster_, system, hub_.members().of(system.name, waits_));
   }
 }
 

@@ -8,6 +8,7 @@
 #include "agent/api/protocol.h"
 #include "agent/api/request_latencies.h"
 #include "agent/api/schedule_codec.h"
+#include "controller/systems/in_pods.h"
 
 namespace zq::test {
 namespace {
@@ -202,13 +203,13 @@ void SimulatedFleet::observe(std::size_t node) {
     } else if (does_.etcd_is_down || !here.server_is_up) {
       seen.set_outcome(zonequake::Observation::REFUSED);
       seen.set_error("connection refused");
-    } else if (probe.id() == "etcd/members") {
+    } else if (probe.id().starts_with("etcd/members")) {
       seen.set_status(200);
       seen.set_body(
           R"({"members": [{"ID": "1", "name": "a1"}, {"ID": "2", "name": "b1"}, {"ID": "3", "name": "c1"}]})");
     } else if (probe.has_http()) {
       seen.set_status(200);
-      seen.set_body(!probe.id().ends_with("/status")
+      seen.set_body(name_of_probe(probe.id()) != "status"
                         ? R"({"health": "true"})"
                         : fmt::format(R"({{"header": {{"member_id": "{}"}}, "leader": "{}", "raftTerm": "2", )"
                                       R"("raftIndex": "{}", "version": "3.4.23{}"}})",

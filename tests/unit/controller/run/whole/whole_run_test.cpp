@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <future>
 #include <iterator>
 #include <latch>
 #include <memory>
@@ -14,6 +15,7 @@
 #include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
+#include "agent/os/http_server.h"
 #include "controller/confirm/inquiry.h"
 #include "controller/run/judging.h"
 #include "controller/run/recovery.h"
@@ -214,6 +216,44 @@ enum class Ends {
   kAsPlanned,    // The finding is made while or after the nodes are healed, so it cannot end a run.
 };
 
+// A Kubernetes API in which the pod that was on b1 is now on a1.
+struct ApiWithMovedPod {
+  ~ApiWithMovedPod() { server.stop(); }
+
+  HttpAnswer answer(const IncomingRequest& request) {
+    if (request.path.find("labelSelector=store") == std::string::npos) return {.body = R"({"items": []})"};
+    if (++listings == 2) listed_again.set_value();
+    return {.body = R"({"items": [{"metadata": {"name": "b1"}, "spec": {"nodeName": "a1"},
+                                   "status": {"podIPs": [{"ip": "10.66.1.9"}]}}]})"};
+  }
+
+  int listings = 0;
+  std::promise<void> listed_again;
+  std::future<void> was_noticed = listed_again.get_future();
+  HttpServer server = HttpServer::listen({"127.0.0.1"}, std::bind_front(&ApiWithMovedPod::answer, this)).value();
+  std::jthread thread{[this] { server.serve(); }};
+};
+
+void move_pod_across_the_fault(Scenario& s) {
+  const auto api = std::make_shared<ApiWithMovedPod>();
+  const std::string path = s.directory.emplace().file("kubeconfig");
+  std::ofstream(path) << "current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\n"
+                      << "clusters: [{name: c, cluster: {server: 'http://127.0.0.1:" << api->server.port() << "'}}]\n";
+  s.edit_cluster = [path](Cluster& cluster) {
+    cluster.limits.evictions = true;
+    SystemSpec& store = cluster.systems[0];
+    store.traits.pods = true;  // it also stands in for Kubernetes
+    store.access.kubeconfig = path;
+    store.name_space = store.selector = "store";
+    for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+      cluster.nodes[id].roles.clear();
+      store.members.push_back({cluster.nodes[id].name, id, {*cluster.nodes[id].host(true)}});
+    }
+  };
+  // The listing takes real time, which the simulated clock must not outrun.
+  s.does.each_step = [api] { (void)api->was_noticed.wait_for(2 * FakeClock::kStep); };
+}
+
 struct Case {
   const char* name;
   FindingCode code;
@@ -303,6 +343,7 @@ const Case kCases[] = {
      }},
     {"RolesChanged", kRolesChanged, Ends::kBeforeFault,
      [](Scenario& s) { s.options.repeat = RepeatOptions{.roles = {HeldRole{"etcd", "c1"}}}; }},
+    {"PodChangesSides", kMemberNotFollowed, Ends::kBeforeFault, move_pod_across_the_fault},
     {"PathBrokenBefore", kPathBroken, Ends::kBeforeFault, [](Scenario& s) { s.does.is_unplugged = true; }},
     {"StoreRejectsWrites", kStoreFailed, Ends::kBeforeFault,
      [](Scenario& s) {
