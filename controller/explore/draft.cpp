@@ -25,6 +25,7 @@ std::string fault_table(const FaultDraft& fault) {
   }
   if (fault.port != 0) text += fmt::format("protocol = \"tcp\"\nside_ports = [\"{}\", \"\"]\n", fault.port);
   if (!fault.externals.empty()) text += fmt::format("externals = \"{}\"\n", fault.externals);
+  if (!fault.system.empty()) text += fmt::format("system  = \"{}\"\n", fault.system);
   if (fault.reject) text += "reject  = true\n";
   for (const auto& [key, value] : fault.impairments) text += fmt::format("{:7} = \"{}\"\n", key, value);
   if (fault.flap_period > Nanos{})

@@ -15,6 +15,7 @@ struct FaultDraft {
   std::map<std::string, std::string> impairments = {};  // such as "loss" -> "30%"
   Nanos flap_period{};                                  // 0 if it does not flap
   std::string externals = {};                           // the key of that name; empty = its default
+  std::string system = {};                              // likewise
 };
 
 struct PhaseDraft {

@@ -39,7 +39,7 @@ Result<Subject> choose_subject(const Cluster& cluster, const std::string& system
     ZQ_TRY(spec, find_system_by(cluster, system));
   } else if (!cluster.systems.empty()) {
     spec = &*std::ranges::max_element(cluster.systems, {}, [](const SystemSpec& candidate) {
-      return std::pair(candidate.traits.voters != Voters::kNone, candidate.traits.scheduler);
+      return std::tuple(candidate.traits.voters != Voters::kNone, candidate.is_in_pods(), candidate.traits.scheduler);
     });
   }
   ZQ_TRY(const NodeSet voters, spec == nullptr ? NodeSet() : voters_of(cluster, *spec));
@@ -54,10 +54,11 @@ Result<Subject> choose_subject(const Cluster& cluster, const std::string& system
   return Subject{.system = spec->name,
                  .traits = spec->traits,
                  .voters = voters.size(),
-                 .has_workers = cluster.nodes.size() > voters.size(),
+                 .has_workers = !spec->is_in_pods() && cluster.nodes.size() > voters.size(),
                  .has_shared_zones = cluster.zones.size() > 1 && cluster.nodes.size() > cluster.zones.size(),
                  .peer_port = kind->ports.empty() ? std::uint16_t{0} : kind->ports.front().port,
-                 .has_services = has_services};
+                 .has_services = has_services,
+                 .is_in_pods = spec->is_in_pods()};
 }
 
 Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::span<const Series> series) {
@@ -97,6 +98,10 @@ void take_voters(Subject& subject, const std::string& plan_json) {
   const RecordedPlan plan = RecordedPlan::parse(plan_json);
   const auto system = std::ranges::find(plan.systems, subject.system, &RecordedSystem::name);
   if (system == plan.systems.end() || system->voters.size() < 2) return;
+  if (subject.is_in_pods) {  // faults select nodes, and a node may have several voters
+    subject.voters = std::set<std::string>(system->voters.begin(), system->voters.end()).size();
+    return;
+  }
   subject.has_workers |= system->voters.size() + system->unobserved_voters < subject.voters;
   subject.voters = system->voters.size();
 }

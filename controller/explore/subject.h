@@ -26,6 +26,7 @@ struct Subject {
   bool has_shared_zones = false;  // some zone has several nodes
   std::uint16_t peer_port = 0;    // 0 if it is unknown
   bool has_services = false;
+  bool is_in_pods = false;
   std::vector<std::string> zones = {};  // only for services, whose faults select zones instead of roles
   Allowance allowed = {};
   Nanos client_timeout = std::chrono::seconds(1);
@@ -45,9 +46,9 @@ struct Subject {
   [[nodiscard]] std::string leads(const std::string& matcher = "") const;
 };
 
-// Chooses the system with this name or kind. The default is the first one with voters, a scheduler if possible. It
-// chooses the services if that has fewer than two voters, or if `system` is the name of a service or of the cluster.
-// Fails with kInput if there is neither.
+// Chooses the system with this name or kind. The default is the first one with voters, one in pods or else a scheduler
+// if possible. It chooses the services if that has fewer than two voters, or if `system` is the name of a service or of
+// the cluster. Fails with kInput if there is neither.
 Result<Subject> choose_subject(const Cluster& cluster, const std::string& system);
 // Completes the subject from the survey. It keeps conditions that are already in `steady`. Fails with kInput if the
 // system lacks a necessary bound.

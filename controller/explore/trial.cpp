@@ -97,7 +97,8 @@ std::optional<StepLength> step_length(const Subject& subject, const Step& step) 
 }
 
 FaultDraft fault_on(const Subject& subject, const Step& step, const Shape& shape, const Shape::Sides& sides) {
-  if (step.kind == "pause" || step.kind == "kill") return {.kind = step.kind, .sides = {sides.front()}};
+  if (step.kind == "pause" || step.kind == "kill")
+    return {.kind = step.kind, .sides = {sides.front()}, .system = subject.is_in_pods ? subject.system : ""};
   FaultDraft fault{.kind = shape.one_way ? "one-way" : "partition",
                    .sides = sides,
                    .one_way = shape.one_way,

@@ -22,6 +22,7 @@
 #include "controller/plan/safety/disconnection.h"
 #include "controller/plan/safety/evictions.h"
 #include "controller/plan/safety/limits.h"
+#include "controller/plan/scopes.h"
 #include "controller/plan/services.h"
 #include "experiments/format/refusal.h"
 
@@ -141,10 +142,20 @@ class ScheduleMaker {
   std::vector<std::vector<ScheduleEntry>> entries_;  // by group
 };
 
-void note_partitions(const FaultDemands& demands, Plan& plan) {
+// Returns whether a fault on pods can break the connections between the members of a system.
+bool separates_members(const PlanInput& input, const FaultDemand& demand) {
+  if (demand.scope.pod_set == 0 || !demand.partitions || !carries_connections(demand.scope)) return false;
+  const auto selected = input.pods.pods.find(demand.fault->pods);
+  return selected != input.pods.pods.end() && std::ranges::any_of(input.cluster.systems, [&](const SystemSpec& system) {
+           return has_member_of(system, selected->second);
+         });
+}
+
+void note_partitions(const PlanInput& input, const FaultDemands& demands, Plan& plan) {
   for (const auto& [groups, list] : demands) {
     for (const FaultDemand& demand : list) {
-      if (demand.cuts_connections()) plan.partitions[groups].push_back(demand.window);
+      if (demand.cuts_connections() || separates_members(input, demand))
+        plan.partitions[groups].push_back(demand.window);
     }
   }
 }
@@ -215,7 +226,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   ZQ_TRY(plan.address_map, make_address_map(input.cluster, group_of, reported, external_addresses(plan)));
 
   ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan));
-  note_partitions(demands, plan);
+  note_partitions(input, demands, plan);
   ZQ_TRY(plan.voters, voters_to_plan_with(input));
   ZQ_TRY(plan.blast, measure_blast(input, plan, faults, demands));
   ZQ_TRY(auto lengths, shorten_before_evictions(input, plan));

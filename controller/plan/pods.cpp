@@ -66,6 +66,12 @@ std::vector<std::string> app_namespaces(const Cluster& cluster) {
   return namespaces;
 }
 
+bool has_member_of(const SystemSpec& system, const std::vector<SelectedPod>& pods) {
+  return std::ranges::any_of(system.members, [&](const MemberPod& member) {
+    return std::ranges::count(pods, system.name_space + "/" + member.name, &SelectedPod::name) > 0;
+  });
+}
+
 Result<NodeId> node_of_filtered_pod(const Cluster& cluster, const SelectedPod& pod) {
   const Node* const node = cluster.find_node(pod.node);
   if (!pod.host_network && node != nullptr && node->has_agent())

@@ -72,6 +72,9 @@ struct PodReading {
 // Returns the namespaces whose Services the fault's ports may name: its own, or else those of the cluster's apps.
 [[nodiscard]] std::vector<std::string> service_namespaces(const Cluster& cluster, const Fault& fault);
 
+// Returns whether one of the pods is a member of the system.
+[[nodiscard]] bool has_member_of(const SystemSpec& system, const std::vector<SelectedPod>& pods);
+
 // Returns the pod's node. Fails with kRefused if the gates cannot tell the pod's packets from others.
 Result<NodeId> node_of_filtered_pod(const Cluster& cluster, const SelectedPod& pod);
 

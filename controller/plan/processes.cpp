@@ -28,6 +28,19 @@ bool share_a_pod(const NodeFault& first, const NodeFault& second) {
          first.pods.end();
 }
 
+NodeSet nodes_with_hit_voters(const ProcessStep& step, const SystemSpec& system) {
+  NodeSet nodes;
+  for (const auto& [node, pods] : step.pods) {
+    if (has_member_of(system, pods)) nodes.insert(node);
+  }
+  // An offline plan has no pods.
+  const bool hits_voters = step.part.empty() || (step.component != nullptr && step.component->votes) ||
+                           (system.is_in_pods() && step.pods.empty());
+  if (hits_voters && (step.system.empty() || step.system == system.name))
+    nodes.insert(step.nodes.begin(), step.nodes.end());
+  return nodes;
+}
+
 class ProcessPlanner {
  public:
   ProcessPlanner(const PlanInput& input, Plan& plan) : input_(input), plan_(plan) {}
@@ -71,9 +84,13 @@ class ProcessPlanner {
     if (part.system == nullptr) return step;
     step.system = part.system->name;
     step.component = part.component;
-    step.part = part.component != nullptr ? spec.component : spec.pods.to_string();
+    step.part = part.component != nullptr ? spec.component : part.pods.to_string();
     const auto selected = input_.pods.pods.find(part.pods);
     if (selected == input_.pods.pods.end()) return step;
+    // The exit of a member that a fault selects by its labels is no crash.
+    for (const SystemSpec& system : input_.cluster.systems) {
+      if (!part.system->is_in_pods() && has_member_of(system, selected->second)) step.system = system.name;
+    }
     for (const NodeId node : step.nodes) {
       for (const SelectedPod& pod : selected->second) {
         if (!pod.runs || pod.ends || pod.node != input_.cluster.nodes[node].name) continue;
@@ -203,8 +220,6 @@ Status plan_processes(const PlanInput& input, const std::vector<ResolvedFault>& 
 NodeSet dead_nodes(const Plan& plan, const SystemSpec& system, Nanos at) {
   NodeSet dead;
   for (const ProcessStep& step : plan.processes) {
-    if (!step.system.empty() && step.system != system.name) continue;
-    if (!step.part.empty() && (step.component == nullptr || !step.component->votes)) continue;
     Nanos until = step.undo_at;
     if (step.verb != ProcessVerb::kPause) {
       const auto phase = std::ranges::find_if(plan.phases, [&](const PlannedPhase& candidate) {
@@ -212,7 +227,7 @@ NodeSet dead_nodes(const Plan& plan, const SystemSpec& system, Nanos at) {
       });
       if (phase != plan.phases.end()) until = phase->until;
     }
-    if (step.at <= at && at < until) dead.insert(step.nodes.begin(), step.nodes.end());
+    if (step.at <= at && at < until) dead.merge(nodes_with_hit_voters(step, system));
   }
   return dead;
 }

@@ -8,6 +8,7 @@
 
 #include "agent/api/protocol.h"
 #include "agent/base/list.h"
+#include "experiments/format/experiment/process_target.h"
 #include "experiments/format/expression/bound.h"
 
 namespace zq {
@@ -139,7 +140,8 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
 NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
   const Fault& fault = *resolved.fault;
   if (fault.kind == FaultKind::kImpair || !fault.pods.empty()) return {};
-  if (fault.kind == FaultKind::kProcesses && (!fault.system.empty() || !fault.component.empty())) return {};
+  if (fault.kind == FaultKind::kProcesses && !fault.system.empty()) return {};
+  if (part_of(cluster, fault).value_or(SystemPart{}).system != nullptr) return {};
   if (fault.of_processes()) return resolved.sides.front();
   const std::optional<std::size_t> survivor = surviving_side(cluster, resolved);
   if (!survivor || !resolved.scope.everything()) return {};

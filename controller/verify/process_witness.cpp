@@ -10,6 +10,7 @@
 
 #include "controller/verify/evidence.h"
 #include "controller/verify/path_matrix.h"
+#include "experiments/format/experiment/process_target.h"
 
 namespace zq {
 namespace {
@@ -61,7 +62,8 @@ class WitnessSearch {
     for (const auto& [system, probes] : probes_[node]) {
       if (!step.system.empty() && step.system != system) continue;
       std::vector<const LivenessProbe*> affected = probes;
-      if (!step.part.empty() && step.part != cluster_.find_system(system)->kind) {
+      const SystemSpec* const spec = cluster_.find_system(system);
+      if (!step.part.empty() && step.part != spec->kind && step.part != member_selector(*spec).to_string()) {
         std::erase_if(affected, [&](const LivenessProbe* probe) {
           return step.component == nullptr || step.component->probe != probe->name;
         });

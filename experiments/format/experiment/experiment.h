@@ -79,6 +79,8 @@ struct Fault {
   bool inside = false;         // kImpair: between any two nodes of `a`; `b` is empty
   PodSelector pods = {};       // limits the fault to the packets or processes of these pods
   std::string component = {};  // limits a process fault to this Component
+  // The only entry of [needs] systems. If that system runs in pods, it is the default of `system`.
+  std::string needed_system = {};
 
   [[nodiscard]] bool of_processes() const { return kind >= FaultKind::kProcesses; }
 };

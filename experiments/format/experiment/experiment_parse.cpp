@@ -84,6 +84,10 @@ class ExperimentReader {
     experiment_.workloads = read_workloads(root, selections_);
     check_throughput(root);
     read_phases(root);
+    for (Phase& phase : experiment_.phases) {
+      if (experiment_.needs.systems.size() != 1) break;
+      for (Fault& fault : phase.faults) fault.needed_system = experiment_.needs.systems.front();
+    }
     read_expectations(root);
     experiment_.expects_outage = root.boolean("expects_outage").value_or(false);
     experiment_.expects_replacements = root.boolean("expects_replacements").value_or(false);

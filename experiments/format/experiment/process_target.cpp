@@ -29,7 +29,12 @@ Status check_controllable(const Fault& fault, const Node& node, const std::vecto
                 kind_name(fault));
   }
   for (const SystemSpec* system : systems) {
-    if (!system->unit_on(node).empty()) continue;
+    // Only the kill of a whole node reaches its pods.
+    if (system->is_in_pods() && fault.verb != ProcessVerb::kKill) {
+      return fail(ErrorCode::kInput, "cannot {} all systems of node '{}': '{}' runs in pods; set 'system' in the fault",
+                  kind_name(fault), node.name, system->name);
+    }
+    if (system->is_in_pods() || !system->unit_on(node).empty()) continue;
     if (system->cgroup.empty()) {
       return fail(ErrorCode::kInput,
                   "cannot identify the processes on node '{}' that belong to system '{}'; set "
@@ -97,7 +102,11 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
 }
 
 Result<SystemPart> part_of(const Cluster& cluster, const Fault& fault) {
-  if (fault.component.empty() && fault.pods.empty()) return SystemPart{};
+  if (fault.component.empty() && fault.pods.empty()) {
+    if (fault.kind != FaultKind::kProcesses) return SystemPart{};
+    const auto named = find_system_by(cluster, fault.system.empty() ? fault.needed_system : fault.system);
+    return named && (*named)->is_in_pods() ? SystemPart{*named, nullptr, member_selector(**named)} : SystemPart{};
+  }
   const auto system =
       std::ranges::find_if(cluster.systems, [](const SystemSpec& candidate) { return candidate.traits.pods; });
   if (system == cluster.systems.end()) {
@@ -112,7 +121,9 @@ Result<SystemPart> part_of(const Cluster& cluster, const Fault& fault) {
                 nearest_hint(fault.component, names_of(known), "it has"));
   }
   // A component that is also a [[system]] has its own nodes, probes and quorum.
-  const auto own = std::ranges::find(cluster.systems, fault.component, &SystemSpec::kind);
+  const auto own = std::ranges::find_if(cluster.systems, [&](const SystemSpec& candidate) {
+    return candidate.kind == fault.component && !candidate.is_in_pods();
+  });
   return SystemPart{own != cluster.systems.end() ? &*own : &*system,
                     &*component,
                     {std::string(component->name_space), std::string(component->labels)}};

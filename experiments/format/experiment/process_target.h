@@ -12,13 +12,19 @@ namespace zq {
 // if a node has no agent, or a system has no unit. A cgroup is enough for a pause, which needs no restart.
 Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const NodeSet& nodes);
 
-// The part of a system to which a fault is limited by the keys `component`, `namespace` and `pods`.
+// The part of a system to which a fault is limited by the keys `component`, `namespace` and `pods`, or the pods of a
+// system that runs in pods.
 struct SystemPart {
-  const SystemSpec* system = nullptr;  // null if the fault has none of these keys
+  const SystemSpec* system = nullptr;  // null if the fault is not limited like that
   const Component* component = nullptr;
   PodSelector pods = {};  // the fault's own, or those as which the component may run
 };
 // Fails with kInput if no system of the cluster runs pods, or if that system has no such component.
 Result<SystemPart> part_of(const Cluster& cluster, const Fault& fault);
+
+// Returns the selector of the system's members; it is empty for a system on hosts.
+[[nodiscard]] inline PodSelector member_selector(const SystemSpec& system) {
+  return {system.name_space, system.selector};
+}
 
 }  // namespace zq

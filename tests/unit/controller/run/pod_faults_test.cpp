@@ -167,5 +167,20 @@ TEST_F(PodFaults, AContainerThatOutlivesItsPodBecomesDoubtful) {
   for (const PodAddresses& wanted : {selected_, selected_, doubtful_}) EXPECT_EQ(track(1).value(), wanted);
 }
 
+TEST_F(PodFaults, EveryFaultOnTheMembersOfASystemCountsTowardsItsQuorum) {
+  test::add_system(cluster_, "etcd", "all");
+  SystemSpec& store = cluster_.systems.back();
+  store.name_space = "shop";
+  store.selector = "app=store";
+  store.members = {{"other", 0}, {"third", 2}, {"web", kC2}};
+  reading_.pods[{"shop", "app=store"}] = pods();
+  Fault by_system = test::fault(ProcessVerb::kKill, "node:c2"), by_need = by_system;
+  by_system.system = by_need.needed_system = "coordinator";
+  for (const Fault& fault : {by_system, by_need}) EXPECT_EQ(steps_for(fault), steps_for(kill_));
+  EXPECT_EQ(refusal({cut_}), std::nullopt);
+  store.members.erase(store.members.begin() + 1);
+  for (const Fault& fault : {by_system, by_need, kill_, cut_}) EXPECT_EQ(refusal({fault}), RefusalCode::kQuorumAtRisk);
+}
+
 }  // namespace
 }  // namespace zq
