@@ -25,7 +25,7 @@ class Availability {
   Availability(Evaluation& run, const RecordedSystem& system) : run_(run), system_(system) {
     for (const Series& series : run.recorded.series) {
       if (label_of(series, "system") == system.name)
-        by_node_.try_emplace({series.signal, label_of(series, "node")}, &series);
+        by_node_[{series.signal, label_of(series, "node")}].push_back(&series);
     }
   }
 
@@ -132,7 +132,7 @@ class Availability {
     const Stretch last{run_.whole.until - election, run_.whole.until - 1ms};
     for (const Series* series : own({signals::kWriteReadBack})) {
       const std::string node = label_of(*series, "node");
-      const Series* const lost = on_node(signals::kWriteLost, node);
+      const Series* const lost = beside(*series, signals::kWriteLost);
       if (lost == nullptr || !lost->at(last.from) || series->at(last.until) != 0.0) continue;
       run_.observed(Invariant::kNotRecovered, false);
       if (!is_due) continue;
@@ -157,9 +157,17 @@ class Availability {
     return {};
   }
 
-  [[nodiscard]] const Series* on_node(const char* signal, const std::string& node) const {
+  [[nodiscard]] Group on_node(const char* signal, const std::string& node) const {
     const auto found = by_node_.find({signal, node});
-    return found == by_node_.end() ? nullptr : found->second;
+    return found == by_node_.end() ? Group() : found->second;
+  }
+
+  // Returns another signal of the same server, or null.
+  [[nodiscard]] const Series* beside(const Series& series, const char* signal) const {
+    for (const Series* other : on_node(signal, label_of(series, "node"))) {
+      if (label_of(*other, "pod") == label_of(series, "pod")) return other;
+    }
+    return nullptr;
   }
 
   // Returns a series for each writer, which is 0 between the starts of two failed writes in a row and 1 otherwise. The
@@ -192,9 +200,10 @@ class Availability {
 
   [[nodiscard]] bool has_quorum(const std::string& node, Stretch time) const {
     const auto reaches = [&](const std::string& voter) {
-      const Series* up = on_node(signals::kProcessUp, voter);
-      if (up != nullptr && !where(*up, is_down, time).empty()) return false;
-      if (up != nullptr && where(*up, is_up, {before_faults(), time.until}).empty()) return false;  // it hangs
+      for (const Series* up : on_node(signals::kProcessUp, voter)) {
+        if (!where(*up, is_down, time).empty()) return false;
+        if (where(*up, is_up, {before_faults(), time.until}).empty()) return false;  // it hangs
+      }
       return std::ranges::none_of(run_.faults, [&](const FaultProof& fault) {
         return run_.lingering(fault, system_).from < time.until && time.from < run_.lingering(fault, system_).until &&
                separates(fault, node, voter);
@@ -211,13 +220,13 @@ class Availability {
     const auto next = std::ranges::find_if(
         leads.segments, [&](const Segment& segment) { return segment.from >= led.until && segment.value; });
     const MonoTime known = std::min(run_.whole.until, next == leads.segments.end() ? MonoTime::max() : next->from);
-    const Series* const up = on_node(signals::kProcessUp, node);
+    const Series* const up = beside(leads, signals::kProcessUp);
     const auto kept_majority = [&](MonoTime at) {
       // Another probe may see the leader's exit a little later than the end of its lead.
       if (up != nullptr && !where(*up, is_down, {std::min(at, led.until), at + up->stale_after}).empty()) return false;
       return has_quorum(node, {std::min(at, led.until) - election, at});
     };
-    const Series* terms = on_node(signals::kCoordinatorTerm, node);
+    const Series* terms = beside(leads, signals::kCoordinatorTerm);
     if (known > led.until && kept_majority(known)) {
       run_.observed(Invariant::kNeedlessElection,
                     terms != nullptr && terms->at(known) && terms->at(known) == terms->at(led.until - 1ms));
@@ -248,7 +257,7 @@ class Availability {
 
   Evaluation& run_;
   const RecordedSystem& system_;
-  std::map<std::pair<std::string_view, std::string>, const Series*> by_node_;  // signal, node
+  std::map<std::pair<std::string_view, std::string>, Group> by_node_;  // signal, node
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "agent/base/list.h"
 #include "agent/base/process_action.h"
 #include "results/store/events.h"
 #include "results/verdict/expectations/judge.h"
@@ -14,7 +15,7 @@ namespace {
 // A node's times differ from the planned ones by less than this.
 constexpr Nanos kStepSlack = std::chrono::seconds(1);
 
-// What a run recorded about the system's server on one node.
+// What a run recorded about the system's server on one node, or in one pod.
 struct ServerRecord {
   const Series* up = nullptr;
   const Series* restarts = nullptr;
@@ -28,17 +29,22 @@ struct ServerExit {
   bool is_back = false;  // it was seen as a restart, and not as downtime
 };
 
-std::map<std::string, ServerRecord> servers_of(const Evaluation& run, const RecordedSystem& system) {
-  std::map<std::string, ServerRecord> servers;
+using ServersByPlace = std::map<std::pair<std::string, std::string>, ServerRecord>;  // node, pod
+
+ServersByPlace servers_of(const Evaluation& run, const RecordedSystem& system) {
+  ServersByPlace servers;
   for (const Series& series : run.recorded.series) {
     if (label_of(series, "system") != system.name) continue;
-    ServerRecord& server = servers[label_of(series, "node")];
+    ServerRecord& server = servers[{label_of(series, "node"), label_of(series, "pod")}];
     if (series.signal == signals::kProcessUp) server.up = &series;
     if (series.signal == signals::kProcessRestarts) server.restarts = &series;
     const bool is_service = series.signal == signals::kCoordinatorServes || series.signal == signals::kMasterServes;
     if (is_service && series.at(run.faulty.from - kStepSlack) > 0.0) server.serves = &series;
   }
-  for (const ProcessRecord& step : run.recorded.processes) servers[step.node].steps.push_back(&step);
+  for (const ProcessRecord& step : run.recorded.processes) {
+    for (auto at = servers.lower_bound({step.node, ""}); at != servers.end() && at->first.first == step.node; ++at)
+      at->second.steps.push_back(&step);
+  }
   std::erase_if(servers, [](const auto& entry) { return entry.second.up == nullptr; });
   return servers;
 }
@@ -169,20 +175,36 @@ void check_return(Evaluation& run, const RecordedSystem& system, const std::stri
   }
 }
 
+// Returns whether Kubernetes replaced a pod on a node that a fault had hit by then. A crash only restarts the
+// container.
+bool may_be_evicted(const Evaluation& run, const std::string& node, MonoTime at) {
+  return findings_in(run.recorded.events).nodes(FindingCode::kMemberReplaced).contains(node) &&
+         std::ranges::any_of(run.faults, [&](const FaultProof& fault) {
+           return contains(fault.hit, node) && in_force(fault).from < at;
+         });
+}
+
 }  // namespace
 
 void check_crashes(Evaluation& run, const RecordedSystem& system) {
   if (system.promises.exits_by_design) return;
-  for (const auto& [node, server] : servers_of(run, system)) {
+  for (const auto& [place, server] : servers_of(run, system)) {
+    const auto& [node, pod] = place;
     run.observed(Invariant::kProcessCrashed, server.up->at(run.whole.until - Nanos{1}) > 0.0);
-    const std::vector<ServerExit> crashes = crashes_of(run, system, node, server);
+    std::vector<ServerExit> crashes = crashes_of(run, system, node, server);
+    if (!pod.empty() && !crashes.empty() && may_be_evicted(run, node, crashes.front().seen)) {
+      run.observed(Invariant::kProcessCrashed, false);
+      // The downtime and the restart are the same exit. Later ones are those of the replacement.
+      const MonoTime evicted = crashes.front().last_up;
+      std::erase_if(crashes, [&](const ServerExit& exit) { return exit.last_up == evicted; });
+    }
     if (crashes.empty()) {
       check_return(run, system, node, server);
       continue;
     }
     const MonoTime at = crashes.front().seen;
-    const std::string text =
-        fmt::format("The server of {} on {} exited by itself, {}", system.name, node, run.when(at));
+    const std::string text = fmt::format("The server of {} {} exited by itself, {}", system.name,
+                                         pod.empty() ? "on " + node : "in pod " + pod, run.when(at));
     run.add(Invariant::kProcessCrashed, text, {{at, at}}, system).node = node;
   }
 }

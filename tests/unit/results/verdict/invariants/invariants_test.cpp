@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "results/store/events.h"
 #include "results/store/recorded_run.h"
 
 namespace zq {
@@ -52,6 +53,7 @@ class InvariantsTest : public testing::Test {
     recorded.plan.steps = steps_;
     recorded.phases = {{"all", 0, 0, ns(-10), ns(99)}, {"recovery", 0, 0, ns(99), ns(100)}};
     recorded.processes = processes_;
+    recorded.events = events_;
     recorded.operations = operations_;
     for (const auto& [name, series] : series_) recorded.series.push_back(series);
     const Invariants found = check_invariants(recorded, faults_);
@@ -70,6 +72,7 @@ class InvariantsTest : public testing::Test {
   std::vector<RecordedStep> steps_;
   std::vector<FaultProof> faults_;
   std::vector<Operation> operations_;
+  decltype(RecordedRun::events) events_;
   std::map<std::string, Series> series_;
 };
 
@@ -373,6 +376,23 @@ TEST_F(InvariantsTest, AWeaknessIsDocumentedOnlyForItsVersions) {
   EXPECT_EQ(state_of(kWritesLost), "documented");
   system_.documented[0].versions.ranges[0].until = {4};
   EXPECT_EQ(state_of(kWritesLost), "violated");
+}
+
+TEST_F(InvariantsTest, TheExitOfAnyPodOfANodeIsACrashUnlessAFaultEvictedIt) {
+  set("process.up", "a", 1, {{35, 0}, {40, 1}});
+  set("process.up", "b", 1);
+  series_["process.upa"].labels["pod"] = "s-0";
+  series_["process.upb"].labels = {{"system", "s"}, {"node", "a"}, {"pod", "s-1"}};
+  fault("partition", {{"a"}, {"b", "c"}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+  events_ = {finding_event(ns(39), {FindingCode::kMemberReplaced, "replaced", "a"})};
+  EXPECT_EQ(state_of(kProcessCrashed), "undecided");
+  set("process.restarts", "a", 0, {{40, 1}, {60, 2}});
+  series_["process.restartsa"].labels["pod"] = "s-0";
+  EXPECT_EQ(state_of(kProcessCrashed), "violated") << "the replacement crashed";
+  series_.erase("process.restartsa");
+  faults_.clear();
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
 }
 
 }  // namespace
