@@ -27,6 +27,14 @@ agent:
   config: |
     [limits]
     longest_fault = "1h"
+    # The programs of the shipped systems. They can run only with `workloads`.
+    commands = [
+      "/usr/bin/redis-cli",
+      "/usr/share/zonequake/systems/clients/mongodb",
+      "/usr/share/zonequake/systems/clients/mongodb-status",
+      "/usr/share/zonequake/systems/clients/nats",
+      "/usr/share/zonequake/systems/clients/rabbitmq",
+    ]
   nodeSelector: {kubernetes.io/os: linux}
   priorityClassName: ""
   resources:

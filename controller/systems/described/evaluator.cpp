@@ -6,6 +6,7 @@
 
 #include "agent/base/list.h"
 #include "controller/systems/common/system_adapter.h"
+#include "controller/systems/files.h"
 #include "controller/systems/registry.h"
 
 namespace zq::described {
@@ -30,6 +31,12 @@ std::string ips_of(const std::vector<SystemNode>& nodes) {
   std::vector<std::string> all;
   for (const SystemNode& node : nodes) all.push_back(ip_of(node));
   return fmt::to_string(fmt::join(all, ","));
+}
+
+// The agents that query pods run in the image of scripts/package, which has the shipped files.
+std::string folder_on_nodes(const SystemFile& file, const SystemSpec& system) {
+  if (system.is_in_pods() && shipped_files("systems")[system.kind] == file.path) return "/usr/share/zonequake/systems";
+  return std::filesystem::absolute(file.path).lexically_normal().parent_path().string();
 }
 
 std::string bracketed(const std::string& host) { return contains(host, ':') ? "[" + host + "]" : host; }
@@ -98,7 +105,7 @@ std::string Evaluator::expand(const std::string& text, const SystemNode& node) c
     if (name == "endpoint") return node.endpoint.substr(0, node.endpoint.find_last_not_of('/') + 1);
     if (name == "host") return bracketed(parse_url(node.endpoint).host);
     if (name == "port") return std::to_string(parse_url(node.endpoint).port);
-    if (name == "file_dir") return std::filesystem::absolute(file.path).lexically_normal().parent_path().string();
+    if (name == "file_dir") return folder_on_nodes(file, system);
     return std::nullopt;  // the node fills in the others
   };
   return expand_template(expand_template(text, of_options, TemplatePass::kPartial), value_of);
