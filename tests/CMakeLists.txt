@@ -147,6 +147,8 @@ if(NOT ZQ_SANITIZE)
   set_tests_properties(package.capabilities PROPERTIES LABELS integration TIMEOUT 300)
   add_test(NAME kubernetes.chart COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/chart_test ${CMAKE_BINARY_DIR})
   set_tests_properties(kubernetes.chart PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON)
+  add_test(NAME kubernetes.stores COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/stores_test ${CMAKE_BINARY_DIR})
+  set_tests_properties(kubernetes.stores PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON)
 endif()
 
 set(controller integration/controller)
