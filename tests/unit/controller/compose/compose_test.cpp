@@ -1,0 +1,156 @@
+#include <gmock/gmock.h>
+
+#include "agent/base/json.h"
+#include "controller/compose/cluster.h"
+#include "controller/compose/copy.h"
+#include "controller/plan/groups.h"
+#include "controller/systems/files.h"
+
+namespace zq::compose {
+namespace {
+
+using nlohmann::json;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using Zones = std::map<std::string, std::string>;
+
+class ComposeProject : public testing::Test {
+ protected:
+  Result<Cluster> read(const Zones& zones = {}, const std::string& url = "http://proxy:8080/") const {
+    return cluster_of("compose.yaml", "name = \"shop\"\n[compose]\nfiles = [\"compose.yaml\"]\n",
+                      {.zones = zones, .model = model_.dump()}, planned_containers(model_), {url});
+  }
+  Zones zones_with(const Zones& given = {}) const {
+    Zones zones;
+    for (const Cluster cluster = read(given).value(); const Node& node : cluster.nodes) zones[node.name] = node.zone;
+    return zones;
+  }
+  // Returns the containers as if the copy were running.
+  std::vector<Container> running() const {
+    std::vector<Container> containers = planned_containers(model_);
+    for (int host = 1; Container & container : containers) {
+      container.pid = ++host;
+      for (const auto& [network, none] : std::exchange(container.networks, {})) {
+        const IpAddress address =
+            IpAddress::parse(fmt::format("10.89.{}.{}", network == "front" ? 1 : 2, host)).value();
+        container.networks["copy_" + network] = {{address, network_around(address, 24)}};
+      }
+    }
+    return containers;
+  }
+  void label(const char* service, const char* zone) {
+    model_["services"][service]["labels"]["topology.kubernetes.io/zone"] = zone;
+  }
+  static NodeId id_of(const Cluster& cluster, const char* node) {
+    return static_cast<NodeId>(cluster.find_node(node) - cluster.nodes.data());
+  }
+
+  json model_ = parse_json(R"({"name": "shop", "services": {
+    "app": {"build": {"context": "/src"}, "deploy": {"replicas": 2}, "networks": {"front": null, "back": null},
+            "environment": {"PASSWORD": "hunter2"},
+            "depends_on": {"migrate": {"condition": "service_completed_successfully"}}},
+    "db": {"image": "db", "container_name": "the-db", "networks": {"back": {"aliases": ["sql"]}}},
+    "exporter": {"image": "exporter", "network_mode": "service:db"},
+    "migrate": {"image": "db", "networks": {"back": null}},
+    "proxy": {"image": "proxy", "networks": {"front": null}, "ports": [{"target": 8080, "published": "80"}],
+              "depends_on": {"app": {"condition": "service_started"}}}},
+    "networks": {"front": {"name": "shop_front"}, "back": {"name": "shop_back"}},
+    "volumes": {"data": {"name": "precious"}, "shared": {"name": "shared", "external": true}}})");
+};
+
+TEST_F(ComposeProject, SpreadsAllButTheEntryPointOverZones) {
+  EXPECT_EQ(zones_with(), (Zones{{"app-1", "a"}, {"app-2", "b"}, {"db-1", "c"}, {"proxy-1", kNeverLostZone}}));
+  EXPECT_THAT(read().value().find_node("db-1")->roles, ElementsAre("db", "exporter"));
+  EXPECT_THAT(read().value().text, testing::Not(HasSubstr("hunter2")));
+}
+
+TEST_F(ComposeProject, OptionsBeatLabelsWhichBeatTheEntryPoint) {
+  label("db", "east");
+  label("proxy", "west");
+  EXPECT_EQ(zones_with(), (Zones{{"app-1", "east"}, {"app-2", "west"}, {"db-1", "east"}, {"proxy-1", "west"}}));
+  EXPECT_EQ(zones_with({{"app-2", "east"}, {"db", kNeverLostZone}}),
+            (Zones{{"app-1", "west"}, {"app-2", "east"}, {"db-1", kNeverLostZone}, {"proxy-1", "west"}}));
+}
+
+TEST_F(ComposeProject, RefusesUnknownNamesAndATestThatLosesNothing) {
+  EXPECT_FALSE(read({{"dv", "a"}}));
+  EXPECT_FALSE(read({{"db", ""}}));
+  EXPECT_FALSE(read({{"app", kNeverLostZone}, {"db", kNeverLostZone}}));
+  EXPECT_THAT(read({}, "http://localhost/").error().message, HasSubstr("proxy:8080"));
+  EXPECT_TRUE(read({}, "sql:5432"));
+}
+
+TEST_F(ComposeProject, TheHostsNetworkIsNoNode) {
+  model_["services"]["db"]["network_mode"] = "host";
+  const Cluster cluster = read().value();
+  EXPECT_EQ(cluster.find_node("db-1"), nullptr);
+  EXPECT_THAT(cluster.compose()->unfiltered, ElementsAre("db", "exporter"));
+}
+
+TEST_F(ComposeProject, ClientsAndProbesStayInTheirNetworks) {
+  const Cluster cluster = with_addresses(read().value(), running()).value();
+  const NodeId app = id_of(cluster, "app-1"), other = id_of(cluster, "app-2");
+  const NodeId db = id_of(cluster, "db-1"), proxy = id_of(cluster, "proxy-1");
+  ServiceSpec service;
+  service.http = "http://proxy:8080/";
+  EXPECT_EQ(client_nodes(cluster, service), (NodeSet{app, other, proxy}));
+  EXPECT_FALSE(cluster.address_between(proxy, db));
+  EXPECT_EQ(cluster.address_between(proxy, app).value().to_string(), "10.89.1.2");
+  EXPECT_EQ(cluster.address_between(db, app).value().to_string(), "10.89.2.2");
+  const auto targets = choose_path_targets(cluster, {{app, other}, {db, proxy}});
+  EXPECT_THAT(targets[app], testing::UnorderedElementsAre(other, db, proxy));
+  EXPECT_THAT(targets[db], ElementsAre(testing::AnyOf(app, other)));
+}
+
+TEST_F(ComposeProject, RefusesContainersThatAreNotItsNodes) {
+  const Cluster cluster = read().value();
+  for (const int replicas : {1, 3}) {
+    model_["services"]["app"]["deploy"]["replicas"] = replicas;
+    EXPECT_FALSE(with_addresses(cluster, running()));
+  }
+}
+
+TEST_F(ComposeProject, ACopyTakesNoNameOfTheUsersObjects) {
+  json copy = model_of_copy(read().value(), "copy");
+  EXPECT_EQ(copy["volumes"]["data"]["name"], "copy_data");
+  EXPECT_EQ(copy["volumes"]["shared"]["name"], "shared");
+  EXPECT_EQ(copy["networks"]["back"]["name"], "copy_back");
+  EXPECT_FALSE(copy["services"]["db"].contains("container_name"));
+}
+
+TEST_F(ComposeProject, HoldersOwnTheNetworksOfACopy) {
+  json services = model_of_copy(read().value(), "copy")["services"];
+  EXPECT_EQ(services["app.2"]["network_mode"], "service:app-2-holder");
+  EXPECT_EQ(services["app.2"]["image"], "shop-app");
+  EXPECT_EQ(services["exporter"]["network_mode"], "service:db-1-holder");
+  EXPECT_EQ(services["db-1-holder"]["networks"]["back"]["aliases"], json::array({"sql", "db", "the-db"}));
+  EXPECT_TRUE(services["proxy-1-holder"].contains("ports"));
+  EXPECT_TRUE(services["proxy"]["depends_on"].contains("app.2"));
+  EXPECT_FALSE(services["migrate"].contains("network_mode"));
+}
+
+TEST_F(ComposeProject, ACopyCanHaveTheAddressesOfAStoredRun) {
+  Cluster stored =
+      parse_cluster_offline(with_addresses(read().value(), running()).value().text, "compose.yaml").value();
+  stored.testbed->compose->model = model_.dump();
+  json copy = model_of_copy(stored, "copy");
+  EXPECT_EQ(copy["networks"]["back"]["ipam"]["config"][0]["subnet"], "10.89.2.0/24");
+  EXPECT_EQ(copy["services"]["db-1-holder"]["networks"]["back"]["ipv4_address"], "10.89.2.4");
+}
+
+TEST(ComposeNames, StayApartWhenTheyAreShortened) {
+  const Container first{.service = "A_very_long_name_of_a_service"}, second{.service = first.service, .number = 2};
+  EXPECT_EQ(first.name().size(), 24U);
+  EXPECT_NE(first.name(), second.name());
+}
+
+TEST(ComposeEngine, MustRunAsRootOnThisMachine) {
+  const std::string socket = "unix:///run/docker.sock";
+  EXPECT_TRUE(check_engine(socket, parse_json(R"({"SecurityOptions": ["name=seccomp,profile=default"]})")));
+  EXPECT_FALSE(check_engine(socket, parse_json(R"({"SecurityOptions": ["name=rootless"]})")));
+  EXPECT_FALSE(check_engine(socket, parse_json(R"({"OperatingSystem": "Docker Desktop"})")));
+  EXPECT_FALSE(check_engine("ssh://builder", {}));
+}
+
+}  // namespace
+}  // namespace zq::compose
