@@ -14,6 +14,7 @@ nav:
   - How-to guides:
       - how-to/install.md
       - how-to/kubernetes.md
+      - how-to/compose.md
       - how-to/describe-a-system.md
       - how-to/ci.md
       - how-to/game-day.md
@@ -27,6 +28,7 @@ nav:
       - Namespaces: reference/namespaces.md
       - Logs: reference/logs.md
       - Survive: reference/survive.md
+      - Compose: reference/compose.md
       - Workloads: reference/workloads.md
       - Check: reference/check.md
       - Why: reference/why.md

@@ -17,6 +17,7 @@
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "controller/cli/reference_commands.h"
+#include "controller/compose/cluster.h"
 #include "controller/discover/current_nodes.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/described/evaluator.h"
@@ -85,12 +86,13 @@ std::vector<std::string> statements(const Snippet& snippet) {
 
 TEST(Help, EveryBlockIsOfAKindThatIsTried) {
   for (const Snippet& snippet : snippets()) {
-    EXPECT_THAT(snippet.kind,
-                testing::AnyOf("toml cluster", "toml cluster part", "toml nodes_from", "toml experiment",
-                               "toml experiment part", "toml gameday", "toml gameday part", "toml recipe",
-                               "toml deviations", "toml agent", "toml defaults", "selectors", "conditions", "times",
-                               "sh", "text presets", "text signals", "text grammar", "text keys", "toml system",
-                               "toml system part", "python", "toml definitions", "toml experiment with definitions"))
+    EXPECT_THAT(
+        snippet.kind,
+        testing::AnyOf("toml cluster", "toml cluster part", "toml nodes_from", "toml compose", "toml experiment",
+                       "toml experiment part", "toml gameday", "toml gameday part", "toml recipe", "toml deviations",
+                       "toml agent", "toml defaults", "selectors", "conditions", "times", "sh", "text presets",
+                       "text signals", "text grammar", "text keys", "toml system", "toml system part", "python",
+                       "toml definitions", "toml experiment with definitions"))
         << snippet.text;
   }
 }
@@ -129,6 +131,8 @@ TEST(Help, WholeFilesFitEachOtherAndCanBePlanned) {
 }
 
 TEST(Help, AFileWithoutNodesTakesThemFromKubernetes) {
+  const compose::Container app{.service = "app", .node = "app-1", .owns_network = true};
+  EXPECT_TRUE(compose::cluster_of("shop.toml", snippets("toml compose").at(0).text, {}, {app}, {}));
   EXPECT_TRUE(has_nodes_from(snippets("toml nodes_from").at(0).text));
 }
 
