@@ -7,7 +7,7 @@
 #include "agent/base/list.h"
 #include "agent/os/clocks.h"
 #include "controller/systems/common/json.h"
-#include "controller/systems/swarm/link_image.h"
+#include "controller/systems/common/link_image.h"
 
 namespace zq::compose {
 namespace {

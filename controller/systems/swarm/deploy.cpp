@@ -5,7 +5,7 @@
 
 #include "agent/base/url.h"
 #include "controller/systems/common/json.h"
-#include "controller/systems/swarm/link_image.h"
+#include "controller/systems/common/link_image.h"
 
 namespace zq::swarm {
 namespace {

@@ -8,9 +8,9 @@
 #include <nlohmann/json.hpp>
 
 #include "controller/systems/common/canary_scheduler.h"
+#include "controller/systems/common/link_image.h"
 #include "controller/systems/files.h"
 #include "controller/systems/swarm/deploy.h"
-#include "controller/systems/swarm/link_image.h"
 
 namespace zq {
 namespace {

@@ -1,4 +1,4 @@
-#include "controller/systems/swarm/link_image.h"
+#include "controller/systems/common/link_image.h"
 
 #include <fmt/format.h>
 
