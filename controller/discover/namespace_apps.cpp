@@ -10,6 +10,7 @@
 #include "controller/discover/current_nodes.h"
 #include "controller/kubernetes/client.h"
 #include "controller/systems/kubernetes/fields.h"
+#include "controller/systems/kubernetes/objects.h"
 #include "experiments/format/cluster/service_parse.h"
 
 namespace zq::kubernetes {
@@ -23,12 +24,6 @@ bool is_host_of(const json& service, const std::string& host) {
   const std::string name = object_name(service), qualified = name + "." + object_namespace(service);
   return host == name || host == qualified || host == qualified + ".svc" || host.starts_with(qualified + ".svc.") ||
          host == json_string(service, {"spec", "clusterIP"});
-}
-
-// Such a Service is lost with its pod's zone by design.
-bool is_for_one_member(const json& service) {
-  const LabelMap selector = json_texts(service, {"spec", "selector"});
-  return selector.contains("statefulset.kubernetes.io/pod-name") || selector.contains("apps.kubernetes.io/pod-index");
 }
 
 const char* describe_obstacle(NoRequests obstacle) {
@@ -53,8 +48,7 @@ class NamespaceReader {
     }
     for (ServiceSpec& service : cluster_.services) ZQ_RETURN_IF_ERROR(resolve(service));
     for (AppSpec& app : cluster_.apps) {
-      const auto is_given = [&](const ServiceSpec& spec) { return !spec.is_probe && contains(spec.apps, app.name); };
-      if (is_here(app) && std::ranges::none_of(cluster_.services, is_given)) app.no_requests = add_probes(app);
+      if (is_here(app)) app.no_requests = add_probes(app);
     }
     return {};
   }
@@ -128,7 +122,7 @@ class NamespaceReader {
     return names;
   }
 
-  Status resolve(ServiceSpec& spec) const {
+  Status resolve(ServiceSpec& spec) {
     const Url url = parse_http_url(spec.http);
     const HostPort target = split_host_port(spec.tcp).value_or(HostPort{url.host, url.port});
     for (const json& service : listing_.objects.services) {
@@ -148,6 +142,7 @@ class NamespaceReader {
       if (const auto obstacle = route.obstacle(*port); obstacle && (spec.from.empty() || !route.cluster_ip()))
         return refuse(describe_obstacle(*obstacle));
       spec.cluster_ip = route.cluster_ip();
+      measured_.insert(&service);
       if (spec.apps.empty()) spec.apps = apps_behind(service);
     }
     return {};
@@ -163,7 +158,10 @@ class NamespaceReader {
     NoRequests why = has_port ? NoRequests::kNoService : NoRequests::kNoPort;
     bool is_measured = false;
     for (const json& service : listing_.objects.services) {
-      if (!contains(app.services, object_name(service)) || (is_for_one_member(service) && pods.size() > 1)) continue;
+      if (!contains(app.services, object_name(service))) continue;
+      is_measured |= measured_.contains(&service);
+      // The Service of one member is lost with that member's zone by design.
+      if (measured_.contains(&service) || (ServiceState::parse(service).is_for_single_pod && pods.size() > 1)) continue;
       auto found = ServiceRoute(cluster_, listing_, service).probe_service();
       if (ServiceSpec* const spec = std::get_if<ServiceSpec>(&found)) {
         add_probe(std::move(*spec), service);
@@ -178,7 +176,7 @@ class NamespaceReader {
   }
 
   void add_probe(ServiceSpec spec, const json& service) {
-    if (!probed_.insert(&service).second) return;
+    measured_.insert(&service);
     std::vector<std::string> taken = names_of(cluster_.services);
     for (const SignalSpec& signal : cluster_.signals) taken.push_back(signal.name);
     spec.name = service_name_for(object_name(service), taken);
@@ -190,7 +188,7 @@ class NamespaceReader {
   Cluster& cluster_;
   const NamespaceListing& listing_;
   const std::vector<PodWorkload> workloads_;
-  std::set<const json*> probed_;
+  std::set<const json*> measured_;  // the Services that get requests
 };
 
 }  // namespace

@@ -18,6 +18,8 @@ using nlohmann::json;
 // New connections a second, of all clients together; HTTP adds as many requests on kept-alive ones. If one pod of three
 // is lost, the surviving zones then see about two failures a second, which dates the outage's end to within 2 s.
 constexpr double kProbeConnectionRate = 8;
+// The requests of the last timeout of a fault are not judged, and a fault may be measured for only 15 s.
+constexpr double kLongestProbeSeconds = 10;
 
 bool is_tcp_port(const json& port) { return json_string(port, {"protocol"}).value_or("TCP") == "TCP"; }
 bool is_ready_pod(const json* pod) { return condition_of(*pod, "Ready") == "True"; }
@@ -79,7 +81,7 @@ std::string escaped_probe_path(const std::string& path) {
 ServiceSpec request_of_probe(const ExposedProbe& probe, const std::string& server) {
   ServiceSpec service;
   service.is_probe = true;
-  service.timeout = from_seconds(probe.timeout_s);
+  service.timeout = from_seconds(std::min(probe.timeout_s, kLongestProbeSeconds));
   service.rate = 2 * kProbeConnectionRate;
   if (probe.kind == "tcpSocket") {
     service.tcp = server;

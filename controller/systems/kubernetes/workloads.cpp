@@ -120,6 +120,8 @@ std::vector<PodWorkload> find_workloads(const WorkloadObjects& objects) {
                                                       : desired_pods(*workload.controller);
     if (workload.desired == 0) continue;
     add_selecting_objects(objects, workload);
+    const bool may_complete = json_string(workload.sample(), {"spec", "restartPolicy"}).value_or("Always") != "Always";
+    if (may_complete && workload.services.empty()) continue;
     workloads.push_back(std::move(workload));
   }
   name_workloads(workloads);

@@ -68,6 +68,7 @@ TEST_F(NamespaceApps, AreTheOwnersOfPodsThatKeepRunning) {
   add_pod("StatefulSet", "front", "x");
   add_pod("Cluster", "pg.main", "x");
   add_pod("", "", "x");
+  add_pod("Workflow", "step", "x")["spec"]["restartPolicy"] = "Never";
   add_pod("Job", "backup", "x");
   add_pod("Workflow", "done", "x")["status"]["phase"] = "Succeeded";
   shop_.objects.deployments = parse_json(R"([
@@ -194,6 +195,8 @@ TEST_F(NamespaceApps, AnswerAUrlInsteadOfTheirProbe) {
   ASSERT_THAT(names_of(elsewhere.services), ElementsAre("front", "front_2"));
   EXPECT_FALSE(elsewhere.services[0].cluster_ip);
   EXPECT_THAT(found({"http://front:81/"}).error().message, HasSubstr("port 81"));
+  add_service("admin");
+  EXPECT_THAT(names_of(found({"http://front/"})->services), ElementsAre("front", "admin"));
 }
 
 TEST_F(NamespaceApps, OfTheFileGetAnOwnerOnlyIfTheyAreOneWholeWorkload) {
