@@ -179,8 +179,17 @@ class SurviveCommand {
     ZQ_TRY(std::string intent, plan_steps(side.target->cluster(), reading ? &*reading : nullptr));
     if (arguments_.spec.fault != SurviveSpec::kSlow)
       intent += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
-    for (const PlannedService& service : plan_services(side.cluster, {}))
-      intent += fmt::format("Clients send {:g} requests a second to {}\n", service.rate(), service.target);
+    const std::vector<PlannedService> services = plan_services(side.cluster, {});
+    double probe_rate = 0;
+    for (std::size_t i = 0; i < services.size(); ++i) {
+      if (side.cluster.services[i].is_probe) {
+        probe_rate += services[i].rate();
+      } else {
+        intent += fmt::format("Clients send {:g} requests a second to {}\n", services[i].rate(), services[i].target);
+      }
+    }
+    if (probe_rate > 0)
+      intent += fmt::format("Clients send {:g} readiness probes a second through the Services.\n", probe_rate);
     return arguments_.safety.obtain_consent(side.cluster, intent, out_);
   }
 

@@ -54,7 +54,7 @@ const std::string& place_of_node(const Node& node, const SurviveSpec& spec) {
 Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const SurviveSpec& spec) {
   std::vector<std::string> zones, all, chosen;
   for (const Node& node : cluster.nodes) {
-    add_once(all, place_of_node(node, spec));
+    if (node.has_role("agent") || kubernetes::pod_system(cluster) == nullptr) add_once(all, place_of_node(node, spec));
     if (cluster.compose() != nullptr && node.zone == kNeverLostZone) continue;
     add_once(zones, node.zone);
     if (spec.zones.empty() || contains(spec.zones, node.zone)) add_once(chosen, place_of_node(node, spec));
@@ -65,9 +65,9 @@ Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const Su
                 nearest_hint(zone, zones, "it has"));
   }
   if (all.size() > 1) return chosen;
-  return fail(ErrorCode::kInput,
-              "cannot lose a {0}: cluster '{1}' has only one; add the other {0}s to the cluster file", spec.level(),
-              cluster.name);
+  return fail(ErrorCode::kInput, "cannot lose a {0}: cluster '{1}' has only one{2}; add nodes in another {0}{3}",
+              spec.level(), cluster.name, kubernetes::pod_system(cluster) != nullptr ? " with usable workers" : "",
+              cluster.has_file ? " to the cluster file" : "");
 }
 
 // Returns the selector of what a step takes away, or nothing for a place that has only nodes of a control plane to
@@ -99,9 +99,10 @@ Result<std::string> nodes_to_lose(const Cluster& cluster, const SurviveSpec& spe
   if (loses_any) return spared.empty() ? whole : "(" + whole + spared + ")";
   if (!has_workers && spec.zones.empty()) return std::string();
   return fail(ErrorCode::kInput,
-              "cannot lose {} {}: its nodes have no agents, or run a control plane that must stay; choose other zones "
-              "with --zone, or see `zonequake help survive`",
-              spec.level(), place);
+              "cannot lose {} {}: its nodes have no agents, or run a control plane that must stay; {}", spec.level(),
+              place,
+              control.through_api ? "run zonequake on a machine that reaches the nodes' addresses"
+                                  : "choose other zones with --zone, or see `zonequake help survive`");
 }
 
 // Returns the keys for the length of the fault. `seconds` is the time that the clients need.

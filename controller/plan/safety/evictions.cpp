@@ -203,7 +203,8 @@ std::string describe_eviction(const EvictionOutlook& outlook) {
                                  pods.empty() ? "pods" : join_first(pods, kEvictedPodsShown));
   if (!outlook.incomplete.empty())
     text += "; the tolerations in other namespaces are unknown, and count as 0s: " + outlook.incomplete;
-  if (outlook.detection_is_assumed) text += "; the grace period counts as 0s without the option grace_period_ms";
+  if (outlook.detection_is_assumed)
+    text += "; the grace period counts as 0s unless a cluster file sets grace_period_ms";
   return text;
 }
 
