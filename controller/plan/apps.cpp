@@ -25,6 +25,8 @@ bool states_its_end(const Experiment& experiment, const std::string& app) {
 
 }  // namespace
 
+bool keeps_replica_count(const AppOwner& owner) { return contains(kReplacedKinds, owner.kind); }
+
 std::vector<PlannedApp> plan_apps(const Cluster& cluster, const Experiment& experiment,
                                   const std::map<std::string, double>& variables) {
   const auto bound = [&](const char* name) { return from_seconds(variables.contains(name) ? variables.at(name) : 0); };
@@ -34,7 +36,7 @@ std::vector<PlannedApp> plan_apps(const Cluster& cluster, const Experiment& expe
     PlannedApp app{.name = spec.name,
                    .kind = spec.owner.kind,
                    .name_space = spec.name_space,
-                   .is_replaced = contains(kReplacedKinds, spec.owner.kind),
+                   .is_replaced = keeps_replica_count(spec.owner),
                    .is_per_node = spec.owner.kind == "DaemonSet",
                    .no_requests = spec.no_requests,
                    .must_return = !states_its_end(experiment, spec.name)};

@@ -5,6 +5,9 @@
 
 namespace zq {
 
+// Returns whether this kind of owner replaces its instances while their nodes are unreachable.
+[[nodiscard]] bool keeps_replica_count(const AppOwner& owner);
+
 // Returns the workloads in the order of the cluster file. A bound that `variables` lacks, as in a plan without a live
 // cluster, counts as 0.
 [[nodiscard]] std::vector<PlannedApp> plan_apps(const Cluster& cluster, const Experiment& experiment,

@@ -196,6 +196,8 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
 // Returns whether `reported` is the app's name, such as "web", or a path that ends in it, or its Kubernetes workload:
 // "Deployment shop/web".
 bool is_app(const std::string& reported, const AppSpec& app) {
+  if (!app.owner.name.empty())
+    return reported == fmt::format("{} {}/{}", app.owner.kind, app.name_space, app.owner.name);
   if (!app.name_space.empty())
     return reported.ends_with(fmt::format(" {}/{}", app.name_space, kubernetes::workload_name(app)));
   return reported == app.name || reported.ends_with("/" + app.name);

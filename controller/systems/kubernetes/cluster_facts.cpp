@@ -5,6 +5,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/url.h"
+#include "controller/plan/apps.h"
 #include "controller/systems/common/member_nodes.h"
 #include "controller/systems/common/zone_labels.h"
 #include "controller/systems/kubernetes/fields.h"

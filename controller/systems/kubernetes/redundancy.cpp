@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "agent/base/list.h"
+#include "controller/plan/apps.h"
 #include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
@@ -47,11 +48,6 @@ std::vector<json> container_programs(const PodWorkload& workload) {
 
 }  // namespace
 
-bool keeps_replica_count(const AppOwner& owner) {
-  return owner.kind == "Deployment" || owner.kind == "ReplicaSet" || owner.kind == "Rollout" ||
-         owner.kind == "ReplicationController";
-}
-
 void read_redundancy(const PodWorkload& workload, const PodList& neighbours, AppFacts& app) {
   if (workload.owner.kind == "DaemonSet") {
     app.serves_own_node = std::ranges::none_of(workload.services, balances_over_nodes);
@@ -73,6 +69,9 @@ void read_redundancy(const PodWorkload& workload, const PodList& neighbours, App
 bool stands_in_for(const PodWorkload& other, const PodWorkload& workload) {
   if (&other == &workload || other.name_space != workload.name_space || workload.services.empty()) return false;
   const bool is_balanced = std::ranges::any_of(workload.services, balances_over_nodes);
+  // A headless Service may only collect metrics.
+  if (!is_balanced && std::ranges::find_first_of(workload.budgets, other.budgets) == workload.budgets.end())
+    return false;
   const bool shares_services = std::ranges::all_of(workload.services, [&](const json* service) {
     return contains(other.services, service) || (is_balanced && !balances_over_nodes(service));
   });

@@ -7,14 +7,11 @@
 
 namespace zq::kubernetes {
 
-// Returns whether Kubernetes itself replaces the pods of this kind of owner while their nodes are unreachable.
-[[nodiscard]] bool keeps_replica_count(const AppOwner& owner);
-
 // Sets `needs_majority`, `serves_own_node` and `kept_endpoints` of the app. `neighbours` are all pods of its namespace.
 void read_redundancy(const PodWorkload& workload, const PodList& neighbours, AppFacts& app);
 
 // Returns whether `other` can serve in place of `workload`: it runs the same commands of the same images, behind all of
-// its Services. Headless Services count only if there are no others.
+// its Services. Headless Services count only if there are no others, and the two also share a disruption budget.
 [[nodiscard]] bool stands_in_for(const PodWorkload& other, const PodWorkload& workload);
 
 }  // namespace zq::kubernetes

@@ -211,6 +211,10 @@ TEST_F(KubernetesCheck, TheSameProgramBehindTheSameServiceStandsIn) {
   EXPECT_EQ(row("set"), "none-left+constraints ok ok");
   write_service();
   EXPECT_EQ(row("set"), "ok ok ok");
+  write_service()["clusterIP"] = "None";
+  EXPECT_EQ(row("set"), "none-left+constraints ok ok");
+  write("poddisruptionbudgets", R"({"selector": {}, "minAvailable": 1})");
+  EXPECT_EQ(row("set"), "ok ok ok");
   set("pods", "set-1", "/spec/containers/0/image", "another");
   EXPECT_EQ(row("set"), "none-left+constraints ok ok");
 }
