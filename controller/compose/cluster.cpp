@@ -11,6 +11,7 @@
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
+#include "controller/compose/copy.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/files.h"
 #include "controller/systems/trusted_files.h"
@@ -251,6 +252,11 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
     if (container.node.empty()) add_once(spec.unfiltered, container.service);
   }
   cluster.has_file = !is_compose_file(path);
+  if (!spec.is_attached) spec.shared = shared_with_copy(parse_json(spec.model));
+  if (!spec.shared.empty()) {
+    cluster.warnings.push_back(fmt::format(
+        "a copy of the project counts as a real cluster, because it can change your {}", fmt::join(spec.shared, ", ")));
+  }
   spec.clients = clients_by_host(cluster, containers);
   cluster.testbed->compose = std::move(spec);
   return cluster;
@@ -295,8 +301,8 @@ Result<Cluster> arranged_like(const Cluster& stored, const Cluster& given) {
   for (Node& node : cluster.nodes) {
     const Node* const before = stored.find_node(node.name);
     const Node* const now = given.find_node(node.name);
-    const bool has_address =
-        before != nullptr && (is_running ? now != nullptr && now->addresses == before->addresses : !stored.is_real());
+    const bool has_address = before != nullptr && (is_running ? now != nullptr && now->addresses == before->addresses
+                                                              : !stored.compose()->is_attached);
     if (!has_address) {
       return fail(ErrorCode::kInput,
                   "cannot repeat the run: {} no longer has its address of that run; run `zonequake survive` again",

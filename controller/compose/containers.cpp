@@ -14,12 +14,6 @@ using nlohmann::json;
 constexpr const char* kContainerZoneLabel = "topology.kubernetes.io/zone";
 constexpr std::size_t kLongestName = 24;  // see testbed::check_name()
 
-const json& members_at(const json& root, JsonPath path) {
-  static const json kNone = json::object();
-  const json* const found = json_at(root, path);
-  return found != nullptr && found->is_object() ? *found : kNone;
-}
-
 int integer_at(const json& root, JsonPath path, int otherwise = 0) {
   return static_cast<int>(json_number(root, path).value_or(otherwise));
 }
@@ -122,6 +116,12 @@ Container inspected_container(const json& object, std::map<std::string, std::str
 }
 
 }  // namespace
+
+const json& members_at(const json& root, JsonPath path) {
+  static const json kNone = json::object();
+  const json* const found = json_at(root, path);
+  return found != nullptr && found->is_object() ? *found : kNone;
+}
 
 std::string Container::name() const { return short_name(fmt::format("{}-{}", service, number)); }
 

@@ -7,6 +7,7 @@
 
 #include "agent/base/ip.h"
 #include "controller/compose/engine.h"
+#include "controller/systems/common/json.h"
 
 namespace zq::compose {
 
@@ -46,6 +47,9 @@ struct Container {
   [[nodiscard]] std::string name() const;
   [[nodiscard]] bool has_ended() const { return pid == 0 && state != "restarting"; }
 };
+
+// Returns the object at the path, or an empty one.
+[[nodiscard]] const nlohmann::json& members_at(const nlohmann::json& root, JsonPath path);
 
 // Converts any text to a name that a testbed or a node can have. A long text gets a hash.
 [[nodiscard]] std::string short_name(std::string_view text);

@@ -188,6 +188,28 @@ Result<bool> remove_objects(const Engine& engine, const std::string& project, St
 
 json model_of_copy(const Cluster& cluster, const std::string& project) { return ModelCopier(cluster, project).run(); }
 
+std::vector<std::string> shared_with_copy(const json& model) {
+  std::vector<std::string> shared;
+  for (const json& service : members_at(model, {"services"})) {
+    for (const json& mount : json_list(service, {"volumes"})) {
+      if (json_bool(mount, {"read_only"}).value_or(false)) continue;
+      const std::string source = text_at(mount, {"source"});
+      const json& volume = members_at(model, {"volumes", source});
+      if (is_external(volume) || volume.contains("driver_opts")) add_once(shared, "volume " + source);
+      if (std::error_code missing;
+          text_at(mount, {"type"}) == "bind" && !std::filesystem::is_regular_file(source, missing))
+        add_once(shared, source);
+    }
+    for (const json& from : json_list(service, {"volumes_from"})) {
+      if (text_at(from, {}).starts_with("container:")) add_once(shared, "volumes of " + text_at(from, {}));
+    }
+  }
+  for (const auto& network : members_at(model, {"networks"}).items()) {
+    if (is_external(network.value())) shared.push_back("network " + network.key());
+  }
+  return shared;
+}
+
 Status start_copy(const Cluster& cluster, const std::string& project, Call call) {
   const Engine engine{cluster.compose()->engine};
   ZQ_RETURN_IF_ERROR(remove_copy(engine, project));  // a reboot removes the testbed's state, but no container

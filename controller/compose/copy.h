@@ -12,6 +12,10 @@ namespace zq::compose {
 // Returns the model of the copy with the name `project`. If the cluster has real addresses, the containers get those.
 [[nodiscard]] nlohmann::json model_of_copy(const Cluster& cluster, const std::string& project);
 
+// Describes what a copy could change of the user's: external networks, and writable mounts other than its own volumes.
+// A single file is taken for configuration.
+[[nodiscard]] std::vector<std::string> shared_with_copy(const nlohmann::json& model);
+
 // Pulls or builds missing images, starts the copy, and waits for its health checks. Fails with kUnavailable if a
 // container fails. Call remove_copy() in any case.
 Status start_copy(const Cluster& cluster, const std::string& project, Call call);

@@ -56,7 +56,7 @@ std::string SystemSpec::unit_on(const Node& node) const {
 }
 
 bool Cluster::is_real() const {
-  return !testbed || (compose() != nullptr && compose()->is_attached) ||
+  return !testbed || (compose() != nullptr && (compose()->is_attached || !compose()->shared.empty())) ||
          std::ranges::any_of(nodes, [](const Node& node) { return node.has_agent() && !node.agent.empty(); });
 }
 

@@ -302,9 +302,10 @@ struct ComposeSpec {
   bool is_attached = false;  // the user has started the project
 
   // The rest is not in the cluster's text.
-  std::string engine = {};                      // as in $DOCKER_HOST
-  std::string model = {};                       // the JSON of `docker compose config`, which may contain secrets
-  std::vector<std::string> unfiltered = {};     // the services that use a foreign network namespace, such as the host's
+  std::string engine = {};                   // as in $DOCKER_HOST
+  std::string model = {};                    // the JSON of `docker compose config`, which may contain secrets
+  std::vector<std::string> unfiltered = {};  // the services that use a foreign network namespace, such as the host's
+  std::vector<std::string> shared = {};      // the user's data and networks that a copy can change, which make it real
   std::map<std::string, NodeSet> clients = {};  // for each host name of a container, the nodes that can reach it
 };
 

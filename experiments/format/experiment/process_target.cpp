@@ -84,7 +84,7 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
       return fail(ErrorCode::kInput, "system '{}' runs on none of the nodes of '{}'", only->name, fault.a.text());
     }
   }
-  if (cluster.compose() != nullptr && cluster.is_real() && fault.verb != ProcessVerb::kPause) {
+  if (cluster.compose() != nullptr && cluster.compose()->is_attached && fault.verb != ProcessVerb::kPause) {
     return fail(ErrorCode::kInput,
                 "cannot end containers of the running project {}: each would come back with a new network, without its "
                 "agent; stop the project, so that zonequake starts a copy",

@@ -118,6 +118,17 @@ TEST_F(ComposeProject, ACopyTakesNoNameOfTheUsersObjects) {
   EXPECT_FALSE(copy["services"]["db"].contains("container_name"));
 }
 
+TEST_F(ComposeProject, ACopyThatCanChangeTheUsersDataIsReal) {
+  const auto is_real_with = [&](const char* type, const char* source, bool read_only) {
+    model_["services"]["migrate"]["volumes"][0] = {{"type", type}, {"source", source}, {"read_only", read_only}};
+    return read().value().is_real();
+  };
+  EXPECT_FALSE(is_real_with("volume", "data", false));
+  EXPECT_FALSE(is_real_with("bind", "/srv", true));
+  EXPECT_TRUE(is_real_with("bind", "/srv", false));
+  EXPECT_TRUE(is_real_with("volume", "shared", false));
+}
+
 TEST_F(ComposeProject, HoldersOwnTheNetworksOfACopy) {
   json services = model_of_copy(read().value(), "copy")["services"];
   EXPECT_EQ(services["app.2"]["network_mode"], "service:app-2-holder");
