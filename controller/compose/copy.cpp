@@ -18,6 +18,9 @@ constexpr Nanos kUpTimeout = std::chrono::hours(1);  // it may pull and build im
 constexpr Nanos kHealthTimeout = std::chrono::minutes(5);
 constexpr Nanos kEnginePoll = std::chrono::milliseconds(500);
 constexpr int kRemovalAttempts = 20;
+// Marks what may be removed, since a project of the user could have the name of the copy.
+constexpr const char* kCopyLabel = "zonequake.copy";
+constexpr std::array kObjectKinds{"container", "network", "volume"};
 
 // Docker accepts these keys only for the container that owns the network.
 constexpr std::array kNetworkKeys{"networks",    "network_mode", "ports",         "expose",     "hostname",
@@ -48,7 +51,9 @@ class ModelCopier {
     for (const char* const kind : {"networks", "volumes"}) {
       if (!copy_.contains(kind)) continue;
       for (const auto& entry : copy_[kind].items()) {
-        if (!is_external(entry.value())) entry.value()["name"] = project_ + "_" + entry.key();
+        if (is_external(entry.value())) continue;
+        entry.value()["labels"][kCopyLabel] = project_;
+        entry.value()["name"] = project_ + "_" + entry.key();
       }
     }
     for (const auto& entry : copy_["services"].items()) adapt(entry.key(), entry.value());
@@ -56,6 +61,7 @@ class ModelCopier {
     for (const Container& container : containers_) {
       if (!container.node.empty()) add_replica(container, adapted[container.service]);
     }
+    for (json& service : copy_["services"]) service["labels"][kCopyLabel] = project_;
     return copy_;
   }
 
@@ -173,8 +179,8 @@ Result<bool> remove_objects(const Engine& engine, const std::string& project, St
     found = true;
     if (const auto done = engine.docker(arguments); !done) removed = tl::unexpected(done.error());
   };
-  for (const std::string kind : {"container", "network", "volume"}) {
-    ZQ_TRY(std::vector<std::string> arguments, engine.list(kind, project));
+  for (const std::string kind : kObjectKinds) {
+    ZQ_TRY(std::vector<std::string> arguments, engine.list(kind, project, kCopyLabel));
     if (arguments.empty()) continue;
     if (kind == "container") arguments.insert(arguments.begin(), "-fv");
     arguments.insert(arguments.begin(), {kind, "rm"});
@@ -213,6 +219,11 @@ std::vector<std::string> shared_with_copy(const json& model) {
 Status start_copy(const Cluster& cluster, const std::string& project, Call call) {
   const Engine engine{cluster.compose()->engine};
   ZQ_RETURN_IF_ERROR(remove_copy(engine, project));  // a reboot removes the testbed's state, but no container
+  for (const char* const kind : kObjectKinds) {
+    ZQ_TRY(const auto foreign, engine.list(kind, project));
+    if (foreign.empty()) continue;
+    return fail(ErrorCode::kInput, "another project is called {}; set COMPOSE_PROJECT_NAME to a new name", project);
+  }
   ZQ_RETURN_IF_ERROR(engine.docker({"import", "-", holder_image(project)}, {.input = link_image()}));
   const json model = model_of_copy(cluster, project);
   call.input = model.dump();

@@ -111,8 +111,9 @@ Result<std::string> Engine::compose(std::vector<std::string> arguments, const Ca
   return run_tool(host, arguments, call);
 }
 
-Result<std::vector<std::string>> Engine::list(const std::string& kind, const std::string& project) const {
-  const std::string filter = "--filter=label=com.docker.compose.project=" + project;
+Result<std::vector<std::string>> Engine::list(const std::string& kind, const std::string& project,
+                                              const char* label) const {
+  const std::string filter = fmt::format("--filter=label={}={}", label, project);
   ZQ_TRY(const std::string printed, docker({kind, "ls", kind == "container" ? "-qa" : "-q", filter}));
   const std::vector<std::string_view> ids = lines_of(printed);
   return std::vector<std::string>(ids.begin(), ids.end());

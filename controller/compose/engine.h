@@ -32,8 +32,9 @@ struct Engine {
   Result<std::string> docker(std::vector<std::string> arguments, const Call& call = {}) const;
   Result<std::string> compose(std::vector<std::string> arguments, const Call& call = {}) const;
 
-  // Returns the IDs of a project's objects of a kind: "container", "network" or "volume".
-  Result<std::vector<std::string>> list(const std::string& kind, const std::string& project) const;
+  // Returns the IDs of the objects of a kind ("container", "network" or "volume") whose `label` is `project`.
+  Result<std::vector<std::string>> list(const std::string& kind, const std::string& project,
+                                        const char* label = "com.docker.compose.project") const;
 };
 
 }  // namespace zq::compose

@@ -90,7 +90,8 @@ Status start_project(const Cluster& cluster, const State& state, const std::stop
   ZQ_TRY(const UniqueFd members, open_file(cgroup + "/cgroup.procs", O_WRONLY));
   Status started = compose::start_copy(cluster, state.project->name, {.stop = stop, .cgroup = members.get()});
   if (started || started.error().code == ErrorCode::kCancelled) return started;
-  if (const auto containers = compose::read_containers({state.project->engine}, state.project->name)) {
+  const auto containers = compose::read_containers({state.project->engine}, state.project->name);
+  if (containers && started.error().code == ErrorCode::kUnavailable) {
     for (const compose::Container& container : *containers) link_log(container, layout);
   }
   return tl::unexpected(std::move(started).error().with_context("cannot start the project of " + cluster.path));
