@@ -11,6 +11,7 @@
 #include "controller/kubernetes/client.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
+#include "controller/systems/kubernetes/redundancy.h"
 #include "experiments/format/cluster/service_parse.h"
 
 namespace zq::kubernetes {
@@ -44,7 +45,9 @@ class NamespaceReader {
     }
     if (contains(pod_system(cluster_)->namespaces, listing_.name)) ZQ_RETURN_IF_ERROR(add_apps());
     for (AppSpec& app : cluster_.apps) {
-      if (is_here(app)) find_services(app);
+      if (!is_here(app)) continue;
+      find_services(app);
+      find_redundancy(app);
     }
     for (ServiceSpec& service : cluster_.services) ZQ_RETURN_IF_ERROR(resolve(service));
     for (AppSpec& app : cluster_.apps) {
@@ -104,6 +107,23 @@ class NamespaceReader {
       cluster_.apps.push_back(std::move(app));
     }
     return {};
+  }
+
+  // Applies the rules of `zonequake check`.
+  void find_redundancy(AppSpec& app) const {
+    const auto workload = std::ranges::find(workloads_, app.owner, &PodWorkload::owner);
+    if (workload == workloads_.end()) return;
+    PodList neighbours;
+    for (const PodWorkload& other : workloads_) {
+      neighbours.insert(neighbours.end(), other.pods.begin(), other.pods.end());
+      if (!stands_in_for(other, *workload)) continue;
+      const auto is_other = [&](const AppSpec& spec) { return is_here(spec) && spec.owner == other.owner; };
+      if (const auto found = std::ranges::find_if(cluster_.apps, is_other); found != cluster_.apps.end())
+        app.stand_ins.push_back(found->name);
+    }
+    AppFacts facts;
+    read_redundancy(*workload, neighbours, facts);
+    app.needs_majority = facts.needs_majority;
   }
 
   void find_services(AppSpec& app) const {

@@ -39,7 +39,9 @@ std::vector<PlannedApp> plan_apps(const Cluster& cluster, const Experiment& expe
                    .is_replaced = keeps_replica_count(spec.owner),
                    .is_per_node = spec.owner.kind == "DaemonSet",
                    .no_requests = spec.no_requests,
-                   .must_return = !states_its_end(experiment, spec.name)};
+                   .must_return = !states_its_end(experiment, spec.name),
+                   .needs_majority = spec.needs_majority,
+                   .stand_ins = spec.stand_ins};
     for (const ServiceSpec& service : cluster.services) {
       if (!contains(service.apps, spec.name)) continue;
       app.services.push_back(service.name);

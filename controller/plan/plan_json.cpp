@@ -153,6 +153,8 @@ json planned_apps_json(const Plan& plan) {
                     {"must_return", app.must_return},
                     {"has_own_requests", app.has_own_requests},
                     {"has_sole_service", app.has_sole_service},
+                    {"needs_majority", app.needs_majority},
+                    {"stand_ins", app.stand_ins},
                     {"namespace", app.name_space},
                     {"recover_within_ns", app.recover_within.count()},
                     {"return_within_ns", app.return_within.count()}});

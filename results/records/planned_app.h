@@ -25,6 +25,8 @@ struct PlannedApp {
   bool must_return = true;        // false if the experiment's own expectations say what becomes of it after the heal
   bool has_own_requests = false;  // one of `services` is more than a repetition of its readiness probe
   bool has_sole_service = false;  // one of `services` is answered by no other app
+  bool needs_majority = false;    // see AppSpec
+  std::vector<std::string> stand_ins = {};  // likewise; their instances count as its own
 };
 
 // Returns whether one of the apps answers the service.

@@ -125,6 +125,8 @@ PlannedApp read_planned_app(const PlanObject& stored) {
   stored.read("must_return", app.must_return);
   stored.read("has_own_requests", app.has_own_requests);
   stored.read("has_sole_service", app.has_sole_service);
+  stored.read("needs_majority", app.needs_majority);
+  stored.read("stand_ins", app.stand_ins);
   stored.read("namespace", app.name_space);
   app.recover_within = Nanos{stored.get<std::int64_t>("recover_within_ns")};
   app.return_within = Nanos{stored.get<std::int64_t>("return_within_ns")};

@@ -72,6 +72,8 @@ std::string cell_of_app(const AppSummary& summary, const AppStage& pods, const R
     return fmt::format("{} for {}", pods.outage > Nanos{} ? "down" : "errors", time);
   }
   if (pods.outcome == AppOutcome::kBrokenBefore) return "broken before";
+  if (summary.standing == AppSummary::Standing::kUndecided && pods.outcome == AppOutcome::kNoMajority)
+    return "no majority";
   if (summary.standing == AppSummary::Standing::kUndecided) return had_outage ? "undecided, " + time : "undecided";
   if (pods.outcome == AppOutcome::kDown) return "DOWN " + time;
   if (requests.has_missed) return had_outage ? "FAILING " + time : "FAILING";

@@ -125,6 +125,7 @@ enum class VerdictCode {
   kNotObserved,
   kPodsNotReady,
   kBrokenBefore,
+  kNoMajority,
   kSearched,
 };
 struct VerdictCodeInfo {

@@ -26,6 +26,11 @@ std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) 
       return "its ready pods on the surviving nodes were unknown for " + rounded(result.unobserved);
     case AppOutcome::kNotDue:
       return describe_shortage(result) + " near the end, which came before they were due";
+    case AppOutcome::kNoMajority:
+      return fmt::format(
+          "it is likely a quorum, by its PodDisruptionBudget, and had only {} of the {} ready pods that a majority "
+          "needs",
+          result.ready, result.wanted);
     case AppOutcome::kBrokenBefore:
       return app.no_requests == NoRequests::kUnanswered ? "its Service failed requests even before the fault"
                                                         : "it had no ready pod even before the fault";
@@ -53,6 +58,7 @@ VerdictCode code_of_app_stage(const RecordedRun& recorded, const AppStage& resul
                                                                                     : VerdictCode::kPodsNotReady;
   }
   if (result.outcome == AppOutcome::kBrokenBefore) return VerdictCode::kBrokenBefore;
+  if (result.outcome == AppOutcome::kNoMajority) return VerdictCode::kNoMajority;
   if (result.outcome == AppOutcome::kNotDue) return VerdictCode::kStillFailing;
   return result.outcome == AppOutcome::kMet ? VerdictCode::kHeld : VerdictCode::kNoData;
 }
@@ -83,8 +89,9 @@ Verdict verdict_of_app_stage(const RecordedRun& recorded, const PlannedApp& app,
 }  // namespace
 
 std::string_view to_string(AppOutcome outcome) {
-  static constexpr std::string_view kNames[] = {"met",          "not-observed", "not-due",   "broken-before",
-                                                "not-replaced", "not-restored", "restarted", "down"};
+  static constexpr std::string_view kNames[] = {"met",          "not-observed",  "not-due",
+                                                "no-majority",  "broken-before", "not-replaced",
+                                                "not-restored", "restarted",     "down"};
   return kNames[static_cast<std::size_t>(outcome)];
 }
 
@@ -134,8 +141,9 @@ std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded) {
   for (const AppResult& result : judge_apps(recorded)) {
     const PlannedApp& app = result.app;
     const AppStage* const faulty = recorded.plan.expects_outage ? nullptr : worst_app_stage(result, true);
-    // Requests show more than the scheduler does, but they do not show replacements.
-    const bool requests_suffice = app.has_sole_service && !app.replace_within;
+    // Requests show more than the scheduler does, but no replacements, and a probe shows no quorum.
+    const bool requests_suffice =
+        app.has_sole_service && !app.replace_within && (app.has_own_requests || !app.needs_majority);
     if (faulty != nullptr && !(faulty->outcome == AppOutcome::kNotObserved && requests_suffice)) {
       verdicts.push_back({verdict_of_app_stage(recorded, app, faulty, kReadyDuringFault),
                           app.name + " had enough ready pods", describe_app_objective(app)});

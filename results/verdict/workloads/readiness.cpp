@@ -28,6 +28,7 @@ struct ReadyCount {
 // What one scheduler reported at one instant.
 struct AppSnapshot {
   std::map<std::string, ReadyCount> ready;  // by Service; "" has all instances
+  std::set<std::string> own_ready, shared;  // those keys under which it, or a stand-in, has ready instances
   unsigned desired = 0, waiting = 0;
   bool is_blocked = false;
 
@@ -39,10 +40,11 @@ struct AppSnapshot {
 // The series of one workload, as they count in one stage.
 class AppObservations {
  public:
-  AppObservations(const std::string& app, const std::set<std::string>& lost, std::span<const Series> all)
-      : lost_(lost) {
+  AppObservations(const PlannedApp& app, const std::set<std::string>& lost, std::span<const Series> all)
+      : name_(app.name), lost_(lost) {
     for (const Series& series : all) {
-      if (!readiness_signals().contains(series.signal) || app_label(series, "app") != app) continue;
+      if (!readiness_signals().contains(series.signal)) continue;
+      if (const std::string of = app_label(series, "app"); of != app.name && !contains(app.stand_ins, of)) continue;
       // A scheduler on a lost node takes the surviving nodes for the lost ones.
       if (const std::string seen_by = app_label(series, "seen_by"); !lost.contains(seen_by))
         by_observer_[seen_by].push_back(&series);
@@ -111,11 +113,13 @@ class AppObservations {
       if (series->segments.empty() || series->segments.front().from > time) continue;
       const std::optional<double> value = series->at(time);
       const auto number = static_cast<unsigned>(value.value_or(0));
-      if (series->signal == signals::kAppDesired) seen.desired = number;
-      if (series->signal == signals::kAppWaiting) seen.waiting = number;
-      if (series->signal == signals::kAppBlocked) seen.is_blocked = number > 0;
+      if (series->signal == signals::kAppDesired) seen.desired += number;
+      if (series->signal == signals::kAppWaiting) seen.waiting += number;
+      if (series->signal == signals::kAppBlocked) seen.is_blocked |= number > 0;
       if (series->signal != signals::kAppReady) continue;
       if (!value) return std::nullopt;
+      const bool is_own = app_label(*series, "app") == name_;
+      if (number > 0) (is_own ? seen.own_ready : seen.shared).insert(app_label(*series, "service"));
       const std::string node = app_label(*series, "node");
       ReadyCount& count = seen.ready[app_label(*series, "service")];
       if (node.empty() && !lost_.empty()) {
@@ -129,6 +133,7 @@ class AppObservations {
     return seen;
   }
 
+  const std::string& name_;
   const std::set<std::string>& lost_;
   std::map<std::string, SeriesRefs> by_observer_;
 };
@@ -189,8 +194,10 @@ class ReadinessJudge {
   [[nodiscard]] std::vector<Demand> demands(const AppSnapshot& now) const {
     const unsigned on_each = std::clamp(before_.behind("").surviving, 1U, now.desired);
     std::vector<Demand> all{{AppOutcome::kDown, app_.is_per_node && stage_.has_fault ? on_each : 1U, deadline()}};
-    for (const auto& [balancer, count] : before_.ready) {
-      if (!balancer.empty() && count.all() > 0) all.push_back({AppOutcome::kDown, 1, deadline(), balancer});
+    for (const std::string& balancer : before_.own_ready) {
+      // Stand-ins share all of its Services, except for a headless one that only names its own pods.
+      if (!balancer.empty() && (app_.stand_ins.empty() || before_.shared.contains(balancer)))
+        all.push_back({AppOutcome::kDown, 1, deadline(), balancer});
     }
     // The fault is not to blame for instances that were missing before it, or that an autoscaler has just asked for.
     const unsigned whole = std::min(result_.before, now.desired);
@@ -199,6 +206,8 @@ class ReadinessJudge {
     } else if (app_.replace_within) {
       all.push_back({AppOutcome::kNotReplaced, whole, stage_.from + *app_.replace_within});
     }
+    if (app_.needs_majority && stage_.has_fault && !app_.has_own_requests)
+      all.push_back({AppOutcome::kNoMajority, now.desired / 2 + 1, deadline()});
     return all;
   }
 
@@ -247,9 +256,9 @@ const std::set<std::string>& readiness_signals() {
 
 AppStage judge_app_stage(const PlannedApp& app, const ServiceStage& stage, MonoTime start,
                          std::span<const Series> series) {
-  const AppObservations observations(app.name, stage.lost, series);
+  const AppObservations observations(app, stage.lost, series);
   const std::optional<AppSnapshot> before = observations.last_before(start);
-  if (before && before->behind("").all() == 0) return {.stage = stage, .outcome = AppOutcome::kBrokenBefore};
+  if (before && before->own_ready.empty()) return {.stage = stage, .outcome = AppOutcome::kBrokenBefore};
   AppStage result{.stage = stage, .unobserved = stage.until - stage.from};
   if (before && stage.from < stage.until) result = ReadinessJudge(app, stage, *before).judge(observations);
   if (stage.has_fault && app.no_requests == NoRequests::kUnanswered)

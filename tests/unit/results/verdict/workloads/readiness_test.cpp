@@ -75,6 +75,22 @@ TEST_F(Readiness, EachServiceNeedsAnEndpoint) {
   EXPECT_EQ(outcome({pods_ready_on("a1", 1), primary_on("b1", 1, {}), primary_on("a1", 0, {{20, 1}})}), "met");
 }
 
+TEST_F(Readiness, ALikelyQuorumNeedsAMajorityOrRealRequests) {
+  app_.needs_majority = true;
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2)}), "met");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "no-majority");
+  app_.has_own_requests = true;
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "met");
+}
+
+TEST_F(Readiness, AStandInCoversItsLossButNotItsBeingBroken) {
+  app_.stand_ins = {"twin"};
+  const Series twin = app_series(signals::kAppReady, {{"app", "twin"}, {"node", "a1"}}, 1);
+  EXPECT_EQ(outcome({twin}), "met");
+  on_b1_ = pods_ready_on("b1", 0);
+  EXPECT_EQ(outcome({twin}), "broken-before");
+}
+
 TEST_F(Readiness, ADaemonIsNeededOnEachSurvivingNode) {
   const std::vector<Series> degraded{pods_ready_on("a1", 1), pods_ready_on("c1", 1, {{9, 0}})};
   EXPECT_EQ(outcome(degraded), "met");
