@@ -112,8 +112,7 @@ std::string Inquiry::why_not_testable(std::size_t suspect) const {
   const Suspect& tested = all.at(suspect);
   if (!tested.has_peer()) return "Kubernetes reported this, and it has no path that a fault could spare";
   // A repeat would fail, and so seem to clear the suspect.
-  if (!tested.via.empty() && tested.crosses_fault && tested.alternatives.empty() &&
-      tested.symptom != Symptom::kConnects)
+  if (!tested.via.empty() && tested.crosses_fault && tested.alternatives.empty())
     return "Kubernetes takes the pods of a lost node out of their Service, whatever is spared";
   if (!failure_.diagnosis.has_requests) return "no requests failed by which a repeat could be judged";
   if (!failure_.diagnosis.stage.has_fault) return "the service failed while no fault was in force";

@@ -202,6 +202,31 @@ void name_instances_of_links(FailureScene& scene) {
   }
 }
 
+// A Service without endpoints translates nothing, and its rejections are rate-limited, so connections hang on its own
+// address. If its instances were lost, those connections count for one of them. Otherwise their events are the cause.
+void resolve_empty_services(FailureScene& scene) {
+  const auto untranslated = [&](const LinkFacts& facts) {
+    const VirtualAddress* const service = scene.index.service_at(facts.link.to.address);
+    return facts.is_entry || service == nullptr || scene.index.behind(*service).empty() ? nullptr : service;
+  };
+  for (LinkFacts& facts : scene.links) {
+    const VirtualAddress* const service = untranslated(facts);
+    if (service == nullptr || !scene.are_all_lost(scene.index.behind(*service))) continue;
+    const auto translated = std::ranges::find_if(scene.links, [&](const LinkFacts& other) {
+      return other.via == service && other.link.party == facts.link.party;
+    });
+    if (translated != scene.links.end()) {
+      translated->now.connecting += facts.now.connecting;
+      continue;
+    }
+    facts.via = service;
+    facts.server = scene.index.behind(*service).front();
+    facts.link.peer = {facts.server->node, facts.server->owner};
+  }
+  std::erase_if(scene.links,
+                [&](const LinkFacts& facts) { return facts.via == nullptr && untranslated(facts) != nullptr; });
+}
+
 // The scene must have its times, its backends and the links of its entries.
 void add_sampled_links(FailureScene& scene, const RecordedRun& recorded) {
   const RecordedConnections& connections = recorded.connections;
@@ -222,6 +247,7 @@ void add_sampled_links(FailureScene& scene, const RecordedRun& recorded) {
                            .is_sampled = now.has(link.party.node)});
   }
   name_instances_of_links(scene);
+  resolve_empty_services(scene);
   mark_crossing_links(scene, recorded.plan.faults, start);
   measure_server_queues(scene, connections.listeners, before, now);
   find_reached_parties(scene, connections, all);

@@ -82,7 +82,7 @@ class LinkRules {
     const auto [symptom, weight] = strongest_symptom(facts);
     const bool is_blocked = symptom == Symptom::kWaits || symptom == Symptom::kConnects;
     const double doubt = doubt_about_waiting(facts);
-    // A Service without endpoints refuses connections at once, so the samples show nothing that hangs.
+    // A Service without endpoints may refuse connections at once, so that the samples show nothing that hangs.
     if (scene_.are_all_lost(scene_.servers_like(facts)) && !uses_siblings(facts, &LinkFacts::now) && !only_sends(facts))
       return {lost_suspect(facts, symptom), std::max(kRarestDemand, weight) * doubt,
               kSlightDoubt * doubt * scene_.failure_rate};

@@ -1,6 +1,7 @@
 #include "results/store/recorded_run.h"
 
 #include <algorithm>
+#include <map>
 
 #include "results/store/connections.h"
 #include "results/store/instances.h"
@@ -24,6 +25,20 @@ void end_phases(RecordedRun& recorded) {
   }
 }
 
+// An agent that cannot see a pod's processes, as with the chart's defaults, names it after its address.
+void unify_owners_of_instances(RecordedRun& recorded) {
+  std::map<std::string, std::string> owners;
+  for (const InstanceRecord& instance : recorded.instances.all) {
+    for (const std::string& address : instance.addresses)
+      owners.try_emplace(std::string(kContainerOwner) + " " + address, instance.owner);
+  }
+  const auto unify = [&owners](std::string& owner) {
+    if (const auto found = owners.find(owner); found != owners.end()) owner = found->second;
+  };
+  for (ConnectionGroup& group : recorded.connections.groups) unify(group.owner);
+  for (ListenerRecord& listener : recorded.connections.listeners) unify(listener.owner);
+}
+
 }  // namespace
 
 Result<RecordedRun> RecordedRun::load(const Store& store, RunId run,
@@ -45,6 +60,7 @@ Result<RecordedRun> RecordedRun::load(const Store& store, RunId run,
   ZQ_TRY(recorded.failed_requests, recorded_failed_requests(store, run));
   ZQ_TRY(recorded.connections, recorded_connections(store, run));
   ZQ_TRY(recorded.instances, recorded_instances(store, run));
+  unify_owners_of_instances(recorded);
   ZQ_TRY(recorded.logs, recorded_logs(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
   std::erase_if(signals, std::not_fn(is_needed));

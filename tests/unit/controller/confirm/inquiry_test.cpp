@@ -49,9 +49,8 @@ TEST_F(InquiryInputs, LeaveOutSuspectsWithoutAPathOfTheirOwn) {
 TEST_F(InquiryInputs, SpareAPodOnlyIfTrafficWouldStillReachIt) {
   Suspect& suspect = failure_.diagnosis.suspects[0];
   suspect.via = "kube-dns";
-  suspect.symptom = Symptom::kStopped;
   EXPECT_TRUE(inquiry().candidates().empty());
-  suspect.symptom = Symptom::kConnects;
+  suspect.alternatives = {"b1"};
   EXPECT_FALSE(inquiry().candidates().empty());
   failure_.diagnosis.has_requests = false;
   EXPECT_TRUE(inquiry().candidates().empty());

@@ -367,6 +367,15 @@ TEST_F(DiagnosedPods, TheRootIsNamedAlthoughNothingHangs) {
   EXPECT_EQ(first().lost_replicas, 1U);
 }
 
+TEST_F(DiagnosedPods, ConnectionsThatHangOnAnEmptyServiceCountForItsLostPod) {
+  deploys("db", {"a1"});
+  talks({.node = "b1", .owner = "pod shop-b1", .address = "db.ip", .port = 80}, {}, {.connecting = 15, .opened = 5});
+  EXPECT_THAT(suspects(), ElementsAre("single-zone pod shop-b1 a1:80"));
+  talks(dials("shop", "db", "a1"), kBusy, {});
+  EXPECT_THAT(suspects(), ElementsAre("single-zone pod shop-b1 a1:8080"));
+  EXPECT_EQ(first().symptom, Symptom::kConnects);
+}
+
 TEST_F(DiagnosedPods, TheTroubleOfAnUnrelatedWorkloadIsNoCause) {
   deploys("mail", {"b1"});
   deploys("db", {"a1"});
