@@ -145,10 +145,10 @@ if(NOT ZQ_SANITIZE)
   add_test(NAME package.capabilities COMMAND package/capabilities_test ${CMAKE_BINARY_DIR}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(package.capabilities PROPERTIES LABELS integration TIMEOUT 300)
-  add_test(NAME kubernetes.chart COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/chart_test ${CMAKE_BINARY_DIR})
-  set_tests_properties(kubernetes.chart PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON)
-  add_test(NAME kubernetes.stores COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/stores_test ${CMAKE_BINARY_DIR})
-  set_tests_properties(kubernetes.stores PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON)
+  foreach(name chart discover shop stores survive)
+    add_test(NAME kubernetes.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/${name}_test ${CMAKE_BINARY_DIR})
+    set_tests_properties(kubernetes.${name} PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON)
+  endforeach()
 endif()
 
 set(controller integration/controller)
@@ -204,8 +204,6 @@ gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Cell/Crashes.*:S
 add_dependencies(e2e_test zonequake zonequake-agent zonequake-load)
 
 if(NOT ZQ_SANITIZE)
-  add_test(NAME kubernetes.discover COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/discover_test ${CMAKE_BINARY_DIR})
-  set_tests_properties(kubernetes.discover PROPERTIES LABELS kubernetes TIMEOUT 1200 RUN_SERIAL ON)
   add_test(NAME compose.projects COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose/compose_test ${CMAKE_BINARY_DIR})
   set_tests_properties(compose.projects PROPERTIES LABELS systems TIMEOUT 3000 RUN_SERIAL ON)
   add_test(NAME docs.commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/commands_test ${CMAKE_BINARY_DIR})
