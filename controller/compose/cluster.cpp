@@ -189,6 +189,42 @@ Result<std::string> read_model(const Engine& engine, const std::vector<std::stri
   return fail(ErrorCode::kInput, "cannot read the Compose project of {}: {}", files.front(), model.error().message);
 }
 
+// Projects in two folders can have the same name.
+Status check_origin(const Engine& engine, const Container& container, const std::vector<std::string>& files) {
+  constexpr const char* kFormat = R"(--format={{index .Config.Labels "com.docker.compose.project.config_files"}})";
+  ZQ_TRY(const std::string origin, engine.docker({"inspect", kFormat, container.id}));
+  for (const std::string_view file : split(trim(origin), ',')) {
+    if (std::error_code missing; std::filesystem::equivalent(file, files.front(), missing)) return {};
+  }
+  return fail(
+      ErrorCode::kInput,
+      "cannot use {}: a running project of the same name comes from {}; pass that file, or set COMPOSE_PROJECT_NAME",
+      files.front(), to_plain_text(trim(origin)));
+}
+
+// Compose reads an override file by itself only if no file is named.
+void warn_of_override(Cluster& cluster) {
+  const std::vector<std::string>& files = cluster.compose()->files;
+  for (const char* const ending : {".override.yaml", ".override.yml"}) {
+    const std::string file = std::filesystem::path(files.front()).replace_extension(ending);
+    if (std::error_code missing; std::filesystem::exists(file, missing) && !contains(files, file))
+      cluster.warnings.push_back(
+          fmt::format("{} is not used; add it with --compose, or to `files` in [compose]", file));
+  }
+}
+
+void warn_of_gaps(Cluster& cluster, const std::vector<Container>& planned, const std::vector<Container>& running) {
+  for (const Container& container : planned) {
+    const auto found = std::ranges::find(running, container.service, &Container::service);
+    if (found == running.end()) {
+      add_once(cluster.warnings, "the project runs without its service " + container.service);
+    } else if (found->log.empty()) {
+      add_once(cluster.warnings,
+               fmt::format("cannot read the logs of {}: its driver is not json-file", found->service));
+    }
+  }
+}
+
 }  // namespace
 
 bool is_compose_file(std::string_view path) { return path.ends_with(".yaml") || path.ends_with(".yml"); }
@@ -223,12 +259,11 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   const std::string head = !text.empty() ? text
                                          : fmt::format("name = \"{}\"\n\n[compose]\nfiles = {}\nexclude = {}\n",
                                                        short_name(project), toml_list(spec.files), toml_list(excluded));
-  if (running.empty()) return cluster_of(path, head, spec, planned, urls);
-  ZQ_TRY(Cluster cluster, cluster_of(path, head, spec, running, urls));
-  for (const Container& container : planned) {
-    if (std::ranges::count(running, container.service, &Container::service) == 0)
-      add_once(cluster.warnings, fmt::format("the project {} runs without its service {}", project, container.service));
-  }
+  ZQ_TRY(Cluster cluster, cluster_of(path, head, spec, spec.is_attached ? running : planned, urls));
+  warn_of_override(cluster);
+  if (!spec.is_attached) return cluster;
+  ZQ_RETURN_IF_ERROR(check_origin(engine, running.front(), spec.files));
+  warn_of_gaps(cluster, planned, running);
   return with_addresses(std::move(cluster), running);
 }
 
