@@ -102,13 +102,11 @@ auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, Mono
   };
 }
 
-// Returns whether a workload has yet to get its instances back, and still has time for that. `start` is T.
+// `start` is T.
 bool awaits_apps(const RunContext& run, const Plan& plan, MonoTime start) {
   const ServiceStage stage{.from = start + plan.phases.back().from, .until = run.clock.now()};
   return std::ranges::any_of(plan.apps, [&](const PlannedApp& app) {
-    if (!app.must_return || stage.until > stage.from + app.return_within + kEarlyEndHold) return false;
-    const AppOutcome outcome = judge_app_stage(app, stage, start, run.hub.series().recent()).outcome;
-    return outcome == AppOutcome::kNotDue || outcome == AppOutcome::kNotObserved;
+    return needs_longer_after_heal(app, stage, start, run.hub.series().recent());
   });
 }
 

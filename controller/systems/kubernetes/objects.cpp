@@ -119,9 +119,10 @@ EndpointSliceState EndpointSliceState::parse(const json& object) {
 
 ServiceState ServiceState::parse(const json& object) {
   ServiceState service;
-  const LabelMap selector = json_texts(object, {"spec", "selector"});
-  service.is_for_single_pod =
-      selector.contains("statefulset.kubernetes.io/pod-name") || selector.contains("apps.kubernetes.io/pod-index");
+  // These labels are those of StatefulSets, Strimzi and CloudNativePG.
+  for (const auto& [key, value] : json_texts(object, {"spec", "selector"}))
+    service.is_for_single_pod |=
+        key.ends_with("/pod-name") || key.ends_with("/pod-index") || key.ends_with("/instanceName");
   const auto address = IpAddress::parse(text_at(object, {"spec", "clusterIP"}));
   for (const json& port : json_list(object, {"spec", "ports"})) {
     if (address && service.url.empty() && text_at(port, {"protocol"}) == "TCP")

@@ -122,6 +122,8 @@ void add_app_results(SurvivalRun& run) {
       run.notes.push_back(fmt::format("{}: {}", name, fmt::join(summary.details, "; ")));
     for (const AppStage& judged : summary.result.stages) {
       if (judged.stage.has_fault) run.fault_lasted = std::max(run.fault_lasted, judged.stage.until - judged.stage.from);
+      if (judged.outcome == AppOutcome::kNotObserved && summary.standing == AppSummary::Standing::kSurvived)
+        run.notes.push_back(fmt::format("{}: only its requests were observed, not its pods", name));
     }
   }
 }

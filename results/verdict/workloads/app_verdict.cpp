@@ -26,6 +26,8 @@ std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) 
       return "its ready pods on the surviving nodes were unknown for " + rounded(result.unobserved);
     case AppOutcome::kNotDue:
       return describe_shortage(result) + " near the end, which came before they were due";
+    case AppOutcome::kUnsettled:
+      return "it may have been in a restart loop";
     case AppOutcome::kNoMajority:
       return fmt::format(
           "it is likely a quorum, by its PodDisruptionBudget, and had only {} of the {} ready pods that a majority "
@@ -59,7 +61,8 @@ VerdictCode code_of_app_stage(const RecordedRun& recorded, const AppStage& resul
   }
   if (result.outcome == AppOutcome::kBrokenBefore) return VerdictCode::kBrokenBefore;
   if (result.outcome == AppOutcome::kNoMajority) return VerdictCode::kNoMajority;
-  if (result.outcome == AppOutcome::kNotDue) return VerdictCode::kStillFailing;
+  if (result.outcome == AppOutcome::kNotDue || result.outcome == AppOutcome::kUnsettled)
+    return VerdictCode::kStillFailing;
   return result.outcome == AppOutcome::kMet ? VerdictCode::kHeld : VerdictCode::kNoData;
 }
 
@@ -89,9 +92,9 @@ Verdict verdict_of_app_stage(const RecordedRun& recorded, const PlannedApp& app,
 }  // namespace
 
 std::string_view to_string(AppOutcome outcome) {
-  static constexpr std::string_view kNames[] = {"met",          "not-observed",  "not-due",
-                                                "no-majority",  "broken-before", "not-replaced",
-                                                "not-restored", "restarted",     "down"};
+  static constexpr std::string_view kNames[] = {"met",         "not-observed",  "not-due",      "unsettled",
+                                                "no-majority", "broken-before", "not-replaced", "not-restored",
+                                                "restarted",   "down"};
   return kNames[static_cast<std::size_t>(outcome)];
 }
 

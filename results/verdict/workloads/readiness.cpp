@@ -12,6 +12,10 @@ namespace {
 constexpr Nanos kToleratedBlindness = std::chrono::seconds(3);
 // A pass needs data and enough instances in this last part of a stage. The counts before the fault may be as old.
 constexpr Nanos kSettledFor = std::chrono::seconds(5);
+// A default liveness probe fails for 30 s, and the container then gets 30 s to stop. It may be ready all that time.
+constexpr Nanos kRestartCycle = std::chrono::seconds(60);
+// Some failures begin only once the lost instances get requests again, as with a former primary.
+constexpr Nanos kObservedAfterReturn = std::chrono::seconds(20);
 
 std::string app_label(const Series& series, const char* name) {
   const auto found = series.labels.find(name);
@@ -157,10 +161,7 @@ class ReadinessJudge {
     }
     const Nanos length = stage_.until - stage_.from;
     if (blind_ > kToleratedBlindness || result_.unobserved >= length) worsen(AppOutcome::kNotObserved);
-    const std::multiset<MonoTime> restarts = observations.restarts(stage_.from, stage_.until);
-    result_.restarts = static_cast<unsigned>(restarts.size());
-    if (const auto late = restarts.upper_bound(deadline()); late != restarts.end() && worsen(AppOutcome::kRestarted))
-      result_.missed_at = *late;
+    take_restarts(observations.restarts(stage_.from, stage_.until));
     return std::move(result_);
   }
 
@@ -174,6 +175,16 @@ class ReadinessJudge {
     if (outcome <= result_.outcome) return false;
     result_.outcome = outcome;
     return true;
+  }
+
+  void take_restarts(const std::multiset<MonoTime>& restarts) {
+    result_.restarts = static_cast<unsigned>(restarts.size());
+    if (!stage_.has_fault || restarts.empty()) return;
+    const auto late = restarts.upper_bound(deadline());
+    if (late != restarts.end() || *restarts.rbegin() > stage_.until - kRestartCycle) worsen(AppOutcome::kUnsettled);
+    // An instance that was not ready before the fault may have been restarting all along.
+    if (late != restarts.end() && result_.before >= before_.desired && worsen(AppOutcome::kRestarted))
+      result_.missed_at = *late;
   }
 
   void take_gap(MonoTime from, MonoTime until) {
@@ -264,6 +275,17 @@ AppStage judge_app_stage(const PlannedApp& app, const ServiceStage& stage, MonoT
   if (stage.has_fault && app.no_requests == NoRequests::kUnanswered)
     result.outcome = std::max(result.outcome, AppOutcome::kBrokenBefore);
   return result;
+}
+
+bool needs_longer_after_heal(const PlannedApp& app, const ServiceStage& stage, MonoTime start,
+                             std::span<const Series> series) {
+  const MonoTime since = stage.until - kObservedAfterReturn;
+  if (!app.must_return || since > stage.from + app.return_within) return false;
+  if (since < stage.from) return true;
+  PlannedApp overdue = app;
+  overdue.return_within = Nanos{};
+  const AppOutcome lately = judge_app_stage(overdue, {.from = since, .until = stage.until}, start, series).outcome;
+  return lately != AppOutcome::kMet && lately != AppOutcome::kBrokenBefore;
 }
 
 }  // namespace zq

@@ -15,6 +15,7 @@ enum class AppOutcome {
   // These are inconclusive.
   kNotObserved,   // no scheduler outside the lost nodes reported on it
   kNotDue,        // the stage ended while instances were missing, but before their deadline
+  kUnsettled,     // instances on surviving nodes restarted, which may or may not be a loop that the fault caused
   kNoMajority,    // it is likely a quorum and lost its majority, and no real request shows whether it still served
   kBrokenBefore,  // before the fault, it had no ready instance or failed requests
   // These fail.
@@ -53,5 +54,10 @@ struct AppResult {
 // `start` is T. `stage.lost` must have all lost nodes, not only those with clients.
 [[nodiscard]] AppStage judge_app_stage(const PlannedApp& app, const ServiceStage& stage, MonoTime start,
                                        std::span<const Series> series);
+
+// Returns whether a run must go on observing the stage after the heal, which lasts until now: the workload's instances
+// may still return in time, or have returned so recently that they could yet do harm.
+[[nodiscard]] bool needs_longer_after_heal(const PlannedApp& app, const ServiceStage& stage, MonoTime start,
+                                           std::span<const Series> series);
 
 }  // namespace zq

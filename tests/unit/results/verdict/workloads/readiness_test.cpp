@@ -103,7 +103,11 @@ TEST_F(Readiness, SurvivingPodsMustStopRestarting) {
   const auto with_restart = [&](const char* node, double second) {
     return outcome({pods_ready_on("a1", 1), app_series(signals::kAppRestarts, {{"node", node}}, 4, {{second, 5}})});
   };
+  stage_.until = shop_time(80);
+  EXPECT_EQ(with_restart("a1", 40), "unsettled") << "one of three pods was never ready";
+  on_b1_ = pods_ready_on("b1", 2);
   EXPECT_EQ(with_restart("a1", 10), "met");
+  EXPECT_EQ(with_restart("a1", 25), "unsettled");
   EXPECT_EQ(with_restart("a1", 40), "restarted");
   EXPECT_EQ(with_restart("b1", 40), "met");
 }
@@ -122,6 +126,17 @@ TEST_F(Readiness, AllPodsMustReturnAfterTheHeal) {
   stage_ = {.from = shop_time(60), .until = shop_time(120)};
   EXPECT_EQ(outcome({pods_ready_on("a1", 2, {{9, 1}, {99, 2}})}), "met");
   EXPECT_EQ(outcome({pods_ready_on("a1", 2, {{9, 1}})}), "not-restored");
+}
+
+TEST_F(Readiness, ARunObservesReturnedPodsForAWhileButDoesNotWaitForEver) {
+  const auto goes_on = [&](double back, double now) {
+    const std::vector<Series> all{desired_, pods_ready_on("b1", 2, {{9, 1}, {back, 2}})};
+    return needs_longer_after_heal(app_, {.from = shop_time(60), .until = shop_time(now)}, shop_time(0), all);
+  };
+  EXPECT_TRUE(goes_on(10, 79));
+  EXPECT_TRUE(goes_on(90, 109));
+  EXPECT_FALSE(goes_on(90, 111));
+  EXPECT_FALSE(goes_on(500, 121));
 }
 
 }  // namespace
