@@ -337,15 +337,13 @@ void masters_in_zones(const CheckInput& input, CheckResult& result) {
 }
 
 void workloads(const CheckInput& input, CheckResult& result) {
+  if (input.facts.apps.empty() && !input.facts.missing.empty()) return copy_missing(input, result);
   if (!runs_apps_here(input, result)) return;
   result.table = predict_survival(input.cluster, input.facts);
   for (const std::string& line : result.table.findings()) blame(result, line);
   result.unknown = result.table.unknown();
-  if (result.table.workloads.empty()) {
-    result.unknown.emplace_back("the namespace has no workload");
-  } else if (result.table.workloads.front().losses.empty()) {
-    result.unknown.emplace_back("no Node has a zone label");
-  }
+  if (std::ranges::all_of(result.table.workloads, [](const PredictedWorkload& row) { return row.losses.empty(); }))
+    result.unknown.emplace_back("no workload runs on a Node with a zone label");
   if (!result.unknown.empty()) copy_missing(input, result);
 }
 

@@ -70,6 +70,12 @@ class FactReader {
     for (std::size_t i = 0; has_all_pods && i < nodes_.size(); ++i)
       facts_.members[first + i].unused = unrequested(nodes_[i], by_node[object_name(nodes_[i])]);
     workloads_ = find_workloads(objects_);
+    for (const std::string& name_space : system_.namespaces) {
+      if (std::ranges::count(workloads_, name_space, &PodWorkload::name_space) > 0) continue;
+      return fail(ErrorCode::kInput,
+                  "cannot check namespace {}: it has no workload, or does not exist; see `kubectl get pods -A`",
+                  name_space);
+    }
     for (const PodWorkload& workload : workloads_) {
       AppFacts app = read_app(workload, by_namespace[workload.name_space]);
       if (is_in_scope(workload)) add_table_facts(workload, by_namespace[workload.name_space], app);

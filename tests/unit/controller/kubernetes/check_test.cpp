@@ -230,6 +230,8 @@ TEST_F(KubernetesCheck, OtherNamespacesOnlyTakeRoom) {
   EXPECT_EQ(row("ignore", "/api/v1/pods"), "spread spread spread");
   choose_namespace("empty");
   EXPECT_EQ(status("P-13"), kUnknown);
+  all("pods").clear();
+  EXPECT_EQ(status("P-13"), kUnknown);
 }
 
 TEST_F(KubernetesCheck, RowsKnowTheirAppAndColumnsCanBeRegions) {
