@@ -6,6 +6,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "results/report/services/service_summary.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -14,6 +15,8 @@ namespace {
 // Without a terminal, an unchanged status is repeated every 10 s, or less often to keep a phase to 60 lines.
 constexpr Nanos kPlainInterval = std::chrono::seconds(10);
 constexpr int kPlainLines = 60;
+// More health checks do not fit a line, and one of them changes at almost every tick.
+constexpr std::size_t kChecksListed = 3;
 
 // A summary of the latest signal values, for progress output.
 struct SignalCounts {
@@ -33,6 +36,16 @@ struct Summary {
   std::string all;    // `state` plus the counters: "...; acknowledged a=12 b=12"
 };
 
+// The clients in a lost zone fail anyway, so half of them suffice.
+std::string summarise_checks(const SignalCounts& counts) {
+  std::vector<std::string> failing;
+  for (const auto& [signal, count] : counts.own) {
+    if (2 * count.first < count.second) failing.emplace_back(own_signal(signal).value_or(signal));
+  }
+  return fmt::format("{} of {} ok{}", counts.own.size() - failing.size(), counts.own.size(),
+                     failing.empty() ? "" : ", but not " + some_names(failing));
+}
+
 Summary summarise(const SignalCounts& counts) {
   std::vector<std::string> parts;
   const auto together = [&] { return fmt::format("{}", fmt::join(parts, "; ")); };
@@ -47,9 +60,11 @@ Summary summarise(const SignalCounts& counts) {
     parts.push_back(fmt::format("{} led by {}", system, fmt::join(nodes, " and ")));
   }
   for (const auto& [signal, count] : counts.own) {
-    parts.push_back(fmt::format("{} for {} of {}", signal, count.first, count.second));
+    if (counts.own.size() <= kChecksListed)
+      parts.push_back(fmt::format("{} for {} of {}", signal, count.first, count.second));
   }
   Summary summary{.state = together(), .all = {}};
+  if (counts.own.size() > kChecksListed) parts.push_back(summarise_checks(counts));
   for (const auto& [what, totals] : {std::pair("acknowledged", &counts.written), {"launched", &counts.launched}}) {
     if (totals->empty()) continue;
     std::string part = what;
