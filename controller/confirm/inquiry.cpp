@@ -110,7 +110,7 @@ Result<std::vector<RunRecord>> recorded_repeats(const Store& store, const RunRec
 std::string Inquiry::why_not_testable(std::size_t suspect) const {
   const std::vector<Suspect>& all = failure_.diagnosis.suspects;
   const Suspect& tested = all.at(suspect);
-  if (!tested.has_peer()) return "Kubernetes reported this, and it has no path that a fault could spare";
+  if (!tested.has_peer()) return "it has no path that a fault could spare";
   // A repeat would fail, and so seem to clear the suspect.
   if (!tested.via.empty() && tested.crosses_fault && tested.alternatives.empty())
     return "Kubernetes takes the pods of a lost node out of their Service, whatever is spared";

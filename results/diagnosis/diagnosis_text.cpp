@@ -159,7 +159,7 @@ std::string trouble_of_pods(const Suspect& suspect, const InstanceEvent& event) 
     case InstanceTrouble::kReadiness:
       break;
   }
-  return pods + " failed the readiness probe";
+  return pods + (event.count == 0 ? " became unready during the run" : " failed the readiness probe");
 }
 
 std::string finding_about_pods(const Suspect& suspect) {

@@ -171,6 +171,10 @@ void PodHistory::add_restarts(std::uint32_t instance, const nlohmann::json& pod)
 // After 25 events about a pod, its kubelet sends only one in 5 minutes. The status shows how long the trouble lasted.
 void PodHistory::add_unready_time(std::uint32_t instance, const nlohmann::json& pod, MonoTime now) {
   if (!records_.all[instance].was_ready) return;
+  std::optional<std::int64_t> first;
+  for (const InstanceEvent& event : records_.events) {
+    if (event.instance == instance && (!first || event.first_mono_ns < *first)) first = event.first_mono_ns;
+  }
   for (const nlohmann::json& condition : json_list(pod, {"status", "conditions"})) {
     // Unlike Ready, this condition does not change when the node is lost.
     if (text_at(condition, {"type"}) != "ContainersReady") continue;
@@ -179,7 +183,7 @@ void PodHistory::add_unready_time(std::uint32_t instance, const nlohmann::json& 
     const bool is_over = text_at(condition, {"status"}) == "True";
     records_.events.push_back({.instance = instance,
                                .trouble = InstanceTrouble::kReadiness,
-                               .first_mono_ns = to_ns(is_over ? since_ : changed),
+                               .first_mono_ns = is_over ? first.value_or(to_ns(since_)) : to_ns(changed),
                                .last_mono_ns = to_ns(is_over ? changed : now)});
   }
 }

@@ -77,6 +77,8 @@ TEST_F(PodHistoryTest, TheStatusShowsUnreadinessWithoutAnEvent) {
   after_.pods[0]["status"]["conditions"][0]["lastTransitionTime"] = stamp(170);
   EXPECT_THAT(records().events,
               testing::ElementsAre(InstanceEvent{0, InstanceTrouble::kReadiness, to_ns(at(100)), to_ns(at(170))}));
+  after_.events[0].update({{"count", 10}, {"firstTimestamp", stamp(160)}});
+  EXPECT_EQ(records().events.at(1).first_mono_ns, to_ns(at(160)));
 }
 
 TEST_F(PodHistoryTest, AReplacementWithTheSameNameIsAnotherPodWithBoundedEvents) {
