@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
@@ -67,7 +68,8 @@ class WhyCommand {
     ZQ_TRY(std::vector<RunRecord> repeats, recorded_repeats(store, original_.run));
     if (arguments_.confirms) repeats.clear();
     for (ExplainedFailure& failure : explain_failures(original_)) {
-      if (!arguments_.service.empty() && failure.diagnosis.service != arguments_.service) continue;
+      const std::string& only = arguments_.service;
+      if (!only.empty() && failure.diagnosis.service != only && !contains(failure.diagnosis.apps, only)) continue;
       if (arguments_.suspect > failure.suspects.size()) continue;
       Inquiry& inquiry = inquiries_.emplace_back(original_, std::move(failure));
       if (arguments_.suspect > 0) inquiry.restrict_to(arguments_.suspect - 1);

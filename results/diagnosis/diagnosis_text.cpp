@@ -200,6 +200,13 @@ nlohmann::json suspect_pod_json(const InstanceRecord& pod) {
   return {{"name", pod.name}, {"scope", pod.scope}, {"workload_kind", pod.workload_kind}, {"workload", pod.workload}};
 }
 
+// The name of a service cannot have the hyphens of its workload's.
+std::string name_of_failed(const Diagnosis& diagnosis) {
+  std::string name = diagnosis.service;
+  std::ranges::replace(name, '_', '-');
+  return contains(diagnosis.apps, name) ? name : diagnosis.service;
+}
+
 // Returns the workload to which a failure goes back, or nothing.
 std::string root_of_failure(const ExplainedFailure& failure) {
   if (failure.suspects.empty()) return "";
@@ -218,7 +225,7 @@ FailureBrief brief_of_group(std::vector<const ExplainedFailure*> group) {
                                 [](const auto* failure) { return !failure->diagnosis.suspects.front().has_peer(); });
   std::vector<std::string> names, lines;
   for (const ExplainedFailure* const failure : group) {
-    add_once(names, failure->diagnosis.service);
+    add_once(names, name_of_failed(failure->diagnosis));
     for (std::size_t i = 0; i < failure->suspects.size() && lines.size() < kFindingsInBrief; ++i) {
       if (i == 0 || !failure->diagnosis.suspects[i].has_peer()) add_once(lines, failure->suspects[i].finding);
     }
@@ -288,8 +295,9 @@ std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded) {
   std::vector<ExplainedFailure> failures;
   for (const Diagnosis& diagnosis : diagnose_services(recorded)) {
     const std::string when = name_of_stage(recorded, diagnosis.stage);
-    ExplainedFailure failure{
-        .diagnosis = diagnosis, .title = fmt::format("Why {} failed {}", diagnosis.service, when), .when = when};
+    ExplainedFailure failure{.diagnosis = diagnosis,
+                             .title = fmt::format("Why {} failed {}", name_of_failed(diagnosis), when),
+                             .when = when};
     for (const Suspect& suspect : diagnosis.suspects) failure.suspects.push_back(text_of_suspect(suspect));
     if (diagnosis.suspects.empty()) {
       failure.notes.emplace_back(diagnosis.has_samples ? "No cause was found in the sampled connections."
