@@ -65,7 +65,8 @@ RequestsUnderFault requests_under_fault(const PlannedApp& app, std::span<const S
 }
 
 std::string cell_of_app(const AppSummary& summary, const AppStage& pods, const RequestsUnderFault& requests) {
-  const std::string time = outage_seconds(summary.outage);
+  const bool may_be_longer = pods.outage > requests.outage && pods.unobserved >= std::chrono::seconds(1);
+  const std::string time = (may_be_longer ? ">= " : "") + outage_seconds(summary.outage);
   const bool had_outage = summary.outage > Nanos{};
   if (summary.standing == AppSummary::Standing::kSurvived) {
     if (!had_outage) return "ok";
@@ -88,7 +89,11 @@ void read_app_verdicts(const RunReport& report, bool is_sound, AppSummary& summa
     if (!summary.owns(record.expectation)) continue;
     has_any = true;
     if (record.verdict == to_string(VerdictKind::kConfirmed)) continue;
-    has_failed |= record.verdict == to_string(VerdictKind::kRefuted);
+    // What is undecided adds nothing to a failure.
+    const bool is_refuted = record.verdict == to_string(VerdictKind::kRefuted);
+    if (has_failed && !is_refuted) continue;
+    if (!has_failed && is_refuted) summary.details.clear();
+    has_failed = is_refuted;
     std::string detail = record.evidence;
     if (record.temporal == kServiceKey && summary.result.app.services.size() > 1)
       detail = fmt::format("at {}, {}", service_of_verdict(record.expectation), detail);

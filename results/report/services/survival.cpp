@@ -89,6 +89,7 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
   for (const SurvivalRun& run : survival.runs) add_once(places, run.place);
   SurvivalTable table;
   std::set<Nanos> times;
+  std::map<std::string, std::vector<std::string>> unforeseen;  // the failed workloads, by place
   for (const AppSummary& first : apps) {
     const PlannedApp& app = first.result.app;
     times.insert(app.recover_within);
@@ -101,7 +102,12 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
       if (worst == nullptr || worst->standing == AppSummary::Standing::kUndecided) continue;
       std::string difference = survival.predicted.difference(
           app.name, place, worst->standing == AppSummary::Standing::kSurvived, survival.spec.replacements);
-      if (!difference.empty()) table.notes.push_back(std::move(difference));
+      if (difference.empty()) continue;
+      if (worst->standing == AppSummary::Standing::kFailed) {
+        unforeseen[place].push_back(app.name);
+      } else {
+        table.notes.push_back(std::move(difference));
+      }
     }
     row.emplace_back("judged by", first.judged_by());
   }
@@ -109,6 +115,11 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
       fmt::format("Each workload must recover {}{}",
                   times.size() == 1 ? fmt::format("within {:.0f} s", to_seconds(*times.begin())) : "in its time",
                   survival.spec.replacements ? ", and get the replacements that its kind has" : "");
+  // One lost dependency can fail many workloads.
+  for (const auto& [place, names] : unforeseen) {
+    table.notes.push_back(fmt::format("The placement of the pods did not predict that {} failed without {} {}.",
+                                      fmt::join(names, ", "), survival.spec.level(), place));
+  }
   std::ranges::move(app_caveats(apps), std::back_inserter(table.notes));
   return table;
 }

@@ -215,6 +215,18 @@ TEST_F(WorkloadsInReports, EachHasItsOwnOutage) {
     EXPECT_THAT(shown, testing::AllOf(HasSubstr("DOWN 60 s"), HasSubstr("NetworkPolicy")));
 }
 
+TEST_F(WorkloadsInReports, TheTableSaysWhereCheckWasWrong) {
+  send(shop_down(0, 0));
+  place_cart("b1");
+  Survival survival = answer();
+  const std::size_t caveats = survival.tables().at(0).notes.size();
+  survival.predicted.workloads = {{.id = "cart", .name = "cart", .app = "cart"}};
+  PredictedLoss& loss = survival.predicted.workloads[0].losses["b"];
+  EXPECT_EQ(survival.tables().at(0).notes.size(), caveats + 1);
+  loss.hazards = {LossHazard::kNoneLeft};
+  EXPECT_EQ(survival.tables().at(0).notes.size(), caveats);
+}
+
 TEST_F(WorkloadsInReports, ReadyPodsDoNotMakeUpForFailedRequests) {
   place_cart("a1");
   send(shop_down(4, 60));
