@@ -213,7 +213,10 @@ class Drafter {
 }  // namespace
 
 Result<Listing> list_nodes(const Client& client, const std::string& name_space) {
-  ZQ_TRY(json nodes, client.list("/api/v1/nodes"));
+  Result<json> listed = client.list("/api/v1/nodes");
+  if (!listed && listed.error().code == ErrorCode::kRefused)
+    listed.error().message += "; check your login, or add your user to the Helm chart's value 'operators'";
+  ZQ_TRY(json nodes, std::move(listed));
   return Listing{.name_space = name_space, .nodes = std::move(nodes), .agents = list_agents(client, name_space)};
 }
 
