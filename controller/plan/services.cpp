@@ -157,14 +157,11 @@ std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& 
   if (cluster.services.empty() && !cluster.has_own_apps()) return {};
   const NodeSet taken = nodes_taken_by(cluster, fault);
   if (taken.size() == cluster.nodes.size()) return {};  // no zone is lost more than another
-  std::set<std::string> nodes, lost;
-  for (const NodeId node : taken) nodes.insert(cluster.nodes[node].name);
-  if (cluster.has_own_apps()) lost = nodes;
-  if (input.controller && taken.contains(*input.controller)) nodes.emplace();
+  std::set<std::string> lost;
+  for (const NodeId node : taken) lost.insert(cluster.nodes[node].name);
+  if (!input.controller || !taken.contains(*input.controller)) return lost;
   for (const ServiceSpec& service : cluster.services) {
-    for (const PlannedClient& client : place_clients(cluster, service)) {
-      if (nodes.contains(client.node)) lost.insert(client.node);
-    }
+    if (place_clients(cluster, service).back().node.empty()) lost.emplace();
   }
   return lost;
 }

@@ -34,7 +34,7 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
 
 // Returns the clients that the fault takes away with their nodes, by PlannedClient::node. Their requests do not count
 // while it lasts. See "Which clients count" in docs/reference/services.md.
-// If the cluster has workloads, it adds all other nodes that the fault takes, because their pods do not count either.
+// It adds all other nodes that the fault takes, because their pods and connections do not count either.
 [[nodiscard]] std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault);
 
 // Returns the lines that `zonequake plan` prints about the services.
