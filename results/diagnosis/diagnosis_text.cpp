@@ -226,8 +226,11 @@ FailureBrief brief_of_group(std::vector<const ExplainedFailure*> group) {
   std::vector<std::string> names, lines;
   for (const ExplainedFailure* const failure : group) {
     add_once(names, name_of_failed(failure->diagnosis));
+    const std::vector<Suspect>& suspects = failure->diagnosis.suspects;
+    // Once the root and one path to it are named, what happened to a workload's own pods says more.
+    const bool needs_first = lines.size() < 2 || suspects.size() == 1 || suspects.back().has_peer();
     for (std::size_t i = 0; i < failure->suspects.size() && lines.size() < kFindingsInBrief; ++i) {
-      if (i == 0 || !failure->diagnosis.suspects[i].has_peer()) add_once(lines, failure->suspects[i].finding);
+      if (i == 0 ? needs_first : !suspects[i].has_peer()) add_once(lines, failure->suspects[i].finding);
     }
   }
   const auto quoting =

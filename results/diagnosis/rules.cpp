@@ -188,7 +188,8 @@ class LinkRules {
     // A client whose busy connections hang often makes other calls only because of that, such as for discovery.
     const bool is_blocked = blocked_.contains(link.party);
     if (!link.inbound) return is_blocked && !was_busy(facts) ? kClearDoubt : 1;
-    if (entries_.contains({link.party, link.to.port})) return 0;  // the service's own lost clients
+    if (entries_.contains({link.party, link.to.port})) return 0;           // the service's own lost clients
+    if (link.peer.owner == kOwnPrograms && link.party.is_pod()) return 0;  // the same, through a Service
     if (is_blocked) return kStrongDoubt;
     const auto clients = clients_.find(link.party);
     return clients != clients_.end() && clients->second.unanswered >= kMostlyOneSocket ? kSlightDoubt : kStrongDoubt;

@@ -389,6 +389,14 @@ TEST_F(DiagnosedPods, TheTroubleOfAnUnrelatedWorkloadIsNoCause) {
   EXPECT_THAT(diagnose_services(run_).at(0).logs, IsEmpty());
 }
 
+TEST_F(DiagnosedPods, APodDoesNotWaitForOurLostClients) {
+  ConnectionGroup lost_client = dials("", "shop", "b1");
+  lost_client.node = "a1";
+  talks(lost_client, kBusy, kDead);
+  talks(inbound("pod shop-b1", 8080), kBusy, kDead);
+  EXPECT_THAT(suspects(), IsEmpty());
+}
+
 TEST_F(DiagnosedPods, AServiceKeepsALostEndpoint) {
   talks(dials("", "shop", "a1"), kBusy, kRetrying);
   run_.failed_requests.push_back({.service = "shop", .node = "b1", .at_mono_ns = at(40), .peer = "shop.ip:80"});
