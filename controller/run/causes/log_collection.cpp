@@ -9,6 +9,7 @@
 #include "agent/base/list.h"
 #include "agent/base/template.h"
 #include "agent/base/text.h"
+#include "agent/os/cgroup.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -38,8 +39,10 @@ std::string safe_log_text(std::string_view text) {
 
 void add_log_report(const NodeRecord& node, const WantedLog& log, const zonequake::LogReport& report,
                     RecordedLogs& records) {
+  // Docker names a log after the container's ID, which tells a reader nothing.
+  const bool is_of_container = !log.owner.empty() && !container_id_in(log.name).empty();
   LogExcerpt excerpt{.node = node.name,
-                     .source = safe_log_text(report.source()),
+                     .source = safe_log_text(is_of_container ? log.owner : report.source()),
                      .subject = log.subject,
                      .skipped_bytes = report.skipped_bytes(),
                      .error = safe_log_text(report.error())};
