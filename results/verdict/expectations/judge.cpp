@@ -113,7 +113,9 @@ void use_own_bounds(const Expression& condition, std::span<const Series> series,
     if (aggregate == nullptr) return;
     only_coordinators &=
         signals::kCoordinatorFamily.has(aggregate->signal) || signals::kWriteFamily.has(aggregate->signal);
-    for (const Series* member : matching_series(*aggregate, context, refs_to(series))) {
+    AggregateExpr recorded = *aggregate;  // the series of changes() and increase() are derived later
+    recorded.function = SeriesFunction::kValue;
+    for (const Series* member : matching_series(recorded, context, refs_to(series))) {
       if (member->labels.contains("system")) systems.insert(member->labels.at("system"));
     }
   });

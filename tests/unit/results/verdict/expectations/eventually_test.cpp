@@ -221,6 +221,7 @@ TEST(Eventually, ACoordinatorKeepsItsOwnBoundBesideASlowerSystem) {
     return judge(eventually(text, "election_max"), after_ten_seconds, both).kind;
   };
   EXPECT_EQ(verdict_on("max(coordinator.leads) == 1"), VerdictKind::kRefuted);
+  EXPECT_EQ(verdict_on("max(changes(coordinator.leads)) == 1"), VerdictKind::kRefuted);
   EXPECT_EQ(verdict_on("max(master.leads) == 1"), VerdictKind::kConfirmed);
   EXPECT_EQ(verdict_on("max(master.leads) + max(coordinator.leads) == 2"), VerdictKind::kConfirmed);
 }
