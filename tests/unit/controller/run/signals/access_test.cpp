@@ -271,8 +271,8 @@ TEST_F(AccessTest, ASecretGivesThePasswordAndPerhapsTheUser) {
   EXPECT_EQ(variable("ZONEQUAKE_PASSWORD"), entries["password"]);
   EXPECT_EQ(variable("ZONEQUAKE_USER"), "default");
   EXPECT_THAT(redact_line(entries["password"]), Not(HasSubstr("colon")));
-  entries["username"] = "shop";
-  EXPECT_EQ(variable("ZONEQUAKE_USER"), "shop");
+  entries["username"] = "user-of-the-secret";
+  EXPECT_EQ(variable("ZONEQUAKE_USER"), "user-of-the-secret");
   EXPECT_FALSE(resolve_access(system_, login_)) << "a system on hosts has no namespace";
   entries.erase("password");
   EXPECT_FALSE(resolve_access(system_, login_, find));
