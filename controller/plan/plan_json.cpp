@@ -135,6 +135,7 @@ json planned_services_json(const Plan& plan) {
     list.push_back({{"name", service.name},
                     {"target", service.target},
                     {"recover_within_ns", service.objective.recover_within.count()},
+                    {"rejoin_within_ns", service.objective.rejoin_within.count()},
                     {"success", service.objective.success},
                     {"timeout_ns", service.objective.timeout.count()},
                     {"clients", std::move(clients)}});

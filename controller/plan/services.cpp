@@ -29,17 +29,28 @@ double fresh_part(const ServiceSpec& service, double rate) {
   return service.http.empty() ? rate : std::min(rate / 2, kMostFreshRate);
 }
 
+// Returns a bound of the system that runs pods: 0 without such a system, and nothing if `variables` lacks it.
+std::optional<Nanos> platform_bound(const Cluster& cluster, const std::map<std::string, double>& variables,
+                                    const char* name) {
+  const auto platform =
+      std::ranges::find_if(cluster.systems, [](const SystemSpec& system) { return system.traits.pods; });
+  if (platform == cluster.systems.end()) return Nanos{};
+  const auto bound = variables.find((cluster.systems.size() > 1 ? platform->name + "." : "") + name);
+  return bound == variables.end() ? std::nullopt : std::optional(from_seconds(bound->second));
+}
+
 // Returns nothing if `variables` lacks a bound that the default needs.
 std::optional<Nanos> recovery_time(const Cluster& cluster, const ServiceSpec& service,
                                    const std::map<std::string, double>& variables) {
   if (service.recover_within) return service.recover_within;
-  const auto platform =
-      std::ranges::find_if(cluster.systems, [](const SystemSpec& system) { return system.traits.pods; });
-  if (platform == cluster.systems.end()) return kDefaultRecovery;
   // Requests go to the pods of a lost node until the platform has detected the loss.
-  const auto detection = variables.find((cluster.systems.size() > 1 ? platform->name + "." : "") + "unreachable_max");
-  if (detection == variables.end()) return std::nullopt;
-  return from_seconds(detection->second) + kDefaultRecovery;
+  const std::optional<Nanos> detection = platform_bound(cluster, variables, "unreachable_max");
+  return detection ? std::optional(*detection + kDefaultRecovery) : std::nullopt;
+}
+
+// A healed node sends requests to evicted pods until its proxy's watch has waited out its backoff, like the kubelet's.
+Nanos rejoin_time(const Cluster& cluster, const ServiceSpec& service, const std::map<std::string, double>& variables) {
+  return service.recover_within ? Nanos{} : platform_bound(cluster, variables, "reregister_max").value_or(Nanos{});
 }
 
 // Returns the index of the side of a partition that has to keep serving, if there is one.
@@ -107,7 +118,8 @@ std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map
          .target = spec.command.empty() ? spec.http + spec.tcp : spec.command.front(),
          .objective = {.recover_within = recovery_time(cluster, spec, variables).value_or(kDefaultRecovery),
                        .success = spec.success,
-                       .timeout = spec.timeout},
+                       .timeout = spec.timeout,
+                       .rejoin_within = rejoin_time(cluster, spec, variables)},
          .clients = place_clients(cluster, spec)});
   }
   return services;

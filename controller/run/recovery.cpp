@@ -158,7 +158,9 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   ZQ_RETURN_IF_ERROR(watch.wait(until, progress));
   while (awaits_apps(run, preparation.plan, fault.at))
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSettle, progress));
-  const MonoTime deadline = run.clock.now() + kReadBackTimeout;
+  MonoTime deadline = run.clock.now() + kReadBackTimeout;
+  for (const PlannedService& service : preparation.plan.services)
+    deadline = std::max(deadline, from + service.objective.rejoin_within + kReadBackTimeout);
   const auto is_too_short = [&] {
     return services_need_longer(run, preparation.plan, from) ||
            needs_longer_recovery(run.experiment, run.judge_context_so_far(preparation.plan, phase.name),

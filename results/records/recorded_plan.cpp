@@ -106,6 +106,8 @@ PlannedService read_planned_service(const PlanObject& stored) {
   service.objective = {.recover_within = Nanos{stored.get<std::int64_t>("recover_within_ns")},
                        .success = stored.get<double>("success"),
                        .timeout = Nanos{stored.get<std::int64_t>("timeout_ns")}};
+  if (stored.object.contains("rejoin_within_ns"))  // older versions did not record it
+    service.objective.rejoin_within = Nanos{stored.get<std::int64_t>("rejoin_within_ns")};
   for (const PlanObject& client : stored.list("clients")) {
     service.clients.push_back({.node = client.get("node"),
                                .zone = client.get("zone"),

@@ -2,6 +2,7 @@
 // of the controller has an empty node and zone. Times are on the controller's monotonic clock.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -15,8 +16,14 @@ namespace zq {
 // Clients recover within a time of each fault and of the heal. From then on, a share of their requests succeeds.
 struct Objective {
   Nanos recover_within{};
-  double success = 0;  // 0 to 1
-  Nanos timeout{};     // the deadline of a request
+  double success = 0;     // 0 to 1
+  Nanos timeout{};        // the deadline of a request
+  Nanos rejoin_within{};  // how long a healed node may need to learn where the service now runs; 0 = no time
+
+  // Returns the time from a change of the faults, or else from a heal.
+  [[nodiscard]] Nanos time_to_recover(bool has_fault) const {
+    return has_fault ? recover_within : std::max(recover_within, rejoin_within);
+  }
 };
 
 struct PlannedClient {

@@ -28,7 +28,7 @@ class StageJudge {
       : requests_(service, stage, requests),
         counts_(requests_.counts()),
         needed_(stage.is_undisturbed ? kFewestRequests : requests_needed(service.objective)),
-        deadline_(stage.is_undisturbed ? 0 : slots_in(service.objective.recover_within)),
+        deadline_(stage.is_undisturbed ? 0 : slots_in(service.objective.time_to_recover(stage.has_fault))),
         end_(requests_.judged_until()),
         outage_(outage_before_deadline(begins_in_outage(service, stage, requests))),
         result_(requests_.totals()) {

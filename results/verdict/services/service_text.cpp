@@ -18,7 +18,7 @@ std::string describe_miss(const PlannedService& service, const StageResult& resu
   if (result.miss == ObjectiveMiss::kRelapse) return "relapsed at " + at;
   if (result.miss == ObjectiveMiss::kShare) return "failing at " + at;
   if (result.miss == ObjectiveMiss::kLate) return rounded(*result.recovered_after) + ", too late";
-  return "not within " + rounded(service.objective.recover_within);
+  return "not within " + rounded(service.objective.time_to_recover(result.stage.has_fault));
 }
 
 // Returns "zone b, zone c on kept-alive connections".
@@ -73,8 +73,10 @@ std::string describe_service_client(const std::string& node) { return node.empty
 
 std::string describe_objective(const PlannedService& service) {
   const Objective& objective = service.objective;
-  return fmt::format("recover within {}, then {} of requests succeed within {}",
-                     format_duration(objective.recover_within), format_share(objective.success),
+  std::string time = format_duration(objective.recover_within);
+  if (objective.rejoin_within > objective.recover_within)
+    time += fmt::format(" ({} after the heal)", format_duration(objective.rejoin_within));
+  return fmt::format("recover within {}, then {} of requests succeed within {}", time, format_share(objective.success),
                      format_duration(objective.timeout));
 }
 

@@ -80,7 +80,7 @@ const StageResult* deciding_stage(const RecordedRun& recorded, const ServiceResu
 Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& service, const StageResult* result) {
   Verdict verdict;
   verdict.unit = "s";
-  verdict.bound = to_seconds(service.objective.recover_within);
+  verdict.bound = to_seconds(service.objective.time_to_recover(result != nullptr && result->stage.has_fault));
   if (result == nullptr) {
     verdict.evidence = "the run ended before that time";
     return verdict;

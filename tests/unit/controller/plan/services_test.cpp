@@ -76,6 +76,19 @@ TEST_F(PlannedServices, ThatMayWriteSendRarelyUnlessTheUserSetsARate) {
   EXPECT_EQ(planned().clients.at(0).node, "c2");
 }
 
+TEST_F(PlannedServices, GetTheTimeForANodeToRejoinOnlyByDefault) {
+  const auto after_heal = [this] {
+    const std::map<std::string, double> variables{{"unreachable_max", 20}, {"reregister_max", 90}};
+    return to_seconds(plan_services(cluster_, variables).at(0).objective.time_to_recover(/*has_fault=*/false));
+  };
+  add_system(cluster_, "platform", "all");
+  EXPECT_EQ(after_heal(), 30);
+  cluster_.systems[0].traits.pods = true;
+  EXPECT_EQ(after_heal(), 90);
+  shop_.recover_within = std::chrono::seconds(7);
+  EXPECT_EQ(after_heal(), 7);
+}
+
 TEST_F(PlannedServices, GetTheDetectionTimeOfKubernetesOnlyByDefault) {
   const auto longest = [this] {
     std::map<std::string, double> variables{{"unreachable_max", 50}};

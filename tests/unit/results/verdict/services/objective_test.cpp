@@ -69,6 +69,14 @@ TEST_F(ServiceObjective, TheTimeToRecoverIsNeverExtended) {
   EXPECT_EQ(again().recovered_after, std::nullopt);
 }
 
+TEST_F(ServiceObjective, TheTimeToRejoinCountsOnlyAfterTheHeal) {
+  shop_.objective.rejoin_within = 90s;
+  EXPECT_EQ(judged(shop_down(0, 55), 120).outcome, kMissed);
+  stage_.has_fault = false;
+  EXPECT_EQ(again().outcome, kMet);
+  EXPECT_EQ(judged(shop_down(0, 95), 120).outcome, kMissed);
+}
+
 TEST_F(ServiceObjective, LostClientsCountOnlyAfterTheHeal) {
   EXPECT_EQ(judged([](double, const RequestInterval& interval) { return interval.node == "a1"; }).outcome, kMet);
   stage_.lost = {};
