@@ -92,13 +92,13 @@ TEST_F(ServiceReports, CountFailuresInRatesAndPercentilesForFiveSeconds) {
 }
 
 TEST_F(ServiceReports, AreStoredWithAFewRedactedExamples) {
-  remember_secret("xyzzy-of-the-shop");
+  remember_secret("xyzzy-plugh-42");
   for (int i = 0; i < 40; ++i) {
     add(false, 1, 2, 3);
     auto& failure = *next_.mutable_service()->add_failures();
     failure.set_at_mono_ns(to_ns(now_ + kAgentAhead));
     failure.set_status(500);
-    failure.set_detail("cannot\nuse xyzzy-of-the-shop\x1b\n");
+    failure.set_detail("cannot\nuse xyzzy-plugh-42\x1b\n");
     deliver();
   }
   const RequestBatch batch = log_.take_requests();
