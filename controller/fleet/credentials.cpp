@@ -32,7 +32,7 @@ constexpr Nanos kDirectPoll = std::chrono::milliseconds(10);
 
 using Provider = std::shared_ptr<grpc::experimental::CertificateProviderInterface>;
 
-Result<Provider> own_identity() {
+Result<Provider> load_own_certificate() {
   ZQ_RETURN_IF_ERROR(own_certificate());
   ZQ_TRY(const std::string pem, read_file(identity_path()));
   // gRPC parses and keeps these for every connection. So our own certificate, the first, is not among the trusted ones,
@@ -291,7 +291,7 @@ Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& nod
     return grpc::CreateCustomChannel(target, grpc::SslCredentials({pod.trusted_pem, own, own}), arguments);
   }
   if (!tls_) {
-    auto identity = own_identity();
+    auto identity = load_own_certificate();
     if (!identity) return tl::unexpected(std::move(identity).error().with_context(node));
     tls_ = make_credentials(*identity);
   }
@@ -306,7 +306,7 @@ std::vector<std::string> names_of_agents(const std::vector<std::string>& address
   Provider identity;
   for (std::size_t i = 0; i < addresses.size(); ++i) {
     if (unix_path(addresses[i])) continue;
-    if (!identity) identity = own_identity().value_or(nullptr);
+    if (!identity) identity = load_own_certificate().value_or(nullptr);
     if (!identity) return names;
     shown[i] = std::make_shared<ShownName>();
     const auto verifier = grpc::experimental::ExternalCertificateVerifier::Create<AnyAgent>(shown[i]);
