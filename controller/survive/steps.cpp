@@ -74,7 +74,7 @@ Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const Su
 // spare.
 Result<std::string> nodes_to_lose(const Cluster& cluster, const SurviveSpec& spec, const std::string& place,
                                   const ControlPath& control) {
-  const std::string whole = spec.level() + ":" + place;
+  std::string whole = spec.level() + ":" + place;
   if (kubernetes::pod_system(cluster) == nullptr) return whole;
   std::size_t masters = 0, masters_there = 0;
   for (const Node& node : cluster.nodes) {
