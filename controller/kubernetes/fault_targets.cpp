@@ -49,19 +49,29 @@ bool is_placed_for_app(const Cluster& cluster, const nlohmann::json& pod) {
 
 }  // namespace
 
-std::vector<SelectedPod> parse_selected_pods(const nlohmann::json& pods) {
+std::string node_name_of_pod(const Cluster& cluster, const nlohmann::json& pod) {
+  std::string name = text_at(pod, {"spec", "nodeName"});
+  const auto address = IpAddress::parse(text_at(pod, {"status", "hostIP"}));
+  if (!address || cluster.find_node(name) != nullptr) return name;
+  for (const Node& node : cluster.nodes) {
+    if (contains(node.addresses, IpPrefix::host(*address))) return node.name;
+  }
+  return name;
+}
+
+std::vector<SelectedPod> parse_selected_pods(const Cluster& cluster, const nlohmann::json& pods) {
   const char* const own_name = std::getenv("HOSTNAME");
   std::vector<SelectedPod> all;
   for (const nlohmann::json& item : pods) {
     const auto metadata = [&](std::string_view key) { return text_at(item, {"metadata", key}); };
-    const auto node = json_string(item, {"spec", "nodeName"});
-    if (!node) continue;
+    const std::string node = node_name_of_pod(cluster, item);
+    if (node.empty()) continue;
     const auto phase = json_string(item, {"status", "phase"});
     const auto static_uid = json_string(item, {"metadata", "annotations", "kubernetes.io/config.mirror"});
     auto labels = json_texts(item, {"metadata", "labels"});
     all.push_back({.name = metadata("namespace") + "/" + metadata("name"),
                    .uid = static_uid.value_or(metadata("uid")),
-                   .node = *node,
+                   .node = node,
                    .runs = phase == "Running",
                    .ends = phase == "Succeeded" || phase == "Failed" || !metadata("deletionTimestamp").empty(),
                    .host_network = json_bool(item, {"spec", "hostNetwork"}).value_or(false),
@@ -86,13 +96,14 @@ std::vector<ServicePort> parse_service_ports(const nlohmann::json& services, con
   return all;
 }
 
-Result<SelectedPods> list_selected_pods(const Client& client, const std::vector<PodSelector>& selectors) {
+Result<SelectedPods> list_selected_pods(const Client& client, const Cluster& cluster,
+                                        const std::vector<PodSelector>& selectors) {
   SelectedPods all;
   for (const PodSelector& selector : selectors) {
     ZQ_TRY(const auto pods,
            client.list(fmt::format("/api/v1{}/pods?labelSelector={}", namespace_path(selector.name_space),
                                    percent_encoded(selector.labels))));
-    all[selector] = parse_selected_pods(pods);
+    all[selector] = parse_selected_pods(cluster, pods);
   }
   return all;
 }
@@ -110,7 +121,7 @@ Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& 
   PodReading reading;
   if (selectors.empty() && namespaces.empty()) return reading;
   ZQ_TRY(const Client client, Client::connect(cluster, site));
-  ZQ_TRY(reading.pods, list_selected_pods(client, selectors));
+  ZQ_TRY(reading.pods, list_selected_pods(client, cluster, selectors));
   for (const std::string& name_space : namespaces) {
     ZQ_TRY(const auto services, client.list("/api/v1" + namespace_path(name_space) + "/services"));
     ZQ_TRY(const auto slices,

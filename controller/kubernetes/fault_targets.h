@@ -10,14 +10,18 @@
 
 namespace zq::kubernetes {
 
+// Returns the name that a Pod's node has in the cluster file, which may differ from that in Kubernetes. Returns the
+// latter if the file lacks the node, and "" if the pod has no node yet.
+[[nodiscard]] std::string node_name_of_pod(const Cluster& cluster, const nlohmann::json& pod);
 // Converts the items of a PodList, without the pods that have no node yet.
-[[nodiscard]] std::vector<SelectedPod> parse_selected_pods(const nlohmann::json& pods);
+[[nodiscard]] std::vector<SelectedPod> parse_selected_pods(const Cluster& cluster, const nlohmann::json& pods);
 // Returns the target ports of Services. They come from the EndpointSlices, where named ports are resolved.
 [[nodiscard]] std::vector<ServicePort> parse_service_ports(const nlohmann::json& services,
                                                            const nlohmann::json& slices);
 
 // Lists the pods of each selector. Fails like Client::list().
-Result<SelectedPods> list_selected_pods(const Client& client, const std::vector<PodSelector>& selectors);
+Result<SelectedPods> list_selected_pods(const Client& client, const Cluster& cluster,
+                                        const std::vector<PodSelector>& selectors);
 // Reads what the planner needs. Sends no request if the faults name no pods, components or ports.
 Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment, const Site* site);
 

@@ -7,6 +7,7 @@
 #include "agent/base/base64.h"
 #include "agent/base/url.h"
 #include "agent/os/clocks.h"
+#include "controller/kubernetes/fault_targets.h"
 #include "controller/systems/common/json.h"
 
 namespace zq::kubernetes {
@@ -35,7 +36,7 @@ Result<ListedMembers> parse_member_pods(const Cluster& cluster, const SystemSpec
       listed.starting.push_back(pod.name);
       continue;
     }
-    const std::string node_name = text_at(item, {"spec", "nodeName"});
+    const std::string node_name = node_name_of_pod(cluster, item);
     const Node* const node = cluster.find_node(node_name);
     if (node == nullptr) {
       return fail(ErrorCode::kInput,

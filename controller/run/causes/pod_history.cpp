@@ -6,6 +6,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "controller/kubernetes/fault_targets.h"
 #include "controller/run/causes/log_collection.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/workloads.h"
@@ -20,17 +21,6 @@ std::string socket_owner_of_pod(const nlohmann::json& pod) {
   constexpr std::size_t kUidDigits = 8;
   const auto of_static = json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"});
   return fmt::format("{} {}", kPodOwner, of_static.value_or(uid_of_object(pod)).substr(0, kUidDigits));
-}
-
-// A cluster file may have other names for the nodes than Kubernetes.
-std::string node_name_of_pod(const Cluster& cluster, const nlohmann::json& pod) {
-  std::string name = text_at(pod, {"spec", "nodeName"});
-  const auto address = IpAddress::parse(text_at(pod, {"status", "hostIP"}));
-  if (!address || cluster.find_node(name) != nullptr) return name;
-  for (const Node& node : cluster.nodes) {
-    if (contains(node.addresses, IpPrefix::host(*address))) return node.name;
-  }
-  return name;
 }
 
 // Sidecars are among the init containers.
@@ -118,7 +108,7 @@ std::uint32_t PodHistory::add_pod(const nlohmann::json& pod, const nlohmann::jso
       positions_.try_emplace(text_at(reference, {"uid"}), entry->second);
   }
   InstanceRecord& record = records_.all[entry->second];
-  record.node = node_name_of_pod(cluster_, pod);
+  record.node = kubernetes::node_name_of_pod(cluster_, pod);
   for (const nlohmann::json& assigned : json_list(pod, {"status", "podIPs"})) {
     const auto address = IpAddress::parse(text_at(assigned, {"ip"}));
     if (address && json_bool(pod, {"spec", "hostNetwork"}) != true) add_once(record.addresses, address->to_string());

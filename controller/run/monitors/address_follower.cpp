@@ -87,7 +87,7 @@ Result<bool> AddressFollower::poll_pods() {
       if (!client_) {
         ZQ_TRY(client_, kubernetes::Client::connect(run_.cluster, &run_.site));
       }
-      return kubernetes::list_selected_pods(*client_, pod_sets_);
+      return kubernetes::list_selected_pods(*client_, run_.cluster, pod_sets_);
     });
   }
   Result<SelectedPods> pods = fail(ErrorCode::kTimeout, "the Kubernetes API does not respond");

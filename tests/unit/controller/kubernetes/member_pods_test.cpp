@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "controller/kubernetes/fault_targets.h"
 #include "controller/systems/files.h"
 
 namespace zq::kubernetes {
@@ -50,6 +51,14 @@ TEST_F(MemberPodsTest, TheSystemRunsWhereItsUnfinishedPodsAre) {
   ASSERT_TRUE(take({pod_, backup}));
   EXPECT_EQ(voters_of(cluster_, system_).value(), NodeSet{1});
   EXPECT_EQ(system_.members.at(0).dns_name, "store-0.peers");
+}
+
+TEST_F(MemberPodsTest, MembersAndFaultsFindARenamedNodeByItsAddress) {
+  pod_["spec"]["nodeName"] = "ip-10-66-1-1.internal";
+  pod_["status"]["hostIP"] = "10.66.1.1";
+  ASSERT_TRUE(take(std::vector<nlohmann::json>(1, pod_)));
+  EXPECT_EQ(voters_of(cluster_, system_).value(), NodeSet{0});
+  EXPECT_EQ(parse_selected_pods(cluster_, nlohmann::json::array({pod_})).at(0).node, "a1");
 }
 
 TEST_F(MemberPodsTest, NoPodIsLeftOutSilently) {
