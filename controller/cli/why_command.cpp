@@ -181,9 +181,9 @@ class WhyCommand {
       return;
     }
     const bool is_built_in = shipped_files("clusters")[record.cluster_name] == record.cluster_path;
-    std::string command = fmt::format("why {} --confirm -c {}", record.id,
-                                      shell_word(is_built_in ? record.cluster_name : record.cluster_path));
-    if (std::ranges::count(record.setup, SetupKind::kRecipe, &SetupPart::kind) > 0) command += " --testbed";
+    std::string command =
+        fmt::format("why {} --confirm {}", record.id,
+                    options_to_repeat(record, is_built_in ? record.cluster_name : record.cluster_path));
     if (!arguments_.service.empty()) command += " --service " + arguments_.service;
     fmt::print("To repeat the fault with a suspect spared, run:\n  {}\n", invocation.command(command));
   }

@@ -1,9 +1,12 @@
 #include "controller/confirm/same_inputs.h"
 
+#include <algorithm>
+
 #include "agent/base/text.h"
 #include "controller/campaign/cluster_target.h"
 #include "controller/compose/cluster.h"
 #include "controller/survive/url_services.h"
+#include "controller/systems/common/json.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/inline_secrets.h"
@@ -48,6 +51,23 @@ Status check_same_parameters(const RunRecord& original, const RunSetup& setup) {
   if (options.empty()) return {};
   return fail(ErrorCode::kInput, "cannot repeat run {}: its testbed had other parameters; pass --testbed{}",
               original.id, options);
+}
+
+std::string options_to_repeat(const RunRecord& original, const std::string& cluster_name_or_path) {
+  std::string options = "-c " + shell_word(cluster_name_or_path);
+  const Result<Cluster> cluster = parse_cluster_offline(original.cluster_text, original.cluster_path);
+  if (!cluster || !cluster->is_real()) {
+    const bool has_recipe = std::ranges::count(original.setup, SetupKind::kRecipe, &SetupPart::kind) > 0;
+    return has_recipe ? options + " --testbed" : options;
+  }
+  if (!cluster->has_file || compose::is_compose_file(original.cluster_path)) options += " --sparing";
+  const nlohmann::json plan = parse_json(original.plan_json);
+  const auto count = [&](const char* harm) { return json_list(plan, {"blast", harm}).size(); };
+  if (count("zones_cut") > 1) options += fmt::format(" --max-zones-cut {}", count("zones_cut"));
+  if (count("quorum_at_risk") > 0) options += " --quorum-loss";
+  if (count("nodes_killed") > 0) options += " --node-kills";
+  if (count("evicting") > 0) options += " --evictions";
+  return options;
 }
 
 }  // namespace zq

@@ -86,6 +86,22 @@ TEST_F(InquiryInputs, IncludeTheNamespace) {
   EXPECT_THAT(cluster_to_repeat(original_.run, cluster).value().systems[0].namespaces, testing::ElementsAre("shop"));
 }
 
+TEST_F(InquiryInputs, TheSuggestedOptionsAllowTheRepeat) {
+  RunRecord& run = original_.run;
+  run.cluster_text = R"(name = "prod"
+[[region]]
+name = "local"
+[[region.zone]]
+name = "a"
+node = [{ name = "a1", roles = ["agent"], addresses = ["10.66.1.1"], agent = "10.66.1.1:7667" }]
+)";
+  run.cluster_path = "prod.toml";
+  EXPECT_EQ(options_to_repeat(run, "prod"), "-c prod");
+  run.cluster_path = "context:prod";
+  run.plan_json = R"({"blast": {"zones_cut": ["a"], "evicting": ["kubernetes"], "quorum_at_risk": []}})";
+  EXPECT_EQ(options_to_repeat(run, "prod"), "-c prod --sparing --evictions");
+}
+
 TEST(SparingFlag, CountsOnlyWithoutAClusterFile) {
   for (const bool has_file : {true, false}) {
     Cluster cluster;
