@@ -66,7 +66,7 @@ struct DraftHints {
   std::vector<std::pair<IpPrefix, std::string>> zones;  // address prefix and its zone
   std::string region;                                   // default region
   bool pod_cidrs = false;                               // pods get addresses from their Node's spec.podCIDRs
-  // Returns whether a Kubernetes worker with this name stays a node although it is not Ready. May be empty.
+  // Returns whether a Kubernetes Node with this name stays a node although it is not Ready. May be empty.
   std::function<bool(const std::string&)> keeps = {};
 };
 

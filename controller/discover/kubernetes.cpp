@@ -10,6 +10,7 @@
 #include "agent/toml/names.h"
 #include "controller/check/rules.h"
 #include "controller/systems/common/json.h"
+#include "controller/systems/kubernetes/components.h"
 #include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
@@ -45,8 +46,8 @@ bool can_run_agent(const json& node) {
 
 std::vector<std::string> node_roles(const json& node, bool serves_api) {
   bool is_master = serves_api;
-  for (const char* const role : {"control-plane", "master"})
-    is_master |= object_labels(node).contains(fmt::format("node-role.kubernetes.io/{}", role));
+  for (const char* const label : {kControlPlaneLabel, "node-role.kubernetes.io/master"})
+    is_master |= object_labels(node).contains(label);
   if (!is_master) return {"agent"};
   for (const json& taint : json_list(node, {"spec", "taints"})) {
     if (text_at(taint, {"effect"}) != "PreferNoSchedule") return {"master", "scheduler"};
@@ -102,12 +103,15 @@ class Drafter {
                                     ports_.contains(name) ? ports_[name] : kChartPort);
     const bool serves_api = contains(api_servers_, own);
     const std::vector<std::string> roles = node_roles(node, serves_api);
-    const bool is_master = roles.front() == "master";  // it counts for the quorum in any state
+    const bool is_master = roles.front() == "master";
+    // The adapter counts a Node with this label as a voter that is down, even if it is left out.
+    const bool may_be_left_out = !is_master || object_labels(node).contains(kControlPlaneLabel);
+    const bool is_ready = condition_of(node, "Ready") == "True";
     if (!can_run_agent(node) || !is_name(name, NameRule::kHost)) {
       agent.clear();
       noted_["are never lost, because no agent runs on Windows, on virtual nodes or with a name of over 63 characters"]
           .push_back(name);
-    } else if (condition_of(node, "Ready") != "True" && !is_master && !(hints.keeps && hints.keeps(name))) {
+    } else if (!is_ready && may_be_left_out && !(hints.keeps && hints.keeps(name))) {
       agent.clear();
       noted_["are not Ready, and are left out"].push_back(name);
     } else if (!ports_.empty() && !ports_.contains(name)) {
@@ -115,8 +119,9 @@ class Drafter {
       if (roles.back() == "agent")
         noted_["have no agent; check the chart's nodeSelector and tolerations"].push_back(name);
     }
-    if (is_master && condition_of(node, "Ready") != "True")
-      noted_["are masters and not Ready, which prevents runs"].push_back(name);
+    if (!is_ready && !may_be_left_out)
+      noted_[fmt::format("are not Ready, which prevents runs until they have the label {}", kControlPlaneLabel)]
+          .push_back(name);
     if (serves_api && api_port_ != kUsualApiPort)
       system_.source.endpoint = fmt::format("https://{{ip}}:{:g}", api_port_);
     system_.members.push_back({.node = static_cast<NodeId>(agents_.size()),
@@ -137,7 +142,7 @@ class Drafter {
     for (DraftNode& node : draft_.nodes) node.pod_prefixes = prefixes[node.name];
   }
 
-  // Workers without a usable agent become external addresses. As nodes, two of them would prevent every partition. They
+  // Nodes that are left out become external addresses. As nodes, two of them would prevent every partition. They
   // get no zone: no gate could separate them from a managed control plane, so their pods would stay ready endpoints.
   void move_unfit_nodes() {
     for (DraftNode& node : draft_.nodes) {

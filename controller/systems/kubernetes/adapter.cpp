@@ -189,7 +189,7 @@ class KubernetesAdapter final : public SystemAdapter {
   std::vector<Member> members() const override {
     std::vector<Member> all;
     for (const auto& [name, node] : best_server().view.nodes.objects()) {
-      const bool is_master = node.labels.contains("node-role.kubernetes.io/control-plane");
+      const bool is_master = node.labels.contains(kControlPlaneLabel);
       all.push_back(members_.member(node.hosts, {is_master ? "master" : "agent"}));
       all.back().votes = is_master;
       ZoneLabels(options_, "label").read(node.labels, all.back());

@@ -7,6 +7,9 @@
 
 namespace zq::kubernetes {
 
+// Marks the Nodes that count for the quorum.
+inline constexpr const char* kControlPlaneLabel = "node-role.kubernetes.io/control-plane";
+
 inline constexpr std::array<Component, 8> kComponents{{
     {"kubelet", "kubelet"},
     {"containerd"},

@@ -88,12 +88,20 @@ TEST_F(KubernetesDiscovery, WindowsAndFargateNodesAreExternal) {
 }
 
 TEST_F(KubernetesDiscovery, AWorkerThatIsNotReadyIsExternalUnlessItIsKept) {
-  for (const char* const name : {"m1", "c1"}) set("nodes", name, "/status/conditions", json::array());
+  set("nodes", "c1", "/status/conditions", json::array());
   set("nodes", "b1", "/spec/unschedulable", true);
   EXPECT_THAT(names_of(discovered(listing()).nodes), testing::UnorderedElementsAre("a1", "m1", "b1"));
   DraftHints hints;
   hints.keeps = [](const std::string& name) { return name == "c1"; };
   EXPECT_EQ(discovered(listing(), hints).nodes.size(), 4U);
+}
+
+TEST_F(KubernetesDiscovery, AMasterThatIsNotReadyIsLeftOutOnlyIfItStillCountsForTheQuorum) {
+  set("nodes", "m1", "/status/conditions", json::array());
+  EXPECT_THAT(names_of(discovered(listing()).nodes), ElementsAre("a1", "b1", "c1"));
+  label("m1", "node-role.kubernetes.io/control-plane", nullptr);
+  EXPECT_THAT(names_of(discovered(listing()).nodes), Contains("m1"));
+  EXPECT_THAT(draft_of(listing(), {})->notes, Contains(HasSubstr("prevents runs")));
 }
 
 TEST(NodesFrom, MistakesHaveAPosition) {
