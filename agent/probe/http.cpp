@@ -1,5 +1,6 @@
 #include "agent/probe/http.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <strings.h>
@@ -12,6 +13,7 @@
 #include <stdexcept>
 
 #include "agent/os/socket_address.h"
+#include "agent/probe/unanswered_ports.h"
 
 namespace zq {
 namespace {
@@ -62,6 +64,8 @@ bool has_header(const zonequake::HttpProbe& request, const char* name) {
 }
 
 HttpTransfer::~HttpTransfer() {
+  // libcurl 7.88 calls no CURLOPT_CLOSESOCKETFUNCTION for a socket that never connected.
+  if (!result_ && last_socket_ >= 0) remember_if_unanswered(last_socket_);
   if (multi_ != nullptr) curl_multi_remove_handle(multi_, easy_.get());
 }
 
@@ -91,7 +95,10 @@ curl_socket_t HttpTransfer::open_socket(void* self, curlsocktype, curl_sockaddr*
   }
   transfer.dialled_ = true;
   const int opened = ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-  if (opened >= 0 && is_ip && transfer.transport_.kept != nullptr)
+  if (opened < 0 || !is_ip) return opened;
+  transfer.last_socket_ = opened;
+  transfer.new_sockets_.emplace_back(::fcntl(opened, F_DUPFD_CLOEXEC, 0));
+  if (transfer.transport_.kept != nullptr)
     transfer.transport_.kept->watch(opened, host_with_port(server.to_string(), transfer.url_.port));
   return opened;
 }
@@ -165,10 +172,8 @@ Status HttpTransfer::set_options(bool with_body) {
   set(CURLOPT_QUICK_EXIT, 1L);  // do not wait for a DNS lookup when cancelling
   set(CURLOPT_URL, request_.url().c_str());
   if (!request_.unix_socket().empty()) set(CURLOPT_UNIX_SOCKET_PATH, request_.unix_socket().c_str());
-  if (rule_ || transport_.kept != nullptr) {
-    set(CURLOPT_OPENSOCKETFUNCTION, &HttpTransfer::open_socket);
-    set(CURLOPT_OPENSOCKETDATA, static_cast<void*>(this));
-  }
+  set(CURLOPT_OPENSOCKETFUNCTION, &HttpTransfer::open_socket);
+  set(CURLOPT_OPENSOCKETDATA, static_cast<void*>(this));
   if (with_body) {
     set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request_.body().size()));
     set(CURLOPT_POSTFIELDS, request_.body().c_str());
@@ -378,7 +383,7 @@ HttpClient::~HttpClient() { curl_multi_cleanup(multi_); }
 
 std::unique_ptr<HttpTransfer> HttpClient::start(const zonequake::HttpProbe& request, const PinnedNames& pinned,
                                                 Nanos time_limit, BodySink on_body, HttpTransport transport) {
-  std::unique_ptr<HttpTransfer> transfer(new HttpTransfer(request, transport, std::move(on_body), rule_));
+  std::unique_ptr<HttpTransfer> transfer(new HttpTransfer(request, transport, std::move(on_body), rule_, new_sockets_));
   if (const Status prepared = transfer->prepare(pinned, time_limit); !prepared) {
     transfer->result_ = failed_result(prepared.error().message);
     return transfer;
@@ -401,6 +406,8 @@ std::string HttpClient::forbids(const std::vector<IpAddress>& addresses) const {
 void HttpClient::perform() {
   int running = 0;
   curl_multi_perform(multi_, &running);
+  for (const UniqueFd& socket : new_sockets_) avoid_unanswered_ports(socket.get());
+  new_sockets_.clear();
   int left = 0;
   while (const CURLMsg* message = curl_multi_info_read(multi_, &left)) {
     if (message->msg != CURLMSG_DONE) continue;

@@ -61,8 +61,13 @@ class HttpTransfer : public Attempt {
 
  private:
   friend class HttpClient;
-  HttpTransfer(const zonequake::HttpProbe& request, HttpTransport transport, BodySink on_body, const ConnectRule& rule)
-      : request_(request), transport_(transport), on_body_(std::move(on_body)), rule_(rule) {}
+  HttpTransfer(const zonequake::HttpProbe& request, HttpTransport transport, BodySink on_body, const ConnectRule& rule,
+               std::vector<UniqueFd>& new_sockets)
+      : request_(request),
+        transport_(transport),
+        on_body_(std::move(on_body)),
+        rule_(rule),
+        new_sockets_(new_sockets) {}
   Status prepare(const PinnedNames& names, Nanos time_limit);
   Status pin_host(const PinnedNames& names, Nanos time_limit);
   Status add_header(const std::string& name, const std::string& value);
@@ -85,6 +90,8 @@ class HttpTransfer : public Attempt {
   const HttpTransport transport_;
   const BodySink on_body_;
   const ConnectRule rule_;
+  std::vector<UniqueFd>& new_sockets_;              // the client's
+  int last_socket_ = -1;                            // libcurl owns it
   std::string forbidden_;                           // why connecting to an address was forbidden
   bool dialled_ = false;                            // an allowed address was tried
   std::array<char, CURL_ERROR_SIZE> error_text_{};  // libcurl's detailed error message
@@ -130,6 +137,7 @@ class HttpClient {
   const ConnectRule rule_;
   CURLM* multi_;
   PinnedNames names_;
+  std::vector<UniqueFd> new_sockets_;  // of this perform(); duplicates, because libcurl may close its own
 };
 
 }  // namespace zq

@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "agent/os/socket_address.h"
+#include "agent/probe/unanswered_ports.h"
 
 namespace zq {
 namespace {
@@ -42,6 +43,10 @@ TcpExchange::TcpExchange(const std::string& host, std::uint32_t port, std::optio
   dial_next();
 }
 
+TcpExchange::~TcpExchange() {
+  for (const UniqueFd& socket : dialling_) remember_if_unanswered(socket.get());
+}
+
 void TcpExchange::note_failure(int error_number) {
   if (!failure_) failure_ = result_of_errno(error_number);
 }
@@ -54,6 +59,7 @@ void TcpExchange::dial_next() {
     UniqueFd socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (socket && (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address.storage), address.length) == 0 ||
                    errno == EINPROGRESS)) {
+      avoid_unanswered_ports(socket.get());
       dialling_.push_back(std::move(socket));
       next_at_ = mono_now() + address_timeout_;
       return;

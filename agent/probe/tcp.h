@@ -27,6 +27,7 @@ class TcpExchange : public Attempt {
   // data until the peer closes, or FAILED if that exceeds `largest` bytes.
   TcpExchange(const std::string& host, std::uint32_t port, std::optional<std::string> request, const PinnedNames& names,
               std::size_t largest = kLargestAnswer, Nanos address_timeout = kAddressTimeout);
+  ~TcpExchange() override;
 
   // The result is REFUSED if the peer resets the connection or closes it before sending a byte.
   std::optional<ProbeResult> advance() override;
