@@ -114,6 +114,11 @@ TEST_F(PlannedServices, LoseTheClientsOfTheIsolatedSide) {
   EXPECT_THAT(lost_by(fault(FaultKind::kZoneDown, "zone:c")), ElementsAre("c1", "c2"));
 }
 
+TEST_F(PlannedServices, LoseTheNodesWithoutAClientToo) {
+  shop_.from = {5};
+  EXPECT_THAT(lost_by(fault(FaultKind::kPartition, "zone:a", "!zone:a")), ElementsAre("a1", "a2"));
+}
+
 TEST_F(PlannedServices, LoseNoClientWhereNoZoneIsLost) {
   Fault partial = fault(FaultKind::kPartition, "zone:a", "zone:b");
   EXPECT_THAT(lost_by(partial), IsEmpty());
