@@ -89,9 +89,11 @@ Result<LiveReading> ClusterTarget::read(const CampaignContext& context, const Ex
   return read_live(experiment, current_, testbed_.get(), silent, context.stop);
 }
 
-void ClusterTarget::set_recovery_time(const std::string& service, Nanos time) {
+void ClusterTarget::set_recovery_times(const std::string& service, const Objective& objective) {
   for (ServiceSpec& spec : configured_.services) {
-    if (spec.name == service) spec.recover_within = time;
+    if (spec.name != service) continue;
+    spec.recover_within = objective.recover_within;
+    spec.rejoin_within = objective.rejoin_within;
   }
 }
 

@@ -29,7 +29,7 @@ class ClusterTarget final : public RunTarget {
   [[nodiscard]] RunSetup setup() const override;
   Result<Versions> live_versions(const CampaignContext& context, const Experiment& experiment) override;
   [[nodiscard]] bool is_disposable() const override { return lifetime_ != Lifetime::kExisting; }
-  void set_recovery_time(const std::string& service, Nanos time) override;
+  void set_recovery_times(const std::string& service, const Objective& objective) override;
   Status start(const CampaignContext& context) override;
   Status prepare(const CampaignContext& context) override;
   Result<RunOutcome> run(const CampaignContext& context, const Experiment& experiment, const RunOptions& options,

@@ -106,8 +106,7 @@ Status RunSeries::share_recovery_times(RunTarget& target) const {
     if (entry.side > 0 || counted == entry.runs.end()) continue;
     ZQ_TRY(const RunRecord record, campaign_.store().run(counted->outcome.id));
     const RecordedPlan recorded = RecordedPlan::parse(record.plan_json);
-    for (const PlannedService& service : recorded.services)
-      target.set_recovery_time(service.name, service.objective.recover_within);
+    for (const PlannedService& service : recorded.services) target.set_recovery_times(service.name, service.objective);
     break;
   }
   return {};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "controller/run/runner.h"
+#include "results/records/requests.h"
 
 namespace zq {
 
@@ -28,8 +29,8 @@ class RunTarget {
   virtual Result<Versions> live_versions(const CampaignContext& context, const Experiment& experiment) = 0;
   // Returns whether it is a testbed that start() creates.
   [[nodiscard]] virtual bool is_disposable() const = 0;
-  // Sets the `recover_within` of a service, from the next start() on.
-  virtual void set_recovery_time(const std::string& service, Nanos time) = 0;
+  // Sets the `recover_within` and `rejoin_within` of a service, from the next start() on.
+  virtual void set_recovery_times(const std::string& service, const Objective& objective) = 0;
 
   // Creates a disposable testbed unless it is up, lists the current nodes, and heals what a dead controller has left.
   virtual Status start(const CampaignContext& context) = 0;

@@ -50,6 +50,7 @@ std::optional<Nanos> recovery_time(const Cluster& cluster, const ServiceSpec& se
 
 // A healed node sends requests to evicted pods until its proxy's watch has waited out its backoff, like the kubelet's.
 Nanos rejoin_time(const Cluster& cluster, const ServiceSpec& service, const std::map<std::string, double>& variables) {
+  if (service.rejoin_within) return *service.rejoin_within;
   return service.recover_within ? Nanos{} : platform_bound(cluster, variables, "reregister_max").value_or(Nanos{});
 }
 

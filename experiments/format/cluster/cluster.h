@@ -231,6 +231,7 @@ struct ServiceSpec : RequestSpec {
   bool is_probe = false;               // it repeats a readiness probe, so any HTTP status from 200 to 399 succeeds
   // The address of the Kubernetes Service that its host names. Clients connect to it instead of resolving the name.
   std::optional<IpAddress> cluster_ip = {};
+  std::optional<Nanos> rejoin_within = {};  // see Objective; no key sets it, only a comparison of variants
 };
 
 // A periodic query of a number or of alerts. Exactly one of `http`, `tcp`, `prometheus` and `command` is set.

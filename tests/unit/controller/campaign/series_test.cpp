@@ -121,9 +121,11 @@ TEST_F(SeriesOfRuns, VariantsDoNotPassWithMissingRuns) {
 }
 
 TEST_F(SeriesOfRuns, GivesAllVariantsTheObjectiveOfTheFirst) {
-  special_[1].plan_json = R"({"services": [{"name": "shop", "recover_within_ns": 70000000000}]})";
+  special_[1].plan_json =
+      R"({"services": [{"name": "shop", "recover_within_ns": 70000000000, "rejoin_within_ns": 90000000000}]})";
   EXPECT_EQ(turns_of({.compares = true}, 2, 1), "AB");
-  EXPECT_EQ(targets_[1].recovery_times["shop"], std::chrono::seconds(70));
+  EXPECT_EQ(targets_[1].recovery_times["shop"].recover_within, std::chrono::seconds(70));
+  EXPECT_EQ(targets_[1].recovery_times["shop"].rejoin_within, std::chrono::seconds(90));
 
   ServiceSpec shop;
   std::vector<SeriesEntry> entries;

@@ -23,7 +23,9 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
     Result<Versions> live_versions(const CampaignContext&, const Experiment&) override { return versions; }
     bool is_disposable() const override { return disposable; }
     void add_service(const ServiceSpec& service) { cluster_.services.push_back(service); }
-    void set_recovery_time(const std::string& service, Nanos time) override { recovery_times[service] = time; }
+    void set_recovery_times(const std::string& service, const Objective& objective) override {
+      recovery_times[service] = objective;
+    }
     Status start(const CampaignContext&) override {
       if (disposable && !std::exchange(is_up_, true)) test_.log_ += "(";
       return {};
@@ -45,7 +47,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
     Versions versions;
     bool disposable = false;
     Status prepared;
-    std::map<std::string, Nanos> recovery_times;
+    std::map<std::string, Objective> recovery_times;
 
    private:
     SimulatedCampaign& test_;

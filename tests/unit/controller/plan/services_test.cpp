@@ -87,6 +87,8 @@ TEST_F(PlannedServices, GetTheTimeForANodeToRejoinOnlyByDefault) {
   EXPECT_EQ(after_heal(), 90);
   shop_.recover_within = std::chrono::seconds(7);
   EXPECT_EQ(after_heal(), 7);
+  shop_.rejoin_within = std::chrono::seconds(60);
+  EXPECT_EQ(after_heal(), 60) << "that of the first variant";
 }
 
 TEST_F(PlannedServices, GetTheDetectionTimeOfKubernetesOnlyByDefault) {
