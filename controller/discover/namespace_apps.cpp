@@ -173,7 +173,7 @@ class NamespaceReader {
     const std::vector<const json*> pods = pods_of(app);
     if (std::ranges::none_of(pods, [](const json* pod) { return condition_of(*pod, "Ready") == "True"; }))
       return NoRequests::kNotReady;
-    const bool has_port = std::ranges::any_of(json_list(*pods.front(), {"spec", "containers"}),
+    const bool has_port = std::ranges::any_of(lasting_containers(*pods.front()),
                                               [](const json& container) { return container.contains("ports"); });
     NoRequests why = has_port ? NoRequests::kNoService : NoRequests::kNoPort;
     bool is_measured = false;

@@ -27,7 +27,7 @@ bool is_ready_pod(const json* pod) { return condition_of(*pod, "Ready") == "True
 // Returns the port that `holder[key]` gives by number or by name; 0 if the pod has none of that name.
 double pod_port(const json& pod, const json& holder, std::string_view key) {
   const auto name = json_string(holder, {key});
-  for (const json& container : json_list(pod, {"spec", "containers"})) {
+  for (const json& container : lasting_containers(pod)) {
     for (const json& port : json_list(container, {"ports"})) {
       if (name == text_at(port, {"name"})) return json_number(port, {"containerPort"}).value_or(0);
     }
@@ -45,7 +45,7 @@ struct ExposedProbe {
 // Returns the pod's readiness probe at the target of a Service's port.
 ExposedProbe exposed_probe(const json& pod, const json& port) {
   const double target = is_tcp_port(port) ? pod_port(pod, port, "targetPort") : 0;
-  for (const json& container : json_list(pod, {"spec", "containers"})) {
+  for (const json& container : lasting_containers(pod)) {
     for (const char* const kind : {"httpGet", "grpc", "tcpSocket"}) {
       const json* const handler = json_at(container, {"readinessProbe", kind});
       // With `host`, the kubelet probes another address than the Service's endpoint.
@@ -61,7 +61,7 @@ ExposedProbe exposed_probe(const json& pod, const json& port) {
 
 NoRequests why_no_probe_is_exposed(const json& pod) {
   NoRequests why = NoRequests::kNoProbe;
-  for (const json& container : json_list(pod, {"spec", "containers"})) {
+  for (const json& container : lasting_containers(pod)) {
     if (json_at(container, {"readinessProbe", "exec"}) != nullptr) return NoRequests::kExecProbe;
     if (container.contains("readinessProbe")) why = NoRequests::kPortNotExposed;
   }

@@ -27,6 +27,15 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
 [[nodiscard]] inline std::map<std::string, std::string> object_labels(const nlohmann::json& object) {
   return json_texts(object, {"metadata", "labels"});
 }
+// Returns copies of the containers that run as long as the pod: the ordinary ones, and then its native sidecars.
+[[nodiscard]] inline std::vector<nlohmann::json> lasting_containers(const nlohmann::json& pod) {
+  const nlohmann::json& ordinary = json_list(pod, {"spec", "containers"});
+  std::vector<nlohmann::json> all(ordinary.begin(), ordinary.end());
+  for (const nlohmann::json& container : json_list(pod, {"spec", "initContainers"})) {
+    if (text_at(container, {"restartPolicy"}) == "Always") all.push_back(container);
+  }
+  return all;
+}
 // Returns the status of an object's condition, such as "True".
 [[nodiscard]] inline std::string condition_of(const nlohmann::json& object, std::string_view type) {
   for (const nlohmann::json& condition : json_list(object, {"status", "conditions"})) {

@@ -38,10 +38,21 @@ std::optional<std::string> probed_url(const json& container, const IpAddress& ad
 std::vector<PodQuery> queries_of(const json& pod, const IpAddress& address) {
   const bool is_canary = text_at(pod, {"metadata", "labels", kCanaryLabel}) == kCanaryLabelValue;
   std::vector<PodQuery> queries;
-  for (const json& container : json_list(pod, {"spec", "containers"})) {
+  for (const json& container : lasting_containers(pod)) {
     if (const auto url = probed_url(container, address, is_canary)) queries.emplace_back().set_url(*url);
   }
   return queries;
+}
+
+double sidecar_restarts(const json& pod) {
+  double restarts = 0;
+  for (const json& status : json_list(pod, {"status", "initContainerStatuses"})) {
+    for (const json& container : lasting_containers(pod)) {
+      if (text_at(container, {"name"}) == text_at(status, {"name"}))
+        restarts += json_number(status, {"restartCount"}).value_or(0);
+    }
+  }
+  return restarts;
 }
 
 std::string state_of(const json& pod) {
@@ -95,6 +106,7 @@ PodState PodState::parse(const json& object) {
     pod.restarts += json_number(status, {"restartCount"}).value_or(0);
     pod.runs = pod.runs && json_at(status, {"state", "running"}) != nullptr;
   }
+  pod.restarts += sidecar_restarts(object);
   pod.toleration_s = seconds_until_eviction(object, kUnreachableTaint);
   pod.stop_grace_s = json_number(object, {"spec", "terminationGracePeriodSeconds"}).value_or(0);
   return pod;

@@ -70,7 +70,7 @@ SpreadLimit spread_limit(const json& pod, const json& rule, const json& nodes) {
 void read_containers(const json& pod, AppFacts& app) {
   app.each = resources_from([&](const char* resource) { return pod_request(pod, resource); });
   bool has_host_port = false;
-  for (const json& container : json_list(pod, {"spec", "containers"})) {
+  for (const json& container : lasting_containers(pod)) {
     for (const json& port : json_list(container, {"ports"})) has_host_port |= port.contains("hostPort");
     for (const auto& [resource, amount] : json_texts(container, {"resources", "requests"})) {
       if (resource.starts_with("hugepages") || (contains(resource, '/') && resource != kGpu))

@@ -183,6 +183,16 @@ TEST_F(NamespaceApps, ShareAServiceButIgnoreThatOfOneMember) {
   EXPECT_EQ(cluster.apps.at(1).no_requests, NoRequests::kUnanswered);
 }
 
+TEST_F(NamespaceApps, GetTheProbeOfANativeSidecar) {
+  for (json& pod : shop_.objects.pods) {
+    pod["spec"]["initContainers"] = pod["spec"]["containers"];
+    pod["spec"]["containers"][0] = json::object();
+  }
+  EXPECT_EQ(why(), NoRequests::kNoProbe);
+  for (json& pod : shop_.objects.pods) pod["spec"]["initContainers"][0]["restartPolicy"] = "Always";
+  EXPECT_EQ(why(), std::nullopt);
+}
+
 TEST_F(NamespaceApps, AnswerAUrlInsteadOfTheirProbe) {
   for (const std::string host : {"front", "front.shop:80", "front.shop.svc.cluster.local", "10.99.0.5"}) {
     const Cluster cluster = found({"http://" + host + "/pay?x=1"}).value();

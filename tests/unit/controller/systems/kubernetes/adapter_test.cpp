@@ -501,6 +501,14 @@ TEST(KubernetesPod, IsQueriedWhereItsProbesPoint) {
   EXPECT_EQ(url_with(R"({"ports": [{"protocol": "TCP", "containerPort": 5432}]})"), "");
 }
 
+TEST(KubernetesPod, RestartsWithItsSidecarsButNotWithOtherInitContainers) {
+  const json pod = parse_json(R"({
+    "spec": {"initContainers": [{"name": "setup"}, {"name": "proxy", "restartPolicy": "Always"}]},
+    "status": {"initContainerStatuses": [{"name": "setup", "restartCount": 5},
+                                         {"name": "proxy", "restartCount": 2}]}})");
+  EXPECT_EQ(kubernetes::PodState::parse(pod).restarts, 2);
+}
+
 TEST(KubernetesTolerations, TheFirstThatMatchesDecidesTheEviction) {
   const auto seconds = [](const std::vector<json>& tolerations) {
     return kubernetes::fields::seconds_until_eviction({{"spec", {{"tolerations", tolerations}}}}, "lost");
