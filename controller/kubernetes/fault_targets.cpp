@@ -164,8 +164,10 @@ Result<PodPlacement> read_pod_placement(const Cluster& cluster, const VisitItems
     const auto host = hosts.find(text_at(pod, {"spec", "nodeName"}));
     const bool is_agent = text_at(pod, {"metadata", "labels", "app.kubernetes.io/name"}) == "zonequake-agent";
     if (host == hosts.end() || is_agent || !is_live(pod)) return;
+    const std::string kind = owner_of(pod).kind;
     host->second.pods.push_back({text_at(pod, {"metadata", "namespace"}), fields::object_name(pod),
-                                 toleration_of_node_loss(pod), is_placed_for_app(cluster, pod)});
+                                 toleration_of_node_loss(pod), is_placed_for_app(cluster, pod),
+                                 kind != "Job" && kind != "Node" && kind != "DaemonSet"});
   };
   ZQ_RETURN_IF_ERROR(visit_items("/api/v1/nodes", add_host));
   PodPlacement placement;

@@ -40,6 +40,7 @@ struct PodPlacement {
     std::string name_space, name;
     std::optional<double> toleration = {};  // seconds for which it may stay on a lost node; empty = for ever
     bool is_app = false;                    // an instance of an [[app]] other than a DaemonSet, which is everywhere
+    bool may_serve_others = false;  // it is no pod of a Job, and not tied to its node as static and DaemonSet pods are
   };
   // A Node object.
   struct Host {

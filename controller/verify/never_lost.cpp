@@ -18,6 +18,25 @@ const char* why_never_lost(const Cluster& cluster, const PodPlacement::Host& hos
   return !node.has_agent() ? "no agent" : node.has_role("master") ? "control plane" : "not selected";
 }
 
+// Which pods the workloads need is unknown: one query of a name server, long before the fault, may be the only sign.
+void add_outliving_pods(const PodPlacement::Host& host, bool with_dependencies, std::vector<std::string>& names) {
+  for (const PodPlacement::Pod& pod : host.pods) {
+    if (pod.is_app || (with_dependencies && pod.may_serve_others))
+      names.push_back(fmt::format("{}/{} on {}", pod.name_space, pod.name, host.name));
+  }
+}
+
+// Adds the nodes of the cluster file that have no Node object, such as masters without a kubelet.
+std::vector<PodPlacement::Host> hosts_and_other_nodes(const Cluster& cluster, const PodPlacement& placement) {
+  std::vector<PodPlacement::Host> all = placement.hosts;
+  std::set<std::optional<NodeId>> listed;
+  for (const PodPlacement::Host& host : all) listed.insert(host.node);
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    if (!listed.contains(id)) all.push_back({cluster.nodes[id].name, cluster.nodes[id].zone, id});
+  }
+  return all;
+}
+
 }  // namespace
 
 Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPlacement& placement, bool whole_zones) {
@@ -34,18 +53,17 @@ Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPl
   }
   const bool replaces = std::ranges::any_of(plan.apps, [](const auto& app) { return app.replace_within.has_value(); });
   std::vector<std::string> nodes, pods;
-  for (const PodPlacement::Host& host : placement.hosts) {
+  for (const PodPlacement::Host& host : hosts_and_other_nodes(cluster, placement)) {
     if (host.node && (lost.contains(*host.node) || !lost_zones.contains(cluster.nodes[*host.node].zone))) continue;
     nodes.push_back(fmt::format("{}{}{} ({})", host.name, host.zone.empty() ? "" : " in zone ", host.zone,
                                 why_never_lost(cluster, host)));
     // Those on unlisted Nodes never count as survivors anyway.
     if (replaces && host.node && cluster.nodes[*host.node].has_role("agent"))
       pods.push_back("any replacement on " + host.name);
-    const bool is_due = host.node || lost_labels.contains(host.zone) || !labels.contains(host.zone);
-    for (const PodPlacement::Pod& pod : host.pods) {
-      if (whole_zones && is_due && host.is_ready && pod.is_app)
-        pods.push_back(fmt::format("{}/{} on {}", pod.name_space, pod.name, host.name));
-    }
+    if (!whole_zones || !host.is_ready) continue;
+    const bool may_be_there = host.node || host.zone.empty() || lost_labels.contains(host.zone);
+    if (may_be_there && !placement.incomplete.empty()) pods.push_back("any of other namespaces on " + host.name);
+    if (may_be_there || !labels.contains(host.zone)) add_outliving_pods(host, may_be_there, pods);
   }
   Findings findings;
   if (!nodes.empty()) findings.add({FindingCode::kNeverLost, "never lost: " + join_first(nodes, kNeverLostShown)});

@@ -84,7 +84,7 @@ ZQ_FINDING(kNeverLost, "never-lost", kNote, kRun,
   "The faults left out machines that the loss of their zone would take, so the verdict says nothing about losing them.",
   "List them as nodes with agents. For a control plane, see `zonequake help survive`.")
 ZQ_FINDING(kPodNeverLost, "pod-never-lost", kInconclusive, kRun,
-  "A pod of an app runs on a node that the faults left out, so it may have served although its zone was lost.",
+  "A pod of an app, or one that apps may need, runs on a node that the faults left out, so it may have served although its zone was lost.",
   "Run an agent on that node, or move the pod to a worker that has one.")
 ZQ_FINDING(kFreshContact, "fresh-contact", kInvalid, kPackets,
   "A system kept receiving new messages across a complete partition, so some path bypasses the packet filters.",
