@@ -71,6 +71,21 @@ std::string who_survives(const Survival& survival) {
   return fmt::format("{} survive{}", fmt::join(names, " and "), is_single ? "s" : "");
 }
 
+// Many read only the headline, so it must say what a pass leaves open.
+std::string limits_of_pass(const Survival& survival) {
+  std::string text;
+  if (std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes)) text += ", but some nodes were never lost";
+  const std::span<const AppSummary> apps = apps_in(survival);
+  std::vector<std::string> shallow;
+  for (const AppSummary& summary : apps) {
+    if (!summary.result.app.has_own_requests) shallow.push_back(summary.result.app.name);
+  }
+  if (shallow.empty()) return text;
+  if (shallow.size() == apps.size() && services_without_app(survival).empty())
+    return text + "; only readiness was tested, not real requests";
+  return text + "; only readiness was tested for " + some_names(std::move(shallow));
+}
+
 // Returns the worst of the workload's results without the place, or null if there is none.
 const AppSummary* worst_without(const Survival& survival, const std::string& place, const std::string& app) {
   const AppSummary* worst = nullptr;
@@ -198,7 +213,8 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
                   .services = model.services,
                   .proof = model.fault_summary(),
                   .diagnoses = model.diagnoses,
-                  .apps = model.apps};
+                  .apps = model.apps,
+                  .spared_nodes = contains(model.findings.codes(), FindingCode::kNeverLost)};
   // What an aborted run could not measure would only hide why it ended.
   if (run.verdict != RunVerdict::kAborted) run.notes = model.findings.texts(FindingEffect::kInconclusive);
   std::erase_if(run.notes, [&](const std::string& note) { return model.reason.find(note) != std::string::npos; });
@@ -246,7 +262,7 @@ std::string Survival::headline() const {
   if (!passed) return "cannot tell whether " + claim;
   // A pass says nothing about a longer fault.
   const Nanos shortest = std::ranges::min_element(runs, {}, &SurvivalRun::fault_lasted)->fault_lasted;
-  return fmt::format("{} for {}", claim, rounded(shortest));
+  return fmt::format("{} for {}{}", claim, rounded(shortest), limits_of_pass(*this));
 }
 
 std::vector<SurvivalTable> Survival::tables() const {

@@ -21,6 +21,7 @@ struct SurvivalRun {
   Nanos fault_lasted = {};
   std::vector<ExplainedFailure> diagnoses = {};
   std::vector<AppSummary> apps = {};
+  bool spared_nodes = false;  // `notes` names them
 
   [[nodiscard]] static SurvivalRun of(const std::string& lost, const RunReport& report);
 };

@@ -235,6 +235,18 @@ TEST_F(WorkloadsInReports, ReadyPodsDoNotMakeUpForFailedRequests) {
   EXPECT_THAT(cells(), ElementsAre("failed", "NOT RECOVERED", "ok"));
 }
 
+TEST_F(WorkloadsInReports, TheHeadlineSaysWhatAPassLeavesOpen) {
+  send(shop_down(0, 0));
+  place_cart("a1");
+  EXPECT_THAT(answer().headline(), testing::EndsWith("not real requests"));
+  run_.plan.apps[0].has_own_requests = true;
+  EXPECT_THAT(answer().headline(), testing::EndsWith("readiness was tested for cart"));
+  run_.plan.apps.pop_back();
+  EXPECT_THAT(answer().headline(), testing::EndsWith("for 1m00s"));
+  run_.events.push_back(finding_event(kFault, {FindingCode::kNeverLost, "m1"}));
+  EXPECT_THAT(answer().headline(), testing::EndsWith("never lost"));
+}
+
 TEST_F(WorkloadsInReports, WhatWasNotShownHasNotSurvived) {
   send(shop_down(0, 0));
   place_cart("a1", 0);
