@@ -9,6 +9,7 @@
 #include "agent/toml/toml_writer.h"
 #include "controller/discover/current_nodes.h"
 #include "controller/kubernetes/client.h"
+#include "controller/plan/apps.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
 #include "controller/systems/kubernetes/redundancy.h"
@@ -32,6 +33,15 @@ const char* describe_obstacle(NoRequests obstacle) {
   if (obstacle == NoRequests::kNotReady) return "has no ready pod; see `kubectl get pods`";
   if (obstacle == NoRequests::kNodeLocal) return "serves only the nodes that have one of its pods; use another Service";
   return "is closed by a NetworkPolicy to the nodes, where the clients run; allow their addresses with an ipBlock";
+}
+
+bool is_pod_ready(const json* pod) { return condition_of(*pod, "Ready") == "True"; }
+
+// Without a budget, nothing tells a quorum from independent replicas. That is too little for `check` to predict a
+// failure, but enough to doubt a pass. Two members gain nothing by voting, and a single ready one has standbys.
+bool may_be_quorum(const PodWorkload& workload, const PodList& members) {
+  if (keeps_replica_count(workload.owner) || workload.owner.kind == "DaemonSet") return false;
+  return workload.budgets.empty() && members.size() > 2 && std::ranges::count_if(members, is_pod_ready) > 1;
 }
 
 class NamespaceReader {
@@ -109,21 +119,22 @@ class NamespaceReader {
     return {};
   }
 
-  // Applies the rules of `zonequake check`.
   void find_redundancy(AppSpec& app) const {
     const auto workload = std::ranges::find(workloads_, app.owner, &PodWorkload::owner);
     if (workload == workloads_.end()) return;
     PodList neighbours;
+    PodList members = workload->pods;
     for (const PodWorkload& other : workloads_) {
       neighbours.insert(neighbours.end(), other.pods.begin(), other.pods.end());
       if (!stands_in_for(other, *workload)) continue;
+      members.insert(members.end(), other.pods.begin(), other.pods.end());
       const auto is_other = [&](const AppSpec& spec) { return is_here(spec) && spec.owner == other.owner; };
       if (const auto found = std::ranges::find_if(cluster_.apps, is_other); found != cluster_.apps.end())
         app.stand_ins.push_back(found->name);
     }
     AppFacts facts;
     read_redundancy(*workload, neighbours, facts);
-    app.needs_majority = facts.needs_majority;
+    app.needs_majority = facts.needs_majority || may_be_quorum(*workload, members);
   }
 
   void find_services(AppSpec& app) const {
@@ -171,8 +182,7 @@ class NamespaceReader {
   // Returns why the app gets no requests, if it gets none.
   std::optional<NoRequests> add_probes(const AppSpec& app) {
     const std::vector<const json*> pods = pods_of(app);
-    if (std::ranges::none_of(pods, [](const json* pod) { return condition_of(*pod, "Ready") == "True"; }))
-      return NoRequests::kNotReady;
+    if (std::ranges::none_of(pods, is_pod_ready)) return NoRequests::kNotReady;
     const bool has_port = std::ranges::any_of(lasting_containers(*pods.front()),
                                               [](const json& container) { return container.contains("ports"); });
     NoRequests why = has_port ? NoRequests::kNoService : NoRequests::kNoPort;

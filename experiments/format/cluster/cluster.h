@@ -184,7 +184,7 @@ struct AppSpec {
   AppOwner owner = {};
   std::vector<std::string> services = {};      // the Kubernetes Services that select its pods
   std::optional<NoRequests> no_requests = {};  // with kNetworkPolicy or kUnanswered, others may get requests
-  bool needs_majority = false;                 // it is likely a quorum, by its kind and its PodDisruptionBudget
+  bool needs_majority = false;                 // it may be a quorum, by its kind and its PodDisruptionBudget
   std::vector<std::string> stand_ins = {};     // the other apps that run the same programs behind its Services
 
   [[nodiscard]] bool is_canary() const { return selector.empty() && owner.name.empty(); }

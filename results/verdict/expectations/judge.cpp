@@ -86,7 +86,7 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
      "A workload had no ready pod, or failed requests, even before the fault.",
      "Repair it or scale it to 0, and run it again."},
     {"no-majority", VerdictKind::kInconclusive,
-     "A workload that is likely a quorum lost the majority of its pods. The others stayed ready, which does not show "
+     "A workload that may be a quorum lost the majority of its pods. The others stayed ready, which does not show "
      "that it served.",
      "Spread its pods over three zones, or give `survive` a URL of it that needs the quorum."},
     {"searched", VerdictKind::kFound, "An expectation with `among` reports in which phases it held, and cannot fail.",

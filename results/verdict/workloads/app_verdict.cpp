@@ -30,8 +30,8 @@ std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) 
       return "it may have been in a restart loop";
     case AppOutcome::kNoMajority:
       return fmt::format(
-          "it is likely a quorum, by its PodDisruptionBudget, and had only {} of the {} ready pods that a majority "
-          "needs",
+          "it may be a quorum, and had only {} of the {} ready pods that a majority needs; if it is none, give it a "
+          "PodDisruptionBudget that asks for no majority",
           result.ready, result.wanted);
     case AppOutcome::kBrokenBefore:
       return app.no_requests == NoRequests::kUnanswered ? "its Service failed requests even before the fault"

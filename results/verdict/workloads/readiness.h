@@ -16,7 +16,7 @@ enum class AppOutcome {
   kNotObserved,   // no scheduler outside the lost nodes reported on it
   kNotDue,        // the stage ended while instances were missing, but before their deadline
   kUnsettled,     // instances on surviving nodes restarted, which may or may not be a loop that the fault caused
-  kNoMajority,    // it is likely a quorum and lost its majority, and no real request shows whether it still served
+  kNoMajority,    // it may be a quorum and lost its majority, and no real request shows whether it still served
   kBrokenBefore,  // before the fault, it had no ready instance or failed requests
   // These fail.
   kNotReplaced,  // lost instances had no ready replacement in time

@@ -193,6 +193,19 @@ TEST_F(NamespaceApps, GetTheProbeOfANativeSidecar) {
   EXPECT_EQ(why(), std::nullopt);
 }
 
+TEST_F(NamespaceApps, MayBeAQuorumUnlessABudgetOrTheirKindDeniesIt) {
+  const auto needs_majority = [&](std::size_t app) { return found().value().apps.at(app).needs_majority; };
+  add_pod("ReplicaSet", "front-5d", "front");
+  EXPECT_FALSE(needs_majority(0));
+  for (const int pods : {1, 2, 3}) {
+    add_pod("StatefulSet", "store", "store");
+    EXPECT_EQ(needs_majority(1), pods == 3);
+  }
+  shop_.objects.budgets = parse_json(R"([{"metadata": {"namespace": "shop"},
+    "spec": {"minAvailable": 1, "selector": {"matchLabels": {"app": "store"}}}}])");
+  EXPECT_FALSE(needs_majority(1));
+}
+
 TEST_F(NamespaceApps, AnswerAUrlInsteadOfTheirProbe) {
   for (const std::string host : {"front", "front.shop:80", "front.shop.svc.cluster.local", "10.99.0.5"}) {
     const Cluster cluster = found({"http://" + host + "/pay?x=1"}).value();
