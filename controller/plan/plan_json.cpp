@@ -159,6 +159,7 @@ json planned_apps_json(const Plan& plan) {
                     {"namespace", app.name_space},
                     {"recover_within_ns", app.recover_within.count()},
                     {"return_within_ns", app.return_within.count()}});
+    if (!app.baseline_failure.empty()) list.back()["baseline_failure"] = app.baseline_failure;
     if (app.replace_within) list.back()["replace_within_ns"] = app.replace_within->count();
     if (app.no_requests) list.back()["no_requests"] = kNoRequestsNames.at(static_cast<std::size_t>(*app.no_requests));
   }

@@ -283,7 +283,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(watch.churn().begin(preparation.plan));
   ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
-  ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation.plan));
+  ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation));
   ZQ_RETURN_IF_ERROR(require_declared_services(run, preparation.plan, *watch.addresses()));
   PodEvidence pods = begin_pod_evidence(run);
   FollowedLogs logs = follow_logs(run);
@@ -293,7 +293,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   baseline.pods = std::move(pods);
   baseline.logs = std::move(logs);
   baseline.sampled = std::move(sampled);
-  ZQ_RETURN_IF_ERROR(require_baseline_objectives(run, watch, preparation.plan, baseline.from));
+  ZQ_RETURN_IF_ERROR(require_baseline_objectives(run, watch, preparation, baseline.from));
   // Check the zone labels again, because more members of the systems may have reported theirs since planning.
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   report_unlisted(run, preparation);

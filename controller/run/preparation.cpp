@@ -70,10 +70,20 @@ Result<ProcessSchedule> schedule_steps(const RunContext& run, const Preparation&
   return schedule;
 }
 
+void drop_unanswered_service(Plan& plan, const std::string& name, const std::string& why) {
+  std::erase_if(plan.services, [&](const PlannedService& service) { return service.name == name; });
+  for (PlannedApp& app : plan.apps) {
+    if (!contains(app.services, name)) continue;
+    app.no_requests = NoRequests::kUnanswered;
+    app.baseline_failure = why;
+  }
+}
+
 // Sets or replaces the plan of a run and records it.
 Status replace_plan(const RunContext& run, Preparation& preparation, Plan plan) {
   ZQ_RETURN_IF_ERROR(check_control_path(run.cluster, plan, preparation.control));
   ZQ_TRY(preparation.steps, schedule_steps(run, preparation, plan));
+  for (const auto& [service, why] : preparation.unanswered) drop_unanswered_service(plan, service, why);
   preparation.plan = std::move(plan);
   run.records.update(
       [&](RunRecord& record) { record.plan_json = plan_to_json(preparation.plan, run.cluster, preparation.settings); });
@@ -168,6 +178,12 @@ Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos e
   Plan plan = preparation.plan;
   end_faults_at(plan, end);
   return replace_plan(run, preparation, std::move(plan));
+}
+
+Status plan_without_service(const RunContext& run, Preparation& preparation, const std::string& service,
+                            const std::string& why) {
+  preparation.unanswered[service] = why;
+  return replace_plan(run, preparation, preparation.plan);
 }
 
 Result<Preparation> prepare(const RunContext& run, LiveReading live) {

@@ -15,7 +15,8 @@ namespace zq {
 struct Preparation : LiveReading {
   Plan plan = {};
   ProcessSchedule steps = {};
-  std::map<std::string, Nanos> lengths = {};  // see PlanInput
+  std::map<std::string, Nanos> lengths = {};           // see PlanInput
+  std::map<std::string, std::string> unanswered = {};  // the arguments of plan_without_service()
 };
 
 // Builds and records the plan. Fails with kInput if the experiment does not fit the live cluster.
@@ -32,6 +33,10 @@ Status confirm_leaders(const RunContext& run, const Preparation& preparation, st
 Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::size_t phase, Nanos end);
 // Makes the last fault phase end at `end`, relative to the fault's start. See end_faults_at().
 Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos end);
+
+// Stops judging a service that fails before the faults, so that its workloads cannot pass. `why` is for their verdicts.
+Status plan_without_service(const RunContext& run, Preparation& preparation, const std::string& service,
+                            const std::string& why);
 
 // Plans again if a system's voters have changed since the run started, because the selectors and the verdict rest on
 // them. Call it before the first fault. Fails if the new plan is refused, or does not fit the armed nodes.

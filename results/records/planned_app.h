@@ -27,6 +27,7 @@ struct PlannedApp {
   bool has_sole_service = false;  // one of `services` is answered by no other app
   bool needs_majority = false;    // see AppSpec
   std::vector<std::string> stand_ins = {};  // likewise; their instances count as its own
+  std::string baseline_failure = {};  // how one of `services` failed before the faults; the plan then lacks that one
 };
 
 // Returns whether one of the apps answers the service.

@@ -132,6 +132,7 @@ PlannedApp read_planned_app(const PlanObject& stored) {
   stored.read("namespace", app.name_space);
   app.recover_within = Nanos{stored.get<std::int64_t>("recover_within_ns")};
   app.return_within = Nanos{stored.get<std::int64_t>("return_within_ns")};
+  if (stored.object.contains("baseline_failure")) stored.read("baseline_failure", app.baseline_failure);
   if (stored.object.contains("replace_within_ns"))
     app.replace_within = Nanos{stored.get<std::int64_t>("replace_within_ns")};
   if (stored.object.contains("no_requests")) {

@@ -61,12 +61,20 @@ bool has_wrong_request(const ClientLog::Recent& recent) {
          failure.cause == FailureCause::kNotSent || (failure.status / 100 == 4 && failure.status != kTooManyRequests);
 }
 
-Status end_for_service(const RunContext& run, const PlannedService& service, const std::string& what) {
+Status give_up_service(const RunContext& run, Preparation& preparation, const PlannedService& service,
+                       const std::string& what) {
   std::string example;
   if (const auto& failure = run.hub.clients().recent(service.name).last_failure)
     example = fmt::format(" (from {}: {})", failure->node.empty() ? "the controller" : failure->node, failure->text());
-  return run.log.end_with({FindingCode::kServiceNotReady, fmt::format("service '{}' at {} {}{}; no fault was injected",
-                                                                      service.name, service.target, what, example)});
+  const std::string why = fmt::format("service '{}' at {} {}{}", service.name, service.target, what, example);
+  const bool is_probe = std::ranges::find(run.cluster.services, service.name, &ServiceSpec::name)->is_probe;
+  const bool others_remain = std::ranges::any_of(preparation.plan.apps, [&](const PlannedApp& app) {
+    return app.no_requests != NoRequests::kUnanswered && !contains(app.services, service.name);
+  });
+  if (!is_probe || !others_remain)
+    return run.log.end_with({FindingCode::kServiceNotReady, why + "; no fault was injected"});
+  run.listener.step(why + "; its workloads cannot pass");
+  return plan_without_service(run, preparation, service.name, why);
 }
 
 std::string why_baseline_is_unmet(const StageResult& result) {
@@ -85,28 +93,33 @@ ObjectiveOutcome outcome_since_heal(const RunContext& run, const PlannedService&
 
 }  // namespace
 
-Status wait_for_services(const RunContext& run, Watch& watch, const Plan& plan) {
+Status wait_for_services(const RunContext& run, Watch& watch, Preparation& preparation) {
   const MonoTime started = run.clock.now();
-  for (const PlannedService& service : plan.services) {
+  const std::vector<PlannedService> services = preparation.plan.services;  // the plan may change
+  for (const PlannedService& service : services) {
     run.listener.step(fmt::format("sending {:g} requests a second to {}", service.rate(), service.name));
     while (!has_served_for(run, service, kHealthyBeforeBaseline)) {
       const bool is_wrong = has_wrong_request(run.hub.clients().recent(service.name));
       const Nanos limit = is_wrong ? kWrongRequestGrace : run.experiment.steady.timeout;
-      if (run.clock.now() - started > limit)
-        return end_for_service(run, service, "did not serve all clients within " + format_duration(limit));
+      if (run.clock.now() - started > limit) {
+        ZQ_RETURN_IF_ERROR(
+            give_up_service(run, preparation, service, "did not serve all clients within " + format_duration(limit)));
+        break;
+      }
       ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
     }
   }
   return {};
 }
 
-Status require_baseline_objectives(const RunContext& run, Watch& watch, const Plan& plan, MonoTime from) {
+Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparation& preparation, MonoTime from) {
   const MonoTime deadline = run.clock.now() + run.experiment.steady.timeout;
   while (true) {
     const MonoTime until = run.clock.now();
-    ZQ_RETURN_IF_ERROR(await_requests(run, watch, plan));
+    ZQ_RETURN_IF_ERROR(await_requests(run, watch, preparation.plan));
     bool are_all_met = true;
-    for (const PlannedService& service : plan.services) {
+    const std::vector<PlannedService> services = preparation.plan.services;  // the plan may change
+    for (const PlannedService& service : services) {
       const std::vector<RequestInterval>& requests = run.hub.clients().recent(service.name).requests;
       // Memory has only the end of a very long baseline.
       const MonoTime since = requests.empty() ? from : std::max(from, requests.front().from());
@@ -114,7 +127,7 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, const Pl
       if (result.outcome == ObjectiveOutcome::kMet) continue;
       are_all_met = false;
       if (result.outcome == ObjectiveOutcome::kMissed || until > deadline)
-        return end_for_service(run, service, why_baseline_is_unmet(result));
+        ZQ_RETURN_IF_ERROR(give_up_service(run, preparation, service, why_baseline_is_unmet(result)));
     }
     if (are_all_met) return {};
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));

@@ -2,17 +2,19 @@
 // verdict, which reads the store, is final. Without services, none of these functions delays or shortens a run.
 #pragma once
 
+#include "controller/run/preparation.h"
 #include "controller/run/watch.h"
 
 namespace zq {
 
 // Waits until all clients are served and have opened their pools. Ends the run with kServiceNotReady after the timeout
 // of the steady state, or sooner if the request itself is wrong.
-Status wait_for_services(const RunContext& run, Watch& watch, const Plan& plan);
+// Here and below, a workload's readiness probe is dropped from the plan instead, while other workloads remain to test.
+Status wait_for_services(const RunContext& run, Watch& watch, Preparation& preparation);
 
 // Ends the run with kServiceNotReady unless all services have met their objectives since `from`, the start of the
 // baseline. It waits while there are too few requests to know.
-Status require_baseline_objectives(const RunContext& run, Watch& watch, const Plan& plan, MonoTime from);
+Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparation& preparation, MonoTime from);
 
 // Returns a service that is certain to miss its objective under the present faults, or null. `start` is T.
 [[nodiscard]] const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, MonoTime start);

@@ -121,8 +121,11 @@ class SignalChecks {
     bool always_healthy = true;
     for (const Series& series : run_.recorded.series) {
       if (!signals::is_health_check(series.signal)) continue;
+      const std::string check(*own_signal(series.signal));
+      const bool is_service = contains(names_of(run_.recorded.plan.services), check);
+      if (!is_service && is_service_of_app(run_.recorded.plan.apps, check)) continue;  // it failed in the baseline
       const std::string node = label_of(series, "node");
-      const std::string name = fmt::format("{}{}{}", *own_signal(series.signal), node.empty() ? "" : " on ", node);
+      const std::string name = fmt::format("{}{}{}", check, node.empty() ? "" : " on ", node);
       const TallyLine line({&series}, false);
       silent.emplace_back(name,
                           line.where([](const Tally& now) { return now.known() == 0; }, run_.whole, kShortestGap));
@@ -134,7 +137,7 @@ class SignalChecks {
         bad.pop_back();
       }
       // A service's objective says how many failures it may have, and for how long after a heal.
-      if (contains(names_of(run_.recorded.plan.services), *own_signal(series.signal))) continue;
+      if (is_service) continue;
       for (const FaultProof& fault : run_.faults) bad = without(bad, in_force(fault));
       // The answer to a query that began during a fault may arrive after its heal.
       std::erase_if(bad, [&](const Stretch& stretch) {

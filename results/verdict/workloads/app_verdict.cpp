@@ -34,6 +34,7 @@ std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) 
           "PodDisruptionBudget that asks for no majority",
           result.ready, result.wanted);
     case AppOutcome::kBrokenBefore:
+      if (!app.baseline_failure.empty()) return "even before the fault, " + app.baseline_failure;
       return app.no_requests == NoRequests::kUnanswered ? "its Service failed requests even before the fault"
                                                         : "it had no ready pod even before the fault";
     case AppOutcome::kNotReplaced:
@@ -100,6 +101,7 @@ std::string_view to_string(AppOutcome outcome) {
 
 std::string explain_app_stage(const PlannedApp& app, const AppStage& result) {
   std::string text = describe_app_outcome(app, result);
+  if (result.outcome == AppOutcome::kBrokenBefore) return text;
   if (result.lost > 0 && result.lost == result.before) {
     text += result.lost == 1 ? "; its only ready pod was on a lost node"
                              : fmt::format("; all {} ready pods were on lost nodes", result.lost);

@@ -272,8 +272,7 @@ AppStage judge_app_stage(const PlannedApp& app, const ServiceStage& stage, MonoT
   if (before && before->own_ready.empty()) return {.stage = stage, .outcome = AppOutcome::kBrokenBefore};
   AppStage result{.stage = stage, .unobserved = stage.until - stage.from};
   if (before && stage.from < stage.until) result = ReadinessJudge(app, stage, *before).judge(observations);
-  if (stage.has_fault && app.no_requests == NoRequests::kUnanswered)
-    result.outcome = std::max(result.outcome, AppOutcome::kBrokenBefore);
+  if (app.no_requests == NoRequests::kUnanswered) result.outcome = std::max(result.outcome, AppOutcome::kBrokenBefore);
   return result;
 }
 

@@ -247,6 +247,17 @@ TEST_F(WorkloadsInReports, TheHeadlineSaysWhatAPassLeavesOpen) {
   EXPECT_THAT(answer().headline(), testing::EndsWith("never lost"));
 }
 
+TEST_F(WorkloadsInReports, AFailureInTheBaselineLeavesOnlyItsWorkloadUntested) {
+  place_cart("a1");
+  run_.plan.services.clear();
+  run_.plan.apps[0].no_requests = NoRequests::kUnanswered;
+  run_.plan.apps[0].baseline_failure = "status 503";
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "broken before", "ok"));
+  EXPECT_THAT(answer().text(80, false), HasSubstr("503"));
+  run_.plan.expects_outage = true;
+  EXPECT_EQ(judged().front(), "inconclusive");
+}
+
 TEST_F(WorkloadsInReports, WhatWasNotShownHasNotSurvived) {
   send(shop_down(0, 0));
   place_cart("a1", 0);

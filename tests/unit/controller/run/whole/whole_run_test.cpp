@@ -624,6 +624,29 @@ TEST(ServiceInARun, GetsNoFaultIfItMissesItsObjectiveInTheBaseline) {
   EXPECT_FALSE(s.fleet->fault_at());
 }
 
+TEST(ServiceInARun, ThatRepeatsAFailingProbeLetsOtherWorkloadsBeTested) {
+  for (const int successes : {0, 80}) {
+    Scenario s;
+    s.add_service("apps = ['front']\n");
+    s.edit_cluster = [](Cluster& cluster) {
+      cluster.services.at(0).is_probe = true;
+      for (const char* const name : {"front", "cart"}) {
+        AppSpec& app = cluster.apps.emplace_back();
+        app.name = name;
+        app.name_space = "shop";
+        app.owner = {"Deployment", name};
+      }
+    };
+    s.does.request_status = [left = successes](std::size_t, bool) mutable { return --left < 0 ? 404 : 200; };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, RunVerdict::kInconclusive) << s.outcome.reason;
+    EXPECT_TRUE(s.fleet->fault_at());
+    const RecordedPlan plan = RecordedPlan::parse(s.record.plan_json);
+    EXPECT_THAT(plan.apps.at(0).baseline_failure, testing::HasSubstr("404"));
+    EXPECT_FALSE(plan.apps.at(1).no_requests);
+  }
+}
+
 TEST(ServiceInARun, IsAwaitedUnlessItsRequestIsWrong) {
   for (const int status : {401, 503}) {
     Scenario s;
