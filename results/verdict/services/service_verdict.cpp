@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "results/store/recorded_run.h"
 #include "results/verdict/services/service_text.h"
@@ -12,6 +13,9 @@ namespace {
 
 // An unfinished run lacks the requests that ended within this time, which is no gap of their clients.
 constexpr Nanos kTimeToRecordRequests = std::chrono::seconds(2);
+// A server that has stalled with its machine stays out of its balancer until its next health check. This is the default
+// period of Kubernetes' probes.
+constexpr Nanos kReachOfStall = std::chrono::seconds(10);
 
 // Stops counting the silent clients whose nodes left the run, if their zones have others.
 void excuse_departed_clients(const RecordedRun& recorded, const PlannedService& service,
@@ -50,12 +54,32 @@ bool cpu_explains_miss(const RecordedRun& recorded, const StageResult& result) {
   return was_short_of_cpu(recorded.series, result.stage.from, recovered) || waited >= recovered - *result.missed_at;
 }
 
-VerdictCode code_of_stage(const RecordedRun& recorded, const StageResult& result) {
+// Only a testbed reports its waits for a CPU. Elsewhere, clients that stall too often for a pass show an overload.
+// Returns whether the miss rests on the failures around those stalls.
+bool stalls_explain_miss(const RecordedRun& recorded, const PlannedService& service, const StageResult& result) {
+  std::set<MonoTime> stalls;
+  for (const RequestInterval& interval : recorded.requests) {
+    if (interval.unknown > 0 && result.unobserved.contains(interval.node)) stalls.insert(interval.from());
+  }
+  if (stalls.empty()) return false;
+  std::vector<RequestInterval> excused;
+  for (const RequestInterval& interval : recorded.requests) {
+    if (interval.service != service.name) continue;
+    RequestInterval& copy = excused.emplace_back(interval);
+    const auto stall = stalls.lower_bound(interval.from() - kReachOfStall);
+    if (stall != stalls.end() && *stall <= interval.from() + kReachOfStall)
+      copy.ok += std::exchange(copy.wrong, 0U) + std::exchange(copy.timed_out, 0U) + std::exchange(copy.errors, 0U);
+  }
+  return judge_stage(service, result.stage, excused).outcome != ObjectiveOutcome::kMissed;
+}
+
+VerdictCode code_of_stage(const RecordedRun& recorded, const PlannedService& service, const StageResult& result) {
   switch (result.outcome) {
     case ObjectiveOutcome::kMet:
       return VerdictCode::kHeld;
     case ObjectiveOutcome::kMissed:
-      return cpu_explains_miss(recorded, result) ? VerdictCode::kShortOfCpu : VerdictCode::kObjectiveMissed;
+      if (cpu_explains_miss(recorded, result)) return VerdictCode::kShortOfCpu;
+      return stalls_explain_miss(recorded, service, result) ? VerdictCode::kNotObserved : VerdictCode::kObjectiveMissed;
     case ObjectiveOutcome::kStillFailing:
       return VerdictCode::kStillFailing;
     case ObjectiveOutcome::kTooFewRequests:
@@ -71,7 +95,7 @@ const StageResult* deciding_stage(const RecordedRun& recorded, const ServiceResu
   const StageResult* worst = nullptr;
   for (const StageResult& result : service.stages) {
     if (result.stage.has_fault != has_fault || is_expected_outage(recorded.plan, service, result)) continue;
-    if (code_of_stage(recorded, result) == VerdictCode::kObjectiveMissed) return &result;
+    if (code_of_stage(recorded, service.service, result) == VerdictCode::kObjectiveMissed) return &result;
     if (worst == nullptr || stage_severity(result) >= stage_severity(*worst)) worst = &result;
   }
   return worst;
@@ -85,10 +109,12 @@ Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& serv
     verdict.evidence = "the run ended before that time";
     return verdict;
   }
-  verdict.code = code_of_stage(recorded, *result);
+  verdict.code = code_of_stage(recorded, service, *result);
   verdict.kind = info_of(verdict.code).kind;
   verdict.evidence = explain_stage(service, *result, recorded.failed_requests);
   if (verdict.code == VerdictCode::kShortOfCpu) verdict.evidence += "; but the testbed was short of CPU";
+  if (verdict.code == VerdictCode::kNotObserved && result->outcome == ObjectiveOutcome::kMissed)
+    verdict.evidence += "; but our clients stalled at those times, so the machines may have been overloaded";
   verdict.watched = to_seconds(result->stage.until - result->stage.from);
   verdict.at = result->missed_at;
   if (result->recovered_after) {

@@ -105,6 +105,22 @@ TEST_F(ServicesInReports, AMissNeedsAProvenFaultAndEnoughCpu) {
   EXPECT_THAT(judged(), ElementsAre("inconclusive", "fault-unproven", "held"));
 }
 
+TEST_F(ServicesInReports, AMissMustNotRestOnTimesAtWhichClientsStalled) {
+  const auto with_stall = [&](const std::string& node, double seconds, double down_until) {
+    send(shop_down(32, down_until));
+    for (RequestInterval& interval : run_.requests) {
+      if (interval.node == node && interval.from() >= test::shop_time(32) &&
+          interval.from() < test::shop_time(32 + seconds))
+        std::swap(interval.unknown, interval.wrong);
+    }
+    return judged().at(1);
+  };
+  EXPECT_EQ(with_stall("a1", 4, 40), "not-observed");
+  EXPECT_EQ(with_stall("a1", 4, 60), "objective-missed");
+  EXPECT_EQ(with_stall("a1", 1, 40), "objective-missed");
+  EXPECT_EQ(with_stall("b1", 4, 40), "objective-missed") << "that client is lost";
+}
+
 TEST_F(ServicesInReports, AFaultThatEndedEarlyShowsOnlyAMiss) {
   run_.events.push_back({kFault, EventKind::kEarlyEnd, "", "a service had missed its objective"});
   send(shop_down(0, 0));
