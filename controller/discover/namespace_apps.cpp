@@ -55,13 +55,13 @@ class NamespaceReader {
     }
     if (contains(pod_system(cluster_)->namespaces, listing_.name)) ZQ_RETURN_IF_ERROR(add_apps());
     for (AppSpec& app : cluster_.apps) {
-      if (!is_here(app)) continue;
-      find_services(app);
-      find_redundancy(app);
+      if (is_here(app)) find_services(app);
     }
     for (ServiceSpec& service : cluster_.services) ZQ_RETURN_IF_ERROR(resolve(service));
     for (AppSpec& app : cluster_.apps) {
-      if (is_here(app)) app.no_requests = add_probes(app);
+      if (!is_here(app)) continue;
+      app.no_requests = add_probes(app);
+      find_redundancy(app);
     }
     return {};
   }
@@ -135,6 +135,11 @@ class NamespaceReader {
     AppFacts facts;
     read_redundancy(*workload, neighbours, facts);
     app.needs_majority = facts.needs_majority || may_be_quorum(*workload, members);
+    for (const json* service : workload->services) {
+      // With affinity, each of our few clients may stay with a surviving pod.
+      if (measured_.contains(service) && text_at(*service, {"spec", "sessionAffinity"}) != "ClientIP") continue;
+      if (facts.kept_endpoints.contains(object_name(*service))) app.stale_balancers.push_back(object_name(*service));
+    }
   }
 
   void find_services(AppSpec& app) const {

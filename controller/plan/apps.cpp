@@ -41,7 +41,8 @@ std::vector<PlannedApp> plan_apps(const Cluster& cluster, const Experiment& expe
                    .no_requests = spec.no_requests,
                    .must_return = !states_its_end(experiment, spec.name),
                    .needs_majority = spec.needs_majority,
-                   .stand_ins = spec.stand_ins};
+                   .stand_ins = spec.stand_ins,
+                   .stale_balancers = spec.stale_balancers};
     for (const ServiceSpec& service : cluster.services) {
       if (!contains(service.apps, spec.name)) continue;
       app.services.push_back(service.name);

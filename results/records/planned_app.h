@@ -26,7 +26,8 @@ struct PlannedApp {
   bool has_own_requests = false;  // one of `services` is more than a repetition of its readiness probe
   bool has_sole_service = false;  // one of `services` is answered by no other app
   bool needs_majority = false;    // see AppSpec
-  std::vector<std::string> stand_ins = {};  // likewise; their instances count as its own
+  std::vector<std::string> stand_ins = {};        // likewise; their instances count as its own
+  std::vector<std::string> stale_balancers = {};  // see AppSpec
   std::string baseline_failure = {};  // how one of `services` failed before the faults; the plan then lacks that one
 };
 

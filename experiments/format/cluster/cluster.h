@@ -186,6 +186,8 @@ struct AppSpec {
   std::optional<NoRequests> no_requests = {};  // with kNetworkPolicy or kUnanswered, others may get requests
   bool needs_majority = false;                 // it may be a quorum, by its kind and its PodDisruptionBudget
   std::vector<std::string> stand_ins = {};     // the other apps that run the same programs behind its Services
+  // Its Services that keep lost pods as endpoints, and whose requests, if any, would not show that.
+  std::vector<std::string> stale_balancers = {};
 
   [[nodiscard]] bool is_canary() const { return selector.empty() && owner.name.empty(); }
 };

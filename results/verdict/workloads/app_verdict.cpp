@@ -28,6 +28,11 @@ std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) 
       return describe_shortage(result) + " near the end, which came before they were due";
     case AppOutcome::kUnsettled:
       return "it may have been in a restart loop";
+    case AppOutcome::kStaleEndpoint:
+      return fmt::format(
+          "Service {} keeps sending requests to lost pods, because of publishNotReadyAddresses, and the effect was not "
+          "measured",
+          result.stale_balancer);
     case AppOutcome::kNoMajority:
       return fmt::format(
           "it may be a quorum, and had only {} of the {} ready pods that a majority needs; if it is none, give it a "
@@ -93,9 +98,9 @@ Verdict verdict_of_app_stage(const RecordedRun& recorded, const PlannedApp& app,
 }  // namespace
 
 std::string_view to_string(AppOutcome outcome) {
-  static constexpr std::string_view kNames[] = {"met",         "not-observed",  "not-due",      "unsettled",
-                                                "no-majority", "broken-before", "not-replaced", "not-restored",
-                                                "restarted",   "down"};
+  static constexpr std::string_view kNames[] = {
+      "met",          "not-observed", "not-due",   "unsettled", "stale-endpoint", "no-majority", "broken-before",
+      "not-replaced", "not-restored", "restarted", "down"};
   return kNames[static_cast<std::size_t>(outcome)];
 }
 
@@ -147,8 +152,8 @@ std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded) {
     const PlannedApp& app = result.app;
     const AppStage* const faulty = recorded.plan.expects_outage ? nullptr : worst_app_stage(result, true);
     // Requests show more than the scheduler does, but no replacements, and a probe shows no quorum.
-    const bool requests_suffice =
-        app.has_sole_service && !app.replace_within && (app.has_own_requests || !app.needs_majority);
+    const bool requests_suffice = app.has_sole_service && app.stale_balancers.empty() && !app.replace_within &&
+                                  (app.has_own_requests || !app.needs_majority);
     if (faulty != nullptr && !(faulty->outcome == AppOutcome::kNotObserved && requests_suffice)) {
       verdicts.push_back({verdict_of_app_stage(recorded, app, faulty, kReadyDuringFault),
                           app.name + " had enough ready pods", describe_app_objective(app)});

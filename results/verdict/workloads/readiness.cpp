@@ -161,6 +161,9 @@ class ReadinessJudge {
     }
     const Nanos length = stage_.until - stage_.from;
     if (blind_ > kToleratedBlindness || result_.unobserved >= length) worsen(AppOutcome::kNotObserved);
+    for (const std::string& balancer : app_.stale_balancers) {
+      if (before_.behind(balancer).lost > 0 && worsen(AppOutcome::kStaleEndpoint)) result_.stale_balancer = balancer;
+    }
     take_restarts(observations.restarts(stage_.from, stage_.until));
     return std::move(result_);
   }

@@ -13,11 +13,12 @@ namespace zq {
 enum class AppOutcome {
   kMet,
   // These are inconclusive.
-  kNotObserved,   // no scheduler outside the lost nodes reported on it
-  kNotDue,        // the stage ended while instances were missing, but before their deadline
-  kUnsettled,     // instances on surviving nodes restarted, which may or may not be a loop that the fault caused
-  kNoMajority,    // it may be a quorum and lost its majority, and no real request shows whether it still served
-  kBrokenBefore,  // before the fault, it had no ready instance or failed requests
+  kNotObserved,    // no scheduler outside the lost nodes reported on it
+  kNotDue,         // the stage ended while instances were missing, but before their deadline
+  kUnsettled,      // instances on surviving nodes restarted, which may or may not be a loop that the fault caused
+  kStaleEndpoint,  // one of PlannedApp::stale_balancers led to a lost instance
+  kNoMajority,     // it may be a quorum and lost its majority, and no real request shows whether it still served
+  kBrokenBefore,   // before the fault, it had no ready instance or failed requests
   // These fail.
   kNotReplaced,  // lost instances had no ready replacement in time
   kNotRestored,  // after the heal, fewer were ready than before the fault
@@ -41,6 +42,7 @@ struct AppStage {
   std::string empty_balancer = {};  // a Service that had no ready endpoint, although instances were ready
   unsigned restarts = 0;            // in the whole stage
   bool has_balancer = false;        // instances were endpoints of a Service before the fault
+  std::string stale_balancer = {};  // that of kStaleEndpoint
 };
 
 struct AppResult {

@@ -206,6 +206,19 @@ TEST_F(NamespaceApps, MayBeAQuorumUnlessABudgetOrTheirKindDeniesIt) {
   EXPECT_FALSE(needs_majority(1));
 }
 
+TEST_F(NamespaceApps, NameTheServicesWhoseLostEndpointsNoRequestWouldShow) {
+  const auto stale = [&] { return found().value().apps.at(0).stale_balancers; };
+  front_spec()["publishNotReadyAddresses"] = true;
+  EXPECT_TRUE(stale().empty());
+  front_spec()["sessionAffinity"] = "ClientIP";
+  EXPECT_THAT(stale(), ElementsAre("front"));
+  front_spec().erase("sessionAffinity");
+  set_probe(R"({"exec": {}})");
+  EXPECT_THAT(stale(), ElementsAre("front"));
+  front_spec()["clusterIP"] = "None";
+  EXPECT_TRUE(stale().empty());
+}
+
 TEST_F(NamespaceApps, AnswerAUrlInsteadOfTheirProbe) {
   for (const std::string host : {"front", "front.shop:80", "front.shop.svc.cluster.local", "10.99.0.5"}) {
     const Cluster cluster = found({"http://" + host + "/pay?x=1"}).value();

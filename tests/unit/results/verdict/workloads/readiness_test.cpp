@@ -75,6 +75,15 @@ TEST_F(Readiness, EachServiceNeedsAnEndpoint) {
   EXPECT_EQ(outcome({pods_ready_on("a1", 1), primary_on("b1", 1, {}), primary_on("a1", 0, {{20, 1}})}), "met");
 }
 
+TEST_F(Readiness, ReadyPodsShowNothingIfAServiceKeepsLostOnes) {
+  const auto endpoint_on = [](const char* node) {
+    return app_series(signals::kAppReady, {{"node", node}, {"service", "all"}}, 1);
+  };
+  app_.stale_balancers = {"all"};
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1), endpoint_on("a1")}), "met");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1), endpoint_on("a1"), endpoint_on("b1")}), "stale-endpoint");
+}
+
 TEST_F(Readiness, ALikelyQuorumNeedsAMajorityOrRealRequests) {
   app_.needs_majority = true;
   EXPECT_EQ(outcome({pods_ready_on("a1", 2)}), "met");
