@@ -17,6 +17,7 @@
 #include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
 #include "controller/systems/topology_labels.h"
+#include "controller/testbed/project.h"
 
 namespace zq {
 namespace {
@@ -289,6 +290,8 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   FollowedLogs logs = follow_logs(run);
   NodeSet sampled = begin_sampling_connections(run);
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
+  if (run.cluster.compose() != nullptr)
+    run.log.merge(compose::assess_containers(run.cluster, preparation.plan, testbed::running_containers(run.site)));
   baseline.flow_seed = flow_seed;
   baseline.pods = std::move(pods);
   baseline.logs = std::move(logs);

@@ -207,7 +207,6 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
   if (result.pods.placement && !result.plan.faults.empty())
     run.log.merge(
         assess_never_lost(run.cluster, result.plan, *result.pods.placement, run.experiment.verify.service_paths));
-  run.log.merge(assess_never_lost_containers(run.cluster, result.plan));
   if (result.plan.seed) {
     run.log.event(EventKind::kFault, describe_seed(*result.plan.seed));
     run.listener.step(describe_seed(*result.plan.seed));

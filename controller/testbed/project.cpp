@@ -158,6 +158,16 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
   return {};
 }
 
+std::vector<compose::RunningContainer> running_containers(const Site& site) {
+  std::vector<compose::RunningContainer> running;
+  for (const Site::ProcessInfo& process : site.status().value_or(std::vector<Site::ProcessInfo>())) {
+    if (!process.alive || process.cgroup.empty()) continue;
+    running.push_back(
+        {process.node, process.name, read_file(fmt::format("/proc/{}/net/unix", process.pid)).value_or("")});
+  }
+  return running;
+}
+
 Status leave_project(const State& state) {
   if (!state.project->is_attached) return compose::remove_copy({state.project->engine}, state.project->name);
   Status all;

@@ -5,6 +5,7 @@
 #include <future>
 #include <stop_token>
 
+#include "controller/compose/gaps.h"
 #include "controller/testbed/site.h"
 #include "controller/testbed/state.h"
 
@@ -22,6 +23,9 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
 
 // Works like compose::with_addresses() for a cluster whose testbed is up. Returns any but a project unchanged.
 Result<Cluster> locate_containers(const Cluster& cluster);
+
+// Returns the containers that have a process now.
+[[nodiscard]] std::vector<compose::RunningContainer> running_containers(const Site& site);
 
 // Removes the copy, or what the agents have left in the user's containers. The agents must have ended.
 Status leave_project(const State& state);

@@ -73,16 +73,4 @@ Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPl
   return findings;
 }
 
-Findings assess_never_lost_containers(const Cluster& cluster, const Plan& plan) {
-  Findings findings;
-  if (cluster.compose() == nullptr || plan.faults.empty()) return findings;
-  std::vector<std::string> names = cluster.compose()->unfiltered;
-  for (const Node& node : cluster.nodes) {
-    const auto loses_it = [&](const PlannedFault& fault) { return fault.lost.contains(node.name); };
-    if (node.zone == kNeverLostZone && std::ranges::none_of(plan.faults, loses_it)) names.push_back(node.name);
-  }
-  if (!names.empty()) findings.add({FindingCode::kNeverLost, "never lost: " + join_first(names, names.size())});
-  return findings;
-}
-
 }  // namespace zq

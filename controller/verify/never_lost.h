@@ -12,7 +12,4 @@ namespace zq {
 [[nodiscard]] Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPlacement& placement,
                                          bool whole_zones);
 
-// Names the entry points and excluded containers of a Compose project, unless the plan takes them away.
-[[nodiscard]] Findings assess_never_lost_containers(const Cluster& cluster, const Plan& plan);
-
 }  // namespace zq

@@ -86,6 +86,9 @@ ZQ_FINDING(kNeverLost, "never-lost", kNote, kRun,
 ZQ_FINDING(kPodNeverLost, "pod-never-lost", kInconclusive, kRun,
   "A pod of an app, or one that apps may need, runs on a node that the faults left out, so it may have served although its zone was lost.",
   "Run an agent on that node, or move the pod to a worker that has one.")
+ZQ_FINDING(kNothingLost, "nothing-lost", kInconclusive, kRun,
+  "All containers that a fault was to take away had exited before it began.",
+  "Exclude the services that are jobs, or find out why the containers exit.")
 ZQ_FINDING(kFreshContact, "fresh-contact", kInvalid, kPackets,
   "A system kept receiving new messages across a complete partition, so some path bypasses the packet filters.",
   "Look for a proxy, gateway or tunnel among the undeclared addresses of the run, and declare it as [[external]].")

@@ -10,6 +10,7 @@
 #include "agent/base/prefix_map.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "controller/compose/gaps.h"
 #include "controller/run/services/service_prober.h"
 
 namespace zq {
@@ -234,6 +235,7 @@ void record_connections(const RunContext& run, const NodeSet& nodes, const Inven
   if (nodes.empty()) return;
   const ConnectionCollector collector(run.cluster, run.fleet, before);
   RecordedConnections records = collector.call(ConnectionsRequest::END, nodes, run.stop);
+  run.log.merge(compose::assess_outside_peers(run.cluster, records.groups));
   records.entries = collector.entries(run.hub);
   run.recorder.add_connections(std::move(records));
 }

@@ -3,6 +3,7 @@
 #include "agent/base/json.h"
 #include "controller/compose/cluster.h"
 #include "controller/compose/copy.h"
+#include "controller/compose/gaps.h"
 #include "controller/plan/groups.h"
 #include "controller/systems/files.h"
 
@@ -43,6 +44,14 @@ class ComposeProject : public testing::Test {
   }
   static NodeId id_of(const Cluster& cluster, const char* node) {
     return static_cast<NodeId>(cluster.find_node(node) - cluster.nodes.data());
+  }
+  Findings without_db(const std::vector<RunningContainer>& containers, bool kills = false) const {
+    const Cluster cluster = read().value();
+    Plan plan;
+    PlannedFault& fault = plan.faults.emplace_back();
+    fault.processes = kills;
+    fault.sides.push_back(NodeSet{id_of(cluster, "db-1")});
+    return assess_containers(cluster, plan, containers);
   }
 
   json model_ = parse_json(R"({"name": "shop", "services": {
@@ -147,6 +156,39 @@ TEST_F(ComposeProject, ACopyCanHaveTheAddressesOfAStoredRun) {
   json copy = model_of_copy(stored, "copy");
   EXPECT_EQ(copy["networks"]["back"]["ipam"]["config"][0]["subnet"], "10.89.2.0/24");
   EXPECT_EQ(copy["services"]["db-1-holder"]["networks"]["back"]["ipv4_address"], "10.89.2.4");
+}
+
+TEST_F(ComposeProject, NamesEveryServiceThatIsNeverLost) {
+  model_["services"]["exporter"]["network_mode"] = "service:proxy";
+  model_["services"]["signer"]["network_mode"] = "none";
+  EXPECT_THAT(without_db({}).texts(FindingEffect::kNote), ElementsAre("never lost: proxy-1 (exporter, proxy); signer"));
+}
+
+TEST_F(ComposeProject, TheLossOfAFinishedJobIsNoPass) {
+  const RunningContainer app{"app-1", "app"}, db{"db-1", "db"};
+  EXPECT_FALSE(without_db({app, db}).has(FindingEffect::kInconclusive));
+  EXPECT_THAT(without_db({app}).codes(), testing::Contains(FindingCode::kNothingLost));
+}
+
+TEST_F(ComposeProject, ASocketInASharedVolumeLeadsAroundANetworkFault) {
+  for (const char* const service : {"app", "db"})
+    model_["services"][service]["volumes"][0] = {{"source", "data"}, {"target", "/var/run/db"}};
+  const RunningContainer app{"app-1", "app"}, db{"db-1", "db", "0001 01 4711 /run/db/socket\n"};
+  EXPECT_THAT(without_db({app, db}).codes(), testing::Contains(FindingCode::kServiceAroundFault));
+  EXPECT_FALSE(without_db({app, db}, /*kills=*/true).has(FindingEffect::kInconclusive));
+  EXPECT_FALSE(without_db({db}).has(FindingEffect::kInconclusive));
+  const Findings only_files = without_db({app, RunningContainer{"db-1", "db", "0001 01 4711 /run/dbus/socket\n"}});
+  EXPECT_FALSE(only_files.has(FindingEffect::kInconclusive));
+  EXPECT_THAT(only_files.texts(FindingEffect::kNote), ElementsAre(HasSubstr("the shared volume data")));
+}
+
+TEST_F(ComposeProject, NamesDependenciesOutsideTheProject) {
+  std::vector<ConnectionGroup> groups{{.node = "app-1", .address = "10.89.2.4", .port = 5432, .peer_node = "db-1"},
+                                      {.node = "proxy-1", .inbound = true, .address = "10.89.1.1", .port = 8080}};
+  EXPECT_TRUE(assess_outside_peers(read().value(), groups).all().empty());
+  groups.front().peer_node.clear();
+  EXPECT_THAT(assess_outside_peers(read().value(), groups).texts(FindingEffect::kNote),
+              ElementsAre(HasSubstr("10.89.2.4:5432, used by app-1")));
 }
 
 TEST(ComposeNames, StayApartWhenTheyAreShortened) {

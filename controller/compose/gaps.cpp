@@ -1,0 +1,109 @@
+#include "controller/compose/gaps.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "agent/base/list.h"
+#include "agent/toml/hint.h"
+#include "controller/compose/containers.h"
+
+namespace zq::compose {
+namespace {
+
+constexpr std::size_t kOutsidePeersShown = 8;
+
+std::vector<std::string> spared_containers(const Cluster& cluster, const Plan& plan, const nlohmann::json& model) {
+  std::vector<std::string> names = cluster.compose()->unfiltered;
+  for (const Node& node : cluster.nodes) {
+    const auto loses_it = [&](const PlannedFault& fault) { return fault.lost.contains(node.name); };
+    if (node.zone != kNeverLostZone || std::ranges::any_of(plan.faults, loses_it)) continue;
+    names.push_back(node.roles.size() < 2 ? node.name : fmt::format("{} ({})", node.name, fmt::join(node.roles, ", ")));
+  }
+  for (const auto& service : members_at(model, {"services"}).items()) {
+    if (text_at(service.value(), {"network_mode"}) == "none") names.push_back(service.key());
+  }
+  return names;
+}
+
+// A volume, or a path of the host.
+struct MountedSource {
+  std::set<std::string> nodes = {};
+  std::set<std::string> with_socket = {};  // the nodes that have a Unix socket in it
+  bool is_written = false;
+};
+
+bool has_socket_in(const RunningContainer& container, std::string folder) {
+  if (!folder.ends_with('/')) folder += '/';
+  // In most images, /var/run is a link to /run.
+  if (folder.starts_with("/var/run/")) folder.erase(0, folder.find("/run/"));
+  const auto has = [&](const char* start) { return container.unix_sockets.find(start + folder) != std::string::npos; };
+  return has(" ") || (folder.starts_with("/run/") && has(" /var"));
+}
+
+std::map<std::string, MountedSource> mounted_sources(const nlohmann::json& model,
+                                                     const std::vector<RunningContainer>& running) {
+  std::map<std::string, MountedSource> sources;
+  for (const RunningContainer& container : running) {
+    for (const nlohmann::json& mount : json_list(model, {"services", container.service, "volumes"})) {
+      MountedSource& source = sources[text_at(mount, {"source"})];
+      source.nodes.insert(container.node);
+      source.is_written |= !json_bool(mount, {"read_only"}).value_or(false);
+      if (has_socket_in(container, text_at(mount, {"target"}))) source.with_socket.insert(container.node);
+    }
+  }
+  sources.erase("");  // anonymous volumes are not shared
+  return sources;
+}
+
+}  // namespace
+
+Findings assess_containers(const Cluster& cluster, const Plan& plan, const std::vector<RunningContainer>& running) {
+  Findings findings;
+  if (cluster.compose() == nullptr || plan.faults.empty()) return findings;
+  const nlohmann::json model = parse_json(cluster.compose()->model);
+  const std::map<std::string, MountedSource> sources = mounted_sources(model, running);
+  std::vector<std::string> spared = spared_containers(cluster, plan, model);
+  for (const PlannedFault& fault : plan.faults) {
+    if (fault.sides.empty() || fault.sides.front().empty()) continue;
+    std::set<std::string> side;
+    for (const NodeId node : fault.sides.front()) side.insert(cluster.nodes[node].name);
+    const auto is_inside = [&](const std::string& node) { return side.contains(node); };
+    if (std::ranges::none_of(running, is_inside, &RunningContainer::node)) {
+      findings.add({FindingCode::kNothingLost,
+                    fmt::format("the fault took nothing away: {} had exited; exclude jobs, as with `survive --exclude`",
+                                fmt::join(side, ", "))});
+    }
+    for (const auto& [name, source] : sources) {
+      if (std::ranges::none_of(source.nodes, is_inside) || std::ranges::all_of(source.nodes, is_inside)) continue;
+      if (source.is_written) add_once(spared, "the shared volume " + name);
+      if (fault.processes || source.with_socket.empty()) continue;
+      findings.add({FindingCode::kServiceAroundFault,
+                    fmt::format("no network fault cuts the Unix socket of {} in the volume {}; place {} in one zone, "
+                                "or use `survive --fault down`",
+                                *source.with_socket.begin(), name, fmt::join(source.nodes, ", "))});
+    }
+  }
+  if (!spared.empty()) findings.add({FindingCode::kNeverLost, "never lost: " + join_first(spared, spared.size())});
+  return findings;
+}
+
+Findings assess_outside_peers(const Cluster& cluster, const std::vector<ConnectionGroup>& groups) {
+  Findings findings;
+  if (cluster.compose() == nullptr) return findings;
+  std::map<std::string, std::set<std::string>> clients;
+  for (const ConnectionGroup& group : groups) {
+    if (group.inbound || !group.peer_node.empty() || group.kind == SocketKind::kUnix) continue;
+    const std::string host = group.address.find(':') == std::string::npos ? group.address : "[" + group.address + "]";
+    clients[fmt::format("{}:{}", host, group.port)].insert(group.node);
+  }
+  if (clients.empty()) return findings;
+  std::vector<std::string> peers;
+  for (const auto& [peer, nodes] : clients)
+    peers.push_back(fmt::format("{}, used by {}", peer, fmt::join(nodes, ", ")));
+  findings.add(
+      {FindingCode::kNeverLost, "outside the project, so never lost: " + join_first(peers, kOutsidePeersShown)});
+  return findings;
+}
+
+}  // namespace zq::compose

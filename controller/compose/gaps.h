@@ -1,0 +1,23 @@
+// Finds what the faults of a run on a Compose project leave out. Other clusters have no such findings.
+#pragma once
+
+#include "controller/plan/plan.h"
+#include "results/records/connections.h"
+#include "results/records/findings.h"
+
+namespace zq::compose {
+
+struct RunningContainer {
+  std::string node, service;
+  std::string unix_sockets = {};  // the text of its /proc/net/unix
+};
+
+// Names the containers and the shared volumes that the plan does not take away. A side of a fault on which nothing
+// runs prevents a pass, and so does a Unix socket that leads around a network fault.
+[[nodiscard]] Findings assess_containers(const Cluster& cluster, const Plan& plan,
+                                         const std::vector<RunningContainer>& running);
+
+// Names the addresses outside the project to which containers have connected.
+[[nodiscard]] Findings assess_outside_peers(const Cluster& cluster, const std::vector<ConnectionGroup>& groups);
+
+}  // namespace zq::compose
