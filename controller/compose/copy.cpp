@@ -37,6 +37,20 @@ std::string replica_service(const Container& container) {
 }
 bool is_external(const json& object) { return json_bool(object, {"external"}).value_or(false); }
 
+// Returns whether the service has rights on the host, or on a container outside the project.
+bool reaches_host(const json& service) {
+  const auto is_foreign = [](const json& value) {
+    const std::string mode = text_at(value, {});
+    return mode == "host" || mode.starts_with("container:");
+  };
+  for (const char* const key : {"network_mode", "pid", "ipc"}) {
+    if (service.contains(key) && is_foreign(service[key])) return true;
+  }
+  const json& lenders = json_list(service, {"volumes_from"});
+  return json_bool(service, {"privileged"}).value_or(false) || service.contains("devices") ||
+         service.contains("use_api_socket") || std::any_of(lenders.begin(), lenders.end(), is_foreign);
+}
+
 class ModelCopier {
  public:
   ModelCopier(const Cluster& cluster, std::string project)
@@ -54,6 +68,7 @@ class ModelCopier {
         if (is_external(entry.value())) continue;
         entry.value()["labels"][kCopyLabel] = project_;
         entry.value()["name"] = project_ + "_" + entry.key();
+        if (entry.value().contains("driver_opts")) entry.value()["driver_opts"].erase("com.docker.network.bridge.name");
       }
     }
     for (const auto& entry : copy_["services"].items()) adapt(entry.key(), entry.value());
@@ -196,22 +211,23 @@ json model_of_copy(const Cluster& cluster, const std::string& project) { return 
 
 std::vector<std::string> shared_with_copy(const json& model) {
   std::vector<std::string> shared;
-  for (const json& service : members_at(model, {"services"})) {
-    for (const json& mount : json_list(service, {"volumes"})) {
-      if (json_bool(mount, {"read_only"}).value_or(false)) continue;
+  for (const auto& service : members_at(model, {"services"}).items()) {
+    for (const json& mount : json_list(service.value(), {"volumes"})) {
       const std::string source = text_at(mount, {"source"});
+      const bool is_bind = text_at(mount, {"type"}) == "bind";
+      // A read-only mount does not protect a device or a socket, such as Docker's.
+      if (std::error_code missing;
+          json_bool(mount, {"read_only"}).value_or(false) && !(is_bind && std::filesystem::is_other(source, missing)))
+        continue;
       const json& volume = members_at(model, {"volumes", source});
       if (is_external(volume) || volume.contains("driver_opts")) add_once(shared, "volume " + source);
-      if (std::error_code missing;
-          text_at(mount, {"type"}) == "bind" && !std::filesystem::is_regular_file(source, missing))
-        add_once(shared, source);
+      if (is_bind) add_once(shared, source);
     }
-    for (const json& from : json_list(service, {"volumes_from"})) {
-      if (text_at(from, {}).starts_with("container:")) add_once(shared, "volumes of " + text_at(from, {}));
-    }
+    if (reaches_host(service.value())) shared.push_back("machine through the service " + service.key());
   }
   for (const auto& network : members_at(model, {"networks"}).items()) {
-    if (is_external(network.value())) shared.push_back("network " + network.key());
+    if (is_external(network.value()) || json_string(network.value(), {"driver"}).value_or("bridge") != "bridge")
+      shared.push_back("network " + network.key());
   }
   return shared;
 }

@@ -12,8 +12,8 @@ namespace zq::compose {
 // Returns the model of the copy with the name `project`. If the cluster has real addresses, the containers get those.
 [[nodiscard]] nlohmann::json model_of_copy(const Cluster& cluster, const std::string& project);
 
-// Describes what a copy could change of the user's: external networks, and writable mounts other than its own volumes.
-// A single file is taken for configuration.
+// Describes what a copy could change of the user's: networks other than its own bridges, writable mounts other than
+// its own volumes, and the machine if a service has rights on it.
 [[nodiscard]] std::vector<std::string> shared_with_copy(const nlohmann::json& model);
 
 // Pulls or builds missing images, starts the copy, and waits for its health checks. Fails with kUnavailable if a

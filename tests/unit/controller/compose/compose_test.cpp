@@ -120,7 +120,9 @@ TEST_F(ComposeProject, RefusesContainersThatAreNotItsNodes) {
 }
 
 TEST_F(ComposeProject, ACopyTakesNoNameOfTheUsersObjects) {
+  model_["networks"]["back"]["driver_opts"]["com.docker.network.bridge.name"] = "br0";
   json copy = model_of_copy(read().value(), "copy");
+  EXPECT_TRUE(copy["networks"]["back"]["driver_opts"].empty());
   EXPECT_EQ(copy["volumes"]["data"]["name"], "copy_data");
   EXPECT_EQ(copy["volumes"]["shared"]["name"], "shared");
   EXPECT_EQ(copy["networks"]["back"]["name"], "copy_back");
@@ -136,6 +138,15 @@ TEST_F(ComposeProject, ACopyThatCanChangeTheUsersDataIsReal) {
   EXPECT_FALSE(is_real_with("bind", "/srv", true));
   EXPECT_TRUE(is_real_with("bind", "/srv", false));
   EXPECT_TRUE(is_real_with("volume", "shared", false));
+  EXPECT_TRUE(is_real_with("bind", "/etc/passwd", false));
+  EXPECT_TRUE(is_real_with("bind", "/dev/null", true));
+}
+
+TEST(ComposeCopy, SharesTheMachineThroughRightsAndNetworks) {
+  for (const char* const model :
+       {R"({"services": {"a": {"privileged": true}}})", R"({"services": {"a": {"pid": "host"}}})",
+        R"({"services": {"a": {"volumes_from": ["container:b"]}}})", R"({"networks": {"a": {"driver": "macvlan"}}})"})
+    EXPECT_EQ(shared_with_copy(parse_json(model)).size(), 1U) << model;
 }
 
 TEST_F(ComposeProject, HoldersOwnTheNetworksOfACopy) {
