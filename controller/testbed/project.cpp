@@ -62,6 +62,15 @@ Result<std::string> cgroup_of_container(const compose::Container& container) {
               container.name());
 }
 
+// Returns the cgroup that a container without a process gets when it restarts.
+Result<std::string> cgroup_beside_owner(const compose::Container& container,
+                                        const std::vector<compose::Container>& all) {
+  const compose::Container& owner = *std::ranges::find_if(
+      all, [&](const compose::Container& other) { return other.owns_network && other.node == container.node; });
+  ZQ_TRY(std::string path, cgroup_of_container(owner));
+  return path.replace(path.find(owner.id), owner.id.size(), container.id);
+}
+
 Status enter_network(const compose::Container& owner, State& state) {
   const Layout layout{state.cluster};
   state.project->networks[owner.node] = identity_of(owner.pid);
@@ -145,9 +154,8 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
   ZQ_RETURN_IF_ERROR(compose::with_addresses(cluster, containers));
   for (const compose::Container& container : containers) {
     if (container.node.empty() || container.has_ended()) continue;
-    const Result<std::string> cgroup = cgroup_of_container(container);
-    // The holder has shown that the engine is local, so this container has only just done its work.
-    if (!cgroup && !container.owns_network && container.restart == "no") continue;
+    Result<std::string> cgroup = cgroup_of_container(container);
+    if (!cgroup && !container.owns_network) cgroup = cgroup_beside_owner(container, containers);
     if (!cgroup) return tl::unexpected(cgroup.error());
     if (container.owns_network) ZQ_RETURN_IF_ERROR(enter_network(container, state));
     if (container.is_holder) continue;
