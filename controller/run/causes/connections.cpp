@@ -21,6 +21,8 @@ using zonequake::ConnectionsRequest;
 constexpr Nanos kConnectionsTimeout = std::chrono::seconds(5);
 constexpr std::size_t kRowsOfAllNodes = 10'000;  // in one round of samples
 constexpr int kMostServiceHops = 5;
+// It answers inside each container, on a random port. That is no dependency that a zone could take away.
+constexpr const char* kDockerResolver = "127.0.0.11";
 
 // Finds the node that has an address, on itself or in a container.
 class AddressHolders {
@@ -170,7 +172,9 @@ class ConnectionCollector {
         record.owner = roles.size() == 1 ? roles.front() : record.program;
       return record;
     };
-    for (const auto& group : reported.groups()) records.groups.push_back(named(group_record(sample, group, holders_)));
+    for (const auto& group : reported.groups()) {
+      if (group.address() != kDockerResolver) records.groups.push_back(named(group_record(sample, group, holders_)));
+    }
     for (const auto& listener : reported.listeners())
       records.listeners.push_back(named(listener_record(sample, listener)));
     records.samples.push_back(std::move(sample));
