@@ -64,8 +64,12 @@ void SystemAdapter::leave_out(std::string_view name) {
   std::erase_if(probes_, [&](const NodeProbe& probe) { return probe.probe.id() == id; });
 }
 
-void SystemAdapter::add_tcp_rto_probes(const std::vector<SystemNode>& nodes) {
+void SystemAdapter::add_tcp_rto_probes(const SystemSpec& system, const std::vector<SystemNode>& nodes) {
   for (const SystemNode& node : nodes) {
+    if (system.is_in_pods()) {
+      rto_max_[node.id] = kTcpRtoMax;
+      continue;
+    }
     zonequake::Probe& probe =
         add_probe(node, "tcp", std::chrono::seconds(30), std::chrono::seconds(3), &SystemAdapter::tcp);
     set_command(probe, {"/bin/cat", "/proc/sys/net/ipv4/tcp_rto_max_ms"});

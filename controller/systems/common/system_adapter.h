@@ -54,8 +54,8 @@ class SystemAdapter : public Adapter {
   void leave_out(std::string_view name);
 
   // Adds probes that read each node's maximum TCP retransmission timeout. This kernel setting accounts for much of the
-  // recovery time after a partition heals.
-  void add_tcp_rto_probes(const std::vector<SystemNode>& nodes);
+  // recovery time after a partition heals. Pods do not inherit it from their nodes, so they get the kernel's default.
+  void add_tcp_rto_probes(const SystemSpec& system, const std::vector<SystemNode>& nodes);
   // Returns the nodes' largest maximum TCP retransmission timeout in seconds, or nullopt until a node has reported one.
   [[nodiscard]] std::optional<double> rto_max() const;
 

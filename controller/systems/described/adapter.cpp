@@ -103,7 +103,7 @@ DescribedAdapter::DescribedAdapter(Evaluator evaluator, std::vector<std::string>
       apps_(std::move(apps)),
       member_nodes_(nodes_) {
   for (const BoundSpec& bound : evaluator_.file.bounds) needs_rto_ |= contains(bound.time.variables(), kTcpRtoMaxName);
-  if (needs_rto_) add_tcp_rto_probes(nodes_);
+  if (needs_rto_) add_tcp_rto_probes(evaluator_.system, nodes_);
 }
 
 Status DescribedAdapter::add_probes_on(const SystemNode& node) {

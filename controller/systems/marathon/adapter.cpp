@@ -62,7 +62,7 @@ class MarathonAdapter final : public SystemAdapter {
     for (const SystemNode& node : host_nodes_) {
       if (node.has_role("agent")) app_zones_.insert(node.zone);
     }
-    add_tcp_rto_probes(host_nodes_);
+    add_tcp_rto_probes(system, host_nodes_);
     for (NodeProbe& probe : zookeeper_.probes()) {
       add(std::move(probe), [this](const Answer& answer) { return zookeeper_.learn(answer); });
     }

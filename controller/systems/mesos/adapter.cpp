@@ -64,7 +64,7 @@ class MesosAdapter final : public SystemAdapter {
       if (!node.has_role("agent")) continue;
       settings_.largest_zone = std::max(settings_.largest_zone, ++agents_in_[node.zone]);
     }
-    add_tcp_rto_probes(nodes_);
+    add_tcp_rto_probes(system, nodes_);
     for (NodeProbe& probe : zookeeper_.probes()) {
       add(std::move(probe), [this](const Answer& answer) { return zookeeper_.learn(answer); });
     }

@@ -31,7 +31,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
         max_notification_(
             from_option("longest pause between an election's notifications", options, "max_notification_ms")),
         members_(nodes_) {
-    add_tcp_rto_probes(nodes_);
+    add_tcp_rto_probes(system, nodes_);
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       const auto add_four_letter_probe = [&](const char* name, Nanos interval, auto take) {
         zonequake::FourLetterProbe& word = *add_probe(nodes_[i], name, interval, kTimeout, take).mutable_four_letter();

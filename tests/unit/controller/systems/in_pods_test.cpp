@@ -83,5 +83,24 @@ TEST_F(InPodsTest, EachNodeWritesThroughOneOfItsPods) {
   EXPECT_EQ(probes[1].probe.workload().arguments(2), "http://10.98.3.1:2379");
 }
 
+TEST_F(InPodsTest, TheChartAllowsTheUnprivilegedProgramsOfTheShippedStores) {
+  std::ifstream file(std::string(ZQ_SOURCE_DIR) + "/agent/package/chart/values.yaml");
+  const std::string values{std::istreambuf_iterator<char>(file), {}};
+  const std::string plain = "{ip}:1", url = "http://{ip}:1";
+  const std::map<std::string, std::string> endpoints{
+      {"consul", url},  {"etcd", url},       {"mongodb", plain},        {"nats", url},
+      {"patroni", url}, {"rabbitmq", plain}, {"redis-sentinel", plain}, {"zookeeper", plain}};
+  for (const auto& [kind, endpoint] : endpoints) {
+    system_.kind = kind;
+    system_.endpoint = endpoint;
+    system_.traits = known_kinds().at(kind);
+    for (const NodeProbe& probe : adapter_of(cluster_)->probes()) {
+      if (!probe.probe.exec().unprivileged()) continue;
+      const std::string& program = probe.probe.exec().argv(0);
+      EXPECT_NE(values.find(fmt::format("\"{}\",", program)), std::string::npos) << kind << " runs " << program;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace zq::test
