@@ -175,24 +175,36 @@ void check_return(Evaluation& run, const RecordedSystem& system, const std::stri
   }
 }
 
-// Returns whether Kubernetes replaced a pod on a node that a fault had hit by then. A crash only restarts the
-// container.
-bool may_be_evicted(const Evaluation& run, const std::string& node, MonoTime at) {
-  return findings_in(run.recorded.events).nodes(FindingCode::kMemberReplaced).contains(node) &&
-         std::ranges::any_of(run.faults, [&](const FaultProof& fault) {
-           return contains(fault.hit, node) && in_force(fault).from < at;
-         });
+// Returns why an exit may be no eviction by a fault, although a pod of its node was replaced; or else an empty text.
+// The record has only the node of a replacement.
+std::string doubt_about_eviction(const Evaluation& run, const std::string& node, MonoTime at) {
+  std::set<std::pair<std::string, std::string>> members;
+  for (const Series& series : run.recorded.series) {
+    if (series.signal == signals::kProcessUp && label_of(series, "node") == node && series.labels.contains("pod"))
+      members.emplace(label_of(series, "system"), label_of(series, "pod"));
+  }
+  if (members.size() > 1) return "it or another pod of its node was replaced";
+  const bool was_hit = std::ranges::any_of(
+      run.faults, [&](const FaultProof& fault) { return contains(fault.hit, node) && in_force(fault).from < at; });
+  return was_hit ? "" : "the pod was replaced, although no fault had hit its node";
 }
 
 }  // namespace
 
 void check_crashes(Evaluation& run, const RecordedSystem& system) {
   if (system.promises.exits_by_design) return;
+  // A crash only restarts the container.
+  const std::set<std::string> with_replacement = findings_in(run.recorded.events).nodes(FindingCode::kMemberReplaced);
   for (const auto& [place, server] : servers_of(run, system)) {
     const auto& [node, pod] = place;
     run.observed(Invariant::kProcessCrashed, server.up->at(run.whole.until - Nanos{1}) > 0.0);
     std::vector<ServerExit> crashes = crashes_of(run, system, node, server);
-    if (!pod.empty() && !crashes.empty() && may_be_evicted(run, node, crashes.front().seen)) {
+    if (!pod.empty() && !crashes.empty() && with_replacement.contains(node)) {
+      if (const std::string doubt = doubt_about_eviction(run, node, crashes.front().seen); !doubt.empty()) {
+        run.doubts.emplace(Invariant::kProcessCrashed,
+                           fmt::format("The server of {} in pod {} exited {}; {}", system.name, pod,
+                                       run.when(crashes.front().seen), doubt));
+      }
       run.observed(Invariant::kProcessCrashed, false);
       // The downtime and the restart are the same exit. Later ones are those of the replacement.
       const MonoTime evicted = crashes.front().last_up;

@@ -386,13 +386,15 @@ TEST_F(InvariantsTest, TheExitOfAnyPodOfANodeIsACrashUnlessAFaultEvictedIt) {
   fault("partition", {{"a"}, {"b", "c"}});
   EXPECT_EQ(state_of(kProcessCrashed), "violated");
   events_ = {finding_event(ns(39), {FindingCode::kMemberReplaced, "replaced", "a"})};
+  EXPECT_EQ(state_of(kProcessCrashed), "doubted") << "that may have been its neighbour";
+  series_.erase("process.upb");
   EXPECT_EQ(state_of(kProcessCrashed), "undecided");
   set("process.restarts", "a", 0, {{40, 1}, {60, 2}});
   series_["process.restartsa"].labels["pod"] = "s-0";
   EXPECT_EQ(state_of(kProcessCrashed), "violated") << "the replacement crashed";
   series_.erase("process.restartsa");
   faults_.clear();
-  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+  EXPECT_EQ(state_of(kProcessCrashed), "doubted") << "someone deleted it";
 }
 
 }  // namespace
