@@ -136,6 +136,7 @@ class NamespaceReader {
     read_redundancy(*workload, neighbours, facts);
     app.needs_majority = facts.needs_majority || may_be_quorum(*workload, members);
     for (const json* service : workload->services) {
+      if (ServiceState::parse(*service).is_pinned) continue;  // its ready endpoints show whether it moves
       // With affinity, each of our few clients may stay with a surviving pod.
       if (measured_.contains(service) && text_at(*service, {"spec", "sessionAffinity"}) != "ClientIP") continue;
       if (facts.kept_endpoints.contains(object_name(*service))) app.stale_balancers.push_back(object_name(*service));
@@ -196,7 +197,7 @@ class NamespaceReader {
       if (!contains(app.services, object_name(service))) continue;
       is_measured |= measured_.contains(&service);
       // The Service of one member is lost with that member's zone by design.
-      if (measured_.contains(&service) || (ServiceState::parse(service).is_for_single_pod && pods.size() > 1)) continue;
+      if (measured_.contains(&service) || (ServiceState::parse(service).is_member_address && pods.size() > 1)) continue;
       auto found = ServiceRoute(cluster_, listing_, service).probe_service();
       if (ServiceSpec* const spec = std::get_if<ServiceSpec>(&found)) {
         add_probe(std::move(*spec), service);

@@ -513,7 +513,7 @@ class KubernetesAdapter final : public SystemAdapter {
       for (const auto& [service, count] : pods.ready_behind) {
         if (service.empty()) continue;
         there["service"] = service;
-        const bool counts = services.contains(service) && !services.at(service).is_for_single_pod;
+        const bool counts = services.contains(service) && !services.at(service).is_member_address;
         add_count(values, {signals::kAppReady, there}, counts ? count : 0);
       }
     }

@@ -55,6 +55,11 @@ double sidecar_restarts(const json& pod) {
   return restarts;
 }
 
+// Returns whether a name has the last part of a pod's name as a word, as "kafka-0-external" has that of "kafka-0".
+bool has_ordinal_of(const std::string& name, const std::string& pod) {
+  return (name + "-").find("-" + pod.substr(pod.rfind('-') + 1) + "-") != std::string::npos;
+}
+
 std::string state_of(const json& pod) {
   const std::string phase = text_at(pod, {"status", "phase"});
   if (phase == "Succeeded" || phase == "Failed") return "ended";
@@ -132,9 +137,11 @@ EndpointSliceState EndpointSliceState::parse(const json& object) {
 ServiceState ServiceState::parse(const json& object) {
   ServiceState service;
   // These labels are those of StatefulSets, Strimzi and CloudNativePG.
-  for (const auto& [key, value] : json_texts(object, {"spec", "selector"}))
-    service.is_for_single_pod |=
-        key.ends_with("/pod-name") || key.ends_with("/pod-index") || key.ends_with("/instanceName");
+  for (const auto& [key, value] : json_texts(object, {"spec", "selector"})) {
+    if (!key.ends_with("/pod-name") && !key.ends_with("/pod-index") && !key.ends_with("/instanceName")) continue;
+    service.is_member_address = has_ordinal_of(object_name(object), value);
+    service.is_pinned = !service.is_member_address;
+  }
   const auto address = IpAddress::parse(text_at(object, {"spec", "clusterIP"}));
   for (const json& port : json_list(object, {"spec", "ports"})) {
     if (address && service.url.empty() && text_at(port, {"protocol"}) == "TCP")

@@ -74,8 +74,10 @@ struct EndpointSliceState {
 };
 
 struct ServiceState {
-  std::string url;                 // "tcp://CLUSTER-IP:PORT"; empty if it is headless or has no TCP port
-  bool is_for_single_pod = false;  // it selects a pod by its name, so it is lost with that pod by design
+  std::string url;  // "tcp://CLUSTER-IP:PORT"; empty if it is headless or has no TCP port
+  // It selects a pod by its name. It is then either that member's address, such as "db-0", and lost with it by design,
+  // or a role that is pinned to it, such as "db-primary".
+  bool is_member_address = false, is_pinned = false;
 
   static ServiceState parse(const nlohmann::json& object);
 };

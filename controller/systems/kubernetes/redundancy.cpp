@@ -6,6 +6,7 @@
 #include "agent/base/list.h"
 #include "controller/plan/apps.h"
 #include "controller/systems/kubernetes/fields.h"
+#include "controller/systems/kubernetes/objects.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -56,10 +57,11 @@ void read_redundancy(const PodWorkload& workload, const PodList& neighbours, App
         workload.budgets, [&](const json* budget) { return budget_asks_for_majority(*budget, workload, neighbours); });
   }
   for (const json* service : workload.services) {
-    if (json_bool(*service, {"spec", "publishNotReadyAddresses"}) != true || !balances_over_nodes(service)) continue;
     const auto is_endpoint = [&](const json* pod) { return service_selects(*service, object_labels(*pod)); };
     // Like a headless Service, one for a single pod only gives a member a stable address.
-    if (std::ranges::count_if(neighbours, is_endpoint) < 2) continue;
+    const bool keeps_unready = json_bool(*service, {"spec", "publishNotReadyAddresses"}) == true &&
+                               balances_over_nodes(service) && std::ranges::count_if(neighbours, is_endpoint) > 1;
+    if (!keeps_unready && !ServiceState::parse(*service).is_pinned) continue;
     for (const json* pod : workload.pods) {
       if (is_endpoint(pod)) app.kept_endpoints[object_name(*service)].push_back(text_at(*pod, {"spec", "nodeName"}));
     }

@@ -26,7 +26,8 @@ const LossHazardText& loss_hazard_text(LossHazard hazard) {
       {"not-ready", "not ready", "repair it, and check again"},
       {"none-left", "DOWN", "run it in at least two zones, with a topology spread constraint"},
       {"no-quorum", "NO QUORUM", "spread three or more members evenly over three zones"},
-      {"endpoints-stay", "ERRORS", "give its clients a Service without publishNotReadyAddresses"},
+      {"endpoints-stay", "ERRORS",
+       "give its clients a Service without publishNotReadyAddresses that selects no pod by name"},
       {"constraints", "pending", "loosen these rules, or add nodes that meet them"},
       {"spread", "pending", "set nodeTaintsPolicy: Honor without minDomains, or whenUnsatisfiable: ScheduleAnyway"},
       {"no-room", "pending", "add nodes or lower the requests, unless you rely on autoscaling or preemption"},
@@ -49,7 +50,7 @@ std::string loss_hazard_cause(const PredictedWorkload& workload, const Predicted
       return fmt::format("it keeps {}, but its disruption budget suggests a quorum of {}",
                          plural(loss.left, "ready pod"), workload.quorum);
     case LossHazard::kEndpointsStay:
-      return fmt::format("the lost pods remain endpoints of Service {}", fmt::join(loss.balancers, " and "));
+      return fmt::format("the lost pods remain the targets of Service {}", fmt::join(loss.balancers, " and "));
     case LossHazard::kConstraints:
       return "node selection, taints, volumes, host ports or anti-affinity leave no node for its replacements";
     case LossHazard::kSpread:

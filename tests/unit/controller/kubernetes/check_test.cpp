@@ -197,6 +197,16 @@ TEST_F(KubernetesCheck, EndpointsStayOnlyInAServiceThatBalancesOverUnreadyPods) 
   }
 }
 
+TEST_F(KubernetesCheck, AServiceThatIsPinnedToAPodIsMissedUnlessItIsItsAddress) {
+  place("StatefulSet", "ab");
+  all("pods")[0]["metadata"]["labels"]["statefulset.kubernetes.io/pod-name"] = "set-0";
+  json& service = write("services", R"({"selector": {"statefulset.kubernetes.io/pod-name": "set-0"}})");
+  service["metadata"]["name"] = "set-v10-master";
+  EXPECT_EQ(row("set"), "endpoints-stay ok ok");
+  service["metadata"]["name"] = "set-0-external";
+  EXPECT_EQ(row("set"), "ok ok ok");
+}
+
 TEST_F(KubernetesCheck, ADaemonSetIsMissedOnlyThroughAService) {
   place("DaemonSet", "a");
   EXPECT_EQ(row("set"), "ok ok ok");

@@ -435,11 +435,14 @@ TEST_F(KubernetesOwnApp, APublishedAddressOfAnUnreadyPodIsNotReady) {
   EXPECT_EQ(value_of(state(), "app.restarts", {{"node", "c1"}}), 2);
 }
 
-TEST_F(KubernetesOwnApp, AServiceForASinglePodIsNotCounted) {
+TEST_F(KubernetesOwnApp, AServiceForASinglePodCountsUnlessItIsNamedAfterIt) {
   scale_to(3);
   list_all();
   json service = recorded_item("services", "zonequake-web");
-  service["spec"]["selector"]["statefulset.kubernetes.io/pod-name"] = kPodOnC1;
+  service["spec"]["selector"]["statefulset.kubernetes.io/pod-name"] = "db-0";
+  event("services/zonequake", "MODIFIED", service);
+  EXPECT_EQ(endpoints_on_c1(), 1);
+  service["spec"]["selector"]["statefulset.kubernetes.io/pod-name"] = "db-web";
   event("services/zonequake", "MODIFIED", service);
   EXPECT_EQ(endpoints_on_c1(), 0);
 }
