@@ -27,7 +27,9 @@ std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) 
     case AppOutcome::kNotDue:
       return describe_shortage(result) + " near the end, which came before they were due";
     case AppOutcome::kUnsettled:
-      return "it may have been in a restart loop";
+      return result.restarts > 0 ? "it may have been in a restart loop"
+                                 : "its surviving pods failed their probes, but not yet often enough to become "
+                                   "unready; raise --measure";
     case AppOutcome::kStaleEndpoint:
       return fmt::format(
           "Service {} keeps sending requests to lost pods, because of publishNotReadyAddresses, and the effect was not "
@@ -58,6 +60,22 @@ std::string describe_app_objective(const PlannedApp& app) {
   return fmt::format("have a ready pod on {} surviving node within {}{}", app.is_per_node ? "each" : "a",
                      format_duration(app.recover_within),
                      app.replace_within ? ", and all within " + format_duration(*app.replace_within) : "");
+}
+
+// A pod stays ready until its probe has failed several times in a row, which may take longer than the fault.
+bool survivors_fail_probes(const RecordedInstances& instances, const PlannedApp& app, const ServiceStage& stage) {
+  std::set<std::size_t> survivors, failing;
+  for (std::size_t i = 0; i < instances.all.size(); ++i) {
+    const InstanceRecord& pod = instances.all[i];
+    if (pod.was_ready && contains(pod.apps, app.name) && !stage.lost.contains(pod.node)) survivors.insert(i);
+  }
+  for (const InstanceEvent& event : instances.events) {
+    const bool is_probe = event.trouble == InstanceTrouble::kReadiness || event.trouble == InstanceTrouble::kLiveness;
+    if (is_probe && event.count > 0 && event.first_mono_ns < to_ns(stage.until) &&
+        event.last_mono_ns > to_ns(stage.from + app.recover_within))
+      failing.insert(event.instance);
+  }
+  return !survivors.empty() && std::ranges::includes(failing, survivors);
 }
 
 VerdictCode code_of_app_stage(const RecordedRun& recorded, const AppStage& result) {
@@ -128,8 +146,11 @@ std::vector<AppResult> judge_apps(const RecordedRun& recorded) {
   std::vector<AppResult> results;
   for (const PlannedApp& app : recorded.plan.apps) {
     results.push_back({app, {}});
-    for (const ServiceStage& stage : stages)
-      results.back().stages.push_back(judge_app_stage(app, stage, start, recorded.series));
+    for (const ServiceStage& stage : stages) {
+      AppStage& judged = results.back().stages.emplace_back(judge_app_stage(app, stage, start, recorded.series));
+      if (stage.has_fault && !app.has_sole_service && survivors_fail_probes(recorded.instances, app, stage))
+        judged.outcome = std::max(judged.outcome, AppOutcome::kUnsettled);
+    }
   }
   return results;
 }

@@ -274,6 +274,16 @@ TEST_F(WorkloadsInReports, AFailureInTheBaselineLeavesOnlyItsWorkloadUntested) {
   EXPECT_EQ(judged().front(), "inconclusive");
 }
 
+TEST_F(WorkloadsInReports, ReadyPodsWhoseProbesStillFailShowNothing) {
+  send(shop_down(0, 0));
+  place_cart("a1");
+  run_.instances.all = {{.name = "cart-0", .apps = {"cart"}, .node = "a1", .was_ready = true}};
+  run_.instances.events = {{0, InstanceTrouble::kReadiness, kFault, kFault + 20 * kSecond, 2}};
+  EXPECT_EQ(cells().front(), "passed");
+  run_.instances.events[0].last_mono_ns = kFault + 50 * kSecond;
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "undecided"));
+}
+
 TEST_F(WorkloadsInReports, WhatWasNotShownHasNotSurvived) {
   send(shop_down(0, 0));
   place_cart("a1", 0);
