@@ -49,6 +49,7 @@ std::string outage_seconds(Nanos time) { return fmt::format("{:.0f} s", std::max
 struct RequestsUnderFault {
   Nanos outage{};
   bool has_missed = false;
+  bool has_met = false;
 };
 
 RequestsUnderFault requests_under_fault(const PlannedApp& app, std::span<const ServiceSummary> services) {
@@ -58,6 +59,7 @@ RequestsUnderFault requests_under_fault(const PlannedApp& app, std::span<const S
     for (const StageRow& row : summary.rows) {
       if (!row.result.stage.has_fault) continue;
       worst.outage = std::max(worst.outage, row.result.outage);
+      worst.has_met |= row.result.outcome == ObjectiveOutcome::kMet;
       worst.has_missed |= row.result.outcome == ObjectiveOutcome::kMissed;
     }
   }
@@ -69,7 +71,7 @@ std::string cell_of_app(const AppSummary& summary, const AppStage& pods, const R
   const std::string time = (may_be_longer ? ">= " : "") + outage_seconds(summary.outage);
   const bool had_outage = summary.outage > Nanos{};
   if (summary.standing == AppSummary::Standing::kSurvived) {
-    if (!had_outage) return "ok";
+    if (!had_outage) return summary.result.app.services.empty() ? "ready" : "ok";
     return fmt::format("{} for {}", pods.outage > Nanos{} ? "down" : "errors", time);
   }
   if (pods.outcome == AppOutcome::kBrokenBefore) return "broken before";
@@ -132,7 +134,10 @@ Style AppSummary::style() const {
 
 std::string AppSummary::judged_by() const {
   const PlannedApp& app = result.app;
-  if (!app.services.empty()) return app.has_own_requests ? "requests" : "probe";
+  // Other workloads may answer the requests that this one has no pod for.
+  const bool is_hidden =
+      !app.has_sole_service && std::ranges::count(result.stages, AppOutcome::kDown, &AppStage::outcome) > 0;
+  if (!app.services.empty() && !is_hidden) return app.has_own_requests ? "requests" : "probe";
   return std::ranges::any_of(result.stages, &AppStage::has_balancer) ? "endpoints" : "pod status";
 }
 
@@ -146,6 +151,9 @@ std::vector<AppSummary> summarize_apps(const RunReport& report, std::span<const 
     const AppStage pods = worst != nullptr ? *worst : AppStage();
     const RequestsUnderFault requests = requests_under_fault(summary.result.app, services);
     summary.outage = std::max(pods.outage, requests.outage);
+    if (pods.outcome == AppOutcome::kDown && !summary.result.app.has_sole_service && requests.has_met &&
+        !requests.has_missed && summary.standing == AppSummary::Standing::kFailed)
+      summary.details.emplace_back("its Service kept serving through other workloads");
     summary.cell = cell_of_app(summary, pods, requests);
     all.push_back(std::move(summary));
   }

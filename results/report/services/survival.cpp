@@ -110,11 +110,13 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
     times.insert(app.recover_within);
     std::vector<Table::Cell>& row = table.rows.emplace_back();
     row.emplace_back("workload", app.name);
+    const AppSummary* deciding = &first;
     for (const std::string& place : places) {
       const AppSummary* const worst = worst_without(survival, place, app.name);
       row.emplace_back(survival.spec.level() + " " + place, worst != nullptr ? worst->cell : "not run",
                        worst != nullptr ? worst->style() : Style::kWarning);
       if (worst == nullptr || worst->standing == AppSummary::Standing::kUndecided) continue;
+      if (worst->standing > deciding->standing) deciding = worst;
       std::string difference = survival.predicted.difference(
           app.name, place, worst->standing == AppSummary::Standing::kSurvived, survival.spec.replacements);
       if (difference.empty()) continue;
@@ -124,7 +126,7 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
         table.notes.push_back(std::move(difference));
       }
     }
-    row.emplace_back("judged by", first.judged_by());
+    row.emplace_back("judged by", deciding->judged_by());
   }
   table.heading =
       fmt::format("Each workload must recover {}{}",

@@ -222,7 +222,7 @@ class WorkloadsInReports : public ServicesInReports {
 TEST_F(WorkloadsInReports, EachHasItsOwnOutage) {
   send(shop_down(0, 12));
   place_cart("a1");
-  EXPECT_THAT(cells(), ElementsAre("passed", "errors for 12 s", "ok"));
+  EXPECT_THAT(cells(), ElementsAre("passed", "errors for 12 s", "ready"));
   place_cart("b1");
   EXPECT_THAT(cells(), ElementsAre("failed", "errors for 12 s", "DOWN 60 s"));
   EXPECT_THAT(answer().runs.at(0).failed, ElementsAre("cart"));
@@ -246,9 +246,9 @@ TEST_F(WorkloadsInReports, TheTableSaysWhereCheckWasWrong) {
 TEST_F(WorkloadsInReports, ReadyPodsDoNotMakeUpForFailedRequests) {
   place_cart("a1");
   send(shop_down(4, 60));
-  EXPECT_THAT(cells(), ElementsAre("failed", "FAILING 56 s", "ok"));
+  EXPECT_THAT(cells(), ElementsAre("failed", "FAILING 56 s", "ready"));
   send(shop_down(60, 120));
-  EXPECT_THAT(cells(), ElementsAre("failed", "NOT RECOVERED", "ok"));
+  EXPECT_THAT(cells(), ElementsAre("failed", "NOT RECOVERED", "ready"));
 }
 
 TEST_F(WorkloadsInReports, TheHeadlineSaysWhatAPassLeavesOpen) {
@@ -268,7 +268,7 @@ TEST_F(WorkloadsInReports, AFailureInTheBaselineLeavesOnlyItsWorkloadUntested) {
   run_.plan.services.clear();
   run_.plan.apps[0].no_requests = NoRequests::kUnanswered;
   run_.plan.apps[0].baseline_failure = "status 503";
-  EXPECT_THAT(cells(), ElementsAre("inconclusive", "broken before", "ok"));
+  EXPECT_THAT(cells(), ElementsAre("inconclusive", "broken before", "ready"));
   EXPECT_THAT(answer().text(80, false), HasSubstr("503"));
   run_.plan.expects_outage = true;
   EXPECT_EQ(judged().front(), "inconclusive");
@@ -282,6 +282,15 @@ TEST_F(WorkloadsInReports, ReadyPodsWhoseProbesStillFailShowNothing) {
   EXPECT_EQ(cells().front(), "passed");
   run_.instances.events[0].last_mono_ns = kFault + 50 * kSecond;
   EXPECT_THAT(cells(), ElementsAre("inconclusive", "ok", "undecided"));
+}
+
+TEST_F(WorkloadsInReports, ALostCanaryFailsByItsPodsAlthoughItsServiceServes) {
+  send(shop_down(0, 0));
+  place_cart("b1");
+  run_.plan.apps[1].services = {"shop"};
+  EXPECT_THAT(cells(), ElementsAre("failed", "ok", "DOWN 60 s"));
+  EXPECT_EQ(answer().tables().at(0).rows.at(1).back().text, "pod status");
+  EXPECT_THAT(answer().runs.at(0).notes, testing::Contains(HasSubstr("kept serving")));
 }
 
 TEST_F(WorkloadsInReports, WhatWasNotShownHasNotSurvived) {
