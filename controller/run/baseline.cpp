@@ -304,6 +304,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(wait_until_well(run, watch, preparation.plan, limits_of(run), Nanos{0}, kAbortConditionGrace));
   ZQ_RETURN_IF_ERROR(look_up_leaders(run, preparation, 1));
   ZQ_RETURN_IF_ERROR(look_up_voters(run, preparation));
+  ZQ_RETURN_IF_ERROR(look_up_pods(run, preparation));
   ZQ_RETURN_IF_ERROR(require_quorum(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(require_same_roles(run));
   ZQ_RETURN_IF_ERROR(predict_waiting(run, preparation.plan));

@@ -195,19 +195,6 @@ Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& 
   return path;
 }
 
-// Needs LiveReading::settings.
-Status read_placement(const RunContext& run, LiveReading& reading) {
-  const SystemSpec* const system = kubernetes::pod_system(run.cluster);
-  if (system == nullptr) return {};
-  ZQ_TRY(const auto client, kubernetes::Client::connect(run.cluster, &run.site));
-  ZQ_TRY(PodPlacement placement,
-         kubernetes::read_pod_placement(run.cluster, std::bind_front(&kubernetes::Client::for_each, &client)));
-  placement.detection_is_assumed =
-      !assumptions_by_variable(reading.settings)[system->name + ".unreachable_min"].empty();
-  reading.pods.placement = std::move(placement);
-  return {};
-}
-
 // Notes where each bound and mode comes from.
 void read_settings(const RunContext& run, LiveReading& reading) {
   reading.settings = run.hub.systems().settings();
@@ -229,6 +216,18 @@ void read_settings(const RunContext& run, LiveReading& reading) {
 }
 
 }  // namespace
+
+Status read_placement(const RunContext& run, LiveReading& reading) {
+  const SystemSpec* const system = kubernetes::pod_system(run.cluster);
+  if (system == nullptr) return {};
+  ZQ_TRY(const auto client, kubernetes::Client::connect(run.cluster, &run.site));
+  ZQ_TRY(PodPlacement placement,
+         kubernetes::read_pod_placement(run.cluster, std::bind_front(&kubernetes::Client::for_each, &client)));
+  placement.detection_is_assumed =
+      !assumptions_by_variable(reading.settings)[system->name + ".unreachable_min"].empty();
+  reading.pods.placement = std::move(placement);
+  return {};
+}
 
 Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   LiveReading reading;

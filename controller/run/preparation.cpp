@@ -90,6 +90,25 @@ Status replace_plan(const RunContext& run, Preparation& preparation, Plan plan) 
   return {};
 }
 
+// Replaces the plan before the first fault. The nodes are armed by then, so their groups must stay.
+Status plan_again(const RunContext& run, Preparation& preparation, std::string_view changed) {
+  const LiveCluster live = run.live_cluster();
+  auto plan = make_plan(plan_input(run, preparation, live, 1));
+  if (!plan || plan->groups != preparation.plan.groups) {
+    return fail(ErrorCode::kUnavailable, "cannot plan for the {}, which have changed since the run started: {}",
+                changed,
+                plan ? std::string("the faults would hit other nodes; start the run again") : plan.error().message);
+  }
+  return replace_plan(run, preparation, std::move(*plan));
+}
+
+void announce_harm_to_pods(const RunContext& run, const Plan& plan) {
+  for (const std::string& text : describe_harm_to_pods(plan.blast)) {
+    run.log.event(EventKind::kNote, text);
+    run.listener.step(text);
+  }
+}
+
 }  // namespace
 
 Result<bool> look_up_leaders(const RunContext& run, Preparation& preparation, std::size_t phase) {
@@ -141,14 +160,22 @@ Status look_up_voters(const RunContext& run, Preparation& preparation) {
     same = false;
   }
   if (same) return {};
-  const LiveCluster live = run.live_cluster();
-  auto plan = make_plan(plan_input(run, preparation, live, 1));
-  if (!plan || plan->groups != preparation.plan.groups) {
-    return fail(ErrorCode::kUnavailable, "cannot plan for the voters, which have changed since the run started: {}",
-                plan ? std::string("the faults would hit other nodes; start the run again") : plan.error().message);
-  }
-  ZQ_RETURN_IF_ERROR(replace_plan(run, preparation, std::move(*plan)));
+  ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "voters"));
   run.listener.planned(preparation.plan);
+  return {};
+}
+
+Status look_up_pods(const RunContext& run, Preparation& preparation) {
+  if (!preparation.pods.placement || preparation.plan.faults.empty()) return {};
+  const std::vector<std::string> announced = describe_harm_to_pods(preparation.plan.blast);
+  ZQ_RETURN_IF_ERROR(read_placement(run, preparation));
+  ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "pods"));
+  if (describe_harm_to_pods(preparation.plan.blast) != announced) {
+    announce_harm_to_pods(run, preparation.plan);
+    run.listener.planned(preparation.plan);
+  }
+  run.log.merge(assess_never_lost(run.cluster, preparation.plan, *preparation.pods.placement,
+                                  run.experiment.verify.service_paths));
   return {};
 }
 
@@ -200,13 +227,7 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
     run.log.event(EventKind::kNote, text);
     run.listener.step(text);
   }
-  for (const std::string& text : describe_harm_to_pods(result.plan.blast)) {
-    run.log.event(EventKind::kNote, text);
-    run.listener.step(text);
-  }
-  if (result.pods.placement && !result.plan.faults.empty())
-    run.log.merge(
-        assess_never_lost(run.cluster, result.plan, *result.pods.placement, run.experiment.verify.service_paths));
+  announce_harm_to_pods(run, result.plan);
   if (result.plan.seed) {
     run.log.event(EventKind::kFault, describe_seed(*result.plan.seed));
     run.listener.step(describe_seed(*result.plan.seed));
