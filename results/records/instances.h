@@ -1,5 +1,5 @@
 // What a scheduler reported about its instances, such as Kubernetes' pods, before and after the faults of a run. It
-// explains failures, and no verdict depends on it. Texts are redacted. Times are on the controller's monotonic clock.
+// explains failures, and can prevent a pass. Texts are redacted. Times are on the controller's monotonic clock.
 #pragma once
 
 #include <cstdint>

@@ -15,7 +15,7 @@ enum class AppOutcome {
   // These are inconclusive.
   kNotObserved,    // no scheduler outside the lost nodes reported on it
   kNotDue,         // the stage ended while instances were missing, but before their deadline
-  kUnsettled,      // instances on surviving nodes restarted, which may or may not be a loop that the fault caused
+  kUnsettled,      // surviving instances restarted or failed probes, which may or may not end in an outage
   kStaleEndpoint,  // one of PlannedApp::stale_balancers led to a lost instance
   kNoMajority,     // it may be a quorum and lost its majority, and no real request shows whether it still served
   kBrokenBefore,   // before the fault, it had no ready instance or failed requests
