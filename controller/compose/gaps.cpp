@@ -92,10 +92,19 @@ Findings assess_outside_peers(const Cluster& cluster, const std::vector<Connecti
   Findings findings;
   if (cluster.compose() == nullptr) return findings;
   std::map<std::string, std::set<std::string>> clients;
+  std::vector<std::string> detours;
   for (const ConnectionGroup& group : groups) {
+    if (group.dialed_port != 0 && !group.peer_node.empty() && group.peer_node != group.node)
+      add_once(detours, fmt::format("{} to {}", group.node, group.peer_node));
     if (group.inbound || !group.peer_node.empty() || group.kind == SocketKind::kUnix) continue;
     const std::string host = group.address.find(':') == std::string::npos ? group.address : "[" + group.address + "]";
     clients[fmt::format("{}:{}", host, group.port)].insert(group.node);
+  }
+  if (!detours.empty()) {
+    findings.add({FindingCode::kNeverLost,
+                  "calls through published ports come from the host, so only a network fault that includes `outside` "
+                  "affects them: " +
+                      join_first(detours, kOutsidePeersShown)});
   }
   if (clients.empty()) return findings;
   std::vector<std::string> peers;

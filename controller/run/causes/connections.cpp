@@ -1,15 +1,18 @@
 #include "controller/run/causes/connections.h"
 
+#include <ifaddrs.h>
 #include <netinet/in.h>
 
 #include <algorithm>
 #include <map>
+#include <memory>
 
 #include "agent/api/protocol.h"
 #include "agent/base/list.h"
 #include "agent/base/prefix_map.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "controller/compose/containers.h"
 #include "controller/compose/gaps.h"
 #include "controller/run/services/service_prober.h"
 
@@ -112,6 +115,38 @@ ListenerRecord listener_record(const ConnectionSample& sample, const zonequake::
   return record;
 }
 
+std::set<std::string> ipv4_addresses_of_host() {
+  std::set<std::string> addresses;
+  ifaddrs* first = nullptr;
+  if (::getifaddrs(&first) != 0) return addresses;
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(first, ::freeifaddrs);
+  for (const ifaddrs* entry = first; entry != nullptr; entry = entry->ifa_next) {
+    if (entry->ifa_addr == nullptr || entry->ifa_addr->sa_family != AF_INET) continue;
+    const auto* const address = reinterpret_cast<const sockaddr_in*>(entry->ifa_addr);
+    addresses.insert(IpAddress::from_v4(ntohl(address->sin_addr.s_addr)).to_string());
+  }
+  return addresses;
+}
+
+// The host translates the ports that a Compose project publishes, where no agent sees it.
+void follow_published_ports(const Cluster& cluster, std::vector<ConnectionGroup>& groups) {
+  const std::set<std::string> of_host = ipv4_addresses_of_host();
+  for (const compose::Container& container : compose::planned_containers(parse_json(cluster.compose()->model))) {
+    const Node* const node = cluster.find_node(container.node);
+    if (node == nullptr || node->addresses.empty()) continue;
+    for (ConnectionGroup& group : groups) {
+      if (group.inbound || !group.peer_node.empty() || !of_host.contains(group.address)) continue;
+      const auto target = container.published.find(std::to_string(group.port));
+      if (target == container.published.end()) continue;
+      group.dialed_address = group.address;
+      group.dialed_port = group.port;
+      group.address = node->addresses.front().address().to_string();
+      group.port = parse_port(target->second).value_or(group.port);
+      group.peer_node = node->name;
+    }
+  }
+}
+
 // Returns the port to which a service's clients connect, or 0 if they run a command.
 std::uint16_t entry_port(const Cluster& cluster, const ServiceSpec& service) {
   const zonequake::Probe probe = ServiceProber(cluster, service, nullptr).probes().front().probe;
@@ -138,6 +173,7 @@ class ConnectionCollector {
       if (!replies[node]) continue;
       for (const zonequake::NodeConnections& sample : replies[node]->samples()) add_sample(node, sample, records);
     }
+    if (cluster_.compose() != nullptr) follow_published_ports(cluster_, records.groups);
     return records;
   }
 
