@@ -242,7 +242,9 @@ Status ProjectControl::check() const {
   for (const auto& [node, owner] : state_.networks) {
     if (is_alive(owner)) continue;
     return fail(
-        ErrorCode::kUnavailable, "cannot follow the container {}: it has stopped or restarted, and so left its agent{}",
+        ErrorCode::kUnavailable,
+        "cannot follow the container {}: it has exited, perhaps because of the fault, and a restart takes it away from "
+        "its agent{}",
         node,
         state_.is_attached ? "; stop the project, so that zonequake starts a copy whose containers may restart" : "");
   }
