@@ -56,6 +56,17 @@ std::map<std::string, MountedSource> mounted_sources(const nlohmann::json& model
   return sources;
 }
 
+bool avoids_fault_through_host(const Cluster& cluster, const Plan& plan, const ConnectionGroup& group) {
+  if (group.dialed_port == 0 || group.peer_node.empty() || plan.external_ids.outside != 0) return false;
+  return std::ranges::any_of(plan.faults, [&](const PlannedFault& fault) {
+    const auto is_end = [&](NodeId id) {
+      return cluster.nodes[id].name == group.node || cluster.nodes[id].name == group.peer_node;
+    };
+    return fault.packets && group.node != group.peer_node && !fault.sides.empty() &&
+           std::ranges::count_if(fault.sides.front(), is_end) == 1;
+  });
+}
+
 }  // namespace
 
 Findings assess_containers(const Cluster& cluster, const Plan& plan, const std::vector<RunningContainer>& running) {
@@ -88,20 +99,20 @@ Findings assess_containers(const Cluster& cluster, const Plan& plan, const std::
   return findings;
 }
 
-Findings assess_outside_peers(const Cluster& cluster, const std::vector<ConnectionGroup>& groups) {
+Findings assess_outside_peers(const Cluster& cluster, const Plan& plan, const std::vector<ConnectionGroup>& groups) {
   Findings findings;
   if (cluster.compose() == nullptr) return findings;
   std::map<std::string, std::set<std::string>> clients;
   std::vector<std::string> detours;
   for (const ConnectionGroup& group : groups) {
-    if (group.dialed_port != 0 && !group.peer_node.empty() && group.peer_node != group.node)
+    if (avoids_fault_through_host(cluster, plan, group))
       add_once(detours, fmt::format("{} to {}", group.node, group.peer_node));
     if (group.inbound || !group.peer_node.empty() || group.kind == SocketKind::kUnix) continue;
     const std::string host = group.address.find(':') == std::string::npos ? group.address : "[" + group.address + "]";
     clients[fmt::format("{}:{}", host, group.port)].insert(group.node);
   }
   if (!detours.empty()) {
-    findings.add({FindingCode::kNeverLost,
+    findings.add({FindingCode::kServiceAroundFault,
                   "calls through published ports come from the host, so only a network fault that includes `outside` "
                   "affects them: " +
                       join_first(detours, kOutsidePeersShown)});

@@ -17,7 +17,9 @@ struct RunningContainer {
 [[nodiscard]] Findings assess_containers(const Cluster& cluster, const Plan& plan,
                                          const std::vector<RunningContainer>& running);
 
-// Names the addresses outside the project to which containers have connected.
-[[nodiscard]] Findings assess_outside_peers(const Cluster& cluster, const std::vector<ConnectionGroup>& groups);
+// Names the addresses outside the project to which containers have connected. A call through a published port
+// prevents a pass if it avoids a network fault.
+[[nodiscard]] Findings assess_outside_peers(const Cluster& cluster, const Plan& plan,
+                                            const std::vector<ConnectionGroup>& groups);
 
 }  // namespace zq::compose

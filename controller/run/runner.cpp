@@ -112,7 +112,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   if (set != nullptr) {
     NodeSet sampled = set->before.sampled;
     std::erase_if(sampled, [&](NodeId node) { return watch.has_lost(run.cluster.nodes[node].name); });
-    record_connections(run, sampled, preparation->inventories);
+    record_connections(run, preparation->plan, sampled, preparation->inventories);
     record_pod_evidence(run, set->before.pods, set->at);
   }
   return {.has_signals = fault.has_value(), .early = std::move(early)};

@@ -271,11 +271,11 @@ NodeSet begin_sampling_connections(const RunContext& run) {
   return all;
 }
 
-void record_connections(const RunContext& run, const NodeSet& nodes, const Inventories& before) {
+void record_connections(const RunContext& run, const Plan& plan, const NodeSet& nodes, const Inventories& before) {
   if (nodes.empty()) return;
   const ConnectionCollector collector(run.cluster, run.fleet, before);
   RecordedConnections records = collector.call(ConnectionsRequest::END, nodes, run.stop);
-  run.log.merge(compose::assess_outside_peers(run.cluster, records.groups));
+  run.log.merge(compose::assess_outside_peers(run.cluster, plan, records.groups));
   records.entries = collector.entries(run.hub);
   run.recorder.add_connections(std::move(records));
 }

@@ -21,7 +21,7 @@ inline constexpr std::size_t kMostSampledNodes = 200;
 [[nodiscard]] NodeSet begin_sampling_connections(const RunContext& run);
 // Records the later samples of `nodes`, and the services' entries. Call it after disarming, so that it cannot delay a
 // heal. `before` has the addresses at the start of the run.
-void record_connections(const RunContext& run, const NodeSet& nodes, const Inventories& before);
+void record_connections(const RunContext& run, const Plan& plan, const NodeSet& nodes, const Inventories& before);
 
 // Returns two samples of each node, without entries. Blocks for the `length` between them, which is at most 30 s. The
 // agents need not be armed. Without heartbeats, the times are the nodes' own, and other nodes' containers are outside.

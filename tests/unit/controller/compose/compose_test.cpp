@@ -196,10 +196,28 @@ TEST_F(ComposeProject, ASocketInASharedVolumeLeadsAroundANetworkFault) {
 TEST_F(ComposeProject, NamesDependenciesOutsideTheProject) {
   std::vector<ConnectionGroup> groups{{.node = "app-1", .address = "10.89.2.4", .port = 5432, .peer_node = "db-1"},
                                       {.node = "proxy-1", .inbound = true, .address = "10.89.1.1", .port = 8080}};
-  EXPECT_TRUE(assess_outside_peers(read().value(), groups).all().empty());
+  EXPECT_TRUE(assess_outside_peers(read().value(), {}, groups).all().empty());
   groups.front().peer_node.clear();
-  EXPECT_THAT(assess_outside_peers(read().value(), groups).texts(FindingEffect::kNote),
+  EXPECT_THAT(assess_outside_peers(read().value(), {}, groups).texts(FindingEffect::kNote),
               ElementsAre(HasSubstr("10.89.2.4:5432, used by app-1")));
+}
+
+TEST_F(ComposeProject, ACallThroughAPublishedPortAvoidsAFaultThatSparesTheHost) {
+  const Cluster cluster = read().value();
+  ConnectionGroup call{.node = "app-1", .address = "10.89.2.4", .port = 5432, .peer_node = "db-1"};
+  Plan plan;
+  plan.faults.emplace_back().packets = true;
+  const auto avoids = [&](const char* lost) {
+    plan.faults.front().sides = {NodeSet{id_of(cluster, lost)}};
+    return assess_outside_peers(cluster, plan, {call}).has(FindingEffect::kInconclusive);
+  };
+  EXPECT_FALSE(avoids("db-1"));
+  call.dialed_port = 15432;
+  EXPECT_TRUE(avoids("db-1"));
+  EXPECT_TRUE(avoids("app-1"));
+  EXPECT_FALSE(avoids("app-2"));
+  plan.external_ids.outside = 2;
+  EXPECT_FALSE(avoids("db-1"));
 }
 
 TEST(ComposeNames, StayApartWhenTheyAreShortened) {
