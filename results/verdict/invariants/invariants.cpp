@@ -83,6 +83,19 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
 }  // namespace
 }  // namespace invariants
 
+std::vector<std::string> ViolationCause::words() const {
+  constexpr std::array kRoleWords{"", "leader", "follower"};
+  constexpr std::array kSideWords{"", "connected", "partial", "minority", "node-fault"};
+  constexpr std::array kStageWords{"", "fault", "after-heal"};
+  constexpr std::array kSymptomWords{"", "errors", "hangs", "slow"};
+  std::vector<std::string> all{
+      kRoleWords.at(static_cast<std::size_t>(role)), kSideWords.at(static_cast<std::size_t>(side)),
+      kStageWords.at(static_cast<std::size_t>(stage)), kSymptomWords.at(static_cast<std::size_t>(symptom))};
+  std::erase(all, "");
+  for (const OperationKind kind : operations) all.emplace_back(to_string(kind));
+  return all;
+}
+
 std::string InvariantViolation::full_text() const {
   return documented.empty() ? text : fmt::format("{} (documented: {})", text, documented);
 }

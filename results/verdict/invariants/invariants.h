@@ -15,6 +15,25 @@
 
 namespace zq {
 
+// The circumstances in which a violation began. They tell violations of one invariant apart, and name no node.
+struct ViolationCause {
+  enum class Role { kUnknown, kLeader, kFollower };
+  // What the faults did to the member. kPartial: it reached a majority, but not all voters. kNodeFault: they acted on
+  // its processes or its disk.
+  enum class Side { kUnknown, kConnected, kPartial, kMinority, kNodeFault };
+  enum class Stage { kNoFault, kFault, kHealed };
+  enum class Symptom { kNone, kErrors, kHangs, kSlow };
+
+  std::set<OperationKind> operations = {};  // those that were not served while others were; empty if all fared alike
+  Role role = Role::kUnknown;               // of InvariantViolation::node, or else kLeader if a leader was known
+  Side side = Side::kUnknown;               // of the same member
+  Stage stage = Stage::kNoFault;
+  Symptom symptom = Symptom::kNone;
+
+  // Returns the names of the facts that are known, such as {"follower", "partial", "fault", "hangs", "renew"}.
+  [[nodiscard]] std::vector<std::string> words() const;
+};
+
 struct InvariantViolation {
   Invariant code{};
   std::string text;                                  // A sentence with its numbers, without a final period.
@@ -24,6 +43,10 @@ struct InvariantViolation {
   std::vector<Operation> witness = {};
   std::string node = {};         // Empty unless it is about one node.
   Assumptions assumptions = {};  // If it is a missed deadline: what that rests on. The text names them too.
+  ViolationCause cause = {};
+  // The harm: the number of lost writes, or 1 for what cannot be counted; and how long it lasted in total.
+  std::size_t count = 1;
+  Nanos lasted = {};
 
   [[nodiscard]] bool fails_run() const { return type_of(code).of == InvariantClass::kSafety && documented.empty(); }
   // Returns the text, followed by the reason if it is documented.
