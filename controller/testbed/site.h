@@ -29,13 +29,16 @@ class Site {
   [[nodiscard]] virtual std::string node_dir(const std::string& /*node*/) const { return {}; }
   // Returns the directory that all nodes share ("{cluster_data}").
   [[nodiscard]] virtual std::string cluster_data() const { return {}; }
+  // Returns the path of the node's Disk (agent/os/disk.h), or an empty string if it has none.
+  [[nodiscard]] virtual std::string disk(const std::string& /*node*/) const { return {}; }
   // Returns the name of the node's network namespace under /run/netns.
   [[nodiscard]] virtual std::string netns(const std::string& /*node*/) const { return {}; }
   // Sends SIGKILL to all recipe processes of the nodes at once. Their agents keep running.
   virtual Status kill(const std::vector<std::string>& /*nodes*/) { return refuse(); }
   // Keeps a supervisor from restarting the nodes' processes before restart() does. Does not wait.
   virtual void expect_kill(const std::vector<std::string>& /*nodes*/) {}
-  // Restarts killed processes with the same directories. Does not wait for them to become ready.
+  // Restarts killed processes with the same directories. Does not wait for them to become ready. First mounts the
+  // disks that have lost power, and fails if their unsynced writes have survived.
   virtual Status restart(const std::vector<std::string>& /*nodes*/) { return refuse(); }
   [[nodiscard]] virtual Result<std::vector<ProcessInfo>> status() const { return {}; }
   // Returns kUnavailable if the WAN emulator has died, so that packets between zones are no longer impaired, and
