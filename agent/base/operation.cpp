@@ -8,7 +8,8 @@
 namespace zq {
 namespace {
 
-constexpr std::array<std::string_view, 7> kOperationKinds{"write", "read", "cas", "event", "lock", "renew", "unlock"};
+constexpr std::array<std::string_view, 9> kOperationKinds{"write", "read",   "cas",    "event",     "lock",
+                                                          "renew", "unlock", "delete", "read_local"};
 constexpr std::array<std::string_view, 3> kOperationOutcomes{"ok", "fail", "unknown"};
 
 std::ptrdiff_t index_in(const auto& names, const std::string& name) {

@@ -10,14 +10,21 @@
 
 namespace zq {
 
-// The clients of a write workload. kWrites has keys of its own on each node; the others share theirs. kFlood only makes
-// the store's log grow, and is not recorded. kReads only shows whether the store answers reads.
-enum class ClientKind { kWrites, kRegisters, kWatches, kLocks, kFlood, kReads };
-inline constexpr std::array<std::string_view, 6> kClientNames{"writes", "registers", "watches",
-                                                              "locks",  "flood",     "reads"};
-// kEvent is a change that a watch reported. The value of the last three is a unique name of the lock's holder, and
-// kFail means for them that this holder does not have the lock.
-enum class OperationKind { kWrite, kRead, kCas, kEvent, kLock, kRenew, kUnlock };
+// The clients of a write workload. kFlood only makes the store's log grow, and is not recorded. kReads only shows
+// whether the store answers reads. kChanges overwrites or deletes each of its keys once, and reads only at the end.
+// kLeases takes locks that have no rival, renews or abandons them, and reads those that must expire.
+enum class ClientKind { kWrites, kRegisters, kWatches, kLocks, kFlood, kReads, kChanges, kLeases };
+inline constexpr std::array<std::string_view, 8> kClientNames{"writes", "registers", "watches", "locks",
+                                                              "flood",  "reads",     "changes", "leases"};
+// Returns whether the clients of this kind use the same keys on all nodes.
+[[nodiscard]] constexpr bool shares_keys(ClientKind client) {
+  return client != ClientKind::kWrites && client != ClientKind::kChanges && client != ClientKind::kLeases;
+}
+
+// kEvent is a change that a watch reported. The value of kLock, kRenew and kUnlock is a unique name of the lock's
+// holder, and kFail means for them that this holder does not have the lock. kReadLocal reads the copy of the member on
+// the client's node.
+enum class OperationKind { kWrite, kRead, kCas, kEvent, kLock, kRenew, kUnlock, kDelete, kReadLocal };
 // kFail: it certainly had no effect. kUnknown: it may take effect at any time after its start.
 enum class OperationOutcome { kOk, kFail, kUnknown };
 

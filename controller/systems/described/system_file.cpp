@@ -96,9 +96,10 @@ class SystemFileReader {
         static_cast<Consistency>(choice(table, "consistency", {kConsistencyNames.begin(), kConsistencyNames.end()}));
     promises.watches = static_cast<Watches>(choice(table, "watches", {kWatchesNames.begin(), kWatchesNames.end()}));
     promises.locks = table.boolean("locks").value_or(false);
+    promises.leases = table.boolean("leases").value_or(false);
     promises.exits_by_design = table.boolean("exits_by_design").value_or(false);
     promises.log_entries = table.integer("log_entries", {1, 1'000'000}).value_or(0);
-    Names needed = promises.locks ? Names{"lock", "renew", "unlock"} : Names{};
+    Names needed = promises.locks || promises.leases ? Names{"lock", "renew", "unlock"} : Names{};
     if (promises.watches != Watches::kNone) needed.emplace_back("event");
     for (const std::string& name : needed) {
       if (file_.client.builtin.empty() && !contains(file_.client.client.operations(), name))

@@ -267,6 +267,7 @@ extern const SystemKind kKind{
                .promises = {.consistency = Consistency::kSession,
                             .watches = Watches::kOrdered,
                             .locks = true,
+                            .leases = true,
                             .log_entries = 500}},
     .endpoint = "the client port, \"{ip}:2181\"; srvr and conf must be on 4lw.commands.whitelist",
     .options = kOptions,

@@ -9,6 +9,9 @@ constexpr auto kInvariantTypes = std::to_array<InvariantType>({
     {"writes-lost", InvariantClass::kSafety, "no write was lost",
      "Writes that the system had acknowledged were missing after the heal.",
      "Check the system's replication settings: it acknowledges writes that only a minority has."},
+    {"replicas-differ", InvariantClass::kSafety, "the replicas were equal",
+     "Members that had caught up with each other had different values for a key, or only some had the key.",
+     "Check the cluster now, because it will not repair itself. Rebuild the member that differs from the others."},
     {"not-linearizable", InvariantClass::kSafety, "the registers were linearizable",
      "The reads and writes of a register fit no single order, as when a read returns a stale value.",
      "See the deciding operations in the report, and check the consistency level of the client's reads."},
@@ -21,6 +24,9 @@ constexpr auto kInvariantTypes = std::to_array<InvariantType>({
     {"lock-broken", InvariantClass::kSafety, "the lock kept its promises",
      "A lock had two holders, or was taken from a holder before its lease had expired.",
      "Protect what the lock guards with fencing tokens, and read the leader's log for expired leases."},
+    {"lease-broken", InvariantClass::kSafety, "the leases ended on time",
+     "A lease or session ended although it was renewed in time, or its key remained long after its holder had gone.",
+     "Read the logs of the old and the new leader for revoked leases and expired sessions."},
     {"process-crashed", InvariantClass::kSafety, "no server crashed", "A server exited although no fault had ended it.",
      "Read its log. If it exits on purpose, set exits_by_design in its system file."},
     {"not-recovered", InvariantClass::kDamage, "all servers recovered",
@@ -91,8 +97,9 @@ std::optional<Invariant> find_invariant(std::string_view name) {
 
 bool Promises::supports(ClientKind client) const {
   if (client == ClientKind::kLocks) return locks;
+  if (client == ClientKind::kLeases) return leases;
   if (client == ClientKind::kWatches && watches == Watches::kNone) return false;
-  return client == ClientKind::kWrites || client == ClientKind::kReads || consistency != Consistency::kDurable;
+  return !shares_keys(client) || client == ClientKind::kReads || consistency != Consistency::kDurable;
 }
 
 }  // namespace zq

@@ -16,10 +16,12 @@ namespace zq {
 // Each invariant is named after its violation. The most important comes first.
 enum class Invariant {
   kWritesLost,
+  kReplicasDiffer,
   kNotLinearizable,
   kSessionOrder,
   kWatchOrder,
   kLockBroken,
+  kLeaseBroken,
   kProcessCrashed,
   kNotRecovered,
   kServiceOutage,  // only a finding of a search, because a run has verdicts for its services
@@ -72,6 +74,7 @@ struct Promises {
   Consistency consistency = Consistency::kDurable;
   Watches watches = Watches::kNone;
   bool locks = false;
+  bool leases = false;           // a lock expires without its holder, and is a key that can be read
   bool exits_by_design = false;  // a server may exit, as a scheduler does that loses the lead
   unsigned log_entries = 0;      // writes that a member may miss before it needs a snapshot; 0 = unknown
   std::span<const DocumentedWeakness> documented = {};
