@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "agent/base/capability.h"
 #include "agent/base/time.h"
 
 namespace zq {
@@ -20,21 +21,54 @@ enum class ProcessVerb : std::uint8_t {
   kStart,    // starts a unit
   kRestart,  // restarts a unit
 };
+
+// What a fault does to the processes that it hits.
+enum class ProcessEffect : std::uint8_t {
+  kNone,     // they run on, so they may answer, and an exit is a crash
+  kFrozen,   // they do not run, and go on afterwards
+  kStopped,  // they shut down, which takes time
+  kKilled,   // they end at once, together with those of all like actions at that instant
+};
+
+// All that the parser, the planner, the verification and the judge know about a verb.
 struct ProcessVerbFacts {
   std::string_view name;  // name in experiments, protobuf, plans and reports
   // The text that describes this fault in a printed plan. Empty if the verb only undoes other verbs, as start does.
-  std::string_view as_fault;
-  std::optional<ProcessVerb> undo;  // the verb that heals the fault; nullopt if none is needed
-  bool dead = false;                // the processes do not exist during the fault
+  std::string_view as_fault = {};
+  std::optional<ProcessVerb> undo = {};  // the verb that heals the fault; nullopt if none is needed
+  ProcessEffect effect = ProcessEffect::kNone;
+  const char* needs = nullptr;    // a capability of the agent, besides that for the kind of target
+  std::string_view witness = {};  // what the agent has observed when it reports the action as done
+
+  [[nodiscard]] constexpr bool kills() const { return effect == ProcessEffect::kKilled; }
+  [[nodiscard]] constexpr bool ends_processes() const { return kills() || effect == ProcessEffect::kStopped; }
+  // Returns whether the processes do not exist while the fault lasts.
+  [[nodiscard]] constexpr bool keeps_down() const { return ends_processes() && undo.has_value(); }
 };
-// Indexed by ProcessVerb. This table drives experiment parsing, planning and healing.
+// Indexed by ProcessVerb.
 inline constexpr std::array<ProcessVerbFacts, 6> kProcessVerbs{{
-    {"kill", "killed, and started again", ProcessVerb::kStart, true},
-    {"stop", "stopped, and started again", ProcessVerb::kStart, true},
-    {"pause", "paused, and resumed", ProcessVerb::kResume},
-    {"resume", "", std::nullopt},
-    {"start", "", std::nullopt},
-    {"restart", "restarted", std::nullopt},
+    {.name = "kill",
+     .as_fault = "killed, and started again",
+     .undo = ProcessVerb::kStart,
+     .effect = ProcessEffect::kKilled,
+     .witness = "the processes had exited"},
+    {.name = "stop",
+     .as_fault = "stopped, and started again",
+     .undo = ProcessVerb::kStart,
+     .effect = ProcessEffect::kStopped,
+     .witness = "the processes had exited"},
+    {.name = "pause",
+     .as_fault = "paused, and resumed",
+     .undo = ProcessVerb::kResume,
+     .effect = ProcessEffect::kFrozen,
+     .needs = capability::kFreezer,
+     .witness = "the processes were frozen"},
+    {.name = "resume"},
+    {.name = "start"},
+    {.name = "restart",
+     .as_fault = "restarted",
+     .effect = ProcessEffect::kStopped,
+     .witness = "the processes had exited"},
 }};
 [[nodiscard]] constexpr const ProcessVerbFacts& facts_of(ProcessVerb verb) {
   return kProcessVerbs.at(static_cast<std::size_t>(verb));

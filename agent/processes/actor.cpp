@@ -28,7 +28,7 @@ bool is_on_node(const ProcessAction& action) { return action.unit.empty() && act
 
 // Returns whether the action leaves its cgroup frozen.
 bool freezes(const ProcessAction& action) {
-  return action.verb == ProcessVerb::kPause || (!action.pod.empty() && facts_of(action.verb).dead);
+  return action.verb == ProcessVerb::kPause || (!action.pod.empty() && facts_of(action.verb).keeps_down());
 }
 
 bool needs_cgroup(const ProcessAction& action) {

@@ -71,7 +71,7 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
     if (begun) continue;
     ZQ_TRY(auto prepared, actor_.prepare(action));
     for (const std::string& unit : prepared.touched) ZQ_RETURN_IF_ERROR(rule ? rule(action, unit) : Status{});
-    if (power_loss && action.verb == ProcessVerb::kKill) prepared.powerless = power_loss(action.at);
+    if (power_loss && facts_of(action.verb).kills()) prepared.powerless = power_loss(action.at);
     if (prepared.powerless) (void)can_end_orphans();  // run this slow kernel test before the kill
     Item& item = fresh.emplace_back();
     item.prepared = std::move(prepared);
@@ -229,7 +229,7 @@ void ProcessControl::begin() {
   std::vector<Item*> items{first};
   const ProcessAction& action = first->result.action;
   for (Item& item : items_) {
-    const bool dies_with_it = action.verb == ProcessVerb::kKill && &item != first && item.waits() &&
+    const bool dies_with_it = facts_of(action.verb).kills() && &item != first && item.waits() &&
                               item.result.action.verb == action.verb && item.result.action.at == action.at;
     if (dies_with_it) items.push_back(&item);
   }

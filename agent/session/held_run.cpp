@@ -154,7 +154,7 @@ Status HeldRun::check_open(const std::string& node) const {
 
 bool HeldRun::loses_power(const FaultSchedule& schedule, const std::vector<ProcessAction>& actions) const {
   return std::ranges::any_of(actions, [&](const ProcessAction& action) {
-    return action.verb == ProcessVerb::kKill && is_cut_off(schedule, order.targets, action.at);
+    return facts_of(action.verb).kills() && is_cut_off(schedule, order.targets, action.at);
   });
 }
 

@@ -112,7 +112,7 @@ class CapabilityCheck {
         continue;
       }
       if (runs_pods) need(node, capability::kHost, "a process fault outside pods");
-      if (step.verb == ProcessVerb::kPause) need(node, capability::kFreezer, "pause");
+      if (const char* const piece = facts_of(step.verb).needs) need(node, piece, std::string(step.name()));
       if (step.component != nullptr || uses_unit(step, node)) {
         need(node, capability::kSystemd, "a process fault on a systemd unit");
       }

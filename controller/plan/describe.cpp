@@ -149,7 +149,7 @@ std::string describe_processes(const Plan& plan, const Cluster& cluster) {
     text += fmt::format("  {}: {} {}", describe_instant(step.at), what, done);
     if (step.undo_at > step.at) text += " at " + describe_instant(step.undo_at);
     text += fmt::format(": {}\n", list_nodes(cluster, step.nodes, kNodesShown));
-    whole_nodes |= step.hook.empty() && step.system.empty() && step.verb == ProcessVerb::kKill;
+    whole_nodes |= step.hook.empty() && step.system.empty() && facts_of(step.verb).kills();
   }
   if (whole_nodes) {
     text +=

@@ -196,7 +196,7 @@ class ProcessPlanner {
     for (PlannedPhase& phase : plan_.phases) {
       NodeSet down;
       for (const ProcessStep& step : plan_.processes) {
-        if (!facts_of(step.verb).dead || !step.hook.empty() || !step.system.empty() || step.at >= phase.until ||
+        if (!facts_of(step.verb).keeps_down() || !step.hook.empty() || !step.system.empty() || step.at >= phase.until ||
             step.undo_at <= phase.from)
           continue;
         down.insert(step.nodes.begin(), step.nodes.end());
@@ -221,7 +221,7 @@ NodeSet dead_nodes(const Plan& plan, const SystemSpec& system, Nanos at) {
   NodeSet dead;
   for (const ProcessStep& step : plan.processes) {
     Nanos until = step.undo_at;
-    if (step.verb != ProcessVerb::kPause) {
+    if (facts_of(step.verb).ends_processes()) {
       const auto phase = std::ranges::find_if(plan.phases, [&](const PlannedPhase& candidate) {
         return candidate.from <= step.undo_at && step.undo_at < candidate.until;
       });

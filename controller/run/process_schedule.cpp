@@ -128,9 +128,9 @@ class ProcessScheduler {
   Status add_processes(const ProcessStep& step, NodeId node, const std::vector<ProcessTarget>& targets) {
     const Node& where = cluster_.nodes[node];
     const std::optional<ProcessVerb> undo = facts_of(step.verb).undo;
-    const bool pause = undo == ProcessVerb::kResume;
+    const bool survives = !facts_of(step.verb).ends_processes();
     const auto found = where.has_agent() ? targets : std::vector<ProcessTarget>{};
-    if (found.empty() && (!testbed_ || pause || !step.system.empty())) {
+    if (found.empty() && (!testbed_ || survives || !step.system.empty())) {
       return fail(RefusalCode::kFaultNotEnforceable, "cannot inject a process fault on {}: {}", where.name,
                   !where.has_agent() ? "it has no agent; use a hook ([[hook]] in the cluster file)"
                   : testbed_         ? "this fault needs cgroup v2, which the agent cannot find"
@@ -140,17 +140,17 @@ class ProcessScheduler {
     const ProcessVerb verb = testbed_ && !undo ? ProcessVerb::kKill : step.verb;
     // Killing all processes includes containers and VMs, which are in no unit or cgroup of the cluster file. Their
     // runtime is restarted before the services that may need it.
-    if (!testbed_ && verb == ProcessVerb::kKill && step.system.empty()) {
+    if (!testbed_ && facts_of(verb).kills() && step.system.empty()) {
       schedule_.agents.push_back({.node = node, .verb = verb, .target = {}, .at = step.at});
       schedule_.agents.push_back({.node = node, .verb = ProcessVerb::kStart, .target = {}, .at = step.undo_at});
     }
     for (const ProcessTarget& target : found) {
       schedule_.agents.push_back({.node = node, .verb = verb, .target = target, .at = step.at});
-      if (undo && (pause || (!testbed_ && !target.unit.empty()))) {
+      if (undo && (survives || (!testbed_ && !target.unit.empty()))) {
         schedule_.agents.push_back({.node = node, .verb = *undo, .target = target, .at = step.undo_at});
       }
     }
-    if (!testbed_ || pause) return {};
+    if (!testbed_ || survives) return {};
     ControllerStep start{
         .verb = ProcessVerb::kStart, .node = node, .name = "start", .at = step.undo_at, .undo = true, .since = step.at};
     for (const ProcessTarget& target : found) {

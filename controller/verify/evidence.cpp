@@ -345,7 +345,8 @@ Findings assess_steps(const std::vector<ProcessRecord>& steps) {
           {FindingCode::kStepLate, fmt::format("{} began {} too late", what, format_duration(late)), step.node});
     } else if (!step.done_mono_ns && !step.heals) {
       findings.add({FindingCode::kStepFailed, what + " had not finished when the run ended", step.node});
-    } else if (step.step == to_string(ProcessVerb::kStop)) {
+    } else if (const auto verb = find_process_verb(step.step);
+               verb && facts_of(*verb).keeps_down() && !facts_of(*verb).kills()) {
       const auto start = std::ranges::find_if(steps, [&](const ProcessRecord& other) {
         return other.heals && other.target == step.target && other.planned_mono_ns > step.planned_mono_ns;
       });

@@ -71,9 +71,7 @@ class WitnessSearch {
       probed = (!affected.empty() && check_system(step, node, *done, affected)) || probed;
     }
     if (probed) return;
-    add_witness(step, node,
-                fmt::format("the processes {} after {}",
-                            step.verb == ProcessVerb::kPause ? "were frozen" : "had exited", since_start(step, *done)));
+    add_witness(step, node, fmt::format("{} after {}", facts_of(step.verb).witness, since_start(step, *done)));
   }
 
   // Checks that a system stopped answering its liveness probes. Returns false if they could not have shown the fault.

@@ -70,7 +70,8 @@ RecordedFault read_fault(const PlanObject& stored) {
 }
 
 RecordedStep read_step(const PlanObject& stored) {
-  RecordedStep step{.pauses = find_process_verb(stored.get("what")) == ProcessVerb::kPause};
+  RecordedStep step;
+  if (const auto verb = find_process_verb(stored.get("what"))) step.effect = facts_of(*verb).effect;
   stored.read("nodes", step.nodes);
   stored.read("system", step.system);
   stored.read("at_ns", step.at_ns);

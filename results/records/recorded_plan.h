@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/base/process_action.h"
 #include "agent/base/time.h"
 #include "experiments/format/cluster/promises.h"
 #include "results/records/planned_app.h"
@@ -26,9 +27,9 @@ struct RecordedFault {
   std::set<std::string> lost = {};  // the nodes whose clients and instances do not count; "" is the controller
 };
 
-// A kill, stop, restart, pause or hook; see ProcessStep.
+// A node fault or hook; see ProcessStep.
 struct RecordedStep {
-  bool pauses = false;
+  ProcessEffect effect = ProcessEffect::kKilled;  // a hook may kill
   std::set<std::string> nodes = {};
   std::string system = {};  // empty = all
   std::int64_t at_ns = 0, undo_at_ns = 0;

@@ -89,8 +89,8 @@ class VoterGrace {
   [[nodiscard]] bool is_silenced_by_plan(NodeId node) const {
     if (plan_.disconnected.contains(node) && run_.fleet.streams().is_away(node)) return true;
     return std::ranges::any_of(plan_.processes, [&](const ProcessStep& step) {
-      return step.hook.empty() && step.verb == ProcessVerb::kPause && contains(step.nodes, node) && step.at <= now_ &&
-             now_ < step.undo_at + bound("election_max");
+      return step.hook.empty() && !facts_of(step.verb).ends_processes() && contains(step.nodes, node) &&
+             step.at <= now_ && now_ < step.undo_at + bound("election_max");
     });
   }
 

@@ -30,7 +30,7 @@ Status check_controllable(const Fault& fault, const Node& node, const std::vecto
   }
   for (const SystemSpec* system : systems) {
     // Only the kill of a whole node reaches its pods.
-    if (system->is_in_pods() && fault.verb != ProcessVerb::kKill) {
+    if (system->is_in_pods() && !facts_of(fault.verb).kills()) {
       return fail(ErrorCode::kInput, "cannot {} all systems of node '{}': '{}' runs in pods; set 'system' in the fault",
                   kind_name(fault), node.name, system->name);
     }
@@ -41,7 +41,7 @@ Status check_controllable(const Fault& fault, const Node& node, const std::vecto
                   "'unit' or 'cgroup' in its [[system]]",
                   node.name, system->name);
     }
-    if (fault.verb == ProcessVerb::kPause) continue;
+    if (!facts_of(fault.verb).ends_processes()) continue;
     return fail(ErrorCode::kInput,
                 "system '{}' has only a 'cgroup', so its processes can be paused but not "
                 "restarted; set its 'unit', or use a hook",
@@ -84,7 +84,7 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
       return fail(ErrorCode::kInput, "system '{}' runs on none of the nodes of '{}'", only->name, fault.a.text());
     }
   }
-  if (cluster.compose() != nullptr && cluster.compose()->is_attached && fault.verb != ProcessVerb::kPause) {
+  if (cluster.compose() != nullptr && cluster.compose()->is_attached && facts_of(fault.verb).ends_processes()) {
     return fail(ErrorCode::kInput,
                 "cannot end containers of the running project {}: each would come back with a new network, without its "
                 "agent; stop the project, so that zonequake starts a copy",

@@ -119,8 +119,8 @@ std::vector<ServerExit> crashes_of(const Evaluation& run, const RecordedSystem& 
   for (const RecordedStep& step : run.recorded.plan.steps) {
     const bool is_target = step.nodes.contains(node) && (step.system.empty() || step.system == system.name);
     const Stretch fault{start + Nanos{step.at_ns} - kStepSlack, std::min(start + Nanos{step.undo_at_ns}, healed)};
-    if (!is_target || fault.from >= healed) continue;
-    if (step.pauses) {
+    if (!is_target || fault.from >= healed || step.effect == ProcessEffect::kNone) continue;
+    if (step.effect == ProcessEffect::kFrozen) {
       // A watchdog may replace a paused server, but one that is resumed has no reason to exit.
       std::erase_if(crashes,
                     [&](const ServerExit& exit) { return fault.from <= exit.seen && exit.seen <= fault.until; });
@@ -140,7 +140,8 @@ std::optional<MonoTime> started_again(const ServerRecord& server) {
   for (const ProcessRecord* step : server.steps) {
     if (!step->done_mono_ns || !step->error.empty()) continue;
     last = mono_from_ns(*step->done_mono_ns);
-    if (!step->heals && find_process_verb(step->step) != ProcessVerb::kRestart) {
+    const auto verb = find_process_verb(step->step);
+    if (!step->heals && (!verb || facts_of(*verb).undo)) {
       ended.insert(step->target);
     } else if (step->by_agent) {
       ended.erase(step->target);

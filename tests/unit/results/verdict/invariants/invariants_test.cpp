@@ -23,7 +23,7 @@ class InvariantsTest : public testing::Test {
     planned.hit = sides.front();
     faults_.push_back({planned, ns(from), ns(until), ProofStatus::kProven});
     if (!planned.processes) return;
-    steps_.push_back({.pauses = planned.kind == "pause",
+    steps_.push_back({.effect = facts_of(find_process_verb(planned.kind).value_or(ProcessVerb::kKill)).effect,
                       .nodes = {planned.nodes.begin(), planned.nodes.end()},
                       .at_ns = ns(from) - ns(0),
                       .undo_at_ns = ns(until) - ns(0)});
