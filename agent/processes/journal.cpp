@@ -6,57 +6,18 @@
 #include <algorithm>
 #include <cerrno>
 #include <nlohmann/json.hpp>
-#include <thread>
 
 #include "agent/base/json.h"
 #include "agent/os/cgroup.h"
 #include "agent/os/file.h"
 #include "agent/os/proc.h"
 #include "agent/os/unique_fd.h"
-#include "agent/processes/units.h"
+#include "agent/processes/faults/node_fault.h"
 
 namespace zq {
 namespace {
 
-constexpr Nanos kNoticed = std::chrono::seconds(1);
-
 std::string journal_path(const std::string& state_dir) { return state_dir + "/process.journal"; }
-
-Result<std::string> resume(const std::string& name) {
-  const auto cgroup = ProcessCgroup::find(name);
-  // The cgroup no longer exists, so there is nothing to resume.
-  if (!cgroup && cgroup.error().code == ErrorCode::kRefused) return std::string();
-  if (!cgroup) return tl::unexpected(cgroup.error());
-  // Only for the log message. Under memory pressure, reading the freeze state may wrongly give false, so always thaw.
-  const bool was_paused = cgroup->freeze_requested();
-  if (auto thawed = cgroup->freeze(false); !thawed && cgroup->exists()) {
-    return tl::unexpected(std::move(thawed).error());
-  }
-  return was_paused ? fmt::format("cgroup {} was paused: resumed", name) : std::string();
-}
-
-// Returns whether the unit still appears as the instance that a fault ended at `from`. Processes take a moment to die,
-// and systemd takes another to notice.
-bool is_dying(Units& units, const std::string& name, const UnitState& state, MonoTime from) {
-  if (!state.runs() || state.job) return false;
-  const auto started = units.started_at(name);
-  return started && *started < from;
-}
-
-Result<std::string> start(const std::string& name, MonoTime from) {
-  ZQ_TRY(Units units, Units::connect());
-  ZQ_TRY(UnitState state, units.state(name));
-  // A unit that still runs long after the fault was not affected by it, so do not wait for it.
-  const MonoTime deadline = std::min(mono_now() + kNoticed, from + 3 * kNoticed);
-  while (mono_now() < deadline && is_dying(units, name, state, from)) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    ZQ_TRY(state, units.state(name));
-  }
-  // A running unit with a pending systemd job is about to be stopped, possibly after its dependants, so start it too.
-  if ((state.runs() && !state.job) || state.starts()) return std::string();
-  ZQ_RETURN_IF_ERROR(units.start(name));
-  return fmt::format("unit {} was {}: start requested", name, state.active);
-}
 
 }  // namespace
 
@@ -65,6 +26,12 @@ Result<std::optional<ProcessJournal>> read_process_journal(const std::string& st
   auto text = read_file(path);
   if (!text && text.error().code == ErrorCode::kNotFound) return std::optional<ProcessJournal>();
   if (!text) return tl::unexpected(std::move(text).error());
+  const auto damaged = [&](const std::string& why) {
+    return fail(ErrorCode::kInput,
+                "{} is damaged ({}): look for paused cgroups and stopped units on this node, then "
+                "delete the file",
+                path, why);
+  };
   try {
     const auto document = parse_exact_json(*text);
     ProcessJournal journal;
@@ -72,20 +39,16 @@ Result<std::optional<ProcessJournal>> read_process_journal(const std::string& st
     journal.boot_id = document.at("boot_id").get<std::string>();
     for (const auto& undo_record : document.at("undo_records")) {
       const auto what = undo_record.at("what").get<std::string>();
-      journal.undo_records.push_back(
-          {what == "paused" ? ProcessUndoRecord::What::kPaused : ProcessUndoRecord::What::kStopped,
-           undo_record.at("name").get<std::string>(),
-           mono_from_ns(undo_record.at("from_mono_ns").get<std::int64_t>())});
+      const auto kind = std::ranges::find(kUndoKinds, std::string_view(what), &UndoKind::name);
+      if (kind == kUndoKinds.end()) return damaged("unknown undo record " + what);
+      journal.undo_records.push_back({static_cast<ProcessUndoRecord::What>(kind - kUndoKinds.begin()),
+                                      undo_record.at("name").get<std::string>(),
+                                      mono_from_ns(undo_record.at("from_mono_ns").get<std::int64_t>())});
     }
-    std::ranges::stable_partition(journal.undo_records, [](const ProcessUndoRecord& undo_record) {
-      return undo_record.what == ProcessUndoRecord::What::kPaused;
-    });
+    std::ranges::stable_sort(journal.undo_records, {}, &ProcessUndoRecord::what);
     return std::optional<ProcessJournal>(std::move(journal));
   } catch (const nlohmann::json::exception& error) {
-    return fail(ErrorCode::kInput,
-                "{} is damaged ({}): look for paused cgroups and stopped units on this node, then "
-                "delete the file",
-                path, error.what());
+    return damaged(error.what());
   }
 }
 
@@ -93,7 +56,7 @@ Status write_process_journal(const std::string& state_dir, const ProcessJournal&
   if (journal.undo_records.empty()) return remove_file(journal_path(state_dir));
   nlohmann::json undo_records = nlohmann::json::array();
   for (const auto& undo_record : journal.undo_records) {
-    undo_records.push_back({{"what", undo_record.what == ProcessUndoRecord::What::kPaused ? "paused" : "stopped"},
+    undo_records.push_back({{"what", std::string(undo_record.kind().name)},
                             {"name", undo_record.name},
                             {"from_mono_ns", to_ns(undo_record.from)}});
   }
@@ -104,8 +67,7 @@ Status write_process_journal(const std::string& state_dir, const ProcessJournal&
 
 Result<std::string> settle(const ProcessUndoRecord& undo_record) {
   if (mono_now() < undo_record.from) return std::string();
-  return undo_record.what == ProcessUndoRecord::What::kPaused ? resume(undo_record.name)
-                                                              : start(undo_record.name, undo_record.from);
+  return node_action(undo_record.kind().verb).revert(undo_record);
 }
 
 Result<std::vector<std::string>> settle_process_journal(const std::string& state_dir,

@@ -2,17 +2,31 @@
 // process or the next agent process reads it. Reverting is idempotent.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/process_action.h"
 #include "agent/base/time.h"
 
 namespace zq {
 
+struct UndoKind {
+  std::string_view name;                // in the journal
+  ProcessVerb verb;                     // reverts the record
+  std::string ProcessAction::* target;  // what the record names
+};
+// Indexed by ProcessUndoRecord::What.
+inline constexpr std::array<UndoKind, 2> kUndoKinds{{
+    {"paused", ProcessVerb::kResume, &ProcessAction::cgroup},
+    {"stopped", ProcessVerb::kStart, &ProcessAction::unit},
+}};
+
 struct ProcessUndoRecord {
+  // Records are reverted in this order, because each kind can block those after it.
   enum class What {
     kPaused,   // a cgroup: to be resumed
     kStopped,  // a unit that ran, and was stopped or killed: to be started
@@ -21,6 +35,8 @@ struct ProcessUndoRecord {
   std::string name;
   MonoTime from;  // when the process fault starts; there is nothing to revert before it
   auto operator<=>(const ProcessUndoRecord&) const = default;
+
+  [[nodiscard]] const UndoKind& kind() const { return kUndoKinds.at(static_cast<std::size_t>(what)); }
 };
 
 struct ProcessJournal {
@@ -32,8 +48,7 @@ struct ProcessJournal {
 // Writes the journal durably. Removes the file if there are no undo records.
 Status write_process_journal(const std::string& state_dir, const ProcessJournal& journal);
 
-// Reads the journal. Returns nullopt if there is none, and kInput if it is damaged. Paused cgroups come first, because
-// resuming them is immediate and does not depend on systemd.
+// Reads the journal. Returns nullopt if there is none, and kInput if it is damaged. Sorts the records for reverting.
 Result<std::optional<ProcessJournal>> read_process_journal(const std::string& state_dir);
 
 // Reverts an undo record whose time has come. Returns a log message, or an empty string if there was nothing to revert.
