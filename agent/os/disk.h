@@ -4,14 +4,15 @@
 //   PATH@device/image   a sparse file in that, with the inner one
 //   PATH                the inner one, with the node's data
 //
-// Faults act on the outer file system, so the inner one's unsynced data stays unsynced. Their ioctls would hit whatever
-// file system a path is on. Each therefore uses a descriptor that was verified to be on a loop device with our image.
+// Faults act on the outer file system, so the inner one's unsynced data stays unsynced. They reach it only through
+// a VerifiedMount (loop_mount.h).
 #pragma once
 
 #include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "agent/base/error.h"
 #include "agent/os/subprocess.h"
@@ -19,12 +20,14 @@
 namespace zq {
 
 // Names a disk, and owns nothing: a disk outlives processes, and has its state in the kernel and in files beside PATH.
-// The methods return kRefused if something else than the disk is at its path. Only sync() waits for a stalled disk.
+// The methods return kRefused if anything but the disk is at its path. Only sync() waits for a stalled disk.
 class Disk {
  public:
   static constexpr std::string_view kFileSystem = "ext4";
-  // Returns whether this process can use loop devices, and mkfs.ext4 is installed.
+  // Returns whether this process can mount ext4 on loop devices, and mkfs.ext4 is installed.
   [[nodiscard]] static bool is_supported();
+  // Returns the disks whose PATH is in the folder, mounted or not.
+  [[nodiscard]] static std::vector<Disk> all_in(const std::string& folder);
 
   explicit Disk(std::string path) : path_(std::move(path)) {}
 
@@ -35,8 +38,8 @@ class Disk {
   // Holds all writes to the device until thaw() or cut_power(), even if this process dies. A process that waits for one
   // can be neither killed nor paused meanwhile. Idempotent. Returns kRefused if the disk is off.
   Status stall() const;
-  // Lets the held writes complete. Succeeds if there is no stall or no disk.
-  Status thaw() const;
+  // Lets the held writes complete. Returns false if there was no stall or no disk.
+  Result<bool> thaw() const;
   // These are the witness of a stall: the child must not end, and its write must be pending. After thaw() it exits with
   // 0. Do not wait for it or destroy it during the stall.
   [[nodiscard]] Result<Subprocess> start_synced_write() const;
