@@ -41,7 +41,7 @@ Result<std::string> create_cgroup(const std::string& path) {
   return directory;
 }
 
-Status kill_cgroups(const std::vector<std::string>& paths, Nanos time_limit) {
+Status kill_cgroups(const std::vector<std::string>& paths, Nanos time_limit, const std::function<void()>& prepare) {
   ZQ_TRY(const std::string root, cgroup2_mount());
   std::vector<ProcessCgroup> present;
   for (const std::string& path : paths) {
@@ -49,6 +49,7 @@ Status kill_cgroups(const std::vector<std::string>& paths, Nanos time_limit) {
     ZQ_TRY(const ProcessCgroup cgroup, ProcessCgroup::find(path));
     present.push_back(cgroup);
   }
+  if (prepare) prepare();
   {
     const Stall still(present);
     for (const ProcessCgroup& cgroup : present) ZQ_RETURN_IF_ERROR(cgroup.kill());

@@ -2,6 +2,7 @@
 // their children. Container runtimes create cgroups below ours in every hierarchy; teardown removes those too.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,8 +17,8 @@ namespace zq::testbed {
 Result<std::string> create_cgroup(const std::string& path);
 
 // Kills all processes in these cgroups and their descendants at once, and waits until all are empty. Skips missing
-// cgroups.
-Status kill_cgroups(const std::vector<std::string>& paths, Nanos time_limit);
+// cgroups. Returns kRefused if the caller is in one of them, and otherwise calls `prepare` first.
+Status kill_cgroups(const std::vector<std::string>& paths, Nanos time_limit, const std::function<void()>& prepare = {});
 
 // Returns the total time for which all runnable processes of the cgroup waited for a CPU (PSI "full"), or nullopt if
 // the kernel does not provide it.

@@ -123,8 +123,12 @@ bool copy_logs(const std::string& from, const std::string& to) {
 
 std::vector<std::string> mounts_below(const std::string& path) {
   std::vector<std::string> found;
+  std::error_code code;
+  // The kernel lists mounts by their real paths, and /var/lib may be a symbolic link.
+  std::string real = fs::canonical(fs::path(path).parent_path(), code) / fs::path(path).filename();
+  if (code) real = path;
   for (const Mount& mount : read_mounts("thread-self")) {
-    if (mount.point == path || mount.point.starts_with(path + "/")) found.push_back(mount.point);
+    if (mount.point == real || mount.point.starts_with(real + "/")) found.push_back(mount.point);
   }
   std::reverse(found.begin(), found.end());  // later mounts may lie on top of earlier ones
   return found;

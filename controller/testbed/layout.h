@@ -41,7 +41,8 @@ struct Layout {
   [[nodiscard]] std::string cgroup() const { return std::string(kCgroupRoot) + "/" + cluster; }
   [[nodiscard]] std::string nodes_cgroup() const { return cgroup() + "/nodes"; }
   [[nodiscard]] std::string node_cgroup(const std::string& node) const { return nodes_cgroup() + "/" + node; }
-  [[nodiscard]] std::string agent_cgroup(const std::string& node) const { return cgroup() + "/agents/" + node; }
+  [[nodiscard]] std::string agents_cgroup() const { return cgroup() + "/agents"; }
+  [[nodiscard]] std::string agent_cgroup(const std::string& node) const { return agents_cgroup() + "/" + node; }
   [[nodiscard]] std::string core_cgroup() const { return cgroup() + "/core"; }
   [[nodiscard]] std::string steps_cgroup() const { return cgroup() + "/steps"; }
   [[nodiscard]] std::string exec_cgroup() const { return cgroup() + "/exec"; }

@@ -97,6 +97,17 @@ Result<Launch> plan_launch(const ProcessRecipe& process, const std::string& node
   return launch;
 }
 
+// An agent that reads a log on a stalled disk would hang, and a power failure would erase the evidence.
+Status check_logs_off_disk(const ProcessRecipe& process, const Launch& launch, const Cluster& cluster) {
+  const std::string disk = Layout{cluster.testbed_name()}.node_data_dir(launch.node) + "/";
+  for (const std::string& log : launch.logs) {
+    if (!log.starts_with(disk)) continue;
+    return fail(ErrorCode::kInput, "{}: cannot follow the log {}: it is on the node's disk; write it to {{dir}}",
+                process.position.to_string(), log);
+  }
+  return {};
+}
+
 }  // namespace
 
 std::string Launch::pid_file(const Layout& layout) const { return layout.node_dir(node) + "/" + name + ".pid"; }
@@ -124,6 +135,7 @@ Result<std::vector<Launch>> plan_launches(const Recipe& recipe, const TemplateCo
     for (const NodeId id : nodes) {
       const Node& node = context.cluster->nodes[id];
       ZQ_TRY(launches.emplace_back(), plan_launch(process, node.name, context.for_node(node)));
+      if (recipe.has_disk) ZQ_RETURN_IF_ERROR(check_logs_off_disk(process, launches.back(), *context.cluster));
     }
   }
   return launches;

@@ -49,6 +49,7 @@ class Reader {
 
   void read(TomlTable& root) {
     Recipe& recipe = draft_.recipe;
+    recipe.has_disk = root.boolean("disk").value_or(recipe.has_disk);
     if (const auto why = root.string("needs_ipv4")) recipe.needs_ipv4 = why->value;
     for (const auto& [file, package] : root.scalars("needs")) {
       recipe.needs.emplace_back(file, package);

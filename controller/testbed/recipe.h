@@ -61,6 +61,7 @@ struct StepRecipe {
 };
 
 struct Recipe {
+  bool has_disk = false;                                   // {data} is a Disk, if the machine can make one
   std::string needs_ipv4;                                  // why IPv4 is required, if it is
   std::vector<std::pair<std::string, std::string>> needs;  // file or program, package
   std::map<std::string, std::string> sysctls;              // dotted name, value

@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "agent/os/file.h"
+#include "controller/testbed/disks.h"
 #include "controller/testbed/network.h"
 #include "controller/testbed/program.h"
 
@@ -102,6 +103,7 @@ Result<RunSetup> setup_of(const Recipe& recipe, TemplateContext context) {
   }
 
   RunSetup setup = recipe.sources;
+  if (recipe.has_disk) setup.merge(disk_setup());
   for (const auto& [name, value] : recipe.sysctls) {
     if (sysctl_exists(name)) setup.insert({SetupKind::kSysctl, name, value});
   }

@@ -16,6 +16,7 @@
 #include "agent/os/file.h"
 #include "agent/os/proc.h"
 #include "controller/testbed/cgroups.h"
+#include "controller/testbed/disks.h"
 #include "controller/testbed/files.h"
 #include "controller/testbed/network.h"
 #include "controller/testbed/project.h"
@@ -181,7 +182,7 @@ Status tear_down(const State& state) {
   const auto note = [&problems](const Status& status) {
     if (!status) problems.push_back(status.error().message);
   };
-  Status killed = kill_cgroups({layout.cgroup()}, kEndTimeout);
+  Status killed = kill_cgroups({layout.cgroup()}, kEndTimeout, [&] { note(release_disks(layout)); });
   // kRefused means that the caller itself runs inside the testbed. Remove nothing while its processes are alive.
   if (!killed && killed.error().code == ErrorCode::kRefused) return killed;
   note(killed);

@@ -56,9 +56,9 @@ Result<UniqueFd> use_testbed(const std::string& cluster);
 // Returns the PID that holds the lock of use_testbed(), if any. The holder must not call this: it would lose the lock.
 std::optional<int> user_of_testbed(const std::string& cluster);
 
-// Removes the testbed's processes, mounts, namespaces, cgroups and files, in this order. Continues after failures and
-// lists the leftovers in the error. The state file stays until everything else is gone. The caller must hold
-// lock_testbed(), unless the testbed has no directory.
+// Removes the testbed's disks, processes, mounts, namespaces, cgroups and files, in this order. Continues after
+// failures and lists the leftovers in the error. The state file stays until everything else is gone. The caller must
+// hold lock_testbed(), unless the testbed has no directory.
 Status tear_down(const State& state);
 
 }  // namespace zq::testbed

@@ -9,8 +9,10 @@
 #include <set>
 
 #include "agent/base/list.h"
+#include "agent/os/disk.h"
 #include "controller/testbed/address_plan.h"
 #include "controller/testbed/cgroups.h"
+#include "controller/testbed/disks.h"
 #include "controller/testbed/environment.h"
 #include "controller/testbed/files.h"
 #include "controller/testbed/layout.h"
@@ -150,6 +152,11 @@ Status build(Startup& startup, const testbed::TemplateContext& context, const Te
     directories.push_back(layout.node_data_dir(node.name));
   }
   for (const std::string& path : directories) ZQ_RETURN_IF_ERROR(testbed::make_directories(path));
+  if (testbed::has_disks(state.setup)) {
+    ZQ_RETURN_IF_ERROR(testbed::create_disks(cluster));
+  } else if (startup.recipe.has_disk) {
+    report_progress(options, "note: the nodes get no disks, which need loop devices and mkfs.ext4");
+  }
   if (state.project) {
     report_progress(
         options, fmt::format("{} the Compose project {}",
@@ -172,6 +179,7 @@ Status build(Startup& startup, const testbed::TemplateContext& context, const Te
   ZQ_RETURN_IF_ERROR(start_all(state.launches, layout, options));
   ZQ_RETURN_IF_ERROR(testbed::run_steps(startup.recipe.steps, context, options.stop, options.progress));
   if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
+  ZQ_RETURN_IF_ERROR(testbed::sync_disks(layout));
   state.complete = true;
   ZQ_RETURN_IF_ERROR(testbed::save_state(state));
   report_progress(options,
@@ -236,6 +244,8 @@ struct Testbed::Impl {
     }
     return info;
   }
+  // For a node without a disk, the result is never off, and thawing it does nothing.
+  [[nodiscard]] Disk disk_of(const std::string& node) const { return Disk(layout.node_data_dir(node)); }
   // Returns kInput if the testbed has no node with this name.
   Status check_node(const std::string& node) const {
     // Not every node has an agent, but each has a namespace.
@@ -286,7 +296,12 @@ Result<Testbed> Testbed::open(const std::string& name) {
     return fail(ErrorCode::kRefused, "the testbed {0} is only partly up; remove it: zonequake testbed down --name {0}",
                 name);
   }
-  return Testbed(std::make_unique<Impl>(Impl{Layout{name}, std::move(state)}));
+  auto impl = std::make_unique<Impl>(Impl{Layout{name}, std::move(state)});
+  for (const Launch& agent : impl->state.agents) {
+    // Its guardian may have died too. A command that only reads works without root, so an error does not stop it.
+    if (!impl->info_of(agent).alive) (void)impl->disk_of(agent.node).thaw();
+  }
+  return Testbed(std::move(impl));
 }
 
 Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& options) {
@@ -294,7 +309,11 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
     ZQ_TRY(impl_->used, testbed::use_testbed(impl_->layout.cluster));
   }
   if (impl_->project) return impl_->project->prepare_run();
-  // A controller that was killed during a run may have left processes dead.
+  // A controller that was killed during a run may have left disks stalled or off, and processes dead.
+  for (const Node& node : cluster.nodes) {
+    ZQ_RETURN_IF_ERROR(power_on(node.name));
+    ZQ_RETURN_IF_ERROR(impl_->disk_of(node.name).thaw());
+  }
   for (const Launch& launch : impl_->state.launches) {
     if (impl_->info_of(launch).alive) continue;
     report_progress(options, fmt::format("{} on {} is not running; restarting it", launch.name, launch.node));
@@ -303,7 +322,8 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
   ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(cluster.testbed->recipe, impl_->state.parameters));
   testbed::TemplateContext context = context_of(cluster, options);
   context.bin_dir = bin_dir();
-  return testbed::run_steps(recipe.before_run, context, options.stop, options.progress);
+  ZQ_RETURN_IF_ERROR(testbed::run_steps(recipe.before_run, context, options.stop, options.progress));
+  return testbed::sync_disks(impl_->layout);
 }
 
 Result<std::vector<std::string>> Testbed::names() {
@@ -339,6 +359,10 @@ std::string Testbed::agent_endpoint(const std::string& node) const { return "uni
 std::string Testbed::node_dir(const std::string& node) const { return impl_->layout.node_dir(node); }
 std::string Testbed::cluster_data() const { return impl_->layout.shared_dir(); }
 
+std::string Testbed::disk(const std::string& node) const {
+  return testbed::has_disks(setup()) ? impl_->layout.node_data_dir(node) : std::string();
+}
+
 std::string Testbed::netns(const std::string& node) const { return impl_->layout.node_netns(node); }
 
 Status Testbed::kill(const std::vector<std::string>& nodes) {
@@ -346,6 +370,7 @@ Status Testbed::kill(const std::vector<std::string>& nodes) {
   std::vector<std::string> cgroups;
   for (const std::string& node : nodes) {
     ZQ_RETURN_IF_ERROR(impl_->check_node(node));
+    ZQ_RETURN_IF_ERROR(impl_->disk_of(node).thaw());
     cgroups.push_back(impl_->layout.node_cgroup(node));
   }
   ZQ_RETURN_IF_ERROR(testbed::kill_cgroups(cgroups, kDeathTimeout));
@@ -361,15 +386,31 @@ void Testbed::expect_kill(const std::vector<std::string>& nodes) {
   if (impl_->project) impl_->project->expect_kill(nodes);
 }
 
+Result<bool> Testbed::power_on(const std::string& node) {
+  if (!impl_->disk_of(node).is_off()) return true;
+  ZQ_TRY(const bool is_proven, impl_->disk_of(node).power_on());
+  ZQ_RETURN_IF_ERROR(kill({node}));  // a survivor would keep the dead file system
+  return is_proven;
+}
+
 Status Testbed::restart(const std::vector<std::string>& nodes) {
   for (const std::string& node : nodes) ZQ_RETURN_IF_ERROR(impl_->check_node(node));
   ZQ_TRY(const UniqueFd lock, testbed::lock_testbed(impl_->layout.cluster, false));
   if (impl_->project) impl_->project->restart(nodes);
+  std::vector<std::string> unproven;
+  for (const std::string& node : nodes) {
+    ZQ_TRY(const bool is_proven, power_on(node));
+    if (!is_proven) unproven.push_back(node);
+  }
   for (const Launch& launch : impl_->state.launches) {
     if (!contains(nodes, launch.node) || impl_->info_of(launch).alive) continue;
     ZQ_RETURN_IF_ERROR(start(launch, impl_->layout));
   }
-  return {};
+  if (unproven.empty()) return {};
+  return fail(ErrorCode::kUnavailable,
+              "cannot prove the power failure of {}: its disk kept an unsynced write or lost a synced one; "
+              "repeat the run while no program calls sync",
+              fmt::join(unproven, ", "));
 }
 
 Result<std::vector<Testbed::ProcessInfo>> Testbed::status() const {

@@ -36,6 +36,7 @@ class Testbed final : public Site {
   // Validates the cluster, its recipe and the options like up(), but changes nothing. Returns its future setup().
   static Result<RunSetup> check(const Cluster& cluster, const TestbedOptions& options);
   // Opens the cluster's running testbed. Returns kNotFound if there is none and kRefused if it is incomplete.
+  // Thaws the disks of dead agents.
   static Result<Testbed> open(const Cluster& cluster);
   static Result<Testbed> open(const std::string& name);
   // Restarts dead processes and runs the recipe's [[before_run]] steps, so that a run is not affected by the previous
@@ -50,6 +51,7 @@ class Testbed final : public Site {
   [[nodiscard]] bool is_testbed() const override { return true; }
   [[nodiscard]] std::string node_dir(const std::string& node) const override;
   [[nodiscard]] std::string cluster_data() const override;
+  [[nodiscard]] std::string disk(const std::string& node) const override;
   [[nodiscard]] std::string netns(const std::string& node) const override;
   Status kill(const std::vector<std::string>& nodes) override;
   void expect_kill(const std::vector<std::string>& nodes) override;
@@ -84,6 +86,9 @@ class Testbed final : public Site {
  private:
   struct Impl;
   explicit Testbed(std::unique_ptr<Impl> impl);
+  // Mounts the node's disk if it is off. Returns false if the witness contradicts the power failure.
+  Result<bool> power_on(const std::string& node);
+
   std::unique_ptr<Impl> impl_;
 };
 

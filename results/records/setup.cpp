@@ -10,8 +10,8 @@
 namespace zq {
 namespace {
 
-constexpr std::array<std::string_view, 10> kSetupKindNames{"experiment", "cluster", "system",  "recipe", "parameter",
-                                                           "program",    "file",    "version", "option", "sysctl"};
+constexpr std::array<std::string_view, 11> kSetupKindNames{
+    "experiment", "cluster", "system", "recipe", "parameter", "program", "file", "version", "option", "sysctl", "disk"};
 
 }  // namespace
 
@@ -24,7 +24,7 @@ void read_stored(std::string_view name, SetupKind& kind) {
 
 std::string SetupPart::describe() const {
   const bool is_setting = kind == SetupKind::kParameter || kind == SetupKind::kVersion || kind == SetupKind::kOption ||
-                          kind == SetupKind::kSysctl;
+                          kind == SetupKind::kSysctl || kind == SetupKind::kDisk;
   return is_setting ? fmt::format("{}={}", name, value) : fmt::format("{} {:.8}", name, value);
 }
 

@@ -9,6 +9,7 @@ namespace zq {
 
 // kProgram and kFile are what a recipe's commands name, and zonequake's own programs. kOption is a command-line option.
 // kSysctl is a kernel setting that a recipe or --set has changed on the nodes of a testbed.
+// kDisk is a property of those nodes' disks, if they have any.
 enum class SetupKind {
   kExperiment,
   kCluster,
@@ -19,7 +20,8 @@ enum class SetupKind {
   kFile,
   kVersion,
   kOption,
-  kSysctl
+  kSysctl,
+  kDisk
 };
 [[nodiscard]] std::string_view to_string(SetupKind kind);
 // Inverts to_string(). An unknown name yields kFile.

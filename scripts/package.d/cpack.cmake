@@ -75,5 +75,5 @@ they behaved as expected.")
 set(CPACK_DEBIAN_CONTROLLER_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/prerm)
 set(CPACK_DEBIAN_CONTROLLER_PACKAGE_RECOMMENDS openssh-client)
 # Needed for testbeds, which are clusters on the controller's machine.
-set(CPACK_DEBIAN_CONTROLLER_PACKAGE_SUGGESTS "zonequake-agent, iproute2")
+set(CPACK_DEBIAN_CONTROLLER_PACKAGE_SUGGESTS "zonequake-agent, iproute2, e2fsprogs")
 include(CPack)
