@@ -92,7 +92,13 @@ class EtcdTarget : public WriteTarget {
       case OperationKind::kCas:
         return write(key, operation);
       case OperationKind::kRead:
-        return get(key, settings_.serializable).map([&](const auto& value) { operation.value = value; });
+        return get(key, settings_.serializable && shares_keys(operation.client)).map([&](const auto& value) {
+          operation.value = value;
+        });
+      case OperationKind::kDelete:
+        return call("kv/deleterange", {{"key", key}}).and_then(revision_of).map([](std::int64_t) {});
+      case OperationKind::kReadLocal:
+        break;
       case OperationKind::kEvent:
         return next_event(key, operation);
       case OperationKind::kLock:
@@ -177,9 +183,11 @@ class EtcdTarget : public WriteTarget {
     return fail(ErrorCode::kUnavailable, "etcd's response has no revision");
   }
 
-  Result<std::string> grant(Nanos time, MonoTime deadline) {
-    const auto seconds = std::chrono::ceil<std::chrono::seconds>(time).count();
+  // Returns the ID of a new lease, and updates `lease_ns`: with a long election timeout, etcd grants more.
+  Result<std::string> grant(std::int64_t& lease_ns, MonoTime deadline) {
+    const auto seconds = std::chrono::ceil<std::chrono::seconds>(Nanos{lease_ns}).count();
     ZQ_TRY(const json lease, call("lease/grant", {{"TTL", std::to_string(seconds)}}, deadline));
+    lease_ns = std::max(lease_ns, Nanos(std::chrono::seconds(number_at(lease, "/TTL"))).count());
     return lease.value("ID", "");
   }
 
@@ -212,7 +220,7 @@ class EtcdTarget : public WriteTarget {
     const MonoTime deadline = mono_now() + options_.timeout;
     ZQ_TRY(const auto holder, get(key, true));  // saves a lease for each futile attempt
     if (holder) return fail(ErrorCode::kRefused, "{} has the lock", *holder);
-    ZQ_TRY(lock_lease_, grant(Nanos{operation.lease_ns}, deadline));
+    ZQ_TRY(lock_lease_, grant(operation.lease_ns, deadline));
     const json request{{"key", key}, {"value", to_base64(*operation.value)}, {"lease", lock_lease_}};
     return commit({{"key", key}, {"target", "CREATE"}, {"create_revision", "0"}}, {{"request_put", request}}, operation,
                   deadline);

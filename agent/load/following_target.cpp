@@ -37,7 +37,8 @@ class FollowingTarget final : public WriteTarget {
   }
   Status perform(Operation& operation) override {
     // Only the client that took a lock can renew it, and closing that client may release the lock early.
-    if (operation.kind != OperationKind::kRenew) ZQ_RETURN_IF_ERROR(follow());
+    const bool ends_lease = operation.kind == OperationKind::kUnlock && operation.client == ClientKind::kLeases;
+    if (operation.kind != OperationKind::kRenew && !ends_lease) ZQ_RETURN_IF_ERROR(follow());
     Status done = client_->perform(operation);
     operation.session += first_session_;
     return done;

@@ -1,5 +1,5 @@
-// Writes to a PostgreSQL cluster like a multi-host client: it uses the server that accepts writes. Only an INSERT with
-// a successful response counts as acknowledged.
+// Writes to a PostgreSQL cluster like a multi-host client: it uses the server that accepts writes. Only a statement
+// with a successful response counts as acknowledged.
 #include <fmt/format.h>
 #include <libpq-fe.h>
 
@@ -48,10 +48,21 @@ class PostgresTarget : public WriteTarget {
   }
 
   Status perform(Operation& operation) override {
-    if (operation.kind != OperationKind::kRead) return WriteTarget::perform(operation);
+    std::string statement;
+    std::vector<std::string> parameters{operation.key};
+    if (operation.kind == OperationKind::kRead) {
+      statement = fmt::format("SELECT value FROM {} WHERE name = $1", table_);
+    } else if (operation.kind == OperationKind::kDelete) {
+      statement = fmt::format("DELETE FROM {} WHERE name = $1", table_);
+    } else if (operation.kind == OperationKind::kWrite) {
+      statement = fmt::format("INSERT INTO {} VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2", table_);
+      parameters.push_back(*operation.value);
+    } else {
+      return WriteTarget::perform(operation);
+    }
     deadline_ = mono_now() + options_.timeout;
     if (!primary_) ZQ_RETURN_IF_ERROR(choose(/*all=*/false));
-    const auto rows = query(fmt::format("SELECT value FROM {} WHERE name = $1", table_), {operation.key});
+    const auto rows = query(statement, parameters);
     if (!rows) {
       primary_.reset();
       return tl::unexpected<Error>(rows.error());

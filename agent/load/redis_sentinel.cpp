@@ -50,29 +50,24 @@ class RedisTarget : public WriteTarget {
       : options_(std::move(options)), sentinel_(std::move(sentinel)), master_(std::move(master)) {}
 
   Status put(const std::string& name, const std::string& value) override {
-    deadline_ = mono_now() + options_.timeout;
-    ZQ_RETURN_IF_ERROR(keep_connected());
-    const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(kKeptFor).count();
     if (options_.written) options_.written->insert(options_.prefix + name);
-    auto reply = call(server_, {"SET", options_.prefix + name, value, "EX", std::to_string(seconds)});
-    if (reply && (*reply)->type == REDIS_REPLY_STATUS && text_of(reply->get()) == "OK") return {};
-    server_.reset();  // READONLY, NOREPLICAS or a broken connection: query the sentinel again
-    if (!reply) return tl::unexpected<Error>(std::move(reply).error());
-    return redis_refusal(reply->get());
+    Operation write{.kind = OperationKind::kWrite, .key = name, .value = value};
+    return perform(write);
   }
 
   Status perform(Operation& operation) override {
-    if (operation.kind != OperationKind::kRead) return WriteTarget::perform(operation);
-    deadline_ = mono_now() + options_.timeout;
-    ZQ_RETURN_IF_ERROR(keep_connected());
-    auto reply = call(server_, {"MGET", options_.prefix + operation.key});
-    if (reply && (*reply)->type == REDIS_REPLY_ARRAY && (*reply)->elements == 1) {
-      if ((*reply)->element[0]->type == REDIS_REPLY_STRING) operation.value = text_of((*reply)->element[0]);
-      return {};
+    const std::string key = options_.prefix + operation.key;
+    const auto discard = [](const RedisReply&) {};
+    if (operation.kind == OperationKind::kWrite) {
+      const std::string seconds = std::to_string(std::chrono::seconds(kKeptFor).count());
+      return call_master({"SET", key, *operation.value, "EX", seconds}, REDIS_REPLY_STATUS).map(discard);
     }
-    server_.reset();
-    if (!reply) return tl::unexpected<Error>(std::move(reply).error());
-    return redis_refusal(reply->get());
+    if (operation.kind == OperationKind::kDelete) return call_master({"DEL", key}, REDIS_REPLY_INTEGER).map(discard);
+    if (operation.kind != OperationKind::kRead) return WriteTarget::perform(operation);
+    ZQ_TRY(const RedisReply reply, call_master({"MGET", key}, REDIS_REPLY_ARRAY));
+    if (reply->elements != 1) return redis_refusal(reply.get());
+    if (reply->element[0]->type == REDIS_REPLY_STRING) operation.value = text_of(reply->element[0]);
+    return {};
   }
 
   Result<StoredValues> read(const std::string& start) override {
@@ -202,6 +197,17 @@ class RedisTarget : public WriteTarget {
     ZQ_TRY(const HostPort address, query_master(sentinel_));
     ZQ_TRY(server_, log_in(address, kServerLogin));
     return {};
+  }
+
+  // Runs one command within the timeout. Fails unless the reply has this type.
+  Result<RedisReply> call_master(const std::vector<std::string>& arguments, int type) {
+    deadline_ = mono_now() + options_.timeout;
+    ZQ_RETURN_IF_ERROR(keep_connected());
+    Result<RedisReply> reply = call(server_, arguments);
+    if (reply && (*reply)->type == type) return reply;
+    server_.reset();  // READONLY, NOREPLICAS or a broken connection: query the sentinel again
+    if (!reply) return reply;
+    return redis_refusal(reply->get());
   }
 
   // Returns the node's own sentinel and the sentinels that it knows.

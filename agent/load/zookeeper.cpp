@@ -118,13 +118,16 @@ class ZooKeeperTarget : public WriteTarget {
     ZQ_RETURN_IF_ERROR(connect(deadline));
     operation.session = sessions_;
     const std::string path = path_of(operation.key);
-    if (operation.client == ClientKind::kLocks) return use_lock(path, operation, deadline);
+    if (operation.kind == OperationKind::kDelete) return delete_key(path).map([](const auto&) {});
     if (operation.kind == OperationKind::kEvent) return next_event(path, operation);
     if (operation.kind == OperationKind::kRead) {
+      // A server that lags would make an expiry look late.
+      if (operation.client == ClientKind::kLeases) ZQ_RETURN_IF_ERROR(catch_up());
       ZQ_TRY(const ZookeeperReply reply, get(path, false));
       if (reply.code == ZOK) operation.value = reply.value;
       return {};
     }
+    if (operation.kind != OperationKind::kWrite) return use_lock(path, operation, deadline);
     ZQ_TRY(const ZookeeperReply reply, set(path, *operation.value));
     if (reply.code == ZNONODE) return create_key(path, *operation.value, deadline, ZOO_PERSISTENT);
     operation.revision = reply.stat.mzxid;
@@ -152,8 +155,7 @@ class ZooKeeperTarget : public WriteTarget {
     // Delete the parent znodes too, as long as they are empty.
     parents_made_ = false;
     for (std::string path = options_.prefix; !path.empty(); path.resize(path.rfind('/'))) {
-      const auto reply =
-          call([&path, this](PendingRef* ref) { return zoo_adelete(handle_.get(), path.c_str(), -1, on_void, ref); });
+      const auto reply = delete_key(path);
       if (!reply || reply->code != ZOK) break;
     }
     return {};
@@ -193,6 +195,18 @@ class ZooKeeperTarget : public WriteTarget {
     });
   }
 
+  Result<ZookeeperReply> delete_key(const std::string& path) {
+    return call_on_key([&](PendingRef* ref) { return zoo_adelete(handle_.get(), path.c_str(), -1, on_void, ref); });
+  }
+
+  // Waits until the server has what its leader has committed.
+  Status catch_up() {
+    ZQ_TRY(const ZookeeperReply caught_up,
+           call([this](PendingRef* ref) { return zoo_async(handle_.get(), options_.prefix.c_str(), on_string, ref); }));
+    if (caught_up.code != ZOK) return fail_code(caught_up.code);
+    return {};
+  }
+
   // A watch fires once and carries no value, so the event is what the read that sets the next watch returns.
   Status next_event(const std::string& path, Operation& operation) {
     if (session_.is_watching.exchange(true)) return {};
@@ -217,9 +231,8 @@ class ZooKeeperTarget : public WriteTarget {
     }
     ZQ_TRY(ZookeeperReply reply, get(path, false));
     if (reply.stat.ephemeralOwner == zoo_client_id(handle_.get())->client_id) {
-      const auto remove = [&](PendingRef* ref) { return zoo_adelete(handle_.get(), path.c_str(), -1, on_void, ref); };
       // Only a write proves that the leader still knows the session.
-      ZQ_TRY(reply, operation.kind == OperationKind::kRenew ? set(path, *operation.value) : call_on_key(remove));
+      ZQ_TRY(reply, operation.kind == OperationKind::kRenew ? set(path, *operation.value) : delete_key(path));
       if (reply.code == ZOK) return {};
     }
     return fail(ErrorCode::kRefused, "this session does not have the lock");
@@ -313,9 +326,7 @@ class ZooKeeperTarget : public WriteTarget {
   // Returns the names of the znodes that begin with `start`, after syncing with the leader.
   Result<std::vector<std::string>> list(const std::string& start) {
     ZQ_RETURN_IF_ERROR(connect(mono_now() + options_.timeout));
-    ZQ_TRY(const ZookeeperReply synced,
-           call([this](PendingRef* ref) { return zoo_async(handle_.get(), options_.prefix.c_str(), on_string, ref); }));
-    if (synced.code != ZOK) return fail_code(synced.code);
+    ZQ_RETURN_IF_ERROR(catch_up());
     ZQ_TRY(std::vector<std::string> names, children(options_.prefix));
     std::erase_if(names, [&start](const std::string& name) { return !name.starts_with(start); });
     return names;
