@@ -25,6 +25,8 @@ constexpr Nanos kReplyGrace = std::chrono::seconds(8);
 constexpr std::size_t kQuotedReply = 120;  // bytes
 constexpr std::int64_t kNanosPerMilli = 1'000'000, kLongestLeaseMs = 86'400'000;
 
+bool returns_value(const json& op) { return op == "read" || op == "read_local" || op == "event"; }
+
 // Translates the workload's calls into requests of the protocol.
 class DescribedClient : public WriteTarget {
  public:
@@ -48,9 +50,9 @@ class DescribedClient : public WriteTarget {
     return {};
   }
   bool has_cas() const override { return contains(spec().operations(), "cas"); }
-  Result<StoredValues> read(const std::string& name) override {
-    ZQ_TRY(const ClientReply reply, call(name, {{"op", "read"}}));
-    return reply.value ? StoredValues{{name, *reply.value}} : StoredValues();
+  Result<StoredValues> read(const std::string& name) override { return read_with("read", name); }
+  Result<StoredValues> read_own_copy(const std::string& name) override {
+    return read_with(contains(spec().operations(), "read_local") ? "read_local" : "read", name);
   }
   Status clean(const std::string& start) override {
     for (const char* const op : {"clean", "delete"}) {
@@ -68,6 +70,11 @@ class DescribedClient : public WriteTarget {
   const WriteTargetOptions options_;
 
  private:
+  Result<StoredValues> read_with(const char* op, const std::string& name) {
+    ZQ_TRY(const ClientReply reply, call(name, {{"op", op}}));
+    return reply.value ? StoredValues{{name, *reply.value}} : StoredValues();
+  }
+
   Result<ClientReply> call(const std::string& name, json request) {
     request["key"] = options_.prefix.substr(1) + name;
     ZQ_TRY(ClientReply reply, send(std::move(request)));
@@ -108,7 +115,7 @@ class ProgramClient final : public DescribedClient {
     request["id"] = ++last_id_;
     request["timeout_ms"] = options_.timeout / std::chrono::milliseconds(1);
     ZQ_TRY(const std::string line, program_->exchange(request.dump(), options_.timeout + kReplyGrace, options_.stop));
-    return parse_client_reply(line, last_id_, request["op"] == "read" || request["op"] == "event");
+    return parse_client_reply(line, last_id_, returns_value(request["op"]));
   }
 
   Result<Coprocess> start() {
@@ -182,7 +189,7 @@ class TemplateClient final : public DescribedClient {
     if (failed == true) reply.outcome = OperationOutcome::kFail;
     ZQ_TRY(const json ok, failed == true ? json() : evaluate(form.ok(), input));
     if (ok != true) return reply;
-    if (input["op"] != "read") return ClientReply{.outcome = OperationOutcome::kOk};
+    if (!returns_value(input["op"])) return ClientReply{.outcome = OperationOutcome::kOk};
     ZQ_TRY(const json value, evaluate(form.value(), input));
     if (!value.is_string())
       return fail(ErrorCode::kUnavailable, "'{}' is not a string in {}", form.value(), reply.error);

@@ -295,7 +295,7 @@ class Workload : public RunningWorkload {
   [[nodiscard]] std::string test_name() const { return own_start_ + "test"; }
   [[nodiscard]] bool is_described() const { return options_.given.has_client(); }
   [[nodiscard]] bool client_has(const char* operation) const {
-    return contains(options_.given.client().operations(), operation);
+    return !is_described() || contains(options_.given.client().operations(), operation);
   }
 
   // Ends the workload if the error means that a client is broken.
@@ -375,8 +375,20 @@ class Workload : public RunningWorkload {
           !step("read after cas", expect(name, first + "-b")))
         return false;
     }
+    if (client_has("read_local") && !step("read_local", test_local_read())) return false;
     note_result(ClientKind::kWrites, {});
     return true;
+  }
+
+  // The member may lag, so the value of any round of the test will do.
+  Status test_local_read() {
+    Result<StoredValues> found = target_->read_own_copy(test_name());
+    if (found && !(*found)[test_name()].starts_with(written_value(test_name())))
+      return fail(ErrorCode::kInput, "it did not return the written value");
+    if (found) found = target_->read_own_copy(own_start_ + "missing");
+    if (found && !found->empty()) return fail(ErrorCode::kInput, "it returned a value for a missing key");
+    if (!found) note_error(found.error());
+    return found.map([](const auto&) {});
   }
 
   // Tests a built-in client with one of its writes, because a login may allow writes but not reads.
@@ -451,7 +463,7 @@ class Workload : public RunningWorkload {
 
   // Also deletes keys that an earlier workload left under this prefix when its agent died.
   bool clean() {
-    const Status cleaned = is_described() && !client_has("clean") ? delete_each() : target_->clean(kNameStart);
+    const Status cleaned = client_has("clean") ? target_->clean(kNameStart) : delete_each();
     const MutexLock lock(mutex_);
     cleaned_ = cleaned.has_value();
     if (!cleaned) last_error_ = "cannot delete the written keys: " + cleaned.error().message;

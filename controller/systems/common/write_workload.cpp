@@ -172,10 +172,11 @@ class SystemWorkload final : public WriteWorkload {
   // Returns the lists of keys that a node has to read through its member, as far as they have arrived.
   std::vector<std::string> lists_for(const Writer& reader) const {
     std::vector<std::string> lists;
+    const auto& given = reader.client.settings;
+    const bool reads_locally = !given.has_client() || contains(given.client().operations(), "read_local");
     for (const NodeId node : listed_) {
-      // The client of a system file has only one way to read, and has used it on its own keys already.
-      if (node != reader.client.node.id || !reader.client.settings.has_client())
-        lists.push_back(writers_.at(node).keys);
+      // A client with only one way to read has used it on its own keys already.
+      if (node != reader.client.node.id || reads_locally) lists.push_back(writers_.at(node).keys);
     }
     return lists;
   }
@@ -215,7 +216,8 @@ class SystemWorkload final : public WriteWorkload {
         *operation->end_mono_ns += offset;
         if (operation->client == ClientKind::kWrites) writer.last_ended = *operation;
       }
-      if (operation->kind == OperationKind::kLock && operation->end_mono_ns) {
+      if (operation->client == ClientKind::kLocks && operation->kind == OperationKind::kLock &&
+          operation->end_mono_ns) {
         was_locked_ |= operation->outcome == OperationOutcome::kOk;
         lock_error_ = operation->error;
       }

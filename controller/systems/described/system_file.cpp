@@ -322,7 +322,7 @@ class SystemFileReader {
   }
 
   void read_client(TomlTable& table) {
-    static const Names kOperations{"write", "read", "cas", "delete", "clean"};
+    static const Names kOperations{"write", "read", "read_local", "cas", "delete", "clean"};
     Names of_programs = kOperations;
     of_programs.insert(of_programs.end(), {"event", "lock", "renew", "unlock"});
     ClientSpec& spec = file_.client;
@@ -367,7 +367,7 @@ class SystemFileReader {
     form.set_ok(expression(table, "ok", ".status >= 200 and .status < 300").value);
     form.set_fail(expression(table, "fail").value);
     if (name != "write" && name != "cas") form.set_missing(expression(table, "missing", ".status == 404").value);
-    if (name == "read") form.set_value(expression(table, "value", ".body").value);
+    if (name.starts_with("read")) form.set_value(expression(table, "value", ".body").value);
     table.finish();
   }
 

@@ -198,7 +198,11 @@ TEST_F(WriteWorkloadTest, SomeClientMustGetTheLock) {
   settings.clients = {ClientKind::kLocks};
   const auto workload = make_write_workload(cluster_, cluster_.systems[0], "run7", settings).value();
   for (const OperationOutcome outcome : {OperationOutcome::kFail, OperationOutcome::kOk}) {
-    const Operation lock{.kind = OperationKind::kLock, .value = "n1-1", .outcome = outcome, .end_mono_ns = 1};
+    const Operation lock{.kind = OperationKind::kLock,
+                         .value = "n1-1",
+                         .outcome = outcome,
+                         .end_mono_ns = 1,
+                         .client = ClientKind::kLocks};
     workload->interpret(answer(0, "etcd/write", R"({"operations":[)" + report_operation(lock).dump() + "]}"));
     EXPECT_EQ(workload->problems().empty(), outcome == OperationOutcome::kOk);
   }
