@@ -82,7 +82,7 @@ void add_write(CLI::App& app, const PinnedNames& names, int& exit_code) {
           [arguments](const std::vector<std::string>& clients) {
             for (const std::string& name : clients) read_stored(name, arguments->options.clients.emplace_back());
           },
-          "A further client, which uses the shared keys; may be repeated")
+          "A further client; may be repeated")
       ->check(CLI::IsMember(std::vector<std::string>(kClientNames.begin() + 1, kClientNames.end())))
       ->needs(shared);
   command->add_flag("--read-access", arguments->reads_access,

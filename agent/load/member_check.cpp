@@ -31,7 +31,9 @@ std::vector<std::string> KeyList::names() const {
   return all;
 }
 
-nlohmann::json KeyList::report() const { return {{"prefix", prefix}, {"start", start}, {"ranges", ranges}}; }
+nlohmann::json KeyList::report() const {
+  return {{"prefix", prefix}, {"start", start}, {"ranges", ranges}, {"compared", compared}, {"marker", marker}};
+}
 
 std::optional<KeyList> KeyList::parse(const std::string& text) try {
   const nlohmann::json reported = parse_json(text);
@@ -39,15 +41,36 @@ std::optional<KeyList> KeyList::parse(const std::string& text) try {
   reported.at("prefix").get_to(keys.prefix);
   reported.at("start").get_to(keys.start);
   reported.at("ranges").get_to(keys.ranges);
+  keys.compared = reported.value("compared", std::vector<std::string>());
+  keys.marker = reported.value("marker", "");
   return keys;
 } catch (const nlohmann::json::exception&) {
   return std::nullopt;
 }
 
-MemberCheck::MemberCheck(KeyList keys, bool by_key, Open open)
+Status record_reads(WriteTarget& target, OperationKind kind, const std::string& start, bool by_key,
+                    std::vector<std::string>& unread, HistoryLog& history) {
+  StoredValues found;
+  for (std::int64_t requested_ns = 0; !unread.empty(); unread.pop_back()) {
+    const std::string& name = unread.back();
+    if (by_key || requested_ns == 0) {
+      requested_ns = to_ns(mono_now());
+      const std::string& wanted = by_key ? name : start;
+      ZQ_TRY(found, kind == OperationKind::kRead ? target.read(wanted) : target.read_own_copy(wanted));
+    }
+    Operation read{.kind = kind, .key = name, .start_mono_ns = requested_ns, .client = ClientKind::kChanges};
+    if (found.contains(name)) read.value = found.at(name);
+    history.begin(read);
+    history.finish(read, {});
+  }
+  return {};
+}
+
+MemberCheck::MemberCheck(KeyList keys, bool by_key, Open open, HistoryLog& history)
     : keys_(std::move(keys)),
       by_key_(by_key),
       open_(std::move(open)),
+      history_(history),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
 MemberCheck::State MemberCheck::state() const {
@@ -63,7 +86,7 @@ void MemberCheck::publish(State state) {
 void MemberCheck::run(const std::stop_token& stop) {
   const auto target = open_(stop);
   if (!target) return publish({.obstacle = Error{ErrorCode::kInternal, target.error().message}});
-  while (!unread_.empty()) {
+  while (!unread_.empty() || !uncompared_.empty()) {
     const Status done = read_rest(**target);
     if (done) break;
     publish({.obstacle = done.error()});
@@ -74,9 +97,9 @@ void MemberCheck::run(const std::stop_token& stop) {
 
 Status MemberCheck::read_rest(WriteTarget& target) {
   if (!has_caught_up_) {
-    ZQ_TRY(const StoredValues newest, target.read_own_copy(unread_.back()));
-    if (newest.empty())
-      return fail(ErrorCode::kUnavailable, "it has not caught up with {}{}", keys_.prefix, unread_.back());
+    const std::string& last = keys_.compared.empty() ? unread_.back() : keys_.marker;
+    ZQ_TRY(const StoredValues newest, target.read_own_copy(last));
+    if (newest.empty()) return fail(ErrorCode::kUnavailable, "it has not caught up with {}{}", keys_.prefix, last);
     has_caught_up_ = true;
   }
   StoredValues found;
@@ -91,7 +114,7 @@ Status MemberCheck::read_rest(WriteTarget& target) {
     }
     if (found[name] != written_value(name)) ++missing_;
   }
-  return {};
+  return record_reads(target, OperationKind::kReadLocal, keys_.start, by_key_, uncompared_, history_);
 }
 
 }  // namespace zq

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "agent/base/mutex.h"
+#include "agent/load/history_log.h"
 #include "agent/load/write.h"
 #include "agent/os/thread.h"
 
@@ -17,6 +18,9 @@ struct KeyList {
   std::string prefix;
   std::string start;                                             // of each name; a sequence number follows
   std::vector<std::pair<std::size_t, std::size_t>> ranges = {};  // the first and the last number, in ascending order
+  // The names of further keys, whatever their state, and of a key that was written after they had been read back.
+  std::vector<std::string> compared = {};
+  std::string marker = {};
 
   // `sequence` must be greater than all before.
   void add(std::size_t sequence);
@@ -30,8 +34,14 @@ struct KeyList {
 [[nodiscard]] std::string written_name(const std::string& start, std::size_t sequence);
 [[nodiscard]] std::string written_value(const std::string& name);
 
+// Reads keys of one writer, whose names begin with `start`, and records the results as those of ClientKind::kChanges.
+// `kind` is kRead or kReadLocal. `by_key` says that the client reads one key with each request. After an error,
+// `unread` has the keys that are left.
+Status record_reads(WriteTarget& target, OperationKind kind, const std::string& start, bool by_key,
+                    std::vector<std::string>& unread, HistoryLog& history);
+
 // Waits on a thread of its own until the member has the newest key. It has then caught up, so any older key that it
-// lacks is lost. The reads are not part of the history.
+// lacks is lost. Only the reads of the compared keys are part of the history.
 class MemberCheck {
  public:
   struct State {
@@ -41,8 +51,8 @@ class MemberCheck {
   // Returns a client for the list's prefix. The check's thread calls it.
   using Open = std::function<Result<std::unique_ptr<WriteTarget>>(const std::stop_token&)>;
 
-  // `by_key` says that the client reads one key with each request.
-  MemberCheck(KeyList keys, bool by_key, Open open);
+  // `by_key` says that the client reads one key with each request. `history` must outlive the check.
+  MemberCheck(KeyList keys, bool by_key, Open open, HistoryLog& history);
 
   [[nodiscard]] State state() const;
   void request_stop() { thread_.request_stop(); }
@@ -56,7 +66,9 @@ class MemberCheck {
   const KeyList keys_;
   const bool by_key_;
   const Open open_;
-  std::vector<std::string> unread_ = keys_.names();  // used only by thread_, like the next two
+  HistoryLog& history_;
+  std::vector<std::string> unread_ = keys_.names();  // used only by thread_, like the next three
+  std::vector<std::string> uncompared_ = keys_.compared;
   bool has_caught_up_ = false;
   std::size_t missing_ = 0;
   mutable Mutex mutex_;

@@ -16,8 +16,6 @@ constexpr const char* kLockKey = "w-lock";
 constexpr const char* kFloodKey = "w-flood";
 constexpr const char* kUnwrittenKey = "w-unwritten";
 
-constexpr Nanos kRequestedLease = 3s;  // short enough to expire during most faults
-constexpr Nanos kRenewEach = 500ms;
 constexpr int kRenewals = 2;
 constexpr int kWritesPerRead = 3;  // in some stores a quorum read costs as much as a write
 constexpr Nanos kFloodEach = 20ms;
@@ -52,7 +50,7 @@ SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target,
 SharedClient::~SharedClient() { request_stop(); }
 
 Status delete_shared_keys(ClientKind kind, WriteTarget& target) {
-  if (kind == ClientKind::kWatches || kind == ClientKind::kReads) return {};
+  if (!shares_keys(kind) || kind == ClientKind::kWatches || kind == ClientKind::kReads) return {};
   if (kind != ClientKind::kRegisters) return target.clean(kind == ClientKind::kLocks ? kLockKey : kFloodKey);
   if (target.has_cas()) ZQ_RETURN_IF_ERROR(target.clean(kCasKey));
   return target.clean(kRegisterKey);

@@ -8,6 +8,7 @@
 #include <condition_variable>
 #include <deque>
 #include <functional>
+#include <iterator>
 #include <list>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -20,6 +21,7 @@
 #include "agent/base/text.h"
 #include "agent/load/client.h"
 #include "agent/load/following_target.h"
+#include "agent/load/lasting_client.h"
 #include "agent/load/member_check.h"
 #include "agent/load/shared_client.h"
 #include "agent/os/clocks.h"
@@ -30,7 +32,8 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::size_t kMaxLostKeys = 100;  // lost keys that a report names; it counts all of them
+constexpr std::size_t kMaxLostKeys = 100;       // lost keys that a report names; it counts all of them
+constexpr std::ptrdiff_t kMostCompared = 1000;  // keys; each report names them, and each member records them
 constexpr Nanos kReadRetry = std::chrono::milliseconds(200);
 constexpr int kCleanTries = 3;
 // Time limit for the cleanup after a stop request. The agent waits 5 s for the process to exit.
@@ -166,17 +169,26 @@ class Workload : public RunningWorkload {
       if (!wait_until(mono_now() + kReadRetry, true)) break;
     }
     std::list<SharedClient> shared = start_shared();
+    std::list<LastingClient> lasting = start_lasting();
     for (MonoTime next = mono_now(); wait_until(next, true); next = std::max(next + options_.interval, mono_now()))
       write_one();
+    std::ranges::for_each(lasting, &LastingClient::request_stop);
     if (contains(options_.clients, ClientKind::kWatches)) watch_progress_.await_watch(stop_.get_token());
     std::ranges::for_each(shared, &SharedClient::request_stop);
     shared.clear();
+    for (LastingClient& client : lasting) {
+      for (const std::string& name : client.finish()) add_lasting_key(name);
+    }
     // A new process cannot answer the reads from what it remembers of the writes.
     if (is_described()) {
       if (auto fresh = open_or_stop(options_.prefix)) target_ = std::move(fresh);
     }
-    while (!stop_.stop_requested() && !read_all()) wait_until(mono_now() + kReadRetry, false);
+    insist([this] { return read_all(); });
+    const std::vector<std::string> compared = read_changes();
+    publish_keys(compared);
     await_end_of_input();
+    // A write that timed out may have taken effect while the members were read.
+    read_into_history(compared);
     if (!stop_.stop_requested() && !options_.clients.empty()) clean_shared();
     if (!stop_.stop_requested()) sweep_earlier();
     bool clean_now = false;
@@ -186,6 +198,56 @@ class Workload : public RunningWorkload {
     }
     if (!clean_now && stop_.stop_requested()) clean_at_last();
     target_.reset();
+  }
+
+  // Repeats a step of the read-back until it succeeds or the workload stops.
+  void insist(const std::function<Status()>& step) {
+    while (!stop_.stop_requested()) {
+      const Status done = step();
+      if (done) return;
+      note_error(done.error());
+      {
+        const MutexLock lock(mutex_);
+        last_error_ = "cannot read back: " + done.error().message;
+      }
+      wait_until(mono_now() + kReadRetry, false);
+    }
+  }
+
+  void read_into_history(std::vector<std::string> names) {
+    insist([&] { return record_reads(*target_, OperationKind::kRead, own_start_, is_described(), names, history_); });
+  }
+
+  // Reads the keys whose state only the history can judge, and returns those that the members have to read too.
+  std::vector<std::string> read_changes() {
+    if (!contains(options_.clients, ClientKind::kChanges)) return {};
+    if (!client_has("read_local")) {
+      read_into_history(lasting_keys_);
+      return {};
+    }
+    std::vector<std::string> names = lasting_keys_, compared;
+    names.insert(names.end(), doubtful_keys_.begin(), doubtful_keys_.end());
+    read_into_history(names);
+    add_lasting_key(marker_name());
+    insist([this] {
+      Operation write{.key = marker_name(), .value = written_value(marker_name())};
+      return target_->perform(write);
+    });
+    std::sample(names.begin(), names.end(), std::back_inserter(compared), kMostCompared,
+                std::minstd_rand(std::random_device()()));
+    return compared;
+  }
+
+  void add_lasting_key(const std::string& name) {
+    lasting_keys_.push_back(name);
+    options_.written->insert(options_.prefix + name);
+  }
+
+  void publish_keys(const std::vector<std::string>& compared) {
+    const MutexLock lock(mutex_);
+    kept_.compared = compared;
+    kept_.marker = marker_name();
+    read_back_done_ = !stop_.stop_requested();
   }
 
   // Until then, other nodes may still be reading this node's keys.
@@ -200,7 +262,10 @@ class Workload : public RunningWorkload {
     WriteOptions theirs = options_;
     theirs.written = std::make_shared<std::set<std::string>>();
     for (const std::string& name : keys->names()) theirs.written->insert(keys->prefix + name);
-    checks_.emplace_back(*keys, is_described(), std::bind_front(open_target, std::move(theirs), keys->prefix));
+    for (const std::string& name : keys->compared) theirs.written->insert(keys->prefix + name);
+    theirs.written->insert(keys->prefix + keys->marker);
+    checks_.emplace_back(*keys, is_described(), std::bind_front(open_target, std::move(theirs), keys->prefix),
+                         history_);
   }
 
   // Returns the checks' part of the report, and ends the workload if the client of one is broken.
@@ -236,9 +301,27 @@ class Workload : public RunningWorkload {
                                            std::string(path[path.size() > 3 ? path.size() - 3 : 1]),
                                            options_.interval};
     for (const ClientKind kind : options_.clients) {
+      if (!shares_keys(kind)) continue;
       for (int i = 0; i < (kind == ClientKind::kFlood ? kFloodClients : 1); ++i) {
         if (auto target = open_or_stop(options_.shared_prefix)) clients.emplace_back(kind, std::move(target), shared);
       }
+    }
+    return clients;
+  }
+
+  std::list<LastingClient> start_lasting() {
+    const LastingClient::Context context{.history = history_,
+                                         .connect = [this] { return open_or_stop(options_.prefix); },
+                                         .note_result = std::bind_front(&Workload::note_result, this),
+                                         .start = own_start_,
+                                         .interval = options_.interval,
+                                         .can_delete = client_has("delete"),
+                                         .abort = stop_.get_token()};
+    std::list<LastingClient> clients;
+    if (contains(options_.clients, ClientKind::kChanges)) clients.emplace_back(LastingClient::Task::kChange, context);
+    if (contains(options_.clients, ClientKind::kLeases)) {
+      clients.emplace_back(LastingClient::Task::kRenew, context);
+      clients.emplace_back(LastingClient::Task::kAbandon, context);
     }
     return clients;
   }
@@ -293,6 +376,7 @@ class Workload : public RunningWorkload {
 
   [[nodiscard]] std::string name_of(std::size_t sequence) const { return written_name(own_start_, sequence); }
   [[nodiscard]] std::string test_name() const { return own_start_ + "test"; }
+  [[nodiscard]] std::string marker_name() const { return own_start_ + "marker"; }
   [[nodiscard]] bool is_described() const { return options_.given.has_client(); }
   [[nodiscard]] bool client_has(const char* operation) const {
     return !is_described() || contains(options_.given.client().operations(), operation);
@@ -429,35 +513,33 @@ class Workload : public RunningWorkload {
   }
 
   // Continues with the first key that has not been read back.
-  bool read_all() {
+  Status read_all() {
     for (; next_read_ < attempted(); ++next_read_) {
       const std::string name = name_of(next_read_);
-      const auto found = get(name);
+      ZQ_TRY(const auto found, get(name));
       const MutexLock lock(mutex_);
       if (mono_now() > begun_ + kKeptFor) {
-        last_error_ =
-            "cannot read back: the workload ran so long that its oldest writes may have expired, which would look like "
-            "data loss";
-        return false;
+        return fail(
+            ErrorCode::kTimeout,
+            "the workload ran so long that its oldest writes may have expired, which would look like data loss");
       }
-      if (!found) {
-        last_error_ = "cannot read back: " + found.error().message;
-        return false;
+      const bool present = found == written_value(name);
+      if (present && acknowledged_[next_read_]) {
+        kept_.add(next_read_);
+      } else {
+        doubtful_keys_.push_back(name);
       }
-      const bool present = *found == written_value(name);
-      if (present && acknowledged_[next_read_]) kept_.add(next_read_);
       if (present && !acknowledged_[next_read_]) ++unexpected_;
       if (present || !acknowledged_[next_read_]) continue;
       ++lost_;
       if (lost_keys_.size() < kMaxLostKeys) lost_keys_.push_back(name);
     }
-    const MutexLock lock(mutex_);
-    read_back_done_ = true;
-    return true;
+    return {};
   }
 
   Status delete_each() {
     for (; next_deleted_ < attempted(); ++next_deleted_) ZQ_RETURN_IF_ERROR(target_->clean(name_of(next_deleted_)));
+    for (; !lasting_keys_.empty(); lasting_keys_.pop_back()) ZQ_RETURN_IF_ERROR(target_->clean(lasting_keys_.back()));
     return target_->clean(test_name());
   }
 
@@ -471,10 +553,12 @@ class Workload : public RunningWorkload {
   }
 
   const WriteOptions options_;
-  std::unique_ptr<WriteTarget> target_;  // used only by thread_, like the next three lines
+  std::unique_ptr<WriteTarget> target_;  // used only by thread_, like the next five lines
   Result<StoredValues> fetched_ = fail(ErrorCode::kNotFound, "not read yet");
   MonoTime fetched_at_;
   std::size_t next_read_ = 0, next_deleted_ = 0;
+  std::vector<std::string> lasting_keys_;   // the names from the lasting clients, and the marker
+  std::vector<std::string> doubtful_keys_;  // the names of the writes that were lost or not acknowledged
   const MonoTime begun_;
   const std::string own_start_;  // unique start of this workload's key names
   std::stop_source stop_;

@@ -49,7 +49,7 @@ class WriteTarget {
   // Performs an operation on the key prefix plus its key, which may exist, and fills in the results: the value of a
   // read or an event, the revision, the session and the granted lease. A kEvent gets no revision if none is waiting.
   virtual Status perform(Operation& operation) {
-    return fail(ErrorCode::kInternal, "it has no operation '{}' on shared keys", to_string(operation.kind));
+    return fail(ErrorCode::kInternal, "it has no operation '{}'", to_string(operation.kind));
   }
   [[nodiscard]] virtual bool has_cas() const { return false; }
   // Returns the names and values under the prefix whose name begins with `start`, as the store's quorum has them.
@@ -78,6 +78,9 @@ struct WriteTargetOptions {
 // The time to live of written values, in stores that support expiry. A workload that runs longer than this does not
 // report lost writes.
 inline constexpr auto kKeptFor = std::chrono::hours(24);
+
+// The lease that clients request for a lock, which is short enough to expire during most faults, and their pace.
+inline constexpr Nanos kRequestedLease = std::chrono::seconds(3), kRenewEach = std::chrono::milliseconds(500);
 
 // The longest time that a store's client blocks before it checks for a stop request again.
 inline constexpr Nanos kStopCheck = std::chrono::milliseconds(100);
@@ -112,7 +115,7 @@ struct WriteOptions {
   zonequake::WorkloadProbe given = {};
   std::vector<ClientKind> clients = {};  // those in addition to kWrites
   std::string shared_prefix = {};        // of their keys: the `prefix` of one of the run's nodes
-  // Set by start_write(). A client of a store that cannot list keys cheaply notes here those that it has written.
+  // Set by start_write(). A client of a store that cannot list keys cheaply notes here those of its put().
   std::shared_ptr<std::set<std::string>> written = {};
   std::shared_ptr<CurrentPins> pins = {};  // also set by start_write()
 };
