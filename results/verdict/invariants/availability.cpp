@@ -46,7 +46,8 @@ class Availability {
       if (due.empty()) continue;
       const TallyLine line(all_serve ? due : serving, false);
       const Stretches none =
-          line.where([](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period, {});
+          line.where_certain([](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period,
+                             {}, run_.uncertainty());
       const auto unproven = [&](const TallyLine& tallied) {
         return period.until - period.from - total(tallied.where(is_up, period, {}));
       };
@@ -115,7 +116,7 @@ class Availability {
         return now.positive + now.unknown < before || (must_equal && now.positive > before);
       };
       run_.observed(Invariant::kNotRecovered, after >= before && !differs(line.at(end)));
-      const Stretches bad = line.where(differs, run_.whole, election);
+      const Stretches bad = line.where_certain(differs, run_.whole, election, run_.uncertainty());
       if (!is_due || bad.empty() || bad.back().until < end) continue;
       run_.add_late(Invariant::kNotRecovered,
                     fmt::format("{} nodes of {} {} at the end, {}, instead of {}", after, system_.name, verb,

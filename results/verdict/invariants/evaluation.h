@@ -25,6 +25,7 @@ class Evaluation {
   [[nodiscard]] Nanos time_to_rejoin(const RecordedSystem& system, bool must_start) const;
   // Returns the time for which a fault is an excuse: until time_to_rejoin() after its heal.
   [[nodiscard]] Stretch lingering(const FaultProof& fault, const RecordedSystem& system) const;
+  [[nodiscard]] Nanos uncertainty() const { return Nanos{recorded.run.uncertainty_ns}; }  // of the clocks
   // Returns "3 s into the fault" or the like.
   [[nodiscard]] std::string when(MonoTime at) const;
   // Returns " for 7 s, 3 s into the fault" or " 2 times for 9 s in total, first ...".

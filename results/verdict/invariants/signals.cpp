@@ -75,8 +75,8 @@ class SignalChecks {
     const TallyLine everywhere(all, true), outside(spared(all), true);
     const Tally before = outside.at(run_.faulty.from - 1ms);
     const auto below = [&](double least) {
-      return outside.where([&](const Tally& now) { return now.unknown == 0 && now.sum < least; },
-                           {run_.faulty.from, run_.whole.until}, kShortestDip);
+      return outside.where_certain([&](const Tally& now) { return now.unknown == 0 && now.sum < least; },
+                                   {run_.faulty.from, run_.whole.until}, kShortestDip, run_.uncertainty());
     };
     if (before.sum > 0) {
       const char* const where = hit_.empty() ? "" : " on the unaffected nodes";
@@ -212,12 +212,10 @@ class SignalChecks {
       for (const auto& [system, group] : run_.by(signal, "system")) {
         const TallyLine line(group, false);
         was_observed = was_observed || line.at(run_.faulty.from).known() > 0;
-        Stretches two =
-            line.where([](const Tally& now) { return now.positive > 1; }, {run_.faulty.from, run_.whole.until}, {});
-        may_overlap = may_overlap || !two.empty();
-        for (const Stretch& stretch : std::exchange(two, {})) {
-          if (seen_leading(group, stretch).size() > 1) two.push_back(stretch);
-        }
+        const auto several = [](const Tally& now) { return now.positive > 1; };
+        const Stretch since_fault{run_.faulty.from, run_.whole.until};
+        may_overlap = may_overlap || !line.where(several, since_fault, {}).empty();
+        const Stretches two = line.where_certain(several, since_fault, {}, run_.uncertainty());
         if (two.empty() || !systems.insert(system).second) continue;
         const std::vector<std::string> names = seen_leading(group, two[0]);
         run_.add(Invariant::kTwoLeaders,
@@ -236,8 +234,8 @@ class SignalChecks {
         if (TallyLine(group, false).where(any, run_.whole, {}).empty()) continue;
         const Group outside = spared(group).empty() ? group : spared(group);
         Stretches none = TallyLine(outside, false)
-                             .where([&](const Tally& now) { return std::cmp_equal(now.zero, outside.size()); },
-                                    {run_.faulty.from, run_.whole.until}, kShortestGap);
+                             .where_certain([&](const Tally& now) { return std::cmp_equal(now.zero, outside.size()); },
+                                            {run_.faulty.from, run_.whole.until}, kShortestGap, run_.uncertainty());
         if (total(none) > total(worst[system].second)) worst[system] = {what, std::move(none)};
       }
     }

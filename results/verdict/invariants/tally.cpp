@@ -38,7 +38,7 @@ Stretches without(const Stretches& stretches, Stretch gap) {
   return rest;
 }
 
-TallyLine::TallyLine(const std::vector<const Series*>& group, bool zero_lasts) {
+TallyLine::TallyLine(const std::vector<const Series*>& group, bool zero_lasts) : group_(group) {
   // The map first holds what changes at each instant, and then the running total.
   for (const Series* series : group) {
     Tally now;
@@ -77,6 +77,37 @@ Stretches TallyLine::where(const std::function<bool(const Tally&)>& test, Stretc
     from = until;
   }
   std::erase_if(found, [&](const Stretch& stretch) { return stretch.until - stretch.from <= shortest; });
+  return found;
+}
+
+// Counts a value as unknown unless a query confirmed it after all other values had been seen.
+Tally TallyLine::certain_at(MonoTime time, Nanos uncertainty) const {
+  std::vector<const Segment*> known;
+  for (const Series* series : group_) {
+    if (!series->at(time)) continue;
+    known.push_back(&*std::prev(std::ranges::upper_bound(series->segments, time, {}, &Segment::from)));
+  }
+  Tally tally = at(time);
+  if (known.size() < 2) return tally;
+  std::ranges::partial_sort(known, known.begin() + 2, std::greater{}, &Segment::from);
+  for (const Segment* segment : known) {
+    const Segment* const newest_other = known[segment == known[0] ? 1 : 0];
+    if (segment->queried_since(newest_other->from + uncertainty)) continue;
+    add_tally(tally, tally_of(segment->value), -1);
+    ++tally.unknown;
+  }
+  return tally;
+}
+
+Stretches TallyLine::where_certain(const std::function<bool(const Tally&)>& test, Stretch within, Nanos shortest,
+                                   Nanos uncertainty) const {
+  const auto is_certain = [&](MonoTime time) { return test(certain_at(time, uncertainty)); };
+  Stretches found = where(test, within, shortest);
+  std::erase_if(found, [&](const Stretch& stretch) {
+    return !is_certain(stretch.from) &&
+           std::none_of(steps_.upper_bound(stretch.from), steps_.lower_bound(stretch.until),
+                        [&](const auto& step) { return is_certain(step.first); });
+  });
   return found;
 }
 

@@ -28,14 +28,23 @@ struct Tally {
 
 class TallyLine {
  public:
-  // With `zero_lasts`, a series that was 0 stays 0 when it has no data, like an instance that has exited.
+  // With `zero_lasts`, a series that was 0 stays 0 when it has no data, like an instance that has exited. The
+  // series must outlive this object.
   TallyLine(const std::vector<const Series*>& group, bool zero_lasts);
 
   [[nodiscard]] Tally at(MonoTime time) const;
   // Returns the stretches inside `within` in which `test` holds for longer than `shortest`, in order.
   [[nodiscard]] Stretches where(const std::function<bool(const Tally&)>& test, Stretch within, Nanos shortest) const;
 
+  // Like where(), but only the stretches in which the observations that pass the test certainly overlap. A value was
+  // true at some time between the start of its query and the reply, and the clocks differ by up to `uncertainty`.
+  [[nodiscard]] Stretches where_certain(const std::function<bool(const Tally&)>& test, Stretch within, Nanos shortest,
+                                        Nanos uncertainty) const;
+
  private:
+  [[nodiscard]] Tally certain_at(MonoTime time, Nanos uncertainty) const;
+
+  std::vector<const Series*> group_;
   std::map<MonoTime, Tally> steps_;  // Each tally holds until the next key's time.
 };
 

@@ -47,6 +47,7 @@ class InvariantsTest : public testing::Test {
     recorded.run.verdict = RunVerdict::kPassed;
     recorded.run.fault_mono_ns = ns(0);
     recorded.run.variables = {{"election_max", 5}, {"reregister_max", 10}, {"start_max", 10}};
+    recorded.run.uncertainty_ns = uncertainty_.count();
     recorded.run.versions = versions_;
     recorded.plan.systems = {system_};
     recorded.plan.settings = settings_;
@@ -68,6 +69,7 @@ class InvariantsTest : public testing::Test {
   std::map<std::string, std::string> versions_{{"s", "4.2"}};
   RecordedSystem system_{.name = "s", .voters = {"a", "b", "c"}};
   ClusterSettings settings_;
+  Nanos uncertainty_{};
   std::vector<ProcessRecord> processes_;
   std::vector<RecordedStep> steps_;
   std::vector<FaultProof> faults_;
@@ -153,6 +155,27 @@ TEST_F(InvariantsTest, ALeaderThatDoesNotAnswerForAWhileHidesNoElection) {
   EXPECT_EQ(state_of(kNeedlessElection), "violated");
   fault("pause", {{"a"}}, 32, 33);
   EXPECT_EQ(state_of(kNeedlessElection), "held");
+}
+
+TEST_F(InvariantsTest, TwoLeadersNeedObservationsThatCertainlyOverlap) {
+  set(kLeads, "a", 1, {{12, 0}});
+  set(kLeads, "b", 0, {{11, 1}});
+  EXPECT_EQ(state_of(kTwoLeaders), "violated");
+  uncertainty_ = from_seconds(1);
+  EXPECT_EQ(state_of(kTwoLeaders), "undecided");
+  uncertainty_ = {};
+  series_["coordinator.leadsa"].segments[0].took = from_seconds(1);
+  EXPECT_EQ(state_of(kTwoLeaders), "undecided") << "its last reply may be older than the election";
+  set(kLeads, "b", 0, {{5, 1}, {5.1, 0}});
+  EXPECT_EQ(state_of(kTwoLeaders), "violated") << "one reply amid those of the other is enough";
+}
+
+TEST_F(InvariantsTest, AnOutageOfAllNodesNeedsObservationsThatCertainlyOverlap) {
+  set(kServes, "a", 1, {{5, 0}, {12, 1}});
+  set(kServes, "b", 1, {{10, 0}, {20, 1}});
+  EXPECT_EQ(state_of(kNoService), "violated");
+  series_["coordinator.servesa"].segments[1].took = from_seconds(3);
+  EXPECT_EQ(state_of(kNoService), "undecided");
 }
 
 TEST_F(InvariantsTest, ALeadersCrashJustifiesAnElection) {
