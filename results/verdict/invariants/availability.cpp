@@ -6,19 +6,12 @@
 #include <algorithm>
 
 #include "results/records/rounded.h"
+#include "results/verdict/invariants/members.h"
 
 namespace zq::invariants {
 namespace {
 
 using namespace std::chrono_literals;
-using std::ranges::binary_search;
-
-bool separates(const FaultProof& fault, const std::string& first, const std::string& second) {
-  if (fault.processes) return binary_search(fault.nodes, first) || binary_search(fault.nodes, second);
-  if (first == second || !binary_search(fault.nodes, first) || !binary_search(fault.nodes, second)) return false;
-  const auto has_both = [&](const auto& side) { return binary_search(side, first) && binary_search(side, second); };
-  return fault.sides.size() < 2 || !std::ranges::any_of(fault.sides, has_both);
-}
 
 class Availability {
  public:
@@ -34,10 +27,11 @@ class Availability {
     Group serving;
     for (const Series& client : clients) serving.push_back(&client);
     if (serving.empty())
-      serving = own({signals::kSchedulerAccepts, signals::kMasterServes, signals::kCoordinatorServes});
-    if (serving.empty() || !is_up(TallyLine(serving, false).at(before_faults()))) return;
+      serving =
+          run_.first_known(system_, {signals::kSchedulerAccepts, signals::kMasterServes, signals::kCoordinatorServes});
+    if (serving.empty() || !is_up(TallyLine(serving, false).at(run_.before_faults()))) return;
     // In some systems only the leader serves.
-    const bool all_serve = !is_down(TallyLine(serving, false).at(before_faults()));
+    const bool all_serve = !is_down(TallyLine(serving, false).at(run_.before_faults()));
     Stretches outage;
     std::map<std::string, Stretches> left_out;
     for (const Stretch& period : periods()) {
@@ -69,20 +63,19 @@ class Availability {
           outage, system_);
     }
     for (const auto& [node, time] : left_out) {
-      run_.add_late(Invariant::kMemberNotServed,
-                    fmt::format("{} reached a majority of {}, but served no client{}", node, system_.name,
-                                run_.how_long(time)),
-                    time, system_)
-          .node = node;
+      run_.add_late(
+          Invariant::kMemberNotServed,
+          fmt::format("{} reached a majority of {}, but served no client{}", node, system_.name, run_.how_long(time)),
+          time, system_, node);
     }
   }
 
   void check_elections(Nanos election) {
-    const Group leaders = own({signals::kCoordinatorLeads, signals::kMasterLeads});
+    const Group leaders = leadership_of(run_, system_);
     if (leaders.empty()) return;
     const TallyLine any(leaders, false);
     run_.observed(Invariant::kNeedlessElection,
-                  is_up(any.at(before_faults())) && is_up(any.at(run_.whole.until - 1ms)));
+                  is_up(any.at(run_.before_faults())) && is_up(any.at(run_.whole.until - 1ms)));
     for (const Series* series : leaders) {
       const std::string node = label_of(*series, "node");
       for (const Stretch& led : where(*series, is_up, run_.whole)) {
@@ -90,11 +83,13 @@ class Availability {
         if (!at) continue;
         const std::string text = fmt::format("{} held an election {}, although its leader {} had kept its majority",
                                              system_.name, run_.when(*at), node);
+        ViolationCause cause = cause_at(run_, system_, node, *at);
+        cause.role = ViolationCause::Role::kLeader;  // its successor may have been seen already
         // Only a leader that once lacked its majority may just have been slower to notice that than its bound says.
-        if (has_quorum(node, {before_faults(), *at})) {
-          run_.add(Invariant::kNeedlessElection, text, {{*at, *at}}, system_);
+        if (has_quorum(node, {run_.before_faults(), *at})) {
+          run_.add(Invariant::kNeedlessElection, text, {{*at, *at}}, system_).cause = cause;
         } else {
-          run_.add_late(Invariant::kNeedlessElection, text, {{*at, *at}}, system_);
+          run_.add_late(Invariant::kNeedlessElection, text, {{*at, *at}}, system_).cause = cause;
         }
         return;
       }
@@ -106,10 +101,10 @@ class Availability {
     const bool is_due =
         std::ranges::all_of(run_.faults, [&](const auto& fault) { return run_.lingering(fault, system_).until < end; });
     for (const auto& [group, verb] :
-         {std::pair{own({signals::kCoordinatorServes, signals::kMasterServes}), "served clients"},
-          {own({signals::kCoordinatorLeads, signals::kMasterLeads}), "led"}}) {
+         {std::pair{run_.first_known(system_, {signals::kCoordinatorServes, signals::kMasterServes}), "served clients"},
+          {leadership_of(run_, system_), "led"}}) {
       const TallyLine line(group, false);
-      const int before = line.at(before_faults()).positive, after = line.at(end).positive;
+      const int before = line.at(run_.before_faults()).positive, after = line.at(end).positive;
       if (before == 0) continue;
       const bool must_equal = signals::is_leadership(group.front()->signal);
       const auto differs = [&](const Tally& now) {
@@ -131,7 +126,7 @@ class Availability {
   // A node whose write.lost is known has read its writes from the quorum, so it can only be waiting for its member.
   void check_catching_up(Nanos election, bool is_due) {
     const Stretch last{run_.whole.until - election, run_.whole.until - 1ms};
-    for (const Series* series : own({signals::kWriteReadBack})) {
+    for (const Series* series : run_.first_known(system_, {signals::kWriteReadBack})) {
       const std::string node = label_of(*series, "node");
       const Series* const lost = beside(*series, signals::kWriteLost);
       if (lost == nullptr || !lost->at(last.from) || series->at(last.until) != 0.0) continue;
@@ -139,23 +134,8 @@ class Availability {
       if (!is_due) continue;
       run_.add_late(Invariant::kNotRecovered,
                     fmt::format("{} had not caught up with the writes to {} at the end", node, system_.name), {last},
-                    system_)
-          .node = node;
+                    system_, node);
     }
-  }
-
-  [[nodiscard]] MonoTime before_faults() const {
-    const auto& first = run_.recorded.run.fault_mono_ns;
-    return first ? mono_from_ns(*first) - 1ms : run_.whole.from;
-  }
-
-  // Returns the system's series of the first of these signals that has any value.
-  [[nodiscard]] Group own(std::initializer_list<const char*> signals) const {
-    for (const char* signal : signals) {
-      Group group = run_.by(signal, "system")[system_.name];
-      if (TallyLine(group, false).at(before_faults()).known() > 0) return group;
-    }
-    return {};
   }
 
   [[nodiscard]] Group on_node(const char* signal, const std::string& node) const {
@@ -197,13 +177,13 @@ class Availability {
     return all;
   }
 
-  [[nodiscard]] MonoTime last_heal() const { return run_.faults.empty() ? before_faults() : run_.faulty.until; }
+  [[nodiscard]] MonoTime last_heal() const { return run_.faults.empty() ? run_.before_faults() : run_.faulty.until; }
 
   [[nodiscard]] bool has_quorum(const std::string& node, Stretch time) const {
     const auto reaches = [&](const std::string& voter) {
       for (const Series* up : on_node(signals::kProcessUp, voter)) {
         if (!where(*up, is_down, time).empty()) return false;
-        if (where(*up, is_up, {before_faults(), time.until}).empty()) return false;  // it hangs
+        if (where(*up, is_up, {run_.before_faults(), time.until}).empty()) return false;  // it hangs
       }
       return std::ranges::none_of(run_.faults, [&](const FaultProof& fault) {
         return run_.lingering(fault, system_).from < time.until && time.from < run_.lingering(fault, system_).until &&
@@ -235,7 +215,7 @@ class Availability {
     std::vector<MonoTime> ends = terms == nullptr ? std::vector<MonoTime>() : rises(*terms);
     if (leads.at(known) == 0.0) ends.push_back(known);
     // A leader that has only just been elected may still lose to a rival.
-    const MonoTime settled = led.from <= before_faults() ? led.from : led.from + election;
+    const MonoTime settled = led.from <= run_.before_faults() ? led.from : led.from + election;
     for (const MonoTime at : ends) {
       if (std::min(at, led.until) > settled && at <= known && kept_majority(at)) return at;
     }
@@ -244,11 +224,11 @@ class Availability {
 
   // Divides the run wherever a fault or a server's downtime begins or ends, because each may justify one election.
   [[nodiscard]] Stretches periods() const {
-    std::set<MonoTime> edges{before_faults(), run_.whole.until};
+    std::set<MonoTime> edges{run_.before_faults(), run_.whole.until};
     for (const FaultProof& fault : run_.faults)
       edges.insert({in_force(fault).from, in_force(fault).until, run_.lingering(fault, system_).until});
-    for (const Series* up : own({signals::kProcessUp})) {
-      for (const Stretch& down : where(*up, is_down, {before_faults(), run_.whole.until}))
+    for (const Series* up : run_.first_known(system_, {signals::kProcessUp})) {
+      for (const Stretch& down : where(*up, is_down, {run_.before_faults(), run_.whole.until}))
         edges.insert({down.from, down.until});
     }
     Stretches all;

@@ -170,7 +170,7 @@ void check_return(Evaluation& run, const RecordedSystem& system, const std::stri
   if (const Assumptions assumed = run.assumed(system, {"start_max"}); !assumed.empty()) {
     run.doubts.emplace(Invariant::kProcessCrashed, text + "; but " + describe_assumptions(assumed));
   } else if (is_overdue && !was_short_of_cpu(run.recorded.series, *started, down.back().until)) {
-    run.add(Invariant::kProcessCrashed, text, {{*started, down.back().until}}, system).node = node;
+    run.add(Invariant::kProcessCrashed, text, {{*started, down.back().until}}, system, node);
   } else {
     run.doubts.emplace(Invariant::kProcessCrashed, text);
   }
@@ -218,7 +218,7 @@ void check_crashes(Evaluation& run, const RecordedSystem& system) {
     const MonoTime at = crashes.front().seen;
     const std::string text = fmt::format("The server of {} {} exited by itself, {}", system.name,
                                          pod.empty() ? "on " + node : "in pod " + pod, run.when(at));
-    run.add(Invariant::kProcessCrashed, text, {{at, at}}, system).node = node;
+    run.add(Invariant::kProcessCrashed, text, {{at, at}}, system, node);
   }
 }
 

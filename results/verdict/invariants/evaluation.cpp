@@ -6,6 +6,7 @@
 #include <set>
 
 #include "results/records/rounded.h"
+#include "results/verdict/invariants/members.h"
 
 namespace zq::invariants {
 namespace {
@@ -33,6 +34,7 @@ std::string label_of(const Series& series, const char* name) {
 
 Evaluation::Evaluation(const RecordedRun& run, std::span<const FaultProof> planned, Stretch length)
     : recorded(run), whole(length), faulty(length) {
+  for (const Series& series : run.series) by_signal_[series.signal].push_back(&series);
   std::ranges::copy_if(planned, std::back_inserter(faults), &FaultProof::began);
   if (!faults.empty()) faulty = in_force(faults.front());
   for (FaultProof& fault : faults) {
@@ -45,10 +47,23 @@ Evaluation::Evaluation(const RecordedRun& run, std::span<const FaultProof> plann
 
 std::map<std::string, Group> Evaluation::by(std::string_view signal, const char* label) const {
   std::map<std::string, Group> groups;
-  for (const Series& series : recorded.series) {
-    if (series.signal == signal) groups[label_of(series, label)].push_back(&series);
-  }
+  if (!by_signal_.contains(signal)) return groups;
+  for (const Series* series : by_signal_.at(signal)) groups[label_of(*series, label)].push_back(series);
   return groups;
+}
+
+Group Evaluation::first_known(const RecordedSystem& system, std::initializer_list<const char*> names) const {
+  const auto is_known = [this](const Series* series) { return series->at(before_faults()).has_value(); };
+  for (const char* name : names) {
+    Group group = by(name, "system")[system.name];
+    if (std::ranges::any_of(group, is_known)) return group;
+  }
+  return {};
+}
+
+MonoTime Evaluation::before_faults() const {
+  const auto& first = recorded.run.fault_mono_ns;
+  return first ? mono_from_ns(*first) - std::chrono::milliseconds(1) : whole.from;
 }
 
 std::optional<Nanos> Evaluation::bound(const RecordedSystem& system, const char* name) const {
@@ -101,17 +116,24 @@ std::string Evaluation::how_long(const Stretches& all) const {
 }
 
 InvariantViolation& Evaluation::add(Invariant code, std::string text, const Stretches& all,
-                                    const RecordedSystem& system) {
-  violations_.push_back({code, std::move(text), to_ns(std::ranges::min(all, {}, &Stretch::from).from),
-                         to_ns(std::ranges::max(all, {}, &Stretch::until).until), system.name,
-                         documented_reason(recorded.run, system, code)});
+                                    const RecordedSystem& system, const std::string& node) {
+  const MonoTime from = std::ranges::min(all, {}, &Stretch::from).from;
+  violations_.push_back({.code = code,
+                         .text = std::move(text),
+                         .from_mono_ns = to_ns(from),
+                         .until_mono_ns = to_ns(std::ranges::max(all, {}, &Stretch::until).until),
+                         .system = system.name,
+                         .documented = documented_reason(recorded.run, system, code),
+                         .node = node,
+                         .cause = cause_at(*this, system, node, from),
+                         .lasted = total(all)});
   observed(code, false);
   return violations_.back();
 }
 
 InvariantViolation& Evaluation::add_late(Invariant code, std::string text, const Stretches& all,
-                                         const RecordedSystem& system) {
-  InvariantViolation& violation = add(code, std::move(text), all, system);
+                                         const RecordedSystem& system, const std::string& node) {
+  InvariantViolation& violation = add(code, std::move(text), all, system, node);
   violation.assumptions = assumed(system, {"election_max"});
   const auto has_ended = [&](const FaultProof& fault) { return fault.until_mono_ns < violation.until_mono_ns; };
   if (std::ranges::any_of(faults, has_ended))

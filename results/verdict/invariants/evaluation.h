@@ -17,6 +17,10 @@ class Evaluation {
 
   // Returns the series of a signal by the value of a label; all under "" if they lack the label.
   [[nodiscard]] std::map<std::string, Group> by(std::string_view signal, const char* label) const;
+  // Returns the system's series of the first of these signals that had any value before the faults.
+  [[nodiscard]] Group first_known(const RecordedSystem& system, std::initializer_list<const char*> names) const;
+  // Returns the last instant of the baseline.
+  [[nodiscard]] MonoTime before_faults() const;
   // Returns one of the system's bounds, such as "election_max", if the run knew it.
   [[nodiscard]] std::optional<Nanos> bound(const RecordedSystem& system, const char* name) const;
   // Returns the assumptions on which these bounds of the system rest.
@@ -32,9 +36,11 @@ class Evaluation {
   [[nodiscard]] std::string how_long(const Stretches& all) const;
 
   // Adds a violation. `all` must not be empty.
-  InvariantViolation& add(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system = {});
+  InvariantViolation& add(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system = {},
+                          const std::string& node = {});
   // Adds a violation that consists in missing the system's bounds for an election or for rejoining.
-  InvariantViolation& add_late(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system);
+  InvariantViolation& add_late(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system,
+                               const std::string& node = {});
   // An invariant holds if it has no violation, and every call for it says that it was observed.
   void observed(Invariant code, bool was_observed);
   [[nodiscard]] Invariants result() &&;
@@ -47,6 +53,7 @@ class Evaluation {
   std::map<Invariant, std::string> doubts;    // Likewise.
 
  private:
+  std::map<std::string_view, Group> by_signal_;
   std::vector<InvariantViolation> violations_;
   std::map<Invariant, bool> observed_;
 };

@@ -12,6 +12,8 @@ namespace zq {
 
 struct Stretch {
   MonoTime from, until;
+
+  [[nodiscard]] bool has(MonoTime time) const { return from <= time && time < until; }
 };
 using Stretches = std::vector<Stretch>;
 [[nodiscard]] Nanos total(const Stretches& stretches);
