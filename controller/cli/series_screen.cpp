@@ -20,14 +20,15 @@ std::string describe_time_left(std::optional<Nanos> left) {
 }
 
 Table::Cell verdicts_cell(const SeriesEntry& entry) {
-  std::map<RunVerdict, std::size_t> counts;
-  for (const SeriesRun& run : entry.runs) ++counts[run.outcome.verdict];
+  VerdictCounts counts;
+  for (const SeriesRun& run : entry.runs)
+    ++counts[{run.outcome.verdict, verdict_word(run.outcome.verdict, run.outcome.reason)}];
   std::vector<std::string> verdicts;
   Style style = Style::kGood;
-  for (const auto& [verdict, count] : counts) {
-    verdicts.push_back(count == 1 ? std::string(to_string(verdict))
-                                  : fmt::format("{} x {}", count, to_string(verdict)));
-    if (verdict != RunVerdict::kPassed) style = style_of(verdict);
+  for (const auto& [shown, count] : counts) {
+    const auto& [verdict, word] = shown;
+    verdicts.push_back(count == 1 ? std::string(word) : fmt::format("{} x {}", count, word));
+    style = word == to_string(verdict) ? style_of(verdict) : Style::kWarning;
   }
   return {"verdicts", fmt::to_string(fmt::join(verdicts, ", ")), style};
 }
@@ -71,7 +72,7 @@ Status SeriesScreen::ended(const SeriesEntry& entry, const SeriesRun& run) {
   live_.reset();
   terminal_.reset();
   if (outputs_.is_brief) {
-    print(fmt::format("run {}: {}", id, to_string(run.outcome.verdict)));
+    print(fmt::format("run {}: {}", id, verdict_word(run.outcome.verdict, run.outcome.reason)));
   } else {
     ZQ_TRY(const std::string report,
            render_run(store_, id, {}, outputs_.invocation, wants_color(fd_), terminal_width(fd_)));

@@ -162,7 +162,7 @@ class WhyCommand {
       print_paragraph(
           fmt::format("Run {} ({}) has no failed service or workload to explain, and no evidence of why an expectation "
                       "missed instances.",
-                      record.id, to_string(record.verdict)));
+                      record.id, verdict_word(record.verdict, record.reason)));
     }
     for (const Inquiry& inquiry : inquiries_)
       fmt::print("{}\n", inquiry_text(inquiry, terminal_width(), wants_color(STDOUT_FILENO)));

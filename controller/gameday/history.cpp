@@ -98,7 +98,7 @@ void add_trials(GameDayHistory& history) {
         experiment.under_way = experiment.under_way || day->end == GameDayEnd::kRunning;
         continue;
       }
-      experiment.trials.push_back({*record.began_wall_ns, *record.verdict, record.run});
+      experiment.trials.push_back({*record.began_wall_ns, *record.verdict, record.run, record.reason});
     }
   }
 }

@@ -20,6 +20,7 @@ struct Trial {
   std::int64_t at_wall_ns = 0;
   RunVerdict verdict = RunVerdict::kInvalid;
   std::optional<RunId> run;  // empty if the run was pruned
+  std::string reason = {};   // RunRecord::reason
 };
 
 struct ExperimentHistory {

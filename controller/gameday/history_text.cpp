@@ -14,10 +14,10 @@ namespace {
 constexpr std::size_t kDaysInFull = 2;
 constexpr std::size_t kTrialsShown = 24;
 
-std::string_view mark(RunVerdict verdict) {
+std::string_view mark(RunVerdict verdict, std::string_view reason) {
   switch (verdict) {
     case RunVerdict::kPassed:
-      return "ok";
+      return passed_with_loss(verdict, reason) ? "LOSS" : "ok";
     case RunVerdict::kFailed:
       return "FAIL";
     case RunVerdict::kInconclusive:
@@ -55,7 +55,7 @@ std::string render_experiment(const GameDayHistory& history, const ExperimentHis
 std::string render_briefly(const GameDayRecord& day, std::size_t width) {
   std::string verdicts;
   for (const GameDayExperimentRecord& experiment : day.experiments) {
-    verdicts += fmt::format(" {}", experiment.verdict ? mark(*experiment.verdict) : "-");
+    verdicts += fmt::format(" {}", experiment.verdict ? mark(*experiment.verdict, experiment.reason) : "-");
   }
   return hanging(
       "  ",
@@ -76,7 +76,7 @@ std::string render_trials(const std::vector<Trial>& trials, const std::string& t
       text += fmt::format("{}{}{}", i == hidden ? "" : ", ", at.month, at.year == last.year ? "" : " " + at.year);
     }
     last = at;
-    text += fmt::format(" {}", mark(trials[i].verdict));
+    text += fmt::format(" {}", mark(trials[i].verdict, trials[i].reason));
   }
   return text;
 }

@@ -60,14 +60,14 @@ std::string describe_refuted(const std::vector<std::string>& refuted, const Game
 
 // Counts the verdicts: "3 passed, 1 failed, 1 not run".
 std::string counted(const GameDayRecord& day) {
-  std::map<RunVerdict, std::size_t> verdicts;
+  VerdictCounts verdicts;
   for (const GameDayExperimentRecord& experiment : day.experiments) {
-    if (experiment.verdict) ++verdicts[*experiment.verdict];
+    if (experiment.verdict) ++verdicts[{*experiment.verdict, verdict_word(*experiment.verdict, experiment.reason)}];
   }
   const auto not_run = std::ranges::count_if(day.experiments, [](const auto& listed) { return !listed.verdict; });
   std::vector<std::string> parts;
   for (const auto& [verdict, count] : verdicts) {
-    parts.push_back(fmt::format("{} {}", count, to_string(verdict)));
+    parts.push_back(fmt::format("{} {}", count, verdict.second));
   }
   if (not_run > 0) parts.push_back(fmt::format("{} not run", not_run));
   return fmt::format("{}", fmt::join(parts, ", "));
@@ -119,8 +119,8 @@ Happening happening_of(const Store& store, const GameDayRecord& day, const GameD
                       .what = experiment.title};
   if (experiment.run) happening.what += fmt::format(", run {}", *experiment.run);
   if (experiment.verdict) {
-    happening.verdict = to_string(*experiment.verdict);
-    happening.style = style_of(*experiment.verdict);
+    happening.verdict = verdict_word(*experiment.verdict, experiment.reason);
+    happening.style = style_of(*experiment.verdict, experiment.reason);
   }
   if (experiment.verdict && says_something(*experiment.verdict)) {
     Refutations refuted = refuted_in(store, experiment.run);
@@ -191,7 +191,7 @@ std::string render_game_day(const Store& store, const GameDayRecord& day, std::s
 
   text += "\n";
 
-  constexpr std::size_t kTime = 9, kVerdict = 14;  // the longest is "inconclusive"
+  constexpr std::size_t kTime = 9, kVerdict = 14;  // fits "inconclusive"
   LocalMoment last = local_moment(day.timezone, day.started_wall_ns);
   for (const Happening& happening : happenings(store, day)) {
     const LocalMoment at = happening.at_wall_ns ? local_moment(day.timezone, *happening.at_wall_ns) : LocalMoment{};
@@ -201,7 +201,8 @@ std::string render_game_day(const Store& store, const GameDayRecord& day, std::s
       last = at;
     }
     const std::string time = fmt::format("  {:5}  ", at.time);
-    const std::string gap(happening.verdict.empty() ? 0 : kVerdict - happening.verdict.size(), ' ');
+    const std::string gap(happening.verdict.empty() ? 0 : kVerdict - std::min(happening.verdict.size(), kVerdict - 2),
+                          ' ');
     std::string lines = hanging(time + happening.verdict + gap, happening.what, width);
     lines.replace(time.size(), happening.verdict.size(), styled(happening.verdict, happening.style, color));
     text += lines;

@@ -121,7 +121,7 @@ json ResultsSite::index() const {
   for (const GameDayRecord& day : days_) {
     json verdicts = json::array();
     for (const GameDayExperimentRecord& experiment : day.experiments)
-      verdicts.push_back(experiment.verdict ? to_string(*experiment.verdict) : "not run");
+      verdicts.push_back(experiment.verdict ? verdict_word(*experiment.verdict, experiment.reason) : "not run");
     days.push_back({{"page", page_name(day)},
                     {"title", day.title},
                     {"cluster", day.cluster_name},

@@ -12,7 +12,7 @@ using nlohmann::json;
 json run_json(const RunRecord& run) {
   return {{"id", run.id},
           {"started", format_wall(run.started_wall_ns)},
-          {"verdict", zq::to_string(run.verdict)},
+          {"verdict", verdict_word(run.verdict, run.reason)},
           {"cluster", run.cluster_name},
           {"labels", run.labels},
           {"setup_hash", run.setup_hash},

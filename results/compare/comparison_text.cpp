@@ -284,7 +284,7 @@ std::string render_side(const Comparison& comparison, const ComparedExperiment& 
                         std::size_t width) {
   const Side& side = experiment.sides[index];
   std::map<std::string_view, std::size_t> verdicts;
-  for (const RunRecord& run : side.runs) ++verdicts[zq::to_string(run.verdict)];
+  for (const RunRecord& run : side.runs) ++verdicts[verdict_word(run.verdict, run.reason)];
   std::vector<std::string> parts{plural(side.runs.size(), "run")};
   for (const auto& [verdict, runs] : verdicts) parts.push_back(fmt::format("{} {}", runs, verdict));
   std::string text = fmt::format("{}: {}", comparison.arguments[index], fmt::join(parts, ", "));

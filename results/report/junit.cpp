@@ -110,13 +110,20 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes)
     cases +=
         test_case(place, unique_name(expectation.display.title, &names), outcome_of(run, model, expectation, counts));
   }
+  if (passed_with_loss(run.verdict, run.reason)) {
+    // CI servers do not show properties.
+    ++counts.tests;
+    ++counts.skipped;
+    cases += test_case(place, unique_name("writes were lost, as documented", &names),
+                       fmt::format(R"(<skipped message="{}"/>)", escape_markup(run.reason)));
+  }
   std::string properties;
   const auto property = [&](std::string_view name, std::string_view value) {
     properties +=
         fmt::format("      <property name=\"{}\" value=\"{}\"/>\n", escape_markup(name), escape_markup(value));
   };
   property("run", std::to_string(run.id));
-  property("verdict", to_string(run.verdict));
+  property("verdict", verdict_word(run.verdict, run.reason));
   for (const std::string& sentence : model.new_in_logs) property("log", sentence);
   for (const std::string& code : model.codes) property("finding", code);
   for (const std::string& remark : model.remarks) property("remark", remark);

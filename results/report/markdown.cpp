@@ -26,7 +26,8 @@ std::string_view icon_of(std::string_view mark) {
   return mark == "->" ? "🔎" : "❔";
 }
 
-std::string_view icon_of(RunVerdict verdict) {
+std::string_view icon_of(RunVerdict verdict, std::string_view reason = {}) {
+  if (passed_with_loss(verdict, reason)) return "⚠️";
   if (verdict == RunVerdict::kPassed) return "✅";
   return verdict == RunVerdict::kFailed ? "❌" : "❔";
 }
@@ -61,7 +62,7 @@ std::string render_markdown(const RunReport& report) {
   constexpr std::string_view kHead = "| | expectation | measured | bound |\n|---|---|---|---|\n";
   const RunRecord& run = report.run;
   std::string text =
-      fmt::format("### {} {}: {}\n\n", icon_of(run.verdict), verdict_word(run), plain(report.full_title()));
+      fmt::format("### {} {}: {}\n\n", icon_of(run.verdict, run.reason), verdict_word(run), plain(report.full_title()));
   const ReportModel model = make_report_model(report);
   if (!model.reason.empty()) {
     text += plain(model.reason);
@@ -135,30 +136,32 @@ MarkdownSection markdown_section(const RunReport& report) {
   const std::string note = run.verdict == RunVerdict::kPassed ? fmt::to_string(fmt::join(notes, " · ")) : "see below";
   return {.text = render_markdown(report),
           .verdict = run.verdict,
-          .row = fmt::format("| {} | {} | {} | {} | {} |\n", icon_of(run.verdict), run.id, plain(run.title),
-                             plain(run.cluster_name), plain(note))};
+          .row = fmt::format("| {} | {} | {} | {} | {} |\n", icon_of(run.verdict, run.reason), run.id, plain(run.title),
+                             plain(run.cluster_name), plain(note)),
+          .reason = run.reason};
 }
 
 std::string markdown_document(std::span<const MarkdownSection> sections) {
-  std::map<RunVerdict, std::size_t> counts;
+  VerdictCounts counts;
   std::size_t runs = 0;
-  std::string rows, all, not_passed;
+  std::string rows, all, not_passed, loss;
   for (const MarkdownSection& section : sections) {
     all += section.text + "\n";
     if (section.verdict != RunVerdict::kPassed) not_passed += section.text + "\n";
     if (!section.verdict) continue;
     ++runs;
-    ++counts[*section.verdict];
+    ++counts[{*section.verdict, verdict_word(*section.verdict, section.reason)}];
+    if (passed_with_loss(*section.verdict, section.reason)) loss = section.reason;
     rows += section.row;
   }
   if (runs < 2) return all;
   std::vector<std::string> totals;
-  for (const auto& [verdict, count] : counts) totals.push_back(fmt::format("{} {}", count, to_string(verdict)));
+  for (const auto& [verdict, count] : counts) totals.push_back(fmt::format("{} {}", count, verdict.second));
   RunVerdict worst = not_passed.empty() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
-  if (counts.contains(RunVerdict::kFailed)) worst = RunVerdict::kFailed;
+  if (counts.contains({RunVerdict::kFailed, to_string(RunVerdict::kFailed)})) worst = RunVerdict::kFailed;
   return fmt::format("## {} {} runs: {}{}\n\n| | run | experiment | cluster | notes |\n|---|---|---|---|---|\n{}\n{}",
-                     icon_of(worst), runs, fmt::join(totals, ", "), runs < sections.size() ? "; incomplete" : "", rows,
-                     not_passed);
+                     icon_of(worst, loss), runs, fmt::join(totals, ", "), runs < sections.size() ? "; incomplete" : "",
+                     rows, not_passed);
 }
 
 }  // namespace zq

@@ -22,6 +22,7 @@ struct MarkdownSection {
   std::string text;
   std::optional<RunVerdict> verdict = {};  // only for a run
   std::string row = {};                    // the run's line in the table of a series
+  std::string reason = {};                 // RunRecord::reason
 };
 [[nodiscard]] MarkdownSection markdown_section(const RunReport& report);
 // Joins the sections. With several runs, it begins with their total and a table, and omits the text of those that

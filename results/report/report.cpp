@@ -225,14 +225,15 @@ std::string render_section(const RunReport& report, Section section) {
 
 }  // namespace
 
-Style style_of(RunVerdict verdict) {
+Style style_of(RunVerdict verdict, std::string_view reason) {
+  if (passed_with_loss(verdict, reason)) return Style::kWarning;
   if (verdict == RunVerdict::kPassed) return Style::kGood;
   return verdict == RunVerdict::kFailed ? Style::kBad : Style::kWarning;
 }
 
 std::string_view verdict_word(const RunRecord& run) {
   const bool copied = run.verdict == RunVerdict::kRunning && !run.goes_on();
-  return copied ? "unfinished" : to_string(run.verdict);
+  return copied ? "unfinished" : verdict_word(run.verdict, run.reason);
 }
 
 std::span<const SectionInfo> sections() {
@@ -268,7 +269,7 @@ std::string render_runs(std::span<const RunRecord> runs, bool color, std::size_t
       std::vector<Table::Cell> row{{"Run", run.id},
                                    {"Started", format_wall(run.started_wall_ns).substr(0, 19) + "Z"},
                                    {"Took", took(run)},
-                                   {"Verdict", std::string(verdict_word(run)), style_of(run.verdict)},
+                                   {"Verdict", std::string(verdict_word(run)), style_of(run.verdict, run.reason)},
                                    {"Title", run.title},
                                    {"Cluster", run.cluster_name},
                                    {"Labels", join_map(run.labels, "=")}};

@@ -31,7 +31,7 @@ Result<std::string> render_run(const Store& store, RunId run, const std::set<Sec
 // Renders a table with a row per run. The cluster and label columns are omitted if space is short.
 [[nodiscard]] std::string render_runs(std::span<const RunRecord> runs, bool color, std::size_t width = 0);
 
-[[nodiscard]] Style style_of(RunVerdict verdict);
+[[nodiscard]] Style style_of(RunVerdict verdict, std::string_view reason = {});
 // Returns the run's verdict as text, or "unfinished" in a backup that was made while the run was in progress.
 [[nodiscard]] std::string_view verdict_word(const RunRecord& run);
 

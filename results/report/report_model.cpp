@@ -41,6 +41,7 @@ std::string score_of(const RunReport& report, const ReportModel& model) {
   add(VerdictKind::kInconclusive, "could not be decided");
   if (parts.empty()) add(VerdictKind::kConfirmed, "held");
   add(VerdictKind::kKnownDeviation, "did not hold, which is a known deviation");
+  if (passed_with_loss(run.verdict, run.reason)) parts.push_back(run.reason);
   if (!model.codes.empty() && says_something(run.verdict)) {
     parts.emplace_back("findings prevent a pass");
   }
@@ -154,7 +155,7 @@ ReportModel make_report_model(const RunReport& report) {
     add_once(model.codes, std::string(to_string(finding.code)));
   }
   const bool expectations_decide =
-      run.verdict == RunVerdict::kFailed ||
+      run.verdict == RunVerdict::kFailed || run.verdict == RunVerdict::kPassed ||
       (run.verdict == RunVerdict::kInconclusive && !model.findings.has(FindingEffect::kUnproven) &&
        count_of(model, VerdictKind::kInconclusive) > 0);
   if (!expectations_decide) model.reason = run.reason;

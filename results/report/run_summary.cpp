@@ -177,8 +177,8 @@ std::string headline(const RunReport& report) {
   const std::size_t width = text_width(report);
   const std::size_t beside = verdict.size() + 2 + (took.empty() ? 0 : took.size() + 2);
   const std::vector<std::string> lines = wrap(title, width - std::min(width, beside));
-  std::string text =
-      styled(verdict, style_of(run.verdict), report.color) + "  " + styled(lines.front(), Style::kStrong, report.color);
+  std::string text = styled(verdict, style_of(run.verdict, run.reason), report.color) + "  " +
+                     styled(lines.front(), Style::kStrong, report.color);
   if (!took.empty()) {
     const std::size_t used = verdict.size() + 2 + length(lines.front()) + took.size();
     text += std::string(width == kWholeLines ? 2 : width - std::min(width, used), ' ') + took;

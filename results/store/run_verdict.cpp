@@ -20,6 +20,14 @@ std::optional<RunVerdict> parse_run_verdict(std::string_view text) {
   return static_cast<RunVerdict>(found - kVerdicts.begin());
 }
 
+bool passed_with_loss(RunVerdict verdict, std::string_view reason) {
+  return verdict == RunVerdict::kPassed && !reason.empty();
+}
+
+std::string_view verdict_word(RunVerdict verdict, std::string_view reason) {
+  return passed_with_loss(verdict, reason) ? "passed with loss" : to_string(verdict);
+}
+
 bool says_something(RunVerdict verdict) {
   return verdict == RunVerdict::kPassed || verdict == RunVerdict::kFailed || verdict == RunVerdict::kInconclusive;
 }

@@ -51,7 +51,8 @@ struct RunRecord {
   std::optional<std::int64_t> fault_mono_ns;  // T, the start of the first fault phase
   std::int64_t uncertainty_ns = 0;
   RunVerdict verdict = RunVerdict::kRunning;
-  // Why the run did not pass. A running run has a reason only in a backup that was made while it ran.
+  // Why the run did not pass, or what it lost although it passed. A running run has a reason only in a backup that was
+  // made while it ran.
   std::string reason;
   std::optional<FindingCode> end_cause = {};  // Set if the run ended early.
   std::string session = {};                   // Identifies the run to the agents.

@@ -119,7 +119,9 @@ class RunJudge {
     if (doubt.empty() && ids_.contains(VerdictKind::kInconclusive)) doubt = list(VerdictKind::kInconclusive);
     if (doubt.empty()) doubt = first_of_each_code(findings_, FindingEffect::kInconclusive);
     if (doubt.empty() && records_.empty()) doubt = "the run has no expectation and no service to judge";
-    return {doubt.empty() ? RunVerdict::kPassed : RunVerdict::kInconclusive, doubt, records_};
+    if (!doubt.empty()) return {RunVerdict::kInconclusive, doubt, records_};
+    const InvariantViolation* const loss = invariants_.find(Invariant::kWritesLost);
+    return {RunVerdict::kPassed, loss == nullptr ? "" : loss->text, records_};
   }
 
  private:

@@ -46,8 +46,8 @@ class GameDayProgress final : public GameDayListener {
   GameDayProgress(std::FILE* out, std::string zone) : out_(out), timezone_(std::move(zone)) {}
 
   void ended(std::size_t /*experiment*/, const GameDayExperimentRecord& record) override {
-    const std::string verdict(record.verdict ? to_string(*record.verdict) : "not run");
-    const Style style = record.verdict ? style_of(*record.verdict) : Style::kWarning;
+    const std::string verdict(record.verdict ? verdict_word(*record.verdict, record.reason) : "not run");
+    const Style style = record.verdict ? style_of(*record.verdict, record.reason) : Style::kWarning;
     note(fmt::format("{}: {}", styled(verdict, style, wants_color(::fileno(out_))), record.title));
   }
   void waits(const std::string& why, std::int64_t until_wall_ns) override {

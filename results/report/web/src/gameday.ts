@@ -1,5 +1,6 @@
 // Renders one game day, as game_day_json() in controller/gameday/summary.h writes it.
 import { badge, h, hintLine, listItem, paragraph, runLink, showPage } from './dom';
+import { verdictWord } from './words';
 
 export interface GameDay {
   format: 'zonequake-gameday';
@@ -22,8 +23,8 @@ export interface GameDay {
 }
 
 // Returns an experiment's verdict and a link to its run.
-export const entry = (day: GameDay, { verdict, run, title }: GameDay['experiments'][0]) => [
-  badge(verdict ?? (day.end === 'running' ? 'waiting' : 'not run')),
+export const entry = (day: GameDay, { verdict, reason, run, title }: GameDay['experiments'][0]) => [
+  badge(verdictWord(verdict ?? (day.end === 'running' ? 'waiting' : 'not run'), reason)),
   ' ',
   run === null ? title : runLink(run, title),
 ];

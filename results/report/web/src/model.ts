@@ -3,7 +3,7 @@ import type { Document, Node } from './data';
 import { readFaults, type Fault } from './faults';
 import { groupBy, has } from './groups';
 import { length, Line, overlaps, sum, type Span } from './line';
-import { list, number, span } from './words';
+import { list, number, span, verdictWord } from './words';
 
 export class Series {
   private read?: Line;
@@ -78,7 +78,7 @@ export class Run {
   // Returns the verdict, or "unfinished" in a backup that was made while the run was in progress.
   get verdict(): string {
     const { verdict, reason } = this.document.run;
-    return verdict === 'running' && reason ? 'unfinished' : verdict;
+    return verdict === 'running' && reason ? 'unfinished' : verdictWord(verdict, reason);
   }
 
   // Returns whether the page shows zones and outliers instead of all nodes, as Digest::is_large() does.

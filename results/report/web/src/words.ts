@@ -46,3 +46,7 @@ export const some = (n: number, what: string) => `${many(n)} ${what}${n === 1 ? 
 export const upper = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 export const count = (n: number, what: string) => `${number(n)} ${what}${n === 1 ? '' : 's'}`;
 export const sentence = (text: string) => text.replace(/\.?$/, '.');
+
+// Mirrors verdict_word() of results/store/run_verdict.h.
+export const verdictWord = (verdict: string, reason: string) =>
+  verdict === 'passed' && reason ? 'passed with loss' : verdict;

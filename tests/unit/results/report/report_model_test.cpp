@@ -185,6 +185,16 @@ TEST_F(ModelTest, EveryNodeThatIsUnhealthyAfterTheHealIsNamedTheLongestFirst) {
   EXPECT_THAT(violations(), ElementsAre("Signals had no data at the end: errors: refused"));
 }
 
+TEST_F(ModelTest, APassWithLostWritesIsNeverShownAsAPlainOne) {
+  const MarkdownSection plain_pass = markdown_section(run_);
+  EXPECT_THAT(render_summary(run_, {}), testing::StartsWith("PASSED  "));
+  run_.run.reason = "3 acknowledged writes were lost";
+  EXPECT_THAT(all_formats(), ElementsAre(testing::StartsWith("PASSED WITH LOSS  "), HasSubstr("passed with loss: "),
+                                         HasSubstr("<skipped message=\"3 "), HasSubstr(run_.run.reason)));
+  const std::vector<MarkdownSection> sections{plain_pass, markdown_section(run_)};
+  EXPECT_THAT(markdown_document(sections), HasSubstr("1 passed, 1 passed with loss"));
+}
+
 TEST_F(ModelTest, LeadersAndMembersAreCheckedWithoutAnExpectation) {
   const auto leads = [&](const char* name, double first, double change) {
     observe("master.leads", {{"node", name}, {"system", "etcd"}}, {{-10, first}, {change, 1 - first}});
