@@ -33,6 +33,7 @@ enum class Invariant {
   kHealthyNodeUnreachable,
   kNeedlessOutage,
   kMemberNotServed,
+  kSlowService,
   kNeedlessElection,
   kTwoLeaders,
   kNoService,

@@ -4,18 +4,33 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "results/records/rounded.h"
 #include "results/verdict/invariants/members.h"
+#include "results/verdict/invariants/traffic.h"
 
 namespace zq::invariants {
 namespace {
 
 using namespace std::chrono_literals;
 
+// A failure that takes this long is a timeout and not a refusal.
+constexpr Nanos kShortestHang = 500ms;
+
+// A time in which clients that should have been served were not, or only slowly.
+struct Shortfall {
+  Invariant code{};
+  std::string node;  // empty for all nodes with a majority
+  Stretches time;
+  const Traffic* example = nullptr;         // null if the system's own signals showed it
+  std::set<OperationKind> operations = {};  // see ViolationCause
+};
+
 class Availability {
  public:
-  Availability(Evaluation& run, const RecordedSystem& system) : run_(run), system_(system) {
+  Availability(Evaluation& run, const RecordedSystem& system)
+      : run_(run), system_(system), traffic_(traffic_of(run, system)) {
     for (const Series& series : run.recorded.series) {
       if (label_of(series, "system") == system.name)
         by_node_[{series.signal, label_of(series, "node")}].push_back(&series);
@@ -23,51 +38,20 @@ class Availability {
   }
 
   void check_outages(Nanos election) {
-    const std::vector<Series> clients = client_results();
     Group serving;
-    for (const Series& client : clients) serving.push_back(&client);
+    for (const auto& [node, writes] : traffic_[kSteadyWrites]) serving.push_back(&writes.served);
     if (serving.empty())
       serving =
           run_.first_known(system_, {signals::kSchedulerAccepts, signals::kMasterServes, signals::kCoordinatorServes});
     if (serving.empty() || !is_up(TallyLine(serving, false).at(run_.before_faults()))) return;
-    // In some systems only the leader serves.
-    const bool all_serve = !is_down(TallyLine(serving, false).at(run_.before_faults()));
-    Stretches outage;
-    std::map<std::string, Stretches> left_out;
     for (const Stretch& period : periods()) {
-      Group due = serving;
-      std::erase_if(due, [&](const Series* series) { return !has_quorum(label_of(*series, "node"), period); });
-      if (due.empty()) continue;
-      const TallyLine line(all_serve ? due : serving, false);
-      const Stretches none =
-          line.where_certain([](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period,
-                             {}, run_.uncertainty());
-      const auto unproven = [&](const TallyLine& tallied) {
-        return period.until - period.from - total(tallied.where(is_up, period, {}));
-      };
-      run_.observed(Invariant::kNeedlessOutage, unproven(line) <= election);
-      if (total(none) > election) outage.insert(outage.end(), none.begin(), none.end());
-      const Stretches unserved = line.where(std::not_fn(is_up), period, {});
-      for (const Series* series : all_serve ? due : Group()) {
-        run_.observed(Invariant::kMemberNotServed, unproven(TallyLine({series}, false)) <= election);
-        Stretches alone = where(*series, is_down, period);
-        for (const Stretch& shared : unserved) alone = without(alone, shared);
-        if (total(alone) > election) left_out.emplace(label_of(*series, "node"), alone);
+      check_serving(serving, period, election);
+      for (const auto& [kind, nodes] : traffic_) {
+        if (kind != kSteadyWrites) check_traffic(kind, &Traffic::served, period, election);
+        check_traffic(kind, &Traffic::quick, period, election);
       }
     }
-    if (!outage.empty()) {
-      run_.add_late(
-          Invariant::kNeedlessOutage,
-          fmt::format("The nodes of {} that reached a majority served no client{}; an election takes up to {}",
-                      system_.name, run_.how_long(outage), rounded(election)),
-          outage, system_);
-    }
-    for (const auto& [node, time] : left_out) {
-      run_.add_late(
-          Invariant::kMemberNotServed,
-          fmt::format("{} reached a majority of {}, but served no client{}", node, system_.name, run_.how_long(time)),
-          time, system_, node);
-    }
+    for (const auto& [key, shortfall] : shortfalls_) report(shortfall, election);
   }
 
   void check_elections(Nanos election) {
@@ -123,6 +107,106 @@ class Availability {
   }
 
  private:
+  void check_serving(const Group& serving, Stretch period, Nanos election) {
+    // In some systems only the leader serves.
+    const bool all_serve = !is_down(TallyLine(serving, false).at(run_.before_faults()));
+    Group due = serving;
+    std::erase_if(due, [&](const Series* series) { return !has_quorum(label_of(*series, "node"), period); });
+    if (due.empty()) return;
+    const TallyLine line(all_serve ? due : serving, false);
+    const Stretches none =
+        line.where_certain([](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period, {},
+                           run_.uncertainty());
+    const auto unproven = [&](const TallyLine& tallied) {
+      return period.length() - total(tallied.where(is_up, period, {}));
+    };
+    run_.observed(Invariant::kNeedlessOutage, unproven(line) <= election);
+    if (total(none) > election) note({Invariant::kNeedlessOutage, "", none, writes_on(label_of(*due.front(), "node"))});
+    const Stretches unserved = line.where(std::not_fn(is_up), period, {});
+    for (const Series* series : all_serve ? due : Group()) {
+      const std::string node = label_of(*series, "node");
+      run_.observed(Invariant::kMemberNotServed, unproven(TallyLine({series}, false)) <= election);
+      Stretches alone = where(*series, is_down, period);
+      for (const Stretch& shared : unserved) alone = without(alone, shared);
+      if (total(alone) > election) note({Invariant::kMemberNotServed, node, alone, writes_on(node)});
+    }
+  }
+
+  // Checks the availability or the latency of one kind of operation on each node that has a quorum.
+  void check_traffic(TrafficKind kind, Series Traffic::* quality, Stretch period, Nanos election) {
+    const bool is_latency = quality == &Traffic::quick;
+    std::vector<Shortfall> found;
+    std::size_t due = 0;
+    for (const auto& [node, traffic] : traffic_.at(kind)) {
+      const Traffic* const writes = writes_on(node);
+      if (writes == nullptr || traffic.served.at(run_.before_faults()) == 0.0 || !has_quorum(node, period)) continue;
+      ++due;
+      Stretches bad = where(traffic.*quality, is_down, period);
+      // A slow link to the leader is the fault itself.
+      if (is_latency) bad = unless_cut_from_leader(run_, system_, node, bad);
+      Shortfall shortfall{is_latency ? Invariant::kSlowService : Invariant::kMemberNotServed, node, bad, &traffic};
+      if (kind == kSteadyWrites) {
+        const Nanos unproven = period.length() - total(where(traffic.quick, is_up, period));
+        run_.observed(Invariant::kSlowService, traffic.usual.has_value() && unproven <= election);
+      } else {
+        shortfall.operations.insert(kind.second);
+        for (const Stretch& shared : TallyLine({&(writes->*quality)}, false).where(std::not_fn(is_up), period, {}))
+          bad = without(bad, shared);
+      }
+      if (total(shortfall.time) <= election) continue;
+      run_.observed(shortfall.code, false);
+      // What mostly hit the writes too is not a finding of its own.
+      if (total(bad) > election / 2) found.push_back(std::move(shortfall));
+    }
+    if (due > 0 && found.size() == due) {
+      found.resize(1);
+      found[0].node.clear();
+      if (!is_latency) found[0].code = Invariant::kNeedlessOutage;
+    }
+    for (const Shortfall& shortfall : found) note(shortfall);
+  }
+
+  // Joins the shortfall with any that has the same cause.
+  void note(const Shortfall& more) {
+    const ViolationCause cause = cause_at(run_, system_, more.node, more.time.front().from);
+    Shortfall& all =
+        shortfalls_.try_emplace(std::tuple(more.code, more.node, cause.words(), more.operations.empty()), more)
+            .first->second;
+    all.operations.insert(more.operations.begin(), more.operations.end());
+    if (more.time.front().from >= all.time.back().until)
+      all.time.insert(all.time.end(), more.time.begin(), more.time.end());
+  }
+
+  void report(const Shortfall& shortfall, Nanos election) {
+    using Symptom = ViolationCause::Symptom;
+    const auto& [code, node, time, example, operations] = shortfall;
+    std::vector<std::string_view> names;
+    std::ranges::transform(operations, std::back_inserter(names), [](OperationKind kind) { return to_string(kind); });
+    if (names.empty()) names.emplace_back(example == nullptr ? "client" : "write");
+    std::string text = node.empty() ? fmt::format("The nodes of {} that reached a majority", system_.name)
+                                    : fmt::format("{} reached a majority of {}, but", node, system_.name);
+    Symptom symptom = Symptom::kNone;
+    if (example != nullptr) symptom = example->median_in(time) < kShortestHang ? Symptom::kErrors : Symptom::kHangs;
+    if (example != nullptr && code == Invariant::kSlowService) {
+      symptom = Symptom::kSlow;
+      text += fmt::format(" took {:.0f} ms instead of {:.0f} ms per {}", 1000 * to_seconds(example->median_in(time)),
+                          1000 * to_seconds(example->usual.value_or(Nanos{})),
+                          to_string(example->operations.front()->kind));
+    } else {
+      text += fmt::format(" served no {}", fmt::join(names, " or "));
+    }
+    text += run_.how_long(time);
+    if (node.empty()) text += "; an election takes up to " + rounded(election);
+    ViolationCause& cause = run_.add_late(code, text, time, system_, node).cause;
+    cause.operations = operations;
+    cause.symptom = symptom;
+  }
+
+  [[nodiscard]] const Traffic* writes_on(const std::string& node) const {
+    const TrafficByNode& writers = traffic_.at(kSteadyWrites);
+    return writers.contains(node) ? &writers.at(node) : nullptr;
+  }
+
   // A node whose write.lost is known has read its writes from the quorum, so it can only be waiting for its member.
   void check_catching_up(Nanos election, bool is_due) {
     const Stretch last{run_.whole.until - election, run_.whole.until - 1ms};
@@ -150,34 +234,6 @@ class Availability {
     }
     return nullptr;
   }
-
-  // Returns a series for each writer, which is 0 between the starts of two failed writes in a row and 1 otherwise. The
-  // last failure does not count, since the store may have recovered during its timeout.
-  [[nodiscard]] std::vector<Series> client_results() const {
-    std::vector<Series> all;
-    const Operation* previous = nullptr;
-    for (const Operation& operation : run_.recorded.operations) {
-      if (operation.system != system_.name || operation.client != ClientKind::kWrites ||
-          operation.kind != OperationKind::kWrite || !operation.end_mono_ns)
-        continue;
-      if (previous == nullptr || previous->node != operation.node) {
-        all.push_back({.signal = {}, .labels = {{"node", operation.node}}, .stale_after = {}, .segments = {}});
-      } else {
-        const bool served = previous->outcome == OperationOutcome::kOk || operation.outcome == OperationOutcome::kOk;
-        all.back().segments.push_back(
-            {mono_from_ns(previous->start_mono_ns), mono_from_ns(operation.start_mono_ns), served ? 1 : 0});
-      }
-      // Writers stop when the cluster is steady. From then on, check_recovery() applies.
-      all.back().stale_after =
-          operation.outcome == OperationOutcome::kOk && mono_from_ns(operation.start_mono_ns) > last_heal()
-              ? run_.whole.until - run_.whole.from
-              : Nanos{};
-      previous = &operation;
-    }
-    return all;
-  }
-
-  [[nodiscard]] MonoTime last_heal() const { return run_.faults.empty() ? run_.before_faults() : run_.faulty.until; }
 
   [[nodiscard]] bool has_quorum(const std::string& node, Stretch time) const {
     const auto reaches = [&](const std::string& voter) {
@@ -238,6 +294,9 @@ class Availability {
 
   Evaluation& run_;
   const RecordedSystem& system_;
+  std::map<TrafficKind, TrafficByNode> traffic_;
+  // By invariant, node and cause, and by whether they hit all operations.
+  std::map<std::tuple<Invariant, std::string, std::vector<std::string>, bool>, Shortfall> shortfalls_;
   std::map<std::pair<std::string_view, std::string>, Group> by_node_;  // signal, node
 };
 

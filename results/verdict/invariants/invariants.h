@@ -24,7 +24,7 @@ struct ViolationCause {
   enum class Stage { kNoFault, kFault, kHealed };
   enum class Symptom { kNone, kErrors, kHangs, kSlow };
 
-  std::set<OperationKind> operations = {};  // those that were not served while others were; empty if all fared alike
+  std::set<OperationKind> operations = {};  // those that failed or were slow, unless plain writes were too
   Role role = Role::kUnknown;               // of InvariantViolation::node, or else kLeader if a leader was known
   Side side = Side::kUnknown;               // of the same member
   Stage stage = Stage::kNoFault;

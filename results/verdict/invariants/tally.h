@@ -13,6 +13,7 @@ namespace zq {
 struct Stretch {
   MonoTime from, until;
 
+  [[nodiscard]] Nanos length() const { return until - from; }
   [[nodiscard]] bool has(MonoTime time) const { return from <= time && time < until; }
 };
 using Stretches = std::vector<Stretch>;

@@ -42,7 +42,25 @@ class InvariantsTest : public testing::Test {
     }
   }
 
-  std::string state_of(Invariant code) {
+  // Adds an operation each second on each node. Those in `bad` on `victims` have this outcome and take 0.9 s.
+  void traffic(ClientKind client, OperationKind kind, const std::string& victims = "",
+               OperationOutcome outcome = OperationOutcome::kUnknown, std::pair<int, int> bad = {0, 30}) {
+    std::erase_if(operations_, [&](const Operation& old) { return old.client == client && old.kind == kind; });
+    for (const std::string node : {"a", "b", "c"}) {
+      for (int second = -5; second < 80; ++second) {
+        const bool is_bad = victims.find(node) != std::string::npos && second >= bad.first && second < bad.second;
+        operations_.push_back({.system = "s",
+                               .node = node,
+                               .kind = kind,
+                               .outcome = is_bad ? outcome : OperationOutcome::kOk,
+                               .start_mono_ns = ns(second),
+                               .end_mono_ns = ns(second + (is_bad ? 0.9 : 0.01)),
+                               .client = client});
+      }
+    }
+  }
+
+  Invariants evaluate() {
     RecordedRun recorded;
     recorded.run.verdict = RunVerdict::kPassed;
     recorded.run.fault_mono_ns = ns(0);
@@ -57,7 +75,16 @@ class InvariantsTest : public testing::Test {
     recorded.events = events_;
     recorded.operations = operations_;
     for (const auto& [name, series] : series_) recorded.series.push_back(series);
-    const Invariants found = check_invariants(recorded, faults_);
+    return check_invariants(recorded, faults_);
+  }
+
+  Names cause_of(Invariant code) {
+    const Invariants found = evaluate();
+    return found.find(code) == nullptr ? Names{} : found.find(code)->cause.words();
+  }
+
+  std::string state_of(Invariant code) {
+    const Invariants found = evaluate();
     if (const auto* late = found.find(code); late != nullptr && !late->assumptions.empty()) return "assumed";
     if (const auto* violation = found.find(code)) return violation->documented.empty() ? "violated" : "documented";
     if (found.doubts.contains(code)) return "doubted";
@@ -113,18 +140,58 @@ TEST_F(InvariantsTest, TheClientsResultsOutrankTheSystemsOwnSignals) {
   fault("partition", {{"a"}, {"c"}});
   set(kServes, "abc", 1);
   EXPECT_EQ(state_of(kMemberNotServed), "held");
-  for (const std::string node : {"a", "b", "c"}) {
-    for (int second = -5; second < 40; ++second) {
-      const bool fails = node == "c" && second >= 0 && second < 30;
-      operations_.push_back({.system = "s",
-                             .node = node,
-                             .outcome = fails ? OperationOutcome::kUnknown : OperationOutcome::kOk,
-                             .start_mono_ns = ns(second),
-                             .end_mono_ns = ns(second + 1)});
-    }
-  }
+  traffic(ClientKind::kWrites, OperationKind::kWrite, "c");
   EXPECT_EQ(state_of(kMemberNotServed), "violated");
   EXPECT_EQ(state_of(kNeedlessOutage), "held");
+}
+
+TEST_F(InvariantsTest, ALeaderWhoseWritesHangMustBeReplacedWhateverItsStatusSays) {
+  fault("disk-stall", {{"a"}});
+  set(kServes, "abc", 1);
+  set(kLeads, "a", 1);
+  traffic(ClientKind::kWrites, OperationKind::kWrite, "abc", OperationOutcome::kUnknown, {0, 4});
+  EXPECT_EQ(state_of(kNeedlessOutage), "held");
+  traffic(ClientKind::kWrites, OperationKind::kWrite, "abc");
+  EXPECT_EQ(cause_of(kNeedlessOutage), (Names{"leader", "node-fault", "fault", "hangs"}));
+  traffic(ClientKind::kReads, OperationKind::kRead, "abc");
+  EXPECT_EQ(evaluate().violations.size(), 1U) << "the reads failed with the writes";
+}
+
+TEST_F(InvariantsTest, EachKindOfOperationHasItsOwnAvailability) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kLeads, "a", 1);
+  traffic(ClientKind::kWrites, OperationKind::kWrite, "c");
+  traffic(ClientKind::kLocks, OperationKind::kRenew, "c");
+  EXPECT_EQ(state_of(kMemberNotServed), "held");
+  traffic(ClientKind::kLocks, OperationKind::kRenew, "c", OperationOutcome::kUnknown, {0, 60});
+  EXPECT_EQ(cause_of(kMemberNotServed), (Names{"follower", "minority", "after-heal", "hangs", "renew"}));
+  traffic(ClientKind::kLocks, OperationKind::kRenew, "abc", OperationOutcome::kFail);
+  EXPECT_EQ(state_of(kNeedlessOutage), "held") << "a refusal is an answer";
+  traffic(ClientKind::kLocks, OperationKind::kRenew, "abc");
+  EXPECT_EQ(state_of(kNeedlessOutage), "violated");
+  std::erase_if(operations_, [](const Operation& operation) {
+    return operation.kind == OperationKind::kRenew && operation.start_mono_ns > ns(1) &&
+           operation.start_mono_ns < ns(28);
+  });
+  EXPECT_EQ(state_of(kNeedlessOutage), "held") << "there was no request between the failures";
+}
+
+TEST_F(InvariantsTest, LatencyIsComparedWithTheBaseline) {
+  fault("impair", {{"a"}, {"b", "c"}});
+  set(kLeads, "a", 1);
+  const auto state_with = [&](const std::string& slow, int from, int until) {
+    traffic(ClientKind::kWrites, OperationKind::kWrite, slow, OperationOutcome::kOk, {from, until});
+    return state_of(kSlowService);
+  };
+  EXPECT_EQ(state_with("a", 0, 30), "held");
+  EXPECT_EQ(state_with("abc", 0, 4), "held");
+  EXPECT_EQ(state_with("abc", -5, 30), "held");
+  EXPECT_EQ(state_with("abc", 0, 30), "violated");
+  EXPECT_EQ(cause_of(kSlowService), (Names{"leader", "minority", "fault", "slow"}));
+  faults_.clear();
+  fault("impair", {{"a"}, {"c"}});
+  EXPECT_EQ(state_with("c", 0, 30), "undecided") << "its own link to the leader was slow";
+  EXPECT_EQ(state_with("c", 0, 60), "violated");
 }
 
 TEST_F(InvariantsTest, ALeaderWithAMajorityKeepsItsLeadAndItsTerm) {
