@@ -81,6 +81,19 @@ class RecipeTest : public ::testing::Test {
   TemplateContext context_;
 };
 
+TEST_F(RecipeTest, ADiskIsInheritedUnlessItIsDeclined) {
+  EXPECT_FALSE(parsed(kRecipe).has_disk);
+  EXPECT_TRUE(parsed("include = ['etcd']").has_disk);
+  EXPECT_FALSE(parsed("include = ['etcd']\ndisk = false").has_disk);
+}
+
+TEST_F(RecipeTest, LogsStayOffTheDisk) {
+  const std::string process = "[[process]]\nname = 'p'\non = 'all'\ncommand = ['/bin/true']\n";
+  EXPECT_TRUE(plan_launches(parsed(process + "logs = ['{data}/log']"), context_));
+  EXPECT_TRUE(plan_launches(parsed("disk = true\n" + process + "logs = ['{dir}/log']"), context_));
+  EXPECT_FALSE(plan_launches(parsed("disk = true\n" + process + "logs = ['{data}/log']"), context_));
+}
+
 // A name of its own lets two testbeds of one cluster file be up.
 TEST_F(RecipeTest, ATestbedCanHaveANameOfItsOwn) {
   cluster_.testbed->name = "second";
