@@ -13,7 +13,11 @@ Result<ProcessAction> read_action(const zonequake::ProcessAction& message) {
     return fail(ErrorCode::kInput, "processes: verb '{}' is unknown", message.verb());
   }
   const bool on_unit = !message.unit().empty(), on_cgroup = !message.cgroup().empty();
-  const bool may_be_on_node = *verb == ProcessVerb::kKill || *verb == ProcessVerb::kStart;
+  const ProcessVerbFacts& facts = facts_of(*verb);
+  if (facts.on_disk == message.disk().empty() || (facts.only_on_disk() && (on_unit || on_cgroup))) {
+    return fail(ErrorCode::kInput, "processes: verb '{}' has the wrong kind of target", facts.name);
+  }
+  const bool may_be_on_node = facts.only_on_disk() || *verb == ProcessVerb::kKill || *verb == ProcessVerb::kStart;
   if ((on_unit && on_cgroup) || (!on_cgroup && !message.pod().empty()) || (!on_unit && !on_cgroup && !may_be_on_node)) {
     return fail(
         ErrorCode::kInput,
@@ -22,7 +26,8 @@ Result<ProcessAction> read_action(const zonequake::ProcessAction& message) {
   if (message.at_mono_ns() < 0) {
     return fail(ErrorCode::kInput, "processes: an action's time {} is before the node booted", message.at_mono_ns());
   }
-  return ProcessAction{*verb, message.unit(), message.cgroup(), mono_from_ns(message.at_mono_ns()), message.pod()};
+  return ProcessAction{*verb,         message.unit(), message.cgroup(), mono_from_ns(message.at_mono_ns()),
+                       message.pod(), message.disk()};
 }
 
 }  // namespace
@@ -33,6 +38,7 @@ zonequake::ProcessAction to_wire(const ProcessAction& action) {
   message.set_unit(action.unit);
   message.set_cgroup(action.cgroup);
   message.set_pod(action.pod);
+  message.set_disk(action.disk);
   message.set_at_mono_ns(to_ns(action.at));
   return message;
 }

@@ -13,6 +13,7 @@ std::optional<ProcessVerb> find_process_verb(std::string_view name) {
 }
 
 std::string to_string(const ProcessAction& action) {
+  if (!action.disk.empty()) return fmt::format("{} of disk {}", to_string(action.verb), action.disk);
   if (!action.pod.empty()) return fmt::format("{} of pod {}", to_string(action.verb), action.pod);
   if (action.unit.empty() && action.cgroup.empty()) {
     return fmt::format("{} of the node's containers", to_string(action.verb));

@@ -1,4 +1,4 @@
-// Actions on the processes of a node (kill, stop, pause and others), and their results.
+// The node faults: actions on the processes or the disk of a node, and their results.
 #pragma once
 
 #include <array>
@@ -14,12 +14,15 @@
 namespace zq {
 
 enum class ProcessVerb : std::uint8_t {
-  kKill,     // SIGKILL to all processes of the target at once
-  kStop,     // systemctl stop for a unit; SIGTERM to each process for a cgroup
-  kPause,    // cgroup freezer
-  kResume,   // undoes kPause
-  kStart,    // starts a unit
-  kRestart,  // restarts a unit
+  kKill,       // SIGKILL to all processes of the target at once
+  kStop,       // systemctl stop for a unit; SIGTERM to each process for a cgroup
+  kPause,      // cgroup freezer
+  kResume,     // undoes kPause
+  kStart,      // starts a unit
+  kRestart,    // restarts a unit
+  kDiskStall,  // holds the writes to a testbed's disk
+  kDiskThaw,   // undoes kDiskStall
+  kPowerOff,   // kKill, and the disk loses what was not synced; agents get it for the kill of a zone-down
 };
 
 // What a fault does to the processes that it hits.
@@ -37,16 +40,18 @@ struct ProcessVerbFacts {
   std::string_view as_fault = {};
   std::optional<ProcessVerb> undo = {};  // the verb that heals the fault; nullopt if none is needed
   ProcessEffect effect = ProcessEffect::kNone;
+  bool on_disk = false;           // it acts on ProcessAction::disk, which only testbeds have
   const char* needs = nullptr;    // a capability of the agent, besides that for the kind of target
   std::string_view witness = {};  // what the agent has observed when it reports the action as done
 
   [[nodiscard]] constexpr bool kills() const { return effect == ProcessEffect::kKilled; }
   [[nodiscard]] constexpr bool ends_processes() const { return kills() || effect == ProcessEffect::kStopped; }
+  [[nodiscard]] constexpr bool only_on_disk() const { return on_disk && effect == ProcessEffect::kNone; }
   // Returns whether the processes do not exist while the fault lasts.
   [[nodiscard]] constexpr bool keeps_down() const { return ends_processes() && undo.has_value(); }
 };
 // Indexed by ProcessVerb.
-inline constexpr std::array<ProcessVerbFacts, 6> kProcessVerbs{{
+inline constexpr std::array<ProcessVerbFacts, 9> kProcessVerbs{{
     {.name = "kill",
      .as_fault = "killed, and started again",
      .undo = ProcessVerb::kStart,
@@ -69,6 +74,18 @@ inline constexpr std::array<ProcessVerbFacts, 6> kProcessVerbs{{
      .as_fault = "restarted",
      .effect = ProcessEffect::kStopped,
      .witness = "the processes had exited"},
+    {.name = "disk-stall",
+     .as_fault = "stalled, and thawed",
+     .undo = ProcessVerb::kDiskThaw,
+     .on_disk = true,
+     .witness = "a synced write hung in the device"},
+    {.name = "disk-thaw", .on_disk = true},
+    {.name = "power-off",
+     .as_fault = "switched off, and on again",
+     .undo = ProcessVerb::kStart,
+     .effect = ProcessEffect::kKilled,
+     .on_disk = true,
+     .witness = "an unsynced write was gone, and a synced one was there"},
 }};
 [[nodiscard]] constexpr const ProcessVerbFacts& facts_of(ProcessVerb verb) {
   return kProcessVerbs.at(static_cast<std::size_t>(verb));
@@ -87,6 +104,7 @@ struct ProcessAction {
   // "NAMESPACE/NAME" of a pod. `cgroup` is then the pod's UID, by which the agent finds its cgroup. A killed or stopped
   // pod stays down until kResume.
   std::string pod = {};
+  std::string disk = {};  // the path of a Disk
   bool operator==(const ProcessAction&) const = default;
 };
 

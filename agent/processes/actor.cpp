@@ -28,12 +28,17 @@ Status ProcessActor::write_journal() {
   ProcessJournal journal{life_, boot_id_, {}};
   for (const auto& undo_record : node_.undo_records) journal.undo_records.push_back(undo_record.what);
   ZQ_RETURN_IF_ERROR(write_process_journal(state_dir_, journal));
-  journal_is_old_ = false;
+  journal_size_ = journal.undo_records.size();
   return {};
 }
 
 // The guardian process, which reverts faults if the agent dies, is needed only while there is something to revert.
-Status ProcessActor::keep_guardian() { return node_.undo_records.empty() ? Status{} : guardian_.keep(); }
+Status ProcessActor::keep_guardian() {
+  if (node_.undo_records.empty()) return {};
+  return guardian_.keep(std::ranges::any_of(node_.undo_records, [](const UndoRecord& undo_record) {
+    return facts_of(undo_record.what.kind().verb).on_disk;
+  }));
+}
 
 Status ProcessActor::record_undo(const std::vector<PreparedAction>& actions) {
   // `actions` replaces all pending actions, so drop the undo records of those that have not begun.
@@ -74,9 +79,7 @@ void ProcessActor::forget_paused(const PreparedAction& prepared) {
 
 void ProcessActor::finished(const PreparedAction& prepared) {
   if (freezes(prepared.action)) return node_.pauses.add(*prepared.cgroup, /*may_end=*/!prepared.action.pod.empty());
-  const auto before = node_.undo_records.size();
   if (const auto finish = node_action(prepared.action.verb).finished) finish(node_, prepared);
-  journal_is_old_ = journal_is_old_ || node_.undo_records.size() != before;
 }
 
 BegunAction ProcessActor::expect_running(const std::string& unit) {
@@ -96,7 +99,12 @@ BegunAction ProcessActor::expect_running(const std::string& unit) {
 std::vector<std::string> ProcessActor::tend() {
   std::vector<std::string> returned = node_.units.take_returned();
   for (std::string& line : node_.pauses.take_disturbed()) returned.push_back(std::move(line));
-  if (journal_is_old_) {
+  std::erase_if(node_.witnesses, [&](const auto& witness) {
+    const Status held = witness.second();
+    if (!held) returned.push_back(held.error().message);
+    return !held;
+  });
+  if (journal_size_ != node_.undo_records.size()) {
     if (auto written = write_journal(); !written) spdlog::error("{}", written.error().message);
   }
   if (auto kept = keep_guardian(); !kept) spdlog::error("{}", kept.error().message);
@@ -106,6 +114,7 @@ std::vector<std::string> ProcessActor::tend() {
 std::vector<ProcessResult> ProcessActor::settle_all() {
   node_.units.release_all();
   node_.pauses = {};
+  node_.witnesses.clear();
   std::vector<ProcessResult> undone;
   std::vector<UndoRecord> rest;
   std::ranges::stable_sort(node_.undo_records, {}, [](const UndoRecord& undo_record) { return undo_record.what.what; });

@@ -26,7 +26,7 @@ class ProcessActor {
   // Removes the undo records that the completed action has made unnecessary, and starts checking that a pause holds.
   void finished(const PreparedAction& prepared);
   // Keeps the guardian process running and the undo journal current; call it when idle. Returns one message, once,
-  // for each fault that ended unexpectedly: a unit that runs again, or a cgroup that is no longer paused.
+  // for each fault that ended unexpectedly, such as a unit that runs again.
   std::vector<std::string> tend();
 
   // Returns the handle of the process that reverts faults if the agent dies. All methods but keep() are thread-safe.
@@ -53,7 +53,7 @@ class ProcessActor {
   std::string boot_id_;
   Guardian guardian_;
   FaultedNode node_;
-  bool journal_is_old_ = false;
+  std::size_t journal_size_ = 0;  // the records on disk; between two writes, records are only removed
 };
 
 }  // namespace zq

@@ -72,7 +72,7 @@ class ProcessControl {
     bool running = false;
 
     // Returns whether polling this action's progress is fast, because it needs no request to systemd.
-    [[nodiscard]] bool is_cheap() const { return !result.action.cgroup.empty(); }
+    [[nodiscard]] bool is_cheap() const { return !result.action.cgroup.empty() || !result.action.disk.empty(); }
     [[nodiscard]] bool waits() const { return !running && result.done == MonoTime{}; }
   };
   using Items = std::list<Item>;

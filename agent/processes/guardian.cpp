@@ -32,6 +32,7 @@ struct GuardianSettings {
   std::atomic<std::int64_t> held_until_ns;  // when faults expire; 0 = when the agent dies
   std::atomic<std::int64_t> undone_by_ns;   // deadline of the next revert; 0 = none
   std::atomic<bool> taken_over;             // the guardian reverts the faults; set after `why`
+  std::atomic<bool> thaws_disks;            // read once, when the guardian starts
   std::array<char, 200> why;
 };
 static_assert(std::atomic<std::int64_t>::is_always_lock_free, "two processes share it");
@@ -77,11 +78,12 @@ void say(const std::string& text) {
   (void)!::write(STDERR_FILENO, line.data(), line.size());
 }
 
-// The guardian only writes to cgroups, including those of other users, and sends requests to systemd.
-void give_up_capabilities() {
+// The guardian only writes to cgroups, including those of other users, and sends requests to systemd. A thaw needs
+// CAP_SYS_ADMIN.
+void give_up_capabilities(bool thaws_disks) {
   __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
   __user_cap_data_struct kept[_LINUX_CAPABILITY_U32S_3] = {};
-  kept[0].effective = kept[0].permitted = 1U << CAP_DAC_OVERRIDE;
+  kept[0].effective = kept[0].permitted = (1U << CAP_DAC_OVERRIDE) | (thaws_disks ? 1U << CAP_SYS_ADMIN : 0U);
   (void)::syscall(SYS_capset, &header, kept);
 }
 
@@ -185,15 +187,21 @@ bool Guardian::runs() {
   int status = 0;
   if (::waitpid(pid_, &status, WNOHANG | WUNTRACED) == 0) return true;
   // A stopped guardian cannot restore anything, so replace it.
-  if (WIFSTOPPED(status)) {
-    (void)::kill(pid_, SIGKILL);
-    (void)::waitpid(pid_, nullptr, 0);
-  }
+  if (WIFSTOPPED(status)) end();
   pid_ = -1;
   return false;
 }
 
-Status Guardian::keep() {
+void Guardian::end() {
+  if (pid_ <= 0) return;
+  (void)::kill(pid_, SIGKILL);
+  (void)::waitpid(pid_, nullptr, 0);
+  pid_ = -1;
+}
+
+Status Guardian::keep(bool with_disks) {
+  // A process cannot get a capability back.
+  if (with_disks && settings_ && !settings_->thaws_disks.exchange(true)) end();
   if (runs()) return {};
   if (!settings_)
     return fail(ErrorCode::kKernel,
@@ -239,10 +247,7 @@ Guardian::~Guardian() {
   while (runs() && mono_now() < deadline) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
-  if (pid_ > 0) {
-    (void)::kill(pid_, SIGKILL);
-    (void)::waitpid(pid_, nullptr, 0);
-  }
+  end();
   leave_guardian_cgroup();  // a killed guardian could not remove its cgroup
 }
 
@@ -257,10 +262,10 @@ Status run_guardian(const std::string& state_dir, const std::string& life) {
                     "reverts process faults: {}",
                     joined.error().message));
   }
-  give_up_capabilities();
   GuardianSettings* const settings = map_settings(kSettingsFd);
   if (settings == nullptr)
     return fail_errno(errno, "the 'guard' command is internal: only a running agent can start it");
+  give_up_capabilities(settings->thaws_disks);
   AgentWatch(*settings, state_dir, life).run();
   Status settled = settle_for_the_dead(state_dir, life);
   leave_guardian_cgroup();

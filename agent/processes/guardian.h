@@ -28,8 +28,9 @@ class Guardian {
   Guardian& operator=(const Guardian&) = delete;
   ~Guardian();  // the guardian process reverts any faults that are left and exits
 
-  // Ensures that a guardian process runs. Replaces one that has died or is stopped.
-  Status keep();
+  // Ensures that a guardian process runs. Replaces one that has died or is stopped. Only after a call `with_disks` does
+  // it have the capability to thaw a disk.
+  Status keep(bool with_disks = false);
 
   // Extends the lease: after `until` the guardian reverts all process faults. With no lease, only if the agent dies.
   void hold_until(MonoTime until);
@@ -44,6 +45,7 @@ class Guardian {
 
  private:
   [[nodiscard]] bool runs();
+  void end();  // kills and reaps the process, if any
 
   struct Unmap {
     void operator()(GuardianSettings* settings) const;

@@ -20,7 +20,8 @@ struct UndoKind {
   std::string ProcessAction::* target;  // what the record names
 };
 // Indexed by ProcessUndoRecord::What.
-inline constexpr std::array<UndoKind, 2> kUndoKinds{{
+inline constexpr std::array<UndoKind, 3> kUndoKinds{{
+    {"stalled", ProcessVerb::kDiskThaw, &ProcessAction::disk},
     {"paused", ProcessVerb::kResume, &ProcessAction::cgroup},
     {"stopped", ProcessVerb::kStart, &ProcessAction::unit},
 }};
@@ -28,6 +29,7 @@ inline constexpr std::array<UndoKind, 2> kUndoKinds{{
 struct ProcessUndoRecord {
   // Records are reverted in this order, because each kind can block those after it.
   enum class What {
+    kStalled,  // a disk: to be thawed
     kPaused,   // a cgroup: to be resumed
     kStopped,  // a unit that ran, and was stopped or killed: to be started
   };

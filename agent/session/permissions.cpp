@@ -310,8 +310,9 @@ Status Permissions::check(const FaultSchedule& schedule, const std::vector<Proce
   }
   if (limits->units.empty()) return {};
   for (const ProcessAction& action : actions) {
-    if (!action.pod.empty() && !power_is_lost) continue;  // unit_rule() checks the pod's cgroup
-    const std::string name = power_is_lost ? "" : action.unit.empty() ? action.cgroup : action.unit;
+    const bool on_node = power_is_lost || !action.disk.empty();
+    if (!action.pod.empty() && !on_node) continue;  // unit_rule() checks the pod's cgroup
+    const std::string name = on_node ? "" : action.unit.empty() ? action.cgroup : action.unit;
     if (matches(limits->units, name)) continue;
     return fail(ErrorCode::kRefused, "this node does not allow {}; 'units' under [limits] in its {} must list {}",
                 to_string(action), kConfigurationPath, name.empty() ? "\"*\", because the whole node is killed" : name);

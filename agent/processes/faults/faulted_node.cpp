@@ -41,6 +41,11 @@ Status prepare_unit(FaultedNode& node, PreparedAction& prepared, bool needs_cgro
 
 }  // namespace
 
+Status FaultedNode::end_witness(const std::string& target) {
+  const auto witness = witnesses.extract(target);
+  return witness ? witness.mapped()() : Status{};
+}
+
 std::size_t FaultedNode::count_undo(ProcessUndoRecord::What what, const std::string& name) const {
   return static_cast<std::size_t>(std::ranges::count_if(undo_records, is_begun_undo(what, name)));
 }
@@ -49,7 +54,9 @@ void FaultedNode::remove_undo(ProcessUndoRecord::What what, const std::string& n
   std::erase_if(undo_records, is_begun_undo(what, name));
 }
 
-bool is_on_node(const ProcessAction& action) { return action.unit.empty() && action.cgroup.empty(); }
+bool is_on_node(const ProcessAction& action) {
+  return action.unit.empty() && action.cgroup.empty() && action.disk.empty();
+}
 
 bool freezes(const ProcessAction& action) {
   const ProcessVerbFacts& facts = facts_of(action.verb);

@@ -61,13 +61,17 @@ struct FaultedNode {
   // For each unit, the services that stopped with it, and whether their start has been requested.
   std::map<std::string, std::map<std::string, bool>> dependants;
   std::map<std::string, std::string> killed;  // the command of each killed cgroup without a unit
+  // By target: fails if the fault on it has not been in force without a break. The actor polls these.
+  std::map<std::string, std::function<Status()>> witnesses;
 
+  // Checks the target's witness, if any, for the last time. Call it just before the run ends that fault.
+  Status end_witness(const std::string& target);
   // These count and remove a target's undo records whose actions have begun.
   [[nodiscard]] std::size_t count_undo(ProcessUndoRecord::What what, const std::string& name) const;
   void remove_undo(ProcessUndoRecord::What what, const std::string& name);
 };
 
-// Returns whether the action targets the whole node.
+// Returns whether the action targets all processes of the node.
 [[nodiscard]] bool is_on_node(const ProcessAction& action);
 // Returns whether the action leaves its cgroup frozen, which is also how a pod is kept down.
 [[nodiscard]] bool freezes(const ProcessAction& action);

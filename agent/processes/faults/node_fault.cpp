@@ -5,8 +5,9 @@
 namespace zq {
 
 const NodeAction& node_action(ProcessVerb verb) {
-  static constexpr std::array kByVerb{&kKillAction,   &kStopAction,  &kPauseAction,
-                                      &kResumeAction, &kStartAction, &kRestartAction};
+  static constexpr std::array kByVerb{&kKillAction,      &kStopAction,     &kPauseAction,
+                                      &kResumeAction,    &kStartAction,    &kRestartAction,
+                                      &kDiskStallAction, &kDiskThawAction, &kPowerOffAction};
   static_assert(kByVerb.size() == kProcessVerbs.size());
   return *kByVerb.at(static_cast<std::size_t>(verb));
 }

@@ -24,7 +24,8 @@ struct NodeAction {
   Result<std::string> (*revert)(const ProcessUndoRecord& undo_record) = nullptr;
 };
 
-extern const NodeAction kKillAction, kStopAction, kPauseAction, kResumeAction, kStartAction, kRestartAction;
+extern const NodeAction kKillAction, kStopAction, kPauseAction, kResumeAction, kStartAction, kRestartAction,
+    kDiskStallAction, kDiskThawAction, kPowerOffAction;
 
 [[nodiscard]] const NodeAction& node_action(ProcessVerb verb);
 

@@ -38,9 +38,9 @@ const std::vector<FaultForm>& fault_forms() {
         {"partition", FaultKind::kPartition, join({{"between", "reject"}, kPackets})},
         {"one-way", FaultKind::kOneWay, join({{"from", "to", "reject"}, kPackets})},
         {"impair", FaultKind::kImpair, join({{"between", "from", "to"}, impairment_keys(), kPackets, {"inside"}})}};
-    const Keys target{"nodes", "system", "component", "namespace", "pods"};
     for (const ProcessVerbFacts& verb : kProcessVerbs) {
-      if (verb.as_fault.empty()) continue;
+      if (verb.as_fault.empty() || (verb.on_disk && verb.kills())) continue;  // the latter is part of zone-down
+      const Keys target = verb.on_disk ? Keys{"nodes"} : Keys{"nodes", "system", "component", "namespace", "pods"};
       forms.push_back({std::string(verb.name), FaultKind::kProcesses,
                        verb.undo ? join({target, {"after", "lasts", "through"}}) : join({target, {"after"}}),
                        *find_process_verb(verb.name)});

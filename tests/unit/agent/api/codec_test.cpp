@@ -123,9 +123,23 @@ TEST(ScheduleCodec, RefusesAnImpairmentThatTheAgentDoesNotKnowOrThatIsOutOfBound
 ProcessAction random_action(Dice& dice) {
   ProcessAction action;
   action.verb = static_cast<ProcessVerb>(dice.roll(0, static_cast<unsigned>(kProcessVerbs.size()) - 1));
-  (dice.once_in(2) ? action.unit : action.cgroup) = std::to_string(dice.roll(0, 1000));
+  if (facts_of(action.verb).on_disk) action.disk = "/disk";
+  if (!facts_of(action.verb).only_on_disk())
+    (dice.once_in(2) ? action.unit : action.cgroup) = std::to_string(dice.roll(0, 1000));
   if (dice.once_in(2)) action.at = mono_from_ns(dice.roll(0, 4'000'000'000));
   return action;
+}
+
+TEST(ProcessCodec, RefusesATargetOfTheWrongKind) {
+  for (const ProcessAction& action :
+       std::vector<ProcessAction>{{.verb = ProcessVerb::kDiskStall, .unit = "", .cgroup = ""},
+                                  {.verb = ProcessVerb::kDiskStall, .unit = "", .cgroup = "db", .disk = "/disk"},
+                                  {.verb = ProcessVerb::kPowerOff, .unit = "", .cgroup = "", .disk = "/disk"},
+                                  {.verb = ProcessVerb::kKill, .unit = "", .cgroup = "db", .disk = "/disk"}}) {
+    zonequake::ProcessRequest request;
+    *request.add_actions() = to_wire(action);
+    EXPECT_FALSE(read_process_actions(request.actions())) << to_string(action);
+  }
 }
 
 TEST(ProcessCodec, ReadsWhatItWrites) {
