@@ -315,7 +315,8 @@ Status Permissions::check(const FaultSchedule& schedule, const std::vector<Proce
     const std::string name = on_node ? "" : action.unit.empty() ? action.cgroup : action.unit;
     if (matches(limits->units, name)) continue;
     return fail(ErrorCode::kRefused, "this node does not allow {}; 'units' under [limits] in its {} must list {}",
-                to_string(action), kConfigurationPath, name.empty() ? "\"*\", because the whole node is killed" : name);
+                to_string(action), kConfigurationPath,
+                name.empty() ? "\"*\", because the whole node is affected" : name);
   }
   return {};
 }

@@ -141,10 +141,11 @@ std::string describe_processes(const Plan& plan, const Cluster& cluster) {
   std::string text;
   bool whole_nodes = false;
   for (const ProcessStep& step : plan.processes) {
-    const std::string what = !step.hook.empty()    ? fmt::format("hook {}", step.hook)
-                             : !step.part.empty()  ? step.part
-                             : step.system.empty() ? "all processes"
-                                                   : "processes of " + step.system;
+    const std::string what = !step.hook.empty()            ? fmt::format("hook {}", step.hook)
+                             : facts_of(step.verb).on_disk ? "disks"
+                             : !step.part.empty()          ? step.part
+                             : step.system.empty()         ? "all processes"
+                                                           : "processes of " + step.system;
     const std::string_view done = step.hook.empty() ? facts_of(step.verb).as_fault : "run, and undone";
     text += fmt::format("  {}: {} {}", describe_instant(step.at), what, done);
     if (step.undo_at > step.at) text += " at " + describe_instant(step.undo_at);

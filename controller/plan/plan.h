@@ -39,7 +39,7 @@ struct NodeSchedule {
   bool has_agent = true;  // if false, the node's peers enforce its faults and probe it
 };
 
-// An action on the processes of some nodes, or the run of a hook.
+// An action on the processes or disks of some nodes, or the run of a hook.
 struct ProcessStep {
   ProcessVerb verb = ProcessVerb::kKill;
   std::vector<NodeId> nodes;
@@ -51,6 +51,7 @@ struct ProcessStep {
   std::string part = {};
   const Component* component = nullptr;                  // set if `part` is one
   std::map<NodeId, std::vector<SelectedPod>> pods = {};  // on the nodes where `part` runs as pods
+  bool loses_power = false;  // the kill of a zone-down: a node with a disk loses what was not synced
 
   // Returns the verb's name, such as "kill", or "hook".
   [[nodiscard]] std::string_view name() const { return hook.empty() ? to_string(verb) : "hook"; }

@@ -11,12 +11,16 @@ namespace zq {
 
 namespace {
 
+// The time for a stall's witness to hang, and for a testbed to mount a disk and start its processes.
+constexpr Nanos kStallBeforePower = std::chrono::seconds(1), kRestartBeforeStall = std::chrono::seconds(2);
+
 // The time window in which one fault acts on one node.
 struct NodeFault {
   Window window;
   const Fault* fault = nullptr;
   const Component* component = nullptr;
   std::vector<SelectedPod> pods;
+  bool loses_power = false;
 };
 
 bool ends_before(const Window& first, const Window& second) {
@@ -26,6 +30,20 @@ bool ends_before(const Window& first, const Window& second) {
 bool share_a_pod(const NodeFault& first, const NodeFault& second) {
   return std::ranges::find_first_of(first.pods, second.pods, {}, &SelectedPod::uid, &SelectedPod::uid) !=
          first.pods.end();
+}
+
+// A process that waits for its disk can be neither ended nor frozen, so only a power failure may join a stall.
+Status check_beside_stall(const NodeFault& stall, const NodeFault& other, const std::string& node) {
+  const Nanos restart = facts_of(other.fault->verb).ends_processes() ? kRestartBeforeStall : Nanos{};
+  if (stall.window.until <= other.window.from || other.window.until + restart <= stall.window.from) return {};
+  if (other.loses_power && stall.window.from + kStallBeforePower <= other.window.from &&
+      stall.window.until <= other.window.until)
+    return {};
+  return fail(RefusalCode::kFaultsConflict,
+              "{}: cannot stall the disk of {} together with the fault at {}; begin a stall at least {} after a "
+              "restart, and overlap it only with a zone-down that begins at least {} later and does not end earlier",
+              stall.fault->position.to_string(), node, other.fault->position.to_string(),
+              format_duration(kRestartBeforeStall), format_duration(kStallBeforePower));
 }
 
 NodeSet nodes_with_hit_voters(const ProcessStep& step, const SystemSpec& system) {
@@ -61,7 +79,7 @@ class ProcessPlanner {
         const auto pods = target.pods.find(node);
         stretches_[{node, spec.verb, system, spec.hook, target.part}].push_back(
             {fault.window, &spec, target.component,
-             pods == target.pods.end() ? std::vector<SelectedPod>() : pods->second});
+             pods == target.pods.end() ? std::vector<SelectedPod>() : pods->second, spec.kind == FaultKind::kZoneDown});
       }
     }
     for (auto& [key, list] : stretches_) join(list);
@@ -135,6 +153,8 @@ class ProcessPlanner {
       const bool lasts = stretch.window.from < stretch.window.until;
       if (!joined.empty() && lasts && stays(joined.back().window, stretch.window)) {
         joined.back().window.until = std::max(joined.back().window.until, stretch.window.until);
+        // The processes write nothing after the first kill, so the power may as well fail then.
+        joined.back().loses_power |= stretch.loses_power;
       } else {
         joined.push_back(stretch);
       }
@@ -154,6 +174,11 @@ class ProcessPlanner {
       if (!hook.empty()) continue;
       for (const NodeFault& stretch : list) {
         for (const Busy& other : by_node[node]) {
+          if (const bool stalls = facts_of(verb).on_disk; stalls || facts_of(other.stretch.fault->verb).on_disk) {
+            ZQ_RETURN_IF_ERROR(check_beside_stall(stalls ? stretch : other.stretch, stalls ? other.stretch : stretch,
+                                                  input_.cluster.nodes[node].name));
+            continue;
+          }
           const bool apart =
               ends_before(stretch.window, other.stretch.window) || ends_before(other.stretch.window, stretch.window);
           const bool same = system.empty() || other.system.empty() || system == other.system;
@@ -173,11 +198,12 @@ class ProcessPlanner {
   }
 
   void make_steps() {
-    std::map<std::tuple<Nanos, Nanos, ProcessVerb, std::string, std::string, std::string>, ProcessStep> steps;
+    std::map<std::tuple<Nanos, Nanos, ProcessVerb, std::string, std::string, std::string, bool>, ProcessStep> steps;
     for (const auto& [key, list] : stretches_) {
       const auto& [node, verb, system, hook, part] = key;
-      for (const auto& [window, fault, component, pods] : list) {
-        ProcessStep& step = steps[{window.from, window.until, verb, system, hook, part}];
+      for (const auto& [window, fault, component, pods, loses_power] : list) {
+        ProcessStep& step = steps[{window.from, window.until, verb, system, hook, part, loses_power}];
+        step.loses_power = loses_power;
         step.verb = verb;
         step.nodes.push_back(node);  // stays sorted, because the key starts with the node
         step.system = system;

@@ -14,8 +14,8 @@ namespace zq {
 // node is still down at the end.
 Status plan_processes(const PlanInput& input, const std::vector<ResolvedFault>& faults, Plan& plan);
 
-// Returns the nodes on which the system is down at that instant: killed, stopped, paused, powered off or targeted by a
-// hook. A restarted process counts as down until the end of that phase.
+// Returns the nodes on which the system is down at that instant: killed, stopped, paused, stalled, powered off or
+// targeted by a hook. A restarted process counts as down until the end of that phase.
 [[nodiscard]] NodeSet dead_nodes(const Plan& plan, const SystemSpec& system, Nanos at);
 
 }  // namespace zq

@@ -157,6 +157,7 @@ NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
   const Fault& fault = *resolved.fault;
   if (fault.kind == FaultKind::kImpair || !fault.pods.empty()) return {};
   if (fault.kind == FaultKind::kProcesses && !fault.system.empty()) return {};
+  if (facts_of(fault.verb).effect == ProcessEffect::kNone) return {};
   if (part_of(cluster, fault).value_or(SystemPart{}).system != nullptr) return {};
   if (fault.of_processes()) return resolved.sides.front();
   const std::optional<std::size_t> survivor = surviving_side(cluster, resolved);

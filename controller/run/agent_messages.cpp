@@ -127,7 +127,8 @@ std::vector<zonequake::LoadRequest> load_requests(const Plan& plan, const zonequ
                                                                  .unit = step.target.unit,
                                                                  .cgroup = step.target.cgroup,
                                                                  .at = fault_at + clocks[step.node].offset + step.at,
-                                                                 .pod = step.target.pod});
+                                                                 .pod = step.target.pod,
+                                                                 .disk = step.target.disk});
   }
   return requests;
 }
@@ -179,6 +180,7 @@ std::vector<ProcessRecord> process_records(const std::string& node, const zonequ
     record.heals = verb && undoes(*verb);
     record.target = action.unit().empty() ? action.cgroup() : action.unit();
     if (!action.pod().empty()) record.target = "pod " + action.pod();
+    if (record.target.empty() && !action.disk().empty()) record.target = "disk " + action.disk();
     if (record.target.empty()) record.target = "the node's containers";
     record.began_mono_ns = local(result.began_mono_ns());
     record.done_mono_ns = local(result.done_mono_ns());

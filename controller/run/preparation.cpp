@@ -58,7 +58,8 @@ Result<ProcessSchedule> schedule_steps(const RunContext& run, const Preparation&
     ZQ_TRY(auto processes, run.site.status());
     targets = targets_of_testbed(run.cluster, std::move(processes), preparation.capabilities);
   }
-  ZQ_TRY(ProcessSchedule schedule, schedule_processes(run.cluster, plan, run.site.is_testbed(), targets));
+  const FindDisk disks = [&](const std::string& node) { return run.site.disk(node); };
+  ZQ_TRY(ProcessSchedule schedule, schedule_processes(run.cluster, plan, run.site.is_testbed(), targets, disks));
   for (ControllerStep& step : schedule.controller) {
     std::vector<std::string> words = step.argv;
     for (const auto& [name, value] : step.env) words.push_back(value);

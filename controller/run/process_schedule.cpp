@@ -17,8 +17,8 @@ constexpr Nanos kTrialLead = std::chrono::seconds(3);
 
 class ProcessScheduler {
  public:
-  ProcessScheduler(const Cluster& cluster, bool testbed, const FindTargets& targets)
-      : cluster_(cluster), testbed_(testbed), targets_(targets) {}
+  ProcessScheduler(const Cluster& cluster, bool testbed, const FindTargets& targets, const FindDisk& disks)
+      : cluster_(cluster), testbed_(testbed), targets_(targets), disks_(disks) {}
 
   Status add(const ProcessStep& step) {
     if (!step.hook.empty()) {
@@ -39,7 +39,7 @@ class ProcessScheduler {
       if (!targets) {
         return tl::unexpected<Error>(Error(targets.error()).with_context(step.name()));
       }
-      ZQ_RETURN_IF_ERROR(add_processes(step, node, *targets));
+      ZQ_RETURN_IF_ERROR(facts_of(step.verb).on_disk ? add_disk(step, node) : add_processes(step, node, *targets));
     }
     // A fault that hits no process would look like one that did no harm.
     if (idle.empty() || idle.size() < step.nodes.size()) return {};
@@ -65,6 +65,22 @@ class ProcessScheduler {
   }
 
  private:
+  [[nodiscard]] std::string disk_of(const Node& node) const { return disks_ ? disks_(node.name) : std::string(); }
+
+  Status add_disk(const ProcessStep& step, NodeId node) {
+    const Node& where = cluster_.nodes[node];
+    const ProcessTarget target{.unit = {}, .cgroup = {}, .disk = disk_of(where)};
+    if (!where.has_agent() || target.disk.empty()) {
+      return fail(RefusalCode::kFaultNotEnforceable, "cannot inject {} on {}: {}", step.name(), where.name,
+                  where.has_agent() ? "the testbed has made no disk for it; use a recipe with disks, on a machine with "
+                                      "loop devices and mkfs.ext4"
+                                    : "it has no agent; select other nodes");
+    }
+    schedule_.agents.push_back({node, step.verb, target, step.at});
+    if (const auto undo = facts_of(step.verb).undo) schedule_.agents.push_back({node, *undo, target, step.undo_at});
+    return {};
+  }
+
   void add_pods(const ProcessStep& step, NodeId node) {
     for (const SelectedPod& pod : step.pods.at(node)) {
       const ProcessTarget target{.unit = {}, .cgroup = pod.uid, .pod = pod.name};
@@ -144,8 +160,10 @@ class ProcessScheduler {
       schedule_.agents.push_back({.node = node, .verb = verb, .target = {}, .at = step.at});
       schedule_.agents.push_back({.node = node, .verb = ProcessVerb::kStart, .target = {}, .at = step.undo_at});
     }
-    for (const ProcessTarget& target : found) {
-      schedule_.agents.push_back({.node = node, .verb = verb, .target = target, .at = step.at});
+    for (ProcessTarget target : found) {
+      if (step.loses_power) target.disk = disk_of(where);
+      schedule_.agents.push_back(
+          {.node = node, .verb = target.disk.empty() ? verb : ProcessVerb::kPowerOff, .target = target, .at = step.at});
       if (undo && (survives || (!testbed_ && !target.unit.empty()))) {
         schedule_.agents.push_back({.node = node, .verb = *undo, .target = target, .at = step.undo_at});
       }
@@ -184,6 +202,7 @@ class ProcessScheduler {
   const Cluster& cluster_;
   const bool testbed_;
   const FindTargets& targets_;
+  const FindDisk& disks_;
   ProcessSchedule schedule_;
 };
 
@@ -250,8 +269,8 @@ FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::Proc
 }
 
 Result<ProcessSchedule> schedule_processes(const Cluster& cluster, const Plan& plan, bool testbed,
-                                           const FindTargets& targets) {
-  ProcessScheduler scheduler(cluster, testbed, targets);
+                                           const FindTargets& targets, const FindDisk& disks) {
+  ProcessScheduler scheduler(cluster, testbed, targets, disks);
   for (const ProcessStep& step : plan.processes) ZQ_RETURN_IF_ERROR(scheduler.add(step));
   return scheduler.finish();
 }

@@ -23,12 +23,13 @@ namespace zq {
 // The process name of the agents in every testbed.
 inline constexpr const char* kTestbedAgent = "agent";
 
-// The processes that an agent acts on. Either `unit` or `cgroup` is set.
+// The processes that an agent acts on. Either `unit` or `cgroup` is set, unless it acts only on the disk.
 struct ProcessTarget {
   std::string unit;          // a systemd unit
   std::string cgroup;        // relative to the cgroup v2 root
   std::string process = {};  // name of a testbed process; empty for all on the node
   std::string pod = {};      // see ProcessAction::pod
+  std::string disk = {};     // see ProcessAction::disk
 };
 
 struct AgentStep {
@@ -74,6 +75,9 @@ struct ProcessSchedule {
 // which processes belong to the system.
 using FindTargets = std::function<Result<std::vector<ProcessTarget>>(NodeId node, const std::string& system)>;
 
+// Returns the path of a node's Disk, or an empty string if it has none.
+using FindDisk = std::function<std::string(const std::string& node)>;
+
 // Finds targets among the units and cgroups in the cluster file.
 [[nodiscard]] FindTargets targets_of_systems(const Cluster& cluster);
 // Finds targets among the cgroups of a testbed's processes. It finds none on nodes whose `capabilities` lack the cgroup
@@ -83,9 +87,9 @@ using FindTargets = std::function<Result<std::vector<ProcessTarget>>(NodeId node
 
 // Divides the plan's process steps between the agents and the controller. With `testbed`, the testbed restarts killed
 // and stopped processes, and nodes without processes are skipped. Fails with kInput if a node's processes cannot be
-// controlled, a step would hit no process, or a hook is not defined.
+// controlled, a step would hit no process, a hook is not defined, or a node lacks the disk that a step needs.
 Result<ProcessSchedule> schedule_processes(const Cluster& cluster, const Plan& plan, bool testbed,
-                                           const FindTargets& targets);
+                                           const FindTargets& targets, const FindDisk& disks = {});
 
 // Expands {name}, {ip} and {zone} in a hook's command to the node's values, and {cluster} to the testbed's name.
 [[nodiscard]] std::vector<std::string> hook_command(const std::vector<std::string>& command, const Cluster& cluster,

@@ -235,6 +235,7 @@ std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps, Nod
     add_once(found, !target.unit.empty()     ? "unit " + target.unit
                     : !target.pod.empty()    ? "pod " + target.pod
                     : !target.cgroup.empty() ? "cgroup " + target.cgroup
+                    : !target.disk.empty()   ? "disk " + target.disk
                                              : "containers and virtual machines");
   }
   return found;

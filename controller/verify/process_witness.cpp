@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "controller/plan/faults.h"
 #include "controller/verify/evidence.h"
 #include "controller/verify/path_matrix.h"
 #include "experiments/format/experiment/process_target.h"
@@ -45,6 +46,11 @@ class WitnessSearch {
         }
       }
     }
+    if (!kept_writes_.empty()) {
+      found_.findings.add({FindingCode::kUnsyncedWritesKept,
+                           fmt::format("unsynced writes were kept on {}; a real power failure would lose them",
+                                       list_nodes(cluster_, {kept_writes_.begin(), kept_writes_.end()}, 5))});
+    }
     return std::move(found_);
   }
 
@@ -58,9 +64,11 @@ class WitnessSearch {
       done = std::max(done.value_or(MonoTime{}), mono_from_ns(*record->done_mono_ns));
     }
     if (!done) return;  // no step was recorded for a testbed node that runs no process
+    if (step.loses_power) check_power(step, node);
+    const bool may_answer = facts_of(step.verb).effect == ProcessEffect::kNone;
     bool probed = false;
     for (const auto& [system, probes] : probes_[node]) {
-      if (!step.system.empty() && step.system != system) continue;
+      if (may_answer || (!step.system.empty() && step.system != system)) continue;
       std::vector<const LivenessProbe*> affected = probes;
       const SystemSpec* const spec = cluster_.find_system(system);
       if (!step.part.empty() && step.part != spec->kind && step.part != member_selector(*spec).to_string()) {
@@ -72,6 +80,27 @@ class WitnessSearch {
     }
     if (probed) return;
     add_witness(step, node, fmt::format("{} after {}", facts_of(step.verb).witness, since_start(step, *done)));
+  }
+
+  // The testbed reads the witness of a power failure when it starts the node again, and fails that step without it.
+  void check_power(const ProcessStep& step, NodeId node) {
+    const ProcessVerbFacts& facts = facts_of(ProcessVerb::kPowerOff);
+    const auto cut_power = [&](const ProcessRecord* record) { return record->step == facts.name; };
+    if (std::ranges::none_of(records_of(step, node), cut_power)) {
+      kept_writes_.insert(node);
+      return;
+    }
+    const std::string& name = cluster_.nodes[node].name;
+    const bool was_read = std::ranges::any_of(records_[name], [&](const ProcessRecord* record) {
+      return find_process_verb(record->step) == facts.undo && record->done_mono_ns && record->error.empty() &&
+             mono_from_ns(record->planned_mono_ns) == evidence_.fault_at + step.undo_at;
+    });
+    if (was_read) {
+      found_.witnesses.push_back({name, fmt::format("evidence of {}: {}", facts.name, facts.witness)});
+    } else {
+      add_finding(FindingCode::kNoProcessWitness, step, node,
+                  fmt::format("nothing showed that the disk of {} lost its unsynced writes", name));
+    }
   }
 
   // Checks that a system stopped answering its liveness probes. Returns false if they could not have shown the fault.
@@ -270,6 +299,7 @@ class WitnessSearch {
   const NodeIndex names_;
   std::map<std::string, std::vector<const ProcessRecord*>> records_;                   // by node
   std::map<NodeId, std::map<std::string, std::vector<const LivenessProbe*>>> probes_;  // by system
+  NodeSet kept_writes_;  // nodes of a zone-down that have no disk
   ProcessWitnesses found_;
 };
 

@@ -64,7 +64,8 @@ struct ProcessWitnesses {
 //
 // After a kill, stop or pause, each affected system must stop answering one of its probes on the node; otherwise the
 // run is invalid. The exit or freeze of the processes is enough only if no probe has ever answered, or if the fault is
-// too short for the probes.
+// too short for the probes. A system may answer while its disk is stalled, so the agent's witness decides there. A
+// zone-down that kept unsynced writes gets a note.
 //
 // A hook's witness is an agent that falls silent and returns with a new boot ID, its `witness` command, a system on the
 // node that stops answering, or a path of the node that becomes unreachable, unless another fault explains these.

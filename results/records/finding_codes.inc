@@ -142,6 +142,9 @@ ZQ_FINDING(kNoHookWitness, "no-hook-witness", kUnproven, kProcesses,
 ZQ_FINDING(kUnitNotEnabled, "unit-not-enabled", kNote, kRun,
   "The fault kills a whole node and starts its units again, but a boot would not start one of them. The run does not show that the node recovers from a power failure.",
   "Enable the unit with systemctl, unless a cluster manager or an operator is meant to start it.")
+ZQ_FINDING(kUnsyncedWritesKept, "unsynced-writes-kept", kNote, kRun,
+  "A zone-down killed the processes, but the page cache survived. The run does not show that data survives a power failure.",
+  "Use a testbed whose recipe has disks, on a machine with loop devices. On real nodes, cut the power with a hook.")
 ZQ_FINDING(kStepsNotReported, "steps-not-reported", kInvalid, kProcesses,
   "An agent did not report the results of its process steps.",
   "Read that agent's log, and check that the node's services run.")

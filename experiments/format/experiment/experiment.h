@@ -26,7 +26,7 @@ enum class FaultKind {
   kPartition,  // drops packets between any two sides, in both directions
   kOneWay,     // drops packets from `a` to `b`
   kImpair,     // impairs packets between the sides, or only from `a` to `b`
-  kProcesses,  // applies Fault::verb to processes of the nodes in `a` until the fault ends
+  kProcesses,  // applies Fault::verb to the nodes in `a` until the fault ends
   kZoneDown,   // simulates power loss in `a`: drops all packets and kills all processes
   kHook,       // runs a [[hook]] for each node in `a`, and its undo command at the end
 };

@@ -68,6 +68,12 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
     ZQ_RETURN_IF_ERROR(check_hook(cluster, fault.hook));
     return nodes;
   }
+  if (facts_of(fault.verb).on_disk && (!cluster.testbed || cluster.compose() != nullptr)) {
+    return fail(ErrorCode::kInput,
+                "cannot inject {} in cluster '{}': zonequake acts only on disks that its testbed has made; use a "
+                "recipe with disks, or a hook",
+                kind_name(fault), cluster.name);
+  }
   ZQ_TRY(const SystemPart part, part_of(cluster, fault));
   if (part.system != nullptr) return nodes_of_part(cluster, fault, part, nodes);
   std::vector<std::pair<const SystemSpec*, NodeSet>> systems;
@@ -103,7 +109,7 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
 
 Result<SystemPart> part_of(const Cluster& cluster, const Fault& fault) {
   if (fault.component.empty() && fault.pods.empty()) {
-    if (fault.kind != FaultKind::kProcesses) return SystemPart{};
+    if (fault.kind != FaultKind::kProcesses || facts_of(fault.verb).on_disk) return SystemPart{};
     const auto named = find_system_by(cluster, fault.system.empty() ? fault.needed_system : fault.system);
     return named && (*named)->is_in_pods() ? SystemPart{*named, nullptr, member_selector(**named)} : SystemPart{};
   }

@@ -358,5 +358,38 @@ TEST(Times, AFaultFitsIntoItsPhases) {
   EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kFaultOutsidePhase, "'z'"));
 }
 
+TEST(DiskStall, NeedsATestbedAndCostsAVoterButKillsNoNode) {
+  Cluster cluster = three_zones();
+  add_system(cluster, "zk", "role:master");
+  const Experiment stalls = during({fault(ProcessVerb::kDiskStall, "node:a1 | node:b1")});
+  cluster.testbed.reset();
+  EXPECT_FALSE(plan_of(cluster, stalls));
+  cluster.testbed = TestbedSpec{};
+  const auto plan = plan_of(cluster, stalls);
+  ASSERT_TRUE(plan) << plan.error().message;
+  EXPECT_FALSE(plan->blast.quorum_at_risk.empty());
+  EXPECT_THAT(plan->blast.nodes_killed, IsEmpty());
+}
+
+TEST(DiskStall, OverlapsOnlyAPowerFailureThatEndsIt) {
+  const Cluster cluster = three_zones();
+  // The stall lasts from 4 s to 8 s.
+  const auto allows = [&](auto kind, Nanos from, Nanos until) {
+    Fault stall = fault(ProcessVerb::kDiskStall, "node:b1", {}, 4s), other = fault(kind, "node:b1", {}, from);
+    stall.lasts = 4s;
+    other.lasts = until - from;
+    return plan_of(cluster, during({stall, other})).has_value();
+  };
+  EXPECT_TRUE(allows(FaultKind::kZoneDown, 5s, 8s));
+  EXPECT_FALSE(allows(FaultKind::kZoneDown, 4s, 8s));
+  EXPECT_FALSE(allows(FaultKind::kZoneDown, 5s, 7s));
+  EXPECT_FALSE(allows(ProcessVerb::kKill, 5s, 8s));
+  EXPECT_FALSE(allows(ProcessVerb::kPause, 5s, 8s));
+  EXPECT_TRUE(allows(ProcessVerb::kKill, 8s, 9s));
+  EXPECT_TRUE(allows(ProcessVerb::kKill, 0s, 2s));
+  EXPECT_FALSE(allows(ProcessVerb::kKill, 0s, 4s));
+  EXPECT_TRUE(allows(ProcessVerb::kPause, 0s, 4s));
+}
+
 }  // namespace
 }  // namespace zq

@@ -162,6 +162,30 @@ TEST(ProcessSchedule, ATestbedStartsAgainWhatItsAgentsKill) {
   EXPECT_EQ(schedule->controller[2].undoes, 0U);
 }
 
+TEST(ProcessSchedule, OnlyANodeWithADiskAndAnAgentStallsOrLosesWrites) {
+  const Cluster cluster = two_nodes();
+  const auto verbs = [&](const ProcessStep& planned, const std::string& disk) {
+    Plan plan;
+    plan.processes = {planned};
+    const auto schedule =
+        schedule_processes(cluster, plan, true, cgroup_of_node(), [&](const std::string&) { return disk; });
+    if (!schedule) return std::string("refused");
+    std::string text;
+    for (const AgentStep& action : schedule->agents)
+      text += fmt::format("{}({})", to_string(action.verb), action.target.disk);
+    for (const ControllerStep& action : schedule->controller) text += action.name;
+    return text;
+  };
+  EXPECT_EQ(verbs(step(ProcessVerb::kDiskStall, {0}), "/d"), "disk-stall(/d)disk-thaw(/d)");
+  EXPECT_EQ(verbs(step(ProcessVerb::kDiskStall, {0}), ""), "refused");
+  EXPECT_EQ(verbs(step(ProcessVerb::kDiskStall, {1}), "/d"), "refused");
+  ProcessStep down = step(ProcessVerb::kKill, {0});
+  EXPECT_EQ(verbs(down, "/d"), "kill()start");
+  down.loses_power = true;
+  EXPECT_EQ(verbs(down, "/d"), "power-off(/d)start");
+  EXPECT_EQ(verbs(down, ""), "kill()start");
+}
+
 TEST(ProcessSchedule, AFaultThatWouldMeetNoProcessIsRefused) {
   const Cluster cluster = two_nodes();
   for (const ProcessVerb verb : {ProcessVerb::kKill, ProcessVerb::kStop, ProcessVerb::kRestart, ProcessVerb::kPause}) {

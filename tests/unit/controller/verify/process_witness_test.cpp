@@ -104,6 +104,30 @@ TEST_F(ProcessWitness, AKilledSystemStopsAnsweringAndStaysSilent) {
   EXPECT_EQ(codes(), Codes{FindingCode::kTargetStillAnswers});
 }
 
+TEST_F(ProcessWitness, AServerMayAnswerWhileItsDiskIsStalled) {
+  inject({test::fault(ProcessVerb::kDiskStall, "node:b1")});
+  observe(-1s, Seen::ANSWER);
+  confirm(6s);
+  EXPECT_EQ(codes(), Codes{});
+  EXPECT_NE(witness_, "");
+  steps_.front().done_mono_ns.reset();
+  (void)codes();
+  EXPECT_EQ(witness_, "");
+}
+
+TEST_F(ProcessWitness, APowerFailureKeepsUnsyncedWritesOrProvesTheirLoss) {
+  inject({test::fault(FaultKind::kZoneDown, "node:b1")});
+  EXPECT_EQ(codes(), Codes{FindingCode::kUnsyncedWritesKept});
+  steps_.front().step = "power-off";
+  EXPECT_EQ(codes(), Codes{FindingCode::kNoProcessWitness});
+  record("start");
+  steps_.back().heals = true;
+  steps_.back().planned_mono_ns = to_ns(kStart + 10s);
+  EXPECT_EQ(codes(), Codes{});
+  steps_.back().error = "its disk kept an unsynced write";
+  EXPECT_EQ(codes(), Codes{FindingCode::kNoProcessWitness});
+}
+
 TEST_F(ProcessWitness, AServerThatOutlivesItsUnitIsFoundEvenInAShortFault) {
   inject({test::fault(ProcessVerb::kPause, "node:b1")}, "2s");
   observe(-1s, Seen::ANSWER);

@@ -297,6 +297,13 @@ TEST_F(InvariantsTest, AMemberThatNeverCatchesUpHasNotRecovered) {
   EXPECT_EQ(state_of(kWritesLost), "undecided");
 }
 
+TEST_F(InvariantsTest, AStalledDiskExcusesNoExit) {
+  set("process.up", "abc", 1);
+  set("process.restarts", "a", 0, {{10, 1}});
+  fault("disk-stall", {{"a"}}, 8, 12);
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+}
+
 TEST_F(InvariantsTest, AnExitIsACrashUnlessAFaultOrTheDesignExplainsIt) {
   set("process.up", "abc", 1);
   EXPECT_EQ(state_of(kProcessCrashed), "held");
