@@ -32,6 +32,16 @@ std::string output_of(const std::string& command) { return run_to_end({"/bin/sh"
 
 }  // namespace
 
+pid_t find_guardian(const std::string& folder) {
+  pid_t found = 0;
+  const std::string words = std::string("guard") + '\0' + "--state-dir" + '\0' + folder;
+  for (const int process : list_processes()) {
+    const auto command = read_file(fmt::format("/proc/{}/cmdline", process));
+    if (command && command->find(words) != std::string::npos) found = process;
+  }
+  return found;
+}
+
 StruckCluster::StruckCluster()
     : work_("tests/e2e/crash/cluster.toml"),
       folder_(folder_of(work_)),
@@ -83,13 +93,7 @@ pid_t StruckCluster::process_of(Victim victim) const {
   pid_t found = 0;
   if (victim == Victim::kAgent) found = agent_->pid();
   if (victim == Victim::kController) found = controller_->pid();
-  if (victim == Victim::kGuardian) {
-    const std::string words = std::string("guard") + '\0' + "--state-dir" + '\0' + state_->path();
-    for (const int process : list_processes()) {
-      const auto command = read_file(fmt::format("/proc/{}/cmdline", process));
-      if (command && command->find(words) != std::string::npos) found = process;
-    }
-  }
+  if (victim == Victim::kGuardian) found = find_guardian(state_->path());
   return found > 0 && lives(found) ? found : 0;
 }
 

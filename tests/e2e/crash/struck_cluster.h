@@ -17,6 +17,9 @@
 
 namespace zq::e2e {
 
+// Returns the guardian of the agent whose state is below the folder, or 0.
+[[nodiscard]] pid_t find_guardian(const std::string& folder);
+
 class StruckCluster {
  public:
   StruckCluster();
