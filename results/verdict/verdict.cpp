@@ -80,6 +80,8 @@ Invariant tested_by(ClientKind client, const RecordedPlan& plan) {
   if (client == ClientKind::kWrites) return Invariant::kWritesLost;
   if (client == ClientKind::kWatches) return Invariant::kWatchOrder;
   if (client == ClientKind::kLocks) return Invariant::kLockBroken;
+  if (client == ClientKind::kLeases) return Invariant::kLeaseBroken;
+  if (client == ClientKind::kChanges) return Invariant::kReplicasDiffer;
   const bool is_linearizable = std::ranges::any_of(plan.systems, [](const RecordedSystem& system) {
     return system.promises.consistency == Consistency::kLinearizable;
   });

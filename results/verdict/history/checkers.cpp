@@ -19,7 +19,10 @@ using SessionKey = std::pair<std::string, std::uint64_t>;  // the node and its s
 bool is_ok(const Operation& operation) { return operation.outcome == OperationOutcome::kOk; }
 bool has_failed(const Operation& operation) { return operation.outcome == OperationOutcome::kFail; }
 bool is_read(const Operation& operation) { return operation.kind == OperationKind::kRead && is_ok(operation); }
-bool may_write(const Operation& operation) { return operation.kind != OperationKind::kRead && !has_failed(operation); }
+bool may_write(const Operation& operation) {
+  return operation.kind != OperationKind::kRead && operation.kind != OperationKind::kReadLocal &&
+         !has_failed(operation);
+}
 
 std::int64_t earliest(const Operation& operation) { return operation.start_mono_ns - operation.uncertainty_ns; }
 std::int64_t latest(const Operation& operation) {
@@ -216,19 +219,57 @@ CheckResult check_watch_end(const std::string& node, const Operation* last_event
   return held_if(last_event != nullptr && !is_behind);
 }
 
+// A client may be told to rely on only half of its session, and a new leader starts all leases again.
+constexpr std::int64_t kLeasesUntilExpiry = 3, kExpirySlackNs = 5'000'000'000;
+
+// Checks the operations on one key of the client kLeases, which begin with the lock. Reads follow once it is abandoned.
+CheckResult check_expiry(const OperationList& operations, std::int64_t healed_mono_ns) {
+  const Operation& lock = *operations.front();
+  const Operation* previous = nullptr;
+  std::int64_t answered_ns = 0;
+  for (const Operation* read : operations) {
+    if (is_read(*read) && !read->value) return held_if(true);
+    if (!is_read(*read) || earliest(*read) < healed_mono_ns) {
+      previous = nullptr;
+      answered_ns = 0;
+      continue;
+    }
+    if (previous != nullptr)
+      answered_ns += std::min(read->start_mono_ns - previous->start_mono_ns, kLongestAnswerGapNs);
+    previous = read;
+    if (answered_ns > kLeasesUntilExpiry * lock.lease_ns + kExpirySlackNs)
+      return violated(fmt::format("A lease that {} had abandoned did not expire", lock.node), {&lock, read});
+  }
+  return {};
+}
+
+OperationList filtered(OperationList operations, bool (*is_wanted)(const Operation&)) {
+  std::erase_if(operations, [&](const Operation* operation) { return !is_wanted(*operation); });
+  return operations;
+}
+
+// Returns the acknowledged ones of `writes` that came after the last that explains `read`.
+OperationList lost_before(const Operation& read, const OperationList& writes) {
+  OperationList lost;
+  for (const Operation* write : writes) {
+    if (is_ok(*write)) lost.push_back(write);
+    if (write->value == read.value) lost.clear();
+  }
+  return lost;
+}
+
 }  // namespace
 
 std::vector<Operation> while_all_recorded(std::vector<Operation> operations, std::span<const std::string> nodes) {
   std::map<std::string, std::int64_t> last_start;
   for (const std::string& node : nodes) last_start[node] = std::numeric_limits<std::int64_t>::min();
   for (const Operation& operation : operations) {
-    if (operation.client != ClientKind::kWrites) last_start[operation.node] = earliest(operation);
+    if (shares_keys(operation.client)) last_start[operation.node] = earliest(operation);
   }
   std::int64_t horizon = kOpenEnd;
   for (const auto& [node, start] : last_start) horizon = std::min(horizon, start);
   for (Operation& operation : operations) {
-    if (operation.client != ClientKind::kWrites && latest(operation) >= horizon)
-      operation.outcome = OperationOutcome::kUnknown;
+    if (shares_keys(operation.client) && latest(operation) >= horizon) operation.outcome = OperationOutcome::kUnknown;
   }
   return operations;
 }
@@ -306,21 +347,70 @@ CheckResult check_watch_progress(Operations operations) {
 
 CheckResult check_locks(Operations operations) { return check_each_key(operations, ClientKind::kLocks, check_lock); }
 
-CheckResult check_lost_writes(Operations operations) {
-  std::size_t acknowledged = 0, found = 0, lost = 0;
-  OperationList witness;
-  for (const auto& [key, list] : by_key(operations, ClientKind::kWrites)) {
-    const Operation &write = *list.front(), &read = *list.back();
-    // Only the test of a client writes to a key more than once.
-    const auto writes = std::ranges::count_if(list, [](auto* operation) { return may_write(*operation); });
-    if (writes != 1 || !may_write(write) || !is_ok(write)) continue;
-    ++acknowledged;
-    if (!is_read(read)) continue;
-    ++(read.value == write.value ? found : lost);
-    if (lost == 1 && witness.empty()) witness = {&write, &read};
+CheckResult check_leases(Operations operations, std::int64_t healed_mono_ns) {
+  bool was_renewed = false;
+  std::set<Holds> expiries;
+  for (const auto& [key, list] : by_key(operations, ClientKind::kLeases)) {
+    if (CheckResult kept = check_lock(list); kept.holds == Holds::kNo) return kept;
+    for (const Operation* operation : list)
+      was_renewed |= operation->kind == OperationKind::kRenew && is_ok(*operation);
+    if (list.back()->kind != OperationKind::kRead) continue;
+    CheckResult expiry = check_expiry(list, healed_mono_ns);
+    if (expiry.holds == Holds::kNo) return expiry;
+    expiries.insert(expiry.holds);
   }
-  if (lost == 0) return held_if(found > 0 && found == acknowledged);
-  return violated(describe_loss(lost), witness);
+  return held_if(was_renewed && expiries == std::set{Holds::kYes});
+}
+
+CheckResult check_replicas(Operations operations) {
+  bool has_equal = false, has_doubt = false;
+  std::set<std::string_view> differing;
+  OperationList witness;
+  for (const auto& [key, list] : by_key(operations, ClientKind::kChanges)) {
+    const OperationList reads = filtered(list, is_read);
+    for (const Operation* copy : list) {
+      if (copy->kind != OperationKind::kReadLocal || !is_ok(*copy)) continue;
+      if (!reads.empty() && copy->value == reads.front()->value) {
+        has_equal = true;
+      } else if (reads.size() < 2 || earliest(*reads.back()) < latest(*copy)) {
+        has_doubt = true;
+      } else if (reads.front()->value == reads.back()->value) {
+        differing.insert(key);
+        witness = {reads.front(), copy, reads.back()};
+      }
+    }
+  }
+  if (differing.empty()) return held_if(has_equal && !has_doubt);
+  const Operation &read = *witness[0], &copy = *witness[1];
+  CheckResult checked = violated(fmt::format("The replicas differed in {} {}: the member on {} had {} where {} read {}",
+                                             differing.size(), differing.size() == 1 ? "key" : "keys", copy.node,
+                                             copy.value.value_or("nothing"), read.node, read.value.value_or("nothing")),
+                                 witness);
+  checked.count = differing.size();
+  return checked;
+}
+
+CheckResult check_lost_writes(Operations operations) {
+  std::size_t acknowledged = 0, read_back = 0, lost = 0;
+  OperationList witness;
+  for (const ClientKind client : {ClientKind::kWrites, ClientKind::kChanges}) {
+    for (const auto& [key, list] : by_key(operations, client)) {
+      const OperationList writes = filtered(list, may_write), reads = filtered(list, is_read);
+      // Only the test of the client kWrites writes to a key more than once.
+      if (client == ClientKind::kWrites && (writes.size() != 1 || writes.front() != list.front())) continue;
+      if (filtered(writes, is_ok).empty()) continue;
+      ++acknowledged;
+      if (reads.empty()) continue;
+      ++read_back;
+      const OperationList missing = lost_before(*reads.back(), writes);
+      lost += missing.size();
+      if (lost > 0 && witness.empty()) witness = {missing.front(), reads.back()};
+    }
+  }
+  if (lost == 0) return held_if(read_back > 0 && read_back == acknowledged);
+  CheckResult checked = violated(describe_loss(lost), witness);
+  checked.count = lost;
+  return checked;
 }
 
 std::string describe_loss(std::size_t writes) {
@@ -328,6 +418,7 @@ std::string describe_loss(std::size_t writes) {
 }
 
 std::string describe(const Operation& operation) {
+  if (operation.kind == OperationKind::kDelete) return "delete " + operation.key;
   return fmt::format("{} {}{}{}", to_string(operation.kind), operation.old ? *operation.old + " to " : "",
                      operation.value.value_or("null"),
                      operation.revision ? fmt::format(" at revision {}", *operation.revision) : "");

@@ -19,6 +19,7 @@ struct CheckResult {
   Holds holds = Holds::kUnknown;
   std::string text = {};                // for kNo: a sentence without a final period
   std::vector<Operation> witness = {};  // for kNo: the deciding operations, by their start
+  std::size_t count = 1;                // for kNo: the lost writes, or the keys on which replicas differ
 };
 
 // Removes the results that the clients of shared keys got after the first of `nodes` stopped recording. That node then
@@ -39,7 +40,14 @@ struct CheckResult {
 [[nodiscard]] CheckResult check_watch_progress(Operations operations);
 // A lock has one holder at a time, stays with it for its lease, and has increasing fencing tokens (revisions).
 [[nodiscard]] CheckResult check_locks(Operations operations);
-// Every acknowledged write of the client kWrites was read back.
+// No lease of the client kLeases ends before its time, and each abandoned one expires. An election may prolong all
+// leases, so only the time after `healed_mono_ns` in which the quorum answered every read counts as a delay.
+[[nodiscard]] CheckResult check_leases(Operations operations, std::int64_t healed_mono_ns);
+// Each member's copy of a key equals what its writer read before. A difference counts only if the writer read the same
+// again afterwards. The workload reads a copy only when the member has caught up with that first read.
+[[nodiscard]] CheckResult check_replicas(Operations operations);
+// Every acknowledged write or deletion of the clients kWrites and kChanges was read back, unless a later one replaced
+// it.
 [[nodiscard]] CheckResult check_lost_writes(Operations operations);
 
 // Returns "3 acknowledged writes were lost".

@@ -78,6 +78,17 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
     take(ClientKind::kWatches, Invariant::kWatchOrder, order_decides ? order : progress);
   }
   if (has(ClientKind::kLocks)) take(ClientKind::kLocks, Invariant::kLockBroken, history::check_locks(all));
+  if (has(ClientKind::kLeases)) {
+    const MonoTime healed = run.faults.empty() ? run.whole.from : run.faulty.until;
+    take(ClientKind::kLeases, Invariant::kLeaseBroken, history::check_leases(all, to_ns(healed)));
+  }
+  if (std::ranges::count(all, OperationKind::kReadLocal, &Operation::kind) > 0) {
+    history::CheckResult equal = history::check_replicas(all);
+    if (equal.holds == history::Holds::kYes && !was_read_everywhere(run, system)) equal = {};
+    take(ClientKind::kChanges, Invariant::kReplicasDiffer, std::move(equal));
+  } else if (has(ClientKind::kChanges) && was_read_everywhere(run, system)) {
+    run.decided_clients.insert(ClientKind::kChanges);  // its client cannot read copies, so it only tests kWritesLost
+  }
 }
 
 }  // namespace

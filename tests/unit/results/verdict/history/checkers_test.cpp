@@ -299,5 +299,87 @@ TEST(LostWrites, IgnoresTheOverwrittenKeyOfAClientsTest) {
             "unknown");
 }
 
+Ops of_client(ClientKind client, Ops all) {
+  for (Operation& operation : all) operation.client = client;
+  return all;
+}
+
+TEST(Changes, TheLastAcknowledgedOneMustBeReadBack) {
+  const auto lost = [](const Op& change, const char* found) {
+    const Ops all = wrote_x() + change + Op("a", kRead, found, 40, 50) + Op("b", kReadLocal, found, 60, 70);
+    const CheckResult checked = check_lost_writes(of_client(ClientKind::kChanges, all));
+    EXPECT_NE(checked.holds, Holds::kUnknown);
+    return checked.holds == Holds::kNo ? checked.count : 0;
+  };
+  Op overwrite("a", kWrite, "y", 20, 30), deletion("a", kDelete, "", 20, 30);
+  EXPECT_EQ(lost(overwrite, "y"), 0U);
+  EXPECT_EQ(lost(overwrite, "x"), 1U);
+  EXPECT_EQ(lost(overwrite, ""), 2U);
+  EXPECT_EQ(lost(deletion, ""), 0U);
+  EXPECT_EQ(lost(deletion, "x"), 1U);
+  EXPECT_EQ(lost(overwrite.timed_out(), "x"), 0U);
+  EXPECT_EQ(lost(overwrite.timed_out(), "y"), 0U);
+  EXPECT_EQ(lost(overwrite.timed_out(), ""), 1U);
+  EXPECT_EQ(lost(deletion.timed_out(), ""), 0U);
+  EXPECT_EQ(lost(deletion.failed(), ""), 1U);
+  EXPECT_EQ(writes(of_client(ClientKind::kChanges, wrote_x_y())), "unknown");
+}
+
+TEST(Replicas, DifferOnlyIfTheKeyDidNotChangeMeanwhile) {
+  const auto equal = [](const char* before, const char* copy, const Op& after) {
+    const Ops all{Op("a", kRead, before, 0, 10), Op("a", kReadLocal, before, 20, 30), after,
+                  Op("b", kReadLocal, copy, 20, 30)};
+    return check_replicas(of_client(ClientKind::kChanges, all)).holds;
+  };
+  EXPECT_EQ(equal("x", "x", Op("a", kRead, "x", 40, 50)), Holds::kYes);
+  EXPECT_EQ(equal("x", "y", Op("a", kRead, "x", 40, 50)), Holds::kNo);
+  EXPECT_EQ(equal("x", "", Op("a", kRead, "x", 40, 50)), Holds::kNo);
+  EXPECT_EQ(equal("", "x", Op("a", kRead, "", 40, 50)), Holds::kNo);
+  EXPECT_EQ(equal("", "x", Op("a", kRead, "x", 40, 50)), Holds::kYes) << "a write took effect late";
+  EXPECT_EQ(equal("x", "", Op("a", kRead, "x", 40, 50).uncertain(11)), Holds::kUnknown);
+  EXPECT_EQ(equal("x", "", Op("a", kRead, "", 40, 50).timed_out()), Holds::kUnknown);
+  EXPECT_EQ(check_replicas({}).holds, Holds::kUnknown);
+}
+
+// The times are in milliseconds.
+Holds leases_hold(Ops all, std::int64_t healed = 0) {
+  constexpr std::int64_t kScale = 1'000'000;
+  for (Operation& operation : all) {
+    for (std::int64_t* time : {&operation.start_mono_ns, &*operation.end_mono_ns, &operation.lease_ns}) *time *= kScale;
+  }
+  return check_leases(of_client(ClientKind::kLeases, std::move(all)), healed * kScale).holds;
+}
+
+Ops renewed_and_expired() {
+  return {Op("a", kLock, "e", 0, 10).key("e").lease(3000), Op("a", kRead, "", 4000, 4010).key("e"),
+          Op("a", kLock, "x", 0, 10).lease(3000), Op("a", kRenew, "x", 2000, 2010).lease(3000)};
+}
+
+TEST(Leases, MayEndOnlyIfNoRenewalWasAcknowledgedInTime) {
+  const Ops cut_off = renewed_and_expired() + Op("a", kRenew, "x", 2500, 4000).lease(3000).timed_out();
+  for (const OperationKind kind : {kRenew, kUnlock}) {
+    EXPECT_EQ(leases_hold(cut_off + Op("a", kind, "x", 4500, 4990).failed()), Holds::kNo);
+    EXPECT_EQ(leases_hold(cut_off + Op("a", kind, "x", 4500, 5010).failed()), Holds::kYes);
+  }
+  EXPECT_EQ(leases_hold({cut_off[0], cut_off[1]}), Holds::kUnknown) << "none was renewed";
+  EXPECT_EQ(leases_hold({cut_off[2], cut_off[3]}), Holds::kUnknown) << "none has expired";
+}
+
+TEST(Leases, AnAbandonedOneMustExpireWhileTheQuorumAnswers) {
+  const auto seen_every = [](int step) {
+    Ops all = renewed_and_expired();
+    for (int at = 3000; at < 20'000; at += step) all.push_back(Op("a", kRead, "x", at, at + 10));
+    return all;
+  };
+  const Op gone("a", kRead, "", 20'000, 20'010);
+  EXPECT_EQ(leases_hold(seen_every(500)), Holds::kNo);
+  EXPECT_EQ(leases_hold(seen_every(500), 10'000), Holds::kUnknown);
+  EXPECT_EQ(leases_hold(seen_every(500) + gone, 10'000), Holds::kYes);
+  EXPECT_EQ(leases_hold(seen_every(8000) + gone), Holds::kYes) << "the machine may have stalled";
+  Ops with_election = seen_every(500) + gone;
+  with_election[20].outcome = OperationOutcome::kUnknown;
+  EXPECT_EQ(leases_hold(with_election), Holds::kYes);
+}
+
 }  // namespace
 }  // namespace zq::history

@@ -434,6 +434,33 @@ TEST_F(InvariantsTest, AHistoryHoldsOnlyIfItsWorkloadsWorkedToTheEnd) {
   EXPECT_EQ(state_of(kNotLinearizable), "undecided");
 }
 
+TEST_F(InvariantsTest, JudgesTheStateThatOutlivesAFault) {
+  const auto record = [&](ClientKind client, OperationKind kind) -> Operation& {
+    const auto second = static_cast<double>(operations_.size());
+    return operations_.emplace_back(Operation{.system = "s",
+                                              .node = "a",
+                                              .kind = kind,
+                                              .value = "x",
+                                              .outcome = OperationOutcome::kOk,
+                                              .start_mono_ns = ns(second),
+                                              .end_mono_ns = ns(second + 0.5),
+                                              .client = client});
+  };
+  set("write.lost", "a", 0);
+  for (const OperationKind kind : {OperationKind::kRead, OperationKind::kReadLocal, OperationKind::kRead})
+    record(ClientKind::kChanges, kind);
+  EXPECT_EQ(state_of(kReplicasDiffer), "held");
+  set("write.read_back", "a", 0);
+  EXPECT_EQ(state_of(kReplicasDiffer), "undecided");
+  operations_[1].value.reset();
+  EXPECT_EQ(state_of(kReplicasDiffer), "violated");
+
+  record(ClientKind::kLeases, OperationKind::kLock).lease_ns = ns(3) - ns(0);
+  EXPECT_EQ(state_of(kLeaseBroken), "undecided");
+  record(ClientKind::kLeases, OperationKind::kRenew).outcome = OperationOutcome::kFail;
+  EXPECT_EQ(state_of(kLeaseBroken), "violated");
+}
+
 TEST_F(InvariantsTest, EveryWatchMustReachTheLastRevisions) {
   set("write.lost", "ab", 0);
   // Both nodes write once a second for 30 s. The watch of b, and its server, work until these seconds.
