@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "results/verdict/history/checkers.h"
 #include "tests/support/stores.h"
 #include "tests/support/workload.h"
 
@@ -58,6 +59,11 @@ class ClientTest : public testing::Test {
         40s);
     if (!seen) throw std::runtime_error(collector_.wait("write")->DebugString());
     return body_of(*seen);
+  }
+
+  void add_client(const std::string& name) {
+    probe_.mutable_workload()->add_arguments("--shared-prefix=/zonequake/b1/r/");
+    probe_.mutable_workload()->add_arguments("--client=" + name);
   }
 
   void wait_for_writes() {
@@ -130,6 +136,35 @@ TEST_F(ClientTest, ReadsTheListedKeysOfAnotherNode) {
   probe_.mutable_workload()->add_input_lines(R"({"prefix":"/zonequake/b1/r/","start":"w-","ranges":[[0,0],[2,3]]})");
   engine_.set_probes(make_set({probe_}));
   EXPECT_EQ(report_with("checked", "1")["missing"], 1);
+}
+
+TEST_F(ClientTest, FindsAMemberThatMissedADeletion) {
+  add_client("changes");
+  client().add_operations("read_local");
+  start_program("if op == 'read_local' and 'missing' not in file.name: reply['value'] = reply['value'] or 'old'");
+  report_with("operations", R"("op":"delete","outcome":"ok")");
+  probe_.mutable_workload()->add_input_lines("");
+  engine_.set_probes(make_set({probe_}));
+  probe_.mutable_workload()->add_input_lines(report_with("keys", "compared")["keys"].dump());
+  engine_.set_probes(make_set({probe_}));
+  report_with("checked", "1");
+  read_back();
+  const std::vector<Operation> recorded = history_of(collector_.all("write"));
+  EXPECT_EQ(history::check_lost_writes(recorded).holds, history::Holds::kYes);
+  EXPECT_EQ(history::check_replicas(recorded).holds, history::Holds::kNo);
+  EXPECT_TRUE(std::filesystem::is_empty(data_.path()));
+}
+
+TEST_F(ClientTest, ADeletionWithoutEffectFailsTheTest) {
+  add_client("changes");
+  start_program("if op == 'delete': file.write_text('new')");
+  report_with("untested", "changes: a read returned new");
+}
+
+TEST_F(ClientTest, ALeaseThatCannotBeReadFailsTheTest) {
+  add_client("leases");
+  start_program("reply['lease_ms'] = 3000");
+  report_with("untested", "leases: a read returned null");
 }
 
 TEST_F(ClientTest, DeletesWhatEarlierRunsOfItsNodeHaveLeft) {

@@ -11,6 +11,7 @@
 
 #include "agent/load/member_check.h"
 #include "agent/os/subprocess.h"
+#include "results/verdict/history/checkers.h"
 #include "tests/support/stores.h"
 #include "tests/support/workload.h"
 
@@ -176,6 +177,34 @@ TEST_P(WriteWorkloadTest, AMemberLacksKeysOnlyOnceItHasTheNewest) {
 
   engine.set_probes(make_set({probe(true)}));
   EXPECT_TRUE(wait_read_back());
+}
+
+TEST_P(WriteWorkloadTest, ChangesAndLeasesAreRecordedComparedAndCleanedAway) {
+  const bool has_leases = store_->kind() == "etcd" || store_->kind() == "zookeeper";
+  zonequake::Probe ordered = probe(false, 5000);
+  auto& workload = *ordered.mutable_workload();
+  workload.add_arguments(fmt::format("--shared-prefix={}", kPrefix));
+  workload.add_arguments("--client=changes");
+  if (has_leases) workload.add_arguments("--client=leases");
+  ProbeEngine engine(collector_.sink(), kLoadProgram);
+  const auto run_until = [&](const char* text) {
+    engine.set_probes(make_set({ordered}));
+    const auto has_text = [text](const Observation& o) { return o.body().find(text) != std::string::npos; };
+    return body_of(collector_.wait("write", has_text, 40s).value());
+  };
+  run_until(R"("op":"delete","outcome":"ok")");
+  if (has_leases) run_until(R"("op":"renew","outcome":"ok")");
+  workload.add_input_lines("");
+  workload.add_input_lines(run_until(R"("keys":)").at("keys").dump());
+  EXPECT_EQ(run_until(R"("checked":1)").at("missing"), 0);
+  workload.set_read_back(true);
+  EXPECT_FALSE(run_until(R"("cleaned":true)").contains("untested"));
+  EXPECT_THAT(store_->names(kPrefix), testing::IsEmpty());
+
+  const std::vector<Operation> recorded = history_of(collector_.all("write"));
+  EXPECT_EQ(history::check_lost_writes(recorded).holds, history::Holds::kYes);
+  EXPECT_EQ(history::check_replicas(recorded).holds, history::Holds::kYes);
+  EXPECT_EQ(history::check_leases(recorded, 0).holds, has_leases ? history::Holds::kYes : history::Holds::kUnknown);
 }
 
 TEST_P(WriteWorkloadTest, DeadServerMakesFailuresNotLosses) {
