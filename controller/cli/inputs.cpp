@@ -185,7 +185,7 @@ Invocation own_invocation(const std::string& db) {
 namespace {
 
 Status report_interrupted(const Store& store, const std::vector<RunRecord>& interrupted) {
-  const auto testbeds = Testbed::names();
+  const auto testbeds = testbed_names();
   for (const RunRecord& run : interrupted) {
     fmt::print(
         stderr,

@@ -326,7 +326,7 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
   return testbed::sync_disks(impl_->layout);
 }
 
-Result<std::vector<std::string>> Testbed::names() {
+Result<std::vector<std::string>> testbed_names() {
   std::set<std::string> names;
   for (const char* root : {testbed::kRunRoot, testbed::kDataRoot}) {
     const auto found = testbed::list_directory(root);

@@ -42,7 +42,6 @@ class Testbed final : public Site {
   // Restarts dead processes and runs the recipe's [[before_run]] steps, so that a run is not affected by the previous
   // one. Reserves the testbed until this object is destroyed. Returns kExists if another process has reserved it.
   Status prepare_run(const Cluster& cluster, const TestbedOptions& options);
-  static Result<std::vector<std::string>> names();  // lists the existing testbeds
 
   Testbed(Testbed&&) noexcept;
   Testbed& operator=(Testbed&&) noexcept;
@@ -92,6 +91,8 @@ class Testbed final : public Site {
   std::unique_ptr<Impl> impl_;
 };
 
+// Returns the names of the existing testbeds.
+Result<std::vector<std::string>> testbed_names();
 // Removes the temporary testbeds whose commands have died, and returns a line about each.
 std::vector<std::string> remove_abandoned_testbeds();
 // Returns kRefused if another process has a run on the testbed.
