@@ -200,6 +200,8 @@ std::vector<PlannedFault> describe_faults(const PlanInput& input, const std::vec
     planned.processes = fault.of_processes();
     planned.packets = !planned.processes || fault.kind == FaultKind::kZoneDown;
     planned.window = resolved.window;
+    planned.is_partial = !planned.processes &&
+                         (fault.kind == FaultKind::kImpair || fault.period > Nanos{} || !resolved.scope.everything());
     if (!fault.inside) planned.sides = resolved.sides;
     for (const NodeSet& side : resolved.sides) planned.nodes.insert(side.begin(), side.end());
     planned.hit = planned.nodes;

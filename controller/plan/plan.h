@@ -82,6 +82,7 @@ struct PlannedFault {
   std::vector<NodeSet> sides = {};
   std::set<std::string> lost = {};  // see lost_clients()
   NodeSet taken = {};               // see nodes_taken_by()
+  bool is_partial = false;          // a network fault that lets some connections between its sides work
 };
 
 // How close the faults come to the eviction of a pod from a node that cannot report to the control plane.

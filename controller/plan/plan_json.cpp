@@ -118,6 +118,7 @@ json faults_json(const Plan& plan, const Cluster& cluster) {
                     {"from_ns", fault.window.from.count()},
                     {"until_ns", fault.window.until.count()}});
     if (!fault.lost.empty()) list.back()["lost"] = fault.lost;
+    if (fault.is_partial) list.back()["is_partial"] = true;
   }
   return list;
 }
@@ -196,8 +197,13 @@ json systems_json(const Plan& plan, const Cluster& cluster, const ClusterSetting
       json versions = json::array();
       for (const VersionRange& range : weakness.versions.ranges)
         versions.push_back({{"from", range.from}, {"until", range.until}});
-      documented.push_back(
-          {{"code", to_string(weakness.invariant)}, {"reason", weakness.reason}, {"versions", versions}});
+      documented.push_back({{"code", to_string(weakness.invariant)},
+                            {"reason", weakness.reason},
+                            {"versions", versions},
+                            {"when", kDocumentedWhenNames[static_cast<std::size_t>(weakness.when)]},
+                            {"lag_ns", weakness.lag.count()}});
+      if (weakness.max_writes) documented.back()["max_writes"] = *weakness.max_writes;
+      if (weakness.max_time) documented.back()["max_time_ns"] = weakness.max_time->count();
     }
     std::vector<Voter> voters = plan.voters.contains(system.name) ? plan.voters.at(system.name) : std::vector<Voter>();
     // The verdict counts majorities. To need N voters is the same as to have 2N - 1, of which the others are never

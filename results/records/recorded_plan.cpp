@@ -66,6 +66,7 @@ RecordedFault read_fault(const PlanObject& stored) {
   stored.read("from_ns", fault.from_ns);
   stored.read("until_ns", fault.until_ns);
   if (stored.object.contains("lost")) stored.read("lost", fault.lost);
+  if (stored.object.contains("is_partial")) stored.read("is_partial", fault.is_partial);
   return fault;
 }
 
@@ -87,6 +88,12 @@ DocumentedWeakness read_weakness(const PlanObject& stored) {
     versions.read("from", range.from);
     versions.read("until", range.until);
   }
+  if (stored.object.contains("when") || stored.object.contains("lag_ns")) {  // older versions had no limits
+    stored.read_enum("when", weakness.when, kDocumentedWhenNames);
+    weakness.lag = Nanos{stored.get<std::int64_t>("lag_ns")};
+  }
+  if (stored.object.contains("max_writes")) weakness.max_writes = stored.get<std::size_t>("max_writes");
+  if (stored.object.contains("max_time_ns")) weakness.max_time = Nanos{stored.get<std::int64_t>("max_time_ns")};
   return weakness;
 }
 

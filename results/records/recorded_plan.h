@@ -25,6 +25,7 @@ struct RecordedFault {
   std::vector<std::vector<std::string>> sides = {};
   std::int64_t from_ns = 0, until_ns = 0;
   std::set<std::string> lost = {};  // the nodes whose clients and instances do not count; "" is the controller
+  bool is_partial = false;
 };
 
 // A node fault or hook; see ProcessStep.

@@ -153,7 +153,8 @@ TEST(WithLogin, NothingExcusesTheLostWritesOfAPatroniThatSaysItIsSynchronous) {
   patroni.edit("recipe.toml", "wal_sender_timeout:", "synchronous_commit: local\n        wal_sender_timeout:");
   const RunRecord run = patroni.run();
   EXPECT_EQ(patroni.verdict_of("nothing-acknowledged-is-lost"), "refuted");
-  EXPECT_TRUE(RecordedPlan::parse(run.plan_json).systems.at(0).documented.empty());
+  EXPECT_THAT(RecordedPlan::parse(run.plan_json).systems.at(0).documented,
+              testing::Each(testing::Field(&DocumentedWeakness::invariant, testing::Ne(Invariant::kWritesLost))));
 }
 
 }  // namespace

@@ -119,7 +119,26 @@ class SystemFileReader {
       weakness.condition.mode = name->value;
       check_mode(*name);
     }
+    read_limits(table, weakness);
     table.finish();
+  }
+
+  // A limit that does not apply stays unread, and is thus refused.
+  void read_limits(TomlTable& table, DocumentedWeakness& weakness) {
+    if (!table.has("when")) table.add_missing("when", "a condition, like \"isolated-leader\"");
+    weakness.when =
+        static_cast<DocumentedWhen>(choice(table, "when", {kDocumentedWhenNames.begin(), kDocumentedWhenNames.end()}));
+    if (!weakness.condition_fits()) {
+      report_.add(table.value_position("when"), "this condition cannot explain '{}'; see 'zonequake help system'",
+                  to_string(weakness.invariant));
+    }
+    if (weakness.when == DocumentedWhen::kIsolatedLeader) weakness.lag = table.duration("lag").value_or(Nanos{});
+    if (type_of(weakness.invariant).of == InvariantClass::kOutage) weakness.max_time = table.duration("max_time");
+    if (weakness.invariant != Invariant::kWritesLost) return;
+    if (weakness.when == DocumentedWhen::kAlways && !table.has("max_writes"))
+      table.add_missing("max_writes", "the number of writes that a run may lose");
+    if (const auto most = table.integer("max_writes", {1, 1'000'000}))
+      weakness.max_writes = static_cast<std::size_t>(*most);
   }
 
   void check_mode(const TomlString& name) {

@@ -255,6 +255,9 @@ constexpr std::array kOptions{
 constexpr std::array kPorts{PeerPort{"", 2888}, PeerPort{"", 3888}};
 constexpr std::array<std::string_view, 1> kMemberProbes{"conf"};
 constexpr std::array<std::string_view, 2> kLivenessProbes{"srvr", "conf"};
+const std::array kWeaknesses{DocumentedWeakness{.invariant = Invariant::kMemberNotServed,
+                                                .reason = "a follower serves only while it is connected to the leader",
+                                                .when = DocumentedWhen::kCutFromLeader}};
 
 }  // namespace
 
@@ -268,7 +271,8 @@ extern const SystemKind kKind{
                             .watches = Watches::kOrdered,
                             .locks = true,
                             .leases = true,
-                            .log_entries = 500}},
+                            .log_entries = 500,
+                            .documented = kWeaknesses}},
     .endpoint = "the client port, \"{ip}:2181\"; srvr and conf must be on 4lw.commands.whitelist",
     .options = kOptions,
     .ports = kPorts,

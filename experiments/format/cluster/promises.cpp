@@ -98,6 +98,12 @@ std::optional<Invariant> find_invariant(std::string_view name) {
   return static_cast<Invariant>(found - kInvariantTypes.begin());
 }
 
+bool DocumentedWeakness::condition_fits() const {
+  if (when == DocumentedWhen::kCutFromLeader) return invariant == Invariant::kMemberNotServed;
+  if (invariant == Invariant::kWritesLost) return when != DocumentedWhen::kStaleRead;
+  return when == DocumentedWhen::kAlways || invariant == Invariant::kNotLinearizable;
+}
+
 bool Promises::supports(ClientKind client) const {
   if (client == ClientKind::kLocks) return locks;
   if (client == ClientKind::kLeases) return leases;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "agent/base/operation.h"
+#include "agent/base/time.h"
 #include "experiments/format/cluster/settings.h"
 #include "experiments/format/cluster/versions.h"
 
@@ -63,12 +64,24 @@ inline constexpr std::array<std::string_view, 3> kConsistencyNames{"durable", "s
 enum class Watches { kNone, kOrdered, kComplete };
 inline constexpr std::array<std::string_view, 3> kWatchesNames{"none", "ordered", "complete"};
 
-// A violation that the system's manual admits.
+// The key `when` of [[documented]]; see docs/reference/system.md.
+enum class DocumentedWhen { kAlways, kIsolatedLeader, kStaleRead, kCutFromLeader };
+inline constexpr std::array<std::string_view, 4> kDocumentedWhenNames{"always", "isolated-leader", "stale-read",
+                                                                      "cut-from-leader"};
+
+// A violation that the system's manual admits, and its limits.
 struct DocumentedWeakness {
   Invariant invariant{};
   std::string reason = {};
   AffectedVersions versions = {};  // all, if it has no range
   ModeCondition condition = {};
+  DocumentedWhen when = DocumentedWhen::kAlways;
+  Nanos lag = {};                              // kIsolatedLeader: for how long before the isolation writes may be lost
+  std::optional<std::size_t> max_writes = {};  // kWritesLost: how many in one run
+  std::optional<Nanos> max_time = {};          // an outage's total length
+
+  // Returns whether the condition can explain a violation of the invariant.
+  [[nodiscard]] bool condition_fits() const;
 };
 
 struct Promises {

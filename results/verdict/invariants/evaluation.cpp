@@ -4,24 +4,13 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 #include "results/records/rounded.h"
+#include "results/verdict/invariants/documented.h"
 #include "results/verdict/invariants/members.h"
 
 namespace zq::invariants {
-namespace {
-
-// Returns why the manual of the version that the run found admits this violation, or an empty text.
-std::string documented_reason(const RunRecord& run, const RecordedSystem& system, Invariant code) {
-  const std::string version = run.versions.contains(system.name) ? run.versions.at(system.name) : "";
-  for (const DocumentedWeakness& weakness : system.documented) {
-    const bool is_affected = weakness.versions.ranges.empty() || weakness.versions.contains(version);
-    if (weakness.invariant == code && is_affected) return weakness.reason;
-  }
-  return "";
-}
-
-}  // namespace
 
 Stretch in_force(const FaultProof& fault) {
   return {mono_from_ns(fault.from_mono_ns), mono_from_ns(fault.until_mono_ns)};
@@ -123,10 +112,10 @@ InvariantViolation& Evaluation::add(Invariant code, std::string text, const Stre
                          .from_mono_ns = to_ns(from),
                          .until_mono_ns = to_ns(std::ranges::max(all, {}, &Stretch::until).until),
                          .system = system.name,
-                         .documented = documented_reason(recorded.run, system, code),
                          .node = node,
                          .cause = cause_at(*this, system, node, from),
                          .lasted = total(all)});
+  violations_.back().documented = documented_reason(*this, system, violations_.back(), all);
   observed(code, false);
   return violations_.back();
 }
@@ -149,7 +138,7 @@ void Evaluation::observed(Invariant code, bool was_observed) {
 Invariants Evaluation::result() && {
   Invariants all{std::move(violations_), {}, std::move(decided_clients), std::move(doubts)};
   std::ranges::stable_sort(all.violations, {}, [](const InvariantViolation& violation) {
-    return std::pair(!violation.fails_run(), violation.code);
+    return std::tuple(!violation.fails_run(), violation.code, !violation.documented.empty());
   });
   for (const auto& [code, holds] : observed_) {
     if (holds) all.held.insert(code);

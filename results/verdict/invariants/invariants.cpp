@@ -7,7 +7,9 @@
 #include "results/verdict/history/checkers.h"
 #include "results/verdict/invariants/availability.h"
 #include "results/verdict/invariants/crashes.h"
+#include "results/verdict/invariants/documented.h"
 #include "results/verdict/invariants/evaluation.h"
+#include "results/verdict/invariants/members.h"
 #include "results/verdict/invariants/signals.h"
 
 namespace zq {
@@ -38,6 +40,59 @@ bool was_read_everywhere(const Evaluation& run, const RecordedSystem& system) {
   });
 }
 
+using HistoryChecker = std::function<history::CheckResult(history::Operations)>;
+
+std::size_t count_lost(const history::CheckResult& lost) { return lost.holds == history::Holds::kNo ? lost.count : 0; }
+
+// Returns a checker that adds the losses that only the workloads' own counts show. No condition can admit those.
+HistoryChecker loss_checker(std::vector<Operation> recorded, const ReadBack& read_back, bool was_read) {
+  std::erase_if(recorded, [](const Operation& operation) { return operation.client != ClientKind::kWrites; });
+  const std::size_t unrecorded =
+      read_back.lost - std::min(read_back.lost, count_lost(history::check_lost_writes(recorded)));
+  return [unrecorded, was_read](history::Operations operations) -> history::CheckResult {
+    history::CheckResult lost = history::check_lost_writes(operations);
+    const std::size_t count = count_lost(lost) + unrecorded;
+    if (count == 0) return {was_read ? history::Holds::kYes : history::Holds::kUnknown};
+    return {history::Holds::kNo, history::describe_loss(count), std::move(lost.witness), count};
+  };
+}
+
+InvariantViolation& add_violation(Evaluation& run, const RecordedSystem& system, Invariant code,
+                                  history::CheckResult checked) {
+  Stretch time = run.faulty;
+  if (code != Invariant::kWritesLost) {
+    time = {mono_from_ns(checked.witness.front().start_mono_ns), mono_from_ns(checked.witness.back().start_mono_ns)};
+    checked.text += ", " + run.when(time.until);
+  }
+  InvariantViolation& violation = run.add(code, checked.text, {time}, system);
+  if (code != Invariant::kWritesLost) violation.cause = cause_at(run, system, "", time.until);
+  violation.witness = std::move(checked.witness);
+  violation.count = checked.count;
+  violation.documented = documented_reason(run, system, violation, {time});  // now with its count
+  return violation;
+}
+
+// Marks a violation as documented if `check` finds none without the operations that a weakness admits. Returns the
+// result for that rest of the history, or kNo if no weakness applies.
+history::Holds apply_conditions(const Evaluation& run, const RecordedSystem& system, const std::vector<Operation>& all,
+                                const HistoryChecker& check, InvariantViolation& violation) {
+  std::optional<history::CheckResult> rest;
+  for (const DocumentedWeakness& weakness : weaknesses_for(run, system, violation)) {
+    rest = check(without_admitted(run, system, weakness, all));
+    if (rest->holds == history::Holds::kNo) continue;
+    violation.documented = weakness.reason;
+    return rest->holds;
+  }
+  if (!rest) return history::Holds::kNo;
+  if (violation.code == Invariant::kWritesLost) {
+    violation.text += fmt::format(", {} of them beyond what is documented", rest->count);
+  } else {
+    violation.text = rest->text + ", beyond what is documented";
+  }
+  violation.witness = std::move(rest->witness);
+  return history::Holds::kNo;
+}
+
 void check_history(Evaluation& run, const RecordedSystem& system, const Group& writers) {
   std::vector<std::string> nodes;
   for (const Series* series : writers) nodes.push_back(label_of(*series, "node"));
@@ -46,28 +101,24 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
   const history::CheckResult progress = history::check_watch_progress(all);
   all = history::while_all_recorded(std::move(all), nodes);
   const ReadBack read_back = read_back_of(writers);
-  const auto take = [&](ClientKind client, Invariant code, history::CheckResult checked) {
-    const bool holds = checked.holds == history::Holds::kYes && read_back.is_complete;
-    run.observed(code, holds);
-    if (holds || checked.holds == history::Holds::kNo) run.decided_clients.insert(client);
-    if (checked.holds != history::Holds::kNo) return;
-    Stretch time = run.faulty;
-    if (code != Invariant::kWritesLost) {
-      time = {mono_from_ns(checked.witness.front().start_mono_ns), mono_from_ns(checked.witness.back().start_mono_ns)};
-      checked.text += ", " + run.when(time.until);
+  const auto take = [&](ClientKind client, Invariant code, history::CheckResult checked,
+                        const HistoryChecker& again = {}) {
+    history::Holds holds = checked.holds;
+    if (holds == history::Holds::kNo) {
+      InvariantViolation& violation = add_violation(run, system, code, std::move(checked));
+      if (again && violation.documented.empty()) holds = apply_conditions(run, system, all, again, violation);
     }
-    run.add(code, checked.text, {time}, system).witness = std::move(checked.witness);
+    const bool is_proven = holds == history::Holds::kYes && read_back.is_complete;
+    run.observed(code, is_proven);
+    if (is_proven || holds == history::Holds::kNo) run.decided_clients.insert(client);
   };
   const auto has = [&](ClientKind client) { return std::ranges::count(all, client, &Operation::client) > 0; };
-  history::CheckResult lost = history::check_lost_writes(all);
-  if (lost.holds != history::Holds::kNo) {
-    lost = {read_back.lost == 0 ? history::Holds::kYes : history::Holds::kNo, history::describe_loss(read_back.lost)};
-  }
-  if (lost.holds == history::Holds::kYes && !was_read_everywhere(run, system)) lost.holds = history::Holds::kUnknown;
-  take(ClientKind::kWrites, Invariant::kWritesLost, std::move(lost));
+  const HistoryChecker check_loss = loss_checker(all, read_back, was_read_everywhere(run, system));
+  take(ClientKind::kWrites, Invariant::kWritesLost, check_loss(all), check_loss);
   if (has(ClientKind::kRegisters)) {
     if (system.promises.consistency == Consistency::kLinearizable) {
-      take(ClientKind::kRegisters, Invariant::kNotLinearizable, history::check_linearizable(all));
+      take(ClientKind::kRegisters, Invariant::kNotLinearizable, history::check_linearizable(all),
+           history::check_linearizable);
     } else {
       take(ClientKind::kRegisters, Invariant::kSessionOrder, history::check_session_order(all));
     }

@@ -58,6 +58,9 @@ TEST_F(SystemFileTest, MistakesHaveAPositionAndARemedy) {
            {"every = '0s'", "between 50ms and 1h"},
            {"[bounds]\na = 'b + 1s'\nb = '1s'", "unknown timeout or earlier bound 'b'"},
            {"[[option]]\nname = 'a'\nmeaning = 'a'\ntype = 'port'", "needs a 'default'"},
+           {"[[documented]]\ncode = 'writes-lost'\nreason = 'r'", "isolated-leader"},
+           {"[[documented]]\ncode = 'writes-lost'\nreason = 'r'\nwhen = 'always'", "max_writes"},
+           {"[[documented]]\ncode = 'writes-lost'\nreason = 'r'\nwhen = 'stale-read'", "cannot explain"},
            {"[client.write]\nhttp = '/{key}'", "must write and read"},
            {"signals.master.up = '1'\n[[probe]]\nname = 'q'\ntcp = '{ip}:1'\nsignals.master.up = '1'",
             "two probes on node n1 give master.up"}}) {
