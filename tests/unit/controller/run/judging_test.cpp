@@ -98,6 +98,25 @@ TEST_F(Judging, EachWorkloadMustDecideItsOwnHistory) {
   EXPECT_EQ(judge_recorded(store(), run, *experiment, {})->verdict, RunVerdict::kPassed);
 }
 
+TEST_F(Judging, ADocumentedLossQualifiesAPassAndALargerOneFails) {
+  const Experiment experiment = parse_experiment(kExperiment, "x.toml").value();
+  const std::vector<PhaseRecord> phases{{"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
+  for (const auto& [lost, word] :
+       {std::pair<double, std::string>{0, "passed"}, {2, "passed with loss"}, {3, "failed"}}) {
+    RunRecord planned = record();
+    planned.plan_json = test::kPlanWithoutFaults;
+    planned.plan_json.insert(planned.plan_json.find(']', planned.plan_json.find("systems")), R"({"name": "db",
+        "voters": [], "consistency": "durable", "watches": "none", "exits_by_design": false, "documented": [
+        {"code": "writes-lost", "reason": "async", "versions": [], "when": "always", "lag_ns": 0, "max_writes": 2}]})");
+    const RunId run = store().begin_run(planned).value();
+    ASSERT_TRUE(store().put_phases(run, phases));
+    for (int second = 1; second < 12; ++second) ASSERT_TRUE(add(run, sample(second, 1)));
+    ASSERT_TRUE(add(run, {"write.lost", {{"system", "db"}}, mono_from_ns(10'000'000'000), lost}));
+    const Judgement judged = judge_recorded(store(), run, experiment, {}).value();
+    EXPECT_EQ(verdict_word(judged.verdict, judged.reason), word);
+  }
+}
+
 TEST_F(Judging, ARunStaysFailedIfItLosesTheOperationsThatFailedIt) {
   const Experiment experiment =
       parse_experiment(std::string(kExperiment) + "[[workload]]\nsystem = 'db'", "x.toml").value();

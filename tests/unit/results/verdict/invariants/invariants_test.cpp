@@ -60,6 +60,32 @@ class InvariantsTest : public testing::Test {
     }
   }
 
+  // Adds an acknowledged write, which is missing at the end.
+  void lose(const std::string& node, double second) {
+    Operation operation{.system = "s",
+                        .node = node,
+                        .key = std::to_string(operations_.size()),
+                        .value = "v",
+                        .outcome = OperationOutcome::kOk,
+                        .start_mono_ns = ns(second),
+                        .end_mono_ns = ns(second + 0.01)};
+    operations_.push_back(operation);
+    operation.kind = OperationKind::kRead;
+    operation.value.reset();
+    operation.start_mono_ns = ns(90);
+    operation.end_mono_ns = ns(91);
+    operations_.push_back(operation);
+  }
+
+  std::string state_after_losing(const std::string& node, double second) {
+    system_.documented = {
+        {.invariant = kWritesLost, .reason = "async", .when = DocumentedWhen::kIsolatedLeader, .lag = from_seconds(2)}};
+    set("write.lost", "a", 1);
+    operations_.clear();
+    lose(node, second);
+    return state_of(kWritesLost);
+  }
+
   Invariants evaluate() {
     RecordedRun recorded;
     recorded.run.verdict = RunVerdict::kPassed;
@@ -500,6 +526,72 @@ TEST_F(InvariantsTest, AWeaknessIsDocumentedOnlyForItsVersions) {
   EXPECT_EQ(state_of(kWritesLost), "documented");
   system_.documented[0].versions.ranges[0].until = {4};
   EXPECT_EQ(state_of(kWritesLost), "violated");
+}
+
+TEST_F(InvariantsTest, OnlyTheWritesOfAnIsolatedLeaderMayBeLost) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  set(kLeads, "a", 1, {{35, 0}});
+  EXPECT_EQ(state_after_losing("a", 10), "violated") << "no node replaced it";
+  set(kLeads, "b", 0, {{4, 1}});
+  EXPECT_EQ(state_after_losing("b", -1), "documented");
+  EXPECT_EQ(state_after_losing("b", -3), "violated") << "it should have been replicated";
+  EXPECT_EQ(state_after_losing("b", 10), "violated") << "the new leader accepted it";
+  EXPECT_EQ(state_after_losing("a", 37), "violated") << "it had stepped down";
+  EXPECT_EQ(state_after_losing("a", 33), "documented");
+  set("write.lost", "a", 2);
+  EXPECT_EQ(state_of(kWritesLost), "violated") << "the history lacks the second write";
+  lose("b", 10);
+  EXPECT_EQ(state_of(kWritesLost), "violated");
+  faults_[0].is_partial = true;
+  EXPECT_EQ(state_of(kWritesLost), "documented");
+  system_.documented[0].max_writes = 1;
+  EXPECT_EQ(state_of(kWritesLost), "violated");
+}
+
+TEST_F(InvariantsTest, APowerFailureOfAllNodesIsNoIsolationOfTheLeader) {
+  set(kLeads, "a", 1, {{0, std::nullopt}, {31, 0}});
+  set(kLeads, "b", 0, {{33, 1}});
+  fault("zone-down", {{"a"}});
+  EXPECT_EQ(state_after_losing("b", -1), "documented");
+  EXPECT_EQ(state_after_losing("b", 10), "violated");
+  fault("zone-down", {{"b", "c"}});
+  EXPECT_EQ(state_after_losing("b", -1), "violated");
+}
+
+TEST_F(InvariantsTest, AStaleReadMustReturnAnEarlierValue) {
+  system_.promises.consistency = Consistency::kLinearizable;
+  system_.documented = {{.invariant = kNotLinearizable, .reason = "local", .when = DocumentedWhen::kStaleRead}};
+  set("write.lost", "a", 0);
+  for (int second = 0; second < 6; ++second) {
+    operations_.push_back({.system = "s",
+                           .node = "a",
+                           .kind = second == 2 ? OperationKind::kRead : OperationKind::kWrite,
+                           .value = std::to_string(second),
+                           .outcome = OperationOutcome::kOk,
+                           .start_mono_ns = ns(second),
+                           .end_mono_ns = ns(second + 0.5),
+                           .client = ClientKind::kRegisters});
+  }
+  operations_[2].value = "0";
+  EXPECT_EQ(state_of(kNotLinearizable), "documented");
+  for (const char* value : {"3", "never written"}) {
+    operations_[2].value = value;
+    EXPECT_EQ(state_of(kNotLinearizable), "violated") << value;
+  }
+}
+
+TEST_F(InvariantsTest, ABridgeExplainsOnlyTheOutageOfTheNodeBehindIt) {
+  system_.documented = {{.invariant = kMemberNotServed, .reason = "forwards", .when = DocumentedWhen::kCutFromLeader}};
+  fault("partition", {{"a"}, {"c"}});
+  set(kLeads, "a", 1);
+  traffic(ClientKind::kWrites, OperationKind::kWrite, "bc");
+  EXPECT_EQ(state_of(kMemberNotServed), "violated");
+  traffic(ClientKind::kWrites, OperationKind::kWrite, "c", OperationOutcome::kUnknown, {0, 60});
+  EXPECT_EQ(state_of(kMemberNotServed), "violated") << "it outlasted the time to rejoin";
+  traffic(ClientKind::kWrites, OperationKind::kWrite, "c");
+  EXPECT_EQ(state_of(kMemberNotServed), "documented");
+  system_.documented[0].max_time = from_seconds(20);
+  EXPECT_EQ(state_of(kMemberNotServed), "violated");
 }
 
 TEST_F(InvariantsTest, TheExitOfAnyPodOfANodeIsACrashUnlessAFaultEvictedIt) {
