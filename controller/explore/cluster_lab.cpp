@@ -3,6 +3,7 @@
 #include "controller/explore/draft.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
+#include "controller/testbed/disks.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "results/report/report.h"
 
@@ -23,6 +24,7 @@ Result<RecordedSearch> read_search(const Store& store, RunId survey, std::span<c
                                    Subject& subject) {
   ZQ_TRY(const RunRecord record, store.run(survey));
   ZQ_TRY(const std::vector<Series> series, store.series(survey));
+  subject.has_disks &= testbed::has_disks(record.setup);
   take_voters(subject, record.plan_json);
   ZQ_RETURN_IF_ERROR(take_survey(subject, record.variables, series));
   RecordedSearch search{record.versions, {}};
@@ -66,6 +68,7 @@ Result<RunOutcome> ClusterLab::run_file(const TrialKey& key, const std::string& 
   options.labels.merge(key.labels());
   options.labels[kSubjectLabel] = subject_.system;
   options.arm.probe_rate = kTrialProbeRate;
+  options.samples_connections = key.is_plain_control();
   options.pace = brisk ? kBriskPace : kCarefulPace;
   if (brisk && !target_.cluster().is_real()) options.lead = kBriskLead;
   return campaign_.run({target_, experiment, std::move(options), /*is_generated=*/true, settings_.folder}, nullptr);

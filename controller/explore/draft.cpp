@@ -23,7 +23,12 @@ std::string fault_table(const FaultDraft& fault) {
   } else {
     text += fmt::format("between = [\"{}\"]\n", fmt::join(fault.sides, "\", \""));
   }
-  if (fault.port != 0) text += fmt::format("protocol = \"tcp\"\nside_ports = [\"{}\", \"\"]\n", fault.port);
+  if (fault.port != 0) {
+    text += "protocol = \"tcp\"\n";
+    text += fault.has_remote_port ? fmt::format("ports   = \"{}\"\n", fault.port)
+                                  : fmt::format("side_ports = [\"{}\", \"\"]\n", fault.port);
+  }
+  if (!fault.through.empty()) text += fmt::format("through = \"{}\"\n", fault.through);
   if (!fault.externals.empty()) text += fmt::format("externals = \"{}\"\n", fault.externals);
   if (!fault.system.empty()) text += fmt::format("system  = \"{}\"\n", fault.system);
   if (fault.reject) text += "reject  = true\n";
@@ -88,7 +93,7 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
 std::string describe_writes(const Subject& subject) {
   if (!subject.traits.writes) return "";
   return fmt::format(
-      "Writes: up to three clients on each node write to {} about every {}{}, under {}. --no-writes turns them off.\n",
+      "Writes: several clients on each node write to {} about every {}{}, under {}. --no-writes turns them off.\n",
       subject.system, kWriteEvery, subject.can_flood() ? " (in a flood, up to 200 times a second)" : "",
       key_prefix("NODE", "RUN"));
 }

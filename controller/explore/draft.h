@@ -11,11 +11,13 @@ struct FaultDraft {
   std::vector<std::string> sides;  // selectors; a fault on processes has only one
   bool one_way = false;            // from the first side to the second
   std::uint16_t port = 0;          // a TCP port of the first side; 0 for all packets
+  bool has_remote_port = false;    // the port may also be one of the second side
   bool reject = false;
   std::map<std::string, std::string> impairments = {};  // such as "loss" -> "30%"
   Nanos flap_period{};                                  // 0 if it does not flap
   std::string externals = {};                           // the key of that name; empty = its default
   std::string system = {};                              // likewise
+  std::string through = {};                             // likewise
 };
 
 struct PhaseDraft {

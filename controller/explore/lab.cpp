@@ -13,6 +13,7 @@ namespace {
 
 // Probes notice a violation later than the system logs its cause, and lines are counted by the second.
 constexpr Nanos kLogsAround = std::chrono::seconds(5);
+constexpr std::size_t kMostBusyPorts = 6;
 
 constexpr std::array<std::string_view, 7> kPurposes{"survey", "control", "search", "confirm", "shrink", "rate", "rung"};
 
@@ -78,7 +79,9 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
                      .took = Nanos{report.run.ended_wall_ns.value_or(started) - started},
                      .unusable = why_unusable(report, proofs),
                      .held = found.held,
-                     .damage = find_damage(findings_in(report.events), found)};
+                     .damage = find_damage(findings_in(report.events), found),
+                     .ports = busy_ports(report.connections.groups),
+                     .was_idle = contains(findings_in(report.events).codes(), FindingCode::kFaultNotHit)};
   // The history of a broken client may have gaps, and an interrupted run may not have stored all of it.
   if (report.run.is_cut_short() || contains(findings_in(report.events).codes(), FindingCode::kObserverBroken))
     return record;
@@ -112,6 +115,27 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
       record.unusable.empty())
     record.unusable = "a check was undecided: " + report.run.reason;
   return record;
+}
+
+std::vector<std::uint16_t> busy_ports(std::span<const ConnectionGroup> groups) {
+  std::map<std::uint16_t, std::set<std::pair<std::string, std::string>>> links;
+  for (const ConnectionGroup& group : groups) {
+    // A socket without an owner may be a closed one of our own clients.
+    if (group.kind != SocketKind::kTcp || group.inbound || group.owner.empty() || group.owner == kOwnPrograms) continue;
+    if (!group.peer_node.empty() && group.peer_node != group.node && group.sent + group.received > 0)
+      links[group.port].emplace(group.node, group.peer_node);
+  }
+  std::vector<std::uint16_t> ports;
+  for (const auto& [port, ends] : links) ports.push_back(port);
+  std::ranges::stable_sort(ports, std::greater<>(), [&](std::uint16_t port) { return links.at(port).size(); });
+  ports.resize(std::min(ports.size(), kMostBusyPorts));
+  return ports;
+}
+
+void take_ports(Subject& subject, std::span<const TrialRecord> records) {
+  for (const TrialRecord& record : records) {
+    if (subject.ports.empty() && record.key.is_plain_control()) subject.ports = record.ports;
+  }
 }
 
 Rate rate_of(std::span<const TrialRecord> records, const TrialKey& key) {

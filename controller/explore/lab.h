@@ -6,6 +6,8 @@
 #include <set>
 #include <string>
 
+#include "controller/explore/subject.h"
+#include "results/records/connections.h"
 #include "results/store/store.h"
 #include "results/verdict/expectations/judge.h"
 #include "results/verdict/invariants/invariants.h"
@@ -26,6 +28,8 @@ struct TrialKey {
   std::string signature = {};  // the finding that it follows up
   bool operator==(const TrialKey&) const = default;
 
+  // Returns whether it is a control trial that follows up no finding.
+  [[nodiscard]] bool is_plain_control() const { return purpose == Purpose::kControl && signature.empty(); }
   [[nodiscard]] std::map<std::string, std::string> labels() const;
 };
 
@@ -42,11 +46,19 @@ struct TrialRecord {
   bool crashed_before = false;   // a server exited before the faults, so they explain nothing
   // By signature: sentences on what was logged around each violation.
   std::map<std::string, std::vector<std::string>> new_in_logs = {};
+  std::vector<std::uint16_t> ports = {};  // see busy_ports()
+  bool was_idle = false;  // it is unusable because no packet met a fault, which a repeat would not change
 };
 // Returns whether the run is a trial of a search. Its survey is none.
 [[nodiscard]] inline bool is_trial(const RunRecord& run) { return run.labels.contains("trial"); }
 // Reads a run that has the labels of a TrialKey.
 Result<TrialRecord> read_trial(const Store& store, RunId run);
+
+// Returns up to six TCP ports on which nodes exchanged data with each other, apart from zonequake's own traffic. Those
+// that link the most nodes come first.
+[[nodiscard]] std::vector<std::uint16_t> busy_ports(std::span<const ConnectionGroup> groups);
+// Gives the subject the ports of the first control trial that saw any.
+void take_ports(Subject& subject, std::span<const TrialRecord> records);
 
 // How often the trials with one key showed its signature.
 struct Rate {

@@ -14,10 +14,10 @@ constexpr std::size_t kSequences = 3000;  // more than a day of trials
 std::vector<Step> single_steps(const Subject& subject) {
   std::vector<Step> steps;
   for (const Shape& shape : shapes_of(subject)) {
-    for (const std::string_view kind : kKinds) {
+    for (const std::string& kind : names_of(kKinds)) {
       if (shape.name == "successor" || !applies(subject, shape, kind)) continue;
       for (const std::string length : {"brief", "election", "long"}) {
-        const Step step{shape.name, std::string(kind), length};
+        const Step step{shape.name, kind, length};
         // A brief impairment has too few probes to be verified.
         if (length == "brief" && (impairs({step}) || kind == "flap")) continue;
         if (kind != "flood" || length == "long") steps.push_back(step);
@@ -31,9 +31,9 @@ std::vector<Step> single_steps(const Subject& subject) {
 std::vector<Trial> order_for_services(const Subject& subject) {
   const std::vector<Shape> shapes = shapes_of(subject);
   std::vector<Trial> order;
-  for (const std::string_view kind : kKinds) {
+  for (const std::string& kind : names_of(kKinds)) {
     for (const Shape& shape : shapes) {
-      if (applies(subject, shape, kind)) order.push_back({Step{shape.name, std::string(kind), "long"}});
+      if (applies(subject, shape, kind)) order.push_back({Step{shape.name, kind, "long"}});
     }
   }
   return order;

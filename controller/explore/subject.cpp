@@ -43,22 +43,35 @@ Result<Subject> choose_subject(const Cluster& cluster, const std::string& system
     });
   }
   ZQ_TRY(const NodeSet voters, spec == nullptr ? NodeSet() : voters_of(cluster, *spec));
-  if (voters.size() < 2) {
-    if (has_services) return subject_of_services(cluster);
+  const bool is_testbed = !cluster.is_real();
+  if (voters.size() < 2 && has_services) return subject_of_services(cluster);
+  if (voters.size() < (is_testbed ? 1U : 2U)) {
     return fail(ErrorCode::kInput,
-                "cannot search {}: it needs a [[service]], or a [[system]] with a leader and at least two voters; "
-                "add one to the cluster file, or choose another with --system",
+                "cannot search {}: it needs a [[service]], or a [[system]] with a leader and at least two voters "
+                "(one on a testbed); add one to the cluster file, or choose another with --system",
                 cluster.name);
   }
   ZQ_TRY(const SystemKind* kind, require_kind(spec->kind));
+  std::vector<std::string> servers;
+  NodeSet serving;
+  for (const SystemSpec& any : cluster.systems) {
+    if (any.is_in_pods()) continue;
+    add_once(servers, fmt::format("({})", any.nodes.text()));
+    serving.merge(any.nodes.resolve(cluster, {}, nullptr).value_or(NodeSet()));
+  }
+  // A fault on a node that runs nothing would only waste a trial.
+  const std::size_t used_nodes = has_services ? cluster.nodes.size() : serving.size();
   return Subject{.system = spec->name,
                  .traits = spec->traits,
                  .voters = voters.size(),
-                 .has_workers = !spec->is_in_pods() && cluster.nodes.size() > voters.size(),
+                 .has_workers = !spec->is_in_pods() && used_nodes > voters.size(),
                  .has_shared_zones = cluster.zones.size() > 1 && cluster.nodes.size() > cluster.zones.size(),
                  .peer_port = kind->ports.empty() ? std::uint16_t{0} : kind->ports.front().port,
                  .has_services = has_services,
-                 .is_in_pods = spec->is_in_pods()};
+                 .is_in_pods = spec->is_in_pods(),
+                 .is_testbed = is_testbed,
+                 .has_disks = is_testbed && !spec->is_in_pods(),
+                 .servers = fmt::to_string(fmt::join(servers, " | "))};
 }
 
 Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::span<const Series> series) {

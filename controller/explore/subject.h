@@ -27,6 +27,9 @@ struct Subject {
   std::uint16_t peer_port = 0;    // 0 if it is unknown
   bool has_services = false;
   bool is_in_pods = false;
+  bool is_testbed = false;
+  bool has_disks = false;               // that can stall; assumed of every testbed until the survey
+  std::string servers = {};             // selects the nodes of all systems
   std::vector<std::string> zones = {};  // only for services, whose faults select zones instead of roles
   Allowance allowed = {};
   Nanos client_timeout = std::chrono::seconds(1);
@@ -36,6 +39,7 @@ struct Subject {
   std::map<std::string, double> bounds = {};  // in seconds
   std::vector<std::string> steady = {};       // the conditions of a healthy cluster
   std::string serves = {};                    // the condition that all clients are served
+  std::vector<std::uint16_t> ports = {};      // see take_ports()
 
   [[nodiscard]] bool is_services() const { return !zones.empty(); }
   // Returns whether clients can write more than the system's log keeps.
@@ -48,7 +52,7 @@ struct Subject {
 
 // Chooses the system with this name or kind. The default is the first one with voters, one in pods or else a scheduler
 // if possible. It chooses the services if that has fewer than two voters, or if `system` is the name of a service or of
-// the cluster. Fails with kInput if there is neither.
+// the cluster. Only a testbed can be searched with one voter. Fails with kInput if there is nothing to search.
 Result<Subject> choose_subject(const Cluster& cluster, const std::string& system);
 // Completes the subject from the survey. It keeps conditions that are already in `steady`. Fails with kInput if the
 // system lacks a necessary bound.

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "results/compare/statistics.h"
 #include "results/report/table.h"
@@ -29,8 +30,11 @@ std::vector<std::string> gaps_of(const Summary& summary) {
       unchecked.push_back(type.name);
   }
   if (!unchecked.empty()) gaps.push_back(fmt::format("No trial could check {}", fmt::join(unchecked, ", ")));
-  gaps.emplace_back("The search runs each trial once, so it can miss a defect that depends on timing");
-  gaps.emplace_back("It injects no faults of disks, clocks or memory, and changes no membership");
+  gaps.emplace_back("The search runs most trials once, so it can miss a defect that depends on timing");
+  if (!summary.subject.has_disks)
+    gaps.emplace_back(
+        "It stalled no disk and discarded no unsynced write, which needs a system on a testbed with disks");
+  gaps.emplace_back("It injects no faults of clocks or memory, fills no disk, and changes no membership");
   return gaps;
 }
 
@@ -57,21 +61,25 @@ std::string describe_finding(const Subject& subject, const Discovery& finding, c
   return text;
 }
 
-std::string coverage_map(const Summary& summary, bool color) {
-  const std::vector<Shape> shapes = shapes_of(summary.subject);
-  std::string text = fmt::format("  {:19} {}\n", "", fmt::join(kKinds, " "));
-  for (const Shape& shape : shapes) {
-    std::string row = fmt::format("  {:19}", shape.name);
-    for (const std::string_view kind : kKinds) {
+// Returns the table of the kinds that act on nodes, or of the others. One for all would not fit a terminal.
+std::string coverage_map(const Summary& summary, bool on_nodes, bool color) {
+  std::vector<std::string_view> kinds;
+  for (const StepKind& kind : kKinds) {
+    if (kind.node_fault.empty() != on_nodes) kinds.push_back(kind.name);
+  }
+  std::string text = fmt::format("  {:19} {}\n", "", fmt::join(kinds, " "));
+  for (const Shape& shape : shapes_of(summary.subject)) {
+    std::string row;
+    for (const std::string_view kind : kinds) {
       const auto cell = std::ranges::find_if(summary.cells, [&](const auto& candidate) {
         return candidate.shape == shape.name && candidate.kind == kind;
       });
-      if (cell == summary.cells.end()) break;  // the kinds that need an isolated node come last
+      if (cell == summary.cells.end()) break;  // the kinds that need the most come last
       const bool found = !cell->signatures.empty();
       const std::string mark = cell->trials == 0 ? "-" : fmt::format("{}{}", found ? "!" : "", cell->trials);
       row += styled(fmt::format(" {:>{}}", mark, kind.size()), found ? Style::kBad : Style::kPlain, color);
     }
-    text += row + "\n";
+    if (!row.empty()) text += fmt::format("  {:19}{}\n", shape.name, row);
   }
   return text;
 }
@@ -114,9 +122,10 @@ nlohmann::json finding_json(const Summary& summary, const Discovery& finding) {
 
 Summary summarise(const Subject& subject, std::span<const TrialRecord> records) {
   Summary summary{.subject = subject, .findings = findings_of(records), .trials = records.size()};
-  for (const Shape& shape : shapes_of(subject)) {
-    for (const std::string_view kind : kKinds) {
-      if (applies(subject, shape, kind)) summary.cells.push_back({shape.name, std::string(kind)});
+  take_ports(summary.subject, records);
+  for (const Shape& shape : shapes_of(summary.subject)) {
+    for (const std::string& kind : names_of(kKinds)) {
+      if (applies(subject, shape, kind)) summary.cells.push_back({shape.name, kind});
     }
   }
   for (const TrialRecord& record : records) {
@@ -167,7 +176,8 @@ std::string Summary::text(const std::string& folder, std::size_t width, bool col
                     to_string(type_of(finding.violation.code).of), to_string(finding.certainty));
     text += describe_finding(subject, finding, folder, width);
   }
-  text += "\nTrials of the search, by their last step (! finding, - not tried)\n" + coverage_map(*this, color) +
+  text += "\nTrials of the search, by their last step (! finding, - not tried)\n" +
+          coverage_map(*this, /*on_nodes=*/false, color) + "\n" + coverage_map(*this, /*on_nodes=*/true, color) +
           "\nNot covered\n";
   for (const std::string& gap : not_covered) text += hanging("  - ", gap + ".", width);
   return text;
@@ -189,7 +199,7 @@ nlohmann::json Summary::json() const {
           {"unusable", unusable},
           {"sequences", sequences},
           {"findings", found},
-          {"coverage", {{"shapes", shapes}, {"kinds", kKinds}, {"cells", covered}}},
+          {"coverage", {{"shapes", shapes}, {"kinds", names_of(kKinds)}, {"cells", covered}}},
           {"checked", codes},
           {"not_covered", not_covered}};
 }

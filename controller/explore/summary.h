@@ -16,7 +16,7 @@ struct CoverageCell {
 };
 
 struct Summary {
-  const Subject& subject;
+  Subject subject;
   std::vector<Discovery> findings = {};
   std::vector<CoverageCell> cells = {};
   std::size_t trials = 0, controls = 0, unusable = 0,

@@ -29,6 +29,19 @@ Shape::Sides voters_from(std::size_t first, std::size_t end) {
 
 Shape::Sides isolating(const std::string& nodes) { return {nodes, "!" + nodes}; }
 
+Shape shape_around(const std::string& name, const std::string& title, const std::string& nodes) {
+  return {.name = name, .title = title, .links = {isolating(nodes)}, .nodes = nodes};
+}
+
+// Returns the part of `whole`, which isolates nodes, that has a TCP port at either end.
+Shape shape_of_port(const Shape& whole, std::uint16_t port) {
+  return {.name = fmt::format("{}-tcp-{}", whole.name, port),
+          .title = fmt::format("{}'s connections on port {}", whole.title, port),
+          .links = whole.links,
+          .port = port,
+          .has_remote_port = true};
+}
+
 // Each voter reaches its nearest neighbours, just enough of them for a majority.
 std::vector<Shape::Sides> ring_links(std::size_t voters) {
   const std::size_t reach = (voters / 2 + 1) / 2;
@@ -43,7 +56,7 @@ std::vector<Shape::Sides> ring_links(std::size_t voters) {
 
 std::vector<Shape> shapes_of_zones(const std::vector<std::string>& zones) {
   std::vector<Shape> all;
-  for (const std::string& zone : zones) all.push_back({"zone-" + zone, "zone " + zone, {isolating("zone:" + zone)}});
+  for (const std::string& zone : zones) all.push_back(shape_around("zone-" + zone, "zone " + zone, "zone:" + zone));
   for (const std::string& zone : zones) {
     const Shape::Sides inwards{"!zone:" + zone, "zone:" + zone};
     all.push_back({"from-" + zone, "the packets from zone " + zone, {isolating("zone:" + zone)}, true});
@@ -61,9 +74,18 @@ std::vector<Shape> shapes_of_zones(const std::vector<std::string>& zones) {
   return all;
 }
 
-Shape shape_of(const Subject& subject, const Step& step) {
-  const std::vector<Shape> shapes = shapes_of(subject);
-  return *std::ranges::find(shapes, step.shape, &Shape::name);
+// A user may name any port, also one that no control trial has shown.
+std::optional<Shape> find_shape(const Subject& subject, const std::string& name) {
+  const std::uint16_t port = parse_integer<std::uint16_t>(name.substr(name.rfind('-') + 1)).value_or(0);
+  for (const Shape& shape : shapes_of(subject)) {
+    if (shape.name == name) return shape;
+    if (port != 0 && shape.isolates() && shape_of_port(shape, port).name == name) return shape_of_port(shape, port);
+  }
+  return std::nullopt;
+}
+
+Result<Trial> invalid_trial(std::string_view name, const std::string& cause) {
+  return fail(ErrorCode::kInput, "cannot run the trial '{}': {}", name, cause);
 }
 
 // A sum of bounds and a constant.
@@ -82,8 +104,10 @@ std::optional<StepLength> step_length(const Subject& subject, const Step& step) 
   if (step.kind == "flood")
     return StepLength{{"election_max"}, std::ceil(kFloodMargin * subject.traits.promises.log_entries / kSlowestFlood)};
   if (step.length == "brief") return StepLength{{}, kShortestStep};
+  // A stall takes effect only when the server next waits for its disk, and clients notice it only by their timeouts.
+  const double to_show = step.kind == "stall" ? 8 : 3;
   if (step.length == "election" || step.length == "failover")
-    return subject.is_services() ? std::nullopt : std::optional(StepLength{{"election_max"}, 3});
+    return subject.is_services() ? std::nullopt : std::optional(StepLength{{"election_max"}, to_show});
   if (step.length == "long" && subject.is_services()) return StepLength{{kRecoverMax}, to_seconds(kTimeToMeasure)};
   if (step.length == "long") {
     const StepLength rejoin{{"reregister_max", "election_max"}, 4}, replace{{"unreachable_max", "reschedule_max"}, 4};
@@ -97,12 +121,11 @@ std::optional<StepLength> step_length(const Subject& subject, const Step& step) 
 }
 
 FaultDraft fault_on(const Subject& subject, const Step& step, const Shape& shape, const Shape::Sides& sides) {
-  if (step.kind == "pause" || step.kind == "kill")
-    return {.kind = step.kind, .sides = {sides.front()}, .system = subject.is_in_pods ? subject.system : ""};
   FaultDraft fault{.kind = shape.one_way ? "one-way" : "partition",
                    .sides = sides,
                    .one_way = shape.one_way,
                    .port = shape.port,
+                   .has_remote_port = shape.has_remote_port,
                    .reject = step.kind == "reject"};
   if (subject.is_services()) fault.externals = shape.isolates() ? sides.back() : "reachable";
   const double period = subject.is_services() ? kZoneFlapPeriod : subject.bounds.at("election_max");
@@ -124,15 +147,21 @@ void add_names(const std::string& selector, std::set<std::string>& used) {
 
 // Adds the step's faults and the condition for their end to its phase, and the names that they refer to to `used`.
 void add_faults(const Subject& subject, const Step& step, PhaseDraft& phase, std::set<std::string>& used) {
-  const Shape shape = shape_of(subject, step);
-  for (const Shape::Sides& sides : shape.links) {
-    phase.faults.push_back(fault_on(subject, step, shape, sides));
-    for (const std::string& side : sides) add_names(side, used);
+  const Shape shape = find_shape(subject, step.shape).value();
+  const std::string node_fault(step_kind(step.kind).node_fault);
+  if (node_fault.empty()) {
+    for (const Shape::Sides& sides : shape.links) phase.faults.push_back(fault_on(subject, step, shape, sides));
+  } else {
+    phase.faults.push_back(
+        {.kind = node_fault, .sides = {shape.nodes}, .system = subject.is_in_pods ? subject.system : ""});
+  }
+  for (const FaultDraft& fault : phase.faults) {
+    for (const std::string& side : fault.sides) add_names(side, used);
   }
   if (step.kind == "flood") {
     phase.until =
         fmt::format("sum(write.flooded) >= baseline + {:.0f}", kFloodMargin * subject.traits.promises.log_entries);
-  } else if (step.length == "failover" && step.kind != "pause" && step.kind != "kill") {
+  } else if (step.length == "failover" && node_fault.empty()) {
     phase.until = fmt::format("count({} == 1) == 1 and max({}) == 0", subject.leads(), subject.leads("node=lead"));
     used.insert("lead");
   }
@@ -159,21 +188,23 @@ ExperimentDraft::Selections selections_for(const Subject& subject, std::set<std:
 std::vector<Shape> shapes_of(const Subject& subject) {
   if (subject.is_services()) return shapes_of_zones(subject.zones);
   const std::size_t voters = subject.voters;
-  std::vector<Shape> all{{"leader", "the leader", {isolating("lead")}},
-                         {"follower", "a follower", {isolating("follower1")}}};
+  const Shape leader = shape_around("leader", "the leader", "lead"),
+              follower = shape_around("follower", "a follower", "follower1");
+  std::vector<Shape> all{leader};
   const auto add = [&all](bool fits, Shape shape, std::vector<std::string> simpler = {}) {
     shape.simpler = std::move(simpler);
     if (fits) all.push_back(std::move(shape));
   };
+  add(voters > 1, follower);
   add(voters > 2, {"bridge", "the link between the leader and a follower", {{"lead", "follower1"}}});
-  add(subject.has_shared_zones, {"leader-zone", "the leader's zone", {isolating("zone_of(lead)")}}, {"leader"});
-  add(subject.has_shared_zones,
-      {"other-zone", "a zone without the leader", {isolating("zone_of(one(!zone_of(lead)))")}}, {"follower", "worker"});
-  add(subject.has_workers, {"worker", "a node that does not vote", {isolating("worker")}});
+  add(subject.has_shared_zones, shape_around("leader-zone", "the leader's zone", "zone_of(lead)"), {"leader"});
+  add(subject.has_shared_zones, shape_around("other-zone", "a zone without the leader", "zone_of(one(!zone_of(lead)))"),
+      {"follower", "worker"});
+  add(subject.has_workers, shape_around("worker", "a node that does not vote", "worker"));
   add(subject.has_workers,
       {"worker-bridge", "the link between the leader and a node that does not vote", {{"lead", "worker"}}});
   const std::string minority = fmt::format("({})", fmt::join(voters_from(0, (voters - 1) / 2), " | "));
-  add(voters > 4, {"halves", "a minority that has the leader", {isolating(minority)}}, {"leader"});
+  add(voters > 4, shape_around("halves", "a minority that has the leader", minority), {"leader"});
   Shape::Sides spokes = voters_from(2, voters);
   add(voters > 4,
       {"star-without-leader", "the leader, and all links but those of one follower", {isolating("lead"), spokes}},
@@ -182,77 +213,90 @@ std::vector<Shape> shapes_of(const Subject& subject) {
   add(voters > 3, {"star", "all links but those of one follower", {spokes}}, {"bridge"});
   add(voters > 2, {"leader-star", "all links between followers", {voters_from(1, voters)}});
   add(voters > 3, {"ring", "all links but those of a ring of majorities", ring_links(voters)}, {"bridge"});
-  for (const auto& [name, title, node] :
-       {std::array<std::string, 3>{"leader", "the leader", "lead"}, {"follower", "a follower", "follower1"}}) {
-    add(true, {"to-" + name, "the packets to " + title, {{"!" + node, node}}, true});
-    add(true, {"from-" + name, "the packets from " + title, {isolating(node)}, true});
-    add(subject.peer_port != 0, {name + "-port",
-                                 fmt::format("port {} of {}", subject.peer_port, title),
-                                 {isolating(node)},
-                                 false,
-                                 subject.peer_port});
+  for (const Shape& node : {leader, follower}) {
+    if (voters == 1 && node.name == follower.name) continue;
+    add(true, {"to-" + node.name, "the packets to " + node.title, {{"!" + node.nodes, node.nodes}}, true});
+    add(true, {"from-" + node.name, "the packets from " + node.title, node.links, true});
+    add(voters > 1 && subject.peer_port != 0,
+        {node.name + "-port", fmt::format("port {} of {}", subject.peer_port, node.title), node.links, false,
+         subject.peer_port});
+    for (const std::uint16_t port : subject.ports) add(true, shape_of_port(node, port));
   }
-  add(true, {"all", "all links between the voters", {voters_from(0, voters)}}, {"leader", "follower"});
-  add(true, {"successor", "the new leader", {isolating("successor")}});
+  add(voters > 1, {"all", "all links between the voters", {voters_from(0, voters)}}, {"leader", "follower"});
+  add(voters > 2, {.name = "followers", .title = "all followers", .links = {}, .nodes = "voters & !lead"},
+      {"follower"});
+  add(voters > 2,
+      {.name = "majority", .title = "all voters but one follower", .links = {}, .nodes = "voters & !follower1"},
+      {"leader"});
+  add(subject.is_testbed && !subject.is_in_pods,
+      {.name = "cluster", .title = "all nodes", .links = {}, .nodes = subject.servers}, {"leader", "majority"});
+  add(voters > 1, shape_around("successor", "the new leader", "successor"));
   return all;
 }
 
+const StepKind& step_kind(std::string_view name) { return *std::ranges::find(kKinds, name, &StepKind::name); }
+
 bool applies(const Subject& subject, const Shape& shape, std::string_view kind) {
   if (kind == "flood") return shape.isolates() && subject.can_flood();
-  return shape.isolates() || (kind != "pause" && kind != "kill");
+  if (kind == "power" && (!subject.is_testbed || subject.is_in_pods)) return false;
+  if (kind == "stall" && !subject.has_disks) return false;
+  return step_kind(kind).node_fault.empty() ? !shape.links.empty() : !shape.nodes.empty();
 }
 
 std::string name_of(const Trial& trial) {
-  std::vector<std::string> steps;
-  for (const Step& step : trial) steps.push_back(fmt::format("{}/{}/{}", step.shape, step.kind, step.length));
-  return steps.empty() ? "none" : fmt::to_string(fmt::join(steps, "+"));
+  std::string name;
+  for (const Step& step : trial) {
+    if (!name.empty()) name += step.overlaps ? '~' : '+';
+    name += fmt::format("{}/{}/{}", step.shape, step.kind, step.length);
+  }
+  return name.empty() ? "none" : name;
+}
+
+Result<Trial> steps_of_trial(std::string_view name) {
+  Trial trial;
+  if (name == "none") return trial;
+  for (const std::string_view together : split(name, '+')) {
+    const std::size_t first = trial.size();
+    for (const std::string_view text : split(together, '~')) {
+      const std::vector<std::string_view> words = split(text, '/');
+      if (words.size() != 3 || trial.size() == kMostSteps)
+        return invalid_trial(name, "expected 'none', or up to three steps SHAPE/KIND/LENGTH joined by '+' or '~'");
+      if (std::ranges::count(kKinds, words[1], &StepKind::name) == 0)
+        return invalid_trial(name, fmt::format("the kinds are {}", fmt::join(names_of(kKinds), ", ")));
+      trial.push_back({std::string(words[0]), std::string(words[1]), std::string(words[2]), trial.size() > first});
+    }
+  }
+  return trial;
 }
 
 Result<Trial> parse_trial(const Subject& subject, std::string_view name) {
-  Trial trial;
-  if (name == "none") return trial;
-  const std::vector<Shape> shapes = shapes_of(subject);
-  const auto invalid = [name](const std::string& cause) {
-    return fail(ErrorCode::kInput, "cannot run the trial '{}': {}", name, cause);
-  };
-  for (const std::string_view text : split(name, '+')) {
-    const std::vector<std::string_view> words = split(text, '/');
-    if (words.size() != 3 || trial.size() == kMostSteps)
-      return invalid("expected 'none', or up to three steps SHAPE/KIND/LENGTH joined by '+'");
-    const Step step{std::string(words[0]), std::string(words[1]), std::string(words[2])};
-    const auto shape = std::ranges::find(shapes, step.shape, &Shape::name);
-    if (shape == shapes.end())
-      return invalid(fmt::format("the shapes of this cluster are {}", fmt::join(names_of(shapes), ", ")));
-    if (!contains(kKinds, step.kind)) return invalid(fmt::format("the kinds are {}", fmt::join(kKinds, ", ")));
-    if (!applies(subject, *shape, step.kind)) return invalid("its kind does not apply to its shape on this system");
+  ZQ_TRY(Trial trial, steps_of_trial(name));
+  for (const Step& step : trial) {
+    const std::optional<Shape> shape = find_shape(subject, step.shape);
+    if (!shape)
+      return invalid_trial(
+          name, fmt::format("the shapes of this cluster are {}", fmt::join(names_of(shapes_of(subject)), ", ")));
+    if (!applies(subject, *shape, step.kind))
+      return invalid_trial(name, "its kind does not apply to its shape on this cluster");
     if (!step_length(subject, step))
-      return invalid("a length is brief, long, a duration of at least 2s or, with a leader, election or failover");
-    trial.push_back(step);
+      return invalid_trial(
+          name, "a length is brief, long, a duration of at least 2s or, with a leader, election or failover");
   }
   return trial;
 }
 
 std::string title_of(const Subject& subject, const Trial& trial) {
-  static constexpr std::array<const char*, kKinds.size()> kWords{"partition of",
-                                                                 "rejecting partition of",
-                                                                 "flapping partition of",
-                                                                 "delay of",
-                                                                 "packet loss on",
-                                                                 "rate limit on",
-                                                                 "gray failure of",
-                                                                 "pause of",
-                                                                 "kill of",
-                                                                 "partition of"};
-  std::vector<std::string> steps;
+  std::string title;
   for (const Step& step : trial) {
     const std::string length = step.kind == "flood" ? "until it needs a snapshot"
                                : step.length == "failover"
                                    ? "until there is a new leader"
                                    : fmt::format("for {:.0f} s", to_seconds(length_of(subject, {step})));
-    steps.push_back(fmt::format("{} {} {}", *(kWords.begin() + (std::ranges::find(kKinds, step.kind) - kKinds.begin())),
-                                shape_of(subject, step).title, length));
+    title += title.empty() ? "A" : step.overlaps ? ", then also a" : ", then a";
+    title +=
+        fmt::format(" {} {} {}", step_kind(step.kind).title, find_shape(subject, step.shape).value().title, length);
   }
-  return steps.empty() ? "No fault" : fmt::format("A {}", fmt::join(steps, ", then a "));
+  return title.empty() ? "No fault" : title;
 }
 
 Nanos length_of(const Subject& subject, const Trial& trial) {
@@ -262,8 +306,7 @@ Nanos length_of(const Subject& subject, const Trial& trial) {
 }
 
 bool impairs(const Trial& trial) {
-  return std::ranges::any_of(
-      trial, [](const Step& step) { return contains(std::array{"delay", "loss", "rate", "gray"}, step.kind); });
+  return std::ranges::any_of(trial, [](const Step& step) { return step_kind(step.kind).family == "impairment"; });
 }
 
 std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected, bool faults) {
@@ -278,12 +321,18 @@ std::string trial_file(const Subject& subject, const Trial& trial, Invariant exp
     terms.push_back(short_number(seconds) + "s");
     draft.phases.push_back({fmt::format("step-{}", i + 1), fmt::to_string(fmt::join(terms, " + "))});
     if (faults) add_faults(subject, trial[i], draft.phases.back(), used);
+    for (std::size_t later = i; later > 0 && trial[later].overlaps; --later) {
+      for (FaultDraft& fault : draft.phases[later - 1].faults) fault.through = draft.phases.back().name;
+    }
   }
   draft.select = selections_for(subject, used);
-  for (const ClientKind client : {ClientKind::kRegisters, ClientKind::kWatches, ClientKind::kLocks}) {
+  const bool floods = std::ranges::count(trial, "flood", &Step::kind) > 0;
+  for (std::size_t i = 0; i < kClientNames.size(); ++i) {
+    const auto client = static_cast<ClientKind>(i);
+    if (client == ClientKind::kWrites || (client == ClientKind::kFlood && !floods)) continue;
+    if (client == ClientKind::kReads && subject.traits.promises.supports(ClientKind::kRegisters)) continue;
     if (subject.traits.promises.supports(client)) draft.clients.push_back(client);
   }
-  if (std::ranges::count(trial, "flood", &Step::kind) > 0) draft.clients.push_back(ClientKind::kFlood);
   return experiment_file(subject, draft);
 }
 

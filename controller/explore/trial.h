@@ -9,7 +9,7 @@ namespace zq::explore {
 inline constexpr std::size_t kMostSteps = 3;
 inline constexpr double kShortestStep = 2;  // seconds; a run cannot verify a shorter fault
 
-// The links that a fault affects.
+// The links or nodes that a fault affects.
 struct Shape {
   using Sides = std::vector<std::string>;  // selectors, as in the key `between`
   std::string name, title;
@@ -17,8 +17,10 @@ struct Shape {
   bool one_way = false;
   std::uint16_t port = 0;
   std::vector<std::string> simpler = {};  // shapes with a part of these links
+  bool has_remote_port = false;           // `port` also matches on the second side, and not only on the first
+  std::string nodes = {};                 // the selector for node faults; empty if it has only links
 
-  // Returns whether it separates the first side from all other nodes, so that process faults can use it.
+  // Returns whether it separates the first side from all other nodes.
   [[nodiscard]] bool isolates() const {
     return !one_way && port == 0 && links.size() == 1 && links[0][1] == "!" + links[0][0];
   }
@@ -26,21 +28,42 @@ struct Shape {
 // Returns the shapes that the subject has enough nodes for, the likeliest causes of failures first.
 [[nodiscard]] std::vector<Shape> shapes_of(const Subject& subject);
 
-// The kind "flood" drops packets until the others have written more than the system's log keeps.
-inline constexpr std::array<std::string_view, 10> kKinds{"drop", "reject", "flap",  "delay", "loss",
-                                                         "rate", "gray",   "pause", "kill",  "flood"};
+struct StepKind {
+  std::string_view name, title;
+  std::string_view family;           // kinds of one family usually uncover the same defects
+  std::string_view node_fault = {};  // the `kind` in an experiment file; empty if it acts on links
+};
+// "flood" drops packets until the others have written more than the system's log keeps.
+inline constexpr std::array<StepKind, 13> kKinds{{{"drop", "partition of", "partition"},
+                                                  {"reject", "rejecting partition of", "partition"},
+                                                  {"flap", "flapping partition of", "partition"},
+                                                  {"delay", "delay of", "impairment"},
+                                                  {"loss", "packet loss on", "impairment"},
+                                                  {"rate", "rate limit on", "impairment"},
+                                                  {"gray", "gray failure of", "impairment"},
+                                                  {"flood", "partition of", "partition"},
+                                                  {"pause", "pause of", "pause", "pause"},
+                                                  {"kill", "kill of", "restart", "kill"},
+                                                  {"stop", "shutdown of", "restart", "stop"},
+                                                  {"power", "power failure of", "power", "zone-down"},
+                                                  {"stall", "disk stall of", "stall", "disk-stall"}}};
+// `name` must be that of a kind.
+[[nodiscard]] const StepKind& step_kind(std::string_view name);
 [[nodiscard]] bool applies(const Subject& subject, const Shape& shape, std::string_view kind);
 
 // `length` is "brief", "election", "long", "failover" (until there is a new leader) or a duration.
 struct Step {
   std::string shape, kind, length;
+  bool overlaps = false;  // the faults of the step before stay in force
   bool operator==(const Step&) const = default;
 };
 using Trial = std::vector<Step>;  // a control trial has no step
 
-// Returns a name such as "follower/drop/brief+star/drop/long", or "none".
+// Returns a name such as "follower/drop/brief+star/drop/long", or "none". A step that overlaps follows a "~".
 [[nodiscard]] std::string name_of(const Trial& trial);
-// Inverts name_of(). Fails with kInput, and lists the choices.
+// Inverts name_of(), and checks only the syntax and the kinds. Fails with kInput.
+Result<Trial> steps_of_trial(std::string_view name);
+// Also checks that the steps fit the subject, and lists the choices if they do not.
 Result<Trial> parse_trial(const Subject& subject, std::string_view name);
 [[nodiscard]] std::string title_of(const Subject& subject, const Trial& trial);
 // Returns the longest time for which its faults can last.

@@ -9,6 +9,7 @@
 #include "controller/gameday/summary.h"
 #include "controller/run/judging.h"
 #include "controller/systems/files.h"
+#include "controller/testbed/disks.h"
 #include "results/compare/comparison_json.h"
 #include "results/compare/selection.h"
 #include "results/report/html.h"
@@ -170,6 +171,7 @@ Result<json> ResultsSite::exploration_page(const Runs& trials) {
   ZQ_TRY(const RunRecord run, store->run(valid->id));
   ZQ_TRY(const Cluster cluster, parse_cluster_offline(run.cluster_text, run.cluster_path));
   ZQ_TRY(explore::Subject subject, explore::choose_subject(cluster, label_value(run, explore::kSubjectLabel)));
+  subject.has_disks &= testbed::has_disks(run.setup);
   take_voters(subject, run.plan_json);
   ZQ_RETURN_IF_ERROR(take_survey(subject, run.variables, {}));
   std::vector<explore::TrialRecord> records;

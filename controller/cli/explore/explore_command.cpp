@@ -43,7 +43,11 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
 
 std::string describe_search(const ExploreArguments& arguments, const explore::Subject& subject) {
   std::vector<std::string> faults = arguments.only.empty() ? arguments.kinds : arguments.only;
-  if (faults.empty()) faults.assign(explore::kKinds.begin(), explore::kKinds.end());
+  if (faults.empty()) {
+    const explore::Shape any = explore::shapes_of(subject).front();
+    faults = names_of(explore::kKinds);
+    std::erase_if(faults, [&](const std::string& kind) { return !explore::applies(subject, any, kind); });
+  }
   const std::string& longest = arguments.lab.longest_fault;
   return fmt::format(
       "For {}, the search injects these faults into {}, as far as the limits allow: {}. Each lasts {}.\n",
@@ -106,7 +110,7 @@ void add_explore_command(CLI::App& app, int& exit_code) {
   arguments->lab.add_options(*command);
   command->add_option("--kinds", arguments->kinds, "Kinds of faults to use, separated by commas (default: all)")
       ->delimiter(',')
-      ->check(CLI::IsMember(std::vector<std::string>(explore::kKinds.begin(), explore::kKinds.end())))
+      ->check(CLI::IsMember(names_of(explore::kKinds)))
       ->option_text("KINDS");
   command->add_option("--seed", arguments->seed, "Seed for the order of the later trials")->capture_default_str();
   command->add_option("--shard", arguments->shard, "Run only part I of N of the trials")->option_text("I/N");
