@@ -9,7 +9,58 @@
 namespace zq::explore {
 namespace {
 
-constexpr std::size_t kSequences = 3000;  // more than a day of trials
+constexpr std::size_t kSequences = 3000;                   // more than a day of trials
+constexpr Nanos kTrialOverhead = std::chrono::seconds(5);  // to arm, measure the paths and judge
+
+// The names of related trials, the likeliest causes of failures first. Those that do not fit the subject are skipped.
+struct TrialQueue {
+  int share;  // of the time, relative to the other queues
+  std::vector<std::string> names = {};
+};
+
+// 88 % of partition failures need only one isolated node (Alquraan et al., OSDI 2018), and the shapes begin with those.
+std::vector<TrialQueue> queues_of_links(std::span<const Shape> shapes) {
+  TrialQueue partitions{4}, ports{2}, lagging{2}, degraded{2};
+  for (const Shape& shape : shapes) {
+    if (shape.port == 0) partitions.names.push_back(shape.name + "/drop/election");
+    if (shape.has_remote_port) ports.names.push_back(shape.name + "/drop/election");
+    // Whether an election succeeds under a partial partition depends on which logs are complete.
+    if (!shape.isolates() && !shape.one_way)
+      lagging.names.push_back("follower/drop/brief+" + shape.name + "/drop/long");
+  }
+  ports.names.emplace_back("leader-port/drop/election");
+  for (const char* shape : {"leader", "follower", "all", "worker"}) {
+    for (const char* kind : {"delay", "flap", "reject", "loss", "gray", "rate"})
+      degraded.names.push_back(fmt::format("{}/{}/election", shape, kind));
+  }
+  const TrialQueue lasting{
+      2,
+      {"leader/flood/long", "leader/drop/long", "follower/flood/long", "worker/drop/long", "leader/pause/long",
+       "follower/drop/long", "leader/flap/long", "leader/stall/long", "follower/flap/long", "worker/flap/long"}};
+  return {partitions, ports, lagging, degraded, lasting};
+}
+
+std::vector<TrialQueue> queues_of_nodes() {
+  // A brief crash returns before a failover, with whatever its disk has kept.
+  const TrialQueue crashes{
+      2,
+      {"cluster/power/brief", "leader/kill/brief", "leader/power/election", "leader/power/brief", "cluster/kill/brief",
+       "leader/stop/election", "follower/power/brief", "leader/kill/election", "followers/kill/election",
+       "worker/kill/election", "follower/kill/election", "cluster/stop/election"}};
+  const TrialQueue hangs{
+      2,
+      {"leader/stall/election", "leader/pause/election", "follower/stall/election", "follower/pause/election",
+       "cluster/pause/election", "followers/stall/election", "worker/pause/election"}};
+  // The first step leaves work unfinished on a disk, a replica or a new leader, and the second one interrupts it.
+  const TrialQueue pairs{
+      2,
+      {"cluster/stall/brief~cluster/power/brief", "follower/drop/brief+leader/kill/election",
+       "leader/drop/brief~leader/power/brief", "leader/drop/failover+successor/kill/brief",
+       "follower/drop/brief+majority/power/brief", "follower/kill/brief~leader/drop/election",
+       "followers/pause/election+leader/drop/election", "leader/drop/failover+successor/drop/election",
+       "follower/flood/long+leader/kill/brief", "leader/drop/failover+successor/pause/election"}};
+  return {crashes, hangs, pairs};
+}
 
 std::vector<Step> single_steps(const Subject& subject) {
   std::vector<Step> steps;
@@ -17,14 +68,62 @@ std::vector<Step> single_steps(const Subject& subject) {
     for (const std::string& kind : names_of(kKinds)) {
       if (shape.name == "successor" || !applies(subject, shape, kind)) continue;
       for (const std::string length : {"brief", "election", "long"}) {
-        const Step step{shape.name, kind, length};
-        // A brief impairment has too few probes to be verified.
-        if (length == "brief" && (impairs({step}) || kind == "flap")) continue;
-        if (kind != "flood" || length == "long") steps.push_back(step);
+        if (kind != "flood" || length == "long") steps.push_back({shape.name, kind, length});
       }
     }
   }
   return steps;
+}
+
+// Returns all single steps, in turn with sequences.
+std::vector<Trial> random_trials(const Subject& subject, std::uint32_t seed) {
+  std::vector<Step> unused = single_steps(subject);
+  // Links have far more shapes than nodes, so sequences draw the family first.
+  std::map<std::string_view, std::vector<Step>> families;
+  for (const Step& step : unused) families[step_kind(step.kind).family].push_back(step);
+  // The standard's distributions differ between libraries, but its engines do not.
+  std::mt19937 random(seed);
+  std::vector<Trial> all;
+  for (std::size_t i = 0; i < kSequences; ++i) {
+    if (!unused.empty()) {
+      std::swap(unused[random() % unused.size()], unused.back());
+      all.push_back({unused.back()});
+      unused.pop_back();
+    }
+    Trial& sequence = all.emplace_back();
+    if (subject.voters > 1 && random() % 4 == 0) sequence.push_back({"leader", "drop", "failover"});
+    for (const std::size_t length = 2 + random() % 2; sequence.size() < length;) {
+      const auto& steps = std::next(families.begin(), static_cast<std::ptrdiff_t>(random() % families.size()))->second;
+      Step step = steps[random() % steps.size()];
+      step.overlaps = !sequence.empty() && random() % 2 == 0;
+      if (step.length != "long" || sequence.size() + 1 == length) sequence.push_back(step);
+    }
+  }
+  return all;
+}
+
+// A recovery takes about as long as an election, and a flood usually ends long before its limit.
+Nanos expected_cost(const Subject& subject, Trial trial) {
+  for (Step& step : trial) {
+    if (step.kind == "flood") step.kind = "drop";
+  }
+  return length_of(subject, trial) + from_seconds(subject.bounds.at("election_max")) + kTrialOverhead;
+}
+
+// A brief impairment has too few probes, and a shutdown must be over within half of its fault.
+bool needs_time(const Step& step) { return impairs({step}) || step.kind == "flap" || step.kind == "stop"; }
+
+bool may_follow(const Step& before, const Step& step) {
+  // These do not name the leader, so the next step would have to find one while there may be none.
+  if (contains(std::array{"cluster", "successor", "worker"}, before.shape) && step.shape != before.shape) return false;
+  if (step.overlaps) {
+    // Another fault would spoil their measurement.
+    return !impairs({before, step}) && before.kind != "flap" && step.kind != "flap";
+  }
+  // A server that is only just starting or resuming cannot show that it has stopped answering.
+  return step_kind(before.kind).node_fault.empty() || step_kind(step.kind).node_fault.empty() ||
+         (before.shape == "leader" && step.shape.starts_with("follower")) ||
+         (step.shape == "leader" && before.shape.starts_with("follower"));
 }
 
 // Only long steps can judge a service. So few fit into a search that it needs no random sequences.
@@ -41,50 +140,43 @@ std::vector<Trial> order_for_services(const Subject& subject) {
 
 }  // namespace
 
+bool is_provable(std::span<const Shape> shapes, const Trial& trial) {
+  for (std::size_t i = 0; i < trial.size(); ++i) {
+    const Step& step = trial[i];
+    const auto shape = std::ranges::find(shapes, step.shape, &Shape::name);
+    // A port has few connections. A gray failure may spare them all, and another fault may silence them.
+    if (shape == shapes.end() || (shape->port != 0 && (trial.size() > 1 || step.kind == "gray"))) return false;
+    if (step.length == "brief" && needs_time(step)) return false;
+    if (step.shape == "successor" && (i == 0 || trial[i - 1] != Step{"leader", "drop", "failover"})) return false;
+    // An experiment cannot both end a phase early and extend a fault.
+    if ((step.kind == "flood" || step.length == "failover") && std::ranges::any_of(trial, &Step::overlaps))
+      return false;
+    if (i > 0 && !may_follow(trial[i - 1], step)) return false;
+  }
+  return true;
+}
+
 std::vector<Trial> search_order(const Subject& subject, std::uint32_t seed) {
   if (subject.is_services()) return order_for_services(subject);
-  const std::vector<Step> steps = single_steps(subject);
   const std::vector<Shape> shapes = shapes_of(subject);
-  std::vector<Trial> order;
+  // Weighted fair queueing: by the time at which each trial would end if all queues ran at once.
+  std::multimap<Nanos, Trial> by_end;
   std::set<std::string> taken;
-  const auto add = [&](const Trial& trial) {
-    if (taken.insert(name_of(trial)).second) order.push_back(trial);
+  const auto add = [&](const Trial& trial, int share, Nanos& spent) {
+    if (!is_provable(shapes, trial) || !taken.insert(name_of(trial)).second) return;
+    spent += expected_cost(subject, trial);
+    by_end.emplace(spent / share, trial);
   };
-  for (const Step& step : steps) {
-    if (step.kind == "drop" && step.length == "election") add({step});
-  }
-  // 88 % of partition failures need only one isolated node (Alquraan et al., OSDI 2018).
-  for (const auto& [kind, length] :
-       {std::pair{"drop", "long"}, {"flap", "long"}, {"pause", "election"}, {"kill", "election"}, {"flood", "long"}}) {
-    for (const char* shape : {"leader", "follower", "worker"}) {
-      if (contains(steps, Step{shape, kind, length})) add({{shape, kind, length}});
+  std::vector<TrialQueue> queues = queues_of_links(shapes);
+  std::ranges::move(queues_of_nodes(), std::back_inserter(queues));
+  for (const TrialQueue& queue : queues) {
+    for (Nanos spent{}; const std::string& name : queue.names) {
+      if (const auto trial = parse_trial(subject, name)) add(*trial, queue.share, spent);
     }
   }
-  // Whether an election succeeds under a partial partition depends on which logs are complete.
-  for (const Shape& shape : shapes) {
-    if (!shape.isolates() && !shape.one_way && shape.port == 0)
-      add({{"follower", "drop", "brief"}, {shape.name, "drop", "long"}});
-  }
-  const Step failover{"leader", "drop", "failover"};
-  for (const char* kind : {"drop", "kill", "pause"}) add({failover, {"successor", kind, "election"}});
-
-  // The standard's distributions differ between libraries, but its engines do not.
-  std::mt19937 random(seed);
-  std::vector<Step> unused = steps;
-  for (std::size_t i = 0; i < kSequences; ++i) {
-    if (!unused.empty()) {
-      std::swap(unused[random() % unused.size()], unused.back());
-      add({unused.back()});
-      unused.pop_back();
-    }
-    Trial sequence;
-    if (random() % 4 == 0) sequence.push_back(failover);
-    for (const std::size_t length = 2 + random() % 2; sequence.size() < length;) {
-      const Step& step = steps[random() % steps.size()];
-      if (step.length != "long" || sequence.size() + 1 == length) sequence.push_back(step);
-    }
-    add(sequence);
-  }
+  for (Nanos spent{}; const Trial& trial : random_trials(subject, seed)) add(trial, 1, spent);
+  std::vector<Trial> order;
+  for (auto& [end, trial] : by_end) order.push_back(std::move(trial));
   return order;
 }
 
@@ -93,6 +185,7 @@ std::vector<Trial> smaller_than(const Subject& subject, const Trial& trial) {
   for (std::size_t i = 0; i < trial.size() && trial.size() > 1; ++i) {
     Trial& fewer = all.emplace_back(trial);
     fewer.erase(fewer.begin() + static_cast<std::ptrdiff_t>(i));
+    if (i < fewer.size()) fewer[i].overlaps &= trial[i].overlaps;
     if (fewer.front().shape == "successor") fewer.front().shape = "leader";
   }
   const auto replace = [&](std::size_t index, std::string Step::* member, const std::string& value) {
@@ -102,13 +195,17 @@ std::vector<Trial> smaller_than(const Subject& subject, const Trial& trial) {
   };
   const std::vector<Shape> shapes = shapes_of(subject);
   for (std::size_t i = 0; i < trial.size(); ++i) {
-    for (const std::string& simpler : std::ranges::find(shapes, trial[i].shape, &Shape::name)->simpler)
-      replace(i, &Step::shape, simpler);
+    const auto shape = std::ranges::find(shapes, trial[i].shape, &Shape::name);
+    if (shape == shapes.end()) continue;
+    for (const std::string& simpler : shape->simpler) replace(i, &Step::shape, simpler);
   }
-  for (std::size_t i = 0; i < trial.size(); ++i) replace(i, &Step::kind, "drop");
+  for (std::size_t i = 0; i < trial.size(); ++i) {
+    if (step_kind(trial[i].kind).family == "partition") replace(i, &Step::kind, "drop");
+  }
   for (std::size_t i = 0; i < trial.size(); ++i) {
     if (trial[i].kind == "flood" || trial[i].length == "failover") continue;
-    replace(i, &Step::length, fmt::format("{}s", std::ceil(to_seconds(length_of(subject, {trial[i]})) / 2)));
+    const double half = std::ceil(to_seconds(length_of(subject, {trial[i]})) / 2);
+    if (half > kShortestStep || !needs_time(trial[i])) replace(i, &Step::length, fmt::format("{}s", half));
   }
   return all;
 }

@@ -1,16 +1,21 @@
 // The order in which a search runs trials, and how it shrinks them. The order depends only on the subject and the seed,
-// so that shards and resumed searches agree on it.
+// so that a resumed search continues it.
 #pragma once
 
 #include "controller/explore/trial.h"
 
 namespace zq::explore {
 
-// Returns some thousand different trials: a partition of each shape; other kinds and lengths on one node; partial
-// partitions with a lagging follower, and faults on a new leader; then in turn the other single steps and sequences.
+// Returns some thousand different trials. Several queues, such as partitions, crashes and ports, each get a share of
+// the time, so that cheap and different trials come first. The seed orders the last queue, which has all other single
+// steps and random sequences.
 [[nodiscard]] std::vector<Trial> search_order(const Subject& subject, std::uint32_t seed);
 
-// Returns the trials that are one simplification away: fewer steps, fewer links, a plain partition, half the length.
+// Returns whether a run can be expected to find the trial's nodes, and to prove its faults. `shapes` are the subject's.
+[[nodiscard]] bool is_provable(std::span<const Shape> shapes, const Trial& trial);
+
+// Returns the trials that are one simplification away: fewer steps, fewer links or nodes, a plain partition instead of
+// another one, half the length.
 [[nodiscard]] std::vector<Trial> smaller_than(const Subject& subject, const Trial& trial);
 
 }  // namespace zq::explore
