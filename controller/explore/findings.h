@@ -1,4 +1,4 @@
-// Groups the violations of an exploration's trials by signature, and says how well each is established.
+// Groups the violations of an exploration's trials by cause, and says how well each is established.
 #pragma once
 
 #include "controller/explore/lab.h"
@@ -16,7 +16,7 @@ struct Confirmation {
   [[nodiscard]] bool has_failed() const;
 };
 [[nodiscard]] Confirmation confirmation_of(std::span<const TrialRecord> records, const std::string& trial,
-                                           const std::string& signature);
+                                           const std::string& symptom);
 
 enum class Certainty {
   kProven,         // one witness proves a violation of safety
@@ -27,8 +27,14 @@ enum class Certainty {
 };
 [[nodiscard]] std::string_view to_string(Certainty certainty);
 
+// The values of StepKind::family in a trial.
+using FaultFamilies = std::set<std::string_view>;
+
+// A symptom, and the families of faults that it needs. A trial that has further faults shows the same finding.
 struct Discovery {
-  std::string signature;
+  std::string signature;  // the symptom's name; from the second finding of that name on with a number
+  std::string symptom;
+  FaultFamilies faults;          // empty if it was seen only without a fault
   InvariantViolation violation;  // its first occurrence
   RunId run = 0;
   std::size_t number = 0;                 // of that trial, from 1
@@ -41,8 +47,11 @@ struct Discovery {
   std::string reproducer = {};
   Rate rate = {};
   std::vector<std::string> new_in_logs = {};  // sentences, from its first occurrence
+  std::pair<std::size_t, Nanos> harm = {};    // `count` and `lasted` of its worst occurrence
+
+  [[nodiscard]] bool is_known() const { return !violation.documented.empty(); }
 };
-// Returns the findings, the best established first.
+// Returns the findings, the most harmful first. Known weaknesses and what was not reproduced come last.
 [[nodiscard]] std::vector<Discovery> findings_of(std::span<const TrialRecord> records);
 
 }  // namespace zq::explore

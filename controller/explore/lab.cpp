@@ -1,5 +1,7 @@
 #include "controller/explore/lab.h"
 
+#include <fmt/ranges.h>
+
 #include "agent/base/list.h"
 #include "controller/campaign/aftermath.h"
 #include "results/report/log_text.h"
@@ -60,9 +62,21 @@ std::string_view to_string(Purpose purpose) { return kPurposes.at(static_cast<st
 
 std::map<std::string, std::string> TrialKey::labels() const {
   std::map<std::string, std::string> all{
-      {"purpose", std::string(to_string(purpose))}, {"trial", trial}, {"signature", signature}};
+      {"purpose", std::string(to_string(purpose))}, {"trial", trial}, {"signature", symptom}};
   std::erase_if(all, [](const auto& label) { return label.second.empty(); });
   return all;
+}
+
+std::string symptom_of(const InvariantViolation& violation, bool after_heal) {
+  std::vector<std::string> words;
+  // Which client notices a violation of safety, and how an operation fails, varies between runs.
+  if (const ViolationCause& cause = violation.cause; type_of(violation.code).of == InvariantClass::kOutage) {
+    words = ViolationCause{.role = cause.role, .side = cause.side, .stage = cause.stage}.words();
+    if (!cause.operations.empty()) words.emplace_back("some-operations");
+  }
+  if (!violation.documented.empty()) words.emplace_back("documented");
+  return fmt::format("{}{}{}{}:{}", violation.system, violation.system.empty() ? "" : "-", to_string(violation.code),
+                     after_heal ? "-after-heal" : "", fmt::join(words, "/"));
 }
 
 Result<TrialRecord> read_trial(const Store& store, RunId run) {
@@ -95,21 +109,19 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
     if (of == InvariantClass::kNote || (of != InvariantClass::kSafety && !record.unusable.empty())) continue;
     const auto is_healed = [&](const FaultProof& fault) { return fault.until_mono_ns <= violation.from_mono_ns; };
     const bool after_heal = of == InvariantClass::kOutage && !proofs.empty() && std::ranges::all_of(proofs, is_healed);
-    record.violations.emplace(fmt::format("{}{}{}{}", violation.system, violation.system.empty() ? "" : "-",
-                                          to_string(violation.code), after_heal ? "-after-heal" : ""),
-                              violation);
+    record.violations.emplace(symptom_of(violation, after_heal), violation);
   }
-  for (const auto& [signature, violation] : record.violations) {
+  for (const auto& [symptom, violation] : record.violations) {
     // Any process can take part in a service.
     const std::string writer = violation.code == Invariant::kServiceOutage ? "" : violation.system;
-    record.new_in_logs[signature] =
+    record.new_in_logs[symptom] =
         describe_new_patterns(report, writer, mono_from_ns(violation.from_mono_ns) - kLogsAround,
                               mono_from_ns(violation.until_mono_ns) + kLogsAround);
   }
   if (record.unusable.empty()) record.met = was_trial_met(report.verdicts, found);
   // Finding nothing means nothing if a check was undecided. A rung needs only its first expectation, and the control of
   // a finding expects an invariant that may not apply without a fault.
-  const bool is_follow_up_control = record.key.purpose == Purpose::kControl && !record.key.signature.empty();
+  const bool is_follow_up_control = record.key.purpose == Purpose::kControl && !record.key.symptom.empty();
   const bool needs_all_checks = record.key.purpose != Purpose::kRung && !is_follow_up_control;
   if (needs_all_checks && report.run.verdict == RunVerdict::kInconclusive && record.violations.empty() &&
       record.unusable.empty())
@@ -141,9 +153,10 @@ void take_ports(Subject& subject, std::span<const TrialRecord> records) {
 Rate rate_of(std::span<const TrialRecord> records, const TrialKey& key) {
   Rate rate;
   for (const TrialRecord& record : records) {
-    if (record.key != key) continue;
+    if (record.key.purpose != key.purpose || record.key.trial != key.trial || !record.key.follows(key.symptom))
+      continue;
     // A control has no heal, so the failure of the invariant that it expects counts at any time.
-    const bool shows = (record.violations.contains(key.signature) && !record.crashed_before) ||
+    const bool shows = (record.violations.contains(key.symptom) && !record.crashed_before) ||
                        (key.purpose == Purpose::kControl && record.met == false);
     if (shows) ++rate.shown;
     ++(shows || record.unusable.empty() ? rate.usable : rate.unusable);

@@ -24,12 +24,16 @@ enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung
 
 struct TrialKey {
   Purpose purpose{};
-  std::string trial = {};      // its name; for the control of a trial, that trial's
-  std::string signature = {};  // the finding that it follows up
+  std::string trial = {};    // its name; for the control of a trial, that trial's
+  std::string symptom = {};  // of the finding that it follows up
   bool operator==(const TrialKey&) const = default;
 
   // Returns whether it is a control trial that follows up no finding.
-  [[nodiscard]] bool is_plain_control() const { return purpose == Purpose::kControl && signature.empty(); }
+  [[nodiscard]] bool is_plain_control() const { return purpose == Purpose::kControl && symptom.empty(); }
+  // Returns whether it follows up this symptom. Trials of older versions have only the part before the colon.
+  [[nodiscard]] bool follows(const std::string& other) const {
+    return other == symptom || other.starts_with(symptom + ":");
+  }
   [[nodiscard]] std::map<std::string, std::string> labels() const;
 };
 
@@ -38,17 +42,23 @@ struct TrialRecord {
   TrialKey key = {};
   Nanos took{};
   std::string unusable = {};  // why it counts neither for nor against a finding
-  // By signature, such as "etcd-needless-election-after-heal". An unusable trial has only violations of safety.
+  // By symptom_of(). An unusable trial has only violations of safety.
   std::map<std::string, InvariantViolation> violations = {};
   std::set<Invariant> held = {};
   std::optional<bool> met = {};  // its first expectation or else its services, if decided
   std::string damage = {};       // why the cluster may not be as it was before the trial
   bool crashed_before = false;   // a server exited before the faults, so they explain nothing
-  // By signature: sentences on what was logged around each violation.
+  // By symptom: sentences on what was logged around each violation.
   std::map<std::string, std::vector<std::string>> new_in_logs = {};
   std::vector<std::uint16_t> ports = {};  // see busy_ports()
   bool was_idle = false;  // it is unusable because no packet met a fault, which a repeat would not change
 };
+// Returns what tells a violation apart from others and recurs when its trial is repeated: a name such as
+// "etcd-needless-election-after-heal", a colon, and its circumstances, which may be none.
+[[nodiscard]] std::string symptom_of(const InvariantViolation& violation, bool after_heal);
+[[nodiscard]] inline std::string name_of_symptom(const std::string& symptom) {
+  return symptom.substr(0, symptom.find(':'));
+}
 // Returns whether the run is a trial of a search. Its survey is none.
 [[nodiscard]] inline bool is_trial(const RunRecord& run) { return run.labels.contains("trial"); }
 // Reads a run that has the labels of a TrialKey.
@@ -60,7 +70,7 @@ Result<TrialRecord> read_trial(const Store& store, RunId run);
 // Gives the subject the ports of the first control trial that saw any.
 void take_ports(Subject& subject, std::span<const TrialRecord> records);
 
-// How often the trials with one key showed its signature.
+// How often the trials with one key showed its symptom.
 struct Rate {
   std::size_t shown = 0, usable = 0, unusable = 0;
 };

@@ -3,13 +3,13 @@
 #include <cmath>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "controller/explore/findings.h"
 #include "controller/explore/space.h"
 
 namespace zq::explore {
 namespace {
 
-constexpr std::size_t kFirstControls = 3;
 constexpr std::size_t kMostUnusable = 2;  // of one key, beyond its usable runs
 constexpr std::size_t kMostTriggers = 3;  // trials with which a finding is tried to be confirmed
 constexpr std::size_t kRateRuns = 10;
@@ -24,24 +24,12 @@ std::size_t runs_to_see(const Rate& rate) {
 
 class Search {
  public:
-  Search(const Subject& subject, const SearchOptions& options, Lab& lab)
-      : subject_(subject), options_(options), lab_(lab), end_(lab.now() + options.time) {}
+  Search(Subject subject, const SearchOptions& options, Lab& lab)
+      : subject_(std::move(subject)), options_(options), lab_(lab), end_(lab.now() + options.time) {}
 
   Status run() {
-    const bool repeats = !options_.only.empty();
-    ZQ_RETURN_IF_ERROR(repeat({Purpose::kControl, {}}, end_,
-                              [&](const Rate& rate) { return !repeats && rate.usable < kFirstControls; }));
-    const std::vector<Trial> order = repeats ? options_.only : search_order(subject_, options_.seed);
-    for (std::size_t i = options_.shard; (repeats || i < order.size()) && !is_done_; i += options_.shards) {
-      const Trial& trial = order[i % order.size()];
-      if (!check_allowed(subject_, lab_, trial)) continue;
-      if (!fits(trial, end_)) break;
-      const Task task{trial.empty() ? Purpose::kControl : Purpose::kSearch, trial};
-      ZQ_RETURN_IF_ERROR(repeats ? run_once(task)
-                                 : repeat(task, end_, [](const Rate& rate) { return rate.usable == 0; }));
-      if (options_.until || lab_.now() >= end_ - options_.time / 3) ZQ_RETURN_IF_ERROR(follow_up_all());
-    }
-    return is_done_ ? Status() : follow_up_all();
+    ZQ_RETURN_IF_ERROR(options_.only.empty() ? run_in_order() : run_chosen());
+    return follow_up_all();
   }
 
  private:
@@ -50,14 +38,52 @@ class Search {
     Trial trial;
     const Discovery* finding = nullptr;
 
-    [[nodiscard]] TrialKey key() const {
-      return {purpose, name_of(trial), finding == nullptr ? "" : finding->signature};
-    }
+    [[nodiscard]] TrialKey key() const { return {purpose, name_of(trial), finding == nullptr ? "" : finding->symptom}; }
   };
 
   [[nodiscard]] Rate rate(const Task& task) const { return rate_of(lab_.records(), task.key()); }
   [[nodiscard]] bool fits(const Trial& trial, MonoTime deadline) const {
     return lab_.now() < deadline && lab_.now() + length_of(subject_, trial) < end_;
+  }
+
+  Status run_chosen() {
+    for (std::size_t i = options_.shard; !is_done_; i += options_.shards) {
+      const Trial& trial = options_.only[i % options_.only.size()];
+      if (!fits(trial, end_)) break;
+      ZQ_RETURN_IF_ERROR(run_once({trial.empty() ? Purpose::kControl : Purpose::kSearch, trial}));
+      ZQ_RETURN_IF_ERROR(follow_up_if_due());
+    }
+    return {};
+  }
+
+  Status run_in_order() {
+    ZQ_RETURN_IF_ERROR(repeat({Purpose::kControl, {}}, end_, [](const Rate& now) { return now.usable == 0; }));
+    take_ports(subject_, lab_.records());
+    ZQ_RETURN_IF_ERROR(follow_up_if_due());
+    for (const Trial& trial : search_order(subject_, options_.seed)) {
+      if (is_done_) break;
+      // By name, because shards that have seen different ports have different orders.
+      if (short_hash(name_of(trial)) % options_.shards != options_.shard) continue;
+      if (is_tried(trial) || !may_run(trial)) continue;
+      ZQ_RETURN_IF_ERROR(repeat({Purpose::kSearch, trial}, end_, [&](const Rate&) { return !is_tried(trial); }));
+      ZQ_RETURN_IF_ERROR(follow_up_if_due());
+    }
+    return {};
+  }
+
+  [[nodiscard]] bool may_run(const Trial& trial) const {
+    return fits(trial, end_) && check_allowed(subject_, lab_, trial).has_value();
+  }
+
+  [[nodiscard]] bool is_tried(const Trial& trial) const {
+    return std::ranges::any_of(lab_.records(), [name = name_of(trial)](const TrialRecord& record) {
+      return record.key.purpose == Purpose::kSearch && record.key.trial == name &&
+             (record.unusable.empty() || record.was_idle);
+    });
+  }
+
+  Status follow_up_if_due() {
+    return options_.until || lab_.now() >= end_ - options_.time / 3 ? follow_up_all() : Status();
   }
 
   Status run_once(const Task& task) {
@@ -77,6 +103,8 @@ class Search {
 
   // Confirms all findings before it shrinks any. Each gets an equal share of the remaining time for the latter.
   Status follow_up_all() {
+    if (!options_.follows_up) is_done_ = options_.until && !open_findings().empty();
+    if (!options_.follows_up || is_done_) return {};
     for (const Discovery& finding : open_findings()) {
       if (finding.certainty == Certainty::kUnconfirmed) ZQ_RETURN_IF_ERROR(confirm(finding));
     }
@@ -85,7 +113,7 @@ class Search {
     auto left = std::ssize(open);
     for (const Discovery& finding : open) {
       ZQ_RETURN_IF_ERROR(shrink(finding, lab_.now() + (end_ - lab_.now()) / left--));
-      shrunk_.insert(finding.signature);
+      shrunk_.emplace(finding.symptom, finding.faults);
       is_done_ = options_.until.has_value();
     }
     return {};
@@ -95,8 +123,10 @@ class Search {
     std::vector<Discovery> all = findings_of(lab_.records());
     std::erase_if(all, [this](const Discovery& discovery) {
       const Invariant code = discovery.violation.code;
-      return discovery.seen_in.empty() || shrunk_.contains(discovery.signature) ||
-             options_.until.value_or(code) != code ||
+      const bool has_family = options_.until_family.empty() || discovery.faults.contains(options_.until_family);
+      // The time for a known weakness is better spent on further trials, unless the user asks for it.
+      const bool is_wanted = options_.until ? *options_.until == code && has_family : !discovery.is_known();
+      return !is_wanted || discovery.seen_in.empty() || shrunk_.contains({discovery.symptom, discovery.faults}) ||
              (!options_.may_damage && type_of(code).of != InvariantClass::kOutage);
     });
     return all;
@@ -111,7 +141,7 @@ class Search {
   Status confirm(const Discovery& finding) {
     for (const std::string& name : std::span(finding.seen_in).first(std::min(finding.seen_in.size(), kMostTriggers))) {
       for (const auto trial = allowed_trial(name); trial && fits(*trial, end_);) {
-        const Confirmation so_far = confirmation_of(lab_.records(), name, finding.signature);
+        const Confirmation so_far = confirmation_of(lab_.records(), name, finding.symptom);
         if (so_far.has_succeeded()) return {};
         if (so_far.has_failed()) break;
         const bool needs_control = so_far.control.usable < so_far.faulty.usable && so_far.faulty.shown > 0;
@@ -146,11 +176,11 @@ class Search {
     return {};
   }
 
-  const Subject& subject_;
+  Subject subject_;
   const SearchOptions& options_;
   Lab& lab_;
   const MonoTime end_;
-  std::set<std::string> shrunk_;  // signatures
+  std::set<std::pair<std::string, FaultFamilies>> shrunk_;
   bool is_done_ = false;
 };
 
@@ -169,6 +199,7 @@ Status check_allowed(const Subject& subject, const Lab& lab, const Trial& trial)
 
 Status search(const Subject& subject, const SearchOptions& options, Lab& lab) {
   for (const Trial& trial : options.only) {
+    ZQ_RETURN_IF_ERROR(parse_trial(subject, name_of(trial)));  // the survey may have found fewer voters, or no disks
     if (const Status allowed = check_allowed(subject, lab, trial); !allowed)
       return fail(ErrorCode::kInput, "cannot run the trial '{}': {}", name_of(trial), allowed.error().message);
   }

@@ -1,4 +1,4 @@
-// The search of `zonequake explore`: control trials, trials in the order of search_order(), and for each finding its
+// The search of `zonequake explore`: a control trial, trials in the order of search_order(), and for each finding its
 // confirmation, shrinking and rate. It runs no trial that the lab has already recorded.
 #pragma once
 
@@ -14,6 +14,8 @@ struct SearchOptions {
   std::vector<Trial> only = {};         // if set, these are repeated instead of the search order
   std::optional<Invariant> until = {};  // follow up only this, as soon as it is seen, and then end
   bool may_damage = true;               // violations of safety and lasting damage may be repeated
+  std::string until_family = {};        // `until` counts only if it needs this StepKind::family; empty = any
+  bool follows_up = true;               // if not, `until` ends the search at its first occurrence
 };
 
 // Fails with the reason if the subject's allowance or the cluster rules the trial out.

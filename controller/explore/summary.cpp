@@ -87,6 +87,7 @@ std::string coverage_map(const Summary& summary, bool on_nodes, bool color) {
 nlohmann::json finding_json(const Summary& summary, const Discovery& finding) {
   nlohmann::json object = violation_json(finding.violation);
   object.update({{"signature", finding.signature},
+                 {"faults", finding.faults},
                  {"status", to_string(finding.certainty)},
                  {"first",
                   {{"run", finding.run},
@@ -131,7 +132,7 @@ Summary summarise(const Subject& subject, std::span<const TrialRecord> records) 
   for (const TrialRecord& record : records) {
     summary.took += record.took;
     if (!record.damage.empty() && record.violations.empty()) summary.unhealthy.push_back(record.run);
-    for (const auto& [signature, violation] : record.violations) summary.checked.insert(violation.code);
+    for (const auto& [symptom, violation] : record.violations) summary.checked.insert(violation.code);
     if (!record.unusable.empty()) {
       ++summary.unusable;
       continue;
@@ -144,7 +145,9 @@ Summary summarise(const Subject& subject, std::span<const TrialRecord> records) 
     for (CoverageCell& cell : summary.cells) {
       if (trial.empty() || trial.back().shape != cell.shape || trial.back().kind != cell.kind) continue;
       ++cell.trials;
-      for (const auto& [signature, violation] : record.violations) cell.signatures.insert(signature);
+      for (const Discovery& finding : summary.findings) {
+        if (contains(finding.seen_in, record.key.trial)) cell.signatures.insert(finding.signature);
+      }
     }
   }
   summary.not_covered = gaps_of(summary);
@@ -170,7 +173,7 @@ std::string Summary::text(const std::string& folder, std::size_t width, bool col
                                          plural(trials, "trial"), subject.system, rounded(took), controls, unusable),
                              width);
   for (const Discovery& finding : findings) {
-    const bool is_defect = finding.certainty <= Certainty::kWithoutFault && finding.violation.documented.empty();
+    const bool is_defect = finding.certainty <= Certainty::kWithoutFault && !finding.is_known();
     text +=
         fmt::format("\n  {} ({}, {})\n", styled(finding.signature, is_defect ? Style::kBad : Style::kWarning, color),
                     to_string(type_of(finding.violation.code).of), to_string(finding.certainty));

@@ -20,14 +20,23 @@ struct ExploreArguments {
   std::string time = "30m", shard = "1/1", until;
   std::vector<std::string> only, kinds;
   std::uint32_t seed = 1;
-  bool report = false;
+  bool report = false, no_confirm = false;
 };
 
 Result<explore::SearchOptions> search_options(const ExploreArguments& arguments, SearchSession& session) {
   session.subject().allowed.kinds = arguments.kinds;
+  const std::vector<std::string_view> until = split(arguments.until, '/');
   explore::SearchOptions options{.seed = arguments.seed,
-                                 .until = find_invariant(arguments.until),
-                                 .may_damage = !session.cluster().is_real() || arguments.lab.safety.keep_going};
+                                 .until = find_invariant(until.front()),
+                                 .may_damage = !session.cluster().is_real() || arguments.lab.safety.keep_going,
+                                 .until_family = std::string(until.size() == 2 ? until.back() : ""),
+                                 .follows_up = !arguments.no_confirm};
+  const bool has_family = std::ranges::count(explore::kKinds, options.until_family, &explore::StepKind::family) > 0;
+  if (!arguments.until.empty() && (!options.until || (until.size() > 1 && !has_family)))
+    return fail(ErrorCode::kInput,
+                "cannot use --until {}; name an invariant and optionally a family of faults, like "
+                "writes-lost/power; see `zonequake help explore`",
+                arguments.until);
   ZQ_TRY(options.time, parse_duration_of("--for", arguments.time));
   const std::vector<std::string_view> numbers = split(arguments.shard, '/');
   const std::size_t shard = parse_integer<unsigned>(numbers.front()).value_or(0);
@@ -59,7 +68,7 @@ int exploration_exit_code(const explore::Summary& summary, bool needs_faults) {
   const std::size_t without_result = summary.unusable + (needs_faults ? summary.controls : 0);
   int code = summary.trials == without_result || !summary.unhealthy.empty() ? kExitUndecided : kExitPassed;
   for (const explore::Discovery& finding : summary.findings) {
-    if (!finding.violation.documented.empty() || finding.certainty == explore::Certainty::kNotReproduced) continue;
+    if (finding.is_known() || finding.certainty == explore::Certainty::kNotReproduced) continue;
     const bool is_sure = finding.certainty <= explore::Certainty::kConfirmed && finding.violation.assumptions.empty();
     code = worse_exit_code(code, is_sure ? kExitFailed : kExitUndecided);
   }
@@ -120,8 +129,9 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       ->allow_extra_args(false)
       ->option_text("TRIAL");
   command->add_option("--until", arguments->until, "End once a violation of this invariant is confirmed and shrunk")
-      ->check(CLI::IsMember(names_of(invariant_types())))
-      ->option_text("CODE");
+      ->option_text("CODE[/FAMILY]");
+  command->add_flag("--no-confirm", arguments->no_confirm,
+                    "Neither confirm nor shrink findings; --until then ends at the first occurrence");
   command->add_flag("--report", arguments->report, "Only report the recorded trials, such as those of merged shards");
   add_limits_command(*command, exit_code);
   on_call(command, arguments, exit_code, run_exploration);

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/toml_reader.h"
 #include "controller/cli/interrupt.h"
@@ -130,7 +131,8 @@ void SearchSession::print_progress(const explore::TrialRecord& record) const {
   std::vector<std::string> results;
   if (record.key.purpose == explore::Purpose::kRung && record.unusable.empty())
     results.emplace_back(!record.met ? "undecided" : *record.met ? "served" : "not served");
-  for (const auto& [signature, violation] : record.violations) results.push_back("! " + signature);
+  for (const auto& [symptom, violation] : record.violations)
+    add_once(results, "! " + explore::name_of_symptom(symptom) + (violation.documented.empty() ? "" : " (documented)"));
   if (!record.unusable.empty()) results.push_back(fmt::format("unusable: {:.200}", record.unusable));
   const auto seconds = (mono_now() - began_) / 1s;
   const std::string head =
