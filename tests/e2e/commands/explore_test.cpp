@@ -22,8 +22,12 @@ TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
   });
   const std::string out = stale.db() + ".out";
   const Finished found = call_on_testbed(stale, {"explore", "--only", "leader/drop/10s", "--for", "12s", "--out", out});
-  const auto finding = nlohmann::json::parse(found.out).at("findings").at(0);
-  ASSERT_EQ(finding["signature"], "etcd-not-linearizable") << found.err;
+  const auto findings = nlohmann::json::parse(found.out).at("findings");
+  const auto match = std::find_if(findings.begin(), findings.end(), [](const nlohmann::json& any) {
+    return any.at("signature") == "etcd-not-linearizable";
+  });
+  ASSERT_TRUE(match != findings.end()) << found.err;
+  const nlohmann::json& finding = *match;
   EXPECT_NE(finding["documented"], "");
   EXPECT_GE(finding["witness"].size(), 2U);
   const std::string search_site = R"("$0" report --db "$1" --site "$2" &&

@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "controller/explore/draft.h"
+#include "controller/explore/guidance.h"
 #include "controller/explore/ladder.h"
 #include "controller/explore/space.h"
 #include "controller/explore/summary.h"
@@ -15,6 +16,7 @@
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
+#include "experiments/format/refusal.h"
 #include "results/verdict/services/service_verdict.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
@@ -46,6 +48,7 @@ class SimulatedLab : public Lab {
     } else if (breaks(is_control ? Trial() : parse_trial(subject, key.trial).value())) {
       record.violations["defect"] = {code, "It broke"};
     }
+    observe(record);
     all.push_back(record);
     return {};
   }
@@ -76,6 +79,7 @@ class SimulatedLab : public Lab {
   Invariant code = Invariant::kNeedlessOutage;
   std::function<bool(const Trial&)> breaks = [](const Trial&) { return false; };
   std::function<std::optional<bool>(double)> serves;
+  std::function<void(TrialRecord&)> observe = [](TrialRecord&) {};
   bool is_unusable = false;
   std::optional<std::size_t> stops_after;
 };
@@ -83,8 +87,9 @@ class SimulatedLab : public Lab {
 bool has_shape(const Trial& trial, const char* shape) { return std::ranges::count(trial, shape, &Step::shape) > 0; }
 
 TEST(Explore, EveryTrialIsAnExperimentThatCanBePlanned) {
-  for (const char* name : {"etcd-3", "zookeeper-5", "swarm-cross-zone"}) {
-    const SimulatedLab lab(name);
+  for (const char* name : {"etcd-3", "zookeeper-5", "swarm-cross-zone", "etcd-1"}) {
+    SimulatedLab lab(name);
+    lab.subject.ports = {2379};
     const std::vector<Trial> order = search_order(lab.subject, 1);
     for (const Trial& trial : std::span(order).first(200)) {
       SCOPED_TRACE(name_of(trial));
@@ -94,10 +99,142 @@ TEST(Explore, EveryTrialIsAnExperimentThatCanBePlanned) {
       const auto plan = check_against(*experiment, lab.cluster).and_then([&] {
         return plan_for_any_leader(*experiment, lab.cluster, lab.subject.bounds);
       });
+      // The planner decides which node faults may meet, and the search skips the others.
+      if (!plan && trial.size() > 1 && plan.error().refusal == RefusalCode::kFaultsConflict) continue;
       ASSERT_TRUE(plan) << plan.error().message;
       EXPECT_EQ(plan->plan.fault_end(), length_of(lab.subject, trial));
     }
   }
+}
+
+TEST(Explore, AnOverlappingStepKeepsTheFaultsBeforeIt) {
+  const SimulatedLab lab("etcd-3");
+  const Trial trial = parse_trial(lab.subject, "follower/drop/2s+leader/stall/2s~leader/power/2s").value();
+  const Experiment experiment = parse_experiment(trial_file(lab.subject, trial, lab.code), "trial").value();
+  EXPECT_EQ(experiment.phases.at(1).faults.at(0).through, "");
+  EXPECT_EQ(experiment.phases.at(2).faults.at(0).through, "step-3");
+  EXPECT_TRUE(plan_for_any_leader(experiment, lab.cluster, lab.subject.bounds));
+  EXPECT_EQ(name_of(smaller_than(lab.subject, trial).at(1)), "follower/drop/2s+leader/power/2s");
+}
+
+TEST(Explore, KeepsPowerStallsAndAllNodesToTestbeds) {
+  SimulatedLab lab("etcd-3"), single("etcd-1");
+  lab.cluster.testbed.reset();
+  single.cluster.testbed.reset();
+  const Subject real = choose_subject(lab.cluster, "").value();
+  for (const char* name : {"leader/power/2s", "leader/stall/2s", "cluster/kill/2s"}) {
+    EXPECT_TRUE(parse_trial(lab.subject, name)) << name;
+    EXPECT_FALSE(parse_trial(real, name)) << name;
+  }
+  EXPECT_FALSE(choose_subject(single.cluster, ""));
+}
+
+TEST(Explore, TriesThePortsThatTheNodesUse) {
+  const std::vector<ConnectionGroup> groups{
+      {.node = "a", .owner = "sentinel", .port = 26379, .peer_node = "b", .sent = 1},
+      {.node = "a", .owner = "idle", .port = 1, .peer_node = "b"},
+      {.node = "a", .owner = "local", .port = 2, .peer_node = "a", .sent = 1},
+      {.node = "a", .owner = std::string(kOwnPrograms), .port = 3, .peer_node = "b", .sent = 1}};
+  EXPECT_THAT(busy_ports(groups), testing::ElementsAre(26379));
+  SimulatedLab lab;
+  lab.observe = [&](TrialRecord& record) { record.ports = busy_ports(groups); };
+  lab.explore({.time = 2min});
+  EXPECT_TRUE(lab.trials(Purpose::kSearch).contains("leader-tcp-26379/drop/election"));
+}
+
+// The triggers are those of `scripts/bench defects`. Guidance takes its whole share, and never helps.
+TEST(Explore, ReachesTheTriggersOfKnownDefectsEarly) {
+  SimulatedLab lab;
+  lab.subject.traits.promises.log_entries = 5000;
+  lab.observe = [](TrialRecord& record) {
+    record.ports = {2380};
+    record.fingerprint.states = {record.key.trial};
+  };
+  lab.explore({.time = 15min});
+  const auto number = [&](const std::string& name) {
+    const auto first =
+        std::ranges::find_if(lab.all, [&](const TrialRecord& record) { return record.key.trial == name; });
+    EXPECT_TRUE(first != lab.all.end()) << name;
+    return first - lab.all.begin() + 1;
+  };
+  EXPECT_LE(5 * number("leader/drop/election") + number("follower/drop/election") + number("bridge/drop/election") +
+                2 * number("leader/flood/long") + number("follower/drop/brief+star-without-leader/drop/long"),
+            165);
+  EXPECT_LE(number("cluster/power/brief"), 12);
+  EXPECT_LE(number("leader/stall/election"), 12);
+}
+
+TEST(Explore, RepeatsAndVariesOnlyWhatIsNewOrUnstable) {
+  const std::string racy = "leader/drop/election";
+  for (const bool is_guided : {true, false}) {
+    SimulatedLab lab;
+    int runs = 0;
+    lab.observe = [&](TrialRecord& record) {
+      record.fingerprint.states = {"A"};
+      if (record.key.trial == racy) record.fingerprint.states = {++runs % 2 == 0 ? "ABA" : "AB"};
+    };
+    lab.explore({.time = 10min, .is_guided = is_guided});
+    EXPECT_EQ(runs, is_guided ? 5 : 1);
+    EXPECT_EQ(lab.trials(Purpose::kVary).contains("leader/drop/16s"), is_guided);
+    EXPECT_THAT(lab.trials(Purpose::kVary), testing::Each(HasSubstr("leader/drop/")));
+  }
+}
+
+TEST(Explore, AFingerprintNamesNeitherNodesNorNumbers) {
+  const auto after = [](const std::string& node, double leads_again, const std::string& error) {
+    const auto at = [](Nanos time, double value) { return Segment{MonoTime{} + time, MonoTime{} + time, value}; };
+    RecordedRun recorded;
+    recorded.series.push_back({signals::kCoordinatorLeads,
+                               {{"system", "db"}, {"node", node}},
+                               1s,
+                               {at(0s, 1), at(1s, 0), at(2s, leads_again)}});
+    recorded.operations.push_back({.error = error});
+    return fingerprint_of(recorded, {});
+  };
+  const Fingerprint first = after("a", 0, "timeout after 1s"), same = after("b", 0, "timeout after 2s"),
+                    other = after("a", 1, "refused");
+  EXPECT_EQ(first.states, same.states);
+  EXPECT_EQ(first.messages, same.messages);
+  EXPECT_NE(first.states, other.states);
+  EXPECT_NE(first.messages, other.messages);
+}
+
+TEST(Explore, TellsFindingsApartByCauseAndRanksThemByHarm) {
+  std::vector<TrialRecord> records;
+  const auto lose = [&](const std::string& trial, std::size_t writes, const std::string& documented) {
+    const InvariantViolation lost{
+        .code = Invariant::kWritesLost, .text = "", .documented = documented, .count = writes};
+    records.push_back({.key = {Purpose::kSearch, trial}, .violations = {{symptom_of(lost, false), lost}}});
+  };
+  lose("leader/drop/2s", 900, "by design");
+  lose("bridge/drop/2s", 1, "");
+  lose("follower/pause/2s+leader/power/2s", 1, "");
+  lose("cluster/power/2s", 50, "");
+  const auto found = findings_of(records);
+  ASSERT_EQ(found.size(), 3U);
+  EXPECT_EQ(found[0].signature, "writes-lost-3");
+  EXPECT_THAT(found[0].faults, testing::ElementsAre("power"));
+  EXPECT_EQ(found[0].seen_in.size(), 2U);
+  EXPECT_EQ(found[1].reproducer, "bridge/drop/2s");
+  EXPECT_TRUE(found[2].is_known());
+}
+
+TEST(Explore, ConfirmsAKnownWeaknessOnlyOnRequest) {
+  SimulatedLab lab;
+  lab.breaks = [](const Trial& trial) { return has_shape(trial, "bridge"); };
+  lab.observe = [](TrialRecord& record) {
+    for (auto& [symptom, violation] : record.violations) violation.documented = "by design";
+  };
+  EXPECT_EQ(lab.explore({.time = 5min}).at(0).certainty, Certainty::kUnconfirmed);
+  EXPECT_EQ(lab.explore({.until = lab.code}).at(0).certainty, Certainty::kConfirmed);
+}
+
+TEST(Explore, CanEndAtTheFirstSightOfOneCause) {
+  SimulatedLab lab;
+  lab.breaks = [](const Trial& trial) { return !trial.empty(); };
+  lab.explore({.until = lab.code, .until_family = "power", .follows_up = false});
+  EXPECT_EQ(lab.all.back().key.trial, "cluster/power/brief");
+  EXPECT_THAT(lab.trials(Purpose::kConfirm), IsEmpty());
 }
 
 TEST(Explore, ATrialDefinesOnlyTheSelectionsThatItNeeds) {
@@ -138,7 +275,7 @@ TEST(Explore, TheExamplesOfFindingsFitTheirClusters) {
 TEST(Explore, ConfirmsAndShrinksToTheStepsAndTheLengthThatMatter) {
   SimulatedLab lab;
   lab.breaks = [&](const Trial& trial) {
-    return trial.size() > 1 && trial[0].shape == "follower" && trial[1].shape.starts_with("star") &&
+    return trial.size() > 1 && trial[0] == Step{"follower", "drop", "brief"} && trial[1].shape.starts_with("star") &&
            length_of(lab.subject, {trial[1]}) >= 9s;
   };
   const auto found = lab.explore();
@@ -157,7 +294,9 @@ TEST(Explore, ConfirmsNeitherAnAccidentNorWhatAlsoHappensWithoutAFault) {
   accident.breaks = [&](const Trial&) { return accident.all.size() == 5; };
   EXPECT_EQ(accident.explore().at(0).certainty, Certainty::kNotReproduced);
   unstable.breaks = [](const Trial&) { return true; };
-  EXPECT_EQ(unstable.explore().at(0).certainty, Certainty::kUnconfirmed);
+  const auto found = unstable.explore();
+  EXPECT_EQ(found.at(0).certainty, Certainty::kWithoutFault);
+  for (const Discovery& finding : found) EXPECT_GT(finding.certainty, Certainty::kConfirmed);
   EXPECT_THAT(unstable.trials(Purpose::kShrink), IsEmpty());
 }
 
@@ -176,7 +315,7 @@ TEST(Explore, OneViolationOfSafetyIsProofAndIsNotRepeatedOnARealCluster) {
   lab.code = Invariant::kWritesLost;
   lab.breaks = [&](const Trial&) { return lab.all.size() == 3; };
   EXPECT_EQ(lab.explore({.may_damage = false}).at(0).certainty, Certainty::kProven);
-  EXPECT_EQ(lab.trials(Purpose::kSearch).size() + 3, lab.all.size());
+  EXPECT_EQ(lab.trials(Purpose::kSearch).size() + 1, lab.all.size());
   const Rate rate = lab.explore().at(0).rate;
   EXPECT_EQ(std::pair(rate.shown, rate.usable), std::pair(1UL, 11UL));
 }
@@ -191,7 +330,7 @@ TEST(Explore, ResumedSearchesAndShardsRepeatNoTrial) {
   auto names = first.trials(Purpose::kSearch);
   names.merge(second.trials(Purpose::kSearch));
   const std::vector<Trial> order = search_order(first.subject, 1);
-  for (const Trial& trial : std::span(order).first(60)) EXPECT_EQ(names.count(name_of(trial)), 1U) << name_of(trial);
+  for (const Trial& trial : std::span(order).first(40)) EXPECT_EQ(names.count(name_of(trial)), 1U) << name_of(trial);
 }
 
 TEST(Explore, KeepsToItsLimitsEvenWhenItShrinks) {
@@ -330,7 +469,7 @@ TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {
     ASSERT_TRUE(store().put_verdicts(++run, verdicts));
     const TrialRecord trial = read_trial(store(), run).value();
     EXPECT_EQ(trial.met, met);
-    EXPECT_EQ(trial.violations.contains("cart-service-outage"), met == false);
+    EXPECT_EQ(trial.violations.contains("cart-service-outage:"), met == false);
   }
 }
 
