@@ -1,6 +1,6 @@
 // Describes each injected fault in one sentence.
 import { ledBefore } from './facts';
-import { describeProcessFault, isWhole, kPast, together, type Fault } from './faults';
+import { describeProcessFault, isWhole, kPast, wholeTarget, together, type Fault } from './faults';
 import { length, overlaps } from './line';
 import { plain, type Rich, type Run } from './model';
 import { isProven } from './proof';
@@ -63,7 +63,7 @@ function describe(run: Run, fault: Fault): Rich {
   if (fault.kind === 'process') {
     if (fault.what.startsWith('hook')) return [`${upper(when(fault.from))}, ${fault.what} was run for `, ...who, '.'];
     const [verb, system] = fault.what.split(' ');
-    const subject: Rich = [system ? `${system} on ` : 'every process on ', ...who];
+    const subject: Rich = [`${system || wholeTarget(verb)} on `, ...who];
     const past = kPast[verb] ?? verb;
     return length(fault) < 0.1
       ? [upper(when(fault.from)) + ', ', ...subject, ` was ${past}.`]

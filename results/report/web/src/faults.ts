@@ -178,11 +178,19 @@ export function readFaults(document: Document, overNs: number): Fault[] {
   return faults.filter(fault => fault.until >= fault.from).sort((a, b) => a.from - b.from);
 }
 
-export const kPast: Record<string, string> = { kill: 'killed', pause: 'paused', stop: 'stopped', restart: 'restarted' };
+export const kPast: Record<string, string> = {
+  kill: 'killed',
+  pause: 'paused',
+  stop: 'stopped',
+  restart: 'restarted',
+  'disk-stall': 'stalled',
+};
+// Returns what a node fault acts on if it names no system.
+export const wholeTarget = (verb: string) => (verb.startsWith('disk-') ? 'every disk' : 'every process');
 // Describes a process fault, such as "every process killed", "etcd paused" or "hook drain".
 export function describeProcessFault(fault: Fault): string {
   const [verb, ...target] = fault.what.split(' ');
-  return kPast[verb] ? `${target.join(' ') || 'every process'} ${kPast[verb]}` : fault.what;
+  return kPast[verb] ? `${target.join(' ') || wholeTarget(verb)} ${kPast[verb]}` : fault.what;
 }
 
 // Merges equal process faults of several nodes that begin together and end within `apart` seconds of each other.
