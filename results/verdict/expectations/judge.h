@@ -101,8 +101,9 @@ enum class VerdictKind { kConfirmed, kRefuted, kInconclusive, kKnownDeviation, k
 
 // The version of the rules above, which is stored with each verdict. In version 1, `eventually` was confirmed by
 // any moment at which the condition held, also by an answer from before its phase. In version 2, a kill or a known
-// deviation excused the rest of the run, and a watch could fall silent.
-inline constexpr int kJudgeRules = 3;
+// deviation excused the rest of the run, and a watch could fall silent. In version 3, a documented weakness had no
+// limits.
+inline constexpr int kJudgeRules = 4;
 
 // The reason for a verdict.
 enum class VerdictCode {

@@ -52,7 +52,10 @@ HistoryChecker loss_checker(std::vector<Operation> recorded, const ReadBack& rea
   return [unrecorded, was_read](history::Operations operations) -> history::CheckResult {
     history::CheckResult lost = history::check_lost_writes(operations);
     const std::size_t count = count_lost(lost) + unrecorded;
-    if (count == 0) return {was_read ? history::Holds::kYes : history::Holds::kUnknown};
+    // The workloads' counts can stand in for the history, but do not cover the client kChanges.
+    const bool is_covered = lost.holds == history::Holds::kYes ||
+                            std::ranges::count(operations, ClientKind::kChanges, &Operation::client) == 0;
+    if (count == 0) return {was_read && is_covered ? history::Holds::kYes : history::Holds::kUnknown};
     return {history::Holds::kNo, history::describe_loss(count), std::move(lost.witness), count};
   };
 }

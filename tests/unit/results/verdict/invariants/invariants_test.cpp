@@ -548,6 +548,14 @@ TEST_F(InvariantsTest, OnlyTheWritesOfAnIsolatedLeaderMayBeLost) {
   EXPECT_EQ(state_of(kWritesLost), "violated");
 }
 
+TEST_F(InvariantsTest, TheWorkloadsCountsDoNotVouchForAChangeThatWasNotReadBack) {
+  set("write.lost", "a", 0);
+  operations_.push_back({.system = "s", .outcome = OperationOutcome::kOk});
+  EXPECT_EQ(state_of(kWritesLost), "held");
+  operations_[0].client = ClientKind::kChanges;
+  EXPECT_EQ(state_of(kWritesLost), "undecided");
+}
+
 TEST_F(InvariantsTest, APowerFailureOfAllNodesIsNoIsolationOfTheLeader) {
   set(kLeads, "a", 1, {{0, std::nullopt}, {31, 0}});
   set(kLeads, "b", 0, {{33, 1}});
