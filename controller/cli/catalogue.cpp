@@ -19,6 +19,7 @@
 #include "controller/plan/services.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
+#include "controller/testbed/disks.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/experiment/fault_parse.h"
 #include "experiments/format/experiment/guide.h"
@@ -63,6 +64,7 @@ Result<CatalogueEntry> entry_of(Experiment experiment, std::map<std::string, dou
 // Plans the experiment on the cluster and fills in its blast radius. An error explains why it cannot run there.
 Status plan_there(CatalogueEntry& entry, const Cluster& cluster, const std::map<std::string, double>& timers) {
   ZQ_RETURN_IF_ERROR(check_against(entry.experiment, cluster));
+  ZQ_RETURN_IF_ERROR(testbed::check_recipe_disks(entry.experiment, cluster));
   ZQ_TRY(OfflinePlan planned, plan_for_any_leader(entry.experiment, cluster, timers));
   for (const PlannedPhase& phase : planned.plan.phases) {
     for (const auto& [system, leader] : phase.leaders) {

@@ -19,6 +19,7 @@
 #include "controller/run/offline_plan.h"
 #include "controller/run/undeclared.h"
 #include "controller/systems/registry.h"
+#include "controller/testbed/disks.h"
 #include "controller/testbed/program.h"
 #include "controller/testbed/recipe.h"
 #include "experiments/format/experiment/experiment_check.h"
@@ -176,6 +177,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_RETURN_IF_ERROR(check_against(experiment, cluster));
   ZQ_RETURN_IF_ERROR(check_systems(cluster));
   ZQ_RETURN_IF_ERROR(check_nodes_of_recipe(cluster));
+  ZQ_RETURN_IF_ERROR(testbed::check_recipe_disks(experiment, cluster));
 
   PlanAssumptions given;
   ZQ_TRY(given.timers, parse_bounds(arguments.timers));

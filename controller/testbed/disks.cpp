@@ -9,6 +9,8 @@
 #include "agent/os/disk.h"
 #include "agent/os/file.h"
 #include "controller/testbed/cgroups.h"
+#include "controller/testbed/recipe.h"
+#include "experiments/format/refusal.h"
 
 namespace zq::testbed {
 
@@ -20,6 +22,20 @@ RunSetup disk_setup() {
 }
 
 bool has_disks(const RunSetup& setup) { return std::ranges::count(setup, SetupKind::kDisk, &SetupPart::kind) > 0; }
+
+Status check_recipe_disks(const Experiment& experiment, const Cluster& cluster) {
+  if (!cluster.testbed || cluster.compose() != nullptr) return {};
+  for (const Phase& phase : experiment.phases) {
+    for (const Fault& fault : phase.faults) {
+      if (!facts_of(fault.verb).on_disk) continue;
+      ZQ_TRY(const Recipe recipe, load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
+      if (recipe.has_disk) return {};
+      return fail(RefusalCode::kFaultNotEnforceable, "cannot inject {}: the recipe has no disks; add disk = true to it",
+                  facts_of(fault.verb).name);
+    }
+  }
+  return {};
+}
 
 Status create_disks(const Cluster& cluster) {
   const Layout layout{cluster.testbed_name()};

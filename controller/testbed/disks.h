@@ -3,6 +3,7 @@
 
 #include "agent/base/error.h"
 #include "controller/testbed/layout.h"
+#include "experiments/format/experiment/experiment.h"
 #include "results/records/setup.h"
 
 namespace zq::testbed {
@@ -11,6 +12,9 @@ namespace zq::testbed {
 [[nodiscard]] RunSetup disk_setup();
 // Returns whether the nodes of a testbed with this setup have disks.
 [[nodiscard]] bool has_disks(const RunSetup& setup);
+// Refuses an experiment that needs disks if the cluster's recipe has none. Whether this machine can make them is left
+// to the run, which may happen on another.
+Status check_recipe_disks(const Experiment& experiment, const Cluster& cluster);
 
 // Mounts a new disk on each node's data directory. Call it before the agents start.
 Status create_disks(const Cluster& cluster);

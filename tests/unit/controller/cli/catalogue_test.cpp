@@ -79,6 +79,15 @@ TEST(Catalogue, SameFilesRunOnMesosAndOnSwarm) {
   EXPECT_TRUE(std::ranges::includes(mesos_cross_zone, cross_zone));
 }
 
+TEST(Catalogue, OffersAStallOnlyIfTheRecipeHasDisks) {
+  const Experiment stall =
+      load_experiment(ZQ_SOURCE_DIR "/experiments/catalogue/t2-r3-leader-disk-stalls.toml").value();
+  Cluster cluster = load_cluster((kShipped / "etcd-3.toml").string()).value();
+  EXPECT_TRUE(plan_entry(stall, cluster));
+  cluster.testbed->recipe = ZQ_SOURCE_DIR "/experiments/recipes/bare.toml";
+  EXPECT_FALSE(plan_entry(stall, cluster));
+}
+
 TEST(Catalogue, IsSelectedByTopologyOrCaveat) {
   const auto entries = read_catalogue({}, nullptr);
   ASSERT_TRUE(entries) << entries.error().message;
