@@ -163,6 +163,7 @@ class EtcdTarget : public WriteTarget {
 
  private:
   struct WatchStream {
+    KeptConnection connection;  // a watch sends nothing, so only keepalive shows that its server has lost power
     std::string received;
     std::unique_ptr<HttpTransfer> transfer;
   };
@@ -253,10 +254,12 @@ class EtcdTarget : public WriteTarget {
     if (!stream.transfer) {
       stream.received.clear();
       const json body{{"create_request", {{"key", key}, {"start_revision", std::to_string(revision)}}}};
-      stream.transfer = client_.start(request_for("watch", body), options_.timeout, [&stream](std::string_view data) {
+      const auto append = [&stream](std::string_view data) {
         stream.received += data;
         return true;
-      });
+      };
+      stream.transfer = client_.start(request_for("watch", body), options_.names, options_.timeout, append,
+                                      {.kept = &stream.connection});
     }
     client_.perform();
     if (stream.transfer->result()) stream.transfer.reset();

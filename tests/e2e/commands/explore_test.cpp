@@ -65,5 +65,19 @@ until = "steady"
   EXPECT_EQ(done.exit_code, 0) << done.err;
 }
 
+// The servers close no connection, and a client that does not notice that would blame them.
+class SoundStores : public ::testing::TestWithParam<std::string> {};
+
+TEST_P(SoundStores, GiveNoFindingWhenAllNodesLosePower) {
+  const Workspace work(GetParam() + "-3.toml");
+  const Finished done =
+      call_on_testbed(work, {"explore", "--only", "cluster/power/brief", "--for", "30s", "--out", work.db() + ".out"});
+  const auto search = nlohmann::json::parse(done.out);
+  EXPECT_GT(search.at("trials"), search.at("unusable")) << done.err;
+  EXPECT_TRUE(search.at("findings").empty()) << done.err;
+}
+INSTANTIATE_TEST_SUITE_P(Catalogue, SoundStores, ::testing::Values("etcd", "zookeeper"),
+                         [](const auto& tried) { return tried.param; });
+
 }  // namespace
 }  // namespace zq::e2e
