@@ -168,6 +168,15 @@ bool is_proven_elsewhere(const Plan& plan, const Boundaries& boundaries, const B
   });
 }
 
+// Returns whether the nodes at one end are in a zone-down. Their processes are gone, which has a witness of its own.
+bool has_end_without_power(const Plan& plan, const BoundarySegment& boundary) {
+  const GroupId nodes = std::min(boundary.from, boundary.to);
+  return !plan.is_external(nodes) && std::ranges::any_of(plan.faults, [&](const PlannedFault& fault) {
+    return fault.packets && fault.processes && fault.nodes.contains(plan.groups[nodes].front()) &&
+           fault.window.from <= boundary.window.from && boundary.window.until <= fault.window.until;
+  });
+}
+
 void assess_boundary(const BoundarySegment& boundary, const RuleCounters& seen, const ProbeCounters& probed,
                      const std::string& from, const std::string& to, Findings& findings) {
   const FaultSegment& segment = *seen.segment;
@@ -275,7 +284,8 @@ Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_a
   ProbedBoundaries probed = probed_boundaries(plan, nodes, paths);
   for (const auto& [boundary, seen] : boundaries) {
     if (seen.dropped == 0 && requests_were_dropped(plan, boundaries, boundary, seen)) continue;
-    if (may_be_idle(plan, boundary, seen) && is_proven_elsewhere(plan, boundaries, boundary, seen)) {
+    if (may_be_idle(plan, boundary, seen) &&
+        (has_end_without_power(plan, boundary) || is_proven_elsewhere(plan, boundaries, boundary, seen))) {
       continue;
     }
     Findings found;

@@ -359,6 +359,24 @@ TEST(Gates, AnIdleExternalLeavesOpenOnlyAFaultThatIsAboutNothingElse) {
   EXPECT_THAT(fixture.assess().codes(), IsEmpty());
 }
 
+TEST(Gates, ANodeWithoutPowerNeedsNoPacketToTheOutside) {
+  Fixture run;
+  run.plan.externals.push_back({"outside"});
+  std::vector<ScheduleEntry>& entries = run.plan.schedules[0].entries;
+  entries = {{Direction::kIngress, 2, entries[0].segments}};
+  run.plan.schedules[1].entries.clear();
+  run.evidence[1].reported.set_group(2);
+  PlannedFault& power = run.plan.faults.emplace_back();
+  power.packets = power.processes = true;
+  power.window = entries[0].segments[0].window;
+  power.nodes = {1};
+  EXPECT_THAT(run.assess().codes(), ElementsAre(FindingCode::kFaultNotHit)) << "another node";
+  power.nodes = {0};
+  EXPECT_THAT(run.assess().codes(), IsEmpty());
+  power.window.until /= 2;
+  EXPECT_THAT(run.assess().codes(), ElementsAre(FindingCode::kFaultNotHit)) << "it has power again";
+}
+
 TEST(Gates, AFaultOnPodsNeedsOneOfTheirPackets) {
   Fixture run;
   for (NodeSchedule& schedule : run.plan.schedules) {
