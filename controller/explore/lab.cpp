@@ -4,7 +4,6 @@
 
 #include "agent/base/list.h"
 #include "controller/campaign/aftermath.h"
-#include "controller/explore/guidance.h"
 #include "results/report/log_text.h"
 #include "results/report/report.h"
 #include "results/report/run_report.h"
@@ -18,8 +17,7 @@ namespace {
 constexpr Nanos kLogsAround = std::chrono::seconds(5);
 constexpr std::size_t kMostBusyPorts = 6;
 
-constexpr std::array<std::string_view, 8> kPurposes{"survey", "control", "search", "confirm",
-                                                    "shrink", "rate",    "rung",   "vary"};
+constexpr std::array<std::string_view, 7> kPurposes{"survey", "control", "search", "confirm", "shrink", "rate", "rung"};
 
 std::string why_unusable(const RunReport& report, std::span<const FaultProof> proofs) {
   if (!says_something(report.run.verdict))
@@ -97,8 +95,7 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
                      .held = found.held,
                      .damage = find_damage(findings_in(report.events), found),
                      .ports = busy_ports(report.connections.groups),
-                     .was_idle = contains(findings_in(report.events).codes(), FindingCode::kFaultNotHit),
-                     .fingerprint = fingerprint_of(report, found)};
+                     .was_idle = contains(findings_in(report.events).codes(), FindingCode::kFaultNotHit)};
   // The history of a broken client may have gaps, and an interrupted run may not have stored all of it.
   if (report.run.is_cut_short() || contains(findings_in(report.events).codes(), FindingCode::kObserverBroken))
     return record;

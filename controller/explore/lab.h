@@ -18,8 +18,8 @@ namespace zq::explore {
 inline constexpr const char* kSubjectLabel = "subject";
 
 // kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake
-// explore limits`. kVary was chosen by guided_trial().
-enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung, kVary };
+// explore limits`.
+enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung };
 [[nodiscard]] std::string_view to_string(Purpose purpose);
 
 struct TrialKey {
@@ -28,7 +28,6 @@ struct TrialKey {
   std::string symptom = {};  // of the finding that it follows up
   bool operator==(const TrialKey&) const = default;
 
-  [[nodiscard]] bool searches() const { return purpose == Purpose::kSearch || purpose == Purpose::kVary; }
   // Returns whether it is a control trial that follows up no finding.
   [[nodiscard]] bool is_plain_control() const { return purpose == Purpose::kControl && symptom.empty(); }
   // Returns whether it follows up this symptom. Trials of older versions have only the part before the colon.
@@ -36,12 +35,6 @@ struct TrialKey {
     return other == symptom || other.starts_with(symptom + ":");
   }
   [[nodiscard]] std::map<std::string, std::string> labels() const;
-};
-
-// What the cluster did in a trial, without times and the names of nodes.
-struct Fingerprint {
-  std::set<std::string> states = {};      // the succession of leaders, and violations of all classes
-  std::set<std::uint64_t> messages = {};  // hashes of the patterns of clients' errors and of new log lines
 };
 
 struct TrialRecord {
@@ -59,7 +52,6 @@ struct TrialRecord {
   std::map<std::string, std::vector<std::string>> new_in_logs = {};
   std::vector<std::uint16_t> ports = {};  // see busy_ports()
   bool was_idle = false;  // it is unusable because no packet met a fault, which a repeat would not change
-  Fingerprint fingerprint = {};
 };
 // Returns what tells a violation apart from others and recurs when its trial is repeated: a name such as
 // "etcd-needless-election-after-heal", a colon, and its circumstances, which may be none.

@@ -5,7 +5,6 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/explore/findings.h"
-#include "controller/explore/guidance.h"
 #include "controller/explore/space.h"
 
 namespace zq::explore {
@@ -68,23 +67,8 @@ class Search {
       if (is_tried(trial) || !may_run(trial)) continue;
       ZQ_RETURN_IF_ERROR(repeat({Purpose::kSearch, trial}, end_, [&](const Rate&) { return !is_tried(trial); }));
       ZQ_RETURN_IF_ERROR(follow_up_if_due());
-      if (options_.is_guided && !is_done_) ZQ_RETURN_IF_ERROR(run_guided());
     }
     return {};
-  }
-
-  Status run_guided() {
-    std::set<std::string> harmful;
-    for (const TrialRecord& record : lab_.records()) {
-      if (!options_.may_damage && (!record.damage.empty() || !record.violations.empty()))
-        harmful.insert(record.key.trial);
-    }
-    const auto next = guided_trial(subject_, lab_.records(), options_.seed, [&](const Trial& trial) {
-      return !harmful.contains(name_of(trial)) && may_run(trial);
-    });
-    if (!next) return {};
-    ZQ_RETURN_IF_ERROR(run_once({Purpose::kVary, *next}));
-    return follow_up_if_due();
   }
 
   [[nodiscard]] bool may_run(const Trial& trial) const {
@@ -93,7 +77,8 @@ class Search {
 
   [[nodiscard]] bool is_tried(const Trial& trial) const {
     return std::ranges::any_of(lab_.records(), [name = name_of(trial)](const TrialRecord& record) {
-      return record.key.searches() && record.key.trial == name && (record.unusable.empty() || record.was_idle);
+      return record.key.purpose == Purpose::kSearch && record.key.trial == name &&
+             (record.unusable.empty() || record.was_idle);
     });
   }
 

@@ -139,7 +139,7 @@ Summary summarise(const Subject& subject, std::span<const TrialRecord> records) 
     }
     summary.checked.insert(record.held.begin(), record.held.end());
     if (record.key.purpose == Purpose::kControl) ++summary.controls;
-    if (!record.key.searches()) continue;
+    if (record.key.purpose != Purpose::kSearch) continue;
     const Trial trial = parse_trial(subject, record.key.trial).value_or(Trial());
     if (trial.size() > 1) ++summary.sequences;
     for (CoverageCell& cell : summary.cells) {

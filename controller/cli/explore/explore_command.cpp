@@ -20,7 +20,7 @@ struct ExploreArguments {
   std::string time = "30m", shard = "1/1", until;
   std::vector<std::string> only, kinds;
   std::uint32_t seed = 1;
-  bool report = false, no_confirm = false, no_guidance = false;
+  bool report = false, no_confirm = false;
 };
 
 Result<explore::SearchOptions> search_options(const ExploreArguments& arguments, SearchSession& session) {
@@ -30,8 +30,7 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
                                  .until = find_invariant(until.front()),
                                  .may_damage = !session.cluster().is_real() || arguments.lab.safety.keep_going,
                                  .until_family = std::string(until.size() == 2 ? until.back() : ""),
-                                 .follows_up = !arguments.no_confirm,
-                                 .is_guided = !arguments.no_guidance};
+                                 .follows_up = !arguments.no_confirm};
   const bool has_family = std::ranges::count(explore::kKinds, options.until_family, &explore::StepKind::family) > 0;
   if (!arguments.until.empty() && (!options.until || (until.size() > 1 && !has_family)))
     return fail(ErrorCode::kInput,
@@ -133,8 +132,6 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       ->option_text("CODE[/FAMILY]");
   command->add_flag("--no-confirm", arguments->no_confirm,
                     "Neither confirm nor shrink findings; --until then ends at the first occurrence");
-  command->add_flag("--no-guidance", arguments->no_guidance,
-                    "Do not repeat and vary the trials that showed something new");
   command->add_flag("--report", arguments->report, "Only report the recorded trials, such as those of merged shards");
   add_limits_command(*command, exit_code);
   on_call(command, arguments, exit_code, run_exploration);

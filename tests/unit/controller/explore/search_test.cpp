@@ -8,7 +8,6 @@
 
 #include "agent/base/list.h"
 #include "controller/explore/draft.h"
-#include "controller/explore/guidance.h"
 #include "controller/explore/ladder.h"
 #include "controller/explore/space.h"
 #include "controller/explore/summary.h"
@@ -142,14 +141,11 @@ TEST(Explore, TriesThePortsThatTheNodesUse) {
   EXPECT_TRUE(lab.trials(Purpose::kSearch).contains("leader-tcp-26379/drop/election"));
 }
 
-// The triggers are those of `scripts/bench defects`. Guidance takes its whole share, and never helps.
+// The triggers are those of `scripts/bench defects`.
 TEST(Explore, ReachesTheTriggersOfKnownDefectsEarly) {
   SimulatedLab lab;
   lab.subject.traits.promises.log_entries = 5000;
-  lab.observe = [](TrialRecord& record) {
-    record.ports = {2380};
-    record.fingerprint.states = {record.key.trial};
-  };
+  lab.observe = [](TrialRecord& record) { record.ports = {2380}; };
   lab.explore({.time = 15min});
   const auto number = [&](const std::string& name) {
     const auto first =
@@ -162,41 +158,6 @@ TEST(Explore, ReachesTheTriggersOfKnownDefectsEarly) {
             165);
   EXPECT_LE(number("cluster/power/brief"), 12);
   EXPECT_LE(number("leader/stall/election"), 12);
-}
-
-TEST(Explore, RepeatsAndVariesOnlyWhatIsNewOrUnstable) {
-  const std::string racy = "leader/drop/election";
-  for (const bool is_guided : {true, false}) {
-    SimulatedLab lab;
-    int runs = 0;
-    lab.observe = [&](TrialRecord& record) {
-      record.fingerprint.states = {"A"};
-      if (record.key.trial == racy) record.fingerprint.states = {++runs % 2 == 0 ? "ABA" : "AB"};
-    };
-    lab.explore({.time = 10min, .is_guided = is_guided});
-    EXPECT_EQ(runs, is_guided ? 5 : 1);
-    EXPECT_EQ(lab.trials(Purpose::kVary).contains("leader/drop/16s"), is_guided);
-    EXPECT_THAT(lab.trials(Purpose::kVary), testing::Each(HasSubstr("leader/drop/")));
-  }
-}
-
-TEST(Explore, AFingerprintNamesNeitherNodesNorNumbers) {
-  const auto after = [](const std::string& node, double leads_again, const std::string& error) {
-    const auto at = [](Nanos time, double value) { return Segment{MonoTime{} + time, MonoTime{} + time, value}; };
-    RecordedRun recorded;
-    recorded.series.push_back({signals::kCoordinatorLeads,
-                               {{"system", "db"}, {"node", node}},
-                               1s,
-                               {at(0s, 1), at(1s, 0), at(2s, leads_again)}});
-    recorded.operations.push_back({.error = error});
-    return fingerprint_of(recorded, {});
-  };
-  const Fingerprint first = after("a", 0, "timeout after 1s"), same = after("b", 0, "timeout after 2s"),
-                    other = after("a", 1, "refused");
-  EXPECT_EQ(first.states, same.states);
-  EXPECT_EQ(first.messages, same.messages);
-  EXPECT_NE(first.states, other.states);
-  EXPECT_NE(first.messages, other.messages);
 }
 
 TEST(Explore, TellsFindingsApartByCauseAndRanksThemByHarm) {
