@@ -73,20 +73,41 @@ bool may_have_accepted(const Evaluation& run, const Series& leads, const std::st
   });
 }
 
+// The result of times_deposed() for each member.
+using DeposedLeaders = std::vector<std::pair<const Series*, Stretches>>;
+
+// Returns whether the loss of a write is that of a deposed leader. If the client could also reach another leader, that
+// one must have kept the lead until the deposed one rejoined. Otherwise its writes may be those that were discarded.
+bool is_of_deposed_leader(const Evaluation& run, const DeposedLeaders& leaders, const std::string& client,
+                          Stretch time) {
+  std::optional<MonoTime> rejoined;
+  Group others;
+  for (const auto& [leads, times] : leaders) {
+    if (!may_have_accepted(run, *leads, client, time)) continue;
+    const auto deposed = std::ranges::find_if(
+        times, [&](const Stretch& stretch) { return stretch.from <= time.until && time.from < stretch.until; });
+    if (deposed != times.end())
+      rejoined = std::max(rejoined.value_or(time.until), deposed->until);
+    else if (!where(*leads, is_up, time).empty())
+      others.push_back(leads);
+  }
+  if (!rejoined) return false;
+  const Stretch rivalry{time.until, *rejoined};
+  return std::ranges::all_of(others, [&](const Series* leads) { return where(*leads, is_down, rivalry).empty(); });
+}
+
 void admit_isolated_writes(const Evaluation& run, const RecordedSystem& system, Nanos lag,
                            std::vector<Operation>& operations) {
-  for (const Series* leads : leadership_of(run, system)) {
-    for (const Stretch& deposed : times_deposed(run, system, *leads, lag)) {
-      for (Operation& write : operations) {
-        const bool changes = write.kind == OperationKind::kWrite || write.kind == OperationKind::kCas ||
-                             write.kind == OperationKind::kDelete;
-        if (!changes || write.outcome != OperationOutcome::kOk || !write.end_mono_ns) continue;
-        const Stretch time{mono_from_ns(write.start_mono_ns - write.uncertainty_ns),
-                           mono_from_ns(*write.end_mono_ns + write.uncertainty_ns)};
-        if (deposed.from <= time.until && time.from < deposed.until && may_have_accepted(run, *leads, write.node, time))
-          write.outcome = OperationOutcome::kUnknown;
-      }
-    }
+  DeposedLeaders leaders;
+  for (const Series* leads : leadership_of(run, system))
+    leaders.emplace_back(leads, times_deposed(run, system, *leads, lag));
+  for (Operation& write : operations) {
+    const bool changes = write.kind == OperationKind::kWrite || write.kind == OperationKind::kCas ||
+                         write.kind == OperationKind::kDelete;
+    if (!changes || write.outcome != OperationOutcome::kOk || !write.end_mono_ns) continue;
+    const Stretch time{mono_from_ns(write.start_mono_ns - write.uncertainty_ns),
+                       mono_from_ns(*write.end_mono_ns + write.uncertainty_ns)};
+    if (is_of_deposed_leader(run, leaders, write.node, time)) write.outcome = OperationOutcome::kUnknown;
   }
 }
 

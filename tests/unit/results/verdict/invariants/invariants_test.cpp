@@ -556,6 +556,19 @@ TEST_F(InvariantsTest, TheWorkloadsCountsDoNotVouchForAChangeThatWasNotReadBack)
   EXPECT_EQ(state_of(kWritesLost), "undecided");
 }
 
+TEST_F(InvariantsTest, OfTwoReachableLeadersOnlyTheOldOneMayLoseWrites) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  faults_.back().is_partial = true;
+  set(kLeads, "a", 1, {{35, 0}});
+  set(kLeads, "b", 0, {{4, 1}});
+  EXPECT_EQ(state_after_losing("b", 10), "documented");
+  set(kLeads, "a", 1);
+  set(kLeads, "b", 0, {{4, 1}, {35, 0}});
+  EXPECT_EQ(state_after_losing("b", 10), "violated") << "the old leader prevailed";
+  faults_.back().is_partial = false;
+  EXPECT_EQ(state_after_losing("b", 33), "violated") << "after the heal, clients reach both";
+}
+
 TEST_F(InvariantsTest, APowerFailureOfAllNodesIsNoIsolationOfTheLeader) {
   set(kLeads, "a", 1, {{0, std::nullopt}, {31, 0}});
   set(kLeads, "b", 0, {{33, 1}});
