@@ -98,7 +98,7 @@ class Availability {
       const Stretches bad = line.where_certain(differs, run_.whole, election, run_.uncertainty());
       if (!is_due || bad.empty() || bad.back().until < end) continue;
       run_.add_late(Invariant::kNotRecovered,
-                    fmt::format("{} nodes of {} {} at the end, {}, instead of {}", after, system_.name, verb,
+                    fmt::format("{} of the nodes of {} {} at the end, {}, instead of {}", after, system_.name, verb,
                                 run_.when(end), before),
                     {bad.back()}, system_);
       return;
