@@ -1,13 +1,11 @@
 #include "tests/support/disk.h"
 
-#include <fcntl.h>
-#include <linux/fs.h>
-#include <sys/ioctl.h>
 #include <sys/mount.h>
 
 #include <filesystem>
 #include <fstream>
 
+#include "agent/os/loop_mount.h"
 #include "tests/support/netns_fixture.h"
 
 namespace zq::test {
@@ -15,15 +13,10 @@ namespace {
 
 // The image is in memory: how long it takes to sync must not depend on what others write.
 constexpr const char* kImages = "/dev/shm";
-// ext4's own way to play a loss of power (fs/ext4/ext4.h: EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH).
-constexpr unsigned long kShutDown = _IOR('X', 125, __u32);
-constexpr __u32 kWithoutFlush = 2;
 
-void control(const std::string& folder, unsigned long request, const void* argument) {
-  const UniqueFd fd(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd || ::ioctl(fd.get(), request, argument) != 0) {
-    throw std::runtime_error(folder + ": " + std::strerror(errno));
-  }
+void control(const LoopMount& disk, Status (VerifiedMount::*request)() const) {
+  const Status done = VerifiedMount::open(disk).and_then(request);
+  if (!done) throw std::runtime_error(done.error().message);
 }
 
 }  // namespace
@@ -46,7 +39,7 @@ void Disk::mount() const { shell(fmt::format("mount -o loop {} {}", image_, fold
 void Disk::hang() {
   // The pipe closes even if this process is killed: a process that waits for the disk cannot end.
   thawing_.reset(::popen(("read _; fsfreeze --unfreeze " + folder_).c_str(), "we"));
-  control(folder_, FIFREEZE, nullptr);
+  control({image_, folder_}, &VerifiedMount::freeze);
 }
 
 void Disk::fill() {
@@ -62,7 +55,7 @@ void Disk::recover() {
 }
 
 void Disk::lose_power() {
-  control(folder_, kShutDown, &kWithoutFlush);
+  control({image_, folder_}, &VerifiedMount::shut_down);
   (void)::umount2(folder_.c_str(), MNT_DETACH);
   // Open files keep the dead file system and its image in use, so that a copy is mounted.
   const std::string dead = std::exchange(image_, image_ + "x");
