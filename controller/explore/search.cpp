@@ -89,7 +89,8 @@ class Search {
   Status run_once(const Task& task) {
     const Invariant expected = task.finding == nullptr ? Invariant::kNotRecovered : task.finding->violation.code;
     // Haste may be why the previous trial was unusable.
-    const bool brisk = !impairs(task.trial) && (lab_.records().empty() || lab_.records().back().unusable.empty());
+    const bool brisk =
+        !needs_measuring(task.trial) && (lab_.records().empty() || lab_.records().back().unusable.empty());
     return lab_.run(task.key(), trial_file(subject_, task.trial, expected, task.purpose != Purpose::kControl), brisk);
   }
 

@@ -111,15 +111,13 @@ Nanos expected_cost(const Subject& subject, Trial trial) {
 }
 
 // A brief impairment has too few probes, and a shutdown must be over within half of its fault.
-bool needs_time(const Step& step) { return impairs({step}) || step.kind == "flap" || step.kind == "stop"; }
+bool needs_time(const Step& step) { return needs_measuring({step}) || step.kind == "stop"; }
 
 bool may_follow(const Step& before, const Step& step) {
   // These do not name the leader, so the next step would have to find one while there may be none.
   if (contains(std::array{"cluster", "successor", "worker"}, before.shape) && step.shape != before.shape) return false;
-  if (step.overlaps) {
-    // Another fault would spoil their measurement.
-    return !impairs({before, step}) && before.kind != "flap" && step.kind != "flap";
-  }
+  // Another fault would spoil a measurement.
+  if (step.overlaps) return !needs_measuring({before, step});
   // A server that is only just starting or resuming cannot show that it has stopped answering.
   return step_kind(before.kind).node_fault.empty() || step_kind(step.kind).node_fault.empty() ||
          (before.shape == "leader" && step.shape.starts_with("follower")) ||

@@ -120,6 +120,8 @@ std::optional<StepLength> step_length(const Subject& subject, const Step& step) 
   return StepLength{{}, to_seconds(*time)};
 }
 
+bool impairs(const Step& step) { return step_kind(step.kind).family == "impairment"; }
+
 FaultDraft fault_on(const Subject& subject, const Step& step, const Shape& shape, const Shape::Sides& sides) {
   FaultDraft fault{.kind = shape.one_way ? "one-way" : "partition",
                    .sides = sides,
@@ -129,7 +131,7 @@ FaultDraft fault_on(const Subject& subject, const Step& step, const Shape& shape
                    .reject = step.kind == "reject"};
   if (subject.is_services()) fault.externals = shape.isolates() ? sides.back() : "reachable";
   const double period = subject.is_services() ? kZoneFlapPeriod : subject.bounds.at("election_max");
-  if (impairs({step})) fault.kind = "impair";
+  if (impairs(step)) fault.kind = "impair";
   const PartitionThreshold severe = partition_threshold(subject.bounds);
   if (step.kind == "delay") fault.impairments["delay"] = fmt::format("{:.0f}ms", to_seconds(severe.delay) * 1000);
   if (step.kind == "loss") fault.impairments["loss"] = fmt::format("{:.0f}%", severe.loss * 100);
@@ -305,8 +307,8 @@ Nanos length_of(const Subject& subject, const Trial& trial) {
   return from_seconds(seconds);
 }
 
-bool impairs(const Trial& trial) {
-  return std::ranges::any_of(trial, [](const Step& step) { return step_kind(step.kind).family == "impairment"; });
+bool needs_measuring(const Trial& trial) {
+  return std::ranges::any_of(trial, [](const Step& step) { return impairs(step) || step.kind == "flap"; });
 }
 
 std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected, bool faults) {

@@ -68,8 +68,8 @@ Result<Trial> parse_trial(const Subject& subject, std::string_view name);
 [[nodiscard]] std::string title_of(const Subject& subject, const Trial& trial);
 // Returns the longest time for which its faults can last.
 [[nodiscard]] Nanos length_of(const Subject& subject, const Trial& trial);
-// Returns whether a step delays or limits packets, which needs longer measurements to verify.
-[[nodiscard]] bool impairs(const Trial& trial);
+// Returns whether a step lets some packets through, so that only longer measurements can verify it.
+[[nodiscard]] bool needs_measuring(const Trial& trial);
 
 // Returns the experiment file of a trial. Without `faults` it has only the trial's phases and load, as its control.
 [[nodiscard]] std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected,

@@ -14,6 +14,7 @@
 #include "controller/plan/evaluate.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
+#include "controller/verify/path_measure.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/refusal.h"
 #include "results/verdict/services/service_verdict.h"
@@ -102,6 +103,8 @@ TEST(Explore, EveryTrialIsAnExperimentThatCanBePlanned) {
       if (!plan && trial.size() > 1 && plan.error().refusal == RefusalCode::kFaultsConflict) continue;
       ASSERT_TRUE(plan) << plan.error().message;
       EXPECT_EQ(plan->plan.fault_end(), length_of(lab.subject, trial));
+      const auto is_measured = [&](const PlannedPath& path) { return ever_impaired(plan->plan, path, kPathPort); };
+      EXPECT_TRUE(needs_measuring(trial) || std::ranges::none_of(planned_paths(lab.cluster, plan->plan), is_measured));
     }
   }
 }
