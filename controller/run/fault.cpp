@@ -499,7 +499,9 @@ Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparati
     if (const auto& allows = run.options.may_impair)
       ZQ_RETURN_IF_ERROR(allows(fault.before.lead + preparation.plan.fault_end()));
     run.log.event(EventKind::kNote, "the fault is postponed: " + loaded.error().message);
+    const MonoTime earliest = fault.earliest;
     fault = set_fault(run, preparation, std::move(fault.before));
+    fault.earliest = earliest;
   }
   watch.excuse_silence();
   watch.hook_targets().begin(preparation.plan, preparation.steps, fault.at);

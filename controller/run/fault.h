@@ -13,6 +13,7 @@ namespace zq {
 struct FaultInForce {
   Baseline before;
   MonoTime at;                        // T, the start of the first fault
+  MonoTime earliest = at;             // T before any postponement, which may reach a node too late
   std::vector<ClockEstimate> clocks;  // each node's clock offset, estimated for `at`
   std::unique_ptr<ProcessSteps> steps;
   std::map<NodeId, zonequake::EvidenceReply> counters = {};  // latest packet counters

@@ -101,7 +101,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     const Status recovered = catch_exceptions([&] { return watch_recovery(run, watch, *preparation, *fault, healed); });
     if (!recovered) early = end_early(run, recovered.error(), true, true);
   }
-  if (fault && healed.everywhere && healed.at < fault->at) {  // the fault never started
+  if (fault && healed.everywhere && healed.at < fault->earliest) {  // the fault never started
     set = nullptr;
     run.records.update([](RunRecord& record) { record.fault_mono_ns.reset(); });
   }

@@ -987,6 +987,14 @@ TEST(WholeRun, PassesAfterPostponingTheFaultForASlowAgent) {
   EXPECT_GT(s.record.fault_mono_ns.value() - s.record.started_mono_ns, Nanos{8s}.count());
 }
 
+TEST(WholeRun, DoesNotDenyAFaultThatASlowAgentMayHaveStarted) {
+  Scenario s;
+  s.does.fails["load"] = ErrorCode::kTimeout;
+  s.run();
+  EXPECT_EQ(s.outcome.verdict, RunVerdict::kInvalid);
+  EXPECT_TRUE(s.record.fault_mono_ns.has_value());
+}
+
 TEST(WholeRun, EndsTheFaultOnceTheVerdictsAreDecided) {
   Scenario s;
   s.lasts = "10m";
