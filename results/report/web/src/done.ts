@@ -44,6 +44,8 @@ function nothing({ planned, verdict, document }: Run): string {
     return goesOn ? 'No fault is planned: this run only observes.' : 'No fault was planned: this run only observed.';
   if (goesOn) return 'The fault has not started yet.';
   if (verdict === 'unfinished') return 'The fault had not started yet when this copy was made.';
+  // A node may have started the fault before its postponement arrived.
+  if (verdict === 'invalid' && document.run.fault_mono_ns !== null) return document.report.injected;
   return 'No fault was injected: the run ended before the fault’s start.';
 }
 

@@ -251,6 +251,12 @@ test('a run without a fault says why there was none', () => {
   assert.equal(described('running'), 'The fault has not started yet.');
   assert.equal(described('running', copied), 'The fault had not started yet when this copy was made.');
   assert.equal(described('aborted'), 'No fault was injected: the run ended before the fault’s start.');
+  const postponed = (document: Document) => {
+    document.run.fault_mono_ns = recorded().run.fault_mono_ns;
+    document.phases = [phase('baseline', -10, 0), phase('split', 0, 30, null), phase('recovery', 30, 60, [-5, -3])];
+    document.report.injected = 'No node reported.';
+  };
+  assert.equal(described('invalid', postponed), 'No node reported.');
   assert.equal(described('running', unplanned), 'Nothing is planned yet.');
   assert.equal(described('invalid', unplanned), 'No fault was injected: the run ended before it had a plan.');
   assert.equal(described('running', watching), 'No fault is planned: this run only observes.');
