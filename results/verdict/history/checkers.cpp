@@ -220,7 +220,10 @@ CheckResult check_watch_end(const std::string& node, const Operation* last_event
 }
 
 // A client may be told to rely on only half of its session, and a new leader starts all leases again.
-constexpr std::int64_t kLeasesUntilExpiry = 3, kExpirySlackNs = 5'000'000'000;
+std::int64_t longest_expiry_ns(const Operation& lock) {
+  constexpr std::int64_t kLeases = 3, kSlackNs = 5'000'000'000;
+  return kLeases * lock.lease_ns + kSlackNs;
+}
 
 // Checks the operations on one key of the client kLeases, which begin with the lock. Reads follow once it is abandoned.
 CheckResult check_expiry(const OperationList& operations, std::int64_t healed_mono_ns) {
@@ -237,10 +240,33 @@ CheckResult check_expiry(const OperationList& operations, std::int64_t healed_mo
     if (previous != nullptr)
       answered_ns += std::min(read->start_mono_ns - previous->start_mono_ns, kLongestAnswerGapNs);
     previous = read;
-    if (answered_ns > kLeasesUntilExpiry * lock.lease_ns + kExpirySlackNs)
+    if (answered_ns > longest_expiry_ns(lock))
       return violated(fmt::format("A lease that {} had abandoned did not expire", lock.node), {&lock, read});
   }
   return {};
+}
+
+// Elections may prolong a lease, but not without end. During a fault, only an acknowledged write shows that the store
+// could have removed the key, so this counts the seconds in which the lease's node got one.
+CheckResult check_prolonging(const OperationList& operations, Operations all) {
+  const Operation &lock = *operations.front(), *first = nullptr, *last = nullptr;
+  for (const Operation* read : operations) {
+    if (!is_read(*read) || !read->value) continue;
+    if (first == nullptr) first = read;
+    last = read;
+  }
+  const std::int64_t allowed_ns = 2 * longest_expiry_ns(lock);
+  if (last == nullptr || last->start_mono_ns - first->start_mono_ns <= allowed_ns) return {};
+  std::set<std::int64_t> seconds;
+  for (const Operation& write : all) {
+    const bool is_own = write.node == lock.node && write.kind == OperationKind::kWrite && is_ok(write);
+    if (is_own && earliest(write) > latest(*first) && latest(write) < earliest(*last))
+      seconds.insert(write.start_mono_ns / std::nano::den);
+  }
+  if (std::ssize(seconds) * std::nano::den <= allowed_ns) return {};
+  return violated(
+      fmt::format("A lease that {} had abandoned outlived {} s of acknowledged writes", lock.node, seconds.size()),
+      {&lock, last});
 }
 
 OperationList filtered(OperationList operations, bool (*is_wanted)(const Operation&)) {
@@ -357,6 +383,7 @@ CheckResult check_leases(Operations operations, std::int64_t healed_mono_ns) {
     if (list.back()->kind != OperationKind::kRead) continue;
     CheckResult expiry = check_expiry(list, healed_mono_ns);
     if (expiry.holds == Holds::kNo) return expiry;
+    if (CheckResult prolonged = check_prolonging(list, operations); prolonged.holds == Holds::kNo) return prolonged;
     expiries.insert(expiry.holds);
   }
   return held_if(was_renewed && expiries == std::set{Holds::kYes});

@@ -41,7 +41,8 @@ struct CheckResult {
 // A lock has one holder at a time, stays with it for its lease, and has increasing fencing tokens (revisions).
 [[nodiscard]] CheckResult check_locks(Operations operations);
 // No lease of the client kLeases ends before its time, and each abandoned one expires. An election may prolong all
-// leases, so only the time after `healed_mono_ns` in which the quorum answered every read counts as a delay.
+// leases, so only the time after `healed_mono_ns` in which the quorum answered every read counts as a delay. Over
+// any number of elections, a lease may last twice as long while its node's writes are acknowledged.
 [[nodiscard]] CheckResult check_leases(Operations operations, std::int64_t healed_mono_ns);
 // Each member's copy of a key equals what its writer read before. A difference counts only if the writer read the same
 // again afterwards. The workload reads a copy only when the member has caught up with that first read.

@@ -346,8 +346,9 @@ Holds leases_hold(Ops all, std::int64_t healed = 0) {
   constexpr std::int64_t kScale = 1'000'000;
   for (Operation& operation : all) {
     for (std::int64_t* time : {&operation.start_mono_ns, &*operation.end_mono_ns, &operation.lease_ns}) *time *= kScale;
+    if (operation.kind != kWrite) operation.client = ClientKind::kLeases;
   }
-  return check_leases(of_client(ClientKind::kLeases, std::move(all)), healed * kScale).holds;
+  return check_leases(all, healed * kScale).holds;
 }
 
 Ops renewed_and_expired() {
@@ -379,6 +380,21 @@ TEST(Leases, AnAbandonedOneMustExpireWhileTheQuorumAnswers) {
   Ops with_election = seen_every(500) + gone;
   with_election[20].outcome = OperationOutcome::kUnknown;
   EXPECT_EQ(leases_hold(with_election), Holds::kYes);
+}
+
+TEST(Leases, FaultsCannotProlongOneForEverWhileWritesSucceed) {
+  const auto with_writes = [](const char* node, int from, int until, OperationOutcome outcome = OperationOutcome::kOk) {
+    Ops all = renewed_and_expired() + Op("a", kRead, "x", 5000, 5010) + Op("a", kRead, "x", 60'000, 60'010) +
+              Op("a", kRead, "", 90'000, 90'010);
+    for (int at = from; at < until; at += 400)
+      all.push_back(Op(node, kWrite, "w", at, at + 10).own("w").with(&Operation::outcome, outcome));
+    return leases_hold(all, 90'000);
+  };
+  EXPECT_EQ(with_writes("a", 6000, 35'000), Holds::kNo);
+  EXPECT_EQ(with_writes("a", 6000, 34'000), Holds::kYes);
+  EXPECT_EQ(with_writes("a", 40'000, 90'000), Holds::kYes) << "it may have expired right after it was last seen";
+  EXPECT_EQ(with_writes("a", 0, 90'000, OperationOutcome::kUnknown), Holds::kYes) << "the disk may have stalled";
+  EXPECT_EQ(with_writes("b", 0, 90'000), Holds::kYes) << "its own node may have been isolated";
 }
 
 }  // namespace
