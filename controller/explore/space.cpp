@@ -37,7 +37,9 @@ std::vector<TrialQueue> queues_of_links(std::span<const Shape> shapes) {
       2,
       {"leader/flood/long", "leader/drop/long", "follower/flood/long", "worker/drop/long", "leader/pause/long",
        "follower/drop/long", "leader/flap/long", "leader/stall/long", "follower/flap/long", "worker/flap/long"}};
-  return {partitions, ports, lagging, degraded, lasting};
+  // Some damage only adds up over many elections. The share is large because most end long before their limit.
+  const TrialQueue failovers{4, {"leaders/drop/failover"}};
+  return {partitions, ports, lagging, degraded, lasting, failovers};
 }
 
 std::vector<TrialQueue> queues_of_nodes() {
@@ -66,7 +68,7 @@ std::vector<Step> single_steps(const Subject& subject) {
   std::vector<Step> steps;
   for (const Shape& shape : shapes_of(subject)) {
     for (const std::string& kind : names_of(kKinds)) {
-      if (shape.name == "successor" || !applies(subject, shape, kind)) continue;
+      if (shape.name == "successor" || shape.rounds > 1 || !applies(subject, shape, kind)) continue;
       for (const std::string length : {"brief", "election", "long"}) {
         if (kind != "flood" || length == "long") steps.push_back({shape.name, kind, length});
       }

@@ -18,6 +18,10 @@ namespace {
 constexpr double kSlowestFlood = 50;    // writes per second
 constexpr double kFloodMargin = 1.3;    // a log is truncated only from time to time
 constexpr double kZoneFlapPeriod = 10;  // seconds; long enough for usual health checks to notice each change
+constexpr int kFailovers = 15;          // about a minute with usual timeouts, which is many times a client's lease
+
+// Returns the selection of the node that leads when a round begins.
+std::string leader_in(int round) { return round == 0 ? "lead" : fmt::format("lead{}", round + 1); }
 
 std::string voter(std::size_t index) { return index == 0 ? "lead" : fmt::format("follower{}", index); }
 
@@ -79,7 +83,8 @@ std::optional<Shape> find_shape(const Subject& subject, const std::string& name)
   const std::uint16_t port = parse_integer<std::uint16_t>(name.substr(name.rfind('-') + 1)).value_or(0);
   for (const Shape& shape : shapes_of(subject)) {
     if (shape.name == name) return shape;
-    if (port != 0 && shape.isolates() && shape_of_port(shape, port).name == name) return shape_of_port(shape, port);
+    if (port != 0 && shape.isolates() && shape.rounds == 1 && shape_of_port(shape, port).name == name)
+      return shape_of_port(shape, port);
   }
   return std::nullopt;
 }
@@ -147,9 +152,15 @@ void add_names(const std::string& selector, std::set<std::string>& used) {
   used.insert(names.begin(), names.end());
 }
 
-// Adds the step's faults and the condition for their end to its phase, and the names that they refer to to `used`.
-void add_faults(const Subject& subject, const Step& step, PhaseDraft& phase, std::set<std::string>& used) {
-  const Shape shape = find_shape(subject, step.shape).value();
+int rounds_of(const Subject& subject, const Step& step) {
+  return find_shape(subject, step.shape).value_or(Shape()).rounds;
+}
+
+// Adds the faults of one round and the condition for their end to its phase, and the names that they use to `used`.
+void add_faults(const Subject& subject, const Step& step, int round, PhaseDraft& phase, std::set<std::string>& used) {
+  const std::string leader = leader_in(round);
+  Shape shape = find_shape(subject, step.shape).value();
+  if (round > 0) shape.links = {isolating(leader)};
   const std::string node_fault(step_kind(step.kind).node_fault);
   if (node_fault.empty()) {
     for (const Shape::Sides& sides : shape.links) phase.faults.push_back(fault_on(subject, step, shape, sides));
@@ -164,8 +175,8 @@ void add_faults(const Subject& subject, const Step& step, PhaseDraft& phase, std
     phase.until =
         fmt::format("sum(write.flooded) >= baseline + {:.0f}", kFloodMargin * subject.traits.promises.log_entries);
   } else if (step.length == "failover" && node_fault.empty()) {
-    phase.until = fmt::format("count({} == 1) == 1 and max({}) == 0", subject.leads(), subject.leads("node=lead"));
-    used.insert("lead");
+    phase.until = fmt::format("count({} == 1) == 1 and max({}) == 0", subject.leads(), subject.leads("node=" + leader));
+    used.insert(leader);
   }
 }
 
@@ -176,6 +187,7 @@ ExperimentDraft::Selections selections_for(const Subject& subject, std::set<std:
                                   {"lead", leader},
                                   {"successor", leader},
                                   {"worker", "one(!voters)"}};
+  for (int round = 1; round < kFailovers; ++round) all.emplace_back(leader_in(round), leader);
   for (std::size_t i = 1; i < subject.voters; ++i)
     all.emplace_back(voter(i), fmt::format("one(voters & !{})", fmt::join(voters_from(0, i), " & !")));
   for (auto entry = all.rbegin(); entry != all.rend(); ++entry) {
@@ -233,12 +245,19 @@ std::vector<Shape> shapes_of(const Subject& subject) {
   add(subject.is_testbed && !subject.is_in_pods,
       {.name = "cluster", .title = "all nodes", .links = {}, .nodes = subject.servers}, {"leader", "majority"});
   add(voters > 1, shape_around("successor", "the new leader", "successor"));
+  add(voters > 2,
+      {.name = "leaders",
+       .title = fmt::format("{} leaders in a row", kFailovers),
+       .links = leader.links,
+       .rounds = kFailovers},
+      {"leader"});
   return all;
 }
 
 const StepKind& step_kind(std::string_view name) { return *std::ranges::find(kKinds, name, &StepKind::name); }
 
 bool applies(const Subject& subject, const Shape& shape, std::string_view kind) {
+  if (shape.rounds > 1) return kind == "drop";
   if (kind == "flood") return shape.isolates() && subject.can_flood();
   if (kind == "power" && (!subject.is_testbed || subject.is_in_pods)) return false;
   if (kind == "stall" && !subject.has_disks) return false;
@@ -280,6 +299,8 @@ Result<Trial> parse_trial(const Subject& subject, std::string_view name) {
           name, fmt::format("the shapes of this cluster are {}", fmt::join(names_of(shapes_of(subject)), ", ")));
     if (!applies(subject, *shape, step.kind))
       return invalid_trial(name, "its kind does not apply to its shape on this cluster");
+    if (shape->rounds > 1 && (trial.size() > 1 || step.length != "failover"))
+      return invalid_trial(name, fmt::format("the only trial with that shape is {}/drop/failover", step.shape));
     if (!step_length(subject, step))
       return invalid_trial(
           name, "a length is brief, long, a duration of at least 2s or, with a leader, election or failover");
@@ -303,7 +324,7 @@ std::string title_of(const Subject& subject, const Trial& trial) {
 
 Nanos length_of(const Subject& subject, const Trial& trial) {
   double seconds = 0;
-  for (const Step& step : trial) seconds += seconds_of(subject, *step_length(subject, step));
+  for (const Step& step : trial) seconds += rounds_of(subject, step) * seconds_of(subject, *step_length(subject, step));
   return from_seconds(seconds);
 }
 
@@ -321,8 +342,11 @@ std::string trial_file(const Subject& subject, const Trial& trial, Invariant exp
   for (std::size_t i = 0; i < trial.size(); ++i) {
     auto [terms, seconds] = *step_length(subject, trial[i]);
     terms.push_back(short_number(seconds) + "s");
-    draft.phases.push_back({fmt::format("step-{}", i + 1), fmt::to_string(fmt::join(terms, " + "))});
-    if (faults) add_faults(subject, trial[i], draft.phases.back(), used);
+    for (int round = 0; round < rounds_of(subject, trial[i]); ++round) {
+      draft.phases.push_back(
+          {fmt::format("step-{}", draft.phases.size() + 1), fmt::to_string(fmt::join(terms, " + "))});
+      if (faults) add_faults(subject, trial[i], round, draft.phases.back(), used);
+    }
     for (std::size_t later = i; later > 0 && trial[later].overlaps; --later) {
       for (FaultDraft& fault : draft.phases[later - 1].faults) fault.through = draft.phases.back().name;
     }

@@ -19,6 +19,7 @@ struct Shape {
   std::vector<std::string> simpler = {};  // shapes with a part of these links
   bool has_remote_port = false;           // `port` also matches on the second side, and not only on the first
   std::string nodes = {};                 // the selector for node faults; empty if it has only links
+  int rounds = 1;                         // the phases of a step; each selects the leader anew
 
   // Returns whether it separates the first side from all other nodes.
   [[nodiscard]] bool isolates() const {

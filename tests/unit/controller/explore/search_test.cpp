@@ -211,6 +211,20 @@ TEST(Explore, ATrialDefinesOnlyTheSelectionsThatItNeeds) {
   EXPECT_THAT(selected({"follower", "loss", "brief"}), testing::ElementsAre("voters", "lead", "follower1"));
 }
 
+TEST(Explore, IsolatesOneLeaderAfterAnother) {
+  SimulatedLab lab;
+  const Trial trial = parse_trial(lab.subject, "leaders/drop/failover").value();
+  const std::string file = trial_file(lab.subject, trial, lab.code);
+  EXPECT_EQ(parse_experiment(file, "trial").value().select.size(), 15U);
+  EXPECT_THAT(file, testing::HasSubstr(R"(between = ["lead15", "!lead15"])"));
+  EXPECT_THAT(file, testing::HasSubstr("node=lead15}) == 0"));
+  EXPECT_THAT(smaller_than(lab.subject, trial), testing::ElementsAre(Trial{{"leader", "drop", "failover"}}));
+  for (const char* name : {"leaders/drop/long", "leaders/kill/failover", "leaders/drop/failover~leader/kill/brief"})
+    EXPECT_FALSE(parse_trial(lab.subject, name)) << name;
+  lab.explore({.time = 20min});
+  EXPECT_TRUE(lab.trials(Purpose::kSearch).contains(name_of(trial)));
+}
+
 TEST(Explore, WritesOnlyIfItSaysSo) {
   Subject subject = SimulatedLab("etcd-3").subject;
   subject.traits.promises.log_entries = 100;
