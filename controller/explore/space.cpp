@@ -38,7 +38,7 @@ std::vector<TrialQueue> queues_of_links(std::span<const Shape> shapes) {
       {"leader/flood/long", "leader/drop/long", "follower/flood/long", "worker/drop/long", "leader/pause/long",
        "follower/drop/long", "leader/flap/long", "leader/stall/long", "follower/flap/long", "worker/flap/long"}};
   // Some damage only adds up over many elections. The share is large because most end long before their limit.
-  const TrialQueue failovers{4, {"leaders/drop/failover"}};
+  const TrialQueue failovers{6, {"leaders/drop/failover"}};
   return {partitions, ports, lagging, degraded, lasting, failovers};
 }
 

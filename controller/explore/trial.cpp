@@ -18,7 +18,7 @@ namespace {
 constexpr double kSlowestFlood = 50;    // writes per second
 constexpr double kFloodMargin = 1.3;    // a log is truncated only from time to time
 constexpr double kZoneFlapPeriod = 10;  // seconds; long enough for usual health checks to notice each change
-constexpr int kFailovers = 15;          // about a minute with usual timeouts, which is many times a client's lease
+constexpr int kFailovers = 25;          // about a minute with usual timeouts, which is many times a client's lease
 
 // Returns the selection of the node that leads when a round begins.
 std::string leader_in(int round) { return round == 0 ? "lead" : fmt::format("lead{}", round + 1); }

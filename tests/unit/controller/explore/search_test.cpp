@@ -215,9 +215,9 @@ TEST(Explore, IsolatesOneLeaderAfterAnother) {
   SimulatedLab lab;
   const Trial trial = parse_trial(lab.subject, "leaders/drop/failover").value();
   const std::string file = trial_file(lab.subject, trial, lab.code);
-  EXPECT_EQ(parse_experiment(file, "trial").value().select.size(), 15U);
-  EXPECT_THAT(file, testing::HasSubstr(R"(between = ["lead15", "!lead15"])"));
-  EXPECT_THAT(file, testing::HasSubstr("node=lead15}) == 0"));
+  EXPECT_EQ(parse_experiment(file, "trial").value().select.size(), 25U);
+  EXPECT_THAT(file, testing::HasSubstr(R"(between = ["lead25", "!lead25"])"));
+  EXPECT_THAT(file, testing::HasSubstr("node=lead25}) == 0"));
   EXPECT_THAT(smaller_than(lab.subject, trial), testing::ElementsAre(Trial{{"leader", "drop", "failover"}}));
   for (const char* name : {"leaders/drop/long", "leaders/kill/failover", "leaders/drop/failover~leader/kill/brief"})
     EXPECT_FALSE(parse_trial(lab.subject, name)) << name;
