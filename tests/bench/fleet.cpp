@@ -24,7 +24,7 @@ struct Options {
   SimulatedCluster cluster{.pods = 4, .pod_churn = 0, .arming = 150ms};
   int fault_seconds = 30;
   double interrupt_after = 0;
-  bool checks = false, serve = false;
+  bool checks = false, service = false, serve = false;
   std::string controller, folder;
   std::string max_churn;
 };
@@ -62,6 +62,11 @@ name = "kubelet"
 kind = "measurement"
 http = "http://127.0.0.1:10248/healthz"
 every = "1s"
+)";
+constexpr const char* kService = R"([[service]]
+name = "shop"
+http = "http://10.66.0.1:8080/"
+recover_within = "5s"
 )";
 
 double cpu_seconds(pid_t pid) {
@@ -158,6 +163,7 @@ int run(const Options& options) {
     cluster.agents = size;
     const SimulatedAgents agents(cluster, folder);
     if (options.checks) std::ofstream(folder / "cluster.toml", std::ios::app) << kCheck;
+    if (options.service) std::ofstream(folder / "cluster.toml", std::ios::app) << kService;
     std::ofstream(folder / "experiment.toml")
         << fmt::format(kExperiment, fmt::arg("seconds", options.fault_seconds),
                        fmt::arg("limits", options.max_churn.empty() ? "" : "max_churn = '" + options.max_churn + "'"));
@@ -202,6 +208,7 @@ int main(int argc, char** argv) {
   app.add_option("--join", options.cluster.joining, "Number of nodes that join zone b then");
   app.add_option("--max-churn", options.max_churn, "The experiment's max_churn, such as 1%");
   app.add_flag("--checks", options.checks, "Run a health check on every node each second");
+  app.add_flag("--service", options.service, "Measure a service, with the default clients and rate");
   app.add_flag("--unix", options.cluster.unix_sockets, "Use Unix sockets instead of TCP with TLS");
   app.add_flag("--serve", options.serve, "Only serve the agents, for other commands");
   app.add_option("--controller", options.controller, "Another zonequake, by its absolute path");

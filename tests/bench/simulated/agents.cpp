@@ -13,6 +13,7 @@
 #include <mutex>
 #include <thread>
 
+#include "agent/api/protocol.h"
 #include "agent/api/tls.h"
 #include "agent/base/assert.h"
 #include "agent/os/file.h"
@@ -165,7 +166,7 @@ class SimulatedAgents::Server {
     grpc::ByteBuffer request;
     std::deque<grpc::ByteBuffer> replies;  // the first one is being written
     zonequake::ProbeSet probes;
-    bool has_ended = false;
+    bool has_ended = false, is_client = false;
   };
   using CallPointer = std::shared_ptr<Call>;
   using Completion = std::function<void(bool ok)>;
@@ -237,6 +238,9 @@ class SimulatedAgents::Server {
       const bool is_first = call->probes.probes().empty();
       call->probes = parse<zonequake::ProbeSet>(call->request);
       observe(call);
+      if (std::ranges::any_of(call->probes.probes(), &zonequake::Probe::has_service) &&
+          !std::exchange(call->is_client, true))
+        report_requests(call, mono_now());
       // Real agents do not confirm in step.
       if (is_first) after(static_cast<int>(1 + call->node % 997) * 1ms, [this, call] { confirm(call); });
       return read(call);
@@ -257,6 +261,8 @@ class SimulatedAgents::Server {
     if (rpc == "Describe") return serialise(nodes.describe(node));
     if (rpc == "MeasurePaths") return serialise(nodes.measure_paths(node));
     if (rpc == "ReadEvidence") return serialise(nodes.read_evidence(node));
+    if (rpc == "ReadConnections")
+      return serialise(nodes.read_connections(node, parse<zonequake::ConnectionsRequest>(call.request)));
     if (rpc == "Heal") return serialise(nodes.heal(node));
     if (rpc == "Disarm") return serialise(nodes.disarm(node));
     if (rpc == "Arm") {
@@ -294,6 +300,7 @@ class SimulatedAgents::Server {
   void observe(const CallPointer& call) {
     zonequake::ObservationBatch batch;
     for (const zonequake::Probe& probe : call->probes.probes()) {
+      if (probe.has_service()) continue;
       zonequake::Observation& seen = *batch.add_observations();
       seen.set_probe(probe.id());
       if (probe.id().starts_with("roster/")) seen.set_body(roster());
@@ -307,6 +314,23 @@ class SimulatedAgents::Server {
     if (call->has_ended || call->probes.probes().empty()) return;
     observe(call);
     after(1s, [this, call] { confirm(call); });
+  }
+  // Reports the interval that begins at `from` when it is over, and then each later one.
+  void report_requests(const CallPointer& call, MonoTime from) {
+    timers_.emplace(from + kRequestInterval, [this, call, from] {
+      if (call->has_ended) return;
+      zonequake::ObservationBatch batch;
+      for (const zonequake::Probe& probe : call->probes.probes()) {
+        if (!probe.has_service()) continue;
+        zonequake::Observation& seen = *batch.add_observations();
+        seen.set_probe(probe.id());
+        seen.set_at_mono_ns(to_ns(SimulatedNodes::time_on(call->node)));
+        seen.add_addresses(simulated_address(0).to_string());
+        *seen.mutable_service() = simulated_requests(probe.service(), SimulatedNodes::time_on(call->node, from));
+      }
+      write(call, serialise(batch));
+      report_requests(call, from + kRequestInterval);
+    });
   }
 
   void replace_pods(std::size_t node) {

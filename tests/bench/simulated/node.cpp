@@ -1,10 +1,13 @@
 #include "tests/bench/simulated/node.h"
 
+#include <netinet/in.h>
+
 #include <algorithm>
 
 #include "agent/api/address_codec.h"
 #include "agent/api/address_map_codec.h"
 #include "agent/api/protocol.h"
+#include "agent/api/request_latencies.h"
 #include "agent/api/schedule_codec.h"
 #include "agent/base/text.h"
 
@@ -14,6 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Nanos kOneWay = 200us;
+constexpr Nanos kConnectionSampleEach = 3s;  // a real agent's shortest regular pause
 constexpr std::uint32_t kPodAddresses = 128;
 constexpr const char* kDump =
     "link eth0 index 2 mtu 1500 flags 0x1003 master 0 kind veth xdp -\n"
@@ -40,6 +44,22 @@ IpAddress simulated_address(std::size_t index) {
 
 IpAddress simulated_pod(std::size_t index, std::uint32_t pod) {  // from 10.70.0.0
   return IpAddress::from_v4(static_cast<std::uint32_t>(0x0a460000 + index * kPodAddresses + pod));
+}
+
+zonequake::ServiceReport simulated_requests(const zonequake::ServiceProbe& client, MonoTime from) {
+  zonequake::ServiceReport report;
+  for (const bool kept : {false, true}) {
+    const double rate = kept ? client.kept_rate() : client.fresh_rate();
+    const auto sent_by = [rate](MonoTime at) { return static_cast<std::int64_t>(rate * to_seconds(at - MonoTime{})); };
+    zonequake::ServiceReport::Interval& interval = *report.add_intervals();
+    interval.set_from_mono_ns(to_ns(from));
+    interval.set_kept(kept);
+    interval.set_ok(static_cast<std::uint32_t>(sent_by(from + kRequestInterval) - sent_by(from)));
+    RequestLatencies latencies;
+    for (std::uint32_t i = 0; i < interval.ok(); ++i) latencies.add(1ms + Nanos{to_ns(from) % 999'983});
+    for (const std::uint32_t value : latencies.packed()) interval.add_latencies(value);
+  }
+  return report;
 }
 
 SimulatedNodes::SimulatedNodes(std::size_t count, std::uint32_t pods, std::optional<std::size_t> leaks)
@@ -128,6 +148,29 @@ zonequake::LoadReply SimulatedNodes::load(std::size_t node, const zonequake::Loa
   fault_at_ = schedule.start -= time_on(node, {}) - MonoTime{};
   zonequake::LoadReply reply;
   reply.set_loaded_mono_ns(to_ns(time_on(node)));
+  return reply;
+}
+
+zonequake::ConnectionsReply SimulatedNodes::read_connections(std::size_t node,
+                                                             const zonequake::ConnectionsRequest& request) const {
+  zonequake::NodeConnections sample;
+  sample.set_interval_ns(kConnectionSampleEach.count());
+  for (std::size_t row = 1; row <= std::min<std::size_t>(request.most_rows(), nodes_.size() / 3 - 1); ++row) {
+    zonequake::NodeConnections::Group& group = *sample.add_groups();
+    group.set_owner("app.service");
+    group.set_program("app");
+    group.set_protocol(IPPROTO_TCP);
+    group.set_address(simulated_address((node + 3 * row) % (nodes_.size() / 3 * 3)).to_string());  // in its own zone
+    group.set_port(8080);
+    group.set_established(1);
+    group.set_sent(1000);
+    group.set_received(1000);
+  }
+  zonequake::ConnectionsReply reply;
+  const MonoTime now = mono_now();
+  const bool is_end = request.step() == zonequake::ConnectionsRequest::END;
+  for (MonoTime at = is_end ? nodes_[node].armed.from : now; at <= now; at += kConnectionSampleEach)
+    (*reply.add_samples() = sample).set_at_mono_ns(to_ns(time_on(node, at)));
   return reply;
 }
 

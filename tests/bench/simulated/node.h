@@ -19,6 +19,8 @@ std::size_t simulated_index(std::string_view name);
 IpAddress simulated_address(std::size_t index);
 // Returns an address of the node's pod prefix, which is a /25.
 IpAddress simulated_pod(std::size_t index, std::uint32_t pod);
+// Returns a client's report of the kRequestInterval that begins at `from` on its node's clock. All requests succeed.
+zonequake::ServiceReport simulated_requests(const zonequake::ServiceProbe& client, MonoTime from);
 
 class SimulatedNodes {
  public:
@@ -31,6 +33,8 @@ class SimulatedNodes {
   zonequake::LoadReply load(std::size_t node, const zonequake::LoadRequest& request);
   zonequake::PathsReply measure_paths(std::size_t node) { return paths_at(node, mono_now(), true); }
   zonequake::EvidenceReply read_evidence(std::size_t node) const;
+  // Returns as many rows as the request allows, which is the most work for the controller.
+  zonequake::ConnectionsReply read_connections(std::size_t node, const zonequake::ConnectionsRequest& request) const;
   zonequake::HealReply heal(std::size_t node);
   zonequake::DisarmReply disarm(std::size_t node);
   // Ends the agent: its gate opens, and it neither sends nor counts probes.
