@@ -7,6 +7,10 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 # CMake would choose -fPIC for libraries and -fPIE for programs, which could then not share a precompiled header.
 add_compile_options(-fPIE -pthread)
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  # Compute as on x86-64, where the tests run: char is signed, and a * b + c is rounded twice.
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
@@ -30,7 +34,8 @@ if(CCACHE)
   add_compile_options("$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
 find_program(MOLD mold)
-if(MOLD AND NOT ZQ_SANITIZE MATCHES thread)  # mold 1.10 exports some of what tests/tsan/symbols.map hides
+# mold 1.10 exports some of what tests/tsan/symbols.map hides, and Debian's cross compiler does not find it.
+if(MOLD AND NOT ZQ_SANITIZE MATCHES thread AND NOT CMAKE_CROSSCOMPILING)
   add_link_options(-fuse-ld=mold)
 endif()
 
@@ -56,6 +61,7 @@ pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(ICAL REQUIRED IMPORTED_TARGET libical)
 find_program(BPFTOOL bpftool HINTS /usr/sbin REQUIRED)
 find_program(BPF_CLANG clang REQUIRED)
+find_program(GRPC_PLUGIN grpc_cpp_plugin REQUIRED)  # in a cross build, gRPC's own target is a foreign program
 
 # What every target of ours is compiled with; third-party headers come in as SYSTEM.
 add_library(zq_options INTERFACE)

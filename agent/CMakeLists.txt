@@ -11,7 +11,7 @@ target_link_libraries(zq_api PUBLIC gRPC::grpc++ protobuf::libprotobuf zq_saniti
 protobuf_generate(TARGET zq_api LANGUAGE cpp IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR}/api
                   PROTOC_OUT_DIR ${CMAKE_CURRENT_BINARY_DIR})
 protobuf_generate(TARGET zq_api LANGUAGE grpc GENERATE_EXTENSIONS .grpc.pb.h .grpc.pb.cc
-                  PLUGIN "protoc-gen-grpc=\$<TARGET_FILE:gRPC::grpc_cpp_plugin>"
+                  PLUGIN "protoc-gen-grpc=${GRPC_PLUGIN}"
                   IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR}/api
                   PROTOC_OUT_DIR ${CMAKE_CURRENT_BINARY_DIR})
 target_compile_options(zq_api PRIVATE -w)

@@ -5,8 +5,9 @@ function(zq_gate name)
   set(source ${CMAKE_CURRENT_SOURCE_DIR}/bpf/gate.bpf.c)
   add_custom_command(
     OUTPUT ${name}.skel.h
-    COMMAND ${BPF_CLANG} -O2 -g -target bpf -D__TARGET_ARCH_x86 -Wall -Werror ${ARGN}
-            -I/usr/include/${CMAKE_LIBRARY_ARCHITECTURE} -I${CMAKE_CURRENT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}
+    COMMAND ${BPF_CLANG} -O2 -g -target bpf -Wall -Werror ${ARGN}
+            -I${CMAKE_SYSROOT}/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}
+            -I${CMAKE_CURRENT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}
             -c ${source} -o ${name}.bpf.o
     COMMAND ${BPFTOOL} gen skeleton ${name}.bpf.o name ${name} > ${name}.skel.h
     DEPENDS ${source} ${gate_headers}
