@@ -1,4 +1,7 @@
 # Defines the installed files and the two Debian packages that scripts/package builds.
+list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)  # runs our programs in a cross build
+configure_file(${CMAKE_CURRENT_LIST_DIR}/target.in target @ONLY)
+
 install(TARGETS zonequake-agent zonequake-load RUNTIME DESTINATION bin COMPONENT agent)
 install(FILES agent/package/zonequake-agent.service DESTINATION lib/systemd/system COMPONENT agent)
 install(FILES docs/reference/agent.md DESTINATION share/doc/zonequake-agent RENAME README.md COMPONENT agent)
@@ -14,15 +17,13 @@ install(FILES README.md DESTINATION share/doc/zonequake COMPONENT controller)
 install(DIRECTORY docs DESTINATION share/doc/zonequake COMPONENT controller)
 install(FILES results/comparison.schema.json results/run.schema.json DESTINATION share/doc/zonequake/results
         COMPONENT controller)
-install(FILES CHANGELOG.md DESTINATION share/doc/zonequake COMPONENT controller)
-install(FILES CHANGELOG.md DESTINATION share/doc/zonequake-agent COMPONENT agent)
 
 # zq_install_output(COMPONENT FILE PROGRAM ARGUMENTS): installs what one of our programs prints as FILE.
 function(zq_install_output component file program arguments)
   cmake_path(GET file PARENT_PATH folder)
   set(output ${PROJECT_BINARY_DIR}/${file})
   install(CODE "file(MAKE_DIRECTORY \"${PROJECT_BINARY_DIR}/${folder}\")
-                execute_process(COMMAND \"$<TARGET_FILE:${program}>\" ${arguments} OUTPUT_FILE \"${output}\"
+                execute_process(COMMAND ${emulator} \"$<TARGET_FILE:${program}>\" ${arguments} OUTPUT_FILE \"${output}\"
                                 COMMAND_ERROR_IS_FATAL ANY)" COMPONENT ${component})
   install(FILES ${output} DESTINATION ${folder} COMPONENT ${component})
 endfunction()
@@ -32,7 +33,7 @@ zq_install_output(controller share/zsh/vendor-completions/_zonequake zonequake "
 zq_install_output(controller share/fish/vendor_completions.d/zonequake.fish zonequake "completion fish")
 set(man1 ${PROJECT_BINARY_DIR}/share/man/man1)
 install(CODE "file(REMOVE_RECURSE \"${man1}\")
-              execute_process(COMMAND \"$<TARGET_FILE:zonequake>\" man \"${man1}\" OUTPUT_QUIET
+              execute_process(COMMAND ${emulator} \"$<TARGET_FILE:zonequake>\" man \"${man1}\" OUTPUT_QUIET
                               COMMAND_ERROR_IS_FATAL ANY)" COMPONENT controller)
 install(DIRECTORY ${man1} DESTINATION share/man COMPONENT controller)
 
@@ -43,7 +44,8 @@ install(FILES ${PROJECT_BINARY_DIR}/packages/zonequake-agent.tar.gz DESTINATION 
 foreach(package "agent=zonequake-agent" "controller=zonequake")
   string(REGEX REPLACE "=.*" "" component ${package})
   string(REGEX REPLACE ".*=" "" name ${package})
-  install(FILES scripts/package.d/copyright DESTINATION share/doc/${name} COMPONENT ${component})
+  install(FILES CHANGELOG.md scripts/package.d/copyright DESTINATION share/doc/${name} COMPONENT ${component})
+  install(DIRECTORY ${PROJECT_BINARY_DIR}/licences DESTINATION share/doc/${name} COMPONENT ${component} OPTIONAL)
   string(TOUPPER ${component} component)
   set(CPACK_DEBIAN_${component}_PACKAGE_NAME ${name})
 endforeach()
@@ -58,6 +60,9 @@ set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
 set(CPACK_PACKAGE_CONTACT "The zonequake developers <zonequake@localhost>")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+if(CMAKE_SYSROOT)
+  set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${CMAKE_SYSROOT}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})
+endif()
 set(CPACK_DEBIAN_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
