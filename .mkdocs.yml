@@ -69,6 +69,7 @@ nav:
       - development/testing.md
       - development/add-a-system.md
       - development/add-a-fault.md
+      - development/release.md
       - development/calibration.md
       - development/networks.md
       - development/crashes.md
