@@ -126,7 +126,7 @@ zq_test(cli_test DIRS unit/controller/cli unit/controller/campaign unit/controll
         LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)
 zq_test(testbed_unit_test DIRS unit/controller/compose unit/controller/testbed LINK zq_cluster zq_systems LABELS unit)
-foreach(script ctest_twice house_rules release setup setup_kubernetes)
+foreach(script ctest_twice house_rules release setup setup_kubernetes usage)
   add_test(NAME scripts.${script} COMMAND unit/scripts/${script}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(scripts.${script} PROPERTIES LABELS unit)
 endforeach()
