@@ -62,6 +62,7 @@ nav:
       - explanation/forgotten-replacement.md
       - Other fault mechanisms: explanation/rivals.md
       - What has been tested: explanation/tested.md
+      - explanation/guide.md
   - Development:
       - CONTRIBUTING.md
       - SECURITY.md
