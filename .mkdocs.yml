@@ -12,57 +12,57 @@ nav:
   - Overview: README.md
   - Tutorial: tutorial.md
   - How-to guides:
-      - how-to/install.md
-      - how-to/kubernetes.md
-      - how-to/marathon.md
       - how-to/compose.md
+      - how-to/kubernetes.md
+      - how-to/kubernetes-chart.md
+      - how-to/install.md
+      - how-to/marathon.md
       - how-to/describe-a-system.md
       - how-to/ci.md
       - how-to/game-day.md
-      - how-to/kubernetes-chart.md
       - how-to/compare-versions.md
       - how-to/browse-results.md
       - how-to/troubleshooting.md
   - Reference:
-      - Cluster file: reference/cluster.md
-      - Services: reference/services.md
-      - Namespaces: reference/namespaces.md
-      - Groups: reference/groups.md
-      - Logs: reference/logs.md
       - Survive: reference/survive.md
-      - Compose: reference/compose.md
-      - Workloads: reference/workloads.md
-      - Check: reference/check.md
+      - Services: reference/services.md
       - Why: reference/why.md
       - Causes: reference/causes.md
+      - Logs: reference/logs.md
+      - Check: reference/check.md
+      - Compose: reference/compose.md
+      - Namespaces: reference/namespaces.md
+      - Groups: reference/groups.md
+      - Workloads: reference/workloads.md
+      - Cluster file: reference/cluster.md
       - Experiment file: reference/experiment.md
       - Faults: reference/faults.md
       - Expressions: reference/expressions.md
       - Signals: reference/signals.md
-      - Verdicts: reference/verdicts.md
-      - Invariants: reference/invariants.md
-      - Explore and limits: reference/explore.md
-      - Codes: reference/codes.md
-      - Results: reference/results.md
-      - Game day file: reference/gameday.md
-      - Alerts and notifications: reference/alerts.md
       - System file: reference/system.md
       - Recipe file: reference/recipe.md
+      - Explore and limits: reference/explore.md
+      - Verdicts: reference/verdicts.md
+      - Invariants: reference/invariants.md
       - Deviations: reference/deviations.md
+      - Codes: reference/codes.md
+      - Results: reference/results.md
+      - Glossary: reference/glossary.md
+      - Game day file: reference/gameday.md
+      - Alerts and notifications: reference/alerts.md
       - Configuration: reference/config.md
       - Agent: reference/agent.md
-      - Glossary: reference/glossary.md
   - Explanations:
-      - explanation/proof.md
-      - explanation/unknown.md
       - Safety: explanation/safety.md
       - explanation/quorum.md
-      - explanation/churn.md
+      - explanation/proof.md
+      - explanation/unknown.md
       - explanation/scale.md
-      - explanation/forgotten-replacement.md
-      - Other fault mechanisms: explanation/rivals.md
+      - explanation/churn.md
       - What has been tested: explanation/tested.md
       - explanation/guide.md
+      - explanation/forgotten-replacement.md
+      - Other fault mechanisms: explanation/rivals.md
   - Development:
       - CONTRIBUTING.md
       - SECURITY.md
