@@ -10,11 +10,8 @@
 
 #include "agent.pb.h"
 #include "agent/base/time.h"
-#include "agent/os/names.h"
 
 namespace zq {
-
-class HttpClient;
 
 struct ProbeResult {
   zonequake::Observation::Outcome outcome = zonequake::Observation::FAILED;
@@ -63,24 +60,12 @@ class Attempt {
   [[nodiscard]] virtual bool linger() { return false; }
 };
 
-// Each of these starts one attempt. `names` must stay valid only during the call.
-std::unique_ptr<Attempt> start_tcp(const zonequake::TcpProbe& probe, const PinnedNames& names);
-std::unique_ptr<Attempt> start_four_letter(const zonequake::FourLetterProbe& probe, const PinnedNames& names);
-std::unique_ptr<Attempt> start_exec(const zonequake::ExecProbe& probe, const PinnedNames& names);
-std::unique_ptr<Attempt> start_canary(const zonequake::CanaryProbe& probe, const PinnedNames& names);
-std::unique_ptr<Attempt> start_instances(const zonequake::InstancesProbe& probe, HttpClient& http);
 // Returns an attempt with a fixed result, for probes that cannot run.
 std::unique_ptr<Attempt> start_known(ProbeResult result);
 
-// Starts an attempt of any probe except a stream or a workload; an unknown kind yields FAILED. Host names are resolved
-// with the client's pinned names.
-std::unique_ptr<Attempt> start_attempt(const zonequake::Probe& probe, HttpClient& http);
-
-// Runs one attempt on the calling thread and blocks until it ends or the deadline passes.
-ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline, const PinnedNames& names = {});
-
 // Converts an errno of connect, send or recv to a result with the kernel's error text.
 ProbeResult result_of_errno(int error_number);
+// Returns a FAILED result: the probe could not run, which says nothing about its target.
 ProbeResult failed_result(std::string why);
 // Converts a result to a message, without the probe's id and the times.
 zonequake::Observation observation_of(ProbeResult result);

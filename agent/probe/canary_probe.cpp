@@ -1,4 +1,5 @@
-// Queries a port range of one host, in parallel, for canaries (zonequake's test application).
+#include "agent/probe/canary_probe.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -6,7 +7,6 @@
 #include <tuple>
 
 #include "agent/base/json.h"
-#include "agent/probe/attempt.h"
 #include "agent/probe/tcp.h"
 
 namespace zq {

@@ -15,7 +15,7 @@
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/os/thread.h"
-#include "agent/probe/attempt.h"
+#include "agent/probe/dispatch.h"
 #include "agent/probe/event_stream.h"
 #include "agent/probe/http.h"
 #include "agent/probe/service/client.h"

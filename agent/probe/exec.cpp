@@ -1,4 +1,5 @@
-// The exec probe: runs a command without a shell, in its own process group, and reports its output.
+#include "agent/probe/exec.h"
+
 #include <fcntl.h>
 #include <fmt/format.h>
 
@@ -11,7 +12,6 @@
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
 #include "agent/os/unique_fd.h"
-#include "agent/probe/attempt.h"
 #include "agent/probe/login.h"
 #include "agent/probe/tcp.h"
 

@@ -1,9 +1,9 @@
-// Queries the instances of an app at their own addresses, in parallel.
+#include "agent/probe/instances_probe.h"
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "agent/base/url.h"
-#include "agent/probe/attempt.h"
 #include "agent/probe/http.h"
 #include "agent/probe/tcp.h"
 

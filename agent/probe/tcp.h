@@ -57,4 +57,8 @@ class TcpExchange : public Attempt {
   std::optional<ProbeResult> failure_;  // the error of the first address that failed
 };
 
+// Each of these starts one attempt. `names` must stay valid only during the call.
+std::unique_ptr<Attempt> start_tcp(const zonequake::TcpProbe& probe, const PinnedNames& names);
+std::unique_ptr<Attempt> start_four_letter(const zonequake::FourLetterProbe& probe, const PinnedNames& names);
+
 }  // namespace zq

@@ -7,7 +7,7 @@
 #include "agent/base/list.h"
 #include "agent/base/mutex.h"
 #include "agent/os/names.h"
-#include "agent/probe/attempt.h"
+#include "agent/probe/dispatch.h"
 #include "controller/run/signals/names.h"
 
 namespace zq {

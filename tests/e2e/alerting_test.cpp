@@ -7,7 +7,7 @@
 #include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "agent/probe/attempt.h"
+#include "agent/probe/dispatch.h"
 #include "controller/run/notices/fault_receiver.h"
 #include "tests/e2e/bare_experiments.h"
 #include "tests/support/harness.h"

@@ -4,6 +4,7 @@
 #include <google/protobuf/wrappers.pb.h>
 
 #include "agent/base/url.h"
+#include "agent/probe/exec.h"
 
 namespace zq {
 namespace {

@@ -7,6 +7,7 @@
 
 #include "agent/base/base64.h"
 #include "agent/base/json.h"
+#include "agent/probe/dispatch.h"
 #include "agent/probe/login.h"
 #include "controller/kubernetes/member_pods.h"
 #include "controller/run/clock.h"

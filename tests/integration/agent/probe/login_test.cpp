@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "agent/probe/attempt.h"
+#include "agent/probe/dispatch.h"
 
 namespace zq::probe_test {
 namespace {
