@@ -3,7 +3,7 @@
 #pragma once
 
 #include "agent/base/operation.h"
-#include "agent/load/write.h"
+#include "agent/load/write_target.h"
 
 namespace zq {
 

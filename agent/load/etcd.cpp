@@ -9,7 +9,7 @@
 #include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "agent/load/write.h"
+#include "agent/load/write_target.h"
 #include "agent/probe/cloud_secrets.h"
 #include "agent/probe/http.h"
 #include "agent/probe/login.h"

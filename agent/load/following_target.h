@@ -2,7 +2,7 @@
 #pragma once
 
 #include "agent/base/mutex.h"
-#include "agent/load/write.h"
+#include "agent/load/write_target.h"
 
 namespace zq {
 

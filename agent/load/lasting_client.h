@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "agent/load/history_log.h"
-#include "agent/load/write.h"
+#include "agent/load/write_target.h"
 #include "agent/os/thread.h"
 
 namespace zq {

@@ -8,7 +8,7 @@
 
 #include "agent/base/mutex.h"
 #include "agent/load/history_log.h"
-#include "agent/load/write.h"
+#include "agent/load/write_target.h"
 #include "agent/os/thread.h"
 
 namespace zq {

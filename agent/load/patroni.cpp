@@ -11,7 +11,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "agent/load/write.h"
+#include "agent/load/write_target.h"
 #include "agent/os/unique_fd.h"
 #include "agent/probe/login.h"
 

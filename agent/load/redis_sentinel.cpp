@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "agent/base/url.h"
-#include "agent/load/write.h"
+#include "agent/load/write_target.h"
 #include "agent/os/unique_fd.h"
 #include "agent/probe/login.h"
 

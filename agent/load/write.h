@@ -11,13 +11,9 @@
 // keys that they did not find, and "behind" says what holds up another. The keys are deleted when the input ends.
 #pragma once
 
-#include <poll.h>
-
 #include <memory>
 #include <set>
-#include <stop_token>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "agent.pb.h"
@@ -25,81 +21,10 @@
 #include "agent/base/operation.h"
 #include "agent/base/time.h"
 #include "agent/load/workload.h"
+#include "agent/load/write_target.h"
 #include "agent/os/names.h"
-#include "agent/probe/http.h"
 
 namespace zq {
-
-using StoredValues = std::unordered_map<std::string, std::string>;  // by name
-
-inline constexpr const char* kNameStart = "w-";  // of all keys of a workload, after its prefix
-
-// A client of one store. Not thread-safe. Every call returns within the timeout given at opening, or soon after a stop
-// request. kRefused means that an operation certainly had no effect, and kInternal that the client itself is broken.
-class WriteTarget {
- public:
-  WriteTarget() = default;
-  virtual ~WriteTarget() = default;
-  WriteTarget(const WriteTarget&) = delete;
-  WriteTarget& operator=(const WriteTarget&) = delete;
-
-  // Writes `value` to the key prefix plus `name`. Succeeds only if the store acknowledged the write. After an error the
-  // value may or may not be stored.
-  virtual Status put(const std::string& name, const std::string& value) = 0;
-  // Performs an operation on the key prefix plus its key, which may exist, and fills in the results: the value of a
-  // read or an event, the revision, the session and the granted lease. A kEvent gets no revision if none is waiting.
-  virtual Status perform(Operation& operation) {
-    return fail(ErrorCode::kInternal, "it has no operation '{}'", to_string(operation.kind));
-  }
-  [[nodiscard]] virtual bool has_cas() const { return false; }
-  // Returns the names and values under the prefix whose name begins with `start`, as the store's quorum has them.
-  virtual Result<StoredValues> read(const std::string& start) = 0;
-  // Like read(), but from the data of the member on this node, which may lag. A client that talks only to that member
-  // needs no other request.
-  virtual Result<StoredValues> read_own_copy(const std::string& start) { return read(start); }
-  // Removes every value under the workload's key prefix whose name begins with `start`.
-  virtual Status clean(const std::string& start) = 0;
-  // Returns the key prefixes two levels below `root` that hold data, such as "/zonequake/NODE/RUN/" for "/zonequake/".
-  // `root` ends with '/'. Prefixes whose values expire by themselves may be missing.
-  virtual Result<std::set<std::string>> prefixes(const std::string& root) = 0;
-};
-
-struct WriteTargetOptions {
-  std::string endpoint;
-  PinnedNames names = {};  // addresses to use instead of DNS
-  std::string prefix;
-  Nanos timeout;  // of one operation
-  std::stop_token stop;
-  zonequake::WorkloadProbe given = {};  // as in WriteOptions, like the next one
-  std::shared_ptr<std::set<std::string>> written = {};
-  std::string owner = prefix;  // the prefix of the workload that writes; another one for shared keys
-};
-
-// The time to live of written values, in stores that support expiry. A workload that runs longer than this does not
-// report lost writes.
-inline constexpr auto kKeptFor = std::chrono::hours(24);
-
-// The lease that clients request for a lock, which is short enough to expire during most faults, and their pace.
-inline constexpr Nanos kRequestedLease = std::chrono::seconds(3), kRenewEach = std::chrono::milliseconds(500);
-
-// The longest time that a store's client blocks before it checks for a stop request again.
-inline constexpr Nanos kStopCheck = std::chrono::milliseconds(100);
-// Returns when one of the sockets is ready; fails when the time is up or a stop was requested.
-Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop, const char* store);
-// Sends an HTTP request and returns the response, whatever its status. Fails without a response.
-Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request, MonoTime deadline,
-                                  const std::stop_token& stop);
-
-// Returns "ROOT/A/B/" for the name "ROOT/A/B/C", or an empty string if the name has too few components.
-[[nodiscard]] std::string prefix_below(const std::string& root, const std::string& name);
-
-// Describes one kind of store. Each kind is implemented in its own file.
-struct WriteStore {
-  const char* name;  // equal to the system's `kind` in a cluster file
-  const char* endpoint_help;
-  Result<std::unique_ptr<WriteTarget>> (*open)(WriteTargetOptions options);
-};
-extern const WriteStore kEtcdStore, kPatroniStore, kRedisSentinelStore, kZooKeeperStore;
 
 class CurrentPins;
 

@@ -1,0 +1,42 @@
+#include "agent/load/write_target.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+namespace zq {
+
+Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop, const char* store) {
+  while (true) {
+    if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
+    const Nanos left = deadline - mono_now();
+    if (left <= Nanos(0)) return fail(ErrorCode::kTimeout, "{} did not respond in time", store);
+    const auto slice = std::chrono::ceil<std::chrono::milliseconds>(std::min(left, kStopCheck));
+    const int ready = ::poll(sockets.data(), sockets.size(), static_cast<int>(slice.count()));
+    if (ready > 0) return {};
+    if (ready < 0 && errno != EINTR) return fail_errno(errno, "poll");
+  }
+}
+
+Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request, MonoTime deadline,
+                                  const std::stop_token& stop) {
+  const auto transfer = client.start(request, deadline - mono_now());
+  client.perform();
+  while (!transfer->result() && mono_now() < deadline) {
+    if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
+    client.wait({}, std::min(deadline, mono_now() + kStopCheck));
+    client.perform();
+  }
+  ProbeResult result = transfer->result() ? std::move(*transfer->result()) : transfer->time_out();
+  if (result.outcome == zonequake::Observation::ANSWER) return result;
+  return fail(ErrorCode::kUnavailable, "{}: {}", zonequake::Observation::Outcome_Name(result.outcome), result.error);
+}
+
+std::string prefix_below(const std::string& root, const std::string& name) {
+  if (!name.starts_with(root)) return {};
+  const auto first = name.find('/', root.size());
+  const auto second = first == std::string::npos ? first : name.find('/', first + 1);
+  return second == std::string::npos ? std::string() : name.substr(0, second + 1);
+}
+
+}  // namespace zq
