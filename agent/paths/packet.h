@@ -8,12 +8,16 @@
 #include <string_view>
 
 #include "agent/base/ip.h"
+#include "agent/base/time.h"
 
 namespace zq {
 
 inline constexpr std::size_t kPathHeaderSize = 64;
 inline constexpr std::size_t kPathNameMax = 128;
 inline constexpr std::size_t kPathPacketMax = kPathHeaderSize + kPathNameMax;
+
+// How long before the end of a partition probes stop getting the flag `in_window`; see prober.h.
+inline constexpr Nanos kWindowMargin = std::chrono::milliseconds(250);
 
 struct PathPacket {
   bool echo = false;

@@ -34,8 +34,6 @@ namespace zq {
 class PathReceiver;
 class PathSender;
 
-inline constexpr Nanos kWindowMargin = std::chrono::milliseconds(250);
-
 // Sends and receives path probes on one background thread until it is destroyed. Thread-safe.
 class PathProber {
  public:

@@ -10,7 +10,6 @@
 #include "agent/base/mutex.h"
 #include "agent/paths/latency.h"
 #include "agent/paths/packet.h"
-#include "agent/paths/prober.h"
 #include "agent/paths/sender.h"
 #include "agent/paths/sequence.h"
 #include "agent/paths/socket.h"

@@ -2,14 +2,18 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <memory>
 #include <span>
+#include <string>
 #include <vector>
 
+#include "agent/api/arm_codec.h"
 #include "agent/base/mutex.h"
+#include "agent/base/schedule.h"
+#include "agent/dataplane/gate/probe_balance.h"
 #include "agent/paths/latency.h"
 #include "agent/paths/packet.h"
-#include "agent/paths/prober.h"
 #include "agent/paths/sequence.h"
 #include "agent/paths/socket.h"
 

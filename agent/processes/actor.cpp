@@ -8,6 +8,7 @@
 #include "agent/base/list.h"
 #include "agent/dataplane/gate/removal.h"
 #include "agent/os/proc.h"
+#include "agent/processes/journal.h"
 
 namespace zq {
 

@@ -8,7 +8,7 @@
 #include "agent/os/cgroup.h"
 #include "agent/os/pause_mark.h"
 #include "agent/processes/journal.h"
-#include "agent/session/serve.h"
+#include "agent/session/records.h"
 
 namespace zq {
 namespace {

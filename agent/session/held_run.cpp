@@ -6,6 +6,7 @@
 #include <functional>
 #include <set>
 
+#include "agent/api/address_codec.h"
 #include "agent/base/network_changes.h"
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/netlink/routes.h"
@@ -281,7 +282,7 @@ Status HeldRun::heal() {
 
 Result<RunLeftovers> HeldRun::let_go() {
   ZQ_RETURN_IF_ERROR(heal());
-  auto evidence = make_evidence_reply(*this);
+  auto evidence = evidence_reply();
   probe_session_.reset();
   gate_check_.reset();
   prober.reset();
@@ -471,6 +472,34 @@ Result<std::vector<WindowEvidence>> HeldRun::read_evidence() {
     evidence[i].queued_segments = now[i].queued_segments;
   }
   return evidence;
+}
+
+Result<zonequake::EvidenceReply> HeldRun::evidence_reply() {
+  ZQ_TRY(const auto evidence, read_evidence());
+  ZQ_TRY(const auto counters, gate.counters());
+  zonequake::EvidenceReply result;
+  for (const auto& counter : counters) *result.add_counters() = to_wire(counter);
+  for (const auto& window : evidence) *result.add_windows() = to_wire(window);
+  ZQ_TRY(const auto queues, gate.queues());
+  for (const auto& queue : queues) *result.add_queues() = to_wire(queue);
+  ZQ_TRY(const auto unattributed, gate.unattributed());
+  std::set<IpAddress> undeclared;
+  for (const auto& traffic : unattributed) {
+    *result.add_unattributed() = to_wire(traffic);
+    for (const auto& peer : traffic.undeclared_peers) undeclared.insert(peer.address);
+  }
+  ZQ_TRY(const std::vector<NextHop> hops, find_next_hops(order, undeclared));
+  for (const NextHop& hop : hops) {
+    zonequake::EvidenceReply::NextHop& message = *result.add_next_hops();
+    message.set_gateway(to_wire(hop.gateway));
+    message.set_destination(to_wire(hop.destination));
+  }
+  result.mutable_routed_groups()->Add(routed_groups.begin(), routed_groups.end());
+  ZQ_TRY(const auto exempted, gate.exempted());
+  for (std::uint32_t i = 0; i < exempted.size(); ++i) {
+    if (exempted[i].packets > 0) *result.add_exemptions() = to_wire(exempted[i], i);
+  }
+  return result;
 }
 
 bool HeldRun::armed_by(const zonequake::ArmRequest& request) const {

@@ -86,8 +86,8 @@ class HeldRun {
   void bound_fault(MonoTime now, std::optional<Nanos> longest);
   // Checks for violations (deviations from the requested fault) and heals the node if there is one.
   void inspect() { heal_for(find_violations(/*at_once=*/false)); }
-  // Returns the packet filter's counters up to now or to the heal, including queued packets that left after the heal.
-  Result<std::vector<WindowEvidence>> read_evidence();
+  // Returns the gate's counters, overall and for each window of the fault schedule.
+  Result<zonequake::EvidenceReply> evidence_reply();
   // Returns whether this run was set up by an equal ArmRequest, ignoring which controller process (epoch) sent it.
   [[nodiscard]] bool armed_by(const zonequake::ArmRequest& request) const;
 
@@ -113,6 +113,8 @@ class HeldRun {
   [[nodiscard]] std::vector<std::string> find_violations(bool at_once);
   // Reports traffic of selected pods that the gate did not recognise as theirs.
   Result<std::vector<std::string>> find_escaped_pods(bool at_once);
+  // Returns the packet filter's counters up to now or to the heal, including queued packets that left after the heal.
+  Result<std::vector<WindowEvidence>> read_evidence();
   // Returns whether a packet or process fault may be active now.
   [[nodiscard]] bool is_faulty(MonoTime now) const;
   // Records new deviations from the requested fault. If any, heals; every call retries until healing succeeds.

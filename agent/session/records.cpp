@@ -1,5 +1,11 @@
 #include "agent/session/records.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "agent/base/json.h"
@@ -58,6 +64,26 @@ std::optional<Halt> read_last_halt(const std::string& state_dir) { return read_r
 
 Status write_last_halt(const std::string& state_dir, const Halt& halt) {
   return write_record(halt_path(state_dir), halt, Durable::kYes);
+}
+
+Result<UniqueFd> lock_state_dir(const std::string& state_dir) {
+  std::error_code error;
+  if (!std::filesystem::is_directory(state_dir, error)) {
+    std::filesystem::create_directories(state_dir, error);
+    if (error) {
+      return fail(ErrorCode::kInput, "--state-dir {}: {}", state_dir, error.message());
+    }
+    if (::chmod(state_dir.c_str(), 0700) != 0) return fail_errno(errno, state_dir);
+  }
+  const std::string path = state_dir + "/agent.lock";
+  UniqueFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  if (!lock) return fail_errno(errno, path);
+  if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
+    if (errno != EWOULDBLOCK) return fail_errno(errno, path);
+    return fail(ErrorCode::kRefused,
+                "--state-dir {}: an agent is running there; stop it first, or use another directory", state_dir);
+  }
+  return lock;
 }
 
 }  // namespace zq

@@ -1,4 +1,4 @@
-// The agent's on-disk records of the last run on its node and of the last halt.
+// The agent's state directory: its lock, and the records of the last run on this node and of the last halt.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include "agent/base/error.h"
 #include "agent/dataplane/gate/gate.h"
 #include "agent/os/file.h"
+#include "agent/os/unique_fd.h"
 
 namespace zq {
 
@@ -45,5 +46,9 @@ Status write_last_run(const std::string& state_dir, const LastRun& run, Durable 
 [[nodiscard]] std::optional<Halt> read_last_halt(const std::string& state_dir);
 // Writes the record durably.
 Status write_last_halt(const std::string& state_dir, const Halt& halt);
+
+// Creates the state directory (mode 0700) and locks it while the returned descriptor is open. Returns kRefused if
+// another agent holds the lock.
+Result<UniqueFd> lock_state_dir(const std::string& state_dir);
 
 }  // namespace zq

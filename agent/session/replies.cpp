@@ -1,8 +1,6 @@
 #include "agent/session/replies.h"
 
 #include "agent/api/address_codec.h"
-#include "agent/session/held_run.h"
-#include "agent/session/neighbours.h"
 
 namespace zq {
 namespace {
@@ -90,47 +88,6 @@ zonequake::ExemptionEvidence to_wire(const zq_exempted& exempted, std::uint32_t 
   message.set_packets(exempted.packets);
   message.set_bytes(exempted.bytes);
   return message;
-}
-
-Result<zonequake::EvidenceReply> make_evidence_reply(HeldRun& run) {
-  ZQ_TRY(const auto evidence, run.read_evidence());
-  ZQ_TRY(const auto counters, run.gate.counters());
-  zonequake::EvidenceReply reply;
-  for (const auto& counter : counters) *reply.add_counters() = to_wire(counter);
-  for (const auto& window : evidence) *reply.add_windows() = to_wire(window);
-  ZQ_TRY(const auto queues, run.gate.queues());
-  for (const auto& queue : queues) *reply.add_queues() = to_wire(queue);
-  ZQ_TRY(const auto unattributed, run.gate.unattributed());
-  std::set<IpAddress> undeclared;
-  for (const auto& traffic : unattributed) {
-    *reply.add_unattributed() = to_wire(traffic);
-    for (const auto& peer : traffic.undeclared_peers) undeclared.insert(peer.address);
-  }
-  ZQ_TRY(const std::vector<NextHop> hops, find_next_hops(run.order, undeclared));
-  for (const NextHop& hop : hops) {
-    zonequake::EvidenceReply::NextHop& message = *reply.add_next_hops();
-    message.set_gateway(to_wire(hop.gateway));
-    message.set_destination(to_wire(hop.destination));
-  }
-  reply.mutable_routed_groups()->Add(run.routed_groups.begin(), run.routed_groups.end());
-  ZQ_TRY(const auto exempted, run.gate.exempted());
-  for (std::uint32_t i = 0; i < exempted.size(); ++i) {
-    if (exempted[i].packets > 0) *reply.add_exemptions() = to_wire(exempted[i], i);
-  }
-  return reply;
-}
-
-zonequake::HaltReply make_halt_reply(HeldRun* run, const zonequake::Disconnection& disconnection, MonoTime now) {
-  zonequake::HaltReply reply;
-  if (run != nullptr) {
-    reply.set_drained_ns(run->gate.longest_drain().count());
-    reply.set_unheard_ns(run->keeper->longest_unheard().count());
-  }
-  const Nanos left = mono_from_ns(disconnection.until_mono_ns()) - now;
-  if (left <= Nanos{}) return reply;
-  *reply.mutable_disconnected() = disconnection.nodes();
-  reply.set_disconnected_ns(left.count());
-  return reply;
 }
 
 }  // namespace zq

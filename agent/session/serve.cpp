@@ -1,23 +1,20 @@
 #include "agent/session/serve.h"
 
-#include <fcntl.h>
 #include <fmt/ranges.h>
 #include <poll.h>
 #include <signal.h>
 #include <spdlog/spdlog.h>
-#include <sys/file.h>
 #include <sys/signalfd.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <filesystem>
 #include <memory>
 
 #include "agent/os/names.h"
 #include "agent/os/shortage.h"
 #include "agent/session/listener.h"
 #include "agent/session/permissions.h"
+#include "agent/session/records.h"
 #include "agent/session/service.h"
 #include "agent/session/session.h"
 #include "agent/toml/names.h"
@@ -66,26 +63,6 @@ void wait_for_end(const UniqueFd& signals, const ServeOptions& options, Permissi
 }
 
 }  // namespace
-
-Result<UniqueFd> lock_state_dir(const std::string& state_dir) {
-  std::error_code error;
-  if (!std::filesystem::is_directory(state_dir, error)) {
-    std::filesystem::create_directories(state_dir, error);
-    if (error) {
-      return fail(ErrorCode::kInput, "--state-dir {}: {}", state_dir, error.message());
-    }
-    if (::chmod(state_dir.c_str(), 0700) != 0) return fail_errno(errno, state_dir);
-  }
-  const std::string path = state_dir + "/agent.lock";
-  UniqueFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  if (!lock) return fail_errno(errno, path);
-  if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
-    if (errno != EWOULDBLOCK) return fail_errno(errno, path);
-    return fail(ErrorCode::kRefused,
-                "--state-dir {}: an agent is running there; stop it first, or use another directory", state_dir);
-  }
-  return lock;
-}
 
 Result<UniqueFd> take_signals(std::initializer_list<int> signals) {
   sigset_t taken;

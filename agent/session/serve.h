@@ -22,10 +22,6 @@ struct ServeOptions {
 // Call it from main before any other thread starts.
 Status serve(const ServeOptions& options);
 
-// Creates the state directory (mode 0700) and locks it while the returned descriptor is open. Returns kRefused if
-// another agent holds the lock.
-Result<UniqueFd> lock_state_dir(const std::string& state_dir);
-
 // Returns a signalfd for the signals. Blocks them and SIGPIPE in this thread and the threads that it starts, so child
 // programs must unblock them.
 Result<UniqueFd> take_signals(std::initializer_list<int> signals);

@@ -12,8 +12,8 @@
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/gate/removal.h"
 #include "agent/os/clocks.h"
+#include "agent/processes/journal.h"
 #include "agent/session/clean.h"
-#include "agent/session/replies.h"
 
 namespace zq {
 namespace {
@@ -24,6 +24,27 @@ constexpr Nanos kProcessTimeout = std::chrono::seconds(8);
 constexpr Nanos kTick = std::chrono::milliseconds(97);
 constexpr Nanos kReleaseRetry = std::chrono::seconds(5);
 constexpr Nanos kLongestWatch = std::chrono::seconds(30);
+
+// Builds the reply to a halt, without the run's name. It says how long the faults of `run` (if any) may still last, and
+// lists the disconnected nodes whose faults continue because the halt may not reach them.
+zonequake::HaltReply make_halt_reply(HeldRun* run, const zonequake::Disconnection& disconnection, MonoTime now) {
+  zonequake::HaltReply reply;
+  if (run != nullptr) {
+    reply.set_drained_ns(run->gate.longest_drain().count());
+    reply.set_unheard_ns(run->keeper->longest_unheard().count());
+  }
+  const Nanos left = mono_from_ns(disconnection.until_mono_ns()) - now;
+  if (left <= Nanos{}) return reply;
+  *reply.mutable_disconnected() = disconnection.nodes();
+  reply.set_disconnected_ns(left.count());
+  return reply;
+}
+
+// Adds the run's leftovers to the reply of a call that ends the run.
+void add_leftovers(const RunLeftovers& remains, auto& reply) {
+  reply.mutable_left()->Add(remains.of_ours.begin(), remains.of_ours.end());
+  reply.mutable_dead()->Add(remains.dead.begin(), remains.dead.end());
+}
 
 }  // namespace
 
@@ -331,7 +352,7 @@ Result<zonequake::EvidenceReply> Session::read_evidence(const zonequake::Evidenc
   const MutexLock lock(mutex_);
   if (is_over(request.run()) && last_remains_.evidence) return *last_remains_.evidence;
   ZQ_TRY(HeldRun* const run, held_by(request.run()));
-  return make_evidence_reply(*run);
+  return run->evidence_reply();
 }
 
 Result<zonequake::HealReply> Session::heal(const zonequake::HealRequest& request) {

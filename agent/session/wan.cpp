@@ -16,6 +16,7 @@
 #include "agent/os/file.h"
 #include "agent/os/unique_fd.h"
 #include "agent/session/lease_keeper.h"
+#include "agent/session/records.h"
 #include "agent/session/serve.h"
 
 namespace zq {

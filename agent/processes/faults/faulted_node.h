@@ -13,8 +13,8 @@
 #include "agent/base/time.h"
 #include "agent/os/cgroup.h"
 #include "agent/processes/connections.h"
+#include "agent/processes/faults/undo_record.h"
 #include "agent/processes/held_units.h"
-#include "agent/processes/journal.h"
 #include "agent/processes/pauses.h"
 
 namespace zq {

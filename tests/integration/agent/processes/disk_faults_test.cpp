@@ -3,6 +3,7 @@
 
 #include "agent/os/disk.h"
 #include "agent/processes/control.h"
+#include "agent/processes/journal.h"
 #include "tests/integration/agent/processes/process_fixture.h"
 #include "tests/integration/agent/session/agent_fixture.h"
 

@@ -1,5 +1,6 @@
 // Process faults on units, against a real systemd.
 #include "agent/processes/control.h"
+#include "agent/processes/journal.h"
 #include "tests/integration/agent/processes/systemd_fixture.h"
 #include "tests/integration/agent/session/agent_fixture.h"
 
