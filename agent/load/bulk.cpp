@@ -54,7 +54,7 @@ class Stream {
   }
 
   // Connects or sends more data. `ready` is the result of poll(). An error says why the connection ended.
-  Status go_on(bool ready, MonoTime now) {
+  Status advance(bool ready, MonoTime now) {
     if (!fd_) return now < retry_at_ ? Status() : noted(begin(now), now);
     if (!flows_ && !ready) {
       if (now < deadline_) return {};
@@ -159,7 +159,7 @@ class BulkWorkload : public RunningWorkload {
       (void)::poll(waits.data(), waits.size(), static_cast<int>(std::max<long>(left, 0)));
       std::optional<std::string> error;
       for (std::size_t i = 0; i < streams.size(); ++i) {
-        if (Status went = streams[i].go_on(waits[i].revents != 0, mono_now()); !went)
+        if (Status went = streams[i].advance(waits[i].revents != 0, mono_now()); !went)
           error = std::move(went).error().message;
       }
       if (mono_now() >= next_sample_ || error) sample(streams, error);

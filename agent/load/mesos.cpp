@@ -50,7 +50,7 @@ class PolledRequest {
   explicit PolledRequest(zonequake::HttpProbe request) : request_(std::move(request)) {}
 
   // Returns the response or the failure of each request exactly once, and nullopt in between.
-  std::optional<ProbeResult> go_on(HttpClient& http, MonoTime now) {
+  std::optional<ProbeResult> advance(HttpClient& http, MonoTime now) {
     if (!transfer_) {
       if (now < next_) return std::nullopt;
       next_ = now + kPollInterval;
@@ -140,7 +140,7 @@ class LaunchWorkload : public RunningWorkload {
   // The event stream of a partitioned leader stays silent for a long time, so poll the nearest master that knows a
   // leader. A partitioned master that still leads returns itself.
   void find_leader(MonoTime now) {
-    const auto answer = masters_[polled_master_].go_on(http_, now);
+    const auto answer = masters_[polled_master_].advance(http_, now);
     if (!answer) return;
     const auto location = answer->headers.find(kLocation);
     if (location == answer->headers.end()) {
@@ -174,7 +174,7 @@ class LaunchWorkload : public RunningWorkload {
 
   void poll_agents(MonoTime now) {
     for (std::size_t i = 0; i < agents_.size(); ++i) {
-      const auto answer = agents_[i].go_on(http_, now);
+      const auto answer = agents_[i].advance(http_, now);
       if (answer && answer->outcome == Observation::ANSWER && answer->status == 200)
         tasks_.take_state(i, answer->body, now);
     }

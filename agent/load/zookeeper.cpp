@@ -165,10 +165,10 @@ class ZooKeeperTarget : public WriteTarget {
     ZQ_RETURN_IF_ERROR(connect(mono_now() + options_.timeout));
     std::set<std::string> found;
     const std::string top = root.substr(0, root.size() - 1);
-    ZQ_TRY(const std::vector<std::string> runs, children(top));
-    for (const std::string& run : runs) {
-      ZQ_TRY(const std::vector<std::string> nodes, children(root + run));
-      for (const std::string& node : nodes) found.insert(root + run + "/" + node + "/");
+    ZQ_TRY(const std::vector<std::string> nodes, children(top));
+    for (const std::string& node : nodes) {
+      ZQ_TRY(const std::vector<std::string> runs, children(root + node));
+      for (const std::string& run : runs) found.insert(root + node + "/" + run + "/");
     }
     return found;
   }

@@ -247,7 +247,7 @@ Status ProcessCgroup::kill() const {
   return was_frozen ? Status{} : freeze(false);
 }
 
-Stall::Stall(std::vector<ProcessCgroup> cgroups) : frozen_(std::move(cgroups)) {
+ScopedFreeze::ScopedFreeze(std::vector<ProcessCgroup> cgroups) : frozen_(std::move(cgroups)) {
   std::erase_if(frozen_, [](const ProcessCgroup& cgroup) { return cgroup.freeze_requested(); });
   // Errors are ignored, because a cgroup that was removed meanwhile needs no freezing.
   for (const ProcessCgroup& cgroup : frozen_) (void)cgroup.freeze(true);
@@ -259,7 +259,7 @@ Stall::Stall(std::vector<ProcessCgroup> cgroups) : frozen_(std::move(cgroups)) {
   }
 }
 
-Stall::~Stall() {
+ScopedFreeze::~ScopedFreeze() {
   for (const ProcessCgroup& cgroup : frozen_) (void)cgroup.freeze(false);
 }
 

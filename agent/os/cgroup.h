@@ -50,14 +50,14 @@ class ProcessCgroup {
 
 // Freezes cgroups for its lifetime, so that an action hits all their processes at once and none can react to another.
 // The destructor thaws only the cgroups that this object froze.
-class Stall {
+class ScopedFreeze {
  public:
   // Returns when all processes are frozen. Waits at most 0.2 s per cgroup for processes that are busy in the kernel,
   // which run no user code anyway.
-  explicit Stall(std::vector<ProcessCgroup> cgroups);
-  ~Stall();
-  Stall(const Stall&) = delete;
-  Stall& operator=(const Stall&) = delete;
+  explicit ScopedFreeze(std::vector<ProcessCgroup> cgroups);
+  ~ScopedFreeze();
+  ScopedFreeze(const ScopedFreeze&) = delete;
+  ScopedFreeze& operator=(const ScopedFreeze&) = delete;
 
  private:
   std::vector<ProcessCgroup> frozen_;  // the cgroups that this object froze

@@ -22,9 +22,9 @@ bool set_score(std::string_view score) {
 
 }  // namespace
 
-bool survive_shortages() { return set_score("-1000"); }
+bool protect_from_oom_killer() { return set_score("-1000"); }
 
-void share_shortages() {
+void remove_oom_protection() {
   if (read_file(kScore) == "-1000\n") (void)set_score("0");
 }
 

@@ -116,7 +116,7 @@ class ProbeEngine::Impl {
       MonoTime wake_at = mono_now() + kLongWait;
       waits.clear();
       for (auto& [id, slot] : slots_) {
-        go_on(slot);
+        advance_slot(slot);
         if (slot.workload) {
           slot.workload->collect(waits);
         } else if (slot.attempt) {
@@ -124,7 +124,7 @@ class ProbeEngine::Impl {
           wake_at = std::min({wake_at, slot.started + probe_time(slot.probe.timeout_ms()), slot.attempt->wake_at()});
         } else if (slot.stream) {
           wake_at = std::min(wake_at, slot.stream->wake_at());
-          if (slot.stream->lives()) wake_at = std::min(wake_at, slot.alive_at);
+          if (slot.stream->had_event()) wake_at = std::min(wake_at, slot.alive_at);
         } else if (!slot.client) {
           wake_at = std::min(wake_at, slot.next);
         }
@@ -278,13 +278,13 @@ class ProbeEngine::Impl {
     slot.client = std::make_unique<ServiceClient>(slot.probe, http_.rule(), [this] { http_.wake(); });
   }
 
-  void go_on(Slot& slot) {
+  void advance_slot(Slot& slot) {
     const MonoTime now = mono_now();
     if (slot.client) {
       for (zonequake::Observation& report : slot.client->take_reports()) sink_(std::move(report), ProbeNews::kTimed);
     }
-    if (slot.workload) return go_on_workload(slot);
-    if (slot.stream) go_on_stream(slot, now);
+    if (slot.workload) return advance_workload(slot);
+    if (slot.stream) advance_stream(slot, now);
     if (!slot.attempt) return;
     std::optional<ProbeResult> result = slot.attempt->advance();
     if (!result && now >= slot.started + probe_time(slot.probe.timeout_ms())) result = slot.attempt->time_out();
@@ -297,7 +297,7 @@ class ProbeEngine::Impl {
          std::move(*result));
   }
 
-  void go_on_workload(Slot& slot) {
+  void advance_workload(Slot& slot) {
     for (WorkloadReport& report : slot.workload->advance()) {
       emit(slot, ProbeNews::kResult, report.at, report.at,
            {.outcome = zonequake::Observation::ANSWER, .body = std::move(report.body)});
@@ -308,12 +308,12 @@ class ProbeEngine::Impl {
     slot.next = mono_now();  // report the end immediately
   }
 
-  void go_on_stream(Slot& slot, MonoTime now) {
+  void advance_stream(Slot& slot, MonoTime now) {
     const MonoTime opened = slot.stream->opened();
     const Nanos interval = probe_time(slot.probe.interval_ms());
-    const auto close = [&](bool in_vain) {
+    const auto close = [&](bool was_unusable) {
       slot.stream.reset();
-      slot.pause = in_vain ? std::min(std::max(2 * slot.pause, interval), kMaxStreamPause) : interval;
+      slot.pause = was_unusable ? std::min(std::max(2 * slot.pause, interval), kMaxStreamPause) : interval;
       slot.next = now + slot.pause;
     };
     for (StreamEvent& event : slot.stream->take_events()) {
@@ -327,8 +327,8 @@ class ProbeEngine::Impl {
     if (std::optional<ProbeResult> end = slot.stream->end(now)) {
       // If the consumer rejects this result, "events arrived too fast" is reported before the stream is reopened.
       slot.too_fast = !emit(slot, ProbeNews::kEvent, opened, mono_now(), std::move(*end));
-      close(slot.stream->in_vain() || slot.too_fast);
-    } else if (slot.stream->lives() && now >= slot.alive_at) {
+      close(slot.stream->was_unusable() || slot.too_fast);
+    } else if (slot.stream->had_event() && now >= slot.alive_at) {
       slot.alive_at = now + std::max(interval, kMinAliveInterval);
       zonequake::Observation alive;
       alive.set_probe(slot.probe.id());

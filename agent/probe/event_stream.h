@@ -36,11 +36,11 @@ class EventStream {
     return events_.empty() ? std::min(deadline(), transfer_->wake_at()) : opened_;
   }
   // Returns whether the stream has delivered at least one event.
-  [[nodiscard]] bool lives() const { return had_event_; }
+  [[nodiscard]] bool had_event() const { return had_event_; }
   // Returns whether a LIST_AND_WATCH stream has finished its list, and its watch is open.
   [[nodiscard]] bool watches() const { return flows_ && kind_ == zonequake::StreamProbe::LIST_AND_WATCH; }
   // Returns whether the response was unusable: wrong content type, invalid framing or an oversized event.
-  [[nodiscard]] bool in_vain() const { return !trouble_.empty(); }
+  [[nodiscard]] bool was_unusable() const { return !trouble_.empty(); }
   [[nodiscard]] MonoTime opened() const { return opened_; }
   // Returns the response headers listed in HttpProbe.want_headers; empty before the response begins.
   [[nodiscard]] std::map<std::string, std::string> headers() const { return transfer_->headers(); }

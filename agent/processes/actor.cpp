@@ -112,7 +112,7 @@ std::vector<std::string> ProcessActor::tend() {
   return returned;
 }
 
-std::vector<ProcessResult> ProcessActor::settle_all() {
+std::vector<ProcessResult> ProcessActor::revert_all() {
   node_.units.release_all();
   node_.pauses = {};
   node_.witnesses.clear();
@@ -121,7 +121,7 @@ std::vector<ProcessResult> ProcessActor::settle_all() {
   std::ranges::stable_sort(node_.undo_records, {}, [](const UndoRecord& undo_record) { return undo_record.what.what; });
   for (const auto& undo_record : node_.undo_records) {
     if (!undo_record.begun) continue;
-    const auto line = settle(undo_record.what);
+    const auto line = revert_record(undo_record.what);
     if (line && line->empty()) continue;
     ProcessResult& result = undone.emplace_back();
     const UndoKind& kind = undo_record.what.kind();

@@ -34,8 +34,8 @@ class ProcessActor {
   [[nodiscard]] const Guardian& guardian() const { return guardian_; }
 
   // Reverts all process actions that have begun. Those that cannot be reverted stay in the on-disk undo journal.
-  std::vector<ProcessResult> settle_all();
-  // Returns an action that polls whether a unit runs after settle_all() has started it.
+  std::vector<ProcessResult> revert_all();
+  // Returns an action that polls whether a unit runs after revert_all() has started it.
   BegunAction expect_running(const std::string& unit);
   // Lists the killed cgroups that have no systemd unit and whose command has not restarted. This need not be an error:
   // a scheduler may have moved a container to another node, or had no reason to restart it.

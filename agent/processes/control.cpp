@@ -53,13 +53,13 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
     return fail(ErrorCode::kRefused, "cannot act on processes for the rest of the run: {}", why);
   }
   Items fresh;
-  std::vector<PreparedAction> to_insure;
+  std::vector<PreparedAction> to_record;
   {
     const MutexLock lock(mutex_);
     if (ended_) return fail(ErrorCode::kRefused, "cannot act on processes: the run has ended");
     if (actions.empty() && items_.empty()) return {};
     for (const Item& item : items_) {
-      if (!replace && item.waits()) to_insure.push_back(item.prepared);
+      if (!replace && item.waits()) to_record.push_back(item.prepared);
     }
   }
   for (const auto& action : actions) {
@@ -76,9 +76,9 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
     Item& item = fresh.emplace_back();
     item.prepared = std::move(prepared);
     item.result.action = action;
-    to_insure.push_back(item.prepared);
+    to_record.push_back(item.prepared);
   }
-  ZQ_RETURN_IF_ERROR(actor_.record_undo(to_insure));
+  ZQ_RETURN_IF_ERROR(actor_.record_undo(to_record));
   const MutexLock lock(mutex_);
   if (replace) std::erase_if(items_, [](const Item& item) { return item.waits(); });
   items_.splice(items_.end(), fresh);
@@ -134,7 +134,7 @@ Status ProcessControl::undo() {
     update_guardian();
   }
   hold_until(mono_now() + kUndoTimeout);
-  auto undone = actor_.settle_all();
+  auto undone = actor_.revert_all();
   hold_until(MonoTime::max());
   const MutexLock lock(mutex_);
   Status status;

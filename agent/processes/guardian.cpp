@@ -42,7 +42,7 @@ namespace {
 constexpr const char* kLapsed =
     "the agent was stopped or hung until its lease had lapsed (a deadline that it must keep extending)";
 constexpr Nanos kEndTimeout = std::chrono::seconds(1);
-constexpr Nanos kSettleTimeout = std::chrono::seconds(60);
+constexpr Nanos kRevertTimeout = std::chrono::seconds(60);
 // The guardian polls, because the agent changes the deadlines without notifying it, and because an agent that resumes
 // after a stall may repeat an action that the guardian has just reverted.
 constexpr Nanos kPollInterval = std::chrono::milliseconds(250);
@@ -135,7 +135,7 @@ class AgentWatch {
     std::vector<std::string> news;
     for (const ProcessUndoRecord& undo_record : journal_->undo_records) {
       if (undone_[undo_record] >= kMostTries) continue;
-      const auto line = settle(undo_record);
+      const auto line = revert_record(undo_record);
       if (line && line->empty()) continue;
       if (line) ++undone_[undo_record];
       const std::string& text = line ? *line : line.error().message;
@@ -152,10 +152,10 @@ class AgentWatch {
   std::set<std::string> reported_;
 };
 
-Status settle_for_the_dead(const std::string& state_dir, const std::string& life) {
-  const MonoTime deadline = mono_now() + kSettleTimeout;
+Status revert_after_agent_exit(const std::string& state_dir, const std::string& life) {
+  const MonoTime deadline = mono_now() + kRevertTimeout;
   while (true) {
-    const auto done = settle_process_journal(state_dir, life);
+    const auto done = revert_process_journal(state_dir, life);
     if (done) {
       for (const auto& line : *done) say("the agent is gone: " + line);
       return {};
@@ -255,7 +255,7 @@ Status run_guardian(const std::string& state_dir, const std::string& life) {
   // A signal to all of the agent's processes must not end the guardian before its work is done.
   for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGPIPE}) (void)::signal(signal, SIG_IGN);
   (void)::prctl(PR_SET_NAME, "zq-guardian");
-  (void)survive_shortages();
+  (void)protect_from_oom_killer();
   if (const Status joined = join_guardian_cgroup(); !joined) {
     say(
         fmt::format("cannot leave the agent's cgroup, so killing that cgroup also kills the guardian process, which "
@@ -267,7 +267,7 @@ Status run_guardian(const std::string& state_dir, const std::string& life) {
     return fail_errno(errno, "the 'guard' command is internal: only a running agent can start it");
   give_up_capabilities(settings->thaws_disks);
   AgentWatch(*settings, state_dir, life).run();
-  Status settled = settle_for_the_dead(state_dir, life);
+  Status settled = revert_after_agent_exit(state_dir, life);
   leave_guardian_cgroup();
   return settled;
 }

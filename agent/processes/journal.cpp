@@ -65,12 +65,12 @@ Status write_process_journal(const std::string& state_dir, const ProcessJournal&
   return replace_file(journal_path(state_dir), document.dump(2) + "\n");
 }
 
-Result<std::string> settle(const ProcessUndoRecord& undo_record) {
+Result<std::string> revert_record(const ProcessUndoRecord& undo_record) {
   if (mono_now() < undo_record.from) return std::string();
   return node_action(undo_record.kind().verb).revert(undo_record);
 }
 
-Result<std::vector<std::string>> settle_process_journal(const std::string& state_dir,
+Result<std::vector<std::string>> revert_process_journal(const std::string& state_dir,
                                                         const std::optional<std::string>& life) {
   const std::string lock_path = state_dir + "/process.lock";
   // Try an existing lock file first. Creating one would block on a hung disk, and processes must be restored even then.
@@ -86,7 +86,7 @@ Result<std::vector<std::string>> settle_process_journal(const std::string& state
     rest.undo_records.clear();
     Status failed;
     for (const auto& undo_record : journal->undo_records) {
-      if (auto line = settle(undo_record); !line) {
+      if (auto line = revert_record(undo_record); !line) {
         rest.undo_records.push_back(undo_record);
         failed = tl::unexpected(std::move(line).error());
       } else if (!line->empty()) {

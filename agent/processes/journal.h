@@ -25,11 +25,11 @@ Result<std::optional<ProcessJournal>> read_process_journal(const std::string& st
 
 // Reverts an undo record whose time has come. Returns a log message, or an empty string if there was nothing to revert.
 // Does not wait for a unit to start.
-Result<std::string> settle(const ProcessUndoRecord& undo_record);
+Result<std::string> revert_record(const ProcessUndoRecord& undo_record);
 
 // Reverts all process faults and removes the journal. Does nothing if `life` is set and another agent process wrote the
 // journal. A file lock serialises concurrent callers.
-Result<std::vector<std::string>> settle_process_journal(const std::string& state_dir,
+Result<std::vector<std::string>> revert_process_journal(const std::string& state_dir,
                                                         const std::optional<std::string>& life = std::nullopt);
 
 }  // namespace zq

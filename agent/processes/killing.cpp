@@ -92,7 +92,7 @@ void kill_together(std::vector<KillTarget>& targets, const std::function<void()>
       names.push_back(cgroup.name());
     }
   }
-  const Stall stall(known);
+  const ScopedFreeze frozen(known);
   still();
   std::vector<int> silent;
   for (KillTarget& part : targets) {

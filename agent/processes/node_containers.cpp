@@ -44,8 +44,8 @@ std::string service_of(const std::string& cgroup) { return find_group(cgroup, is
 
 class ContainerSearch {
  public:
-  explicit ContainerSearch(const std::vector<NodeProcess>& residents) {
-    for (const NodeProcess& resident : residents) by_pid_[resident.pid] = &resident;
+  explicit ContainerSearch(const std::vector<NodeProcess>& processes) {
+    for (const NodeProcess& process : processes) by_pid_[process.pid] = &process;
     const NodeProcess* const init = find(kInit);
     systemd_ = init != nullptr && is_below(init->cgroup, "/init.scope");
   }
@@ -105,22 +105,22 @@ class ContainerSearch {
   bool systemd_ = false;
 };
 
-std::optional<NodeProcess> read_resident(int pid) {
+std::optional<NodeProcess> read_node_process(int pid) {
   const auto stat = read_process_stat(pid);
   const auto cgroups = read_file(fmt::format("/proc/{}/cgroup", pid));
   if (!stat || stat->has_exited || !cgroups) return std::nullopt;
-  NodeProcess resident{
+  NodeProcess process{
       .pid = pid, .name = stat->name, .cgroup = cgroup_of(pid), .contained = has_container_id(*cgroups)};
-  resident.parent = stat->parent;
-  return resident;
+  process.parent = stat->parent;
+  return process;
 }
 
-std::vector<NodeProcess> list_residents() {
-  std::vector<NodeProcess> residents;
-  for (const int process : list_processes()) {
-    if (auto resident = read_resident(process)) residents.push_back(std::move(*resident));
+std::vector<NodeProcess> list_node_processes() {
+  std::vector<NodeProcess> processes;
+  for (const int pid : list_processes()) {
+    if (auto process = read_node_process(pid)) processes.push_back(std::move(*process));
   }
-  return residents;
+  return processes;
 }
 
 bool is_whole_machine() {
@@ -132,18 +132,18 @@ bool is_whole_machine() {
 
 }  // namespace
 
-Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProcess>& residents, int agent) {
+Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProcess>& processes, int agent) {
   std::vector<std::string> node_containers;
-  for (const NodeProcess& resident : residents) {
-    if (!resident.contained || resident.cgroup != "/") continue;
+  for (const NodeProcess& process : processes) {
+    if (!process.contained || process.cgroup != "/") continue;
     return fail(ErrorCode::kRefused,
                 "cannot kill process {} ({}) together with the node: its container uses only cgroup v1, "
                 "and cgroup v2 is required",
-                resident.pid, resident.name);
+                process.pid, process.name);
   }
-  const auto self = std::ranges::find(residents, agent, &NodeProcess::pid);
-  for (const std::string& group : ContainerSearch(residents).groups()) {
-    if (self != residents.end() && is_below(self->cgroup, group)) {
+  const auto self = std::ranges::find(processes, agent, &NodeProcess::pid);
+  for (const std::string& group : ContainerSearch(processes).groups()) {
+    if (self != processes.end() && is_below(self->cgroup, group)) {
       return fail(ErrorCode::kRefused,
                   "cannot kill the node's containers: the agent is in cgroup {}, which would be "
                   "killed too; run it as a service of its own",
@@ -156,7 +156,7 @@ Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProc
 
 Result<std::vector<std::string>> find_node_containers() {
   if (!is_whole_machine()) return std::vector<std::string>();
-  return find_node_containers(list_residents(), ::getpid());
+  return find_node_containers(list_node_processes(), ::getpid());
 }
 
 }  // namespace zq

@@ -25,7 +25,7 @@ struct NodeProcess {
 
 // Returns the sorted cgroup v2 paths, without a leading slash, that are killed with the node. `agent` is the agent's
 // PID. Returns kRefused if the agent would be killed too, or if a container has no v2 cgroup.
-Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProcess>& residents, int agent);
+Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProcess>& processes, int agent);
 
 // Does the same for the running processes, with this process as the agent. Returns an empty list unless the node is the
 // whole machine: an agent in its own network namespace represents only that namespace.

@@ -40,13 +40,13 @@ void CleanupResult::add(Result<std::vector<std::string>> step) {
   }
 }
 
-CleanupResult put_processes_back(const std::string& state_dir) {
+CleanupResult restore_processes(const std::string& state_dir) {
   CleanupResult cleaned;
   if (std::error_code error; fs::exists(state_dir, error)) {
-    cleaned.add(settle_process_journal(state_dir));
+    cleaned.add(revert_process_journal(state_dir));
   }
   for (const std::string& name : orphaned_pauses()) {
-    cleaned.add(settle({ProcessUndoRecord::What::kPaused, name, MonoTime{}}).map([](std::string line) {
+    cleaned.add(revert_record({ProcessUndoRecord::What::kPaused, name, MonoTime{}}).map([](std::string line) {
       return std::vector{std::move(line)};
     }));
   }
@@ -64,7 +64,7 @@ CleanupResult clean_node(const std::string& state_dir) {
   // Remove leftover network faults first, because stopped units may need the network to start.
   auto by_journal = lock ? clean_leftovers(state_dir) : std::vector<std::string>{};
   auto orphans = remove_orphaned_gates();
-  CleanupResult cleaned = put_processes_back(state_dir);
+  CleanupResult cleaned = restore_processes(state_dir);
   cleaned.add(std::move(by_journal));
   cleaned.add(std::move(orphans));
   cleaned.add(remove_empty_cgroups());

@@ -20,7 +20,7 @@ struct CleanupResult {
 // `state_dir`, and by the names and marks of objects that no running agent owns.
 
 // Resumes paused processes and starts stopped units. The caller must hold the lock of `state_dir` if that exists.
-[[nodiscard]] CleanupResult put_processes_back(const std::string& state_dir);
+[[nodiscard]] CleanupResult restore_processes(const std::string& state_dir);
 // Restores processes and removes all other leftovers. `state_dir` may be missing. Fails with kRefused if an agent
 // uses it.
 [[nodiscard]] CleanupResult clean_node(const std::string& state_dir);

@@ -121,8 +121,8 @@ Status InventoryKeeper::take_notices() {
   ZQ_TRY(const std::set<int> of_links, link_notices_.changed_namespaces());
   // Ignore changes in namespaces that are not containers of this node.
   const auto concern_us = [this](const std::set<int>& changed_namespaces) {
-    return std::ranges::any_of(changed_namespaces, [this](int teller) ZQ_REQUIRES(mutex_) {
-      return teller == kNoNetns || containers_.contains(teller);
+    return std::ranges::any_of(changed_namespaces, [this](int netns) ZQ_REQUIRES(mutex_) {
+      return netns == kNoNetns || containers_.contains(netns);
     });
   };
   const bool links = concern_us(of_links);

@@ -27,7 +27,7 @@ std::map<std::string, std::string> headers_of(const zonequake::Observation& obse
 
 }  // namespace
 
-bool says_the_same(const zonequake::Observation& a, const zonequake::Observation& b) {
+bool is_same_result(const zonequake::Observation& a, const zonequake::Observation& b) {
   if (a.outcome() != b.outcome() || a.was_accepted() != b.was_accepted() ||
       !std::ranges::equal(a.addresses(), b.addresses()))
     return false;
@@ -55,12 +55,12 @@ bool Observer::add(zonequake::Observation observation, ProbeNews news) {
   if (news == ProbeNews::kEvent) {
     if (!has_room) return false;
     Probe& probe = probes_[observation.probe()];
-    hand_on(probe, std::move(observation));
+    queue_result(probe, std::move(observation));
     return true;
   }
   const auto [entry, is_new] = probes_.try_emplace(observation.probe());
   Probe& probe = entry->second;
-  if (!is_new && news != ProbeNews::kTimed && says_the_same(probe.sent, observation)) {
+  if (!is_new && news != ProbeNews::kTimed && is_same_result(probe.sent, observation)) {
     confirm(probe, observation);
     return true;
   }
@@ -72,7 +72,7 @@ bool Observer::add(zonequake::Observation observation, ProbeNews news) {
     return false;
   }
   probe.sent = observation;
-  hand_on(probe, std::move(observation));
+  queue_result(probe, std::move(observation));
   return true;
 }
 
@@ -101,10 +101,10 @@ void Observer::keep(const std::string& id, Probe& probe, std::int64_t at_ns) {
   confirmation.set_at_mono_ns(at_ns);
   confirmation.set_since_mono_ns(at_ns);
   confirmation.set_took_ns(probe.took_ns);
-  probe.kept = wait_with(std::move(confirmation)) ? &std::get<zonequake::Confirmation>(waiting_.back()) : nullptr;
+  probe.kept = try_queue(std::move(confirmation)) ? &std::get<zonequake::Confirmation>(waiting_.back()) : nullptr;
 }
 
-bool Observer::wait_with(QueuedMessage waiter) {
+bool Observer::try_queue(QueuedMessage waiter) {
   const std::size_t size = std::visit([](const auto& message) { return size_of(message); }, waiter);
   if (waiting_bytes_ + size > max_bytes_) {
     ++dropped_;
@@ -126,7 +126,7 @@ void Observer::keep_all() {
 
 void Observer::add_paths(zonequake::PathsReply counts) {
   const MutexLock lock(mutex_);
-  if (keeps_all_) (void)wait_with(std::move(counts));
+  if (keeps_all_) (void)try_queue(std::move(counts));
 }
 
 bool Observer::keeps_all() const {
@@ -134,12 +134,12 @@ bool Observer::keeps_all() const {
   return keeps_all_;
 }
 
-void Observer::hand_on(Probe& probe, zonequake::Observation observation) {
+void Observer::queue_result(Probe& probe, zonequake::Observation observation) {
   if (probe.confirmed_at_ns != 0) --confirmations_;
   probe.confirmed_at_ns = 0;
   probe.kept = nullptr;
   probe.reported_at_ns = observation.at_mono_ns();
-  (void)wait_with(std::move(observation));  // cannot fail: the buffer has room for it
+  (void)try_queue(std::move(observation));  // cannot fail: the buffer has room for it
   wake_.notify_one();
 }
 

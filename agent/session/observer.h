@@ -54,9 +54,9 @@ class Observer {
 
   void confirm(Probe& probe, const zonequake::Observation& again) ZQ_REQUIRES(mutex_);
   void keep(const std::string& id, Probe& probe, std::int64_t at_ns) ZQ_REQUIRES(mutex_);
-  void hand_on(Probe& probe, zonequake::Observation observation) ZQ_REQUIRES(mutex_);
+  void queue_result(Probe& probe, zonequake::Observation observation) ZQ_REQUIRES(mutex_);
   // Queues the message if it fits, and otherwise counts it as dropped.
-  bool wait_with(QueuedMessage waiter) ZQ_REQUIRES(mutex_);
+  bool try_queue(QueuedMessage waiter) ZQ_REQUIRES(mutex_);
   void move_first(zonequake::ObservationBatch& batch) ZQ_REQUIRES(mutex_);
 
   const std::size_t max_bytes_;
@@ -98,6 +98,6 @@ class ProbeSessions {
 };
 
 // Returns whether two results of a probe are equivalent, ignoring times and the wording of connection errors.
-[[nodiscard]] bool says_the_same(const zonequake::Observation& a, const zonequake::Observation& b);
+[[nodiscard]] bool is_same_result(const zonequake::Observation& a, const zonequake::Observation& b);
 
 }  // namespace zq

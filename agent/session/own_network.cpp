@@ -26,7 +26,7 @@ std::string path_of(const std::string& name) {
 bool names_a_process(const std::string& path) { return path.starts_with("/proc/"); }
 
 // Returns whether `path` is missing or names another namespace. Other stat() errors prove nothing and give false.
-bool is_anothers(const std::string& path) {
+bool names_other_netns(const std::string& path) {
   struct stat there{};
   struct stat here{};
   if (::stat("/proc/thread-self/ns/net", &here) != 0) return false;
@@ -42,7 +42,7 @@ Status refuse(const std::string& why) {
 
 Status OwnNetwork::check_name() const {
   const std::string path = path_of(name_);
-  if (!name_.empty() && !names_a_process(path) && is_anothers(path)) {
+  if (!name_.empty() && !names_a_process(path) && names_other_netns(path)) {
     return refuse("--netns " + name_ + " was replaced or deleted");
   }
   return {};

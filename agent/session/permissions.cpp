@@ -147,11 +147,11 @@ std::string_view operator_only_action(const zonequake::Probe& probe) {
 // Formats a request for the audit log: "POST http://db.example/put at 10.0.0.1".
 std::string describe_request(const zonequake::HttpProbe& request, const PinnedNames& names) {
   const Url target = parse_url(request.url());
-  std::string deed =
+  std::string activity =
       fmt::format("{} {}{}", request.method().empty() ? "GET" : request.method(), target.server, target.path);
-  if (!request.unix_socket().empty() || IpAddress::parse(target.host)) return deed;
-  for (const IpAddress& address : names.addresses_of(target.host)) deed += " at " + address.to_string();
-  return deed;
+  if (!request.unix_socket().empty() || IpAddress::parse(target.host)) return activity;
+  for (const IpAddress& address : names.addresses_of(target.host)) activity += " at " + address.to_string();
+  return activity;
 }
 
 // Returns the caller's role under the node's configuration, or nullopt if that lists controllers but not the caller.
@@ -183,23 +183,23 @@ std::optional<std::pair<MonoTime, MonoTime>> span_of(const FaultSchedule& schedu
 }  // namespace
 
 std::vector<std::string> audit_entries_of(const zonequake::ProbeSet& probes) {
-  std::vector<std::string> deeds;
+  std::vector<std::string> entries;
   const PinnedNames names = names_of(probes);
   for (const zonequake::Probe& probe : probes.probes()) {
     if (probe.has_workload()) {
       const auto& arguments = probe.workload().arguments();  // they hold no secrets
-      add_once(deeds, fmt::format("workload {}", fmt::join(arguments, " ")));
+      add_once(entries, fmt::format("workload {}", fmt::join(arguments, " ")));
     }
     const zonequake::HttpProbe& request = request_of(probe);
     if (probe.has_service()) {
       const double rate = probe.service().fresh_rate() + probe.service().kept_rate();
-      add_once(deeds, fmt::format("{:g} requests a second for {}", rate, probe.id()));
+      add_once(entries, fmt::format("{:g} requests a second for {}", rate, probe.id()));
     }
-    if (!is_reading(request)) add_once(deeds, describe_request(request, probe.as_client() ? PinnedNames() : names));
-    if (!request.unix_socket().empty()) add_once(deeds, request.unix_socket());
-    for (const NeededEntry& entry : entries_needed_by(probe, Role::kOperator)) add_once(deeds, entry.name);
+    if (!is_reading(request)) add_once(entries, describe_request(request, probe.as_client() ? PinnedNames() : names));
+    if (!request.unix_socket().empty()) add_once(entries, request.unix_socket());
+    for (const NeededEntry& entry : entries_needed_by(probe, Role::kOperator)) add_once(entries, entry.name);
   }
-  return deeds;
+  return entries;
 }
 
 std::string Caller::to_string() const {
@@ -254,7 +254,7 @@ Result<Caller> Permissions::admit(const grpc::ServerContextBase& context, Role l
               caller.identity.name, zq::to_string(least), caller.identity.name, zq::to_string(caller.identity.role));
 }
 
-bool Permissions::lets_hold(const std::string& name) const {
+bool Permissions::is_still_operator(const std::string& name) const {
   return name.empty() || role_of({Role::kOperator, name}, *limits()) == Role::kOperator;
 }
 
@@ -262,10 +262,10 @@ Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probe
   if (caller.is_local) return {};
   const auto limits = this->limits();
   for (const zonequake::Probe& probe : probes.probes()) {
-    if (const std::string_view deed = operator_only_action(probe); !deed.empty() && !caller.is_operator()) {
+    if (const std::string_view activity = operator_only_action(probe); !activity.empty() && !caller.is_operator()) {
       return fail(ErrorCode::kRefused,
                   "permission denied: {} has the read-only role 'observer', and the agent requires an operator to {}",
-                  caller.identity.name, deed);
+                  caller.identity.name, activity);
     }
     for (const NeededEntry& entry : entries_needed_by(probe, caller.identity.role)) {
       if (const std::string why = entry.refusal(*limits); !why.empty()) return fail(ErrorCode::kRefused, "{}", why);

@@ -47,7 +47,7 @@ class Permissions {
   Result<Caller> admit(const grpc::ServerContextBase& context, Role least) const;
 
   // Returns whether the user who armed a run still is an operator. An empty name is the node's root.
-  [[nodiscard]] bool lets_hold(const std::string& name) const;
+  [[nodiscard]] bool is_still_operator(const std::string& name) const;
 
   Status check(const Caller& caller, const zonequake::ProbeSet& probes) const;
   // Returns the address filter for the caller's probes. Unless listed in `commands`, it bars remote callers from cloud

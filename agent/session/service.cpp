@@ -286,11 +286,11 @@ class AgentService final : public zonequake::Agent::Service {
     auto probe_session = take_probe_session(*context, set, share);
     std::vector<std::string> audited;  // audit entries already written, so as not to repeat them
     const auto audit_probes = [&](const Status& outcome) {
-      std::vector<std::string> deeds = audit_entries_of(set);
-      std::erase_if(deeds, [&](const std::string& deed) { return contains(audited, deed); });
-      if (deeds.empty()) return;
-      audited.insert(audited.end(), deeds.begin(), deeds.end());
-      audit(*context, fmt::format("probe: {}", fmt::join(deeds, ", ")), set.run().run(),
+      std::vector<std::string> entries = audit_entries_of(set);
+      std::erase_if(entries, [&](const std::string& activity) { return contains(audited, activity); });
+      if (entries.empty()) return;
+      audited.insert(audited.end(), entries.begin(), entries.end());
+      audit(*context, fmt::format("probe: {}", fmt::join(entries, ", ")), set.run().run(),
             outcome ? grpc::Status::OK : to_status(outcome.error()));
     };
     if (!probe_session) {

@@ -51,7 +51,7 @@ void add_leftovers(const RunLeftovers& remains, auto& reply) {
 Result<std::unique_ptr<Session>> Session::open(const std::string& node, const std::string& state_dir,
                                                OwnNetwork network, std::shared_ptr<const Permissions> permissions) {
   ZQ_TRY(auto removed, clean_leftovers(state_dir));
-  const CleanupResult undone = put_processes_back(state_dir);
+  const CleanupResult undone = restore_processes(state_dir);
   if (!undone.status) spdlog::error("cannot revert a previous agent's faults: {}", undone.status.error().message);
   removed.insert(removed.end(), undone.lines.begin(), undone.lines.end());
   for (const auto& line : removed) spdlog::warn("removed leftover of a previous agent: {}", line);
@@ -201,7 +201,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   }
   // Preparing the node can take seconds, so hold only the lock turn_, which keeps other calls from preparing it too.
   ZQ_TRY(auto removed, clean_leftovers(state_dir_));
-  ZQ_TRY(const auto undone, settle_process_journal(state_dir_));
+  ZQ_TRY(const auto undone, revert_process_journal(state_dir_));
   removed.insert(removed.end(), undone.begin(), undone.end());
   for (const auto& line : removed) spdlog::warn("removed leftover of a previous run: {}", line);
   ZQ_RETURN_IF_ERROR(network_.check());
@@ -550,11 +550,12 @@ void Session::check_controller(Nanos stalled) {
   if (stalled > orphan / 2) {
     release_at_ = now + std::min<Nanos>(orphan / 2, std::chrono::seconds(1));
   }
-  const bool is_obeyed = permissions_->lets_hold(last_->operator_name);
-  if ((is_obeyed && run_->keeper->silence(now) <= orphan) || now < release_at_) return;
+  const bool is_authorised = permissions_->is_still_operator(last_->operator_name);
+  if ((is_authorised && run_->keeper->silence(now) <= orphan) || now < release_at_) return;
   release_at_ = now + kReleaseRetry;
-  const std::string why = is_obeyed ? fmt::format("no heartbeat from its controller for {}", format_duration(orphan))
-                                    : "the run's operator is no longer authorised";
+  const std::string why = is_authorised
+                              ? fmt::format("no heartbeat from its controller for {}", format_duration(orphan))
+                              : "the run's operator is no longer authorised";
   if (auto released = let_go(why); !released) spdlog::error("{}", released.error().message);
 }
 

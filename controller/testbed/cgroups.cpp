@@ -51,7 +51,7 @@ Status kill_cgroups(const std::vector<std::string>& paths, Nanos time_limit, con
   }
   if (prepare) prepare();
   {
-    const Stall still(present);
+    const ScopedFreeze still(present);
     for (const ProcessCgroup& cgroup : present) ZQ_RETURN_IF_ERROR(cgroup.kill());
   }
   const MonoTime deadline = mono_now() + time_limit;

@@ -20,7 +20,7 @@ struct NodeAction {
   std::vector<BegunAction> (*begin)(FaultedNode& node, const ActionBatch& together) = nullptr;
   // Optional. Removes the undo records that the completed action has made unnecessary.
   void (*finished)(FaultedNode& node, const PreparedAction& prepared) = nullptr;
-  // Only for a verb that heals: does so from an undo record alone, in any process. See settle().
+  // Only for a verb that heals: does so from an undo record alone, in any process. See revert_record().
   Result<std::string> (*revert)(const ProcessUndoRecord& undo_record) = nullptr;
 };
 

@@ -34,19 +34,19 @@ Status prepare_restart(FaultedNode& node, PreparedAction& prepared) {
 // Starts the services that systemd stopped together with `unit`. Returns true once all of them run.
 Result<bool> start_dependants(FaultedNode& node, const std::string& unit) {
   bool all = true;
-  for (auto& [name, reported] : node.dependants[unit]) {
+  for (auto& [name, start_requested] : node.dependants[unit]) {
     ZQ_TRY(const UnitState state, node.units.state(name));
     if (state.runs()) continue;
     all = false;
     if (state.job || state.starts() || state.active == "deactivating") continue;
-    if (reported) {
+    if (start_requested) {
       return fail(ErrorCode::kUnavailable,
                   "cannot restart unit {}, which stopped together with {}: it is {}; see "
                   "journalctl -u {}",
                   name, unit, state.active, name);
     }
     ZQ_RETURN_IF_ERROR(node.units.start(name));
-    reported = true;
+    start_requested = true;
   }
   return all;
 }
@@ -56,7 +56,7 @@ BegunAction start_node(FaultedNode& node) {
   BegunAction begun;
   begun.poll_interval = kUnitEach;
   begun.time_limit = kStopTimeout;
-  for (const auto& [name, reported] : node.dependants[""]) node.units.release(name);
+  for (const auto& [name, start_requested] : node.dependants[""]) node.units.release(name);
   begun.progress = [&node, alive = find_node_containers()]() -> Result<bool> {
     ZQ_TRY(const bool started, start_dependants(node, ""));
     if (!started || !alive || alive->empty()) return started;
@@ -69,7 +69,7 @@ BegunAction start_node(FaultedNode& node) {
 BegunAction start_unit(FaultedNode& node, const ProcessAction& action) {
   BegunAction begun{.poll_interval = kUnitEach, .time_limit = kStopTimeout};
   node.units.release(action.unit);
-  for (const auto& [name, reported] : node.dependants[action.unit]) node.units.release(name);
+  for (const auto& [name, start_requested] : node.dependants[action.unit]) node.units.release(name);
   begun.status = action.verb == ProcessVerb::kStart
                      ? node.units.start(action.unit)
                      : node.units.query([&](Units& units) { return units.restart(action.unit); });
@@ -99,7 +99,7 @@ std::vector<BegunAction> begin_restart(FaultedNode& node, const ActionBatch& tog
 void finish_start(FaultedNode& node, const PreparedAction& prepared) {
   const std::string& unit = prepared.action.unit;
   std::vector<std::string> started{unit};
-  for (const auto& [name, reported] : node.dependants[unit]) started.push_back(name);
+  for (const auto& [name, start_requested] : node.dependants[unit]) started.push_back(name);
   for (std::size_t i = 0, count = started.size(); i < count; ++i) {
     for (const std::string& trigger : node.units.triggers(started[i])) started.push_back(trigger);
   }

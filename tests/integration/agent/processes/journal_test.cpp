@@ -63,13 +63,13 @@ TEST(ProcessJournalTest, ForgetsNoPauseWhicheverCallFails) {
   const ProcessJournal journal{.life = "dead",
                                .boot_id = value_of(current_boot_id()),
                                .undo_records = {{ProcessUndoRecord::What::kPaused, cgroup.name(), MonoTime{}}}};
-  const auto settle_all = [&] { (void)settle_process_journal(state.path()); };
+  const auto revert_all = [&] { (void)revert_process_journal(state.path()); };
   int nth = 0;
   for (int made = 0; nth <= made;) {  // until the work ends before the call that would fail
     cgroup.write("cgroup.freeze", "1");
     check(write_process_journal(state.path(), journal));
-    made = with_one_call_failing(++nth, settle_all);
-    settle_all();  // as a guardian does after an error, and an agent at its start
+    made = with_one_call_failing(++nth, revert_all);
+    revert_all();  // as a guardian does after an error, and an agent at its start
     EXPECT_EQ(cgroup.read("cgroup.freeze"), "0\n") << "after call " << nth << " of " << made;
   }
   EXPECT_GT(nth, 10);

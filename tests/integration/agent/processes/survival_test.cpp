@@ -270,7 +270,7 @@ TEST_F(ProcessSurvival, TheGuardianIsEndedLastAndHasOneRight) {
   })) << read(guards, "status");
   // Some machines do not let root protect a process from the kernel's OOM killer.
   const pid_t child = ::fork();
-  if (child == 0) ::_exit(survive_shortages() ? 1 : 0);
+  if (child == 0) ::_exit(protect_from_oom_killer() ? 1 : 0);
   int granted = 0;
   ASSERT_EQ(::waitpid(child, &granted, 0), child);
   EXPECT_EQ(read(guards, "oom_score_adj") == "-1000\n", granted != 0);

@@ -75,7 +75,7 @@ TEST_F(UnitFaults, AreWhatTheirLastJobMadeThem) {
 TEST_F(UnitFaults, AreStartedAgainRightAfterEachDeath) {
   for (int i = 0; i < 8; ++i) {
     check(cgroup().kill());
-    EXPECT_NE(value_of(settle({ProcessUndoRecord::What::kStopped, kUnit, mono_now()})), "") << i;
+    EXPECT_NE(value_of(revert_record({ProcessUndoRecord::What::kStopped, kUnit, mono_now()})), "") << i;
     ASSERT_TRUE(becomes("active")) << i;
     EXPECT_TRUE(cgroup().populated()) << i;
   }

@@ -221,17 +221,17 @@ TEST(Observer, SaysWhatItHadNoRoomToKeep) {
 TEST(Observer, AnotherAddressIsAnotherAnswer) {
   auto moved = seen("", 0);
   moved.add_addresses("10.66.2.1");
-  EXPECT_FALSE(says_the_same(moved, seen("", 0)));
+  EXPECT_FALSE(is_same_result(moved, seen("", 0)));
 }
 
 TEST(Observer, AnotherHeaderIsAnotherAnswer) {
   auto a = seen("", 0);
   (*a.mutable_headers())["Location"] = "//10.66.1.1:5050";
   auto b = a;
-  EXPECT_TRUE(says_the_same(a, b));
+  EXPECT_TRUE(is_same_result(a, b));
   (*b.mutable_headers())["Location"] = "//10.66.2.1:5050";
-  EXPECT_FALSE(says_the_same(a, b));
-  EXPECT_FALSE(says_the_same(a, seen("", 0)));
+  EXPECT_FALSE(is_same_result(a, b));
+  EXPECT_FALSE(is_same_result(a, seen("", 0)));
 }
 
 TEST(Observer, DistinguishesFailuresByKindNotByWording) {
@@ -240,13 +240,13 @@ TEST(Observer, DistinguishesFailuresByKindNotByWording) {
   a.set_error("no answer after 1001 ms");
   auto b = a;
   b.set_error("no answer after 1002 ms");
-  EXPECT_TRUE(says_the_same(a, b));
+  EXPECT_TRUE(is_same_result(a, b));
   b.set_outcome(zonequake::Observation::REFUSED);
-  EXPECT_FALSE(says_the_same(a, b));
+  EXPECT_FALSE(is_same_result(a, b));
   auto c = seen("x", 0);
   auto d = c;
   d.set_status(503);
-  EXPECT_FALSE(says_the_same(c, d));
+  EXPECT_FALSE(is_same_result(c, d));
 }
 
 }  // namespace
