@@ -62,4 +62,8 @@ nlohmann::json parse_json(std::string_view text) {
   return value;
 }
 
+std::string json_line(const nlohmann::json& value) {
+  return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
 }  // namespace zq

@@ -1,8 +1,9 @@
-// Parses untrusted JSON.
+// Parses and prints untrusted JSON.
 #pragma once
 
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace zq {
@@ -17,6 +18,9 @@ inline constexpr int kDeepestJson = 200;
 
 // Like parse_json(), but leaves strings unchanged. Journals need this to keep exact device and cgroup names.
 [[nodiscard]] nlohmann::json parse_exact_json(std::string_view text);
+
+// Prints the value in one line. Invalid UTF-8, for which dump() would throw, becomes U+FFFD.
+[[nodiscard]] std::string json_line(const nlohmann::json& value);
 
 template <class T>
 [[nodiscard]] nlohmann::json or_null(const std::optional<T>& value) {

@@ -13,6 +13,7 @@
 #include <optional>
 #include <vector>
 
+#include "agent/base/json.h"
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/time.h"
@@ -139,7 +140,7 @@ class BulkWorkload : public RunningWorkload {
     reported_bytes_ = bytes_;
     const nlohmann::json report = {
         {"mbps", mbps}, {"streams", flowing_}, {"bytes", bytes_}, {"last_error", last_error_}};
-    return report.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return json_line(report);
   }
 
  private:

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
 #include "agent/base/time.h"
 #include "agent/os/http_server.h"
 #include "agent/os/names.h"
@@ -18,10 +19,6 @@ namespace {
 
 constexpr int kExitBadOptions = 64;
 constexpr int kExitNoPort = 70;
-
-std::string whoami_text(const nlohmann::json& document) {
-  return document.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
 
 nlohmann::json introduce(const CanaryOptions& options) {
   nlohmann::json whoami = {{"app", options.app},
@@ -51,7 +48,7 @@ int serve_until_stopped(CanaryOptions options) {
     if (request.path == "/healthz") return {.body = "ok\n"};
     if (request.path != "/whoami") return {.status = 404};
     whoami["answered"] = ++answered;
-    return {.type = "application/json", .body = whoami_text(whoami)};
+    return {.type = "application/json", .body = json_line(whoami)};
   };
   // PID 1 of a container has no default signal handlers, so it must handle these signals to be stoppable.
   auto server =
@@ -61,7 +58,7 @@ int serve_until_stopped(CanaryOptions options) {
     return server.error().code == ErrorCode::kInput ? kExitBadOptions : kExitNoPort;
   }
   whoami["port"] = server->port();
-  fmt::print("canary: {}\n", whoami_text(whoami));
+  fmt::print("canary: {}\n", json_line(whoami));
   std::fflush(stdout);
   server->serve();
   return 0;

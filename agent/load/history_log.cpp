@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
+
 namespace zq {
 namespace {
 
@@ -38,7 +40,7 @@ nlohmann::json HistoryLog::take_report() {
   std::size_t bytes = 0;
   for (auto next = unreported_.begin(); next != unreported_.end() && bytes < kReportedBytes;) {
     report.push_back(report_operation(next->second));
-    bytes += report.back().dump(-1, ' ', false, json::error_handler_t::replace).size();
+    bytes += json_line(report.back()).size();
     next = next->second.end_mono_ns ? unreported_.erase(next) : std::next(next);
   }
   return report;

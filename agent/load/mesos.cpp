@@ -106,7 +106,7 @@ class LaunchWorkload : public RunningWorkload {
 
   std::string report() override {
     const MutexLock lock(mutex_);
-    return report_.dump(-1, ' ', false, json::error_handler_t::replace);
+    return json_line(report_);
   }
 
  private:

@@ -15,6 +15,7 @@
 #include <thread>
 #include <vector>
 
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
@@ -51,8 +52,6 @@ json median_ms(std::vector<Nanos> times) {
   std::ranges::nth_element(times, middle);
   return std::round(to_seconds(*middle) * 1e4) / 10;
 }
-
-std::string json_line(const json& value) { return value.dump(-1, ' ', false, json::error_handler_t::replace); }
 
 std::string random_word() {
   std::random_device device;

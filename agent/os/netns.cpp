@@ -18,8 +18,12 @@ Status run_inside(const std::function<int()>& enter, const char* what, const std
 
 }  // namespace
 
+std::string netns_file(const std::string& name_or_path) {
+  return name_or_path.find('/') == std::string::npos ? "/run/netns/" + name_or_path : name_or_path;
+}
+
 Result<UniqueFd> open_netns(const std::string& name_or_path) {
-  const std::string path = name_or_path.find('/') == std::string::npos ? "/run/netns/" + name_or_path : name_or_path;
+  const std::string path = netns_file(name_or_path);
   UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!fd) return fail_errno(errno, fmt::format("opening network namespace {}", path));
   return fd;

@@ -10,7 +10,9 @@
 
 namespace zq {
 
-// Opens /run/netns/NAME, or the given path if it contains a slash.
+// Returns /run/netns/NAME, or the given path if it contains a slash.
+[[nodiscard]] std::string netns_file(const std::string& name_or_path);
+// Opens that file.
 Result<UniqueFd> open_netns(const std::string& name_or_path);
 
 // Runs `work` on a thread of its own inside the namespace and waits for it. Sockets that it opens

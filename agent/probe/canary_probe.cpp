@@ -111,7 +111,7 @@ class CanaryAttempt : public Attempt {
       };
       return key(a) < key(b);
     });
-    return {.outcome = Observation::ANSWER, .body = found.dump(-1, ' ', false, json::error_handler_t::replace)};
+    return {.outcome = Observation::ANSWER, .body = json_line(found)};
   }
 
   void add_answer(json& found, const Port& port) const {

@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "agent/base/json.h"
+
 namespace zq {
 namespace {
 
@@ -124,7 +126,7 @@ class EventStreamFraming : public Framing {
   Status dispatch(const Sink& sink) {
     if (has_data_) {
       const nlohmann::json event = {{"event", event_.empty() ? "message" : event_}, {"data", data_}};
-      std::string body = event.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+      std::string body = json_line(event);
       // JSON escaping may have pushed the event over the limit.
       if (body.size() > kMaxEventBytes) return too_large(body.size());
       sink(std::move(body));

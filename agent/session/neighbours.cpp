@@ -48,15 +48,11 @@ std::optional<IpAddress> far_end_of(const IpHeader& header, const sockaddr_ll& l
   return {};
 }
 
-bool is_external_group(const ArmOrder& order, std::uint32_t group) {
-  return order.external.first != 0 && group >= order.external.first;
-}
-
 // Maps each neighbour to the declared external addresses that have the same MAC address on its link.
 Result<GatewaysByAddress> find_external_aliases(NetlinkSocket& socket, const ArmOrder& order) {
   PrefixMap<bool> is_external;
   for (const MappedPrefix& entry : order.address_map)
-    is_external.set(entry.prefix, is_external_group(order, entry.group));
+    is_external.set(entry.prefix, order.external.contains(entry.group));
   struct Interface {
     std::set<IpAddress> addresses, externals;
     bool has_node = false;
@@ -118,7 +114,7 @@ Result<std::vector<NextHop>> find_next_hops(const ArmOrder& order, const std::se
   by_group[order.groups] = undeclared;
   for (const PathTarget& target : order.targets) by_group[target.group].insert(target.address);
   for (const MappedPrefix& entry : order.address_map) {
-    if (is_external_group(order, entry.group)) by_group[entry.group].insert(entry.prefix.address());
+    if (order.external.contains(entry.group)) by_group[entry.group].insert(entry.prefix.address());
   }
   ZQ_TRY(auto socket, NetlinkSocket::open());
   std::set<IpAddress> all;

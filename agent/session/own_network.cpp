@@ -9,6 +9,7 @@
 
 #include "agent/base/list.h"
 #include "agent/dataplane/netlink/links.h"
+#include "agent/os/netns.h"
 
 namespace zq {
 namespace {
@@ -16,11 +17,6 @@ namespace {
 // The kernel creates a fallback device of each of these kinds in every namespace, if the module is loaded.
 constexpr std::string_view kFallbackKinds[] = {"ipip",   "sit",    "gre", "gretap", "erspan",
                                                "ip6tnl", "ip6gre", "vti", "vti6"};
-
-// Returns the file of a network namespace that is given by name or by path, in the same way as open_netns().
-std::string path_of(const std::string& name) {
-  return name.find('/') == std::string::npos ? "/run/netns/" + name : name;
-}
 
 // A path under /proc disappears with its process, although other processes may still use the namespace.
 bool names_a_process(const std::string& path) { return path.starts_with("/proc/"); }
@@ -41,7 +37,7 @@ Status refuse(const std::string& why) {
 }  // namespace
 
 Status OwnNetwork::check_name() const {
-  const std::string path = path_of(name_);
+  const std::string path = netns_file(name_);
   if (!name_.empty() && !names_a_process(path) && names_other_netns(path)) {
     return refuse("--netns " + name_ + " was replaced or deleted");
   }
