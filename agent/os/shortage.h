@@ -1,4 +1,4 @@
-// Protection from the kernel's OOM killer.
+// Protects a process from a shortage of memory or of file descriptors.
 #pragma once
 
 namespace zq {

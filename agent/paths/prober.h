@@ -53,7 +53,7 @@ class PathProber {
   // count from 0. Every probe carries the sender's stage, so a receiver need not compare clocks to assign it.
   void begin_stage(std::uint32_t number);
 
-  // Returns the probe counts since start(). rtt_*_ns covers only the echoes since the last call, and stage_* only the
+  // Returns the probe counts since start(). rtt_p50_ns covers only the echoes since the last call, and stage_* only the
   // current stage (measurement period). `at_mono_ns` is not set.
   [[nodiscard]] zonequake::PathsReply measure();
   // Returns the number of UDP datagrams, including echoes, exchanged with each agent since start().

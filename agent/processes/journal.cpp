@@ -100,7 +100,7 @@ Result<std::vector<std::string>> revert_process_journal(const std::string& state
     }
   }
   ZQ_RETURN_IF_ERROR(remove_file(journal_path(state_dir)));
-  leave_guardian_cgroup();  // a killed guardian (watchdog process) leaves its cgroup
+  leave_guardian_cgroup();  // a killed guardian leaves its cgroup
   return done;
 }
 

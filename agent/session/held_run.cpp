@@ -263,7 +263,7 @@ Status HeldRun::heal() {
     spdlog::error("run {}: {}", name(), evidence_.error().message);
   }
   keeper->stop();
-  // If healing hangs below, the guardian (watchdog process) restores paused and stopped processes after this timeout.
+  // If healing hangs below, the guardian restores paused and stopped processes after this timeout.
   processes->hold_until(mono_now() + kHealTimeout);
   // Either of these two calls is enough to end every packet fault.
   auto loaded = gate.load({});

@@ -79,7 +79,7 @@ Result<UniqueFd> take_signals(std::initializer_list<int> signals) {
 }
 
 Status serve(const ServeOptions& options) {
-  remove_oom_protection();  // only the watchdog process stays exempt from the OOM killer
+  remove_oom_protection();  // only the guardian stays exempt from the OOM killer
   allow_many_descriptors();
   const Configuration& configuration = options.configuration;
   const std::string node = configuration.node.empty() ? host_name() : configuration.node;

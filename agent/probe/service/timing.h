@@ -1,4 +1,4 @@
-// When a service's client sends its requests, and how it notices that it did not run. Neither class reads a clock.
+// When and on which connection a service's client sends, and how it notices a stall. No class here reads a clock.
 #pragma once
 
 #include <cstdint>

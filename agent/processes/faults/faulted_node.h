@@ -38,6 +38,7 @@ struct PreparedAction {
   std::vector<std::string> touched = {};
 };
 
+// The state of an action just after its start. `processes` is the number of processes that it found.
 struct BegunAction {
   Status status = {};
   std::size_t processes = 0;
@@ -47,6 +48,7 @@ struct BegunAction {
   Nanos time_limit{};  // for polling `progress`
 };
 
+// What one run has done to this node. ProcessActor owns it, and it outlives every call of `progress` or a witness.
 struct FaultedNode {
   struct UndoRecord {
     ProcessUndoRecord what;

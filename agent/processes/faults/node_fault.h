@@ -18,7 +18,8 @@ struct NodeAction {
   Status (*prepare)(FaultedNode& node, PreparedAction& prepared) = nullptr;
   // Returns one result for each action, whose `progress` is true only when the effect has been observed.
   std::vector<BegunAction> (*begin)(FaultedNode& node, const ActionBatch& together) = nullptr;
-  // Optional. Removes the undo records that the completed action has made unnecessary.
+  // Optional. Removes the undo records that the completed action has made unnecessary. The actor calls it when
+  // `progress` returns true, unless the action freezes().
   void (*finished)(FaultedNode& node, const PreparedAction& prepared) = nullptr;
   // Only for a verb that heals: does so from an undo record alone, in any process. See revert_record().
   Result<std::string> (*revert)(const ProcessUndoRecord& undo_record) = nullptr;
@@ -27,6 +28,7 @@ struct NodeAction {
 extern const NodeAction kKillAction, kStopAction, kPauseAction, kResumeAction, kStartAction, kRestartAction,
     kDiskStallAction, kDiskThawAction, kPowerOffAction;
 
+// Returns the implementation of a verb.
 [[nodiscard]] const NodeAction& node_action(ProcessVerb verb);
 
 }  // namespace zq
