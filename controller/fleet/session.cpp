@@ -289,8 +289,7 @@ class FleetSession::Streams final : public AgentStreams {
                                         [&](std::size_t node) { return called.contains(node); });
     for (const std::size_t node : called) {
       Connection& agent = connections_[node];
-      const ErrorCode code = replies[node] ? ErrorCode::kRefused : replies[node].error().code;
-      if (code == ErrorCode::kTimeout || code == ErrorCode::kUnavailable) {
+      if (!replies[node] && means_agent_is_lost(replies[node].error())) {
         agent.away = true;
         continue;
       }

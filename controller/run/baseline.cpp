@@ -262,8 +262,7 @@ void report_unlisted(const RunContext& run, const Preparation& preparation) {
     if (is_reported || is_listed) continue;
     const std::string line = fmt::format("{} at {}, which is missing from {}, so faults ignore that address", text,
                                          address.to_string(), run.cluster.path);
-    run.log.event(EventKind::kNote, line);
-    run.listener.step(line);
+    run.log.announce(EventKind::kNote, line);
   }
 }
 

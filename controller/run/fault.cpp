@@ -345,8 +345,7 @@ class FaultPhases {
     ZQ_RETURN_IF_ERROR(load_new_end(phase, window));
     const std::string text =
         fmt::format("phase '{}' lasted {} less than planned because {}", phase.name, format_duration(spared), why);
-    run_.log.event(EventKind::kEarlyEnd, text);
-    run_.listener.step(text);
+    run_.log.announce(EventKind::kEarlyEnd, text);
     return {};
   }
 

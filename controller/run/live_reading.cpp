@@ -110,8 +110,7 @@ void note_member_pods(const RunContext& run) {
     std::vector<std::string> pods;
     for (const MemberPod& pod : system.members) pods.push_back(pod.name + " on " + run.cluster.nodes[pod.node].name);
     const std::string text = fmt::format("{} runs in the pods {}", system.name, fmt::join(pods, ", "));
-    run.log.event(EventKind::kNote, text);
-    run.listener.step(text);
+    run.log.announce(EventKind::kNote, text);
   }
 }
 
@@ -174,8 +173,7 @@ Result<SystemVoters> read_voters(const RunContext& run, Watch& watch) {
   for (auto& [system, voters] : all) {
     if (are_all_up(voters) && !needs_more_than_majority(voters)) continue;
     const std::string text = fmt::format("{} has {}", system, describe_voters(run.cluster, voters));
-    run.log.event(EventKind::kNote, text);
-    run.listener.step(text);
+    run.log.announce(EventKind::kNote, text);
     assume_up(voters);
   }
   return all;
@@ -194,8 +192,7 @@ Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& 
   if (path.through_api) {
     const std::string text =
         fmt::format("connected through the API server; faults exempt TCP port {}", fmt::join(path.ports, ", "));
-    run.log.event(EventKind::kAddress, text);
-    run.listener.step(text);
+    run.log.announce(EventKind::kAddress, text);
   }
   if (!path.pod) return path;
   if (const auto node = own_node(reading.inventories)) path.pod->node = run.cluster.nodes[*node].name;

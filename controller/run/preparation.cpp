@@ -105,8 +105,7 @@ Status plan_again(const RunContext& run, Preparation& preparation, std::string_v
 
 void announce_harm_to_pods(const RunContext& run, const Plan& plan) {
   for (const std::string& text : describe_harm_to_pods(plan.blast)) {
-    run.log.event(EventKind::kNote, text);
-    run.listener.step(text);
+    run.log.announce(EventKind::kNote, text);
   }
 }
 
@@ -154,8 +153,7 @@ Status look_up_voters(const RunContext& run, Preparation& preparation) {
     if (nodes_of_voters(voters) == nodes_of_voters(planned) && voters_needed(voters) <= voters_needed(planned))
       continue;
     const std::string text = fmt::format("{} now has {}", system, describe_voters(run.cluster, voters));
-    run.log.event(EventKind::kNote, text);
-    run.listener.step(text);
+    run.log.announce(EventKind::kNote, text);
     assume_up(voters);
     planned = voters;
     same = false;
@@ -226,14 +224,10 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
   }
   for (const std::string& system : result.plan.blast.quorum_not_counted) {
     const std::string text = fmt::format("the quorum of {} is not counted, as no fault reaches its voters", system);
-    run.log.event(EventKind::kNote, text);
-    run.listener.step(text);
+    run.log.announce(EventKind::kNote, text);
   }
   announce_harm_to_pods(run, result.plan);
-  if (result.plan.seed) {
-    run.log.event(EventKind::kFault, describe_seed(*result.plan.seed));
-    run.listener.step(describe_seed(*result.plan.seed));
-  }
+  if (result.plan.seed) run.log.announce(EventKind::kFault, describe_seed(*result.plan.seed));
   ZQ_RETURN_IF_ERROR(replace_plan(run, result, result.plan));
   std::vector<NodeRecord> nodes = run.records.nodes();
   ZQ_ASSERT(result.plan.schedules.size() == nodes.size());

@@ -202,8 +202,7 @@ void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool c
       const std::string text =
           fmt::format("cannot reach these nodes to heal them: {}; their faults expire at {}",
                       run.log.digest().list(disconnected_nodes), describe_deadline(run.clock, end));
-      run.log.event(EventKind::kFault, text);
-      run.listener.step(text);
+      run.log.announce(EventKind::kFault, text);
     }
     watch.pause(run.clock.now() + kPause);
   }

@@ -15,6 +15,11 @@ void RunLog::event(EventKind kind, const std::string& text, const std::string& n
   recorder_.add_event({.at_mono_ns = to_ns(clock_.now()), .kind = kind, .node = node, .text = text});
 }
 
+void RunLog::announce(EventKind kind, const std::string& text, const std::string& node) {
+  event(kind, text, node);
+  listener_.step(text);
+}
+
 void RunLog::invalidate(RunFinding finding) {
   constexpr std::size_t kReported = 3;
   event(EventKind::kViolation, finding.text);

@@ -28,6 +28,8 @@ class RunLog {
 
   // Records an event. `node` is the node that it concerns, or empty.
   void event(EventKind kind, const std::string& text, const std::string& node = {});
+  // Like event(), and also shows the text as a step of the run's progress.
+  void announce(EventKind kind, const std::string& text, const std::string& node = {});
   void add(RunFinding finding) { findings_.add(std::move(finding)); }
   void merge(Findings findings) { findings_.merge(std::move(findings)); }
   // Adds a finding that makes the run invalid, records it as an event and reports it to the listener.

@@ -260,8 +260,8 @@ NodeSet fill_sampled_nodes(const Cluster& cluster, NodeSet chosen) {
 }
 
 NodeSet begin_sampling_connections(const RunContext& run) {
-  const bool has_own_app = !std::ranges::all_of(run.cluster.apps, &AppSpec::is_canary);
-  if (run.cluster.services.empty() && run.cluster.signals.empty() && !has_own_app && !run.options.samples_connections)
+  if (run.cluster.services.empty() && run.cluster.signals.empty() && !run.cluster.has_own_apps() &&
+      !run.options.samples_connections)
     return {};
   const ConnectionCollector collector(run.cluster, run.fleet);
   const NodeSet begun = run.cluster.nodes.size() > kMostSampledNodes ? begin_along_requests(run, collector) : NodeSet();

@@ -121,8 +121,7 @@ void HookTargets::report_missing(bool completed) const {
     if (completed) {
       run_.log.invalidate({FindingCode::kNotRestored, text + ", or make the recovery longer", name});
     } else {
-      run_.log.event(EventKind::kNote, text, name);
-      run_.listener.step(text);
+      run_.log.announce(EventKind::kNote, text, name);
     }
   }
 }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "agent/base/list.h"
+#include "controller/plan/evaluate.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/plan/safety/quorum.h"
 #include "controller/run/offline_plan.h"
@@ -36,11 +37,8 @@ RunFinding quorum_not_seen(const Cluster& cluster, const SystemSpec& system, con
 }
 
 Nanos voter_bound(const RunContext& run, const SystemSpec& system, const std::string& name) {
-  const std::map<std::string, double>& bounds = run.records.run().variables;
-  for (const std::string& key : {system.name + "." + name, name}) {
-    if (bounds.contains(key)) return from_seconds(bounds.at(key));
-  }
-  return from_seconds(kAssumedBound);
+  const BoundLookup bound{run.records.run().variables, system.name};
+  return from_seconds(bound(name, kAssumedBound));
 }
 
 // Decides which of a system's voters still count, although they are not up. Instants count from the baseline's end.
