@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "controller/plan/faults.h"
 #include "controller/plan/plan.h"
 
 namespace zq {
@@ -10,15 +11,14 @@ namespace {
 
 // Returns the groups that consist of `lost` nodes, and the external ones whose zone does.
 std::set<GroupId> groups_lost_with(const Cluster& cluster, const Plan& plan, const NodeSet& lost) {
-  std::set<std::string> zones;
-  for (const NodeId node : lost) zones.insert(cluster.nodes[node].zone);
+  std::set<std::string> zones = zones_of_nodes(cluster, lost);
   for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
     if (!lost.contains(node)) zones.erase(cluster.nodes[node].zone);
   }
   const auto is_lost = [&](NodeId node) { return lost.contains(node); };
   std::set<GroupId> groups;
   for (GroupId group = 0; group < plan.group_count(); ++group) {
-    if (plan.is_external(group) ? zones.contains(plan.externals[group - plan.groups.size()].zone)
+    if (plan.is_external(group) ? zones.contains(plan.external_group(group).zone)
                                 : std::ranges::all_of(plan.groups[group], is_lost))
       groups.insert(group);
   }
@@ -27,14 +27,13 @@ std::set<GroupId> groups_lost_with(const Cluster& cluster, const Plan& plan, con
 
 }  // namespace
 
-FaultOutlook::FaultOutlook(const Cluster& cluster, const Plan& plan, MonoTime start) : first_start_(start) {
-  for (const MappedPrefix& entry : plan.address_map) groups_.set(entry.prefix, entry.group);
+FaultOutlook::FaultOutlook(const Cluster& cluster, const Plan& plan, MonoTime start)
+    : first_start_(start), groups_(groups_by_address(plan)) {
   for (const PlannedFault& fault : plan.faults) {
     starts_.insert(start + fault.window.from);
     if (!fault.packets) continue;
-    // A plan that ends early moves the recovery, but keeps the windows of its faults.
     losses_.push_back({.from = start + fault.window.from,
-                       .until = start + std::min(fault.window.until, plan.phases.back().from),
+                       .until = start + plan.end_of(fault),
                        .groups = groups_lost_with(cluster, plan, fault.taken),
                        .has_controller = plan.controller && fault.taken.contains(*plan.controller)});
   }

@@ -233,9 +233,14 @@ void for_each_direction(const ResolvedFault& fault,
   }
 }
 
+std::set<std::string> zones_of_nodes(const Cluster& cluster, const NodeSet& nodes) {
+  std::set<std::string> zones;
+  for (const NodeId node : nodes) zones.insert(cluster.nodes[node].zone);
+  return zones;
+}
+
 std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group, std::size_t limit) {
-  return plan.is_external(group) ? plan.externals[group - plan.groups.size()].name
-                                 : list_nodes(cluster, plan.groups[group], limit);
+  return plan.is_external(group) ? plan.external_group(group).name : list_nodes(cluster, plan.groups[group], limit);
 }
 
 std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes, std::size_t limit) {

@@ -39,6 +39,9 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input, const 
 // ResolvedFault::sides. It does nothing for a process fault.
 void for_each_direction(const ResolvedFault& fault, const std::function<void(std::size_t from, std::size_t to)>& visit);
 
+// Returns the names of the zones that have one of the nodes.
+[[nodiscard]] std::set<std::string> zones_of_nodes(const Cluster& cluster, const NodeSet& nodes);
+
 inline constexpr std::size_t kNodesShown = 8;
 // Lists the group's nodes like list_nodes(), or names the external group.
 [[nodiscard]] std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group, std::size_t limit);

@@ -171,6 +171,13 @@ Result<SystemVoters> voters_to_plan_with(const PlanInput& input) {
 
 }  // namespace
 
+std::vector<FaultSegment> NodeSchedule::segments_for(Direction direction, GroupId peer) const {
+  for (const ScheduleEntry& entry : entries) {
+    if (entry.direction == direction && entry.peer == peer) return entry.segments;
+  }
+  return {};
+}
+
 std::vector<const FaultSegment*> Plan::segments() const {
   std::vector<const FaultSegment*> segments;
   for (const NodeSchedule& schedule : schedules) {
@@ -186,6 +193,14 @@ Nanos Plan::fault_end() const {
   for (const FaultSegment* segment : segments()) end = std::max(end, segment->window.until);
   for (const ProcessStep& step : processes) end = std::max(end, step.undo_at);
   return end;
+}
+
+Nanos Plan::end_of(const PlannedFault& fault) const { return std::min(fault.window.until, phases.back().from); }
+
+PrefixMap<GroupId> groups_by_address(const Plan& plan) {
+  PrefixMap<GroupId> groups;
+  for (const MappedPrefix& entry : plan.address_map) groups.set(entry.prefix, entry.group);
+  return groups;
 }
 
 Result<Plan> make_plan(const PlanInput& input) {

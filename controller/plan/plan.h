@@ -11,6 +11,7 @@
 
 #include "agent/base/error.h"
 #include "agent/base/ip.h"
+#include "agent/base/prefix_map.h"
 #include "agent/base/process_action.h"
 #include "agent/base/schedule.h"
 #include "agent/base/time.h"
@@ -37,6 +38,9 @@ struct NodeSchedule {
   // of probes is linear in the number of nodes.
   std::vector<NodeId> path_targets;
   bool has_agent = true;  // if false, the node's peers enforce its faults and probe it
+
+  // Returns the segments of the entry for that direction and peer group, or none if there is no such entry.
+  [[nodiscard]] std::vector<FaultSegment> segments_for(Direction direction, GroupId peer) const;
 };
 
 // An action on the processes or disks of some nodes, or the run of a hook.
@@ -174,12 +178,19 @@ struct Plan {
 
   [[nodiscard]] GroupId group_count() const { return static_cast<GroupId>(groups.size() + externals.size()); }
   [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }
+  // `group` must be external.
+  [[nodiscard]] const ExternalGroup& external_group(GroupId group) const { return externals[group - groups.size()]; }
   [[nodiscard]] bool has_agent(GroupId group) const {
     return !is_external(group) && schedules[groups[group].front()].has_agent;
   }
   [[nodiscard]] std::vector<const FaultSegment*> segments() const;  // of all fault schedules
   [[nodiscard]] Nanos fault_end() const;                            // end of the last fault; 0 if there is none
+  // Returns when one of `faults` ends. A plan that ends early moves the recovery, but keeps PlannedFault::window.
+  [[nodiscard]] Nanos end_of(const PlannedFault& fault) const;
 };
+
+// Returns the group of each declared address.
+[[nodiscard]] PrefixMap<GroupId> groups_by_address(const Plan& plan);
 
 // The inputs of make_plan(). The caller collects those that come from the live cluster.
 struct PlanInput {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
+#include "controller/plan/scopes.h"
 #include "experiments/format/experiment/process_target.h"
 #include "experiments/format/refusal.h"
 
@@ -44,8 +45,7 @@ std::vector<PodSelector> pod_sets_of(const Experiment& experiment) {
 }
 
 std::vector<std::string> service_namespaces(const Cluster& cluster, const Fault& fault) {
-  const Scope& scope = fault.scope;
-  if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty()) return {};
+  if (!names_ports(fault.scope)) return {};
   if (!fault.pods.name_space.empty()) return {fault.pods.name_space};
   return app_namespaces(cluster);
 }

@@ -24,10 +24,6 @@ Ports intersect(const Ports& left, const Ports& right) {
 
 Ports or_any(const Ports& ports) { return ports.empty() ? Ports{PortRange{0, 65535}} : ports; }
 
-bool names_ports(const Scope& scope) {
-  return !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
-}
-
 bool protocols_overlap(const Scope& first, const Scope& second) {
   if (first.protocol != 0 && second.protocol != 0) return first.protocol == second.protocol;
   const Scope& open = first.protocol == 0 ? first : second;
@@ -36,6 +32,10 @@ bool protocols_overlap(const Scope& first, const Scope& second) {
 }
 
 }  // namespace
+
+bool names_ports(const Scope& scope) {
+  return !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
+}
 
 Scope reversed(Scope scope) {
   std::swap(scope.source_ports, scope.destination_ports);

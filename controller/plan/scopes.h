@@ -5,6 +5,9 @@
 
 namespace zq {
 
+// Returns whether the scope is limited to some ports.
+[[nodiscard]] bool names_ports(const Scope& scope);
+
 // Returns the scope for the opposite direction, with source and destination ports swapped.
 [[nodiscard]] Scope reversed(Scope scope);
 

@@ -61,10 +61,8 @@ std::optional<std::size_t> surviving_side(const Cluster& cluster, const Resolved
   if (covered < cluster.nodes.size()) return std::nullopt;  // the other nodes still reach every side
   if (!fault.places.empty() && fault.places.back().outside) return fault.sides.size() - 1;
   std::vector<std::set<std::string>> zones;
-  for (const NodeSet& side : fault.sides) {
-    zones.emplace_back();
-    for (const NodeId node : side) zones.back().insert(cluster.nodes[node].zone);
-  }
+  zones.reserve(fault.sides.size());
+  for (const NodeSet& side : fault.sides) zones.push_back(zones_of_nodes(cluster, side));
   const auto size = [](const std::set<std::string>& names) { return names.size(); };
   const auto most = std::ranges::max_element(zones, {}, size);
   if (std::ranges::count(zones, most->size(), size) == 1) return static_cast<std::size_t>(most - zones.begin());

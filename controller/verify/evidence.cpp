@@ -135,8 +135,7 @@ ProbedBoundaries probed_boundaries(const Plan& plan, const NodeIndex& nodes, con
 bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries, const BoundarySegment& boundary,
                            const RuleCounters& seen) {
   const Scope& scope = seen.segment->scope;
-  if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty() &&
-      plan.has_agent(boundary.from)) {
+  if (!names_ports(scope) && plan.has_agent(boundary.from)) {
     return false;
   }
   return std::ranges::any_of(boundaries, [&](const auto& other) {

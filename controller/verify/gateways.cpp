@@ -35,7 +35,7 @@ bool is_bypassed_through(const Cluster& cluster, const Plan& plan, NodeId node, 
                          const GroupId* destination) {
   if (plan.is_external(gateway)) {
     // A node does not lose the router of its own subnet, or one that spans the zones.
-    const std::string& zone = plan.externals[gateway - plan.groups.size()].zone;
+    const std::string& zone = plan.external_group(gateway).zone;
     if (zone.empty() || zone == cluster.nodes[node].zone) return false;
   }
   // A gate treats the packets that its node forwards to external addresses as that node's own.

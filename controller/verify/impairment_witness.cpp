@@ -20,18 +20,11 @@ constexpr double kOffloadTolerance = 0.1;
 constexpr double kLargestUnitBytes = 512 << 10;
 constexpr double kRateTolerance = 0.1;
 
-std::vector<FaultSegment> sent_segments(const Plan& plan, NodeId sender, GroupId peer) {
-  for (const ScheduleEntry& entry : plan.schedules[sender].entries) {
-    if (entry.direction == Direction::kEgress && entry.peer == peer) return entry.segments;
-  }
-  return {};
-}
-
 // Returns whether the rules `applied` to a shared address differ from an impairment planned to a node that has it.
 bool misses_impairment(const Plan& plan, NodeId sender, const NodeSet& holders,
                        const std::vector<FaultSegment>& applied) {
   return !holders.contains(sender) && std::ranges::any_of(holders, [&](NodeId holder) {
-    const auto requested = sent_segments(plan, sender, plan.schedules[holder].group);
+    const auto requested = plan.schedules[sender].segments_for(Direction::kEgress, plan.schedules[holder].group);
     return requested != applied && std::ranges::count(requested, Treatment::kImpair, &FaultSegment::treatment) > 0;
   });
 }
@@ -125,7 +118,8 @@ Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster, const
     const GroupId* const group = subnets.find(address);
     if (group == nullptr || !plan.is_external(*group)) continue;
     for (const auto& [node, reply] : evidence) {
-      if (has_sent_to(reply, *group) && misses_impairment(plan, node, holders, sent_segments(plan, node, *group))) {
+      if (has_sent_to(reply, *group) &&
+          misses_impairment(plan, node, holders, plan.schedules[node].segments_for(Direction::kEgress, *group))) {
         senders[address].insert(node);
       }
     }

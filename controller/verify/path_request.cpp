@@ -7,6 +7,7 @@
 
 #include "agent/base/flow.h"
 #include "agent/base/list.h"
+#include "controller/plan/scopes.h"
 
 namespace zq {
 namespace {
@@ -144,14 +145,13 @@ bool probes_starve(const RequestedPath& requested, double probe_rate, bool with_
 }
 
 bool scope_holds_probe(const Scope& scope, const ProbeFlow& flow) {
-  const bool has_ports = !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
   // Probes use only the nodes' first addresses.
   if (scope.network > 1 || scope.pod_set != 0) return false;
   // The probes that measure impairments are small. Large ones only detect packets that evade a fault (see PathProber).
   if (scope.larger_than != 0) return false;
   const std::uint8_t protocol = flow.icmp ? IPPROTO_ICMP : flow.tcp ? IPPROTO_TCP : IPPROTO_UDP;
   if (scope.protocol != 0 && scope.protocol != protocol) return false;
-  if (flow.icmp) return !has_ports;
+  if (flow.icmp) return !names_ports(scope);
   // The source port of bulk data is not known beforehand.
   const std::uint16_t source_port = flow.tcp ? flow.source_port : flow.port;
   if (source_port == 0 && !scope.source_ports.empty()) return false;

@@ -59,12 +59,6 @@ bool are_on_different_sides(const Plan& plan, GroupId first, GroupId second) {
 
 }  // namespace
 
-PrefixMap<GroupId> groups_by_address(const Plan& plan) {
-  PrefixMap<GroupId> groups;
-  for (const MappedPrefix& entry : plan.address_map) groups.set(entry.prefix, entry.group);
-  return groups;
-}
-
 void UndeclaredTraffic::add(NodeId node, const zonequake::EvidenceReply& reply) {
   for (const zonequake::Unattributed& uplink : reply.unattributed()) {
     for (const zonequake::Unattributed::UndeclaredPeer& undeclared_peer : uplink.undeclared_peers()) {

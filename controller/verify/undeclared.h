@@ -20,9 +20,6 @@ namespace zq {
 // Maps the addresses that checks and systems' probes connect to onto their use: "the target of check 'shop'".
 using ProbeTargets = std::map<IpAddress, std::string>;
 
-// Returns the group of each declared address.
-[[nodiscard]] PrefixMap<GroupId> groups_by_address(const Plan& plan);
-
 struct UndeclaredAddress {
   IpAddress address;
   NodeId first = 0, second = 0;  // two nodes that it talks to, with a fault between them

@@ -15,10 +15,7 @@ namespace {
 std::optional<std::size_t> find_remaining_side(const Cluster& cluster, const ResolvedFault& fault) {
   const std::vector<NodeSet>& sides = fault.sides;
   if (sides.size() != 2 || sides[0].size() + sides[1].size() != cluster.nodes.size()) return {};
-  std::set<std::string> zones[2];
-  for (std::size_t i = 0; i < 2; ++i) {
-    for (const NodeId node : sides[i]) zones[i].insert(cluster.nodes[node].zone);
-  }
+  const std::set<std::string> zones[2] = {zones_of_nodes(cluster, sides[0]), zones_of_nodes(cluster, sides[1])};
   const auto size = [&](std::size_t i) { return zones[0] == zones[1] ? sides[i].size() : zones[i].size(); };
   if (size(0) == size(1) && !fault.opposes_the_rest()) return {};
   return size(0) > size(1) ? 0U : 1U;

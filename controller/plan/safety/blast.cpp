@@ -15,12 +15,6 @@ namespace zq {
 
 namespace {
 
-std::set<std::string> zones_of(const Cluster& cluster, const NodeSet& nodes) {
-  std::set<std::string> zones;
-  for (const NodeId node : nodes) zones.insert(cluster.nodes[node].zone);
-  return zones;
-}
-
 // Returns the network faults that count as a partition at some time.
 std::set<const Fault*> partitioning_faults(const FaultDemands& demands) {
   std::set<const Fault*> faults;
@@ -53,7 +47,7 @@ std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<Res
     for (std::size_t i = 0; i < fault.sides.size(); ++i) {
       // The fault's side `outside` (addresses outside the cluster) counts as larger than any set of nodes.
       const std::size_t zones =
-          fault.places[i].outside ? cluster.zones.size() + 1 : zones_of(cluster, fault.sides[i]).size();
+          fault.places[i].outside ? cluster.zones.size() + 1 : zones_of_nodes(cluster, fault.sides[i]).size();
       sizes.emplace_back(zones, fault.sides[i].size());
     }
     for (std::size_t i = 0; i < sizes.size() && largest < sizes.size(); ++i) {
@@ -64,7 +58,7 @@ std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<Res
     const auto is_as_wide = [&](const auto& size) { return size.first == sizes[largest].first; };
     if (sizes.size() > 2 && std::ranges::count_if(sizes, is_as_wide) > 1) largest = sizes.size();
     for (std::size_t i = 0; i < fault.sides.size(); ++i) {
-      if (i != largest) cut.merge(zones_of(cluster, fault.sides[i]));
+      if (i != largest) cut.merge(zones_of_nodes(cluster, fault.sides[i]));
     }
   }
   std::vector<std::string> ordered;

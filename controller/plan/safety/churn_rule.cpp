@@ -12,10 +12,7 @@ namespace {
 // Returns what the gates of `group` do to the packets of `peer`.
 std::vector<FaultSegment> gate_segments(const Plan& plan, GroupId group, Direction direction, GroupId peer) {
   if (!plan.has_agent(group)) return {};
-  for (const ScheduleEntry& entry : plan.schedules[plan.groups[group].front()].entries) {
-    if (entry.direction == direction && entry.peer == peer) return entry.segments;
-  }
-  return {};
+  return plan.schedules[plan.groups[group].front()].segments_for(direction, peer);
 }
 
 bool drops_everything(const FaultSegment& segment) {
@@ -25,7 +22,7 @@ bool drops_everything(const FaultSegment& segment) {
 // Returns an empty string unless the group is a zone's subnets. It relies on the order of add_external_groups().
 std::string zone_of_subnets(const Cluster& cluster, const Plan& plan, GroupId group) {
   if (group < plan.groups.size() + cluster.externals.size()) return {};
-  return plan.externals[group - plan.groups.size()].zone;
+  return plan.external_group(group).zone;
 }
 
 }  // namespace

@@ -53,9 +53,8 @@ NodeLoss find_node_loss(const Cluster& cluster, const SystemSpec& system, const 
                         const BlastRadius& blast) {
   NodeLoss loss;
   const auto note_separation = [&](GroupId group, GroupId peer) {
-    const bool may_be_api = plan.is_external(peer)
-                                ? !contains(blast.zones_cut, plan.externals[peer - plan.groups.size()].zone)
-                                : has_control_plane_node(cluster, plan.groups[peer]);
+    const bool may_be_api = plan.is_external(peer) ? !contains(blast.zones_cut, plan.external_group(peer).zone)
+                                                   : has_control_plane_node(cluster, plan.groups[peer]);
     if (!may_be_api) return;
     if (plan.is_external(group)) {
       loss.reaches_unlisted = true;

@@ -16,11 +16,6 @@ using FaultState = FaultUpdate::State;
 
 constexpr Nanos kDeliveryTimeout = std::chrono::seconds(10);
 
-// A plan that ends early moves the recovery, but keeps the windows of its faults.
-Nanos planned_end(const Plan& plan, std::size_t fault) {
-  return std::min(plan.faults[fault].window.until, plan.phases.back().from);
-}
-
 // Adds the texts to an update that has its state and times.
 void describe_update(const RunContext& run, const PlannedFault& fault, FaultUpdate& update) {
   std::vector<std::string> nodes, zones;
@@ -102,7 +97,7 @@ void FaultNotices::follow(const Plan& plan, MonoTime start, MonoTime now) {
   if (channels_.empty()) return;
   for (std::size_t i = 0; i < plan.faults.size(); ++i) {
     if (now < start + plan.faults[i].window.from) continue;
-    const MonoTime until = start + planned_end(plan, i);
+    const MonoTime until = start + plan.end_of(plan.faults[i]);
     if (!reported_.contains(i)) send(plan, i, start, until, FaultState::kStarted);
     if (reported_[i].is_over) continue;
     if (now >= until && until < start + plan.phases.back().from) {
@@ -117,7 +112,7 @@ void FaultNotices::healed(const Plan& plan, MonoTime start, MonoTime at, FaultSt
   follow(plan, start, at);
   for (const auto& [i, reported] : reported_) {
     const bool corrects = how == FaultState::kHealFailed && plan.faults[i].processes && !reported.is_in_doubt;
-    if (!reported.is_over || corrects) send(plan, i, start, std::min(at, start + planned_end(plan, i)), how);
+    if (!reported.is_over || corrects) send(plan, i, start, std::min(at, start + plan.end_of(plan.faults[i])), how);
   }
 }
 
