@@ -183,7 +183,7 @@ class Inspector {
   void watch() {
     fleet_.streams().hold();
     hub_->seed(mono_now());
-    probes_ = hub_->probe_sets(fleet_.run(), false);
+    probes_ = hub_->probe_sets(fleet_.run());
     if (options_.ports) ports_.add(ports_to_try(cluster_), probes_);
     fleet_.streams().start_observing(probes_, [this](std::size_t index, const auto& batch) {
       for (const zonequake::Observation& seen : batch.observations()) ports_.take(seen);

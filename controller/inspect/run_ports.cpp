@@ -64,7 +64,7 @@ class RunPortTest {
  private:
   Status add_servers(const Testbed* testbed) {
     ZQ_TRY(const auto hub, make_read_only_hub(cluster_, testbed));
-    const std::vector<zonequake::ProbeSet> sets = hub->probe_sets(fleet_.run(), /*read_back=*/false);
+    const std::vector<zonequake::ProbeSet> sets = hub->probe_sets(fleet_.run());
     for (NodeId node = 0; node < sets.size(); ++node) {
       for (const zonequake::Probe& probe : sets[node].probes()) {
         const HostPort server = server_of_probe(probe);

@@ -157,7 +157,7 @@ void Watch::observe() {
   SignalHub& hub = run_.hub;
   streams.hold();
   hub.seed(run_.clock.now());
-  probes_ = hub.probe_sets(run_.fleet.run(), false);
+  probes_ = hub.probe_sets(run_.fleet.run());
   pin_member_names();
   own_probes_ = hub.own_probes();
   streams.start_observing(probes_, [&hub, &streams, &time = run_.clock](std::size_t i, const auto& batch) {

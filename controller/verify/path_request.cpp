@@ -17,6 +17,22 @@ bool holds(const std::vector<PortRange>& ranges, std::uint16_t port) {
          std::ranges::any_of(ranges, [&](const PortRange& range) { return range.first <= port && port <= range.last; });
 }
 
+// Returns whether a fault's scope (protocol, ports, network, packet size) matches the flow's probes.
+bool scope_holds_probe(const Scope& scope, const ProbeFlow& flow) {
+  // Probes use only the nodes' first addresses.
+  if (scope.network > 1 || scope.pod_set != 0) return false;
+  // The probes that measure impairments are small. Large ones only detect packets that evade a fault (see PathProber).
+  if (scope.larger_than != 0) return false;
+  const std::uint8_t protocol = flow.icmp ? IPPROTO_ICMP : flow.tcp ? IPPROTO_TCP : IPPROTO_UDP;
+  if (scope.protocol != 0 && scope.protocol != protocol) return false;
+  if (flow.icmp) return !names_ports(scope);
+  // The source port of bulk data is not known beforehand.
+  const std::uint16_t source_port = flow.tcp ? flow.source_port : flow.port;
+  if (source_port == 0 && !scope.source_ports.empty()) return false;
+  return (holds(scope.ports, flow.port) || (source_port != 0 && holds(scope.ports, source_port))) &&
+         holds(scope.source_ports, source_port) && holds(scope.destination_ports, flow.port);
+}
+
 // Returns the timed fault rules that may match a probe, at the sender and at the receiver, in order of precedence.
 std::vector<std::vector<const FaultSegment*>> segments_of(const Plan& plan, const ProbeFlow& flow) {
   std::vector<std::vector<const FaultSegment*>> ends;
@@ -142,21 +158,6 @@ bool probes_starve(const RequestedPath& requested, double probe_rate, bool with_
   // that leaves room for the traffic of the system under test.
   constexpr double kProbeBits = 2 * 4 * 2 * 8 * 160;
   return requested.rate_bps.high > 0 && requested.rate_bps.low < kProbeBits * probe_rate;
-}
-
-bool scope_holds_probe(const Scope& scope, const ProbeFlow& flow) {
-  // Probes use only the nodes' first addresses.
-  if (scope.network > 1 || scope.pod_set != 0) return false;
-  // The probes that measure impairments are small. Large ones only detect packets that evade a fault (see PathProber).
-  if (scope.larger_than != 0) return false;
-  const std::uint8_t protocol = flow.icmp ? IPPROTO_ICMP : flow.tcp ? IPPROTO_TCP : IPPROTO_UDP;
-  if (scope.protocol != 0 && scope.protocol != protocol) return false;
-  if (flow.icmp) return !names_ports(scope);
-  // The source port of bulk data is not known beforehand.
-  const std::uint16_t source_port = flow.tcp ? flow.source_port : flow.port;
-  if (source_port == 0 && !scope.source_ports.empty()) return false;
-  return (holds(scope.ports, flow.port) || (source_port != 0 && holds(scope.ports, source_port))) &&
-         holds(scope.source_ports, source_port) && holds(scope.destination_ports, flow.port);
 }
 
 double gray_share(const Plan& plan, const ProbeFlow& flow) {

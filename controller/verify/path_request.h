@@ -51,9 +51,6 @@ struct RequestedPath {
 // Returns the largest share of connections that a gray failure hits on the probes' path, or 0 if there is none.
 [[nodiscard]] double gray_share(const Plan& plan, const ProbeFlow& flow);
 
-// Returns whether a fault's scope (protocol, ports, network, packet size) matches the flow's probes.
-[[nodiscard]] bool scope_holds_probe(const Scope& scope, const ProbeFlow& flow);
-
 // An interval of a phase in which no fault changes, with margins at both ends. If no such interval is long enough, the
 // window is the whole phase.
 struct MeasureWindow {

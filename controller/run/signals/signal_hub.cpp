@@ -182,12 +182,12 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
   }
 }
 
-std::vector<zonequake::ProbeSet> SignalHub::probe_sets(const zonequake::RunRef& run, bool read_back) const {
+std::vector<zonequake::ProbeSet> SignalHub::probe_sets(const zonequake::RunRef& run) const {
   const MutexLock lock(mutex_);
   std::vector<zonequake::ProbeSet> sets(cluster_.nodes.size());
   for (zonequake::ProbeSet& set : sets) *set.mutable_run() = run;
   for (const Source& source : sources_) {
-    for (const NodeProbe& probe : source.probes(read_back)) {
+    for (const NodeProbe& probe : source.probes(false)) {
       if (!is_made_by_agent(probe)) continue;
       zonequake::Probe& added = *sets[probe.node].add_probes();
       added = probe.probe;

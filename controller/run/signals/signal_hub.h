@@ -60,7 +60,7 @@ class SignalHub {
   // The following functions wait for the adapters, so they must not be called during a fault.
 
   // Returns each node's probes. They contain credentials, so never record them.
-  [[nodiscard]] std::vector<zonequake::ProbeSet> probe_sets(const zonequake::RunRef& run, bool read_back) const;
+  [[nodiscard]] std::vector<zonequake::ProbeSet> probe_sets(const zonequake::RunRef& run) const;
   // Returns the controller's own probes, also with credentials. Their results are those of the node kController.
   [[nodiscard]] std::vector<zonequake::Probe> own_probes() const;
   // A host name that a node's probes use. `user` says where: "FILE:LINE:COLUMN: system 'x' with ...".

@@ -14,7 +14,7 @@ namespace {
 
 void print_agents_work(const SignalHub& hub) {
   int watches = 0, most_pods = 0, pods = 0;
-  for (const zonequake::ProbeSet& set : hub.probe_sets({}, false)) {
+  for (const zonequake::ProbeSet& set : hub.probe_sets({})) {
     for (const zonequake::Probe& probe : set.probes()) {
       watches += probe.has_stream() ? 1 : 0;
       if (probe.id() != "k8s/answers/web") continue;

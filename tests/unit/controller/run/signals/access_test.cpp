@@ -210,7 +210,7 @@ endpoint = "http://{ip}:2379"
   const Experiment experiment;
   const auto hub = SignalHub::make(*cluster, experiment, "run", nullptr);
   ASSERT_TRUE(hub) << hub.error().message;
-  const auto sets = (*hub)->probe_sets({}, false);
+  const auto sets = (*hub)->probe_sets({});
   ASSERT_GT(sets[0].probes_size(), 0);
   ASSERT_GT(sets[1].probes_size(), 0);
   for (const auto& probe : sets[0].probes())

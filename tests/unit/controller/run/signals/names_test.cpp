@@ -51,7 +51,7 @@ endpoint = "{ip}:2181"
   found.set_name("a1.example");
   found.add_addresses("10.66.1.7");
   (*hub)->pin_names({{found}, {}});
-  const auto sets = (*hub)->probe_sets({}, false);
+  const auto sets = (*hub)->probe_sets({});
   ASSERT_EQ(sets[0].names_size(), 1);
   EXPECT_EQ(sets[0].names(0).addresses(0), "10.66.1.7");
   EXPECT_EQ(sets[1].names_size(), 0);

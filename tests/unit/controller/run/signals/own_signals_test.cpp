@@ -62,7 +62,7 @@ class OwnSignals : public ::testing::Test {
 };
 
 TEST_F(OwnSignals, AreQueriedByEveryAgentWithItsCredentials) {
-  const auto sets = hub_->probe_sets({}, false);
+  const auto sets = hub_->probe_sets({});
   ASSERT_THAT(sets, SizeIs(3));
   for (const std::size_t node : {0U, 1U}) {
     ASSERT_EQ(sets[node].probes_size(), 1);

@@ -37,7 +37,7 @@ bool only_reads(const zonequake::Probe& probe) {
 
 std::set<std::string> writing_probes(const SignalHub& hub) {
   std::vector<zonequake::Probe> probes = hub.own_probes();
-  for (const zonequake::ProbeSet& set : hub.probe_sets({}, false))
+  for (const zonequake::ProbeSet& set : hub.probe_sets({}))
     probes.insert(probes.end(), set.probes().begin(), set.probes().end());
   std::set<std::string> ids;
   for (const zonequake::Probe& probe : probes) {
