@@ -1,7 +1,6 @@
 #include "controller/run/fault.h"
 
 #include <algorithm>
-#include <future>
 
 #include "agent/base/assert.h"
 #include "controller/plan/shortening.h"
@@ -11,7 +10,7 @@
 #include "controller/run/monitors/quorum_guard.h"
 #include "controller/run/services/service_progress.h"
 #include "controller/run/settlement.h"
-#include "controller/verify/path_measure.h"
+#include "controller/run/throughput_check.h"
 #include "controller/verify/throughput.h"
 
 namespace zq {
@@ -21,13 +20,9 @@ constexpr Nanos kLoadTimeout = std::chrono::seconds(1);  // minimum
 // If an agent loads its fault schedule too slowly, the fault is postponed and the lead time multiplied by this.
 constexpr int kLeadFactor = 4;
 constexpr int kMostPostponements = 2;
-// Above this round trip, TCP is still in slow start when the throughput measurement ends.
-constexpr Nanos kLongRoundTrip = std::chrono::milliseconds(50);
-constexpr Nanos kWatchEach = std::chrono::milliseconds(50);
 constexpr Nanos kLimitsEach = std::chrono::milliseconds(250);
 // The leader must be known this long before a fault starts, so that every node gets its fault schedule in time.
 constexpr Nanos kLastLookUp = std::chrono::seconds(1);
-constexpr Nanos kThroughputStale = std::chrono::seconds(5);
 // The verdicts must stay decided for at least this long before the faults end early.
 constexpr Nanos kStaysDecided = std::chrono::seconds(5);
 constexpr Nanos kDecidedCheckInterval = std::chrono::seconds(1);
@@ -225,7 +220,7 @@ class FaultPhases {
   // Measures the network paths while no fault changes. It shortens `phase` and `window` if the phase ends early.
   Status measure(PlannedPhase& phase, MeasureWindow& window) {
     const MonoTime t = fault_.at;
-    const std::vector<CappedBoundary> boundaries = capped_boundaries(window);
+    const std::vector<CappedBoundary> boundaries = boundaries_to_measure(run_, plan_, window, fault_.before.reference);
     // Bulk data in a rate-limited queue delays the probes, so throughput is measured after they are counted.
     const Nanos bulk = throughput_time(boundaries.size(), window.until - window.from - kShortestMeasured);
     ZQ_RETURN_IF_ERROR(watch_.wait(t + window.from, progress(phase)));
@@ -252,7 +247,7 @@ class FaultPhases {
     if (!watch_.disconnected().keep_stage(stage, first, last, window.from, window.until)) {
       run_.take_stage(preparation_.plan, fault_.before.reference, stage, first, last);
     }
-    return measure_throughput(phase, window, boundaries);
+    return verify_throughput(run_, watch_, plan_, t, window, boundaries, progress(phase));
   }
 
   // Waits until the condition is true, then ends the phase as soon as the nodes can load new fault schedules.
@@ -347,93 +342,6 @@ class FaultPhases {
         fmt::format("phase '{}' lasted {} less than planned because {}", phase.name, format_duration(spared), why);
     run_.log.announce(EventKind::kEarlyEnd, text);
     return {};
-  }
-
-  // Returns the rate-limited pairs of node groups to measure. Empty unless the experiment verifies throughput.
-  [[nodiscard]] std::vector<CappedBoundary> capped_boundaries(const MeasureWindow& window) const {
-    if (!run_.experiment.verify.throughput) return {};
-    bool sum = false;
-    for (const Phase& phase : run_.experiment.phases) {
-      for (const Fault& fault : phase.faults) sum = sum || fault.cross_section_bps > 0;
-    }
-    std::vector<CappedBoundary> boundaries =
-        find_capped_boundaries(run_.cluster, plan_, run_.options.arm.probe_port, window.begin, window.end, sum);
-    for (CappedBoundary& boundary : boundaries) {
-      for (const PlannedPath& path : boundary.paths) {
-        const Nanos before{fault_.before.reference.at(path.key).rtt.p50_ns()};
-        boundary.held_back = boundary.held_back || before > kLongRoundTrip;
-      }
-    }
-    return boundaries;
-  }
-
-  Status measure_throughput(const PlannedPhase& phase, const MeasureWindow& window,
-                            const std::vector<CappedBoundary>& boundaries) {
-    constexpr Nanos kEach = kThroughputTime + kThroughputPause;
-    const MonoTime end = fault_.at + window.end;
-    for (auto at = boundaries.begin(); at != boundaries.end(); ++at) {
-      const CappedBoundary& boundary = *at;
-      const auto left = boundaries.end() - at;
-      if (const MonoTime now = run_.clock.now(); now + kEach > end) {
-        const PlannedPath& path = boundary.paths.front();
-        run_.log.add(
-            {FindingCode::kThroughputNotMeasured,
-             fmt::format("{}: the phase is too short to measure the throughput of {} -> {}{}; make it {} "
-                         "longer",
-                         window.stage, run_.cluster.nodes[path.key.from].name, run_.cluster.nodes[path.key.to].name,
-                         left == 1 ? "" : fmt::format(" and {} more pairs of node groups", left - 1),
-                         format_duration(std::chrono::ceil<std::chrono::milliseconds>(now + left * kEach - end))),
-             {},
-             phase.name});
-        break;
-      }
-      std::map<std::size_t, IpAddress> targets;
-      for (const PlannedPath& path : boundary.paths) targets.emplace(path.key.from, path.address);
-      // The call blocks until the measurement ends, so it runs on another thread while this one monitors the run.
-      std::stop_source ended;
-      auto replies = std::async(std::launch::async, [&] {
-        return run_.fleet.meters().measure_throughput(targets, kThroughputTime, ended.get_token());
-      });
-      Status watched;
-      do {
-        watched = catch_exceptions([&] { return watch_.wait(run_.clock.now() + kWatchEach, progress(phase)); });
-      } while (watched && replies.wait_for(std::chrono::seconds(0)) != std::future_status::ready);
-      if (!watched) ended.request_stop();  // a hung agent must not delay healing
-      const PerAgent<double> throughput = replies.get();
-      ZQ_RETURN_IF_ERROR(std::move(watched));
-      take_throughput(window, boundary, throughput);
-    }
-    return {};
-  }
-
-  void take_throughput(const MeasureWindow& window, const CappedBoundary& boundary,
-                       const PerAgent<double>& throughput) {
-    double total = 0;
-    std::vector<Sample> samples;
-    for (const PlannedPath& path : boundary.paths) {
-      const Node& from = run_.cluster.nodes[path.key.from];
-      const Node& to = run_.cluster.nodes[path.key.to];
-      const Result<double>& bps = throughput[path.key.from];
-      if (!bps) {
-        run_.log.add({FindingCode::kThroughputNotMeasured,
-                      fmt::format("{}: cannot measure the throughput of {} -> {}: {}", window.stage, from.name, to.name,
-                                  bps.error().message),
-                      {},
-                      phase_at(plan_, window.begin)});
-        return;
-      }
-      total += *bps;
-      samples.push_back({signals::kNetThroughput, path_labels(run_.cluster, path.key.from, path.key.to),
-                         run_.clock.now(), *bps / 1e6});
-    }
-    run_.hub.add(samples, kThroughputStale);
-    const std::size_t senders = boundary.paths.size();
-    const PlannedPath& path = boundary.paths.front();
-    run_.log.add_measurements(
-        {throughput_record(window.stage, run_.cluster.nodes[path.key.from].name, run_.cluster.nodes[path.key.to].name,
-                           senders > 1 ? fmt::format("{} senders at once", senders) : path.address.to_string(),
-                           boundary.rate_bps, total, boundary.held_back)},
-        phase_at(plan_, window.begin));
   }
 
   const RunContext& run_;
