@@ -169,6 +169,45 @@ Result<SystemVoters> voters_to_plan_with(const PlanInput& input) {
   return voters;
 }
 
+void note_faults(const PlanInput& input, const std::vector<ResolvedFault>& faults, Plan& plan) {
+  plan.faults = describe_faults(input, faults);
+  for (std::size_t i = 0; i < faults.size(); ++i) {
+    plan.faults[i].taken = nodes_taken_by(input.cluster, faults[i]);
+    // One of two zones may have most of the nodes.
+    plan.faults[i].hit.insert(plan.faults[i].taken.begin(), plan.faults[i].taken.end());
+    plan.faults[i].lost = lost_clients(input, faults[i]);
+  }
+}
+
+// Fills in the groups, the externals and the address map, and gives each node an empty fault schedule.
+Status plan_groups_and_addresses(const PlanInput& input, const std::vector<ResolvedFault>& faults,
+                                 const std::vector<GroupId>& group_of, Plan& plan) {
+  for (NodeId node = 0; node < group_of.size(); ++node) {
+    if (group_of[node] == plan.groups.size()) plan.groups.emplace_back();
+    plan.groups[group_of[node]].push_back(node);
+    plan.schedules.push_back({.node = node,
+                              .group = group_of[node],
+                              .entries = {},
+                              .path_targets = {},
+                              .has_agent = input.cluster.nodes[node].has_agent()});
+  }
+  const Attribution reported = attribute_containers(input.cluster, input.inventories);
+  ZQ_RETURN_IF_ERROR(check_claims(input.cluster, reported));
+  add_external_groups(input.cluster, faults, plan);
+  ZQ_TRY(plan.address_map, make_address_map(input.cluster, group_of, reported, external_addresses(plan)));
+  return {};
+}
+
+Status plan_schedules(const PlanInput& input, const FaultDemands& demands, Plan& plan) {
+  ScheduleMaker maker(input, plan);
+  for (const auto& [pair, list] : demands) {
+    ZQ_RETURN_IF_ERROR(maker.add_boundary(pair.first, pair.second, list));
+  }
+  ZQ_RETURN_IF_ERROR(maker.finish());
+  settle_multicast(input, plan);
+  return {};
+}
+
 }  // namespace
 
 std::vector<FaultSegment> NodeSchedule::segments_for(Direction direction, GroupId peer) const {
@@ -211,13 +250,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   ZQ_RETURN_IF_ERROR(check_refutable(input.experiment, plan.phases, input.cluster));
   ZQ_TRY(const std::vector<ResolvedFault> faults, resolve_faults(input, plan.phases, targets));
   note_targets(input.experiment, targets, plan);
-  plan.faults = describe_faults(input, faults);
-  for (std::size_t i = 0; i < faults.size(); ++i) {
-    plan.faults[i].taken = nodes_taken_by(input.cluster, faults[i]);
-    // One of two zones may have most of the nodes.
-    plan.faults[i].hit.insert(plan.faults[i].taken.begin(), plan.faults[i].taken.end());
-    plan.faults[i].lost = lost_clients(input, faults[i]);
-  }
+  note_faults(input, faults, plan);
   plan.controller = input.controller;
   plan.services = plan_services(input.cluster, input.variables);
   plan.apps = plan_apps(input.cluster, input.experiment, input.variables);
@@ -226,19 +259,7 @@ Result<Plan> make_plan(const PlanInput& input) {
 
   const std::vector<GroupId> group_of =
       partition_nodes(input.cluster, with_any_leader(input, plan.phases, targets, faults), input.inventories);
-  for (NodeId node = 0; node < group_of.size(); ++node) {
-    if (group_of[node] == plan.groups.size()) plan.groups.emplace_back();
-    plan.groups[group_of[node]].push_back(node);
-    plan.schedules.push_back({.node = node,
-                              .group = group_of[node],
-                              .entries = {},
-                              .path_targets = {},
-                              .has_agent = input.cluster.nodes[node].has_agent()});
-  }
-  const Attribution reported = attribute_containers(input.cluster, input.inventories);
-  ZQ_RETURN_IF_ERROR(check_claims(input.cluster, reported));
-  add_external_groups(input.cluster, faults, plan);
-  ZQ_TRY(plan.address_map, make_address_map(input.cluster, group_of, reported, external_addresses(plan)));
+  ZQ_RETURN_IF_ERROR(plan_groups_and_addresses(input, faults, group_of, plan));
 
   ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan));
   note_partitions(input, demands, plan);
@@ -252,12 +273,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   }
   ZQ_RETURN_IF_ERROR(check_limits(input, plan.blast));
   ZQ_RETURN_IF_ERROR(plan_disconnection(input, demands, plan));
-  ScheduleMaker maker(input, plan);
-  for (const auto& [pair, list] : demands) {
-    ZQ_RETURN_IF_ERROR(maker.add_boundary(pair.first, pair.second, list));
-  }
-  ZQ_RETURN_IF_ERROR(maker.finish());
-  settle_multicast(input, plan);
+  ZQ_RETURN_IF_ERROR(plan_schedules(input, demands, plan));
   ZQ_RETURN_IF_ERROR(check_capabilities(input, plan));
   for (NodeId node = 0; node < input.capabilities.size(); ++node) {
     const std::set<std::string>& present = input.capabilities[node];
