@@ -90,7 +90,7 @@ std::string describe_side_effects(const Cluster& cluster) {
 std::string describe_doubts(const OfflinePlan& offline, const Experiment& experiment, const Cluster& cluster,
                             const PlanAssumptions& given) {
   std::string text;
-  for (const std::string& bound : find_late_bounds(offline.plan, experiment, given.timers)) {
+  for (const std::string& bound : find_late_bounds(offline.plan, experiment, given.bounds)) {
     text += fmt::format("\n{}\n", bound);
   }
   const Limits& limits = experiment.limits;
@@ -180,8 +180,8 @@ Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_RETURN_IF_ERROR(testbed::check_recipe_disks(experiment, cluster));
 
   PlanAssumptions given;
-  ZQ_TRY(given.timers, parse_bounds(arguments.timers));
-  ZQ_RETURN_IF_ERROR(check_bound_names(given.timers, bounds_of(experiment)));
+  ZQ_TRY(given.bounds, parse_bounds(arguments.timers));
+  ZQ_RETURN_IF_ERROR(check_bound_names(given.bounds, bounds_of(experiment)));
   ZQ_TRY(given.leaders, parse_leaders(arguments.leaders, cluster));
   LiveReading reading;
   if (arguments.live) {
@@ -190,7 +190,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
     ZQ_TRY(reading, read_live(experiment, cluster, testbed.get(), listener, interrupt_token()));
     for (const auto& [name, seconds] : reading.variables) {
       if (name == "replicas") continue;  // counted from the cluster file, as without --live
-      if (!given.timers.emplace(name, seconds).second) reading.derivations[name] = "--bound";
+      if (!given.bounds.emplace(name, seconds).second) reading.derivations[name] = "--bound";
     }
     for (const auto& [system, node] : reading.leaders) {
       given.leaders.emplace(system, cluster.nodes[node].name);
@@ -210,7 +210,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
     return 0;
   }
   const std::string text = describe_plan(offline.plan, cluster, experiment) + describe_expectations(experiment) +
-                           describe_bounds(experiment, given.timers, reading.derivations) +
+                           describe_bounds(experiment, given.bounds, reading.derivations) +
                            describe_doubts(offline, experiment, cluster, given) + describe_side_effects(cluster) +
                            describe_undeclared(assess_undeclared(cluster, undeclared, reading.targets));
   fmt::print("{}", fold(text, terminal_width()));

@@ -166,7 +166,7 @@ class FleetSession::Streams final : public AgentStreams {
 
   void let_go(std::size_t node) override {
     if (connections_[node].heartbeat) connections_[node].heartbeat->cancel();
-    session_.decider_.end_fault(node);
+    session_.life_signs_.end_fault(node);
   }
 
   void drop(std::size_t node) override { begin_polling(node, std::nullopt); }
@@ -200,7 +200,7 @@ class FleetSession::Streams final : public AgentStreams {
   }
 
   std::vector<AgentHealth> health() const override {
-    session_.decider_.give(Nanos{0});
+    session_.life_signs_.give(Nanos{0});
     std::vector<AgentHealth> result;
     result.reserve(connections_.size());
     for (const Connection& agent : connections_) {
@@ -220,7 +220,7 @@ class FleetSession::Streams final : public AgentStreams {
   }
 
   std::optional<ClockEstimate> clock(std::size_t node) const override {
-    const MutexLock calling(calling_back_);
+    const MutexLock lock(heartbeat_mutex_);
     const auto& heartbeat = connections_[node].heartbeat;
     return heartbeat ? heartbeat->health().clock : std::nullopt;
   }
@@ -272,7 +272,7 @@ class FleetSession::Streams final : public AgentStreams {
   bool is_away(std::size_t node) const override { return connections_[node].away || connections_[node].awaited; }
 
   PerAgent<zonequake::HealReply> call_back(Nanos timeout) override {
-    session_.decider_.give(timeout);
+    session_.life_signs_.give(timeout);
     std::set<std::size_t> called;
     for (std::size_t i = 0; i < connections_.size(); ++i) {
       Connection& agent = connections_[i];
@@ -293,7 +293,7 @@ class FleetSession::Streams final : public AgentStreams {
         agent.away = true;
         continue;
       }
-      session_.decider_.end_fault(node);
+      session_.life_signs_.end_fault(node);
       agent.heartbeat->wait_done();
       replace_heartbeat(agent, std::make_unique<HeartbeatStream>(settings_of(node), *agent.heartbeat));
       agent.observe->wait_done();
@@ -315,7 +315,7 @@ class FleetSession::Streams final : public AgentStreams {
   // The previous stream must be done.
   void replace_heartbeat(Connection& agent, std::unique_ptr<HeartbeatStream> stream) {
     auto next = start_beating(agent, std::move(stream));
-    const MutexLock lock(calling_back_);
+    const MutexLock lock(heartbeat_mutex_);
     std::swap(next, agent.heartbeat);
   }
 
@@ -329,8 +329,8 @@ class FleetSession::Streams final : public AgentStreams {
       round += (mono_now() - round) / interval * interval;  // skips the rounds of a stall
       for (std::size_t step = 0; step < steps; ++step) {
         if (!sleep_unless_stopped(round + static_cast<int>(step) * each - mono_now(), stop)) return;
-        for (std::size_t i = step; i < nodes && session_.decider_.are_fresh(); i += steps) {
-          const MutexLock calling(calling_back_);
+        for (std::size_t i = step; i < nodes && session_.life_signs_.are_fresh(); i += steps) {
+          const MutexLock lock(heartbeat_mutex_);
           if (connections_[i].heartbeat) connections_[i].heartbeat->beat();
         }
       }
@@ -363,7 +363,7 @@ class FleetSession::Streams final : public AgentStreams {
 
   FleetSession& session_;
   std::vector<Connection>& connections_;
-  mutable Mutex calling_back_;  // held while a heartbeat stream is replaced
+  mutable Mutex heartbeat_mutex_;  // held while a heartbeat stream is replaced
   ObservationSink sink_;
   Thread beater_, closer_;
 };
@@ -410,9 +410,9 @@ class FleetSession::Faults final : public FaultControl {
 
   PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout,
                                       const std::function<bool()>& gives_up) override {
-    session_.decider_.give(timeout);
+    session_.life_signs_.give(timeout);
     for (std::size_t i = 0; i < requests.size(); ++i) {
-      if (!connections_[i].dropped) session_.decider_.begin_fault(i);
+      if (!connections_[i].dropped) session_.life_signs_.begin_fault(i);
     }
     std::stop_source ended;
     const CallOptions options{.timeout = timeout, .stop = ended.get_token()};
@@ -425,11 +425,11 @@ class FleetSession::Faults final : public FaultControl {
   }
 
   PerAgent<zonequake::HealReply> heal(const std::function<void()>& meanwhile) override {
-    session_.decider_.give(kHealTimeout);
+    session_.life_signs_.give(kHealTimeout);
     auto replies = Connection::call_all(connections_, kHeal, to_all(request_of<zonequake::HealRequest>(session_.run_)),
                                         {.timeout = kHealTimeout, .meanwhile = meanwhile});
     for (std::size_t i = 0; i < replies.size(); ++i) {
-      if (replies[i] || !session_.has_agent(i)) session_.decider_.end_fault(i);
+      if (replies[i] || !session_.has_agent(i)) session_.life_signs_.end_fault(i);
     }
     return session_.noted("heal", std::move(replies));
   }
@@ -459,7 +459,7 @@ class FleetSession::Faults final : public FaultControl {
     return session_.noted("disarm", std::move(replies));
   }
 
-  bool may_be_faulty() const override { return session_.decider_.are_needed(); }
+  bool may_be_faulty() const override { return session_.life_signs_.are_needed(); }
   bool may_be_armed() const override { return armed_; }
 
  private:

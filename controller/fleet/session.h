@@ -64,7 +64,7 @@ class FleetSession final : public Fleet {
   const std::unique_ptr<Connector> connector_;
   std::vector<Connection> connections_;  // by node
   ArmRequests arming_;                   // kept for the agents that rejoin
-  LifeSigns decider_;
+  LifeSigns life_signs_;
   std::unique_ptr<PushedPaths> pushed_;  // null unless the agents push their path counters
   const std::unique_ptr<AgentStreams> streams_;
   const std::unique_ptr<FaultControl> faults_;

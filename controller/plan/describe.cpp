@@ -329,12 +329,12 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
   if (experiment.disconnects_agents)
     text += "\nNodes disconnected from the controller\n" + describe_disconnected(plan, cluster);
 
-  if (!plan.felt.empty()) {
+  if (!plan.without_tcx.empty()) {
     text += fmt::format(
         "\nAttaching the packet filter\n  {}: the kernel lacks tcx (Linux 6.6), so each "
         "interface drops outgoing packets for 0.5 to 12 ms when the filter is attached or "
         "detached; these nodes are set up one at a time\n",
-        list_nodes(cluster, plan.felt, kNodesShown));
+        list_nodes(cluster, plan.without_tcx, kNodesShown));
   }
 
   return text + describe_blast_and_limits(plan, cluster);

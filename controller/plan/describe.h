@@ -15,7 +15,7 @@ namespace zq {
 [[nodiscard]] std::string describe_radius(const BlastRadius& blast, const Cluster& cluster);
 
 // Returns a warning for each expectation that cannot be refuted because the run ends before its bound `within`. It
-// skips expectations that use a bound missing from `timers`, whose values are in seconds.
+// skips expectations that use a bound missing from `bounds`, whose values are in seconds.
 [[nodiscard]] std::vector<std::string> find_late_bounds(const Plan& plan, const Experiment& experiment,
                                                         const std::map<std::string, double>& bounds);
 

@@ -19,7 +19,7 @@ void refine(std::vector<std::uint32_t>& class_of, const NodeSet& side, std::uint
 }
 
 // Returns whether a fault puts the two nodes on different sides.
-bool parts(const std::vector<ResolvedFault>& faults, NodeId left, NodeId right) {
+bool are_separated_by(const std::vector<ResolvedFault>& faults, NodeId left, NodeId right) {
   return std::ranges::any_of(faults, [&](const ResolvedFault& fault) {
     const auto side_of = [&](NodeId node) {
       return std::ranges::find_if(fault.sides, [&](const auto& side) { return side.contains(node); });
@@ -46,7 +46,7 @@ void separate_containers(std::vector<std::uint32_t>& class_of, const std::vector
   NodeSet separate_hosts;
   for (NodeId node = 0; node < hosts.size(); ++node) {
     for (const NodeId host : hosts[node]) {
-      if (parts(faults, node, host)) separate_hosts.insert(host);
+      if (are_separated_by(faults, node, host)) separate_hosts.insert(host);
     }
   }
   for (const NodeId host : separate_hosts) refine(class_of, {host}, next_class);

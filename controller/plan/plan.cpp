@@ -277,7 +277,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   ZQ_RETURN_IF_ERROR(check_capabilities(input, plan));
   for (NodeId node = 0; node < input.capabilities.size(); ++node) {
     const std::set<std::string>& present = input.capabilities[node];
-    if (!present.empty() && !present.contains(capability::kTcx)) plan.felt.push_back(node);
+    if (!present.empty() && !present.contains(capability::kTcx)) plan.without_tcx.push_back(node);
   }
   return plan;
 }

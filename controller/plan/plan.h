@@ -160,7 +160,7 @@ struct Plan {
   std::map<NodeId, Nanos> disconnected;
   // The controller runs on a node of the cluster, and its connections are not exempt from the faults.
   bool cuts_control = false;
-  std::vector<NodeId> felt;  // nodes without tcx, where attaching the filter drops packets
+  std::vector<NodeId> without_tcx;  // nodes where attaching the filter drops packets
   // External groups are numbered after `groups`, so that ScheduleEntry::peer may name one of them.
   std::vector<ExternalGroup> externals = {};
   ExternalGroups external_ids = {};

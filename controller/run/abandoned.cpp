@@ -16,10 +16,11 @@ namespace zq {
 namespace {
 
 constexpr Nanos kDescribeAgentsTimeout = std::chrono::seconds(5);
-constexpr Nanos kLately = std::chrono::hours(1);
+constexpr Nanos kOldestAbandonedRun = std::chrono::hours(1);
 
 bool is_abandoned(const RunRecord& run) {
-  return run.verdict == RunVerdict::kInterrupted && real_clock.wall_ns() - run.started_wall_ns < kLately.count() &&
+  return run.verdict == RunVerdict::kInterrupted &&
+         real_clock.wall_ns() - run.started_wall_ns < kOldestAbandonedRun.count() &&
          life_of({run.controller_pid, run.controller_start_ticks, run.boot_id}) == Life::kGone;
 }
 

@@ -70,7 +70,7 @@ struct Condition {
 };
 
 // Returns the conditions that would abort the fault. Game-day guards come first, as they outrank one experiment.
-std::vector<Condition> limits_of(const RunContext& run) {
+std::vector<Condition> abort_conditions(const RunContext& run) {
   std::vector<Condition> all;
   for (const GameDayGuard& guard : run.options.guards) all.push_back({guard.holds, true, guard.title});
   const Limits& limits = run.experiment.limits;
@@ -121,7 +121,7 @@ Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan, co
 
 Status wait_for_steady_state(const RunContext& run, Watch& watch, const Plan& plan) {
   const SteadyState& steady = run.experiment.steady;
-  std::vector<Condition> conditions = limits_of(run);
+  std::vector<Condition> conditions = abort_conditions(run);
   for (const Expression& own : steady.holds) conditions.push_back({own});
   if (conditions.empty()) return {};
   run.listener.step("waiting for the steady state");
@@ -247,7 +247,8 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   report_unlisted(run, preparation);
   ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
-  ZQ_RETURN_IF_ERROR(wait_until_well(run, watch, preparation.plan, limits_of(run), Nanos{0}, kAbortConditionGrace));
+  ZQ_RETURN_IF_ERROR(
+      wait_until_well(run, watch, preparation.plan, abort_conditions(run), Nanos{0}, kAbortConditionGrace));
   ZQ_RETURN_IF_ERROR(look_up_leaders(run, preparation, 1));
   ZQ_RETURN_IF_ERROR(look_up_voters(run, preparation));
   ZQ_RETURN_IF_ERROR(look_up_pods(run, preparation));

@@ -363,7 +363,7 @@ class FaultPhases {
 
 }  // namespace
 
-FaultInForce set_fault(const RunContext& run, const Preparation& preparation, Baseline before) {
+FaultInForce schedule_fault(const RunContext& run, const Preparation& preparation, Baseline before) {
   const MonoTime at = run.clock.now() + before.lead;
   FaultInForce fault{.before = std::move(before), .at = at, .clocks = {}, .steps = nullptr};
   std::vector<NodeRecord> nodes = run.records.nodes();
@@ -407,7 +407,7 @@ Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparati
       ZQ_RETURN_IF_ERROR(allows(fault.before.lead + preparation.plan.fault_end()));
     run.log.event(EventKind::kNote, "the fault is postponed: " + loaded.error().message);
     const MonoTime earliest = fault.earliest;
-    fault = set_fault(run, preparation, std::move(fault.before));
+    fault = schedule_fault(run, preparation, std::move(fault.before));
     fault.earliest = earliest;
   }
   watch.excuse_silence();

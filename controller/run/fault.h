@@ -20,7 +20,7 @@ struct FaultInForce {
 };
 
 // Chooses and records the start time of the first fault. From here on, a node may have a fault.
-FaultInForce set_fault(const RunContext& run, const Preparation& preparation, Baseline before);
+FaultInForce schedule_fault(const RunContext& run, const Preparation& preparation, Baseline before);
 
 // Loads the fault schedules and waits until the last fault phase ends, or returns why it ended early. Postpones T if an
 // agent loads its schedule too slowly. Changes the plan if a phase targets a leader and the leader has changed.

@@ -74,12 +74,12 @@ Result<NodeSet> voters_of(const Cluster& cluster, const std::string& system) {
 
 // Like plan_for_each_leader(), but returns at most `most` plans.
 Result<std::vector<OfflinePlan>> plan_for_leaders(const Experiment& experiment, const Cluster& cluster,
-                                                  const std::map<std::string, double>& timers, std::size_t most) {
+                                                  const std::map<std::string, double>& bounds, std::size_t most) {
   std::vector<OfflinePlan> plans;
   std::optional<Error> first;
   std::size_t choices = 1;  // number of leader candidates to try; 1 until a plan needs a leader
   for (std::size_t n = 0; n < choices && plans.size() < most; ++n) {
-    auto planned = plan_with(experiment, cluster, timers, [&](const std::string& system) -> Result<NodeId> {
+    auto planned = plan_with(experiment, cluster, bounds, [&](const std::string& system) -> Result<NodeId> {
       ZQ_TRY(const NodeSet voters, voters_of(cluster, system));
       choices = std::max(choices, voters.size());
       return *std::next(voters.begin(), static_cast<std::ptrdiff_t>(n % voters.size()));
@@ -114,13 +114,13 @@ Status check_bound_names(const std::map<std::string, double>& given, const std::
 
 Result<OfflinePlan> plan_offline(const Experiment& experiment, const Cluster& cluster, const PlanAssumptions& given) {
   return plan_with(
-      experiment, cluster, given.timers,
+      experiment, cluster, given.bounds,
       [&](const std::string& system) { return named_leader(cluster, given, system); }, given);
 }
 
 Result<OfflinePlan> plan_for_any_leader(const Experiment& experiment, const Cluster& cluster,
-                                        const std::map<std::string, double>& timers) {
-  ZQ_TRY(std::vector<OfflinePlan> plans, plan_for_leaders(experiment, cluster, timers, 1));
+                                        const std::map<std::string, double>& bounds) {
+  ZQ_TRY(std::vector<OfflinePlan> plans, plan_for_leaders(experiment, cluster, bounds, 1));
   return std::move(plans.front());
 }
 

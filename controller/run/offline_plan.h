@@ -16,7 +16,7 @@ Status check_systems(const Cluster& cluster);
 
 // Values that a run would read from the live cluster.
 struct PlanAssumptions {
-  std::map<std::string, double> timers;        // bounds, in seconds
+  std::map<std::string, double> bounds;        // in seconds
   std::map<std::string, std::string> leaders;  // system -> node
   Inventories inventories = {};
   PodReading pods = {};
@@ -40,7 +40,7 @@ Result<OfflinePlan> plan_offline(const Experiment& experiment, const Cluster& cl
 // Tries each voting member of a system as its leader, in file order, and returns the first valid plan. If there is
 // none, returns the error for the first member.
 Result<OfflinePlan> plan_for_any_leader(const Experiment& experiment, const Cluster& cluster,
-                                        const std::map<std::string, double>& timers);
+                                        const std::map<std::string, double>& bounds);
 
 // Returns the valid plan for each voting member as leader, or a single plan if it does not depend on a leader.
 Result<std::vector<OfflinePlan>> plan_for_each_leader(const Experiment& experiment, const Cluster& cluster);

@@ -253,10 +253,10 @@ FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::Proc
     const std::string cgroup = testbed::Layout{cluster.testbed_name()}.node_cgroup(name);
     if (system.empty()) return std::vector<ProcessTarget>{{.unit = {}, .cgroup = cgroup}};
     ZQ_TRY(const SystemSpec* spec, find_system_by(cluster, system));
-    for (const std::string& said : {spec->name, spec->kind}) {
+    for (const std::string& name_or_kind : {spec->name, spec->kind}) {
       std::vector<ProcessTarget> targets;
       for (const Testbed::ProcessInfo& process : processes) {
-        if (process.node != name || process.system != said) continue;
+        if (process.node != name || process.system != name_or_kind) continue;
         targets.push_back({.unit = {}, .cgroup = cgroup + "/" + process.name, .process = process.name});
       }
       if (!targets.empty()) return targets;

@@ -27,20 +27,20 @@ namespace zq {
 namespace {
 
 // Returns the finding code to report as the cause when a run ends with an error that has no such code.
-FindingCode cause_of(const Error& error, bool is_planned, bool fault_was_set) {
+FindingCode cause_of(const Error& error, bool is_planned, bool was_scheduled) {
   if (error.code == ErrorCode::kCancelled) return FindingCode::kStopped;
   if (error.code == ErrorCode::kInput && !is_planned) return FindingCode::kExperimentUnfit;
-  if (error.code == ErrorCode::kRefused && fault_was_set) return FindingCode::kFaultRefused;
+  if (error.code == ErrorCode::kRefused && was_scheduled) return FindingCode::kFaultRefused;
   return FindingCode::kRunError;
 }
 
 // Returns the causes of an early end: at least one, beginning with what ended the run.
-Findings end_early(const RunContext& run, const Error& error, bool is_planned, bool fault_was_set) {
+Findings end_early(const RunContext& run, const Error& error, bool is_planned, bool was_scheduled) {
   // Healing may add findings, which must not replace the finding that ended the run.
   Findings causes = run.log.take_end_causes();
   if (causes.all().empty() || error.code == ErrorCode::kCancelled) {
     causes = {};
-    causes.add({cause_of(error, is_planned, fault_was_set), message_with_code(error)});
+    causes.add({cause_of(error, is_planned, was_scheduled), message_with_code(error)});
   }
   run.log.event(causes.has(FindingEffect::kAborted) ? EventKind::kAbort : EventKind::kViolation, error.message);
   run.listener.trouble(error.message);
@@ -72,7 +72,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   std::optional<FaultInForce> fault;
   const Status sustained = catch_exceptions([&]() -> Status {
     ZQ_TRY(Baseline baseline, measure_baseline(run, watch, *preparation));
-    fault = set_fault(run, *preparation, std::move(baseline));
+    fault = schedule_fault(run, *preparation, std::move(baseline));
     const auto notify = [&](const Watch::Turn& turn) -> Status {
       notices.follow(preparation->plan, fault->at, turn.now);
       return {};
@@ -85,11 +85,11 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     const Watch::During monitors(watch, {{.check = notify, .in_polls = true}, {.check = check_sides}});
     return sustain_fault(run, watch, *preparation, *fault);
   });
-  const FaultInForce* set = fault ? &*fault : nullptr;
+  const FaultInForce* injected = fault ? &*fault : nullptr;
   std::optional<Findings> early;
   if (!sustained) early = end_early(run, sustained.error(), true, fault.has_value());
 
-  const HealResult healed = heal(run, watch, preparation->plan, set, !early);
+  const HealResult healed = heal(run, watch, preparation->plan, injected, !early);
   const auto notify_end = [&] {
     if (!fault) return;
     notices.healed(preparation->plan, fault->at, healed.at, state_after(run, healed, !sustained));
@@ -102,19 +102,19 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     if (!recovered) early = end_early(run, recovered.error(), true, true);
   }
   if (fault && healed.everywhere && healed.at < fault->earliest) {  // the fault never started
-    set = nullptr;
+    injected = nullptr;
     run.records.update([](RunRecord& record) { record.fault_mono_ns.reset(); });
   }
   run.hub.catch_up();
-  if (set != nullptr) run.log.merge(run.hub.series().slow_probes(run.cluster, preparation->plan, set->at));
-  if (set != nullptr) run.log.merge(assess_boot_units(run.cluster, preparation->plan, preparation->units));
-  settle(run, watch, *preparation, set, !early);
+  if (injected != nullptr) run.log.merge(run.hub.series().slow_probes(run.cluster, preparation->plan, injected->at));
+  if (injected != nullptr) run.log.merge(assess_boot_units(run.cluster, preparation->plan, preparation->units));
+  settle(run, watch, *preparation, injected, !early);
   notify_end();  // only now is it known whether the agents could restart their processes
-  if (set != nullptr) {
-    NodeSet sampled = set->before.sampled;
+  if (injected != nullptr) {
+    NodeSet sampled = injected->before.sampled;
     std::erase_if(sampled, [&](NodeId node) { return watch.has_lost(run.cluster.nodes[node].name); });
     record_connections(run, preparation->plan, sampled, preparation->inventories);
-    record_instances(run, preparation->plan, set->before.pods, set->at, healed.at);
+    record_instances(run, preparation->plan, injected->before.pods, injected->at, healed.at);
   }
   return {.has_signals = fault.has_value(), .early = std::move(early)};
 }

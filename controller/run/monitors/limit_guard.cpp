@@ -59,15 +59,15 @@ Status LimitGuard::check(const JudgeContext& context, std::span<const Series> se
   ZQ_TRY(const std::optional<bool> holds, evaluate_condition(condition_, context, series, now));
   if (holds && *holds != beyond_) {
     beyond_since_.reset();
-    blind_since_.reset();
+    unknown_since_.reset();
     return {};
   }
   std::vector<std::string> silent;
   if (!holds) silent = silent_own_signals(condition_, context, series, now);
   const bool beyond = holds || !silent.empty();
-  std::optional<MonoTime>& since = beyond ? beyond_since_ : blind_since_;
+  std::optional<MonoTime>& since = beyond ? beyond_since_ : unknown_since_;
   if (!since) since = now;
-  const Nanos time_limit = beyond ? time_limit_ : std::max(time_limit_, kBlind);
+  const Nanos time_limit = beyond ? time_limit_ : std::max(time_limit_, kUnknownGrace);
   if (now - *since < time_limit) return {};
   const std::string what = title_.empty()
                                ? fmt::format("the limit abort_if = \"{}\" was reached", condition_.text())

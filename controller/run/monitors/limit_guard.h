@@ -24,7 +24,7 @@ class LimitGuard {
 
   // Fails with kRefused if the faults must end, because the limit has been exceeded for longer than allowed or cannot
   // be evaluated. Missing data for a user-defined signal counts as exceeding the limit. Other signals may be unknown
-  // for at least kBlind, because short gaps are normal.
+  // for at least kUnknownGrace, because short gaps are normal.
   Status check(const JudgeContext& context, std::span<const Series> series, MonoTime now);
 
   // Returns the time after the fault's start at which the plan's own partitions are certain to trigger this limit,
@@ -36,7 +36,7 @@ class LimitGuard {
   [[nodiscard]] const Expression& condition() const { return condition_; }
   [[nodiscard]] const std::string& title() const { return title_; }  // empty for `abort_if`
 
-  static constexpr Nanos kBlind = std::chrono::seconds(30);
+  static constexpr Nanos kUnknownGrace = std::chrono::seconds(30);
 
  private:
   const Expression& condition_;
@@ -44,7 +44,7 @@ class LimitGuard {
   const Nanos time_limit_;
   const std::string title_;
   // When the limit was first exceeded, and when the condition became unknown. A healthy check resets both.
-  std::optional<MonoTime> beyond_since_, blind_since_;
+  std::optional<MonoTime> beyond_since_, unknown_since_;
 };
 
 }  // namespace zq

@@ -108,7 +108,7 @@ TEST_F(SurviveSteps, LeaveReplacementsTimeForANewMasterAndAHealthCheck) {
   cluster_.apps[0].owner = {AppOwner::kGroupApp, "/shop/web"};
   const auto steps = survive_steps(cluster_, {.replacements = true}).value();
   PlanAssumptions given{};
-  given.timers = {{"unreachable_max", 90},
+  given.bounds = {{"unreachable_max", 90},
                   {"unreachable_new_leader_max", 600},
                   {"reschedule_max", 330},
                   {"reschedule_new_leader_max", 350},

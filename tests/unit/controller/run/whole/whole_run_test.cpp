@@ -1574,7 +1574,7 @@ TEST(BlockedAdapter, DelaysNeitherTheMonitorsNorTheHeal) {
       {s.clock, *s.fleet, site}, experiment, cluster, s.options, stop, s.phases, recorder, *hub, log, records};
   Watch watch(run);
   Preparation preparation = prepare(run, read_live(run, watch).value()).value();
-  FaultInForce fault = set_fault(run, preparation, measure_baseline(run, watch, preparation).value());
+  FaultInForce fault = schedule_fault(run, preparation, measure_baseline(run, watch, preparation).value());
 
   // The guard's signal becomes unknown, which ends the fault.
   EXPECT_FALSE(sustain_fault(run, watch, preparation, fault));
