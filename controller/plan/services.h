@@ -19,7 +19,7 @@ namespace zq {
 // it has missed its deadline.
 [[nodiscard]] unsigned kept_connections(const PlannedClient& client, Nanos timeout);
 
-// `variables` has the systems' bounds in seconds.
+// Returns the services in the order of the cluster file. `variables` has the systems' bounds in seconds.
 [[nodiscard]] std::vector<PlannedService> plan_services(const Cluster& cluster,
                                                         const std::map<std::string, double>& variables);
 // Returns the longest time to recover of the app's services, or without any the default of a service. Returns nothing

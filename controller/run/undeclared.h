@@ -8,8 +8,8 @@
 
 namespace zq {
 
-// Returns the addresses that checks and systems' probes connect to. Host names are resolved now, where the probe
-// runs, which takes up to a few seconds. Prometheus servers are left out: they only monitor.
+// Returns the addresses that services, checks and systems' probes connect to. Host names are resolved now, where the
+// probe runs, which takes up to a few seconds. Prometheus servers are left out: they only monitor.
 [[nodiscard]] ProbeTargets find_probe_targets(const RunContext& run);
 
 // Reports undeclared addresses in the packet `counters`, and [[external]] entries, that may let traffic bypass a fault.

@@ -18,7 +18,7 @@ struct WantedLog {
 };
 using WantedLogs = std::vector<std::vector<WantedLog>>;  // by node
 
-// `processes` are those of the testbed, if there is one.
+// Returns the logs of the cluster's systems and services. `processes` are those of the testbed, if there is one.
 [[nodiscard]] WantedLogs wanted_logs(const Cluster& cluster, const std::vector<Site::ProcessInfo>& processes);
 
 // Returns another program's text as one redacted line without control characters.

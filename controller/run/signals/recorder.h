@@ -62,7 +62,7 @@ class Recorder {
   Recorder(const Recorder&) = delete;
   Recorder& operator=(const Recorder&) = delete;
 
-  // Each of these queues a call of the Store: `write`, or the function of the same name. The calls keep their order.
+  // Each of these queues a write to the store, which for put() is a call of `write`. The calls keep their order.
   // `what` names the records in error messages.
   template <class Records, class Stored>
   void put(const char* what, Status (Store::*write)(RunId, Stored), Records records) {
