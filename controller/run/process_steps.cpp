@@ -179,9 +179,10 @@ Status ProcessSteps::take_due(MonoTime now) {
   for (State& state : states_) {
     if (state.begun && !state.done) poll_hook(state);
     if (is_due(state)) {
+      // A witness whose hook has just ended in this loop has no record yet.
       if (state.step.undo || written) {
         begin(state);
-      } else if (now - *state.recorded_at > kRecordTimeout) {
+      } else if (state.recorded_at && now - *state.recorded_at > kRecordTimeout) {
         skip(state, "skipped because the results store could not be written in time");
       }
     }

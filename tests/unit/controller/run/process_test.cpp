@@ -323,6 +323,27 @@ TEST_F(Hooks, GetSecretsByReferenceThatNoRecordHolds) {
               HasSubstr("the environment variable ZQ_HOOK_SECRET is not set; export it"));
 }
 
+TEST_F(Hooks, KeepTheirWitnessWhileAnotherStepWaitsForTheDisk) {
+  cluster_ = two_nodes();
+  const ControllerStep hook{.node = 0, .name = "hook power", .argv = {"/bin/true"}, .timeout = seconds(20)};
+  ControllerStep witness = hook, later = hook;
+  witness.undoes = std::size_t{0};
+  later.at = milliseconds(1);
+  const MonoTime start = mono_now();
+  bool is_written = true;
+  ProcessSteps steps(cluster_, real_clock, site_, {hook, witness, later}, start,
+                     {.put = [](const ProcessRecord&) {}, .is_written = [&is_written] { return is_written; }});
+  ASSERT_TRUE(steps.take_due(start));
+  is_written = false;
+  while (!steps.records()[0].done_mono_ns) {  // the hook's timeout bounds this
+    ASSERT_TRUE(steps.take_due(start + later.at));
+    pause();
+  }
+  is_written = true;
+  ASSERT_TRUE(steps.take_due(start + later.at));
+  EXPECT_TRUE(steps.records()[1].began_mono_ns);
+}
+
 TEST_F(Hooks, ThatFailAreReportedWithoutTheirPasswords) {
   cluster_ = two_nodes();
   const ControllerStep step{.node = 0,
