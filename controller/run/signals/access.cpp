@@ -161,6 +161,7 @@ class AccessReader {
                   answer.status, answer.status == 200 ? "no token" : "denied access");
     }
     access_.authorization_ = "token=" + *token;
+    remember_secret(*token);
     return {};
   }
 

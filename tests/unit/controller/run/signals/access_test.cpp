@@ -135,7 +135,7 @@ TEST_F(AccessTest, LogsInAtDcos) {
       file(R"({"uid": "bot", "password": "hunter2-of-the-test", "login_url": "https://x/login"})");
   system_.access.tls_verify = false;
   int status = 200;
-  std::string answer = R"({"token": "abc"})";
+  std::string answer = R"({"token": "jwt-of-the-login"})";
   login_ = [&](const zonequake::HttpProbe& request) -> Result<ProbeResult> {
     EXPECT_EQ(request.url(), "https://x/login");
     EXPECT_EQ(request.method(), "POST");
@@ -144,7 +144,8 @@ TEST_F(AccessTest, LogsInAtDcos) {
     EXPECT_TRUE(request.headers().empty());
     return ProbeResult{.outcome = zonequake::Observation::ANSWER, .status = status, .body = answer};
   };
-  EXPECT_EQ(authorization(), "token=abc");
+  EXPECT_EQ(authorization(), "token=jwt-of-the-login");
+  EXPECT_EQ(redact_line("jwt-of-the-login has expired"), "[redacted] has expired");
   status = 401;
   answer = std::string("no: ") + kSecret;
   EXPECT_THAT(authorization(), AllOf(HasSubstr("status 401"), Not(HasSubstr(kSecret))));
