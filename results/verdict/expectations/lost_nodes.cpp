@@ -4,6 +4,7 @@
 #include <array>
 
 #include "agent/base/list.h"
+#include "results/verdict/expectations/rescheduling.h"
 
 namespace zq {
 
@@ -20,6 +21,7 @@ std::vector<Series> remaining_series(const Expectation& expectation, const Judge
   std::vector<std::string> signals = expectation.condition.signals();
   signals.emplace_back(signals::kAppDesired);  // for `replicas`
   if (expectation.within) std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
+  if (awaits_rescheduling(expectation)) signals.insert(signals.end(), kLaunchSignals.begin(), kLaunchSignals.end());
   const MonoTime end = context.phases.back().until;
   std::vector<Series> remaining;
   for (const Series& time_series : series) {

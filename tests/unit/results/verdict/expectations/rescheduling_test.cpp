@@ -64,6 +64,14 @@ TEST_F(ForgottenReplacement, IsDueOnceTheUnreachableInstanceIsInactive) {
   EXPECT_EQ(judged().bound, 190 + 35);
 }
 
+TEST_F(ForgottenReplacement, IsNotExcusedByALostNode) {
+  around_.lost_nodes = {"c1"};
+  lose(120);
+  EXPECT_EQ(judged().code, VerdictCode::kLate);
+  all_.push_back(instance("2", "c1", {{0, 0}}, 100));
+  EXPECT_EQ(judged().code, VerdictCode::kNoData);
+}
+
 TEST_F(ForgottenReplacement, FailsAWorkloadToo) {
   RecordedRun recorded;
   recorded.run.variables = around_.variables;
