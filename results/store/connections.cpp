@@ -5,15 +5,8 @@
 namespace zq {
 
 Status put_connections(Store& store, RunId run, const RecordedConnections& connections) {
-  return guarded("cannot write the connections", [&] {
-    SQLite::Transaction transaction(store.database());
-    insert_records<ConnectionSample>(store.database(), run, connections.samples);
-    insert_records<ConnectionGroup>(store.database(), run, connections.groups);
-    insert_records<ListenerRecord>(store.database(), run, connections.listeners);
-    insert_records<ServiceEntry>(store.database(), run, connections.entries);
-    transaction.commit();
-    return Status();
-  });
+  return insert_atomically("cannot write the connections", store.database(), run, connections.samples,
+                           connections.groups, connections.listeners, connections.entries);
 }
 
 Result<RecordedConnections> recorded_connections(const Store& store, RunId run) {

@@ -5,14 +5,8 @@
 namespace zq {
 
 Status put_instances(Store& store, RunId run, const RecordedInstances& instances) {
-  return guarded("cannot write the instances", [&] {
-    SQLite::Transaction transaction(store.database());
-    insert_records<InstanceRecord>(store.database(), run, instances.all);
-    insert_records<VirtualAddress>(store.database(), run, instances.addresses);
-    insert_records<InstanceEvent>(store.database(), run, instances.events);
-    transaction.commit();
-    return Status();
-  });
+  return insert_atomically("cannot write the instances", store.database(), run, instances.all, instances.addresses,
+                           instances.events);
 }
 
 Result<RecordedInstances> recorded_instances(const Store& store, RunId run) {

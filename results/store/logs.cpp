@@ -5,13 +5,7 @@
 namespace zq {
 
 Status put_logs(Store& store, RunId run, const RecordedLogs& logs) {
-  return guarded("cannot write the logs", [&] {
-    SQLite::Transaction transaction(store.database());
-    insert_records<LogExcerpt>(store.database(), run, logs.excerpts);
-    insert_records<LogPattern>(store.database(), run, logs.patterns);
-    transaction.commit();
-    return Status();
-  });
+  return insert_atomically("cannot write the logs", store.database(), run, logs.excerpts, logs.patterns);
 }
 
 Result<RecordedLogs> recorded_logs(const Store& store, RunId run) {

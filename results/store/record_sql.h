@@ -98,6 +98,18 @@ void insert_records(SQLite::Database& database, RunId run, std::span<const Recor
   }
 }
 
+// Inserts the records of all lists, or none. An exception becomes an error that begins with `what`.
+template <class... Lists>
+Status insert_atomically(std::string_view what, SQLite::Database& database, RunId run, const Lists&... lists) {
+  return guarded(what, [&] {
+    // insert_records() may read first. A deferred transaction would then fail instead of waiting for another writer.
+    SQLite::Transaction transaction(database, SQLite::TransactionBehavior::IMMEDIATE);
+    (insert_records<typename Lists::value_type>(database, run, lists), ...);
+    transaction.commit();
+    return Status();
+  });
+}
+
 template <class Record>
 Result<std::vector<Record>> read_records(SQLite::Database& database, RunId run) {
   SQLite::Statement select(database,

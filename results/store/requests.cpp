@@ -6,13 +6,7 @@ namespace zq {
 
 Status put_requests(Store& store, RunId run, std::span<const RequestInterval> intervals,
                     std::span<const FailedRequest> failures) {
-  return guarded("cannot write the requests", [&] {
-    SQLite::Transaction transaction(store.database());
-    insert_records(store.database(), run, intervals);
-    insert_records(store.database(), run, failures);
-    transaction.commit();
-    return Status();
-  });
+  return insert_atomically("cannot write the requests", store.database(), run, intervals, failures);
 }
 
 Result<std::vector<RequestInterval>> recorded_requests(const Store& store, RunId run) {

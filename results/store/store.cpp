@@ -435,12 +435,7 @@ Result<std::vector<Series>> Store::series(RunId run, std::span<const std::string
 }
 
 Status put_operations(Store& store, RunId run, std::span<const Operation> operations) {
-  return guarded("cannot write the operations", [&] {
-    SQLite::Transaction transaction(store.database());
-    insert_records(store.database(), run, operations);
-    transaction.commit();
-    return Status();
-  });
+  return insert_atomically("cannot write the operations", store.database(), run, operations);
 }
 
 Result<std::vector<Operation>> recorded_operations(const Store& store, RunId run) {

@@ -1,10 +1,12 @@
 #include "results/store/database.h"
 
 #include <gmock/gmock.h>
+#include <sqlite3.h>
 
 #include <fstream>
 #include <thread>
 
+#include "results/store/logs.h"
 #include "results/store/migrations.h"
 #include "results/store/store.h"
 #include "tests/unit/results/results_fixture.h"
@@ -52,6 +54,23 @@ TEST(StoreFile, ANewerSchemaIsRefusedAndUntouched) {
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code, ErrorCode::kRefused);
   EXPECT_THAT(opened.error().message, HasSubstr("newer zonequake"));
+}
+
+TEST(StoreFile, AddingRecordsWaitsForAnotherWriter) {
+  const TemporaryDirectory directory;
+  const std::string path = directory.file("shared.db");
+  auto store = Store::open(path);
+  ASSERT_TRUE(store);
+  const auto run = store->begin_run(RunRecord());
+  ASSERT_TRUE(run);
+  SQLite::Database other(path, SQLite::OPEN_READWRITE);
+  other.exec("BEGIN IMMEDIATE");
+  const auto end_other = [](void* writer, int /*tries*/) {
+    return static_cast<SQLite::Database*>(writer)->tryExec("COMMIT") == SQLITE_OK ? 1 : 0;
+  };
+  sqlite3_busy_handler(store->database().getHandle(), end_other, &other);
+  EXPECT_TRUE(put_logs(*store, *run, {.excerpts = {{.node = "a1", .source = "app.log"}}}));
+  sqlite3_busy_handler(store->database().getHandle(), nullptr, nullptr);
 }
 
 TEST(StoreFile, MigratesStepByStepAndWholeOrNotAtAll) {
