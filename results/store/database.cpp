@@ -74,6 +74,8 @@ Status migrate(SQLite::Database& database, const std::string& path, std::span<co
   ZQ_RETURN_IF_ERROR(check_ours(database, path));
   const std::int64_t found = pragma(database, "user_version");
   if (found > newest) return newer_schema(path, found, newest);
+  if (found < 0)
+    return fail(ErrorCode::kInput, "cannot use {}: it is damaged (schema {}); choose another file", path, found);
   for (std::int64_t version = found; version < newest; ++version) {
     database.exec(std::string(versions[static_cast<std::size_t>(version)]));
   }

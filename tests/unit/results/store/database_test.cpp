@@ -73,6 +73,18 @@ TEST(StoreFile, AddingRecordsWaitsForAnotherWriter) {
   sqlite3_busy_handler(store->database().getHandle(), nullptr, nullptr);
 }
 
+TEST(StoreFile, ANegativeSchemaIsDamage) {
+  const TemporaryDirectory directory;
+  const std::string path = directory.file("damaged.db");
+  ASSERT_TRUE(Store::open(path));
+  SQLite::Database(path, SQLite::OPEN_READWRITE).exec("PRAGMA user_version = -1000000");
+  for (auto* const open : {&Store::open, &Store::open_to_read}) {
+    const auto opened = open(path);
+    ASSERT_FALSE(opened);
+    EXPECT_EQ(opened.error().code, ErrorCode::kInput);
+  }
+}
+
 TEST(StoreFile, MigratesStepByStepAndWholeOrNotAtAll) {
   const TemporaryDirectory directory;
   const std::string path = directory.file("old.db");
