@@ -44,6 +44,7 @@
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/expression/signal.h"
 #include "results/records/planned_app.h"
+#include "results/verdict/expectations/verdict_codes.h"
 
 namespace zq {
 
@@ -95,50 +96,11 @@ struct JudgeContext {
   [[nodiscard]] JudgeContext in_phase(const std::string& phase) const;
 };
 
-// kFound is the verdict of an expectation with `among`: it only reports in which phases it held, and cannot fail.
-enum class VerdictKind { kConfirmed, kRefuted, kInconclusive, kKnownDeviation, kFound };
-[[nodiscard]] std::string_view to_string(VerdictKind kind);
-
 // The version of the rules above, which is stored with each verdict. In version 1, `eventually` was confirmed by
 // any moment at which the condition held, also by an answer from before its phase. In version 2, a kill or a known
 // deviation excused the rest of the run, and a watch could fall silent. In version 3, a documented weakness had no
 // limits.
 inline constexpr int kJudgeRules = 4;
-
-// The reason for a verdict.
-enum class VerdictCode {
-  kHeld,
-  kViolated,
-  kOverTolerance,
-  kLate,
-  kNeverHeld,
-  kRelapsed,
-  kNoData,
-  kPhaseTooShort,
-  kAlreadyTrue,
-  kClockUncertainty,
-  kShortOfCpu,
-  kAssumption,
-  kFaultUnproven,
-  kNotEvaluated,
-  kObjectiveMissed,
-  kStillFailing,
-  kTooFewRequests,
-  kNotObserved,
-  kPodsNotReady,
-  kBrokenBefore,
-  kNoMajority,
-  kSearched,
-};
-struct VerdictCodeInfo {
-  std::string_view name;  // must not change: it is stored, and users search for it
-  VerdictKind kind;       // the verdict, unless a known bug of the system explains it
-  std::string_view cause, remedy;
-};
-// Returns a row for each VerdictCode, in the order of the enumeration.
-[[nodiscard]] std::span<const VerdictCodeInfo> verdict_codes();
-[[nodiscard]] const VerdictCodeInfo& info_of(VerdictCode code);
-[[nodiscard]] std::string_view to_string(VerdictCode code);
 
 struct Verdict {
   std::string expectation;
