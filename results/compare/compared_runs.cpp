@@ -242,7 +242,7 @@ std::string letter(std::size_t side) {
   return side < kLetters ? name : name + std::to_string(side / kLetters);
 }
 
-bool Comparison::has(Word word) const {
+bool Comparison::has(DifferenceClass word) const {
   for (const ComparedExperiment& experiment : experiments) {
     for (const ComparedQuantity& quantity : experiment.quantities) {
       if (std::ranges::count(quantity.differences, word, &Difference::word) > 0) return true;
@@ -268,7 +268,7 @@ std::vector<std::string> Comparison::doubts() const {
 RunVerdict Comparison::verdict(bool with_failures) const {
   const bool last_fails = std::ranges::any_of(
       failures, [&](const Failure& failure) { return failure.fails_run && failure.side + 1 == arguments.size(); });
-  if (has(Word::kRegression) || (with_failures && last_fails)) return RunVerdict::kFailed;
+  if (has(DifferenceClass::kRegression) || (with_failures && last_fails)) return RunVerdict::kFailed;
   return is_conclusive() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
 }
 
@@ -322,7 +322,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
   for (ComparedExperiment& experiment : comparison.experiments) {
     for (ComparedQuantity& quantity : experiment.quantities) report.push_back(&quantity);
   }
-  comparison.family = name_differences(report);
+  comparison.family = classify_differences(report);
   for (ComparedExperiment& experiment : comparison.experiments) add_warnings(experiment);
   return comparison;
 }

@@ -75,7 +75,7 @@ struct Comparison {
   std::vector<Failure> failures = {};
   std::vector<std::string> incomplete = {};  // why requested runs are missing; each is a doubt
 
-  [[nodiscard]] bool has(Word word) const;
+  [[nodiscard]] bool has(DifferenceClass word) const;
   // Returns a sentence for each case in which a regression could not have been detected.
   [[nodiscard]] std::vector<std::string> doubts() const;
   [[nodiscard]] bool is_conclusive() const { return !experiments.empty() && doubts().empty(); }

@@ -22,7 +22,7 @@ struct CappedTimes {
   double limit = std::numeric_limits<double>::infinity();
 };
 
-bool says_something(const Value& value, bool with_ended) {
+bool has_result(const Value& value, bool with_ended) {
   return value.value || (value.not_within && (with_ended || !value.record_ended));
 }
 
@@ -32,7 +32,7 @@ CappedTimes cap(ComparedQuantity& compared) {
   // Exclude a run that ended before the timed event, as it lowers the time limit. Keep several: they may be slow runs.
   const bool with_ended = ended > 1;
   for (const Value& value : std::views::join(compared.sides)) {
-    if (!value.not_within || !says_something(value, with_ended)) continue;
+    if (!value.not_within || !has_result(value, with_ended)) continue;
     compared.limit = std::min(*value.not_within, compared.limit.value_or(*value.not_within));
   }
   CappedTimes capped;
@@ -42,7 +42,7 @@ CappedTimes cap(ComparedQuantity& compared) {
     std::vector<double>& later = capped.later.emplace_back();
     Summary& summary = compared.summaries.emplace_back();
     for (const Value& value : side) {
-      if (!says_something(value, with_ended)) {
+      if (!has_result(value, with_ended)) {
         ++summary.unknown;
         continue;
       }
@@ -146,10 +146,10 @@ bool all_equal(const ComparedQuantity& compared, const Difference& difference) {
   return least == most;
 }
 
-Word direction(const Quantity& quantity, const Difference& difference) {
-  if (quantity.less_is_worse_too) return Word::kRegression;
+DifferenceClass direction(const Quantity& quantity, const Difference& difference) {
+  if (quantity.less_is_worse_too) return DifferenceClass::kRegression;
   const bool more = difference.probability.above < difference.probability.below;
-  return more == quantity.more_is_worse ? Word::kRegression : Word::kImprovement;
+  return more == quantity.more_is_worse ? DifferenceClass::kRegression : DifferenceClass::kImprovement;
 }
 
 // Returns the bound within which two groups of runs are shown to be the same, if it is at most the smallest relevant
@@ -158,7 +158,7 @@ std::optional<double> same_within(const ComparedQuantity& compared, const Differ
   constexpr double kSameSeconds = 0.5;
   const Quantity& quantity = compared.quantity;
   const Shift& shift = difference.shift;
-  if (quantity.yes_or_no || shift.level < 1 - kFalseShare) return std::nullopt;
+  if (quantity.yes_or_no || shift.level < 1 - kFalseDiscoveryRate) return std::nullopt;
   const Summary& a = compared.summaries[difference.from];
   const Summary& b = compared.summaries[difference.to];
   for (const Summary& side : {a, b}) {
@@ -177,7 +177,7 @@ std::optional<double> same_within(const ComparedQuantity& compared, const Differ
 
 }  // namespace
 
-std::string_view to_string(Word word) {
+std::string_view to_string(DifferenceClass word) {
   static constexpr std::string_view kNames[] = {"regression", "improvement", "same", "no evidence", "too few runs"};
   return kNames[static_cast<std::size_t>(word)];
 }
@@ -209,7 +209,7 @@ ComparedQuantity compare_sides(QuantityValues values, bool strict) {
   return compared;
 }
 
-Family name_differences(std::span<ComparedQuantity* const> report) {
+Family classify_differences(std::span<ComparedQuantity* const> report) {
   struct Entry {
     const ComparedQuantity* compared;
     Difference* difference;
@@ -222,7 +222,7 @@ Family name_differences(std::span<ComparedQuantity* const> report) {
       all.push_back({compared, &difference, smallest_p(sizes_of(*compared, difference))});
       // Skip comparisons that cannot be significant. That does not depend on which group of runs a value is in, so the
       // false discovery rate stays valid.
-      if (all.back().smallest_p > kFalseShare || all_equal(*compared, difference)) continue;
+      if (all.back().smallest_p > kFalseDiscoveryRate || all_equal(*compared, difference)) continue;
       tested.push_back(all.back());
       p.push_back(difference.p);
     }
@@ -232,31 +232,31 @@ Family name_differences(std::span<ComparedQuantity* const> report) {
   for (std::size_t i = 0; i < tested.size(); ++i) {
     Difference& difference = *tested[i].difference;
     difference.adjusted = corrected[i];
-    if (corrected[i] > kFalseShare) continue;
+    if (corrected[i] > kFalseDiscoveryRate) continue;
     difference.word = direction(tested[i].compared->quantity, difference);
-    ++family.named;
+    ++family.significant;
   }
-  const double share = kFalseShare * static_cast<double>(family.named + 1);
+  const double share = kFalseDiscoveryRate * static_cast<double>(family.significant + 1);
   for (const auto& [compared, difference, least] : all) {
-    if (difference->word != Word::kNoEvidence) continue;
+    if (difference->word != DifferenceClass::kNoEvidence) continue;
     const bool too_few =
-        least > kFalseShare || (family.tested > 0 && least > share / static_cast<double>(family.tested));
+        least > kFalseDiscoveryRate || (family.tested > 0 && least > share / static_cast<double>(family.tested));
     if (too_few) {
-      difference->word = Word::kTooFewRuns;
+      difference->word = DifferenceClass::kTooFewRuns;
       difference->more_runs =
           more_runs(sizes_of(*compared, *difference), share / static_cast<double>(family.comparisons));
     }
     if (const auto within = same_within(*compared, *difference)) {
-      difference->word = Word::kSame;
+      difference->word = DifferenceClass::kSame;
       difference->within = *within;
     }
   }
   return family;
 }
 
-std::string promise(const Family& family) {
+std::string describe_family(const Family& family) {
   return fmt::format("{}; regressions and improvements have a false discovery rate of at most {:.0f} %.",
-                     plural(family.comparisons, "comparison"), kFalseShare * 100);
+                     plural(family.comparisons, "comparison"), kFalseDiscoveryRate * 100);
 }
 
 }  // namespace zq::comparison

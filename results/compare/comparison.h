@@ -16,8 +16,8 @@
 namespace zq::comparison {
 
 // The class of a difference, the most important first. kSame is shown to be small; kNoEvidence may still be large.
-enum class Word { kRegression, kImprovement, kSame, kNoEvidence, kTooFewRuns };
-[[nodiscard]] std::string_view to_string(Word word);
+enum class DifferenceClass { kRegression, kImprovement, kSame, kNoEvidence, kTooFewRuns };
+[[nodiscard]] std::string_view to_string(DifferenceClass word);
 
 // Summary statistics of one measured quantity in one group of runs.
 struct Summary {
@@ -44,7 +44,7 @@ struct Difference {
   std::optional<double> adjusted = {};
   Shift shift = {};  // estimate of `to` minus `from`; for an expectation, of its failure rate
   AtLeast at_least = {};
-  Word word = Word::kNoEvidence;
+  DifferenceClass word = DifferenceClass::kNoEvidence;
   std::size_t more_runs = 0;  // further runs per compared group needed to reach significance
   double within = 0;          // for kSame: bounds the confidence interval and the extremes' differences
 };
@@ -66,17 +66,17 @@ struct ComparedQuantity {
 struct Family {
   std::size_t comparisons = 0;
   std::size_t tested = 0;  // comparisons that could have been significant
-  std::size_t named = 0;
+  std::size_t significant = 0;
 };
 
-// Computes the differences; name_differences() classifies them. With `strict`, a difference must be shown to exceed the
-// smallest relevant one, which takes about twice the runs, and no trends are computed.
+// Computes the differences; classify_differences() classifies them. With `strict`, a difference must be shown to exceed
+// the smallest relevant one, which takes about twice the runs, and no trends are computed.
 [[nodiscard]] ComparedQuantity compare_sides(QuantityValues values, bool strict);
 
 // Sets the `word` of every difference of a report to its class, such as regression or improvement.
-Family name_differences(std::span<ComparedQuantity* const> report);
+Family classify_differences(std::span<ComparedQuantity* const> report);
 
 // Returns a sentence with the number of comparisons and the false discovery rate.
-[[nodiscard]] std::string promise(const Family& family);
+[[nodiscard]] std::string describe_family(const Family& family);
 
 }  // namespace zq::comparison

@@ -46,7 +46,7 @@ json difference_json(const Difference& difference) {
       {"level", difference.shift.level},
       {"at_least",
        {{"shift", difference.at_least.median}, {"low", difference.at_least.low}, {"high", difference.at_least.high}}},
-      {"within", difference.word == Word::kSame ? json(difference.within) : json()},
+      {"within", difference.word == DifferenceClass::kSame ? json(difference.within) : json()},
       {"more_runs", difference.more_runs}};
 }
 
@@ -134,8 +134,8 @@ std::string comparison_json(const Comparison& comparison) {
                          {"failures", std::move(failures)},
                          {"comparisons", comparison.family.comparisons},
                          {"tested", comparison.family.tested},
-                         {"named", comparison.family.named},
-                         {"promise", promise(comparison.family)},
+                         {"named", comparison.family.significant},
+                         {"promise", describe_family(comparison.family)},
                          {"doubts", comparison.doubts()},
                          {"ended_by_limit", comparison.ended_by_limit},
                          {"experiments", std::move(experiments)},

@@ -44,28 +44,29 @@ std::string with_unit(const std::string& number, const Quantity& quantity) {
   return quantity.unit.empty() ? number : number + " " + quantity.unit;
 }
 
-bool is_named(const Difference& difference) {
-  return difference.word == Word::kRegression || difference.word == Word::kImprovement;
+bool is_significant(const Difference& difference) {
+  return difference.word == DifferenceClass::kRegression || difference.word == DifferenceClass::kImprovement;
 }
 
-Style style_of(Word word) {
-  if (word == Word::kRegression) return Style::kBad;
-  if (word == Word::kSame) return Style::kPlain;
-  return word == Word::kImprovement ? Style::kGood : Style::kFaint;
+Style style_of(DifferenceClass word) {
+  if (word == DifferenceClass::kRegression) return Style::kBad;
+  if (word == DifferenceClass::kSame) return Style::kPlain;
+  return word == DifferenceClass::kImprovement ? Style::kGood : Style::kFaint;
 }
 
 // Returns the row's most important difference. Regressions come first, and a series is the same only if
 // all its steps are.
 const Difference& most_important(const ComparedQuantity& compared) {
   return *std::ranges::min_element(compared.differences, {}, [](const Difference& difference) {
-    return std::tuple(difference.word == Word::kSame, difference.word, -difference.within);
+    return std::tuple(difference.word == DifferenceClass::kSame, difference.word, -difference.within);
   });
 }
 
 std::string shown_word(const Difference& difference, const Quantity& quantity) {
-  if (difference.word == Word::kSame) return "the same\nwithin " + with_unit(short_number(difference.within), quantity);
+  if (difference.word == DifferenceClass::kSame)
+    return "the same\nwithin " + with_unit(short_number(difference.within), quantity);
   std::string text(to_string(difference.word));
-  if (difference.word == Word::kTooFewRuns) {
+  if (difference.word == DifferenceClass::kTooFewRuns) {
     text += fmt::format(",\n{} more per side", difference.more_runs);
   }
   return text;
@@ -76,7 +77,7 @@ std::string shown_words(const ComparedQuantity& compared) {
   if (compared.differences.size() == 1) return shown_word(compared.differences.front(), compared.quantity);
   std::vector<std::string> lines;
   for (const Difference& difference : compared.differences) {
-    if (!is_named(difference)) continue;
+    if (!is_significant(difference)) continue;
     const std::string where =
         difference.trend ? "trend" : fmt::format("{} to {}", letter(difference.from), letter(difference.to));
     lines.push_back(fmt::format("{}: {}", where, to_string(difference.word)));
@@ -115,7 +116,7 @@ std::string shown_difference(const ComparedQuantity& compared) {
   const Summary &from = compared.summaries[difference.from], &to = compared.summaries[difference.to];
   if (rests_on_limit(compared, from) && rests_on_limit(compared, to)) return "";
   const bool series = compared.differences.size() > 1;
-  if (series && !is_named(difference)) return "";
+  if (series && !is_significant(difference)) return "";
   const auto number = [numbers = Numbers(compared)](double value, bool at_least) {
     return (!at_least ? "" : value < 0 ? "at most " : "at least ") + numbers.difference(value);
   };
@@ -334,27 +335,27 @@ std::string render_failures(const Comparison& comparison, std::size_t width, boo
 
 // Counts the differences by class, and names the regressions.
 std::string render_summary(const Comparison& comparison, std::size_t width, bool color) {
-  std::map<Word, std::size_t> counts;
+  std::map<DifferenceClass, std::size_t> counts;
   std::string worse;
   for (const ComparedExperiment& experiment : comparison.experiments) {
     for (const ComparedQuantity& compared : experiment.quantities) {
       if (compared.differences.empty() || is_constant(compared)) continue;
       const Difference& main = most_important(compared);
       for (const Difference& difference : compared.differences) {
-        if (is_named(difference) || &difference == &main) ++counts[difference.word];
+        if (is_significant(difference) || &difference == &main) ++counts[difference.word];
       }
-      if (main.word != Word::kRegression) continue;
+      if (main.word != DifferenceClass::kRegression) continue;
       const std::string size = compared.quantity.yes_or_no ? "held less often" : shown_difference(compared);
       const std::string where = comparison.experiments.size() > 1 ? " (" + experiment.title + ")" : "";
       worse += paragraph(fmt::format("{}: {}{}", compared.quantity.title, first_line(size), where), width, Style::kBad,
                          color, "  worse: ");
     }
   }
-  std::string line = fmt::format("{}, {}", plural(counts[Word::kRegression], "regression"),
-                                 plural(counts[Word::kImprovement], "improvement"));
-  for (const auto& [word, text] : {std::pair{Word::kSame, "the same"},
-                                   {Word::kNoEvidence, "without evidence"},
-                                   {Word::kTooFewRuns, "with too few runs"}}) {
+  std::string line = fmt::format("{}, {}", plural(counts[DifferenceClass::kRegression], "regression"),
+                                 plural(counts[DifferenceClass::kImprovement], "improvement"));
+  for (const auto& [word, text] : {std::pair{DifferenceClass::kSame, "the same"},
+                                   {DifferenceClass::kNoEvidence, "without evidence"},
+                                   {DifferenceClass::kTooFewRuns, "with too few runs"}}) {
     if (counts[word] > 0) line += fmt::format(", {} {}", counts[word], text);
   }
   return paragraph(line, width, Style::kStrong, color, "") + worse + "\n";
@@ -390,7 +391,7 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
   const std::string legend =
       "A side shows its median and range. A difference is the median over all pairs of runs, with "
       "its 95 % confidence interval. ";
-  return text + hanging("", legend + promise(comparison.family), width);
+  return text + hanging("", legend + describe_family(comparison.family), width);
 }
 
 }  // namespace zq::comparison

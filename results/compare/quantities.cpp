@@ -26,7 +26,7 @@ enum class How {
   kFor,    // seconds for which the condition holds
   kLost,   // acknowledged writes that are missing at the end
 };
-enum class During { kCut, kHealed, kBoth };  // measured from the heal (kHealed) or the fault
+enum class During { kFault, kHealed, kBoth };  // measured from the heal (kHealed) or the fault
 
 constexpr Nanos kSettled = std::chrono::seconds(3);
 
@@ -41,15 +41,15 @@ struct Recipe {
 
 // A higher value is worse for all. Times count from the fault or the heal.
 constexpr std::array kRecipes{
-    Recipe{"members-unreachable", "the isolated zone was marked unreachable", How::kUntil, During::kCut,
+    Recipe{"members-unreachable", "the isolated zone was marked unreachable", How::kUntil, During::kFault,
            "max(known member.state{zone=isolated, seen_by!=isolated}) == 0"},
-    Recipe{"master-elected", "a master in another zone became leader", How::kUntil, During::kCut,
+    Recipe{"master-elected", "a master in another zone became leader", How::kUntil, During::kFault,
            "count(master.leads{zone!=isolated} == 1) == 1"},
-    Recipe{"scheduler-elected", "a scheduler in another zone became leader", How::kUntil, During::kCut,
+    Recipe{"scheduler-elected", "a scheduler in another zone became leader", How::kUntil, During::kFault,
            "count(scheduler.leads{zone!=isolated} == 1) == 1"},
-    Recipe{"coordinator-elected", "another zone's coordinator became leader", How::kUntil, During::kCut,
+    Recipe{"coordinator-elected", "another zone's coordinator became leader", How::kUntil, During::kFault,
            "count(coordinator.leads{zone!=isolated} == 1) == 1"},
-    Recipe{"apps-rescheduled", "all apps ran in other zones", How::kUntil, During::kCut,
+    Recipe{"apps-rescheduled", "all apps ran in other zones", How::kUntil, During::kFault,
            "sum(app.answers{zone!=isolated}) >= replicas"},
     Recipe{"members-returned", "all members rejoined after the heal", How::kUntil, During::kHealed,
            "min(known member.state) == 1"},
@@ -100,7 +100,7 @@ Expression condition_of(std::string_view text) { return Expression::parse_condit
 
 Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeContext& context,
                     std::span<const Series> series) {
-  if (recipe.during == During::kCut) {
+  if (recipe.during == During::kFault) {
     // If the fault never broke the condition, an election after the heal must not look like a slow failover.
     const MonoTime heal = context.phases.back().from;
     const auto held = time_held(condition_of(recipe.condition), context, series, phase.from, heal);
@@ -429,7 +429,7 @@ void leave_out_totals(MeasuredRun& run) {
     const auto& [id, title, how, during, condition] = kRecipes[i];
     if (how == How::kLost || (how == How::kFor && during != During::kHealed)) general[i] = {};
     // The timed event, such as an election, might have happened if the fault had not been ended early.
-    if (how == How::kUntil && during == During::kCut && general[i].not_within) {
+    if (how == How::kUntil && during == During::kFault && general[i].not_within) {
       general[i].record_ended = true;
     }
   }

@@ -10,7 +10,7 @@
 namespace zq::comparison {
 
 // The false discovery rate: at most this fraction of the significant differences is expected to be false.
-inline constexpr double kFalseShare = 0.05;
+inline constexpr double kFalseDiscoveryRate = 0.05;
 
 // The most runs of both compared groups together for an exact test. Above it, the normal approximation is good enough.
 inline constexpr std::size_t kMostExact = 120;

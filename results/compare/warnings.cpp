@@ -63,10 +63,10 @@ void warn_of_runs(ComparedExperiment& experiment, std::vector<RunId> Side::* lis
 // Warns if a measurement that regressed or improved also drifted from run to run within one group of runs.
 void warn_of_drift(ComparedExperiment& experiment) {
   for (const ComparedQuantity& compared : experiment.quantities) {
-    const bool named = std::ranges::any_of(compared.differences, [](const Difference& difference) {
-      return difference.word == Word::kRegression || difference.word == Word::kImprovement;
+    const bool significant = std::ranges::any_of(compared.differences, [](const Difference& difference) {
+      return difference.word == DifferenceClass::kRegression || difference.word == DifferenceClass::kImprovement;
     });
-    if (!named || compared.quantity.yes_or_no) continue;
+    if (!significant || compared.quantity.yes_or_no) continue;
     for (std::size_t side = 0; side < compared.sides.size(); ++side) {
       std::vector<std::vector<double>> in_order;
       for (const Value& value : compared.sides[side]) {
@@ -74,7 +74,7 @@ void warn_of_drift(ComparedExperiment& experiment) {
       }
       if (in_order.size() < 2) continue;
       const Probability probability = trend(in_order);
-      if (probability.either() > kFalseShare) continue;
+      if (probability.either() > kFalseDiscoveryRate) continue;
       experiment.warnings.push_back(fmt::format(
           "Within {}, \"{}\" {} from run to run (p = {:.2g}), so something besides the compared change affects it.",
           letter(side), compared.quantity.title, probability.above < probability.below ? "rose" : "fell",
@@ -93,7 +93,7 @@ bool has_enough_runs(const ComparedExperiment& experiment) {
       const auto is_common = [&](std::size_t side) {
         return 2 * quantity.summaries[side].runs > experiment.sides[side].runs.size();
       };
-      if (difference.word != Word::kTooFewRuns) {
+      if (difference.word != DifferenceClass::kTooFewRuns) {
         any = any || difference.more_runs == 0;
       } else if (is_common(difference.from) || is_common(difference.to)) {
         return false;
@@ -107,7 +107,7 @@ bool has_enough_runs(const ComparedExperiment& experiment) {
 bool may_fail_more(const ComparedQuantity& compared) {
   constexpr double kSuspicious = 0.125;  // the p-value of three failures that are all on one side
   return compared.quantity.yes_or_no && std::ranges::any_of(compared.differences, [](const Difference& difference) {
-           return difference.word == Word::kNoEvidence && difference.probability.above < kSuspicious;
+           return difference.word == DifferenceClass::kNoEvidence && difference.probability.above < kSuspicious;
          });
 }
 

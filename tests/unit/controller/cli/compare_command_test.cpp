@@ -66,14 +66,14 @@ TEST_F(CompareCommand, RunsThatAreAllAlikeAreAnAnswer) {
 }
 
 TEST(Comparison, IsUndecidedIfAUsualQuantityHasTooFewRuns) {
-  using comparison::Word;
-  const auto is_conclusive = [](const std::vector<Word>& words, std::size_t measured = 1) {
+  using comparison::DifferenceClass;
+  const auto is_conclusive = [](const std::vector<DifferenceClass>& words, std::size_t measured = 1) {
     comparison::Comparison found;
     found.family.tested = 2;
     comparison::ComparedExperiment& experiment = found.experiments.emplace_back();
     experiment.sides.resize(2);
     for (comparison::Side& side : experiment.sides) side.runs.resize(4);
-    for (const Word word : words) {
+    for (const DifferenceClass word : words) {
       comparison::ComparedQuantity& quantity = experiment.quantities.emplace_back();
       quantity.summaries.resize(2);
       quantity.summaries[1].runs = measured;
@@ -82,9 +82,9 @@ TEST(Comparison, IsUndecidedIfAUsualQuantityHasTooFewRuns) {
     return found.is_conclusive();
   };
   EXPECT_FALSE(is_conclusive({}));
-  EXPECT_FALSE(is_conclusive({Word::kTooFewRuns, Word::kTooFewRuns}));
-  EXPECT_TRUE(is_conclusive({Word::kTooFewRuns, Word::kNoEvidence}));
-  EXPECT_FALSE(is_conclusive({Word::kTooFewRuns, Word::kNoEvidence}, 3));
+  EXPECT_FALSE(is_conclusive({DifferenceClass::kTooFewRuns, DifferenceClass::kTooFewRuns}));
+  EXPECT_TRUE(is_conclusive({DifferenceClass::kTooFewRuns, DifferenceClass::kNoEvidence}));
+  EXPECT_FALSE(is_conclusive({DifferenceClass::kTooFewRuns, DifferenceClass::kNoEvidence}, 3));
 }
 
 TEST_F(CompareCommand, RefusesWhatNoRunIs) {

@@ -46,10 +46,10 @@ TEST_F(ComparedRuns, ASlowerVersionIsNamed) {
   EXPECT_THAT(comparison.experiments[0].warnings, IsEmpty());
   const ComparedQuantity* const time = find(comparison, "time.zone-is-given-up");
   ASSERT_NE(time, nullptr);
-  EXPECT_EQ(time->differences.at(0).word, Word::kRegression);
+  EXPECT_EQ(time->differences.at(0).word, DifferenceClass::kRegression);
   EXPECT_NEAR(time->differences[0].shift.median, 5, 0.3);
-  EXPECT_TRUE(comparison.has(Word::kRegression));
-  EXPECT_FALSE(comparison.has(Word::kImprovement));
+  EXPECT_TRUE(comparison.has(DifferenceClass::kRegression));
+  EXPECT_FALSE(comparison.has(DifferenceClass::kImprovement));
   const auto document = nlohmann::json::parse(comparison_json(comparison));
   EXPECT_EQ(document["experiments"][0]["quantities"][0]["sides"][1]["values"].size(), 7U);
 }
@@ -67,7 +67,7 @@ TEST_F(ComparedRuns, GoldenLossOnBothSides) {
 TEST_F(ComparedRuns, AnInvariantCanRegressWithoutAnExpectation) {
   record_versions({"3.4", "3.5"}, 5, [](std::size_t version, double) { return RunAs{.lost = version == 0 ? 7 : 0}; });
   EXPECT_EQ(compare({"etcd=3.4", "etcd=3.5"}).verdict(true), RunVerdict::kPassed);
-  EXPECT_TRUE(compare({"etcd=3.5", "etcd=3.4"}).has(Word::kRegression));
+  EXPECT_TRUE(compare({"etcd=3.5", "etcd=3.4"}).has(DifferenceClass::kRegression));
 }
 
 TEST_F(ComparedRuns, ExcludingARunHidesItsLatenessButNotItsLostWrites) {
@@ -103,11 +103,11 @@ TEST_F(ComparedRuns, TheClusterFileSaysWhichWayTheNumberOfAnOwnSignalIsWorse) {
     }
     const Comparison comparison = compare({"release=" + name + "1", "release=" + name + "2"});
     const ComparedQuantity* const orders = find(comparison, "signal.orders.value-in-fault");
-    return orders == nullptr ? Word::kNoEvidence : orders->differences.at(0).word;
+    return orders == nullptr ? DifferenceClass::kNoEvidence : orders->differences.at(0).word;
   };
-  EXPECT_EQ(word_for_fewer("floor", "at_least = 1"), Word::kRegression);
-  EXPECT_EQ(word_for_fewer("ceiling", "at_most = 500"), Word::kImprovement);
-  EXPECT_EQ(word_for_fewer("neither", ""), Word::kRegression);
+  EXPECT_EQ(word_for_fewer("floor", "at_least = 1"), DifferenceClass::kRegression);
+  EXPECT_EQ(word_for_fewer("ceiling", "at_most = 500"), DifferenceClass::kImprovement);
+  EXPECT_EQ(word_for_fewer("neither", ""), DifferenceClass::kRegression);
 }
 
 TEST_F(ComparedRuns, GoldenDataForTheWebPagesTests) {
@@ -252,7 +252,7 @@ TEST_F(Doubts, AreAboutVerdictsOfAnotherExpectationUnderTheSameId) {
     record({.release = "2", .unreachable_after = {}, .shop_gone = 2, .judged_by = "max(master.leads) == 0 within 20s"});
   }
   const Comparison comparison = compare({"release=1", "release=2"});
-  EXPECT_FALSE(comparison.has(Word::kRegression));
+  EXPECT_FALSE(comparison.has(DifferenceClass::kRegression));
   EXPECT_THAT(comparison.experiments.at(0).warnings, ElementsAre(HasSubstr("7 runs of B: judged again")));
   EXPECT_THAT(doubts(), ElementsAre(HasSubstr("\"zone is unreachable\" is not compared")));
 }

@@ -33,7 +33,7 @@ Quantity time(double relative = 0.1, double absolute = 0.1) {
 }
 
 Difference difference_of(ComparedQuantity compared) {
-  name_differences(std::vector{&compared});
+  classify_differences(std::vector{&compared});
   return compared.differences.at(0);
 }
 
@@ -89,17 +89,18 @@ TEST(Comparison, WholeReportsGetTheirWords) {
     }
     std::vector<ComparedQuantity*> pointers;
     for (ComparedQuantity& quantity : all) pointers.push_back(&quantity);
-    const Family family = name_differences(pointers);
+    const Family family = classify_differences(pointers);
     EXPECT_EQ(family.comparisons, all.size());
     EXPECT_EQ(family.tested, report.at("tested"));
-    EXPECT_EQ(family.named, report.at("named"));
+    EXPECT_EQ(family.significant, report.at("named"));
     for (std::size_t i = 0; i < all.size(); ++i) {
       const json& expected = report.at("quantities")[i];
       SCOPED_TRACE(expected.at("name"));
       const Difference& difference = all[i].differences.at(0);
       // The reference only tests for differences.
-      const Word open = difference.more_runs > 0 ? Word::kTooFewRuns : Word::kNoEvidence;
-      EXPECT_EQ(to_string(difference.word == Word::kSame ? open : difference.word),
+      const DifferenceClass open =
+          difference.more_runs > 0 ? DifferenceClass::kTooFewRuns : DifferenceClass::kNoEvidence;
+      EXPECT_EQ(to_string(difference.word == DifferenceClass::kSame ? open : difference.word),
                 expected.at("word").get<std::string>());
       EXPECT_EQ(difference.more_runs, expected.at("more_on_each_side"));
       EXPECT_EQ(difference.adjusted.has_value(), !expected.at("adjusted").is_null());
@@ -124,17 +125,17 @@ TEST(Comparison, HalvesOfEqualRunsDifferInAtMostFivePercent) {
                                      : Value{.value = seconds});
   }
   for (const Values& values : series) {
-    int halves = 0, named = 0;
+    int halves = 0, significant = 0;
     for (unsigned chosen = 0; chosen < 1U << 10U; ++chosen) {
       if (std::popcount(chosen) != 5) continue;
       std::vector<Values> sides(2);
       for (unsigned run = 0; run < 10; ++run) sides[chosen >> run & 1U].push_back(values[run]);
       ++halves;
-      const Word word = difference_of(compare_sides({time(), sides}, false)).word;
-      named += word == Word::kRegression || word == Word::kImprovement ? 1 : 0;
+      const DifferenceClass word = difference_of(compare_sides({time(), sides}, false)).word;
+      significant += word == DifferenceClass::kRegression || word == DifferenceClass::kImprovement ? 1 : 0;
     }
     EXPECT_EQ(halves, 252);
-    EXPECT_LE(named, 12);
+    EXPECT_LE(significant, 12);
   }
 }
 
@@ -154,7 +155,7 @@ TEST(Comparison, OneRecordThatEndedEarlyIsLeftOut) {
 TEST(Comparison, ASeriesIsComparedByNeighboursAndAsAWhole) {
   ComparedQuantity rising =
       compare_sides({time(), {plain({1, 2, 3, 4}), {}, plain({5, 6, 7, 8}), plain({9, 10, 11, 12})}}, false);
-  name_differences(std::vector{&rising});
+  classify_differences(std::vector{&rising});
   ASSERT_EQ(rising.differences.size(), 3U);
   const auto ends = [&](std::size_t i) { return std::pair(rising.differences[i].from, rising.differences[i].to); };
   EXPECT_EQ(ends(0), std::pair(std::size_t{0}, std::size_t{2}));  // nothing ran on side 1
@@ -162,7 +163,7 @@ TEST(Comparison, ASeriesIsComparedByNeighboursAndAsAWhole) {
   EXPECT_EQ(ends(2), std::pair(std::size_t{0}, std::size_t{3}));
   EXPECT_TRUE(rising.differences[2].trend);
   for (const Difference& difference : rising.differences) {
-    EXPECT_EQ(difference.word, Word::kRegression);
+    EXPECT_EQ(difference.word, DifferenceClass::kRegression);
   }
 }
 
@@ -171,15 +172,15 @@ TEST(Comparison, TheSameMustBeShown) {
   const auto against = [&](const Values& other) {
     return difference_of(compare_sides({time(), {usual, other}}, false));
   };
-  EXPECT_EQ(against(usual).word, Word::kSame);
+  EXPECT_EQ(against(usual).word, DifferenceClass::kSame);
   EXPECT_DOUBLE_EQ(against(usual).within, 0.2);
-  EXPECT_EQ(against(plain({3.2})).word, Word::kTooFewRuns);
-  EXPECT_EQ(against(plain({1, 2, 3, 4, 5, 6})).word, Word::kNoEvidence);
+  EXPECT_EQ(against(plain({3.2})).word, DifferenceClass::kTooFewRuns);
+  EXPECT_EQ(against(plain({1, 2, 3, 4, 5, 6})).word, DifferenceClass::kNoEvidence);
   for (const Value& odd :
        {Value{.value = 30}, Value{.not_within = 3.4}, Value{}, Value{.value = 3, .record_ended = true}}) {
     Values other = usual;
     other.push_back(odd);
-    EXPECT_EQ(against(other).word, Word::kNoEvidence);
+    EXPECT_EQ(against(other).word, DifferenceClass::kNoEvidence);
   }
 }
 
@@ -187,7 +188,7 @@ TEST(Comparison, LessThroughputIsWorse) {
   Quantity throughput = time();
   throughput.more_is_worse = false;
   const QuantityValues values{throughput, {plain({90, 91, 92, 93, 94}), plain({70, 71, 72, 73, 74})}};
-  EXPECT_EQ(difference_of(compare_sides(values, false)).word, Word::kRegression);
+  EXPECT_EQ(difference_of(compare_sides(values, false)).word, DifferenceClass::kRegression);
 }
 
 }  // namespace
