@@ -99,4 +99,12 @@ std::string join_or(std::span<const std::string> items) {
   return fmt::format("{} or {}", fmt::join(items.first(items.size() - 1), ", "), items.back());
 }
 
+std::string join_and(std::vector<std::string> items, std::size_t most_parts) {
+  if (items.size() < 2) return items.empty() ? "" : items.front();
+  const std::string last =
+      items.size() > most_parts ? fmt::format("{} more", items.size() - most_parts + 1) : items.back();
+  items.resize(std::min(items.size(), most_parts) - 1);
+  return fmt::format("{} and {}", fmt::join(items, ", "), last);
+}
+
 }  // namespace zq

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -25,5 +26,7 @@ namespace zq {
 
 // Joins the items as "a, b or c".
 [[nodiscard]] std::string join_or(std::span<const std::string> items);
+// Joins the items as "a, b and c", or as "a, b and 7 more" if they exceed `most_parts`, which must be at least 2.
+[[nodiscard]] std::string join_and(std::vector<std::string> items, std::size_t most_parts = SIZE_MAX);
 
 }  // namespace zq

@@ -75,11 +75,6 @@ Summary summarise(const SignalCounts& counts) {
   return summary;
 }
 
-std::string label_of(const Series& series, const char* name) {
-  const auto found = series.labels.find(name);
-  return found == series.labels.end() ? std::string() : found->second;
-}
-
 SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
   // Listing a system's leading scheduler beside its leading master would look like a split brain.
   std::vector<std::string> with_masters;

@@ -9,6 +9,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/toml/hint.h"
 #include "results/diagnosis/instance_index.h"
 #include "results/records/rounded.h"
 #include "results/store/recorded_run.h"
@@ -41,11 +42,7 @@ constexpr std::array<CauseWords, 10> kCauseWords{{
 
 // Returns "b1", "b1 and c1" or "b1, b2, b3 and 4 more".
 std::string some_node_names(std::vector<std::string> nodes) {
-  if (nodes.size() == 1) return nodes.front();
-  const std::size_t named = std::min(nodes.size() - 1, kSuspectNodesNamed);
-  const std::string last = nodes.size() == named + 1 ? nodes.back() : fmt::format("{} more", nodes.size() - named);
-  nodes.resize(named);
-  return fmt::format("{} and {}", fmt::join(nodes, ", "), last);
+  return join_and(std::move(nodes), kSuspectNodesNamed + 1);
 }
 
 // Returns "Deployment front".

@@ -23,6 +23,12 @@ struct PlanObject {
     }
   }
 
+  // Leaves `value` unchanged if the key is missing.
+  template <class Value>
+  void read_optional(const char* key, Value& value) const {
+    if (object.contains(key)) read(key, value);
+  }
+
   template <class Value = std::string>
   [[nodiscard]] Value get(const char* key) const {
     Value value{};
@@ -65,8 +71,8 @@ RecordedFault read_fault(const PlanObject& stored) {
   stored.read("sides", fault.sides);
   stored.read("from_ns", fault.from_ns);
   stored.read("until_ns", fault.until_ns);
-  if (stored.object.contains("lost")) stored.read("lost", fault.lost);
-  if (stored.object.contains("is_partial")) stored.read("is_partial", fault.is_partial);
+  stored.read_optional("lost", fault.lost);
+  stored.read_optional("is_partial", fault.is_partial);
   return fault;
 }
 
@@ -101,7 +107,7 @@ RecordedSystem read_system(const PlanObject& stored) {
   RecordedSystem system{.name = stored.get("name")};
   stored.read("voters", system.voters);
   // Runs that took their voters from the cluster file lack this key.
-  if (stored.object.contains("unobserved_voters")) stored.read("unobserved_voters", system.unobserved_voters);
+  stored.read_optional("unobserved_voters", system.unobserved_voters);
   stored.read_enum("consistency", system.promises.consistency, kConsistencyNames);
   stored.read_enum("watches", system.promises.watches, kWatchesNames);
   stored.read("exits_by_design", system.promises.exits_by_design);
@@ -140,9 +146,9 @@ PlannedApp read_planned_app(const PlanObject& stored) {
   stored.read("namespace", app.name_space);
   app.recover_within = Nanos{stored.get<std::int64_t>("recover_within_ns")};
   app.return_within = Nanos{stored.get<std::int64_t>("return_within_ns")};
-  if (stored.object.contains("baseline_failure")) stored.read("baseline_failure", app.baseline_failure);
-  if (stored.object.contains("has_health_check")) stored.read("has_health_check", app.has_health_check);
-  if (stored.object.contains("stale_balancers")) stored.read("stale_balancers", app.stale_balancers);
+  stored.read_optional("baseline_failure", app.baseline_failure);
+  stored.read_optional("has_health_check", app.has_health_check);
+  stored.read_optional("stale_balancers", app.stale_balancers);
   if (stored.object.contains("replace_within_ns"))
     app.replace_within = Nanos{stored.get<std::int64_t>("replace_within_ns")};
   if (stored.object.contains("no_requests")) {

@@ -82,10 +82,7 @@ Alerts find_alerts(const RunReport& report, const std::vector<FaultProof>& fault
   }
   if (starts.empty()) return {};
   const MonoTime from = *starts.begin();
-  MonoTime until = from;
-  for (const PhaseRecord& phase : report.phases) {
-    if (phase.until_mono_ns) until = std::max(until, mono_from_ns(*phase.until_mono_ns));
-  }
+  const MonoTime until = std::max(from, mono_from_ns(report.end_of_phases_mono_ns()));
   Alerts alerts;
   for (const Series& series : report.series) {
     if (series.signal.ends_with(signals::kAlertFiring))

@@ -21,12 +21,6 @@
 namespace zq {
 namespace {
 
-// Joins names as "a", "a and b" or "a, b and c".
-std::string listed(const std::vector<std::string>& names) {
-  if (names.size() < 2) return names.empty() ? "" : names.front();
-  return fmt::format("{} and {}", fmt::join(names.begin(), names.end() - 1, ", "), names.back());
-}
-
 using Groups = std::set<std::uint32_t>;
 using Span = std::pair<std::int64_t, std::int64_t>;  // from, until
 
@@ -110,7 +104,7 @@ struct InForce {
         }
       }
     }
-    const std::string text = apart ? "between " + listed(names) : listed(parts);
+    const std::string text = apart ? "between " + join_and(names) : join_and(parts);
     return text.empty() || text.size() > kLongest ? "" : " " + text;
   }
 
@@ -209,7 +203,7 @@ std::string describe_measurements(const RunReport& report, std::span<const Fault
   } else if (all > 1) {
     text = fmt::format(", and {} measurements are within tolerance.", some_of(within, all));
   }
-  if (!missing.empty()) text += fmt::format(" Not measured during the fault: {}.", listed(missing));
+  if (!missing.empty()) text += fmt::format(" Not measured during the fault: {}.", join_and(missing));
   return text;
 }
 
@@ -293,7 +287,7 @@ std::string describe_cleanup(const RunReport& report, std::optional<bool>& resto
     constexpr std::size_t kListed = 5;
     if (nodes.empty()) return;
     const std::string many = digest.is_large() ? digest.list(nodes) : plural(nodes.size(), "node");
-    parts.push_back(fmt::format("{} {}.", what, nodes.size() > kListed ? many : listed(nodes)));
+    parts.push_back(fmt::format("{} {}.", what, nodes.size() > kListed ? many : join_and(nodes)));
   };
   add("zonequake left network changes on", left);
   add("Other software changed the network of", changed);

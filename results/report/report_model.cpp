@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "results/records/digest.h"
 #include "results/records/rounded.h"
@@ -208,7 +209,7 @@ nlohmann::json model_json(const ReportModel& model) {
                             {"code", record.code},
                             {"measured", display.measured},
                             {"bound", display.bound},
-                            {"used", display.used ? json(*display.used) : json()}});
+                            {"used", or_null(display.used)}});
   }
   for (const InvariantViolation& violation : model.invariants.violations) {
     violations.push_back(violation_json(violation));
@@ -224,7 +225,7 @@ nlohmann::json model_json(const ReportModel& model) {
           {"proofs", std::move(proofs)},
           {"injected", model.injected},
           {"cleanup", model.cleanup},
-          {"restored", model.restored ? json(*model.restored) : json()},
+          {"restored", or_null(model.restored)},
           {"expectations", std::move(expectations)},
           {"services", service_summaries_json(model.services)},
           {"workloads", app_summaries_json(model.apps)},

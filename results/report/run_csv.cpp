@@ -131,10 +131,7 @@ std::string observations_csv(const RunRecord& run, const std::vector<Series>& se
       csv.add_instant(to_ns(segment.from));
       csv.add_instant(to_ns(segment.last));
       csv.add(segment.value);
-      for (const std::string& name : labels) {
-        const auto label = time_series.labels.find(name);
-        csv.add(label == time_series.labels.end() ? std::string_view() : std::string_view(label->second));
-      }
+      for (const std::string& name : labels) csv.add(label_of(time_series, name.c_str()));
       csv.end_row();
     }
   }

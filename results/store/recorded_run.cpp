@@ -82,4 +82,10 @@ std::int64_t RecordedRun::healed_mono_ns() const {
   return phases.back().from_mono_ns.value_or(recorded_until_mono_ns);
 }
 
+std::int64_t RecordedRun::end_of_phases_mono_ns() const {
+  std::int64_t end = 0;
+  for (const PhaseRecord& phase : phases) end = std::max(end, phase.until_mono_ns.value_or(0));
+  return end;
+}
+
 }  // namespace zq

@@ -43,6 +43,8 @@ struct RecordedRun {
 
   // Returns the instant from which no fault was in force, as far as the run was recorded.
   [[nodiscard]] std::int64_t healed_mono_ns() const;
+  // Returns the latest recorded end of a phase, or 0 if there is none.
+  [[nodiscard]] std::int64_t end_of_phases_mono_ns() const;
 };
 
 }  // namespace zq

@@ -134,6 +134,11 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
 
 }  // namespace
 
+std::string label_of(const Series& series, const char* name) {
+  const auto found = series.labels.find(name);
+  return found == series.labels.end() ? "" : found->second;
+}
+
 std::optional<double> Series::at(MonoTime time) const {
   const auto after = std::upper_bound(segments.begin(), segments.end(), time,
                                       [](MonoTime instant, const Segment& segment) { return instant < segment.from; });

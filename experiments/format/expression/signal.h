@@ -53,6 +53,9 @@ struct Series {
   [[nodiscard]] std::optional<double> at(MonoTime time) const;
 };
 
+// Returns the value of a label, or an empty text if the series lacks it.
+[[nodiscard]] std::string label_of(const Series& series, const char* name);
+
 // Describes a signal for validation and for the help.
 struct SignalInfo {
   std::string_view name;

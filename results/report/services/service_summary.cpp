@@ -81,11 +81,7 @@ nlohmann::json stage_row_json(const StageRow& row) {
 
 std::string some_names(std::vector<std::string> names) {
   constexpr std::size_t kMostNames = 5;
-  if (names.size() == 1) return names.front();
-  const std::string last =
-      names.size() > kMostNames ? fmt::format("{} more", names.size() - kMostNames + 1) : names.back();
-  names.resize(std::min(names.size(), kMostNames) - 1);
-  return fmt::format("{} and {}", fmt::join(names, ", "), last);
+  return join_and(std::move(names), kMostNames);
 }
 
 Style StageRow::style() const {

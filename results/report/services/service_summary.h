@@ -30,7 +30,7 @@ struct ServiceSummary {
   std::vector<StageRow> rows;
 };
 
-// Returns "a, b and c", or "a, b, c, d and 7 more". There must be a name.
+// Returns "a, b and c", or "a, b, c, d and 7 more".
 [[nodiscard]] std::string some_names(std::vector<std::string> names);
 
 [[nodiscard]] std::vector<ServiceSummary> summarize_services(const RunReport& report);

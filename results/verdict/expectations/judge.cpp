@@ -348,9 +348,7 @@ std::set<std::pair<std::string, std::string>> used_own_signals(const Expression&
   std::set<std::pair<std::string, std::string>> requested;
   for_each_own(condition, context, series, [&](const ExprNode&, const auto& members) {
     for (const Series* member : members) {
-      const Labels& labels = member->labels;
-      const auto node = labels.find("node");
-      requested.emplace(*own_signal(member->signal), node == labels.end() ? "" : node->second);
+      requested.emplace(*own_signal(member->signal), label_of(*member, "node"));
     }
   });
   return requested;

@@ -16,11 +16,6 @@ Stretch in_force(const FaultProof& fault) {
   return {mono_from_ns(fault.from_mono_ns), mono_from_ns(fault.until_mono_ns)};
 }
 
-std::string label_of(const Series& series, const char* name) {
-  const auto found = series.labels.find(name);
-  return found == series.labels.end() ? "" : found->second;
-}
-
 Evaluation::Evaluation(const RecordedRun& run, std::span<const FaultProof> planned, Stretch length)
     : recorded(run), whole(length), faulty(length) {
   for (const Series& series : run.series) by_signal_[series.signal].push_back(&series);

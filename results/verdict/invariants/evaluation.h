@@ -59,6 +59,5 @@ class Evaluation {
 };
 
 [[nodiscard]] Stretch in_force(const FaultProof& fault);
-[[nodiscard]] std::string label_of(const Series& series, const char* name);
 
 }  // namespace zq::invariants

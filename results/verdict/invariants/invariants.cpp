@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
 #include "results/verdict/history/checkers.h"
 #include "results/verdict/invariants/availability.h"
 #include "results/verdict/invariants/crashes.h"
@@ -208,7 +209,7 @@ nlohmann::json violation_json(const InvariantViolation& violation) {
                        {"text", history::describe(operation)},
                        {"outcome", to_string(operation.outcome)},
                        {"start_mono_ns", operation.start_mono_ns},
-                       {"end_mono_ns", operation.end_mono_ns ? json(*operation.end_mono_ns) : json()}});
+                       {"end_mono_ns", or_null(operation.end_mono_ns)}});
   }
   return {{"code", to_string(violation.code)},
           {"class", to_string(type_of(violation.code).of)},

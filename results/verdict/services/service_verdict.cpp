@@ -128,8 +128,7 @@ Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& serv
 
 std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
   std::vector<ServiceResult> results;
-  std::int64_t end = 0;
-  for (const PhaseRecord& phase : recorded.phases) end = std::max(end, phase.until_mono_ns.value_or(0));
+  const std::int64_t end = recorded.end_of_phases_mono_ns();
   const bool is_open = recorded.run.goes_on() || recorded.run.is_cut_short();
   const MonoTime start = mono_from_ns(recorded.run.fault_mono_ns.value_or(end));
   for (const PlannedService& service : recorded.plan.services) {

@@ -205,8 +205,7 @@ std::string explain_app_stage(const PlannedApp& app, const AppStage& result) {
 }
 
 std::vector<AppResult> judge_apps(const RecordedRun& recorded) {
-  std::int64_t end = 0;
-  for (const PhaseRecord& phase : recorded.phases) end = std::max(end, phase.until_mono_ns.value_or(0));
+  const std::int64_t end = recorded.end_of_phases_mono_ns();
   const MonoTime start = mono_from_ns(recorded.run.fault_mono_ns.value_or(end));
   const std::vector<ServiceStage> stages =
       service_stages(recorded.plan.faults, start, mono_from_ns(recorded.healed_mono_ns()), mono_from_ns(end));

@@ -19,11 +19,6 @@ constexpr Nanos kObservedAfterElection = std::chrono::seconds(15);
 // Some failures begin only once the lost instances get requests again, as with a former primary.
 constexpr Nanos kObservedAfterReturn = std::chrono::seconds(20);
 
-std::string app_label(const Series& series, const char* name) {
-  const auto found = series.labels.find(name);
-  return found == series.labels.end() ? "" : found->second;
-}
-
 bool was_ever_positive(const Series* series) {
   return std::ranges::any_of(series->segments, [](const Segment& segment) { return segment.value > 0; });
 }
@@ -33,7 +28,7 @@ std::optional<unsigned> running_on_host(const SeriesRefs& answers, MonoTime time
   unsigned running = 0;
   for (const Series* const series : answers) {
     const std::optional<double> value = series->at(time);
-    if (!value && app_label(*series, "instance").empty()) return std::nullopt;
+    if (!value && label_of(*series, "instance").empty()) return std::nullopt;
     running += static_cast<unsigned>(value.value_or(0));
   }
   return running;
@@ -66,11 +61,11 @@ class AppObservations {
       : app_(app), lost_(stage.lost), from_(stage.from) {
     for (const Series& series : all) {
       if (!readiness_signals().contains(series.signal)) continue;
-      if (const std::string of = app_label(series, "app"); of != app.name && !contains(app.stand_ins, of)) continue;
+      if (const std::string of = label_of(series, "app"); of != app.name && !contains(app.stand_ins, of)) continue;
       if (series.signal != signals::kAppAnswers) {
-        by_observer_[app_label(series, "seen_by")].push_back(&series);
+        by_observer_[label_of(series, "seen_by")].push_back(&series);
       } else if (app.is_in_group() && !stage.has_fault) {
-        by_host_[app_label(series, "node")].push_back(&series);
+        by_host_[label_of(series, "node")].push_back(&series);
       }
     }
     std::erase_if(by_host_, [](const auto& host) { return std::ranges::none_of(host.second, was_ever_positive); });
@@ -123,7 +118,7 @@ class AppObservations {
     for (const auto& [observer, group] : by_observer_) {
       std::multiset<MonoTime> seen;
       for (const Series* const series : group) {
-        if (series->signal != signals::kAppRestarts || is_lost(app_label(*series, "node"))) continue;
+        if (series->signal != signals::kAppRestarts || is_lost(label_of(*series, "node"))) continue;
         std::optional<double> previous;
         if (app_.is_in_group()) previous = 0;
         for (const Segment& segment : series->segments) {
@@ -152,11 +147,11 @@ class AppObservations {
       if (series->signal == signals::kAppWaiting) seen.waiting += number;
       if (series->signal == signals::kAppBlocked) seen.is_blocked |= number > 0;
       if (series->signal != signals::kAppReady) continue;
-      const std::string node = app_label(*series, "node");
+      const std::string node = label_of(*series, "node");
       if (!value && !is_lost(node)) return std::nullopt;
-      const bool is_own = app_label(*series, "app") == app_.name;
-      if (number > 0) (is_own ? seen.own_ready : seen.shared).insert(app_label(*series, "service"));
-      ReadyCount& count = seen.ready[app_label(*series, "service")];
+      const bool is_own = label_of(*series, "app") == app_.name;
+      if (number > 0) (is_own ? seen.own_ready : seen.shared).insert(label_of(*series, "service"));
+      ReadyCount& count = seen.ready[label_of(*series, "service")];
       const std::optional<unsigned> running =
           time >= from_ && by_host_.contains(node) ? running_on_host(by_host_.at(node), time) : number;
       if (!running || (node.empty() && !lost_.empty())) {
