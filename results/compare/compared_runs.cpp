@@ -11,7 +11,6 @@
 #include "results/compare/own_signals.h"
 #include "results/compare/selection.h"
 #include "results/compare/warnings.h"
-#include "results/report/report.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
 #include "results/verdict/services/service_verdict.h"

@@ -19,7 +19,8 @@ enum class SocketKind { kTcp, kUdp, kUnix };
 // Reads the result of to_string() for the store, which catches the exception for any other name.
 void read_stored(const std::string& name, SocketKind& kind);
 
-// One look at a node. Its groups and listeners have the same `node` and `at_mono_ns`. Without one, nothing is known.
+// One sample of a node's sockets. Its groups and listeners have the same `node` and `at_mono_ns`. A node without a
+// sample is unknown.
 struct ConnectionSample {
   std::string node;
   std::int64_t at_mono_ns = 0;

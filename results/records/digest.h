@@ -27,7 +27,8 @@ class Digest {
   };
 
   Digest() = default;  // shortens nothing
-                       // Takes all nodes of the cluster, as records with a `name` and a `zone`.
+
+  // Takes all nodes of the cluster, as records with a `name` and a `zone`.
   template <class Record>
   explicit Digest(const std::vector<Record>& nodes, std::string Record::* name = &Record::name) {
     for (const Record& node : nodes) {

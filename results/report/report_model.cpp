@@ -12,7 +12,6 @@
 #include "results/records/rounded.h"
 #include "results/report/fault_text.h"
 #include "results/report/log_text.h"
-#include "results/report/report.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
 #include "results/verdict/expectations/judge.h"

@@ -98,7 +98,8 @@ struct VerdictRecord {
   std::optional<double> watched;  // Verdict::watched
   std::optional<std::int64_t> at_mono_ns;
   int rules = 0;  // The version (kJudgeRules) of the evaluation rules that gave this result.
-  // Copied from the fields of Expectation. `temporal` is one of kTemporalKeys, and `condition` an expression.
+  // Copied from the fields of Expectation. `temporal` is one of kTemporalKeys, and `condition` an expression. In other
+  // verdicts, `temporal` is kInvariantKey, kServiceKey or kAppKey.
   std::string temporal = {}, condition = {}, through = {};
   std::vector<std::string> among = {};
   // The fields of Verdict. Version 1 of the judge did not record `violated_seconds`, `deviation` and `deciding_series`.
@@ -188,7 +189,7 @@ class Store {
   // Stores the verdict "interrupted" for the runs whose controller died while they were running, and returns them.
   Result<std::vector<RunRecord>> mark_interrupted();
 
-  // Gives the other modules of results/store direct access, to copy and remove whole runs.
+  // Gives the other modules of results/store direct access to their tables. The store owns the connection.
   [[nodiscard]] SQLite::Database& database() const;
 
  private:

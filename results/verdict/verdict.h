@@ -19,7 +19,7 @@ struct RecordedRun;  // results/store/recorded_run.h
 struct Judgement {
   RunVerdict verdict = RunVerdict::kInconclusive;
   std::string reason = {};                  // why the run did not pass
-  std::vector<VerdictRecord> records = {};  // of the expectations in their order, the required invariants, the services
+  std::vector<VerdictRecord> records = {};  // the expectations, required invariants, services and workloads
   std::string damage = {};                  // what the record lacks, if that prevented its evaluation
 };
 

@@ -19,7 +19,7 @@ struct AppSummary {
   // Returns whether the id is that of one of its verdicts.
   [[nodiscard]] bool owns(const std::string& verdict) const;
   [[nodiscard]] Style style() const;
-  // Returns "requests", "probe", "endpoints" or "pod status".
+  // Returns "requests", "probe", "endpoints", "pod status", "health check" or "task status".
   [[nodiscard]] std::string judged_by() const;
 };
 

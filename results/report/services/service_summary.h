@@ -45,7 +45,7 @@ struct ServiceSummary {
 // Returns the requests of each service and zone over time: `Traffic` in web/src/data.ts.
 [[nodiscard]] nlohmann::json traffic_for_page(const RunReport& report);
 
-// Renders the title and the brief() of each failure, after an empty line.
+// Renders each of the failure_briefs() after an empty line.
 [[nodiscard]] std::string render_first_suspects(std::span<const ExplainedFailure> failures, std::size_t width);
 
 }  // namespace zq

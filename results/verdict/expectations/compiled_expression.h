@@ -81,6 +81,7 @@ Result<CompiledExpression> compile(const Expression& expression, bool negated, c
 Result<Interval> evaluate_number(const Expression& expression, const JudgeContext& context,
                                  std::span<const Series> series, MonoTime at);
 
+// Returns a pointer into the context, or null if the phase did not run.
 [[nodiscard]] const PhaseWindow* find_phase(const JudgeContext& context, std::string_view name);
 
 }  // namespace zq

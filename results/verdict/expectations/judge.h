@@ -130,6 +130,7 @@ struct Verdict {
 
 // Judges one expectation. Missing data leads to kInconclusive, never to kConfirmed.
 Verdict judge_expectation(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series);
+// Returns a verdict for each expectation of the experiment, in its order.
 std::vector<Verdict> judge_all(const Experiment& experiment, const JudgeContext& context,
                                std::span<const Series> series);
 

@@ -1,5 +1,5 @@
 // Evaluates an expression at an instant or over a time range. Series are piecewise constant, so the results are exact
-// and nothing is sampled. Private to the judge.
+// and nothing is sampled. Only segment_end() is used outside of the judge.
 #pragma once
 
 #include <cstddef>

@@ -13,6 +13,7 @@ using Group = std::vector<const Series*>;
 
 class Evaluation {
  public:
+  // `run` must outlive the object. `length` is the time from its first to its last phase.
   Evaluation(const RecordedRun& run, std::span<const FaultProof> planned, Stretch length);
 
   // Returns the series of a signal by the value of a label; all under "" if they lack the label.
@@ -35,7 +36,7 @@ class Evaluation {
   // Returns " for 7 s, 3 s into the fault" or " 2 times for 9 s in total, first ...".
   [[nodiscard]] std::string how_long(const Stretches& all) const;
 
-  // Adds a violation. `all` must not be empty.
+  // Adds a violation. `all` must not be empty. The reference is valid until the next one is added.
   InvariantViolation& add(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system = {},
                           const std::string& node = {});
   // Adds a violation that consists in missing the system's bounds for an election or for rejoining.

@@ -68,7 +68,8 @@ struct Invariants {
 
 // Returns whether check_invariants() needs the series of this signal in RecordedRun::series.
 [[nodiscard]] bool is_used_by_invariants(std::string_view signal);
-// It has no side effects.
+// Checks all invariants, without side effects. `faults` is the result of prove_faults(). A run in which no phase ran
+// decides none.
 [[nodiscard]] Invariants check_invariants(const RecordedRun& recorded, std::span<const FaultProof> faults);
 // Returns an element of "violations" in results/run.schema.json.
 [[nodiscard]] nlohmann::json violation_json(const InvariantViolation& violation);

@@ -5,7 +5,8 @@
 
 namespace zq::invariants {
 
-// Returns whether the fault acts on the link between two nodes, or on the processes or the disk of either.
+// Returns whether the fault acts on the link between two nodes, or on the processes or the disk of either. The
+// fault must be one of Evaluation::faults, whose lists are sorted.
 [[nodiscard]] bool separates(const FaultProof& fault, const std::string& first, const std::string& second);
 // Returns the series that say which members of the system lead.
 [[nodiscard]] Group leadership_of(const Evaluation& run, const RecordedSystem& system);

@@ -87,6 +87,7 @@ struct ServiceResult {
 [[nodiscard]] std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, MonoTime start,
                                                        MonoTime healed, MonoTime end);
 
+// Judges one stage by the requests of the clients outside of `stage.lost`.
 [[nodiscard]] StageResult judge_stage(const PlannedService& service, const ServiceStage& stage,
                                       std::span<const RequestInterval> requests);
 
