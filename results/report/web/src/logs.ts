@@ -2,7 +2,7 @@
 import type { LogExcerpt, LogPattern } from './data';
 import { disclosure, fit, foldedRows, h, headedTable, hintLine, scrollRegion, tableRow, titledSection } from './dom';
 import type { Run } from './model';
-import type { Row, Section } from './rows';
+import type { Row, Section } from './row';
 import { count, number } from './words';
 
 const kDrawn = 6; // patterns

@@ -3,7 +3,7 @@ import type { Service, Stage, Traffic } from './data';
 import { h, headedTable, hintLine, paragraph, scrollRegion, tableRow, tint } from './dom';
 import { Line, type Span } from './line';
 import type { Run } from './model';
-import type { Row } from './rows';
+import type { Row } from './row';
 import { number, span, upper } from './words';
 
 const kHeight = 20; // pixels of a step in which all requests failed

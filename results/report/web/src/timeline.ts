@@ -1,11 +1,13 @@
 // Draws the timeline: all rows over one axis, with the important moments above it. It is SVG, so that it prints sharply
 // and follows the report's colour scheme.
+import { changes, readOut } from './cursor';
 import { actionButton, fit, h, s, tint, wide, wrap } from './dom';
 import type { Span } from './line';
 import type { Run } from './model';
 import { Pen } from './pen';
-import { changes, readOut, sections, type Section } from './rows';
+import type { Section } from './row';
 import { Scale, wholeRun } from './scale';
+import { sections } from './sections';
 import type { Moment } from './story';
 import { span, upper } from './words';
 

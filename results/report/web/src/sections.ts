@@ -1,49 +1,19 @@
-// Builds the rows of the timeline. A row that never changed is only mentioned in its section's hint.
+// Builds the sections of the timeline. A row that never changed is only mentioned in its section's hint.
 import { label } from './done';
 import { tint, wide } from './dom';
-import {
-  accepting,
-  unreachable,
-  leaders,
-  leadersAt,
-  nodesWhere,
-  overlaps,
-  ownSignals,
-  replicas,
-  serving,
-  unseen,
-  type NodeLine,
-  type OwnSignal,
-} from './facts';
+import { accepting, leaders, overlaps, ownSignals, replicas, serving, unreachable, type OwnSignal } from './facts';
 import { together } from './faults';
-import { groupBy, median } from './groups';
-import { add, length, Line, type Span } from './line';
+import { groupBy } from './groups';
+import { length, type Line, type Span } from './line';
 import { patternSection } from './logs';
 import type { Run } from './model';
-import type { Pen } from './pen';
+import { band, kBar, kBaseline, kMostRows, type Row, type Section } from './row';
 import { Scale, wholeRun } from './scale';
-import { failuresAt, trafficRows } from './services';
-import { count, list, many, number, span } from './words';
+import { trafficRows } from './services';
+import { byZone, state, states, withGaps, type Member } from './states';
+import { many, number, span } from './words';
 
-export interface Row {
-  label: string;
-  zone?: string;
-  height: number;
-  caption?: string; // a text under the label that needs room too
-  draw(pen: Pen, y: number): void;
-}
-export interface Section {
-  title: string;
-  hint: string;
-  rows: Row[];
-  keepHint?: boolean; // show the section's hint even without rows
-}
-
-const kMostRows = 14; // per section, so that large clusters stay readable
-const kOutliers = 6; // per signal of a large cluster
 const kMostInstances = 200; // with more, only their count is drawn
-const kBar = 16; // pixels; high enough for a label
-const kBaseline = 12.5; // the label's baseline, from the top of the bar
 
 // Assigns each bar to a track, so that overlapping bars are stacked.
 function stacked<T extends Span>(bars: T[]): (T & { track: number })[] {
@@ -166,123 +136,6 @@ function magnifier(run: Run, overlap: ReturnType<typeof overlaps>[0]): Row {
   };
 }
 
-// Draws a healthy state as a thin line. An unhealthy state is a pale box if a fault can explain it, and a red box
-// otherwise. The box is labelled with the first of `words` that fits.
-function state(
-  run: Run,
-  label: string,
-  zone: string | undefined,
-  line: Line,
-  fine: (value: number) => boolean,
-  words: string[],
-  isFaulty: (when: Span) => boolean,
-): Row {
-  const good = line.spans(fine, run.start, run.end),
-    wrong = line.spans(v => v === v && !fine(v), run.start, run.end);
-  return {
-    label,
-    zone,
-    height: kBar + 2,
-    draw(pen, y) {
-      for (const stretch of good) pen.bar(stretch, y + 7.5, 3, `fill ${tint(zone)}`);
-      for (const stretch of wrong) {
-        const hit = isFaulty(stretch);
-        pen.bar(stretch, y + 1, kBar, hit ? `quiet ${tint(zone)}` : 'fill bad');
-        pen.label(stretch, y + 1 + kBaseline, words, hit ? 'in' : 'inverse');
-      }
-    },
-  };
-}
-
-function withGaps(run: Run, line: Line, row: Row): Row {
-  const gaps = unseen(run, line);
-  const draw = (pen: Pen, y: number) => {
-    row.draw(pen, y);
-    for (const stretch of gaps) pen.label(stretch, y + 1 + kBaseline, ['no data'], 'soft');
-  };
-  return { ...row, draw };
-}
-
-interface Member {
-  name: string;
-  zone?: string;
-  line: Line;
-  isFaulty(when: Span): boolean;
-}
-
-// Draws how many nodes of each zone were unhealthy, and then the outliers: nodes that were unhealthy without a fault,
-// or healthy for a very different time than their zone's median.
-function byZone(run: Run, members: Member[], fine: (value: number) => boolean, words: string[]) {
-  const isWrong = (value: number) => value === value && !fine(value);
-  const notFine = ({ line }: Member) =>
-    line.spans(fine, run.start, run.end).reduce((rest, stretch) => rest - length(stretch), run.end - run.start);
-  const rows: Row[] = [];
-  const outliers: (Member & { loud: boolean; off: number })[] = [];
-  for (const [zone, all] of groupBy(members, member => member.zone)) {
-    const wrong = add(all.map(member => member.line), value => Number(isWrong(value)));
-    const say = (most: number) => `${number(most)}/${number(all.length)}`;
-    const row = band(`zone ${zone}`, [wrong], say, zone, all.length);
-    const usual = median(all.map(notFine));
-    if (row.most > 0) rows.push({ ...row, caption: say(row.most) });
-    for (const member of all) {
-      const loud = !member.line.spans(isWrong, run.start, run.end).every(member.isFaulty);
-      const off = Math.abs(notFine(member) - usual);
-      if (loud || off > Math.max(2, usual / 2)) outliers.push({ ...member, loud, off });
-    }
-  }
-  outliers.sort((a, b) => Number(b.loud) - Number(a.loud) || b.off - a.off);
-  for (const { name, zone, line, isFaulty } of outliers.slice(0, kOutliers))
-    rows.push(withGaps(run, line, state(run, name, zone, line, fine, words, isFaulty)));
-  const gaps = members.filter(member => unseen(run, member.line).length).length;
-  const hints = [
-    rows.length
-      ? 'the unhealthy share of each zone, and its peak'
-      : gaps < members.length && `no problem on ${count(members.length - gaps, 'node')}`,
-    outliers.length &&
-      `then ${outliers.length > kOutliers ? `${kOutliers} of ` : ''}${count(outliers.length, 'outlier')}`,
-    outliers[0]?.loud && 'red: no fault explains it',
-    gaps && `${count(gaps, 'node')} had gaps in the data`,
-  ];
-  return { rows, hint: hints.filter(Boolean).join('; '), keepHint: true };
-}
-
-function states(
-  run: Run,
-  title: string,
-  lines: NodeLine[],
-  fine: (value: number) => boolean,
-  words: string[],
-  always = 'always',
-): Section {
-  if (run.isLarge && lines.length > kMostRows) {
-    const members = lines.map(({ node, line }): Member => {
-      return { name: node, zone: run.zoneOf(node), line, isFaulty: when => run.isTouched(node, when, line, fine) };
-    });
-    return { title, ...byZone(run, members, fine, words) };
-  }
-  const unhealthy = (line: Line) => line.spans(v => v === v && !fine(v), run.start, run.end);
-  const wrong = lines.filter(member => unhealthy(member.line).length);
-  const known = lines.filter(member => !wrong.includes(member) && member.line.spans(fine, run.start, run.end).length);
-  const shown = wrong.slice(0, kMostRows);
-  const more = wrong.length - shown.length;
-  const others = known.length > 6 ? `${known.length} nodes` : list(known.map(member => member.node)).join('');
-  const loud = shown.some(({ node, line }) =>
-    unhealthy(line).some(stretch => !run.isTouched(node, stretch, line, fine)),
-  );
-  const gaps = known.some(({ line }) => unseen(run, line).length);
-  const hint = [
-    loud ? 'red: no fault affected the node at that time' : '',
-    known.length ? `${others}: ${always}${gaps ? ', apart from gaps in the data' : ''}` : '',
-    more ? `${more} more are not shown` : '',
-  ]
-    .filter(Boolean)
-    .join('; ');
-  const rows = shown.map(({ node, line }) =>
-    state(run, node, run.zoneOf(node), line, fine, words, when => run.isTouched(node, when, line, fine)),
-  );
-  return { title, hint, rows, keepHint: known.length > 0 };
-}
-
 // Shows one bar for each instance, grouped by zone.
 function instances(run: Run): Section {
   if (run.isLarge && run.series('app.answers').length > kMostInstances) return { title: '', hint: '', rows: [] };
@@ -358,29 +211,6 @@ function total(run: Run): Section {
   if (hitZones.length) hint += `; zone ${hitZones.join(', ')} on top`;
   if (none.length) hint += '; full-height bar: none answers on the unaffected nodes';
   return { title: 'Instance count', hint, rows: [row] };
-}
-
-// Draws values over time as a band from their minimum to their maximum, on a scale up to at least `top`.
-function band(
-  label: string,
-  lines: Line[],
-  say: (most: number) => string,
-  zone?: string,
-  top = 0,
-): Row & { most: number } {
-  let most = -Infinity;
-  for (const line of lines) for (const value of line.v) if (value > most) most = value;
-  return {
-    label,
-    zone,
-    most,
-    height: 32,
-    draw(pen, y) {
-      pen.draw(`M${pen.scale.left} ${y + 29.5}H${pen.scale.right}`, 'ground');
-      pen.band(lines, y + 3, 26, Math.max(most, top) || 1, `band ${tint(zone)}`);
-      pen.text(0, y + 27, say(most), 'soft in');
-    },
-  };
 }
 
 function services(run: Run): Section[] {
@@ -528,42 +358,3 @@ export function sections(run: Run): Section[] {
     alerts(run),
   ].filter(section => section.rows.length || section.keepHint);
 }
-
-// Describes the cluster's state at one time, for the cursor.
-export function readOut(run: Run, time: number): string[] {
-  const parts = leaders(run).slice(0, 2).map(role => `${role.system} leader: ${leadersAt(role, time)}`);
-  if (run.series('app.answers').length) {
-    const zones = run.zones.map(zone => [zone, run.answeringIn(zone).at(time)] as const);
-    const known = zones.filter(([, n]) => !Number.isNaN(n));
-    const least = `${number(known.reduce((sum, [, n]) => sum + n, 0))}${known.length < zones.length ? ' or more' : ''}`;
-    const where = known.filter(([, n]) => n > 0).map(([zone, n]) => `${zone} ${n}`);
-    parts.push(
-      known.length ? `answering instances: ${least} (${where.join(', ') || 'none'})` : 'answering instances: unknown',
-    );
-  }
-  const note = (what: string, names: string[]) =>
-    names.length &&
-    parts.push(
-      `${what}: ${names.slice(0, 6).join(', ')}${names.length > 6 ? ` and ${number(names.length - 6)} more` : ''}`,
-    );
-  const checks = ownSignals(run).flatMap(({ name, line, yesOrNo }) => (yesOrNo ? [{ node: name, line }] : []));
-  note('refusing changes', nodesWhere(accepting(run)[0]?.nodes ?? [], time, v => v === 0));
-  note('marked unreachable', nodesWhere(unreachable(run), time, v => v > 0));
-  note('unhealthy', nodesWhere(checks, time, v => v === 0));
-  note('no data', nodesWhere(checks, time, Number.isNaN));
-  return [...failuresAt(run, time), ...parts];
-}
-
-export const changes = (run: Run): number[] => {
-  const lines = [...leaders(run), ...accepting(run)]
-    .flatMap(role => role.nodes.map(member => member.line))
-    .concat(
-      unreachable(run).map(member => member.line),
-      ownSignals(run).flatMap(own => (own.yesOrNo ? [own.line] : [])),
-      run.answering([...run.nodes.keys()]),
-    );
-  const times = new Set<number>();
-  for (const line of lines)
-    for (const t of line.t) if (t > run.start && t < run.end) times.add(Math.round(t * 1000) / 1000);
-  return [...times].sort((a, b) => a - b);
-};
