@@ -154,6 +154,17 @@ Summary summarise(const Subject& subject, std::span<const TrialRecord> records) 
   return summary;
 }
 
+RunVerdict Summary::verdict(std::span<const std::string> only) const {
+  const bool needs_faults = only.empty() || std::ranges::count(only, name_of(Trial())) < std::ssize(only);
+  bool is_undecided = trials == unusable + (needs_faults ? controls : 0) || !unhealthy.empty();
+  for (const Discovery& finding : findings) {
+    if (finding.is_known() || finding.certainty == Certainty::kNotReproduced) continue;
+    if (finding.certainty <= Certainty::kConfirmed && finding.violation.assumptions.empty()) return RunVerdict::kFailed;
+    is_undecided = true;
+  }
+  return is_undecided ? RunVerdict::kInconclusive : RunVerdict::kPassed;
+}
+
 std::string Summary::reproducer_file(const Discovery& finding) const {
   const auto trial = parse_trial(subject, finding.reproducer);
   if (!trial) return "";

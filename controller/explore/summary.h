@@ -26,6 +26,10 @@ struct Summary {
   std::set<Invariant> checked = {};           // decided in some trial
   std::vector<std::string> not_covered = {};  // sentences
 
+  // Returns kFailed for a proven or confirmed finding that is not documented and rests on no assumption. Returns
+  // kInconclusive for a less certain finding, unexplained damage, or if no usable trial had a fault. `only` has the
+  // names of the trials that the user chose, if any; if all are controls, a usable control is enough.
+  [[nodiscard]] RunVerdict verdict(std::span<const std::string> only) const;
   // Returns a finding's experiment file, or an empty string if it has no reproducer.
   [[nodiscard]] std::string reproducer_file(const Discovery& finding) const;
   // `folder` is where the reproducers are, as SIGNATURE.toml.

@@ -64,17 +64,6 @@ std::string describe_search(const ExploreArguments& arguments, const explore::Su
       longest.empty() ? "as long as the system's timeouts require" : "at most " + longest);
 }
 
-int exploration_exit_code(const explore::Summary& summary, bool needs_faults) {
-  const std::size_t without_result = summary.unusable + (needs_faults ? summary.controls : 0);
-  int code = summary.trials == without_result || !summary.unhealthy.empty() ? kExitUndecided : kExitPassed;
-  for (const explore::Discovery& finding : summary.findings) {
-    if (finding.is_known() || finding.certainty == explore::Certainty::kNotReproduced) continue;
-    const bool is_sure = finding.certainty <= explore::Certainty::kConfirmed && finding.violation.assumptions.empty();
-    code = worse_exit_code(code, is_sure ? kExitFailed : kExitUndecided);
-  }
-  return code;
-}
-
 Result<int> run_exploration(const ExploreArguments& arguments) {
   SearchSession session(arguments.lab, "explore");
   ZQ_RETURN_IF_ERROR(session.prepare());
@@ -96,7 +85,7 @@ Result<int> run_exploration(const ExploreArguments& arguments) {
   const int fd = ::fileno(session.out());
   ZQ_RETURN_IF_ERROR(
       session.finish(ended, summary.text(session.folder(), terminal_width(fd), wants_color(fd)), summary.json()));
-  return worse_exit_code(exploration_exit_code(summary, !contains(arguments.only, "none")),
+  return worse_exit_code(exit_code_of(summary.verdict(arguments.only)),
                          ended ? kExitPassed : exit_code_of(ended.error()));
 }
 

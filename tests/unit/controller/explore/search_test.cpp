@@ -351,6 +351,20 @@ TEST(Explore, UnusableTrialsCoverNothing) {
   for (const CoverageCell& cell : summarise(lab.subject, lab.all).cells) EXPECT_EQ(cell.trials, 0U);
 }
 
+TEST(Explore, PassesWithoutAUsableFaultOnlyIfNoneWasRequested) {
+  const SimulatedLab lab;
+  const std::vector<std::string> control{"none"}, both{"none", "leader/drop/2s"};
+  std::vector<TrialRecord> records{TrialRecord{.run = 1, .key = {Purpose::kControl, "none"}}};
+  EXPECT_EQ(summarise(lab.subject, records).verdict(control), RunVerdict::kPassed);
+  records.push_back({.run = 2, .key = {Purpose::kSearch, "leader/drop/2s"}, .unusable = "a fault is unproven"});
+  EXPECT_EQ(summarise(lab.subject, records).verdict({}), RunVerdict::kInconclusive);
+  EXPECT_EQ(summarise(lab.subject, records).verdict(both), RunVerdict::kInconclusive);
+  records.back().unusable.clear();
+  EXPECT_EQ(summarise(lab.subject, records).verdict(both), RunVerdict::kPassed);
+  records.back().violations["crash"] = {Invariant::kProcessCrashed, "It exited"};
+  EXPECT_EQ(summarise(lab.subject, records).verdict(both), RunVerdict::kFailed);
+}
+
 using RecordedTrials = test::RecordedSeries;
 
 TEST_F(RecordedTrials, ThatAreUndecidedAreNeitherCoverageNorMisses) {
