@@ -62,26 +62,29 @@ std::string describe_finding(const Subject& subject, const Discovery& finding, c
 }
 
 // Returns the table of the kinds that act on nodes, or of the others. One for all would not fit a terminal.
+// It has only the shapes that were tried, and is empty if there are none.
 std::string coverage_map(const Summary& summary, bool on_nodes, bool color) {
   std::vector<std::string_view> kinds;
   for (const StepKind& kind : kKinds) {
     if (kind.node_fault.empty() != on_nodes) kinds.push_back(kind.name);
   }
-  std::string text = fmt::format("  {:19} {}\n", "", fmt::join(kinds, " "));
+  std::string rows;
   for (const Shape& shape : shapes_of(summary.subject)) {
     std::string row;
+    std::size_t trials = 0;
     for (const std::string_view kind : kinds) {
       const auto cell = std::ranges::find_if(summary.cells, [&](const auto& candidate) {
         return candidate.shape == shape.name && candidate.kind == kind;
       });
       if (cell == summary.cells.end()) break;  // the kinds that need the most come last
+      trials += cell->trials;
       const bool found = !cell->signatures.empty();
       const std::string mark = cell->trials == 0 ? "-" : fmt::format("{}{}", found ? "!" : "", cell->trials);
       row += styled(fmt::format(" {:>{}}", mark, kind.size()), found ? Style::kBad : Style::kPlain, color);
     }
-    if (!row.empty()) text += fmt::format("  {:19}{}\n", shape.name, row);
+    if (trials > 0) rows += fmt::format("  {:19}{}\n", shape.name, row);
   }
-  return text;
+  return rows.empty() ? "" : fmt::format("\n  {:19} {}\n{}", "", fmt::join(kinds, " "), rows);
 }
 
 nlohmann::json finding_json(const Summary& summary, const Discovery& finding) {
@@ -190,9 +193,10 @@ std::string Summary::text(const std::string& folder, std::size_t width, bool col
                     to_string(type_of(finding.violation.code).of), to_string(finding.certainty));
     text += describe_finding(subject, finding, folder, width);
   }
-  text += "\nTrials of the search, by their last step (! finding, - not tried)\n" +
-          coverage_map(*this, /*on_nodes=*/false, color) + "\n" + coverage_map(*this, /*on_nodes=*/true, color) +
-          "\nNot covered\n";
+  const std::string tables =
+      coverage_map(*this, /*on_nodes=*/false, color) + coverage_map(*this, /*on_nodes=*/true, color);
+  if (!tables.empty()) text += "\nTrials of the search, by their last step (! finding, - not tried)" + tables;
+  text += "\nNot covered\n";
   for (const std::string& gap : not_covered) text += hanging("  - ", gap + ".", width);
   return text;
 }

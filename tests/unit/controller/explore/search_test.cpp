@@ -365,6 +365,16 @@ TEST(Explore, PassesWithoutAUsableFaultOnlyIfNoneWasRequested) {
   EXPECT_EQ(summarise(lab.subject, records).verdict(both), RunVerdict::kFailed);
 }
 
+TEST(Explore, PrintsOnlyTheShapesThatWereTried) {
+  const SimulatedLab lab;
+  const TrialRecord record{.run = 1, .key = {Purpose::kSearch, "bridge/drop/2s"}};
+  const std::string text = summarise(lab.subject, {&record, 1}).text("out", 80, false);
+  EXPECT_THAT(text, HasSubstr("bridge"));
+  EXPECT_THAT(text, testing::Not(HasSubstr("follower")));
+  EXPECT_THAT(text, testing::Not(HasSubstr("pause")));
+  EXPECT_THAT(summarise(lab.subject, {}).text("out", 80, false), testing::Not(HasSubstr("drop")));
+}
+
 using RecordedTrials = test::RecordedSeries;
 
 TEST_F(RecordedTrials, ThatAreUndecidedAreNeitherCoverageNorMisses) {
