@@ -154,7 +154,8 @@ Status SearchSession::finish(const Status& ended, const std::string& text, nlohm
   if (!ended) print_now(out(), hanging("Ended early: ", why, terminal_width(::fileno(out()))));
   if (arguments_.json) fmt::print("{}\n", data);
   ZQ_RETURN_IF_ERROR(write_results(folder() + "/index.html", html_page(data)));
-  print_now(out(), fmt::format("Web page: {}/index.html\nDetails of a run: zonequake show RUN --all\n", folder()));
+  print_now(out(), fmt::format("Web page: {}/index.html\nDetails of a run: {}\n", folder(),
+                               own_invocation(arguments_.db).command("show RUN --all")));
   return campaign_ ? campaign_->release() : Status();
 }
 

@@ -27,6 +27,7 @@ TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
     return any.at("signature") == "etcd-not-linearizable";
   });
   ASSERT_TRUE(match != findings.end()) << found.err;
+  EXPECT_THAT(found.err, testing::HasSubstr("show RUN --all --db "));
   const nlohmann::json& finding = *match;
   EXPECT_NE(finding["documented"], "");
   EXPECT_GE(finding["witness"].size(), 2U);
