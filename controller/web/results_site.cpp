@@ -5,11 +5,11 @@
 
 #include "agent/base/json.h"
 #include "agent/base/text.h"
+#include "controller/explore/cluster_lab.h"
 #include "controller/explore/summary.h"
 #include "controller/gameday/summary.h"
 #include "controller/run/judging.h"
 #include "controller/systems/files.h"
-#include "controller/testbed/disks.h"
 #include "results/compare/comparison_json.h"
 #include "results/compare/selection.h"
 #include "results/report/html.h"
@@ -171,14 +171,9 @@ Result<json> ResultsSite::exploration_page(const Runs& trials) {
   ZQ_TRY(const RunRecord run, store->run(valid->id));
   ZQ_TRY(const Cluster cluster, parse_cluster_offline(run.cluster_text, run.cluster_path));
   ZQ_TRY(explore::Subject subject, explore::choose_subject(cluster, label_value(run, explore::kSubjectLabel)));
-  subject.has_disks &= testbed::has_disks(run.setup);
-  take_voters(subject, run.plan_json);
-  ZQ_RETURN_IF_ERROR(take_survey(subject, run.variables, {}));
-  std::vector<explore::TrialRecord> records;
-  for (const RunRecord& trial : trials) {
-    ZQ_TRY(records.emplace_back(), explore::read_trial(*store, trial.id));
-  }
-  json document = explore::summarise(subject, records).json();
+  const Runs newest_first(trials.rbegin(), trials.rend());
+  ZQ_TRY(const explore::RecordedSearch recorded, explore::read_search(*store, run.id, newest_first, subject));
+  json document = explore::summarise(subject, recorded.trials).json();
   // A reproducer's file needs the limits that `explore` was given. The trials' pages have their files.
   for (json& finding : document["findings"]) {
     if (finding["reproducer"].is_object()) finding["reproducer"]["text"] = "";
