@@ -3,6 +3,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/results_access.h"
 #include "results/compare/comparison_json.h"
 #include "results/compare/comparison_text.h"
 #include "results/report/table.h"

@@ -10,6 +10,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/results_access.h"
 #include "results/compare/selection.h"
 #include "results/report/report.h"
 #include "results/report/table.h"

@@ -18,8 +18,6 @@
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/deviations.h"
 #include "experiments/format/experiment/experiment.h"
-#include "results/report/run_summary.h"
-#include "results/store/store.h"
 
 namespace zq {
 
@@ -54,26 +52,6 @@ Result<std::string> find_agent(const std::string& path);
 // Loads the known bugs of the tested systems from data_dir()/guide/deviations.toml; empty if that file is missing.
 Result<std::vector<Deviation>> known_deviations();
 
-inline constexpr const char* kDbHelp =
-    "SQLite file with the results (default: $ZONEQUAKE_DB, else from zonequake.toml, else zonequake.db)";
-// Returns $ZONEQUAKE_DB, else the `db` of zonequake.toml, else zonequake.db in the current directory.
-std::string default_db();
-
-// Returns the program path and --db option to use in the follow-up commands that the output suggests.
-Invocation own_invocation(const std::string& db);
-
-// Opens the results database and reports (to stderr) runs whose controller died.
-Result<Store> open_store(const std::string& path);
-// Help text of --db for the commands that only read results.
-inline constexpr const char* kResultsHelp =
-    "SQLite file with the results, or postgresql://HOST/DATABASE (default: $ZONEQUAKE_DB, else from "
-    "zonequake.toml, else zonequake.db)";
-// Opens results for reading (see Store::open_to_read()) and reports interrupted runs like open_store(). From a
-// PostgreSQL server it fetches only the runs that `wanted` selects (see select_runs()).
-Result<Store> open_results(const std::string& db, std::span<const std::string> wanted);
-// Lists the runs in a results file or on a server, like Store::runs().
-Result<std::vector<RunRecord>> list_runs(const std::string& db, const RunFilter& filter);
-
 // Parses KEY=VALUE arguments. The error names `option`.
 Result<std::map<std::string, std::string>> parse_pairs(const std::vector<std::string>& arguments,
                                                        const std::string& option);
@@ -87,9 +65,6 @@ Result<std::map<std::string, double>> parse_bounds(const std::vector<std::string
 
 // Like parse_duration_of(), but also accepts days: "90d".
 Result<Nanos> parse_age_of(std::string_view option, const std::string& text);
-
-// Parses a run number or "last".
-Result<RunId> parse_run_id(const Store& store, const std::string& text);
 
 // Prompts "QUESTION [y/N]" unless `yes` is set. Fails with kRefused and the message `otherwise` if the user declines or
 // stdin is not a terminal.

@@ -8,6 +8,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/result_files.h"
+#include "controller/cli/results_access.h"
 #include "controller/cli/terminal.h"
 #include "controller/web/results_site.h"
 #include "results/compare/comparison_json.h"

@@ -9,6 +9,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/results_access.h"
 #include "controller/plan/refutable.h"
 #include "controller/run/judging.h"
 #include "controller/systems/files.h"

@@ -16,6 +16,7 @@
 #include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
 #include "controller/cli/result_files.h"
+#include "controller/cli/results_access.h"
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/series_screen.h"
 #include "controller/cli/testbed_arguments.h"

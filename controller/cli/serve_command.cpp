@@ -3,6 +3,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/live/web_server.h"
+#include "controller/cli/results_access.h"
 #include "controller/cli/terminal.h"
 
 namespace zq {

@@ -14,6 +14,7 @@
 #include "controller/cli/defaults.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/results_access.h"
 #include "controller/systems/trusted_files.h"
 
 namespace zq {

@@ -14,6 +14,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
+#include "controller/cli/results_access.h"
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/series_screen.h"
 #include "controller/cli/variants.h"

@@ -9,6 +9,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/interrupt.h"
+#include "controller/cli/results_access.h"
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/cli/testbed_arguments.h"

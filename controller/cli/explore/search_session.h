@@ -3,6 +3,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "controller/cli/results_access.h"
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/explore/cluster_lab.h"

@@ -7,6 +7,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/results_access.h"
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/gameday/history.h"

@@ -13,6 +13,7 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
+#include "controller/cli/results_access.h"
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/cli/testbed_arguments.h"

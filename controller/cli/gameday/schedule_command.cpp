@@ -18,6 +18,7 @@
 #include "controller/cli/gameday/service_access.h"
 #include "controller/cli/gameday/timer_calls.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/results_access.h"
 #include "controller/cli/terminal.h"
 #include "controller/gameday/notice.h"
 #include "controller/gameday/schedule.h"

@@ -15,6 +15,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/results_access.h"
 #include "controller/gameday/lock.h"
 #include "controller/gameday/notice.h"
 #include "controller/gameday/schedule.h"

@@ -15,6 +15,7 @@
 #include "agent/os/file.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/results_access.h"
 #include "controller/gameday/lock.h"
 #include "controller/gameday/starts.h"
 #include "controller/gameday/timer_units.h"
