@@ -1,7 +1,6 @@
 // The catalogue of built-in experiments, with the duration and the faults of each.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -49,7 +48,5 @@ Status check_selection(const std::vector<CatalogueEntry>& entries, const std::ve
 
 // Returns a catalogue entry as JSON. `with_cluster` adds the blast radius, or the reasons why it cannot run.
 [[nodiscard]] nlohmann::json as_json(const CatalogueEntry& entry, bool with_cluster);
-
-void add_catalogue_command(CLI::App& app, int& exit_code);
 
 }  // namespace zq

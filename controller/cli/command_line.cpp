@@ -9,7 +9,6 @@
 #include <initializer_list>
 #include <memory>
 
-#include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/defaults.h"
 #include "controller/cli/exit_code.h"

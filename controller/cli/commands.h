@@ -9,6 +9,7 @@ namespace zq {
 
 void add_agents_command(CLI::App& app, int& exit_code);
 void add_canary_command(CLI::App& app, int& exit_code);
+void add_catalogue_command(CLI::App& app, int& exit_code);
 void add_check_command(CLI::App& app, int& exit_code);
 void add_compare_command(CLI::App& app, int& exit_code);
 void add_db_command(CLI::App& app, int& exit_code);
