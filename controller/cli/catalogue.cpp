@@ -38,27 +38,27 @@ std::vector<std::string> reasons(const std::string& message) {
   return result;
 }
 
-Result<CatalogueEntry> entry_of(Experiment experiment, std::map<std::string, double> timers, const Cluster* cluster) {
-  if (cluster != nullptr) add_recovery_bound(*cluster, timers);
+Result<CatalogueEntry> entry_of(Experiment experiment, std::map<std::string, double> bounds, const Cluster* cluster) {
+  if (cluster != nullptr) add_recovery_bound(*cluster, bounds);
   CatalogueEntry entry;
   entry.name = std::filesystem::path(experiment.path).stem().string();
   entry.topology = topology_of(experiment.caveat);
   entry.experiment = std::move(experiment);
   for (const Phase& phase : entry.experiment.phases) {
     for (const std::string& name : phase.lasts.variables()) {
-      if (timers.emplace(name, kAssumedBound).second) entry.assumed_bounds.push_back(name);
+      if (bounds.emplace(name, kAssumedBound).second) entry.assumed_bounds.push_back(name);
     }
-    ZQ_TRY(const double seconds, evaluate_number(phase.lasts, timers));
+    ZQ_TRY(const double seconds, evaluate_number(phase.lasts, bounds));
     entry.lasts += from_seconds(seconds);
   }
   return entry;
 }
 
 // Plans the experiment on the cluster and fills in its blast radius. An error explains why it cannot run there.
-Status plan_there(CatalogueEntry& entry, const Cluster& cluster, const std::map<std::string, double>& timers) {
+Status plan_there(CatalogueEntry& entry, const Cluster& cluster, const std::map<std::string, double>& bounds) {
   ZQ_RETURN_IF_ERROR(check_against(entry.experiment, cluster));
   ZQ_RETURN_IF_ERROR(testbed::check_recipe_disks(entry.experiment, cluster));
-  ZQ_TRY(OfflinePlan planned, plan_for_any_leader(entry.experiment, cluster, timers));
+  ZQ_TRY(OfflinePlan planned, plan_for_any_leader(entry.experiment, cluster, bounds));
   for (const PlannedPhase& phase : planned.plan.phases) {
     for (const auto& [system, leader] : phase.leaders) {
       add_once(entry.leaders, cluster.nodes[leader].name);
@@ -70,7 +70,7 @@ Status plan_there(CatalogueEntry& entry, const Cluster& cluster, const std::map<
 
 // The kinds of faults that an experiment injects, regardless of their targets.
 struct InjectedKinds {
-  bool cuts = false;
+  bool partitions = false;
   std::vector<std::string> others;  // {"impairs links", "kills"}
 };
 
@@ -80,7 +80,7 @@ InjectedKinds fault_kinds_of(const Experiment& experiment) {
   for (const Phase& phase : experiment.phases) {
     for (const Fault& fault : phase.faults) {
       if (fault.kind == FaultKind::kPartition || fault.kind == FaultKind::kOneWay) {
-        kinds.cuts = true;
+        kinds.partitions = true;
       } else {
         others[{fault.kind, fault.verb}] =
             fault.kind == FaultKind::kImpair ? "impairs links" : fmt::format("{}s", kind_name(fault));
@@ -93,13 +93,13 @@ InjectedKinds fault_kinds_of(const Experiment& experiment) {
 
 }  // namespace
 
-Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, double>& timers,
+Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, double>& bounds,
                                                    const Cluster* cluster) {
   std::vector<CatalogueEntry> entries;
   for (const auto& [name, path] : shipped_files("catalogue")) {
     ZQ_TRY(Experiment experiment, load_experiment(path));
-    ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), timers, cluster));
-    const Status placed = cluster == nullptr ? Status{} : plan_there(entry, *cluster, timers);
+    ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), bounds, cluster));
+    const Status placed = cluster == nullptr ? Status{} : plan_there(entry, *cluster, bounds);
     if (!placed) {
       entry.why_not = reasons(placed.error().message);
       entry.refusal = placed.error().refusal;
@@ -147,9 +147,9 @@ Status check_selection(const std::vector<CatalogueEntry>& entries, const std::ve
 }
 
 std::string describe_fault_kinds(const Experiment& experiment) {
-  const auto [cuts, others] = fault_kinds_of(experiment);
+  const auto [partitions, others] = fault_kinds_of(experiment);
   std::vector<std::string> kinds;
-  if (cuts) {
+  if (partitions) {
     const unsigned zones = experiment.limits.max_zones_cut.value_or(0);
     kinds.push_back(zones == 0 ? "partitions" : "partitions up to " + plural(zones, "zone"));
   }
@@ -164,11 +164,11 @@ std::string describe_blast(const CatalogueEntry& entry) {
   if (!entry.leaders.empty()) {
     where += fmt::format(" if {} lead{}", fmt::join(entry.leaders, " and "), entry.leaders.size() == 1 ? "s" : "");
   }
-  const auto [cuts, others] = fault_kinds_of(entry.experiment);
+  const auto [partitions, others] = fault_kinds_of(entry.experiment);
   std::string text = plural(blast.nodes_impaired.size(), "node");
-  if (cuts) text += ", partitions " + where;
+  if (partitions) text += ", partitions " + where;
   if (!others.empty()) text += fmt::format(", {}", fmt::join(others, ", "));
-  if (!cuts && !blast.zones_cut.empty()) text += " in " + where;
+  if (!partitions && !blast.zones_cut.empty()) text += " in " + where;
   if (!blast.evicting.empty()) text += blast.has_groups ? ", evicts instances" : ", evicts pods";
   if (!blast.quorum_at_risk.empty()) {
     text += fmt::format(", quorum of {} lost", fmt::join(blast.quorum_at_risk, " "));

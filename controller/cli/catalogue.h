@@ -29,9 +29,9 @@ struct CatalogueEntry {
   std::vector<std::string> leaders = {};
 };
 
-// Reads data_dir()/catalogue, sorted by topology, caveat and name. `timers` has the --bound time limits in seconds;
+// Reads data_dir()/catalogue, sorted by topology, caveat and name. `bounds` has the --bound time limits in seconds;
 // missing ones default to kAssumedBound. Fails with the error of the first unreadable file.
-Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, double>& timers, const Cluster* cluster);
+Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, double>& bounds, const Cluster* cluster);
 
 // Builds the catalogue entry of one experiment on a cluster. Fails like check_against() and make_plan().
 Result<CatalogueEntry> plan_entry(Experiment experiment, const Cluster& cluster);

@@ -25,9 +25,9 @@ namespace {
 
 struct CatalogueArguments {
   std::string cluster, topology;
-  std::vector<std::string> select, timers;
+  std::vector<std::string> select, bounds;
   ClusterLimits limits;
-  bool page = false, json = false;
+  bool guide = false, json = false;
 };
 
 // Prints how many experiments cannot run on the cluster, grouped by the first reason of each.
@@ -109,8 +109,8 @@ Result<int> print_guide(const CatalogueArguments& arguments) {
 }
 
 Result<int> print_catalogue(const CatalogueArguments& arguments) {
-  if (arguments.page) return print_guide(arguments);
-  ZQ_TRY(const auto given, parse_bounds(arguments.timers));
+  if (arguments.guide) return print_guide(arguments);
+  ZQ_TRY(const auto given, parse_bounds(arguments.bounds));
   std::optional<Cluster> cluster;
   if (!arguments.cluster.empty()) {
     ZQ_TRY(cluster, find_limited_cluster({arguments.cluster}, arguments.limits, AgentUse::kNone));
@@ -153,8 +153,8 @@ void add_catalogue_command(CLI::App& app, int& exit_code) {
       ->add_option("--select", arguments->select,
                    "Only experiments with this tag, or this topology or caveat of the DC/OS guide (see --guide)")
       ->allow_extra_args(false);
-  catalogue->add_option("--bound", arguments->timers, kBoundHelp)->allow_extra_args(false);
-  catalogue->add_flag("--guide", arguments->page, "List the statements of the DC/OS guide and what tests each");
+  catalogue->add_option("--bound", arguments->bounds, kBoundHelp)->allow_extra_args(false);
+  catalogue->add_flag("--guide", arguments->guide, "List the statements of the DC/OS guide and what tests each");
   catalogue->add_flag("--json", arguments->json, "Print as a JSON array");
   add_limit_options(*catalogue, arguments->limits);
   on_call(catalogue, arguments, exit_code, print_catalogue);

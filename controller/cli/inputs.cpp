@@ -180,12 +180,12 @@ Result<Nanos> parse_duration_of(std::string_view option, const std::string& text
 
 Result<std::map<std::string, double>> parse_bounds(const std::vector<std::string>& arguments) {
   ZQ_TRY(const auto pairs, parse_pairs(arguments, "--bound"));
-  std::map<std::string, double> timers;
+  std::map<std::string, double> bounds;
   for (const auto& [name, text] : pairs) {
     ZQ_TRY(const Nanos duration, parse_duration_of("--bound " + name, text));
-    timers[name] = to_seconds(duration);
+    bounds[name] = to_seconds(duration);
   }
-  return timers;
+  return bounds;
 }
 
 Result<Nanos> parse_age_of(std::string_view option, const std::string& text) {

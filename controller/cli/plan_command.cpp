@@ -32,7 +32,7 @@ namespace {
 struct PlanArguments {
   std::string experiment;
   ClusterArguments cluster;
-  std::vector<std::string> timers, leaders;
+  std::vector<std::string> bounds, leaders;
   ClusterLimits limits;
   std::optional<std::uint32_t> seed;
   bool json = false, live = false, expanded = false;
@@ -180,7 +180,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_RETURN_IF_ERROR(testbed::check_recipe_disks(experiment, cluster));
 
   PlanAssumptions given;
-  ZQ_TRY(given.bounds, parse_bounds(arguments.timers));
+  ZQ_TRY(given.bounds, parse_bounds(arguments.bounds));
   ZQ_RETURN_IF_ERROR(check_bound_names(given.bounds, bounds_of(experiment)));
   ZQ_TRY(given.leaders, parse_leaders(arguments.leaders, cluster));
   LiveReading reading;
@@ -229,7 +229,7 @@ void add_plan_command(CLI::App& app, int& exit_code) {
       "internal error.");
   plan->add_option("experiment", arguments->experiment, "Experiment file, or a name from the catalogue")->required();
   add_cluster_options(*plan, arguments->cluster);
-  plan->add_option("--bound", arguments->timers, kBoundHelp)->allow_extra_args(false);
+  plan->add_option("--bound", arguments->bounds, kBoundHelp)->allow_extra_args(false);
   plan->add_option("--leader", arguments->leaders,
                    "SYSTEM=NODE: the node to assume as leader, for faults that target a leader")
       ->allow_extra_args(false);

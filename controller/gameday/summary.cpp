@@ -100,7 +100,7 @@ Refutations refuted_in(const Store& store, std::optional<RunId> run) {
 }
 
 // An entry in a game day's timeline: an experiment or an event. Experiments that did not run come last.
-struct Happening {
+struct TimelineEntry {
   std::optional<std::int64_t> at_wall_ns;
   std::string verdict = {};  // the experiment's verdict or "not run"; empty for an event
   Style style = Style::kPlain;
@@ -109,28 +109,28 @@ struct Happening {
   std::vector<std::string> why = {};
 };
 
-Happening happening_of(const Store& store, const GameDayRecord& day, const GameDayExperimentRecord& experiment) {
+TimelineEntry timeline_entry(const Store& store, const GameDayRecord& day, const GameDayExperimentRecord& experiment) {
   const bool goes_on = day.end == GameDayEnd::kRunning;
-  Happening happening{.at_wall_ns = experiment.began_wall_ns,
+  TimelineEntry entry{.at_wall_ns = experiment.began_wall_ns,
                       .verdict = !goes_on                   ? "not run"
                                  : experiment.began_wall_ns ? "running"
                                                             : "pending",
                       .style = Style::kFaint,
                       .what = experiment.title};
-  if (experiment.run) happening.what += fmt::format(", run {}", *experiment.run);
+  if (experiment.run) entry.what += fmt::format(", run {}", *experiment.run);
   if (experiment.verdict) {
-    happening.verdict = verdict_word(*experiment.verdict, experiment.reason);
-    happening.style = style_of(*experiment.verdict, experiment.reason);
+    entry.verdict = verdict_word(*experiment.verdict, experiment.reason);
+    entry.style = style_of(*experiment.verdict, experiment.reason);
   }
   if (experiment.verdict && says_something(*experiment.verdict)) {
     Refutations refuted = refuted_in(store, experiment.run);
-    happening.why = std::move(refuted.expectations);
+    entry.why = std::move(refuted.expectations);
     for (const std::string& bug : refuted.by_known_bugs) {
-      happening.why.push_back("refuted by a known bug: " + bug);
+      entry.why.push_back("refuted by a known bug: " + bug);
     }
   }
-  if (happening.why.empty() && !experiment.reason.empty()) happening.why.push_back(experiment.reason);
-  return happening;
+  if (entry.why.empty() && !experiment.reason.empty()) entry.why.push_back(experiment.reason);
+  return entry;
 }
 
 Style style_of_end(const GameDayRecord& day) {
@@ -138,8 +138,8 @@ Style style_of_end(const GameDayRecord& day) {
   return day.end == GameDayEnd::kCompleted && count_invalid(day) == 0 ? Style::kGood : Style::kWarning;
 }
 
-std::vector<Happening> happenings(const Store& store, const GameDayRecord& day) {
-  std::vector<Happening> all;
+std::vector<TimelineEntry> timeline_of(const Store& store, const GameDayRecord& day) {
+  std::vector<TimelineEntry> all;
   auto event = day.events.begin();
   const auto add_events = [&](std::int64_t until) {
     for (; event != day.events.end() && event->at_wall_ns <= until; ++event) {
@@ -148,7 +148,7 @@ std::vector<Happening> happenings(const Store& store, const GameDayRecord& day) 
   };
   for (const GameDayExperimentRecord& experiment : day.experiments) {
     add_events(experiment.began_wall_ns.value_or(std::numeric_limits<std::int64_t>::max()));
-    all.push_back(happening_of(store, day, experiment));
+    all.push_back(timeline_entry(store, day, experiment));
   }
   add_events(std::numeric_limits<std::int64_t>::max());
   return all;
@@ -193,23 +193,22 @@ std::string render_game_day(const Store& store, const GameDayRecord& day, std::s
 
   constexpr std::size_t kTime = 9, kVerdict = 14;  // fits "inconclusive"
   LocalMoment last = local_moment(day.timezone, day.started_wall_ns);
-  for (const Happening& happening : happenings(store, day)) {
-    const LocalMoment at = happening.at_wall_ns ? local_moment(day.timezone, *happening.at_wall_ns) : LocalMoment{};
+  for (const TimelineEntry& entry : timeline_of(store, day)) {
+    const LocalMoment at = entry.at_wall_ns ? local_moment(day.timezone, *entry.at_wall_ns) : LocalMoment{};
     // Print the time zone when it changes, because an hour repeats at the end of daylight saving time.
-    if (happening.at_wall_ns && (at.date != last.date || at.zone != last.zone)) {
+    if (entry.at_wall_ns && (at.date != last.date || at.zone != last.zone)) {
       text += fmt::format("  {}{}\n", at.date, at.zone == last.zone ? "" : ", " + at.zone);
       last = at;
     }
     const std::string time = fmt::format("  {:5}  ", at.time);
-    const std::string gap(happening.verdict.empty() ? 0 : kVerdict - std::min(happening.verdict.size(), kVerdict - 2),
-                          ' ');
-    std::string lines = hanging(time + happening.verdict + gap, happening.what, width);
-    lines.replace(time.size(), happening.verdict.size(), styled(happening.verdict, happening.style, color));
+    const std::string gap(entry.verdict.empty() ? 0 : kVerdict - std::min(entry.verdict.size(), kVerdict - 2), ' ');
+    std::string lines = hanging(time + entry.verdict + gap, entry.what, width);
+    lines.replace(time.size(), entry.verdict.size(), styled(entry.verdict, entry.style, color));
     text += lines;
-    std::vector<std::string> why = happening.why;
+    std::vector<std::string> why = entry.why;
     if (why.size() > kRefutedShown) {
       why.resize(kRefutedShown);
-      why.push_back(fmt::format("and {} more", happening.why.size() - kRefutedShown));
+      why.push_back(fmt::format("and {} more", entry.why.size() - kRefutedShown));
     }
     for (const std::string& reason : why) {
       text += hanging(std::string(kTime + kVerdict + 2, ' '), reason, width);

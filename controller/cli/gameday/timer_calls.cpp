@@ -72,13 +72,13 @@ Status put_into_history(const GameDay& day, const std::string& path, const std::
   record.reason = why;
   return put_game_day(store, record);
 }
-void keep(const GameDay& day, const std::string& path, const std::string& why) {
+void try_to_put_into_history(const GameDay& day, const std::string& path, const std::string& why) {
   if (const Status kept = put_into_history(day, path, why); !kept) report_error(kept.error());
 }
 
 // Returns the manual undo steps left by the game day that started or continued at `start`. Fails with kNotFound if that
 // game day died before it was recorded.
-Result<std::vector<std::string>> left_by(const std::string& path, std::chrono::sys_seconds start) {
+Result<std::vector<std::string>> manual_undos_of(const std::string& path, std::chrono::sys_seconds start) {
   ZQ_TRY(const Store store, open_store(default_db()));
   ZQ_TRY(const std::vector<GameDayRecord> days, game_days(store));
   const auto day = std::ranges::find_if(days, [&](const GameDayRecord& record) {
@@ -110,7 +110,7 @@ bool has_ended(const std::string& path, std::chrono::sys_seconds start) {
   return day != oldest_first.end() && day->ended_wall_ns && day->end != GameDayEnd::kInterrupted;
 }
 
-std::string where_more_is(const std::string& path) {
+std::string journal_hint(const std::string& path) {
   return fmt::format("For details: journalctl -u {}", timer_name(path));
 }
 
@@ -119,22 +119,22 @@ void notify_of_death(const GameDay& day, const std::string& path, std::chrono::s
                      const std::string& how) {
   std::vector<std::string> lines{
       fmt::format("The game day started on {}, and its controller exited with: {}.", local_time(day, start), how)};
-  if (const auto left = left_by(path, start)) {
+  if (const auto left = manual_undos_of(path, start)) {
     std::ranges::copy(*left, std::back_inserter(lines));
   } else if (left.error().code == ErrorCode::kNotFound) {
-    keep(day, path, fmt::format("the game day could not run: {}. {}", how, where_more_is(path)));
+    try_to_put_into_history(day, path, fmt::format("the game day could not run: {}. {}", how, journal_hint(path)));
   } else {
     report_error(left.error());
   }
   lines.emplace_back("The agents heal the faults automatically, at the planned end at the latest.");
-  lines.push_back(where_more_is(path));
+  lines.push_back(journal_hint(path));
   print_and_notify(day, {.headline = day.title + " ended without a result",
                          .lines = std::move(lines),
                          .details = {{"event", "died"}, {"why", how}}});
 }
 
 // Returns `day` with the installed timer's schedule, because the file may have been edited or deleted since.
-GameDay as_timer_has_it(GameDay day, const std::string& path) {
+GameDay with_installed_schedule(GameDay day, const std::string& path) {
   const std::string expression = timer_expression(path);
   if (const std::size_t zone = expression.rfind(' '); zone != std::string::npos) {
     day.schedule = expression.substr(0, zone);
@@ -152,7 +152,7 @@ Result<bool> has_start(const GameDay& day, std::chrono::sys_seconds at) {
 // Like decide_start(), but does not start at a time that the file no longer schedules, or while the game day runs.
 Result<StartRecord> judge_start(const Result<GameDay>& file, const GameDay& day, const std::string& path,
                                 const std::vector<StartRecord>& before) {
-  auto start = decide_start(as_timer_has_it(day, path), path, before, this_second(), first_lasts(path));
+  auto start = decide_start(with_installed_schedule(day, path), path, before, this_second(), first_lasts(path));
   const bool nothing_is_due = !start && start.error().code == ErrorCode::kRefused;
   if (!file && !nothing_is_due) return tl::unexpected(file.error());
   if (!start) return start;
@@ -197,7 +197,8 @@ Result<int> begin_or_not(const Result<GameDay>& file, const GameDay& day, const 
     return kDoNotBegin;
   }
   if (!start.until) {
-    keep(day, path, fmt::format("the start on {} was skipped: {}", local_time(day, start.due), start.why));
+    try_to_put_into_history(day, path,
+                            fmt::format("the start on {} was skipped: {}", local_time(day, start.due), start.why));
   }
   print_and_notify(day, {.headline = fmt::format("{} was {}", day.title, to_string(start.event)),
                          .lines = {fmt::format("It was due on {}.", local_time(day, start.due)),
@@ -224,9 +225,9 @@ Result<int> begin_scheduled(const std::string& path) {
   const auto now = this_second();
   const StartRecord skipped{.path = path, .event = StartEvent::kSkipped, .at = now, .due = now, .why = why};
   if (const Status done = record_start(default_db(), skipped); !done) report_error(done.error());
-  keep(day, path, "the game day could not start: " + why);
+  try_to_put_into_history(day, path, "the game day could not start: " + why);
   print_and_notify(day, {.headline = day.title + " could not start",
-                         .lines = {why, "The cluster was not changed.", where_more_is(path)},
+                         .lines = {why, "The cluster was not changed.", journal_hint(path)},
                          .details = {{"event", "failed"}, {"why", why}}});
   return kConditionError;
 }
