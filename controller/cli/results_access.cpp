@@ -46,7 +46,7 @@ Status report_interrupted(const Store& store, const std::vector<RunRecord>& inte
         run.id, run.title);
     ZQ_TRY(const std::vector<std::string> undos, undos_due(store, run.id));
     for (const std::string& due : undos) fmt::print(stderr, "zonequake: {}\n", due);
-    if (testbeds && contains(*testbeds, run.cluster_name)) {
+    if (contains(testbeds, run.cluster_name)) {
       fmt::print(stderr, "zonequake: its testbed is still up; remove it with: zonequake testbed down --name {}\n",
                  run.cluster_name);
     }

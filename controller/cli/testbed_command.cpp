@@ -58,14 +58,14 @@ Result<int> take_down(const TestbedCommandArguments& arguments) {
   ZQ_RETURN_IF_ERROR(check_root());
   std::vector<std::string> names;
   if (arguments.all) {
-    ZQ_TRY(names, testbed_names());
+    names = testbed_names();
   } else if (!arguments.name.empty()) {
     names = {arguments.name};
   } else {
     ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
     names = {cluster.name};
   }
-  ZQ_TRY(const std::vector<std::string> known, testbed_names());
+  const std::vector<std::string> known = testbed_names();
   Status first_error;
   for (const std::string& name : names) {
     Status status = arguments.force ? Status{} : check_testbed_unused(name);
@@ -83,7 +83,7 @@ Result<int> take_down(const TestbedCommandArguments& arguments) {
 }
 
 Result<int> list_testbeds(bool json) {
-  ZQ_TRY(const auto names, testbed_names());
+  const auto names = testbed_names();
   if (json) {
     fmt::print("{}\n", nlohmann::json{{"testbeds", names}}.dump(2));
   } else if (names.empty()) {

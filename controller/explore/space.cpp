@@ -138,8 +138,7 @@ std::vector<Trial> order_for_services(const Subject& subject) {
   return order;
 }
 
-}  // namespace
-
+// Returns whether a run can be expected to find the trial's nodes, and to prove its faults. `shapes` are the subject's.
 bool is_provable(std::span<const Shape> shapes, const Trial& trial) {
   for (std::size_t i = 0; i < trial.size(); ++i) {
     const Step& step = trial[i];
@@ -155,6 +154,8 @@ bool is_provable(std::span<const Shape> shapes, const Trial& trial) {
   }
   return true;
 }
+
+}  // namespace
 
 std::vector<Trial> search_order(const Subject& subject, std::uint32_t seed) {
   if (subject.is_services()) return order_for_services(subject);

@@ -11,9 +11,6 @@ namespace zq::explore {
 // steps and random sequences.
 [[nodiscard]] std::vector<Trial> search_order(const Subject& subject, std::uint32_t seed);
 
-// Returns whether a run can be expected to find the trial's nodes, and to prove its faults. `shapes` are the subject's.
-[[nodiscard]] bool is_provable(std::span<const Shape> shapes, const Trial& trial);
-
 // Returns the trials that are one simplification away: fewer steps, fewer links or nodes, a plain partition instead of
 // another one, half the length.
 [[nodiscard]] std::vector<Trial> smaller_than(const Subject& subject, const Trial& trial);

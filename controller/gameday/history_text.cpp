@@ -27,6 +27,23 @@ std::string_view mark(RunVerdict verdict, std::string_view reason) {
   }
 }
 
+// Renders the newest verdicts by month, with the year where it changes: "Sep 2026 ok, Oct ok FAIL, Jan 2027 ok".
+std::string render_trials(const std::vector<Trial>& trials, const std::string& timezone) {
+  if (trials.empty()) return "none yet";
+  const std::size_t hidden = trials.size() - std::min(trials.size(), kTrialsShown);
+  std::string text = hidden == 0 ? "" : fmt::format("{} more, ", hidden);
+  LocalMoment last;
+  for (std::size_t i = hidden; i < trials.size(); ++i) {
+    const LocalMoment at = local_moment(timezone, trials[i].at_wall_ns);
+    if (at.month != last.month || at.year != last.year) {
+      text += fmt::format("{}{}{}", i == hidden ? "" : ", ", at.month, at.year == last.year ? "" : " " + at.year);
+    }
+    last = at;
+    text += fmt::format(" {}", mark(trials[i].verdict, trials[i].reason));
+  }
+  return text;
+}
+
 // Returns a labelled line such as "  learned   TEXT", or "" if `text` is empty.
 std::string line_of(std::string_view name, const std::string& text, std::size_t width) {
   return text.empty() ? "" : hanging(fmt::format("  {:<9} ", name), text, width);
@@ -64,22 +81,6 @@ std::string render_briefly(const GameDayRecord& day, std::size_t width) {
 }
 
 }  // namespace
-
-std::string render_trials(const std::vector<Trial>& trials, const std::string& timezone) {
-  if (trials.empty()) return "none yet";
-  const std::size_t hidden = trials.size() - std::min(trials.size(), kTrialsShown);
-  std::string text = hidden == 0 ? "" : fmt::format("{} more, ", hidden);
-  LocalMoment last;
-  for (std::size_t i = hidden; i < trials.size(); ++i) {
-    const LocalMoment at = local_moment(timezone, trials[i].at_wall_ns);
-    if (at.month != last.month || at.year != last.year) {
-      text += fmt::format("{}{}{}", i == hidden ? "" : ", ", at.month, at.year == last.year ? "" : " " + at.year);
-    }
-    last = at;
-    text += fmt::format(" {}", mark(trials[i].verdict, trials[i].reason));
-  }
-  return text;
-}
 
 std::string render_histories(const Store& store, const std::vector<GameDayHistory>& histories, bool whole,
                              const Invocation& invocation, std::size_t width, bool color) {

@@ -14,7 +14,4 @@ namespace zq {
 [[nodiscard]] std::string render_histories(const Store& store, const std::vector<GameDayHistory>& histories, bool whole,
                                            const Invocation& invocation, std::size_t width, bool color);
 
-// Renders the newest verdicts by month, with the year where it changes: "Sep 2026 ok, Oct ok FAIL, Jan 2027 ok".
-[[nodiscard]] std::string render_trials(const std::vector<Trial>& trials, const std::string& timezone);
-
 }  // namespace zq

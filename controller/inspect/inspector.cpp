@@ -24,6 +24,8 @@ namespace {
 
 constexpr Nanos kDescribe = std::chrono::seconds(5);
 constexpr Nanos kCommand = std::chrono::seconds(10);
+constexpr Nanos kInspectReportTimeout = std::chrono::seconds(20);  // for the systems' configuration, and for ports
+constexpr double kInspectProbeRate = 100;                          // per second and target
 constexpr Nanos kInspectPollInterval = std::chrono::milliseconds(100);
 constexpr Nanos kLateEchoes = std::chrono::seconds(2);  // time for late replies
 constexpr Nanos kThroughput = std::chrono::seconds(3);
@@ -240,7 +242,7 @@ class Inspector {
 
   // Waits until all systems have reported their configuration, and a little longer for late replies.
   Status wait_for_systems() {
-    const MonoTime deadline = mono_now() + options_.time_limit;
+    const MonoTime deadline = mono_now() + kInspectReportTimeout;
     while (mono_now() < deadline) {
       ZQ_RETURN_IF_ERROR(pause(kInspectPollInterval));
       ZQ_RETURN_IF_ERROR(check_observers());
@@ -273,7 +275,7 @@ class Inspector {
     if (instances.empty()) return {};
     ports_.add(instances, probes_);
     for (std::size_t i = 0; i < probes_.size(); ++i) fleet_.streams().update_probes(i, probes_[i]);
-    for (const MonoTime until = mono_now() + options_.time_limit; !ports_.complete(facts_) && mono_now() < until;) {
+    for (const MonoTime until = mono_now() + kInspectReportTimeout; !ports_.complete(facts_) && mono_now() < until;) {
       ZQ_RETURN_IF_ERROR(pause(kInspectPollInterval));
     }
     return {};
@@ -305,8 +307,7 @@ class Inspector {
   }
 
   bool arm() {
-    const auto requests = arm_requests(cluster_, bare_plan(), fleet_.run(),
-                                       {.probe_rate = options_.probe_rate, .probe_port = options_.probe_port});
+    const auto requests = arm_requests(cluster_, bare_plan(), fleet_.run(), {.probe_rate = kInspectProbeRate});
     const auto replies = fleet_.faults().arm(requests, /*needs_all=*/false, options_.stop);
     bool any = false;
     for (std::size_t i = 0; i < replies.size(); ++i) {

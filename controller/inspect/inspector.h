@@ -17,13 +17,10 @@
 namespace zq {
 
 struct InspectOptions {
-  Nanos time_limit = std::chrono::seconds(20);  // wait for the systems' configuration
   Nanos paths = std::chrono::seconds(4);        // duration of path probes; 0 disables them
   Nanos connections = std::chrono::seconds(3);  // between two samples of the connections; 0 disables them
-  double probe_rate = 100;                      // per second and target
-  std::uint16_t probe_port = kPathPort;
-  bool ports = true;        // test the TCP ports of systems and instances
-  bool throughput = false;  // 3 s of TCP at full speed between each pair of zones
+  bool ports = true;                            // test the TCP ports of systems and instances
+  bool throughput = false;                      // 3 s of TCP at full speed between each pair of zones
   std::stop_token stop;
 };
 

@@ -326,13 +326,13 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
   return testbed::sync_disks(impl_->layout);
 }
 
-Result<std::vector<std::string>> testbed_names() {
+std::vector<std::string> testbed_names() {
   std::set<std::string> names;
   for (const char* root : {testbed::kRunRoot, testbed::kDataRoot}) {
     const auto found = testbed::list_directory(root);
     names.insert(found.begin(), found.end());
   }
-  return std::vector<std::string>(names.begin(), names.end());
+  return {names.begin(), names.end()};
 }
 
 std::vector<std::string> remove_abandoned_testbeds() {

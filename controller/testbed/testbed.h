@@ -92,7 +92,7 @@ class Testbed final : public Site {
 };
 
 // Returns the names of the existing testbeds.
-Result<std::vector<std::string>> testbed_names();
+[[nodiscard]] std::vector<std::string> testbed_names();
 // Removes the temporary testbeds whose commands have died, and returns a line about each.
 std::vector<std::string> remove_abandoned_testbeds();
 // Returns kRefused if another process has a run on the testbed.

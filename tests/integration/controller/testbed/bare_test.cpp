@@ -33,9 +33,7 @@ TEST(BareTestbed, ConnectsAllNodesAndLeavesNothing) {
   ASSERT_TRUE(processes);
   EXPECT_EQ(processes->size(), cluster.nodes.size()) << "one agent each";
   for (const auto& process : *processes) EXPECT_TRUE(process.alive) << process.node;
-  const auto names = testbed_names();
-  ASSERT_TRUE(names);
-  EXPECT_THAT(*names, ::testing::Contains(name));
+  EXPECT_THAT(testbed_names(), ::testing::Contains(name));
 
   EXPECT_THAT(traces_of(name), ::testing::Not(IsEmpty()));
   const Status down = testbed->down();
