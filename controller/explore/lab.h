@@ -22,6 +22,7 @@ inline constexpr const char* kSubjectLabel = "subject";
 enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung };
 [[nodiscard]] std::string_view to_string(Purpose purpose);
 
+// Says what a run was for. It is stored as the labels of that run.
 struct TrialKey {
   Purpose purpose{};
   std::string trial = {};    // its name; for the control of a trial, that trial's
@@ -76,6 +77,7 @@ struct Rate {
 };
 [[nodiscard]] Rate rate_of(std::span<const TrialRecord> records, const TrialKey& key);
 
+// Runs the trials of a search. ClusterLab does so on a cluster, and unit tests simulate it.
 class Lab {
  public:
   virtual ~Lab() = default;

@@ -9,6 +9,7 @@
 
 namespace zq::explore {
 
+// A property of links that the search worsens. Its values are in `unit`, and a rung is one that is always measured.
 struct Dimension {
   std::string name, unit;
   std::string key, suffix;                                 // of the impairment in an experiment file
@@ -18,6 +19,7 @@ struct Dimension {
 };
 [[nodiscard]] const std::vector<Dimension>& dimensions();
 
+// The runs at one value of a dimension, counted by their result.
 struct LadderPoint {
   double value = 0;
   std::size_t served = 0, failed = 0, undecided = 0;
@@ -29,6 +31,7 @@ struct LadderPoint {
   }
 };
 
+// The measurements of one dimension.
 struct Ladder {
   const Dimension& dimension;
   std::vector<LadderPoint> points = {};  // from mild to severe

@@ -50,6 +50,7 @@ inline constexpr std::array<StepKind, 13> kKinds{{{"drop", "partition of", "part
                                                   {"stall", "disk stall of", "stall", "disk-stall"}}};
 // `name` must be that of a kind.
 [[nodiscard]] const StepKind& step_kind(std::string_view name);
+// Returns whether a step of this kind can have the shape on this subject.
 [[nodiscard]] bool applies(const Subject& subject, const Shape& shape, std::string_view kind);
 
 // `length` is "brief", "election", "long", "failover" (until there is a new leader) or a duration.
@@ -66,6 +67,8 @@ using Trial = std::vector<Step>;  // a control trial has no step
 Result<Trial> steps_of_trial(std::string_view name);
 // Also checks that the steps fit the subject, and lists the choices if they do not.
 Result<Trial> parse_trial(const Subject& subject, std::string_view name);
+// Returns a title such as "A partition of the leader for 8 s". Like length_of() and trial_file(), it needs a trial that
+// parse_trial() accepts, and a subject with the bounds of its survey.
 [[nodiscard]] std::string title_of(const Subject& subject, const Trial& trial);
 // Returns the longest time for which its faults can last.
 [[nodiscard]] Nanos length_of(const Subject& subject, const Trial& trial);

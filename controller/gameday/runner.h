@@ -44,6 +44,7 @@ struct ExpectedRun {
   Nanos lasts{};  // an estimate: phase lengths may depend on the live cluster's timeouts
 };
 
+// The clock and the cluster of a game day. All functions must be set.
 struct GameDayWorld {
   std::function<std::int64_t()> wall_now;  // wall-clock time, like wall_now_ns()
   std::function<Result<WindowAnswer>(std::chrono::sys_seconds, Nanos lasts)> may_run;

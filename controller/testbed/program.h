@@ -24,6 +24,7 @@ struct ReadyCheck {
   std::string netns;
 };
 
+// One process of a testbed, with all that is needed to start it again. The state file stores it, without `ready`.
 struct Launch {
   std::string node;
   std::string name;

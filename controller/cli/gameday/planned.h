@@ -33,7 +33,7 @@ Result<GameDay> read_trusted_game_day(const std::string& path);
 // Resolves a path in a game day file relative to that file's directory. Returns built-in names unchanged.
 [[nodiscard]] std::string seen_from(const GameDay& day, const std::string& name);
 
-// Loads and plans a game day without contacting the cluster. `file` is resolved by game_day_file(). Fails with kInput
+// Loads and plans a game day, and injects no fault. `file` is resolved by game_day_file(). Fails with kInput
 // or kRefused and the position of the mistake, which may be in a referenced file.
 Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimits& flags = {});
 

@@ -72,7 +72,7 @@ struct External {
   NodeSet backends = {};  // all that a balancer forwards to; empty: it may connect to any address
 };
 
-// Authentication and TLS settings. They only refer to secrets, which controller/access reads when a run starts.
+// Authentication and TLS settings. They only refer to secrets, which resolve_access() reads when a run starts.
 struct AccessSpec {
   std::string credentials;  // see secret_reference.h; empty = none
   std::string auth;         // basic, dcos or bearer; empty = inferred from the credentials

@@ -8,7 +8,7 @@
 namespace zq {
 
 // Reports every problem that shows without contacting the cluster: unmet needs, empty selections, and unknown names or
-// systems. All errors are kInput.
+// systems. The error is kInput, with the refusal code kNeedsNotMet.
 Status check_against(const Experiment& experiment, const Cluster& cluster);
 
 }  // namespace zq
