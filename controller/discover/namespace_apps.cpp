@@ -35,8 +35,6 @@ const char* describe_obstacle(NoRequests obstacle) {
   return "is closed by a NetworkPolicy to the nodes, where the clients run; allow their addresses with an ipBlock";
 }
 
-bool is_pod_ready(const json* pod) { return condition_of(*pod, "Ready") == "True"; }
-
 // Without a budget, nothing tells a quorum from independent replicas. That is too little for `check` to predict a
 // failure, but enough to doubt a pass. Two members gain nothing by voting, and a single ready one has standbys.
 bool may_be_quorum(const PodWorkload& workload, const PodList& members) {

@@ -22,7 +22,6 @@ constexpr double kProbeConnectionRate = 12;
 constexpr double kLongestProbeSeconds = 10;
 
 bool is_tcp_port(const json& port) { return json_string(port, {"protocol"}).value_or("TCP") == "TCP"; }
-bool is_ready_pod(const json* pod) { return condition_of(*pod, "Ready") == "True"; }
 
 // Returns the port that `holder[key]` gives by number or by name; 0 if the pod has none of that name.
 double pod_port(const json& pod, const json& holder, std::string_view key) {
@@ -137,7 +136,7 @@ std::optional<IpAddress> ServiceRoute::cluster_ip() const {
 
 std::optional<NoRequests> ServiceRoute::obstacle(const json& port) const {
   if (!cluster_ip()) return NoRequests::kHeadless;
-  if (std::ranges::none_of(pods_, is_ready_pod)) return NoRequests::kNotReady;
+  if (std::ranges::none_of(pods_, is_pod_ready)) return NoRequests::kNotReady;
   if (text_at(service_, {"spec", "internalTrafficPolicy"}) == "Local" && !has_pod_on_each_client())
     return NoRequests::kNodeLocal;
   if (std::ranges::any_of(pods_, [&](const json* pod) { return is_closed(*pod, pod_port(*pod, port, "targetPort")); }))
@@ -173,7 +172,7 @@ std::variant<ServiceSpec, NoRequests> ServiceRoute::probe_service() const {
 bool ServiceRoute::has_pod_on_each_client() const {
   std::set<std::string> nodes;
   for (const json* pod : pods_) {
-    if (is_ready_pod(pod)) nodes.insert(text_at(*pod, {"spec", "nodeName"}));
+    if (is_pod_ready(pod)) nodes.insert(text_at(*pod, {"spec", "nodeName"}));
   }
   return std::ranges::all_of(clients_, [&](const Node* node) { return nodes.contains(node->name); });
 }

@@ -73,14 +73,12 @@ std::vector<SelectedPod> parse_selected_pods(const Cluster& cluster, const nlohm
                    .uid = static_uid.value_or(metadata("uid")),
                    .node = node,
                    .runs = phase == "Running",
-                   .ends = phase == "Succeeded" || phase == "Failed" || !metadata("deletionTimestamp").empty(),
+                   .ends = fields::has_pod_ended(item) || !metadata("deletionTimestamp").empty(),
                    .host_network = json_bool(item, {"spec", "hostNetwork"}).value_or(false),
                    .control_plane = static_uid && labels["tier"] == "control-plane",
                    .is_ours = labels["app.kubernetes.io/name"].starts_with("zonequake") ||
                               (own_name != nullptr && metadata("name") == own_name)});
-    for (const nlohmann::json& entry : json_list(item, {"status", "podIPs"})) {
-      if (const auto address = IpAddress::parse(text_at(entry, {"ip"}))) all.back().addresses.push_back(*address);
-    }
+    all.back().addresses = fields::ips_of_pod(item);
   }
   return all;
 }
@@ -132,9 +130,8 @@ Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& 
 }
 
 std::optional<double> toleration_of_node_loss(const nlohmann::json& pod) {
-  const std::string phase = text_at(pod, {"status", "phase"});
   const bool is_static = json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"}).has_value();
-  if (is_static || phase == "Succeeded" || phase == "Failed") return std::nullopt;
+  if (is_static || fields::has_pod_ended(pod)) return std::nullopt;
   std::optional<double> shortest;
   for (const char* const taint : {fields::kUnreachableTaint, fields::kNotReadyTaint}) {
     const std::optional<double> tolerated = fields::seconds_until_eviction(pod, taint);

@@ -8,7 +8,7 @@
 #include "agent/base/url.h"
 #include "agent/os/clocks.h"
 #include "controller/kubernetes/fault_targets.h"
-#include "controller/systems/common/json.h"
+#include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -26,12 +26,9 @@ std::string cannot_find_members(const SystemSpec& system) {
 Result<ListedMembers> parse_member_pods(const Cluster& cluster, const SystemSpec& system, const nlohmann::json& items) {
   ListedMembers listed;
   for (const nlohmann::json& item : items) {
-    if (const std::string phase = text_at(item, {"status", "phase"}); phase == "Succeeded" || phase == "Failed")
-      continue;
+    if (fields::has_pod_ended(item)) continue;
     MemberPod pod{.name = text_at(item, {"metadata", "name"}), .uid = text_at(item, {"metadata", "uid"})};
-    for (const nlohmann::json& entry : json_list(item, {"status", "podIPs"})) {
-      if (const auto address = IpAddress::parse(text_at(entry, {"ip"}))) pod.addresses.push_back(*address);
-    }
+    pod.addresses = fields::ips_of_pod(item);
     if (pod.addresses.empty()) {
       listed.starting.push_back(pod.name);
       continue;

@@ -203,7 +203,7 @@ class FactReader {
       const auto member = std::ranges::find(facts_.members, text_at(*pod, {"spec", "nodeName"}), &MemberFacts::id);
       if (member == facts_.members.end()) continue;
       zones.insert(member->zone.value_or(""));
-      if (member->active && condition_of(*pod, "Ready") == "True") app.ready_on.push_back(member->id);
+      if (member->active && is_pod_ready(pod)) app.ready_on.push_back(member->id);
     }
     if (zones.size() != 1) return;
     for (const PodWorkload& other : workloads_) {

@@ -43,6 +43,21 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
   }
   return "";
 }
+// Returns whether the condition Ready of a pod is true. `pod` must not be null.
+[[nodiscard]] inline bool is_pod_ready(const nlohmann::json* pod) { return condition_of(*pod, "Ready") == "True"; }
+// Returns whether all containers of a pod have terminated and will not restart.
+[[nodiscard]] inline bool has_pod_ended(const nlohmann::json& pod) {
+  const std::string phase = text_at(pod, {"status", "phase"});
+  return phase == "Succeeded" || phase == "Failed";
+}
+// Returns the addresses of a pod, at most one for each IP family.
+[[nodiscard]] inline std::vector<IpAddress> ips_of_pod(const nlohmann::json& pod) {
+  std::vector<IpAddress> addresses;
+  for (const nlohmann::json& entry : json_list(pod, {"status", "podIPs"})) {
+    if (const auto address = IpAddress::parse(text_at(entry, {"ip"}))) addresses.push_back(*address);
+  }
+  return addresses;
+}
 // Returns a Node's zone and region, from the current labels or else the deprecated ones.
 [[nodiscard]] inline TopologyLabels node_topology(const nlohmann::json& node) {
   const auto label = [&](const std::string& level) {

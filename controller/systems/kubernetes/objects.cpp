@@ -61,11 +61,10 @@ bool has_ordinal_of(const std::string& name, const std::string& pod) {
 }
 
 std::string state_of(const json& pod) {
-  const std::string phase = text_at(pod, {"status", "phase"});
-  if (phase == "Succeeded" || phase == "Failed") return "ended";
+  if (has_pod_ended(pod)) return "ended";
   if (json_string(pod, {"metadata", "deletionTimestamp"})) return "terminating";
-  if (phase == "Pending") return "pending";
-  return condition_of(pod, "Ready") == "True" ? "running" : "unready";
+  if (text_at(pod, {"status", "phase"}) == "Pending") return "pending";
+  return is_pod_ready(&pod) ? "running" : "unready";
 }
 
 }  // namespace

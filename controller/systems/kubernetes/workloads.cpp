@@ -55,10 +55,7 @@ AppOwner owner_of(const json& pod) {
   return {.kind = "Pod", .name = object_name(pod)};
 }
 
-bool is_live(const json& pod) {
-  const std::string phase = text_at(pod, {"status", "phase"});
-  return phase != "Succeeded" && phase != "Failed" && !json_string(pod, {"metadata", "deletionTimestamp"});
-}
+bool is_live(const json& pod) { return !has_pod_ended(pod) && !json_string(pod, {"metadata", "deletionTimestamp"}); }
 
 unsigned desired_pods(const json& controller) {
   return static_cast<unsigned>(
