@@ -19,7 +19,7 @@ class RunObjects {
   // Fails with kRefused if it may belong to a run that is just starting. The caller must first make sure that no run
   // holds the nodes.
   Status claim() const;
-  // Checks that the agents can query the user's own apps, replaces all canaries, and waits until they are ready. The
+  // Checks that the selectors of the user's apps match pods, replaces all canaries, and waits until they are ready. The
   // error says why a pod is not.
   Status deploy() const;
   // Deletes the canaries and the ConfigMap.

@@ -128,7 +128,7 @@ class Adapter {
   [[nodiscard]] virtual std::map<std::string, Bound> bounds() const = 0;
   // Returns the modes that the system may report, or that the cluster file sets.
   [[nodiscard]] virtual SystemModes modes() const { return {}; }
-  // Returns true once the probes have reported the inputs of timers() and version(). Also waits for the inputs of
+  // Returns true once the probes have reported the inputs of bounds() and version(). Also waits for the inputs of
   // members(), but only for kinds of systems that always report their members when healthy.
   [[nodiscard]] virtual bool ready() const = 0;
   [[nodiscard]] virtual std::vector<ObserverProblem> problems() const { return {}; }

@@ -8,8 +8,8 @@
 
 namespace zq {
 
-// Returns the members that vote, or voters_of() if the list does not say. Each is either unobserved or assumed to be
-// up.
+// Returns the members that vote, or assumed_voters() if the list does not say. Each is either unobserved or assumed to
+// be up.
 [[nodiscard]] std::vector<Voter> voters_among(const Cluster& cluster, const SystemSpec& system,
                                               const std::vector<Member>& members);
 
