@@ -14,6 +14,8 @@ namespace {
 constexpr Nanos kQuiet = std::chrono::milliseconds(20);
 constexpr Nanos kTendEach = std::chrono::milliseconds(200);
 constexpr const char* kEndedFirst = "a step of a process fault was skipped: the run ended first";
+// The controller heals when the last scheduled undo is due, and its clock may be ahead by this much.
+constexpr Nanos kEarlyHeal = std::chrono::milliseconds(100);
 // If an action that reverts a fault is this late, the guardian process reverts the fault instead.
 constexpr Nanos kLateUndo = std::chrono::seconds(5);
 // systemd may be slow, and requests are repeated after it re-executes itself.
@@ -129,7 +131,11 @@ Status ProcessControl::undo() {
     if (ended_) return {};
     ended_ = true;
     for (Item& item : items_) {
-      if (item.waits()) finish(item, kEndedFirst);
+      if (!item.waits()) continue;
+      // revert_all() does the work of such an undo, and reports its errors.
+      const bool is_due_undo = undoes(item.result.action.verb) && item.result.action.at <= mono_now() + kEarlyHeal;
+      if (is_due_undo) item.result.began = mono_now();
+      finish(item, is_due_undo ? "" : kEndedFirst);
     }
     update_guardian();
   }

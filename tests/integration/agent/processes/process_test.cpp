@@ -267,6 +267,18 @@ TEST_F(ProcessFaults, TheEndOfTheRunResumesAndDropsWhatHasNotBegun) {
   check(control_.undo());
 }
 
+TEST_F(ProcessFaults, AHealThatOvertakesTheScheduledUndoIsNoFailure) {
+  cgroup_.add(ticker_.process().pid());
+  check(control_.act({on(cgroup_, ProcessVerb::kPause)}, 5s));
+  check(control_.schedule({on(cgroup_, ProcessVerb::kResume, mono_now() + 90ms)}));
+  check(control_.undo());
+  EXPECT_FALSE(cgroup_.frozen());
+  for (const ProcessResult& result : control_.results()) {
+    EXPECT_EQ(result.error, "");
+    EXPECT_NE(result.began, MonoTime{});
+  }
+}
+
 TEST_F(ProcessFaults, ANewScheduleReplacesWhatHasNotBegunAndRepeatsNothing) {
   cgroup_.add(ticker_.process().pid());
   const auto pause = on(cgroup_, ProcessVerb::kPause, mono_now());
