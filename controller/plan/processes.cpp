@@ -46,19 +46,6 @@ Status check_beside_stall(const NodeFault& stall, const NodeFault& other, const 
               format_duration(kRestartBeforeStall), format_duration(kStallBeforePower));
 }
 
-NodeSet nodes_with_hit_voters(const ProcessStep& step, const SystemSpec& system) {
-  NodeSet nodes;
-  for (const auto& [node, pods] : step.pods) {
-    if (has_member_of(system, pods)) nodes.insert(node);
-  }
-  // An offline plan has no pods.
-  const bool hits_voters = step.part.empty() || (step.component != nullptr && step.component->votes) ||
-                           (system.is_in_pods() && step.pods.empty());
-  if (hits_voters && (step.system.empty() || step.system == system.name))
-    nodes.insert(step.nodes.begin(), step.nodes.end());
-  return nodes;
-}
-
 class ProcessPlanner {
  public:
   ProcessPlanner(const PlanInput& input, Plan& plan) : input_(input), plan_(plan) {}
@@ -241,6 +228,19 @@ class ProcessPlanner {
 
 Status plan_processes(const PlanInput& input, const std::vector<ResolvedFault>& faults, Plan& plan) {
   return ProcessPlanner(input, plan).run(faults);
+}
+
+NodeSet nodes_with_hit_voters(const ProcessStep& step, const SystemSpec& system) {
+  NodeSet nodes;
+  for (const auto& [node, pods] : step.pods) {
+    if (has_member_of(system, pods)) nodes.insert(node);
+  }
+  // An offline plan has no pods.
+  const bool hits_voters = step.part.empty() || (step.component != nullptr && step.component->votes) ||
+                           (system.is_in_pods() && step.pods.empty());
+  if (hits_voters && (step.system.empty() || step.system == system.name))
+    nodes.insert(step.nodes.begin(), step.nodes.end());
+  return nodes;
 }
 
 NodeSet dead_nodes(const Plan& plan, const SystemSpec& system, Nanos at) {

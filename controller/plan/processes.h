@@ -14,6 +14,8 @@ namespace zq {
 // node is still down at the end.
 Status plan_processes(const PlanInput& input, const std::vector<ResolvedFault>& faults, Plan& plan);
 
+// Returns the nodes on which the step acts on a voting process of the system.
+[[nodiscard]] NodeSet nodes_with_hit_voters(const ProcessStep& step, const SystemSpec& system);
 // Returns the nodes on which the system is down at that instant: killed, stopped, paused, stalled, powered off or
 // targeted by a hook. A restarted process counts as down until the end of that phase.
 [[nodiscard]] NodeSet dead_nodes(const Plan& plan, const SystemSpec& system, Nanos at);

@@ -5,6 +5,7 @@
 
 #include "agent/base/list.h"
 #include "controller/plan/evaluate.h"
+#include "controller/plan/processes.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/plan/safety/quorum.h"
 #include "controller/run/offline_plan.h"
@@ -87,8 +88,8 @@ class VoterGrace {
   [[nodiscard]] bool is_silenced_by_plan(NodeId node) const {
     if (plan_.disconnected.contains(node) && run_.fleet.streams().is_away(node)) return true;
     return std::ranges::any_of(plan_.processes, [&](const ProcessStep& step) {
-      return step.hook.empty() && !facts_of(step.verb).ends_processes() && contains(step.nodes, node) &&
-             step.at <= now_ && now_ < step.undo_at + bound("election_max");
+      return step.hook.empty() && !facts_of(step.verb).ends_processes() && step.at <= now_ &&
+             now_ < step.undo_at + bound("election_max") && nodes_with_hit_voters(step, system_).contains(node);
     });
   }
 

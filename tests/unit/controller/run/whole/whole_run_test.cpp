@@ -1076,6 +1076,20 @@ TEST(WholeRun, FlappingDoesNotExcuseAVoterThatStopsServing) {
   EXPECT_LE(to_seconds(s.healed_after()), 3 + 2 * s.record.variables.at("election_max"));
 }
 
+// In the simulation, any pause on a node also silences its etcd.
+TEST(WholeRun, ThePauseOfAnotherSystemDoesNotExcuseASilentVoter) {
+  Scenario s;
+  s.cluster_text.insert(0, "system_folders = ['" ZQ_SOURCE_DIR "/tests/support/systems']\n");
+  s.cluster_text +=
+      "[[system]]\nname = 'roster'\nkind = 'roster'\nnodes = 'all'\nendpoint = '{ip}:1'\nunit = 'r.service'";
+  s.does.roster = R"(["a1", "b1", "c1"])";
+  s.fault = fmt::format("{}\nsystem = 'roster'", kPauseB);
+  s.does.later = [&s] { break_third_voter(s, zonequake::Observation::REFUSED); };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.record.end_cause, kQuorumLost);
+  EXPECT_THAT(s.outcome.reason, testing::HasSubstr("no majority of etcd"));
+}
+
 TEST(WholeRun, JudgesWithTheVotersAtTheEndOfTheBaseline) {
   Scenario s;
   s.settings = "limits.quorum_loss = true\n[steady]\nholds = ['min(shop.ok) == 1']\ntimeout = '60s'";
