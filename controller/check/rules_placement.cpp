@@ -331,8 +331,10 @@ void masters_in_zones(const CheckInput& input, CheckResult& result) {
   const std::size_t quorum = masters.size() / 2 + 1;
   result.seen.push_back(fmt::format("{} masters in {} zones ({})", masters.size(), zones.size(), zones_text(zones)));
   for (const auto& [zone, names] : zones) {
-    if (names.size() < quorum) continue;
-    blame(result, fmt::format("zone {} holds a full quorum of {} masters ({})", zone, quorum, fmt::join(names, " ")));
+    const std::size_t left = masters.size() - names.size();
+    if (left >= quorum) continue;
+    blame(result, fmt::format("losing zone {} ({}) leaves {} of {} masters, fewer than the quorum of {}", zone,
+                              fmt::join(names, " "), left, masters.size(), quorum));
   }
 }
 
