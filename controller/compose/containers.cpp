@@ -112,6 +112,11 @@ Container inspected_container(const json& object, std::map<std::string, std::str
   if (const int most = integer_at(object, {"HostConfig", "RestartPolicy", "MaximumRetryCount"}); most > 0)
     container.restart += fmt::format(":{}", most);
   read_network_settings(object, container);
+  for (const json& mount : json_list(object, {"Mounts"})) {
+    const std::string source = json_string(mount, {"Name"}).value_or(text_at(mount, {"Source"}));
+    if (source.empty()) continue;  // a tmpfs
+    container.mounts.push_back({source, text_at(mount, {"Destination"}), json_bool(mount, {"RW"}).value_or(true)});
+  }
   return container;
 }
 

@@ -17,6 +17,12 @@ inline constexpr const char* kNumberLabel = "zonequake.number";
 // "holder", or "job" for a container that is on no node.
 inline constexpr const char* kRoleLabel = "zonequake.role";
 
+struct ContainerMount {
+  std::string source;  // the name of a volume, or a path of the host
+  std::string target;
+  bool is_writable = true;
+};
+
 struct Container {
   struct Address {
     IpAddress host;
@@ -43,6 +49,7 @@ struct Container {
   int pid = 0, exit_code = 0;
   std::string restart = {};                            // the policy, as for `docker update --restart`
   std::string log = {}, hosts = {}, resolv_conf = {};  // paths; `log` is empty unless the driver is json-file
+  std::vector<ContainerMount> mounts = {};             // also those of its image and of `volumes_from`
 
   [[nodiscard]] std::string name() const;
   [[nodiscard]] bool has_ended() const { return pid == 0 && state != "restarting"; }

@@ -6,7 +6,6 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
-#include "controller/compose/containers.h"
 
 namespace zq::compose {
 namespace {
@@ -41,29 +40,31 @@ bool has_socket_in(const RunningContainer& container, std::string folder) {
   return has(" ") || (folder.starts_with("/run/") && has(" /var"));
 }
 
-std::map<std::string, MountedSource> mounted_sources(const nlohmann::json& model,
-                                                     const std::vector<RunningContainer>& running) {
+std::map<std::string, MountedSource> mounted_sources(const std::vector<RunningContainer>& running) {
   std::map<std::string, MountedSource> sources;
   for (const RunningContainer& container : running) {
-    for (const nlohmann::json& mount : json_list(model, {"services", container.service, "volumes"})) {
-      MountedSource& source = sources[text_at(mount, {"source"})];
+    for (const ContainerMount& mount : container.mounts) {
+      MountedSource& source = sources[mount.source];
       source.nodes.insert(container.node);
-      source.is_written |= !json_bool(mount, {"read_only"}).value_or(false);
-      if (has_socket_in(container, text_at(mount, {"target"}))) source.with_socket.insert(container.node);
+      source.is_written |= mount.is_writable;
+      if (has_socket_in(container, mount.target)) source.with_socket.insert(container.node);
     }
   }
-  sources.erase("");  // anonymous volumes are not shared
   return sources;
+}
+
+// Returns whether any side of the fault has some of the nodes, but not all.
+bool separates(const Cluster& cluster, const PlannedFault& fault, const std::set<std::string>& nodes) {
+  return std::ranges::any_of(fault.sides, [&](const NodeSet& side) {
+    const auto inside = std::ranges::count_if(side, [&](NodeId id) { return nodes.contains(cluster.nodes[id].name); });
+    return inside > 0 && inside < std::ssize(nodes);
+  });
 }
 
 bool avoids_fault_through_host(const Cluster& cluster, const Plan& plan, const ConnectionGroup& group) {
   if (group.dialed_port == 0 || group.peer_node.empty() || plan.external_ids.outside != 0) return false;
   return std::ranges::any_of(plan.faults, [&](const PlannedFault& fault) {
-    const auto is_end = [&](NodeId id) {
-      return cluster.nodes[id].name == group.node || cluster.nodes[id].name == group.peer_node;
-    };
-    return fault.packets && group.node != group.peer_node && !fault.sides.empty() &&
-           std::ranges::count_if(fault.sides.front(), is_end) == 1;
+    return fault.packets && separates(cluster, fault, {group.node, group.peer_node});
   });
 }
 
@@ -73,7 +74,7 @@ Findings assess_containers(const Cluster& cluster, const Plan& plan, const std::
   Findings findings;
   if (cluster.compose() == nullptr || plan.faults.empty()) return findings;
   const nlohmann::json model = parse_json(cluster.compose()->model);
-  const std::map<std::string, MountedSource> sources = mounted_sources(model, running);
+  const std::map<std::string, MountedSource> sources = mounted_sources(running);
   std::vector<std::string> spared = spared_containers(cluster, plan, model);
   for (const PlannedFault& fault : plan.faults) {
     if (fault.sides.empty() || fault.sides.front().empty()) continue;
@@ -86,7 +87,7 @@ Findings assess_containers(const Cluster& cluster, const Plan& plan, const std::
                                 fmt::join(side, ", "))});
     }
     for (const auto& [name, source] : sources) {
-      if (std::ranges::none_of(source.nodes, is_inside) || std::ranges::all_of(source.nodes, is_inside)) continue;
+      if (!separates(cluster, fault, source.nodes)) continue;
       if (source.is_written) add_once(spared, "the shared volume " + name);
       if (fault.processes || source.with_socket.empty()) continue;
       findings.add({FindingCode::kServiceAroundFault,

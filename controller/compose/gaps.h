@@ -1,6 +1,7 @@
 // Finds what the faults of a run on a Compose project leave out. Other clusters have no such findings.
 #pragma once
 
+#include "controller/compose/containers.h"
 #include "controller/plan/plan.h"
 #include "results/records/connections.h"
 #include "results/records/findings.h"
@@ -10,6 +11,7 @@ namespace zq::compose {
 struct RunningContainer {
   std::string node, service;
   std::string unix_sockets = {};  // the text of its /proc/net/unix
+  std::vector<ContainerMount> mounts = {};
 };
 
 // Names the containers and the shared volumes that the plan does not take away. A side of a fault on which nothing

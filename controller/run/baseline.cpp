@@ -235,9 +235,12 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   PodEvidence pods = begin_pod_evidence(run);
   FollowedLogs logs = follow_logs(run);
   NodeSet sampled = begin_sampling_connections(run);
+  ZQ_TRY(const auto containers, testbed::project_containers(run.cluster));
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
-  if (run.cluster.compose() != nullptr)
-    run.log.merge(compose::assess_containers(run.cluster, preparation.plan, testbed::running_containers(run.site)));
+  if (run.cluster.compose() != nullptr) {
+    run.log.merge(
+        compose::assess_containers(run.cluster, preparation.plan, testbed::running_containers(run.site, containers)));
+  }
   baseline.flow_seed = flow_seed;
   baseline.pods = std::move(pods);
   baseline.logs = std::move(logs);

@@ -166,12 +166,22 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
   return {};
 }
 
-std::vector<compose::RunningContainer> running_containers(const Site& site) {
+Result<std::vector<compose::Container>> project_containers(const Cluster& cluster) {
+  if (cluster.compose() == nullptr) return {};
+  return compose::read_containers({cluster.compose()->engine}, project_name(cluster));
+}
+
+std::vector<compose::RunningContainer> running_containers(const Site& site,
+                                                          const std::vector<compose::Container>& inspected) {
   std::vector<compose::RunningContainer> running;
   for (const Site::ProcessInfo& process : site.status().value_or(std::vector<Site::ProcessInfo>())) {
     if (!process.alive || process.cgroup.empty()) continue;
     running.push_back(
         {process.node, process.name, read_file(fmt::format("/proc/{}/net/unix", process.pid)).value_or("")});
+    for (const compose::Container& container : inspected) {
+      if (!container.is_holder && container.node == process.node && container.service == process.name)
+        running.back().mounts = container.mounts;
+    }
   }
   return running;
 }
@@ -269,7 +279,7 @@ Status ProjectControl::prepare_run() {
 
 Result<Cluster> locate_containers(const Cluster& cluster) {
   if (cluster.compose() == nullptr) return cluster;
-  ZQ_TRY(const auto containers, compose::read_containers({cluster.compose()->engine}, project_name(cluster)));
+  ZQ_TRY(const auto containers, project_containers(cluster));
   return compose::with_addresses(cluster, containers);
 }
 

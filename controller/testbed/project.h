@@ -24,8 +24,11 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
 // Works like compose::with_addresses() for a cluster whose testbed is up. Returns any but a project unchanged.
 Result<Cluster> locate_containers(const Cluster& cluster);
 
-// Returns the containers that have a process now.
-[[nodiscard]] std::vector<compose::RunningContainer> running_containers(const Site& site);
+// Asks Docker for the containers of the cluster's Compose project. Other clusters have none.
+Result<std::vector<compose::Container>> project_containers(const Cluster& cluster);
+// Returns the containers that have a process now, with their mounts from `inspected`. It does not wait for Docker.
+[[nodiscard]] std::vector<compose::RunningContainer> running_containers(
+    const Site& site, const std::vector<compose::Container>& inspected);
 
 // Removes the copy, or what the agents have left in the user's containers. The agents must have ended.
 Status leave_project(const State& state);

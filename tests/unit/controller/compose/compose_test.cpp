@@ -182,15 +182,25 @@ TEST_F(ComposeProject, TheLossOfAFinishedJobIsNoPass) {
 }
 
 TEST_F(ComposeProject, ASocketInASharedVolumeLeadsAroundANetworkFault) {
-  for (const char* const service : {"app", "db"})
-    model_["services"][service]["volumes"][0] = {{"source", "data"}, {"target", "/var/run/db"}};
-  const RunningContainer app{"app-1", "app"}, db{"db-1", "db", "0001 01 4711 /run/db/socket\n"};
+  const std::vector mounts{ContainerMount{"data", "/var/run/db"}};
+  const RunningContainer app{"app-1", "app", "", mounts}, db{"db-1", "db", "0001 01 4711 /run/db/socket\n", mounts};
   EXPECT_THAT(without_db({app, db}).codes(), testing::Contains(FindingCode::kServiceAroundFault));
   EXPECT_FALSE(without_db({app, db}, /*kills=*/true).has(FindingEffect::kInconclusive));
   EXPECT_FALSE(without_db({db}).has(FindingEffect::kInconclusive));
-  const Findings only_files = without_db({app, RunningContainer{"db-1", "db", "0001 01 4711 /run/dbus/socket\n"}});
+  const Findings only_files =
+      without_db({app, RunningContainer{"db-1", "db", "0001 01 4711 /run/dbus/socket\n", mounts}});
   EXPECT_FALSE(only_files.has(FindingEffect::kInconclusive));
   EXPECT_THAT(only_files.texts(FindingEffect::kNote), ElementsAre(HasSubstr("the shared volume data")));
+}
+
+// The model lacks those of images and of `volumes_from`.
+TEST_F(ComposeProject, DockerReportsTheMounts) {
+  const auto containers = inspected_containers(parse_json(R"([{"Mounts": [
+    {"Type": "volume", "Name": "4f2a", "Source": "/var/lib/docker/volumes/4f2a/_data", "Destination": "/a", "RW": true},
+    {"Type": "bind", "Source": "/srv", "Destination": "/b", "RW": false},
+    {"Type": "tmpfs", "Source": "", "Destination": "/c", "RW": true}]}])"));
+  EXPECT_THAT(containers.at(0).mounts,
+              ElementsAre(testing::FieldsAre("4f2a", "/a", true), testing::FieldsAre("/srv", "/b", false)));
 }
 
 TEST_F(ComposeProject, NamesDependenciesOutsideTheProject) {
@@ -216,6 +226,8 @@ TEST_F(ComposeProject, ACallThroughAPublishedPortAvoidsAFaultThatSparesTheHost) 
   EXPECT_TRUE(avoids("db-1"));
   EXPECT_TRUE(avoids("app-1"));
   EXPECT_FALSE(avoids("app-2"));
+  for (const char* const node : {"app-1", "db-1"}) plan.faults.front().sides.push_back(NodeSet{id_of(cluster, node)});
+  EXPECT_TRUE(assess_outside_peers(cluster, plan, {call}).has(FindingEffect::kInconclusive)) << "between later sides";
   plan.external_ids.outside = 2;
   EXPECT_FALSE(avoids("db-1"));
 }
