@@ -252,17 +252,19 @@ Draft make_draft(const std::vector<AgentNode>& agents, const std::vector<ListedS
 std::string general_endpoint(const std::string& endpoint, const std::vector<DraftNode>& nodes) {
   const std::string host = host_of_address(endpoint);
   if (host.empty() || endpoint.find('{') != std::string::npos) return endpoint;
-  std::string general = endpoint;
+  const auto replace_host = [&](const std::string& written, const char* placeholder) {
+    const std::size_t scheme = endpoint.find("://");
+    const std::size_t at = endpoint.find(written, scheme == std::string::npos ? 0 : scheme);
+    return at == std::string::npos ? endpoint : std::string(endpoint).replace(at, written.size(), placeholder);
+  };
   if (const auto address = IpAddress::parse(host)) {
     const auto is_its = [&](const DraftNode& node) {
       return !node.addresses.empty() && node.addresses.front() == *address;
     };
     if (std::ranges::none_of(nodes, is_its)) return endpoint;
-    replace_all(general, address->is_v4() ? host : "[" + host + "]", "{ip}");
-  } else if (std::ranges::find(nodes, host, &DraftNode::name) != nodes.end()) {
-    replace_all(general, host, "{name}");
+    return replace_host(address->is_v4() ? host : "[" + host + "]", "{ip}");
   }
-  return general;
+  return std::ranges::find(nodes, host, &DraftNode::name) != nodes.end() ? replace_host(host, "{name}") : endpoint;
 }
 
 }  // namespace zq

@@ -236,6 +236,7 @@ TEST(Draft, AnEndpointIsGeneralOnlyAtTheAddressThatThePlaceholderStandsFor) {
   EXPECT_EQ(general_endpoint("http://10.1.0.1:5050", nodes), "http://{ip}:5050");
   EXPECT_EQ(general_endpoint("http://10.9.0.1:5050", nodes), "http://10.9.0.1:5050");
   EXPECT_EQ(general_endpoint("http://m1:5050", nodes), "http://{name}:5050");
+  EXPECT_EQ(general_endpoint("http://m1/m1", nodes), "http://{name}/m1");
 }
 
 TEST(Draft, AUselessAddressBelongsToNoNode) {
