@@ -209,7 +209,7 @@ class SlurmAdapter final : public SystemAdapter {
     if (reported) {
       workers_ = names_of(reported->nodes);
       up = leads = 1;
-    } else if (seen.body().find("standby") != std::string::npos) {
+    } else if (seen.body().find("in standby mode") != std::string::npos) {
       up = 1;
       leads = 0;
     } else if (seen.body().find("connect failure") != std::string::npos) {

@@ -86,6 +86,11 @@ TEST_F(SlurmTest, ABackupStandsByAndKnowsNothing) {
   EXPECT_EQ(adapter_->leader(), std::nullopt) << "two lead";
 }
 
+TEST_F(SlurmTest, AWorkersNameDoesNotMakeAControllerABackup) {
+  const auto seen = ask(kSlurmM1, "view", "node|standby1|idle\n" + fixture("slurm-view-silent-controller.txt"), 1);
+  EXPECT_EQ(value_of(seen, "master.leads", {}), std::nullopt);
+}
+
 TEST_F(SlurmTest, ADeadControllerLeadsNothingAndASilentOneMay) {
   ask(kSlurmM1, "view", fixture("slurm-view.txt"));
   const auto dead = ask(kSlurmM1, "view", fixture("slurm-view-dead.txt"), 1);
