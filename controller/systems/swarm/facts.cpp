@@ -77,6 +77,8 @@ class Reader {
     member.hostname = known.hostname;
     member.node = node_of(known.hostname, known.addresses);
     member.attributes = json_texts(node, {"Spec", "Labels"});
+    for (const auto& [name, value] : json_texts(node, {"Description", "Engine", "Labels"}))
+      member.attributes["engine.labels." + name] = value;
     member.attributes["node.id"] = known.id;
     member.attributes["node.hostname"] = known.hostname;
     member.attributes["node.role"] = text_at(node, {"Spec", "Role"});

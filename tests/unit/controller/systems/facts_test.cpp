@@ -86,6 +86,13 @@ TEST_F(SwarmFacts, ServicesHaveConstraintsMountsAndRestarts) {
   EXPECT_EQ(app.constraints[2].op, "MAX_PER");
 }
 
+TEST_F(SwarmFacts, AConstraintFindsTheLabelsOfAnEngine) {
+  nodes_[0]["Description"]["Engine"]["Labels"]["disk"] = "hdd";
+  spec()["Placement"]["Constraints"] = json::array({"engine.labels.disk != hdd"});
+  const Facts reported = facts();
+  EXPECT_EQ(reported.members.at(0).attributes.at(reported.apps.at(0).constraints.at(0).field), "hdd");
+}
+
 TEST_F(SwarmFacts, WhatIsOnlyReadIsNoVolume) {
   spec()["ContainerSpec"]["Mounts"] = json::array({{{"Type", "bind"}, {"Source", "/usr"}, {"ReadOnly", true}}});
   EXPECT_FALSE(facts().apps.at(0).local_volumes);
