@@ -354,7 +354,7 @@ std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts
   }
   const AppPrediction predicted = predict_with_room(cluster, facts, app, {zone});
   if (predicted.waiting == 0) return "";
-  if (predicted.rules.empty()) return "no other zone has an active node";
+  if (predicted.rules.empty()) return "no other zone has an active node that can run it";
   return fmt::format("its constraints prevent {} of {} instances from running in another zone ({})", predicted.waiting,
                      predicted.lost, fmt::join(predicted.rules, ", "));
 }

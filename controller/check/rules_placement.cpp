@@ -130,6 +130,13 @@ void check_services(const CheckInput& input, CheckResult& result, ServiceFacts::
   }
 }
 
+void copy_unknown_restrictions(const CheckInput& input, CheckResult& result) {
+  for (const AppFacts& app : input.facts.apps) {
+    if (!app.reschedules) continue;
+    for (const std::string& why : app.unknown) result.unknown.push_back(fmt::format("{}: {}", app.id, why));
+  }
+}
+
 }  // namespace
 
 void zone_tags(const CheckInput& input, CheckResult& result) {
@@ -193,6 +200,7 @@ void zone_tags(const CheckInput& input, CheckResult& result) {
 
 void zone_level_resources(const CheckInput& input, CheckResult& result) {
   if (!runs_apps_here(input, result)) return;
+  copy_unknown_restrictions(input, result);
   std::size_t free = 0;
   for (const AppFacts& app : input.facts.apps) {
     std::map<std::string, std::vector<std::string>> bound;  // why -> zones
@@ -211,6 +219,7 @@ void zone_level_resources(const CheckInput& input, CheckResult& result) {
 
 void spare_capacity(const CheckInput& input, CheckResult& result) {
   if (!runs_apps_here(input, result)) return;
+  copy_unknown_restrictions(input, result);
   for (const ZonePrediction& loss : predict_losses(input.cluster, input.facts)) {
     unsigned lost = 0, moved = 0;
     for (const auto& [key, app] : loss.prediction.apps) {

@@ -18,6 +18,7 @@ using nlohmann::json;
 constexpr double kNano = 1e9;
 constexpr double kMebibyte = 1024.0 * 1024.0;
 constexpr std::string_view kLabel = "node.labels.";
+constexpr std::string_view kEngineLabel = "engine.labels.";
 constexpr const char* kIoLabel = "ZONEQUAKE_IO_INTENSIVE";
 
 Resources resources_of(const json* spec) {
@@ -28,16 +29,35 @@ Resources resources_of(const json* spec) {
   return resources;
 }
 
-// Parses a constraint such as "node.labels.zone == a". Drops the prefix "node.labels.", as member attributes do.
+// Returns the member attribute that a constraint's key means. Swarm ignores case, except in the name of a label.
+std::string attribute_of_key(std::string_view key) {
+  std::string lower = lower_case(key);
+  if (lower.starts_with(kLabel)) return std::string(key.substr(kLabel.size()));
+  if (lower.starts_with(kEngineLabel)) return fmt::format("{}{}", kEngineLabel, key.substr(kEngineLabel.size()));
+  return lower;
+}
+
+// Parses a constraint such as "node.labels.zone == a". Its value is in lower case, as those of the attributes are.
 std::optional<PlacementConstraint> read_constraint(const std::string& text) {
   const auto at = text.find("!=") != std::string::npos ? text.find("!=") : text.find("==");
   if (at == std::string::npos) return std::nullopt;
   PlacementConstraint constraint;
-  constraint.field = trim(std::string_view(text).substr(0, at));
+  constraint.field = attribute_of_key(trim(std::string_view(text).substr(0, at)));
   constraint.op = text[at] == '!' ? "IS_NOT" : "IS";
-  constraint.value = trim(std::string_view(text).substr(at + 2));
-  if (constraint.field.starts_with(kLabel)) constraint.field.erase(0, kLabel.size());
+  constraint.value = lower_case(trim(std::string_view(text).substr(at + 2)));
   return constraint;
+}
+
+// Nodes name their architecture as uname does, and images as Go does.
+std::string go_architecture(const std::string& name) {
+  if (name == "x86_64") return "amd64";
+  return name == "aarch64" ? "arm64" : name;
+}
+
+bool runs_platform(const MemberFacts& member, const json& platform) {
+  const std::string os = text_at(platform, {"OS"}), architecture = go_architecture(text_at(platform, {"Architecture"}));
+  return (os.empty() || os == member.attributes.at("node.platform.os")) &&
+         (architecture.empty() || architecture == go_architecture(member.attributes.at("node.platform.arch")));
 }
 
 // Returns whether a task in this state has not ended, so that swarmkit counts it against its node's resources.
@@ -65,6 +85,10 @@ class Reader {
         app.instances = static_cast<unsigned>(app.running_on.size());
         app.reschedules = false;  // a global service's tasks never move
       }
+      for (const auto& [port, users] : apps_of_host_port_) {
+        if (users.size() > 1 && users.contains(app.id))
+          app.unknown.push_back("it competes with another service for the host port " + port);
+      }
       facts_.apps.push_back(std::move(app));
     }
   }
@@ -78,12 +102,13 @@ class Reader {
     member.node = node_of(known.hostname, known.addresses);
     member.attributes = json_texts(node, {"Spec", "Labels"});
     for (const auto& [name, value] : json_texts(node, {"Description", "Engine", "Labels"}))
-      member.attributes["engine.labels." + name] = value;
+      member.attributes[std::string(kEngineLabel) + name] = value;
     member.attributes["node.id"] = known.id;
     member.attributes["node.hostname"] = known.hostname;
     member.attributes["node.role"] = text_at(node, {"Spec", "Role"});
     member.attributes["node.platform.os"] = text_at(node, {"Description", "Platform", "OS"});
     member.attributes["node.platform.arch"] = text_at(node, {"Description", "Platform", "Architecture"});
+    for (auto& [name, value] : member.attributes) value = lower_case(value);
     member.active = known.healthy == true && json_string(node, {"Spec", "Availability"}) == "active";
     member.advertised = known.addresses;
     std::sort(member.advertised.begin(), member.advertised.end());
@@ -118,16 +143,8 @@ class Reader {
     app.each = resources_of(json_at(*task, {"Resources", "Reservations"}));
     app.reschedules = json_string(*task, {"RestartPolicy", "Condition"}) != "none";
     app.io_intensive = json_string(service, {"Spec", "Labels", kIoLabel}) == "true";
-    for (const json& text : json_list(*task, {"Placement", "Constraints"})) {
-      if (!text.is_string()) continue;
-      if (auto constraint = read_constraint(text.get<std::string>())) {
-        app.constraints.push_back(std::move(*constraint));
-      }
-    }
-    const auto most = json_number(*task, {"Placement", "MaxReplicas"});
-    if (most && *most > 0) {
-      app.constraints.push_back({"node.id", "MAX_PER", fmt::format("{:.0f}", *most)});
-    }
+    read_placement(*task, app);
+    read_host_ports(service, app);
     // Read-only mounts hold no state of the app, so they do not count as local volumes.
     for (const json& mount : json_list(*task, {"ContainerSpec", "Mounts"})) {
       const auto type = json_string(mount, {"Type"});
@@ -137,6 +154,36 @@ class Reader {
     if (json_at(service, {"Spec", "Mode", "Global"}) != nullptr) global_.insert(app.id);
     by_service_[*id] = apps_.size();
     apps_.push_back(std::move(app));
+  }
+
+  void read_placement(const json& task, AppFacts& app) const {
+    for (const json& text : json_list(task, {"Placement", "Constraints"})) {
+      auto constraint = read_constraint(text.is_string() ? text.get<std::string>() : "");
+      if (constraint && constraint->field != "node.ip") {
+        app.constraints.push_back(std::move(*constraint));
+      } else {
+        app.unknown.push_back("zonequake does not model its constraint " + text.dump());
+      }
+    }
+    const auto most = json_number(task, {"Placement", "MaxReplicas"});
+    if (most && *most > 0) app.constraints.push_back({"node.id", "MAX_PER", fmt::format("{:.0f}", *most)});
+    if (!json_list(task, {"Resources", "Reservations", "GenericResources"}).empty())
+      app.unknown.emplace_back("zonequake does not model its generic resources");
+    const json& platforms = json_list(task, {"Placement", "Platforms"});
+    for (const MemberFacts& member : facts_.members) {
+      if (member.system != system_ || platforms.empty()) continue;
+      if (std::ranges::none_of(platforms, [&](const json& platform) { return runs_platform(member, platform); }))
+        app.excluded.insert(member.id);
+    }
+  }
+
+  void read_host_ports(const json& service, AppFacts& app) {
+    for (const json& port : json_list(service, {"Spec", "EndpointSpec", "Ports"})) {
+      const double number = json_number(port, {"PublishedPort"}).value_or(0);
+      if (json_string(port, {"PublishMode"}) != "host" || number == 0) continue;
+      app.constraints.push_back({"node.id", "MAX_PER", "1"});
+      apps_of_host_port_[fmt::format("{:.0f}/{}", number, text_at(port, {"Protocol"}))].insert(app.id);
+    }
   }
 
   void read_task(const json& task) {
@@ -168,6 +215,7 @@ class Reader {
   std::vector<AppFacts> apps_;
   std::map<std::string, std::size_t> by_service_;
   std::set<std::string> global_;
+  std::map<std::string, std::set<std::string>> apps_of_host_port_;  // by "80/tcp"
 };
 
 }  // namespace

@@ -190,6 +190,13 @@ TEST(Checks, MissingFactsMakeChecksUnknown) {
   }
 }
 
+TEST(Checks, ARestrictionThatIsNotModelledMakesPlacementUnknown) {
+  Cluster cluster = one_zone();
+  Facts facts = sound_facts(cluster);
+  facts.apps.at(0).unknown = {"it needs a GPU"};
+  for (const char* id : {"P-03", "P-04"}) EXPECT_EQ(run_one(cluster, facts, id).status, CheckStatus::kUnknown) << id;
+}
+
 // The shipped clusters have such links: hosts add a little to the RTT, and headers to the data.
 TEST(Checks, ALinkExactlyAtTheLimitsPasses) {
   Cluster cluster = across_zones();

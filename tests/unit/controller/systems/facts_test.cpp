@@ -86,11 +86,40 @@ TEST_F(SwarmFacts, ServicesHaveConstraintsMountsAndRestarts) {
   EXPECT_EQ(app.constraints[2].op, "MAX_PER");
 }
 
-TEST_F(SwarmFacts, AConstraintFindsTheLabelsOfAnEngine) {
-  nodes_[0]["Description"]["Engine"]["Labels"]["disk"] = "hdd";
-  spec()["Placement"]["Constraints"] = json::array({"engine.labels.disk != hdd"});
-  const Facts reported = facts();
-  EXPECT_EQ(reported.members.at(0).attributes.at(reported.apps.at(0).constraints.at(0).field), "hdd");
+TEST_F(SwarmFacts, ConstraintsMatchInAnyCase) {
+  nodes_[0]["Description"]["Engine"]["Labels"]["Disk"] = "HDD";
+  for (const char* text : {"Engine.Labels.Disk != Hdd", "NODE.labels.zone != A", "Node.Role != Manager"}) {
+    spec()["Placement"]["Constraints"] = json::array({text});
+    const Facts reported = facts();
+    const PlacementConstraint& constraint = reported.apps.at(0).constraints.at(0);
+    EXPECT_EQ(reported.members.at(0).attributes.at(constraint.field), constraint.value) << text;
+  }
+}
+
+TEST_F(SwarmFacts, AnImageExcludesNodesOfOtherPlatforms) {
+  nodes_[1]["Description"]["Platform"]["Architecture"] = "aarch64";
+  EXPECT_TRUE(facts().apps.at(0).excluded.empty());
+  spec()["Placement"]["Platforms"] = json::parse(R"([{"Architecture": "amd64", "OS": "linux"}, {"OS": "windows"}])");
+  EXPECT_EQ(facts().apps.at(0).excluded, std::set<std::string>{facts().members.at(1).id});
+}
+
+TEST_F(SwarmFacts, AHostPortIsFreeOnceOnEachNode) {
+  json& port = services_[0]["Spec"]["EndpointSpec"]["Ports"][0];
+  port = {{"Protocol", "tcp"}, {"PublishedPort", 80}, {"PublishMode", "ingress"}};
+  EXPECT_TRUE(facts().apps.at(0).constraints.empty());
+  port["PublishMode"] = "host";
+  EXPECT_EQ(facts().apps.at(0).constraints.at(0).value, "1");
+  EXPECT_TRUE(facts().apps.at(0).unknown.empty());
+  json other = services_[0];
+  other["ID"] = other["Spec"]["Name"] = "other";
+  services_.push_back(other);
+  EXPECT_EQ(facts().apps.at(0).unknown.size(), 1U);
+}
+
+TEST_F(SwarmFacts, WhatIsNotModelledIsUnknown) {
+  spec()["Placement"]["Constraints"] = json::array({"node.ip != 10.98.1.0/24"});
+  spec()["Resources"]["Reservations"]["GenericResources"][0]["DiscreteResourceSpec"] = {{"Kind", "gpu"}, {"Value", 1}};
+  EXPECT_EQ(facts().apps.at(0).unknown.size(), 2U);
 }
 
 TEST_F(SwarmFacts, WhatIsOnlyReadIsNoVolume) {
