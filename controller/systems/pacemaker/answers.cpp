@@ -32,6 +32,7 @@ void add_resources(const ptree& parent, std::vector<PacemakerResource>& resource
     std::string role = attribute(element, "role");
     if (!role.empty()) role.front() = static_cast<char>(role.front() | 0x20);
     resource.state = role == "started" && is_true(element, "active") ? "running" : role;
+    if (is_true(element, "failed")) resource.state = "failed";  // it keeps its role until it has been stopped
     for (const auto& [child, node] : element) {
       if (child == "node") resource.nodes.push_back(attribute(node, "name"));
     }

@@ -53,6 +53,14 @@ TEST_F(PacemakerTest, AWholeCluster) {
   EXPECT_EQ(adapter_->leader(), NodeId{1});
 }
 
+TEST_F(PacemakerTest, AResourceThatFailedDoesNotRun) {
+  std::string body = fixture("pacemaker-crm-mon.xml");
+  EXPECT_EQ(parse_crm_mon(body).value().resources.at(0).state, "running");
+  const std::string healthy = R"(failed="false")";
+  body.replace(body.find(healthy), healthy.size(), R"(failed="true")");
+  EXPECT_EQ(parse_crm_mon(body).value().resources.at(0).state, "failed");
+}
+
 TEST_F(PacemakerTest, ADcWithoutAQuorumLeadsNothing) {
   const auto seen = state(1, fixture("pacemaker-crm-mon-no-quorum.xml"));
   EXPECT_EQ(value_of(seen, "master.serves", {}), 0);
