@@ -7,6 +7,8 @@
 namespace zq {
 namespace {
 
+constexpr std::size_t kUuidLength = 36;
+
 std::string marathon_path_of(const AppSpec& app, const SystemSpec& scheduler) {
   return app.is_canary() ? AppNames::in_canary_group(scheduler, app.name) : app.owner.name;
 }
@@ -74,7 +76,7 @@ std::optional<std::string> AppNames::app_of_task(std::string_view id, std::strin
     if (!id.starts_with(prefixes_[i])) continue;
     // The tasks of "/web.v2" have the prefix of "/web" too.
     const std::string_view rest = id.substr(prefixes_[i].size());
-    if (rest.starts_with("instance-") || rest.find(".instance-") == std::string_view::npos) return apps_[i];
+    if (rest.starts_with("instance-") || rest.find('.') >= kUuidLength) return apps_[i];
   }
   return std::nullopt;
 }

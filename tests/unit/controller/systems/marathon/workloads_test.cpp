@@ -105,6 +105,8 @@ TEST_F(MarathonWorkload, HasOnlyItsOwnMesosTasks) {
   const AppNames names = AppNames::of_all_schedulers(cluster_);
   EXPECT_EQ(names.app_of_task("shop_web.instance-1._app.1", "web.shop"), "web");
   EXPECT_FALSE(names.app_of_task("shop_web.v2.instance-1._app.1", "web.v2.shop"));
+  EXPECT_EQ(names.app_of_task("shop_web.04d809ca-55c7-4e4f-9eae-aecd3fa3db0a", "web.shop"), "web");
+  EXPECT_FALSE(names.app_of_task("shop_web.v2.04d809ca-55c7-4e4f-9eae-aecd3fa3db0a", "web.v2.shop"));
   EXPECT_EQ(instance_of_task("shop_web.instance-1.proxy.1"), "shop_web.instance-1");
 }
 
