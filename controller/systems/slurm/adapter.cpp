@@ -44,8 +44,9 @@ constexpr const char* kLocalJobsScript = R"(
 processes=$(scontrol listpids '*' "$1")
 [ -n "$processes" ] || exit 3
 echo jobs
-echo "$processes" | awk 'NR > 1 && $3 != "extern" && !seen[$2]++ { print "/proc/" $1 "/environ" }' |
-  xargs -r grep -ashoz '^SLURM_JOB_NAME=.*' | tr '\0' '\n'
+for pid in $(echo "$processes" | awk 'NR > 1 && $3 != "extern" && !seen[$2]++ { print $1 }'); do
+  grep -asoz '^SLURM_JOB_NAME=.*' "/proc/$pid/environ" || echo unnamed
+done | tr '\0' '\n'
 )";
 
 // Constants of Slurm 22.05, in seconds unless they are counts.

@@ -93,6 +93,7 @@ std::optional<std::vector<std::string>> parse_slurm_local_jobs(const std::string
   if (!body.starts_with("jobs\n")) return std::nullopt;
   std::vector<std::string> names;
   for (const std::string_view line : split(body, '\n')) {
+    if (line == "unnamed") return std::nullopt;
     if (line.starts_with(kName)) names.emplace_back(line.substr(kName.size()));
   }
   return names;

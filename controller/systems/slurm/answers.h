@@ -29,7 +29,7 @@ struct SlurmView {
 std::optional<SlurmView> parse_slurm_view(const std::string& body);
 
 // Returns the name of each job that has processes on a node. The input is the line "jobs", followed by one line
-// "SLURM_JOB_NAME=NAME" per job.
+// "SLURM_JOB_NAME=NAME" per job. Returns nothing if a line is "unnamed": that job's environment could not be read.
 std::optional<std::vector<std::string>> parse_slurm_local_jobs(const std::string& body);
 
 // Settings from `scontrol show config`, in seconds.

@@ -116,6 +116,7 @@ TEST_F(SlurmTest, ClientsAreServedByWhicheverLeads) {
 }
 
 TEST_F(SlurmTest, AWorkerTellsWhatRunsOnIt) {
+  EXPECT_TRUE(all_unknown(ask(kSlurmA1, "jobs", "jobs\nunnamed\n")));
   const auto some = ask(kSlurmA1, "jobs", fixture("slurm-jobs.txt"));
   EXPECT_EQ(value_of(some, "app.instances", {{"zone", "a"}, {"source", "node"}}), 2);
   EXPECT_EQ(value_of(ask(kSlurmA1, "jobs", "jobs\n"), "app.instances", {}), 0);
