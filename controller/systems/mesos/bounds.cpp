@@ -16,6 +16,9 @@ constexpr double kRegistryStore = 20;       // master: --registry_store_timeout
 constexpr double kZkSession = 10;           // --zk_session_timeout, of masters and agents
 constexpr double kRegistrationBackoff = 1;  // agent: --registration_backoff_factor
 
+constexpr auto kAgentPingFlags = {"agent_ping_timeout", "slave_ping_timeout"};
+constexpr auto kAgentPingsFlags = {"max_agent_ping_timeouts", "max_slave_ping_timeouts"};
+
 // Returns the largest value of a flag over all nodes. A node that does not report it counts as `otherwise`.
 double largest(const std::map<NodeId, MesosFlags>& nodes, double otherwise, std::initializer_list<const char*> names,
                std::optional<double> (*parse)(std::string_view) = parse_mesos_duration) {
@@ -26,10 +29,23 @@ double largest(const std::map<NodeId, MesosFlags>& nodes, double otherwise, std:
   return result;
 }
 
+// Returns how long the least patient master waits for an agent's reply. Any of them may lead.
+Adapter::Bound shortest_ping_deadline(const std::map<NodeId, MesosFlags>& masters) {
+  const auto deadline = [](double pings, double ping) {
+    return Adapter::Bound{pings * ping, fmt::format("{} pings unanswered for {} each", pings, seconds_text(ping))};
+  };
+  std::vector<Adapter::Bound> all;
+  all.reserve(masters.size());
+  for (const auto& [node, flags] : masters) {
+    all.push_back(deadline(flags.read(kAgentPingsFlags, parse_decimal).value_or(kAgentPings),
+                           flags.read(kAgentPingFlags, parse_mesos_duration).value_or(kAgentPing)));
+  }
+  return all.empty() ? deadline(kAgentPings, kAgentPing) : std::ranges::min(all, {}, &Adapter::Bound::seconds);
+}
+
 void add_members(Bounds& bounds, const MesosSettings& settings, double elect, double rto_max) {
-  const double ping = largest(settings.masters, kAgentPing, {"agent_ping_timeout", "slave_ping_timeout"});
-  const double pings =
-      largest(settings.masters, kAgentPings, {"max_agent_ping_timeouts", "max_slave_ping_timeouts"}, parse_decimal);
+  const double ping = largest(settings.masters, kAgentPing, kAgentPingFlags);
+  const double pings = largest(settings.masters, kAgentPings, kAgentPingsFlags, parse_decimal);
   const double reregister =
       largest(settings.masters, kAgentReregister, {"agent_reregister_timeout", "slave_reregister_timeout"});
   const double store = largest(settings.masters, kRegistryStore, {"registry_store_timeout"});
@@ -46,10 +62,10 @@ void add_members(Bounds& bounds, const MesosSettings& settings, double elect, do
   }
   bounds["registry_store_timeout"] = {store, "--registry_store_timeout"};
 
+  const Adapter::Bound shortest = shortest_ping_deadline(settings.masters);
   bounds["unreachable_min"] = {
-      std::max(0.0, deadline - kRoundTrip),
-      fmt::format("{} pings unanswered for {} each - allowance for a ping reply still in flight {}", pings,
-                  seconds_text(ping), seconds_text(kRoundTrip))};
+      std::max(0.0, shortest.seconds - kRoundTrip),
+      fmt::format("{} - allowance for a ping reply still in flight {}", shortest.derivation, seconds_text(kRoundTrip))};
   // The master may have just removed another agent, so the rate limit can delay the first removal too.
   Adapter::Bound written = sum_of("registry write {} + {} polling delay", store, kProbeDelay);
   if (spacing > 0) {
@@ -63,10 +79,10 @@ void add_members(Bounds& bounds, const MesosSettings& settings, double elect, do
   bounds["unreachable_new_leader_max"] =
       sum_of("election {} + --agent_reregister_timeout {}", elect, reregister) + written;
   bounds["safe_cut_max"] = {
-      longest_safe_partition(deadline, rto_max),
+      longest_safe_partition(shortest.seconds, rto_max),
       fmt::format("time of TCP's last retransmission of a ping within the ping deadline {}, with pauses "
                   "doubling from {} up to {}",
-                  seconds_text(deadline), seconds_text(kTcpRtoMin), seconds_text(rto_max))};
+                  seconds_text(shortest.seconds), seconds_text(kTcpRtoMin), seconds_text(rto_max))};
   bounds["reregister_max"] = sum_of(
       "the agent's maximum registration backoff {} + maximum TCP retransmission timeout {} + one "
       "ping {} + {} polling delay",

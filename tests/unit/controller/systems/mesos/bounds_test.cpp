@@ -36,6 +36,16 @@ TEST(MesosBounds, FollowStockFlags) {
   EXPECT_FALSE(bounds.contains("agent_removal_spacing"));
 }
 
+TEST(MesosBounds, HoldWhicheverMasterLeads) {
+  const auto adapter = adapter_of(mesos_cluster());
+  feed_mesos_timeouts(*adapter, "mesos", R"({"flags":{}})", R"({"flags":{}})", "");
+  adapter->interpret(answer(kM2, "mesos/master-flags", R"({"flags":{"max_agent_ping_timeouts":"2"}})"));
+  auto bounds = adapter->bounds();
+  EXPECT_EQ(bounds["unreachable_min"].seconds, 29);
+  EXPECT_LT(bounds["safe_cut_max"].seconds, 30);
+  EXPECT_EQ(bounds["unreachable_max"].seconds, 75 + 15 + 20 + 3);
+}
+
 TEST(MesosBounds, FollowDcosFlags) {
   auto bounds = bounds_with(R"({"flags":{"max_slave_ping_timeouts":"20","slave_removal_rate_limit":"1/20mins",)"
                             R"("registry_store_timeout":"60secs"}})",
