@@ -80,7 +80,11 @@ Status SearchSession::prepare() {
     guarded.steady.holds.push_back(options_.guards.back().holds);
   }
   ZQ_RETURN_IF_ERROR(check_against(guarded, cluster_));
-  for (const std::string& text : arguments_.steady) ZQ_RETURN_IF_ERROR(parse_guard("--steady", text));
+  for (const std::string& text : arguments_.steady) {
+    ZQ_TRY(const GameDayGuard steady, parse_guard("--steady", text));
+    if (steady.for_ > Nanos{0})
+      return fail(ErrorCode::kInput, "cannot use --steady '{}': only a --guard takes 'for'; remove it", text);
+  }
   subject_.steady = arguments_.steady;
   ZQ_TRY(options_.labels, parse_pairs(arguments_.labels, "--label"));
   for (const char* own : {"purpose", "trial", "signature", explore::kSubjectLabel}) {
