@@ -21,6 +21,8 @@ inline constexpr int kDeepestJson = 200;
 
 // Prints the value in one line. Invalid UTF-8, for which dump() would throw, becomes U+FFFD.
 [[nodiscard]] std::string json_line(const nlohmann::json& value);
+// Like json_line(), but in indented lines. The last one has no newline.
+[[nodiscard]] std::string json_indented(const nlohmann::json& value);
 
 template <class T>
 [[nodiscard]] nlohmann::json or_null(const std::optional<T>& value) {

@@ -38,7 +38,7 @@ std::optional<Record> read_record(const std::string& path) {
 }
 
 Status write_record(const std::string& path, const nlohmann::json& record, Durable durable) {
-  return replace_file(path, record.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n", durable);
+  return replace_file(path, json_indented(record) + "\n", durable);
 }
 
 }  // namespace

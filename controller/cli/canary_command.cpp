@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -96,7 +97,7 @@ Result<int> wait_for(Canaries& canaries, const CanaryArguments& arguments, MonoT
         if (not_spread.contains(state.app)) list.back()["not_spread"] = not_spread.at(state.app);
         if (!arguments.json) fmt::print("{}\n", describe_canary(state));
       }
-      if (arguments.json) fmt::print("{}\n", nlohmann::json{{"apps", list}}.dump(2));
+      if (arguments.json) fmt::print("{}\n", json_indented(nlohmann::json{{"apps", list}}));
       return done && not_spread.empty() ? kExitPassed : kExitFailed;
     }
     if (interrupt_token().stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
@@ -103,8 +104,8 @@ Result<int> print_guide(const CatalogueArguments& arguments) {
                {"the DC/OS guide says", statement.text},
                {"tested by", tested_by(statement)}});
   }
-  fmt::print("{}",
-             arguments.json ? document.dump(2) + "\n" : table.render(terminal_width(), wants_color(STDOUT_FILENO)));
+  fmt::print("{}", arguments.json ? json_indented(document) + "\n"
+                                  : table.render(terminal_width(), wants_color(STDOUT_FILENO)));
   return kExitPassed;
 }
 
@@ -132,7 +133,7 @@ Result<int> print_catalogue(const CatalogueArguments& arguments) {
   }
   auto document = nlohmann::json::array();
   for (const CatalogueEntry& entry : entries) document.push_back(as_json(entry, on != nullptr));
-  fmt::print("{}\n", document.dump(2));
+  fmt::print("{}\n", json_indented(document));
   return kExitPassed;
 }
 

@@ -219,9 +219,8 @@ int exit_code_of(const CheckReport& report) {
 
 Status print_checks(const CheckArguments& arguments, const CheckReport& report, const Cluster& cluster,
                     const Facts& facts) {
-  constexpr auto kLenient = nlohmann::json::error_handler_t::replace;
   if (arguments.json) {
-    fmt::print("{}\n", checks_json(report, cluster, facts, SIZE_MAX).dump(2, ' ', false, kLenient));
+    fmt::print("{}\n", json_indented(checks_json(report, cluster, facts, SIZE_MAX)));
   } else {
     const bool lists_checks = ::isatty(STDOUT_FILENO) == 1 && !arguments.workloads_only();
     const bool color = wants_color(STDOUT_FILENO);
@@ -235,7 +234,7 @@ Status print_checks(const CheckArguments& arguments, const CheckReport& report, 
   if (arguments.page.empty()) return {};
   nlohmann::json document = checks_json(report, cluster, facts, kDependenciesOnPage);
   hide_machine_paths(document);
-  return write_results(arguments.page, html_page(document.dump(-1, ' ', false, kLenient)));
+  return write_results(arguments.page, html_page(json_line(document)));
 }
 
 // A cluster without systems needs no topology: it gets no checks, and only its dependency map.

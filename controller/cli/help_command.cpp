@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "agent/base/json.h"
 #include "agent/toml/hint.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -105,7 +106,7 @@ Result<std::string> help_text(const CLI::App& app, const std::string& name) {
 Result<int> print_help(const HelpArguments& arguments) {
   if (arguments.json) {
     ZQ_TRY(const nlohmann::json document, help_json(arguments.topic));
-    fmt::print("{}\n", document.dump(2));
+    fmt::print("{}\n", json_indented(document));
   } else {
     ZQ_TRY(const std::string text, help_text(arguments.app, arguments.topic));
     fmt::print("{}", text);

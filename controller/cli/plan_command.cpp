@@ -206,7 +206,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
     auto document = parse_json(plan_to_json(offline.plan, cluster, reading.settings));
     if (const auto effects = side_effects_of(cluster); !effects.empty()) document["side_effects"] = effects;
     if (arguments.live) document["undeclared"] = undeclared_json(cluster, undeclared, reading.targets);
-    fmt::print("{}\n", document.dump(2));
+    fmt::print("{}\n", json_indented(document));
     return 0;
   }
   const std::string text = describe_plan(offline.plan, cluster, experiment) + describe_expectations(experiment) +

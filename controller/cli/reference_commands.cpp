@@ -80,7 +80,7 @@ Result<int> print_systems(const SystemsArguments& arguments) {
   const std::size_t width = std::min(terminal_width(), kWidth);
   if (!name.empty()) {
     ZQ_TRY(const SystemKind* const kind, require_kind(name));
-    fmt::print("{}", json ? as_json(*kind).dump(2) + "\n" : system_page(*kind, width));
+    fmt::print("{}", json ? json_indented(as_json(*kind)) + "\n" : system_page(*kind, width));
     return kExitPassed;
   }
   if (!json) {
@@ -89,7 +89,7 @@ Result<int> print_systems(const SystemsArguments& arguments) {
   }
   auto all = nlohmann::json::array();
   for (const SystemKind* const kind : system_kinds()) all.push_back(as_json(*kind));
-  fmt::print("{}\n", all.dump(2));
+  fmt::print("{}\n", json_indented(all));
   return kExitPassed;
 }
 
@@ -97,6 +97,7 @@ Result<int> print_systems(const SystemsArguments& arguments) {
 
 const std::vector<HelpTopic>& help_topics() {
   static const std::vector<HelpTopic> kTopics{
+#include "agent/base/json.h"
 #include "help_topics.inc"  // CMake generates it from docs/reference
   };
   return kTopics;

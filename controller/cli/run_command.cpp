@@ -252,7 +252,7 @@ Status print_series_json(const RunArguments& arguments, const RunSeries& series,
     document["runs"].push_back(parse_json(text));
   }
   if (compared != nullptr) document["comparison"] = parse_json(comparison_json(compared->comparison));
-  fmt::print("{}\n", document.dump(2));
+  fmt::print("{}\n", json_indented(document));
   return {};
 }
 

@@ -227,7 +227,7 @@ class SurviveCommand {
     const RunVerdict verdict = compared.comparison.verdict(arguments_.variants.fail_on == "failure");
     screen.show_comparison(compared, verdict);
     const nlohmann::json document = parse_json(comparison_json(compared.comparison));
-    if (arguments_.json) fmt::print("{}\n", dumped(document, 2));
+    if (arguments_.json) fmt::print("{}\n", json_indented(document));
     if (!arguments_.page.empty()) write_page(arguments_.page, document);
     return exit_code_of(verdict);
   }
@@ -259,7 +259,7 @@ class SurviveCommand {
     if (survival.verdict() == RunVerdict::kPassed)
       print_now(out_, "To outlast your caches and retry timers, raise --measure.\n");
     nlohmann::json document = survival.json();
-    if (arguments_.json) fmt::print("{}\n", dumped(document, 2));
+    if (arguments_.json) fmt::print("{}\n", json_indented(document));
 
     int code = ended ? kExitPassed : exit_code_of(ended.error());
     std::set<RunId> ids;
@@ -287,12 +287,8 @@ class SurviveCommand {
   // A page that cannot be written does not change the verdict's exit code.
   void write_page(const std::string& path, nlohmann::json document) const {
     hide_machine_paths(document);
-    const Status written = write_results(path, html_page(dumped(document, -1)));
+    const Status written = write_results(path, html_page(json_line(document)));
     print_now(out_, fmt::format("Web page: {}\n", written ? path : written.error().message));
-  }
-
-  static std::string dumped(const nlohmann::json& document, int indent) {
-    return document.dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
   }
 
   const SurviveArguments& arguments_;

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -85,7 +86,7 @@ Result<int> take_down(const TestbedCommandArguments& arguments) {
 Result<int> list_testbeds(bool json) {
   const auto names = testbed_names();
   if (json) {
-    fmt::print("{}\n", nlohmann::json{{"testbeds", names}}.dump(2));
+    fmt::print("{}\n", json_indented(nlohmann::json{{"testbeds", names}}));
   } else if (names.empty()) {
     fmt::print("no testbed is up\n");
   } else {
@@ -111,7 +112,7 @@ Result<int> show_status(const TestbedCommandArguments& arguments) {
                       {"directory", testbed.node_dir(process.node)}});
     }
     const nlohmann::json document{{"processes", list}, {"environment", environment}, {"all_alive", all_alive}};
-    fmt::print("{}\n", document.dump(2));
+    fmt::print("{}\n", json_indented(document));
   } else {
     fmt::print("{:<16} {:<24} {:>8}  STATE\n", "NODE", "PROCESS", "PID");
     for (const auto& process : processes) {

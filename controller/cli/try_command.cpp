@@ -271,7 +271,7 @@ Result<int> try_system(const TryArguments& arguments) {
                       {"facts", tried.trial.facts},
                       {"lacking", tried.lacking},
                       {"problems", tried.problems}};
-    fmt::print("{}\n", redact_remembered(output.dump(2)));
+    fmt::print("{}\n", redact_remembered(json_indented(output)));
   } else {
     print_answers(tried, arguments.full);
     print_summary(tried);

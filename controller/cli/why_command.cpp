@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/cli/catalogue.h"
@@ -156,7 +157,7 @@ class WhyCommand {
       nlohmann::json document{
           {"run", record.id}, {"verdict", to_string(record.verdict)}, {"diagnoses", nlohmann::json::array()}};
       for (const Inquiry& inquiry : inquiries_) document["diagnoses"].push_back(inquiry_json(inquiry));
-      fmt::print("{}\n", document.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
+      fmt::print("{}\n", json_indented(document));
       return;
     }
     if (inquiries_.empty()) {

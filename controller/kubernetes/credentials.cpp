@@ -9,6 +9,7 @@
 #include <csignal>
 
 #include "agent/base/base64.h"
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/os/clocks.h"
 #include "agent/os/file.h"
@@ -32,7 +33,7 @@ std::vector<std::string> plugin_environment(const Context& context) {
                                   {"certificate-authority-data", to_base64(context.ca_pem)}};
   }
   std::vector<std::string> env = context.plugin->env;
-  env.push_back("KUBERNETES_EXEC_INFO=" + request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  env.push_back("KUBERNETES_EXEC_INFO=" + json_line(request));
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view own = *entry;
     const auto overrides = [&](const std::string& other) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
 #include "controller/plan/flatten.h"
 #include "controller/plan/safety/limits.h"
 
@@ -335,7 +336,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
     document["services"] = planned_services_json(plan);
     document["expects_outage"] = plan.expects_outage;
   }
-  return document.dump(2, ' ', false, json::error_handler_t::replace);
+  return json_indented(document);
 }
 
 }  // namespace zq

@@ -8,6 +8,7 @@
 #include "agent/api/process_codec.h"
 #include "agent/api/schedule_codec.h"
 #include "agent/base/capability.h"
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/schedule.h"
 #include "controller/verify/path_matrix.h"
@@ -197,7 +198,7 @@ std::string capabilities_text(const zonequake::DescribeReply& reply) {
   for (const zonequake::Capability& capability : reply.capabilities()) {
     list.push_back({{"name", capability.name()}, {"present", capability.present()}, {"text", capability.text()}});
   }
-  return list.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return json_line(list);
 }
 
 std::set<std::string> capability_names(const zonequake::DescribeReply& reply) {

@@ -11,6 +11,7 @@
 #include "agent/api/identity.h"
 #include "agent/api/protocol.h"
 #include "agent/base/capability.h"
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "results/records/digest.h"
 
@@ -244,7 +245,7 @@ std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes) {
                     {"problems", node.problems()}});
   }
   const json document = {{"complete", complete}, {"note", kOffloadNote}, {"nodes", list}};
-  return document.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
+  return json_indented(document) + "\n";
 }
 
 }  // namespace zq

@@ -219,7 +219,7 @@ json error_page(const Error& error) { return {{"format", "zonequake-error"}, {"m
 
 std::string site_json(json page) {
   hide_machine_paths(page);
-  return page.dump(-1, ' ', false, json::error_handler_t::replace);
+  return json_line(page);
 }
 
 std::string site_html(json page, bool is_served) {

@@ -140,7 +140,7 @@ std::string comparison_json(const Comparison& comparison) {
                          {"ended_by_limit", comparison.ended_by_limit},
                          {"experiments", std::move(experiments)},
                          {"not_compared", std::move(not_compared)}};
-  return document.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
+  return json_indented(document) + "\n";
 }
 
 }  // namespace zq::comparison

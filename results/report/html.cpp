@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "results/diagnosis/dependency_text.h"
 #include "results/records/digest.h"
@@ -232,7 +233,7 @@ Result<json> report_document(const Store& store, RunId run) {
 
 Result<std::string> render_html(const Store& store, RunId run) {
   ZQ_TRY(const json document, report_document(store, run));
-  return html_page(document.dump(-1, ' ', false, json::error_handler_t::replace));
+  return html_page(json_line(document));
 }
 
 }  // namespace zq

@@ -86,9 +86,7 @@ json list(const Records& records, Make&& make) {
 }
 
 // Invalid UTF-8 becomes U+FFFD.
-std::string dump_json(const json& document) {
-  return document.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
-}
+std::string dump_json(const json& document) { return json_indented(document) + "\n"; }
 
 }  // namespace
 

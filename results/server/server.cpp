@@ -6,6 +6,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/os/names.h"
 #include "results/report/run_json.h"
@@ -158,9 +159,7 @@ Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run
     return fail(ErrorCode::kInput, "cannot push run {}: it exceeds PostgreSQL's limit of 1 GB per value", run.id);
   }
   const nlohmann::json header = run_header(record);
-  const auto text_of = [&](const char* part) {
-    return Parameter{header[part].dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
-  };
+  const auto text_of = [&](const char* part) { return Parameter{json_line(header[part])}; };
   ZQ_TRY(const Rows rows, query(kPush, {{run.origin},
                                         {std::to_string(run.revision)},
                                         {own_host_name()},
@@ -171,7 +170,7 @@ Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run
                                         {std::string(to_string(record.verdict))},
                                         text_of("labels"),
                                         text_of("versions"),
-                                        {header.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)},
+                                        {json_line(header)},
                                         {bytes, /*is_binary=*/true}}));
   // Another controller may have pushed the same run meanwhile.
   if (PQntuples(rows.get()) == 0) return push(store, run);

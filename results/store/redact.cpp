@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "agent/base/json.h"
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
@@ -35,7 +36,7 @@ std::string redact_inline(std::string_view text, bool only_urls) {
 
 // Adds the text as it is, and as JSON and URLs escape it.
 void remember_spellings(const std::string& text) ZQ_REQUIRES(remembered_mutex) {
-  const std::string quoted = nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  const std::string quoted = json_line(nlohmann::json(text));
   const std::string in_json = quoted.substr(1, quoted.size() - 2);
   std::string with_slashes = in_json;
   replace_all(with_slashes, "/", "\\/");

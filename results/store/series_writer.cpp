@@ -85,7 +85,7 @@ SeriesWriter::OpenSeries& SeriesWriter::find(RunId run, const Store::SeriesSampl
   auto series = std::make_unique<OpenSeries>();
   series->run = run;
   series->signal = sample.sample->signal;
-  series->labels = nlohmann::json(sample.sample->labels).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  series->labels = json_line(nlohmann::json(sample.sample->labels));
   series->stale_after = sample.stale_after.count();
   load(*series);
   return *series_.emplace(key_, std::move(series)).first->second;

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/toml_reader.h"
@@ -153,7 +154,7 @@ Status SearchSession::finish(const Status& ended, const std::string& text, nlohm
                    {"system", subject_.system},
                    {"versions", search().versions},
                    {"ended", without_machine_paths(why)}});
-  const std::string data = document.dump(2, ' ', false, nlohmann::json::error_handler_t::replace);
+  const std::string data = json_indented(document);
   print_now(out(), "\n" + text + "\n");
   if (!ended) print_now(out(), hanging("Ended early: ", why, terminal_width(::fileno(out()))));
   if (arguments_.json) fmt::print("{}\n", data);

@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <optional>
 
+#include "agent/base/json.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
@@ -50,7 +51,7 @@ Result<int> print_game_day(const GameDayPlanArguments& arguments) {
   ZQ_TRY(const WindowAnswer window, may_run(planned.day, now, planned.experiments.front().lasts));
   ZQ_TRY(const std::string starts, starts_of(planned, now));
   if (arguments.json) {
-    fmt::print("{}\n", as_json(planned, window).dump(2));
+    fmt::print("{}\n", json_indented(as_json(planned, window)));
   } else {
     fmt::print("{}", fold(describe(planned, window), terminal_width()));
     if (!starts.empty()) fmt::print("\n{}", fold(starts, terminal_width()));
@@ -79,7 +80,7 @@ Result<int> print_history(const GameDayHistoryArguments& arguments) {
   if (!arguments.file.empty()) file = game_day_file(arguments.file);
   ZQ_TRY(const std::vector<GameDayHistory> histories, game_day_histories(store, file, wall_now_ns(), overdue));
   if (arguments.json) {
-    fmt::print("{}\n", histories_json(store, histories).dump(2));
+    fmt::print("{}\n", json_indented(histories_json(store, histories)));
   } else {
     fmt::print("{}", render_histories(store, histories, arguments.whole, own_invocation(arguments.db), terminal_width(),
                                       wants_color(STDOUT_FILENO)));

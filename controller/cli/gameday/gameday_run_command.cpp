@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/os/clocks.h"
 #include "agent/os/names.h"
@@ -184,7 +185,7 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
                            next_steps(record, own_invocation(arguments.db), width);
   print_now(out, "\n" + text);
   ZQ_RETURN_IF_ERROR(notify_recipients(day, record, store, arguments.db));
-  if (arguments.json) fmt::print("{}\n", game_day_json(store, record).dump(2));
+  if (arguments.json) fmt::print("{}\n", json_indented(game_day_json(store, record)));
   ZQ_RETURN_IF_ERROR(removed);
   return exit_code_of(record);
 }

@@ -10,6 +10,7 @@
 #include <ranges>
 #include <vector>
 
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "controller/cli/commands.h"
@@ -110,7 +111,7 @@ Result<int> list_scheduled(const std::string& only, bool as_json) {
                    {"last_text", last}});
   }
   if (all.empty()) text = "no game day is scheduled\n";
-  fmt::print("{}", as_json ? all.dump(2) + "\n" : text);
+  fmt::print("{}", as_json ? json_indented(all) + "\n" : text);
   return kExitPassed;
 }
 

@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -156,7 +157,7 @@ Result<int> show_drift(const DiscoverArguments& arguments) {
                                      {"file", cluster.path},
                                      {"drift", std::move(list)},
                                      {"silent_systems", std::move(silent)}};
-    fmt::print("{}\n", document.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
+    fmt::print("{}\n", json_indented(document));
   } else if (drift.empty()) {
     fmt::print("{} matches what the agents and systems report\n", cluster.path);
   }

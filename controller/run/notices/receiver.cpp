@@ -30,11 +30,6 @@ constexpr Nanos kOneAttempt = std::chrono::seconds(15);
 // Returns whether an HTTP status is transient, so that a retry may succeed (RFC 9110, RFC 6585).
 bool is_transient(int status) { return status >= 500 || status == 408 || status == 425 || status == 429; }
 
-// Replaces invalid UTF-8, which text from files and programs may contain.
-std::string message_bytes(const nlohmann::json& message) {
-  return message.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
 // Names a receiver for messages.
 std::string receiver_name(const NoticeSpec& notice) {
   if (!notice.webhook.empty()) return "the webhook " + notice.webhook;
@@ -153,7 +148,7 @@ nlohmann::json notice_message(nlohmann::json fields, const Outcome& outcome) {
   fields["lines"] = outcome.lines;
   fields["details"] = outcome.details;
   fields["text"] = fmt::format("{}\n{}\n", outcome.headline, fmt::join(outcome.lines, "\n"));
-  fields["id"] = fmt::format("{:016x}", short_hash(message_bytes(fields)));
+  fields["id"] = fmt::format("{:016x}", short_hash(json_line(fields)));
   return fields;
 }
 
@@ -168,7 +163,7 @@ Status send_message(const NoticeSpec& notice, const nlohmann::json& message, Mon
     ZQ_TRY(std::vector<std::string> argv, argv_of(notice));
     for (std::string& argument : argv) argument = secrets.put_into(argument);
     ZQ_RETURN_IF_ERROR(run_tool(argv, deadline - real_clock.now(),
-                                notice.mail.empty() ? message_bytes(message) : mail_to(notice.mail, message)));
+                                notice.mail.empty() ? json_line(message) : mail_to(notice.mail, message)));
   }
   return {};
 }
@@ -181,7 +176,7 @@ Result<nlohmann::json> call_receiver(const NoticeSpec& notice, const std::string
   zonequake::HttpProbe& request = *probe.mutable_http();
   request.set_url(secrets.put_into(url));
   request.set_method(method);
-  if (!body.is_null()) request.set_body(message_bytes(body));
+  if (!body.is_null()) request.set_body(json_line(body));
   (*request.mutable_headers())["User-Agent"] = "zonequake/" ZQ_VERSION;
   access.attach(request);
   for (Nanos pause = kFirstPause;; pause *= 2) {
