@@ -32,6 +32,12 @@ std::optional<HostPort> split_host_port(std::string_view text, PortRule rule) {
   return HostPort{std::string(host), *port};
 }
 
+std::string host_in_url(std::string_view host) {
+  return host.find(':') == std::string_view::npos ? std::string(host) : fmt::format("[{}]", host);
+}
+
+std::string join_host_port(std::string_view host, long port) { return fmt::format("{}:{}", host_in_url(host), port); }
+
 Url parse_url(std::string_view text) {
   const std::unique_ptr<CURLU, void (*)(CURLU*)> url(curl_url(), curl_url_cleanup);
   if (!url || curl_url_set(url.get(), CURLUPART_URL, std::string(text).c_str(),

@@ -1,4 +1,4 @@
-// Parses URLs and HOST:PORT endpoints. In all results, an IPv6 address has no brackets.
+// Parses and prints URLs and HOST:PORT endpoints. In all that is parsed, an IPv6 address has no brackets.
 #pragma once
 
 #include <compare>
@@ -21,6 +21,11 @@ struct HostPort {
 enum class PortRule { kRequired, kOptional };
 // Parses "10.66.1.1:2181", "[fd66::1]:2181" or "localhost:2181". Returns nullopt for any other form.
 [[nodiscard]] std::optional<HostPort> split_host_port(std::string_view text, PortRule rule = PortRule::kRequired);
+
+// Returns the host as a URL has it: an IPv6 address gets brackets.
+[[nodiscard]] std::string host_in_url(std::string_view host);
+// The inverse of split_host_port().
+[[nodiscard]] std::string join_host_port(std::string_view host, long port);
 
 // The parts of a URL. All are empty if the URL is invalid.
 struct Url {

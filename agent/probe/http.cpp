@@ -12,6 +12,7 @@
 #include <cstring>
 #include <stdexcept>
 
+#include "agent/base/url.h"
 #include "agent/os/socket_address.h"
 #include "agent/probe/unanswered_ports.h"
 
@@ -41,10 +42,6 @@ const char* system_ca_bundle() {
 
 ProbeResult closed_result(std::string why) {
   return {.outcome = Observation::REFUSED, .error = std::move(why), .was_accepted = true};
-}
-
-std::string host_with_port(std::string_view host, long port) {
-  return fmt::format(fmt::runtime(host.find(':') == std::string_view::npos ? "{}:{}" : "[{}]:{}"), host, port);
 }
 
 // Returns whether the text is a token as defined in RFC 9110, section 5.6.2.
@@ -98,7 +95,7 @@ curl_socket_t HttpTransfer::open_socket(void* self, curlsocktype, curl_sockaddr*
   transfer.last_socket_ = opened;
   transfer.new_sockets_.emplace_back(::fcntl(opened, F_DUPFD_CLOEXEC, 0));
   if (transfer.transport_.kept != nullptr)
-    transfer.transport_.kept->watch(opened, host_with_port(server.to_string(), transfer.url_.port));
+    transfer.transport_.kept->watch(opened, join_host_port(server.to_string(), transfer.url_.port));
   return opened;
 }
 
@@ -125,8 +122,7 @@ Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
 Status HttpTransfer::pin_host(const PinnedNames& names, Nanos time_limit) {
   if (!request_.unix_socket().empty() || IpAddress::parse(url_.host)) return {};
   std::vector<std::string> addresses;
-  for (const IpAddress& address : names.addresses_of(url_.host))
-    addresses.push_back(fmt::format(fmt::runtime(address.is_v4() ? "{}" : "[{}]"), address.to_string()));
+  for (const IpAddress& address : names.addresses_of(url_.host)) addresses.push_back(host_in_url(address.to_string()));
   if (addresses.empty()) return {};
   const std::string line = fmt::format("{}:{}:{}", url_.host, url_.port, fmt::join(addresses, ","));
   resolved_.reset(curl_slist_append(nullptr, line.c_str()));
@@ -197,7 +193,7 @@ Status HttpTransfer::set_tls_options() {
     // libcurl verifies the URL's host, so the name goes there, and the connection is redirected.
     const std::string& url = request_.url();
     const std::string rest = url.substr(std::min(url.find('/', sizeof("https://")), url.size()));
-    const std::string route = "::" + host_with_port(url_.host, url_.port);
+    const std::string route = "::" + join_host_port(url_.host, url_.port);
     connect_to_.reset(curl_slist_append(nullptr, route.c_str()));
     ok = ok && connect_to_ && is_token(request_.server_name());
     set(CURLOPT_CONNECT_TO, connect_to_.get());
@@ -246,7 +242,7 @@ std::string HttpTransfer::peer() const {
   long port = 0;
   curl_easy_getinfo(easy_.get(), CURLINFO_PRIMARY_IP, &address);
   curl_easy_getinfo(easy_.get(), CURLINFO_PRIMARY_PORT, &port);
-  return address == nullptr || *address == '\0' || port <= 0 ? "" : host_with_port(address, port);
+  return address == nullptr || *address == '\0' || port <= 0 ? "" : join_host_port(address, port);
 }
 
 // Polls while connecting, because libcurl 7.88 does not wake up when an address other than the first connects.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
+#include "agent/base/url.h"
 #include "agent/toml/hint.h"
 
 namespace zq::compose {
@@ -109,8 +110,7 @@ Findings assess_outside_peers(const Cluster& cluster, const Plan& plan, const st
     if (avoids_fault_through_host(cluster, plan, group))
       add_once(detours, fmt::format("{} to {}", group.node, group.peer_node));
     if (group.inbound || !group.peer_node.empty() || group.kind == SocketKind::kUnix) continue;
-    const std::string host = group.address.find(':') == std::string::npos ? group.address : "[" + group.address + "]";
-    clients[fmt::format("{}:{}", host, group.port)].insert(group.node);
+    clients[join_host_port(group.address, group.port)].insert(group.node);
   }
   if (!detours.empty()) {
     findings.add({FindingCode::kServiceAroundFault,

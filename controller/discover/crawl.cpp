@@ -21,11 +21,10 @@ std::string endpoint_host(const std::string& endpoint) {
 }
 
 std::string endpoint_at(std::string endpoint, const std::string& host) {
-  const auto in_url = [](const std::string& text) { return contains(text, ':') ? "[" + text + "]" : text; };
-  const std::string old = in_url(endpoint_host(endpoint));
+  const std::string old = host_in_url(endpoint_host(endpoint));
   const std::size_t slashes = endpoint.find("//");
   if (!old.empty())
-    endpoint.replace(endpoint.find(old, slashes == std::string::npos ? 0 : slashes), old.size(), in_url(host));
+    endpoint.replace(endpoint.find(old, slashes == std::string::npos ? 0 : slashes), old.size(), host_in_url(host));
   return endpoint;
 }
 

@@ -9,6 +9,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "agent/toml/names.h"
 #include "controller/check/rules.h"
 #include "controller/systems/common/endpoint.h"
@@ -262,7 +263,7 @@ std::string general_endpoint(const std::string& endpoint, const std::vector<Draf
       return !node.addresses.empty() && node.addresses.front() == *address;
     };
     if (std::ranges::none_of(nodes, is_its)) return endpoint;
-    return replace_host(address->is_v4() ? host : "[" + host + "]", "{ip}");
+    return replace_host(host_in_url(host), "{ip}");
   }
   return std::ranges::find(nodes, host, &DraftNode::name) != nodes.end() ? replace_host(host, "{name}") : endpoint;
 }

@@ -99,8 +99,8 @@ class Drafter {
     if (addresses.empty()) return noted_["have no address and are left out"].push_back(name);
     for (const IpAddress& address : addresses) taken_.push_back(IpPrefix::host(address));
     const IpAddress& own = addresses.front();
-    std::string agent = fmt::format(fmt::runtime(own.is_v4() ? "{}:{:g}" : "[{}]:{:g}"), own.to_string(),
-                                    ports_.contains(name) ? ports_[name] : kChartPort);
+    std::string agent =
+        fmt::format("{}:{:g}", host_in_url(own.to_string()), ports_.contains(name) ? ports_[name] : kChartPort);
     const bool serves_api = contains(api_servers_, own);
     const std::vector<std::string> roles = node_roles(node, serves_api);
     const bool is_master = roles.front() == "master";

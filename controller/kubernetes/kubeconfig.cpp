@@ -122,8 +122,7 @@ Result<Context> service_account() {
   }
   const fs::path dir = kServiceAccountDir;
   Context context;
-  context.server = fmt::format("https://{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]",
-                               variable("KUBERNETES_SERVICE_PORT"));
+  context.server = fmt::format("https://{}:{}", host_in_url(host), variable("KUBERNETES_SERVICE_PORT"));
   ZQ_TRY(context.name_space, read_file(dir / "namespace"));
   ZQ_TRY(context.ca_pem, read_file(dir / "ca.crt"));
   context.token_file = dir / "token";

@@ -9,6 +9,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "agent/toml/hint.h"
 #include "results/diagnosis/instance_index.h"
 #include "results/records/rounded.h"
@@ -72,7 +73,7 @@ std::string suspect_destination(const Suspect& suspect) {
   std::string host = suspect.peer.node.empty() ? suspect.to.address : suspect.peer.node;
   if (suspect.server) host = suspect.server->name;
   if (suspect.inbound) return fmt::format("port {} from {}", suspect.to.port, host);
-  return fmt::format("{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]", suspect.to.port);
+  return join_host_port(host, suspect.to.port);
 }
 
 std::string suspect_behaviour(const Suspect& suspect) {

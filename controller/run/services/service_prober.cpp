@@ -40,8 +40,7 @@ void aim_at_cluster_ip(const IpAddress& address, zonequake::Probe& probe) {
   for (const auto& header : request.headers()) has_host |= lower_case(header.first) == "host";
   if (!has_host) (*request.mutable_headers())["Host"] = text.substr(from, length);
   if (url.scheme == "https" && !IpAddress::parse(url.host)) request.set_server_name(url.host);
-  const std::string host = address.is_v4() ? address.to_string() : "[" + address.to_string() + "]";
-  request.set_url(text.replace(from, length, fmt::format("{}:{}", host, url.port)));
+  request.set_url(text.replace(from, length, join_host_port(address.to_string(), url.port)));
 }
 
 // It redacts first, because a secret is harder to recognise in an excerpt. An error page rarely says why in its first

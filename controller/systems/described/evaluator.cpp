@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "agent/base/list.h"
+#include "agent/base/url.h"
 #include "controller/systems/common/system_adapter.h"
 #include "controller/systems/files.h"
 #include "controller/systems/registry.h"
@@ -38,8 +39,6 @@ std::string folder_on_nodes(const SystemFile& file, const SystemSpec& system) {
   if (system.is_in_pods() && shipped_files("systems")[system.kind] == file.path) return "/usr/share/zonequake/systems";
   return std::filesystem::absolute(file.path).lexically_normal().parent_path().string();
 }
-
-std::string bracketed(const std::string& host) { return contains(host, ':') ? "[" + host + "]" : host; }
 
 }  // namespace
 
@@ -103,7 +102,7 @@ std::string Evaluator::expand(const std::string& text, const SystemNode& node) c
     if (name == "ip") return ip_of(node);
     if (name == "ips") return ips_of(nodes);
     if (name == "endpoint") return node.endpoint.substr(0, node.endpoint.find_last_not_of('/') + 1);
-    if (name == "host") return bracketed(parse_url(node.endpoint).host);
+    if (name == "host") return host_in_url(parse_url(node.endpoint).host);
     if (name == "port") return std::to_string(parse_url(node.endpoint).port);
     if (name == "file_dir") return folder_on_nodes(file, system);
     return std::nullopt;  // the node fills in the others
