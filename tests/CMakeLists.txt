@@ -187,9 +187,9 @@ gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${smoke_runs}
                      PROPERTIES LABELS smoke TIMEOUT 600 ENVIRONMENT "${audit}")
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${short_runs}
                      PROPERTIES LABELS short TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "-${swarm_cut}:${smoke_runs}:${short_runs}:Apps/*:Files/*:Mongodb.*:Nomad.*:CrashDocument.*:Cell/Crashes.*:Seed/Deaths.*"
+gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "-${swarm_cut}:${smoke_runs}:${short_runs}:Apps/*:Files/*:Mongodb.*:Rabbitmq.*:Nomad.*:CrashDocument.*:Cell/Crashes.*:Seed/Deaths.*"
                      PROPERTIES LABELS clusters TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Apps/*:Files/*:Mongodb.*:Nomad.*"
+gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Apps/*:Files/*:Mongodb.*:Rabbitmq.*:Nomad.*"
                      PROPERTIES LABELS systems TIMEOUT 600 ENVIRONMENT "${audit}")
 if(NOT ZQ_SANITIZE)  # sanitizer builds leave the program out
   add_test(NAME crashes.document COMMAND e2e_test --gtest_filter=CrashDocument.*)

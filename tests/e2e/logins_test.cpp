@@ -2,11 +2,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "results/records/recorded_plan.h"
+#include "results/store/logs.h"
 #include "tests/support/zonequake.h"
 
 namespace zq::e2e {
@@ -44,6 +46,12 @@ class StoreWithLogin {
     return "";
   }
 
+  // Returns whether a node has logged the text since the baseline.
+  [[nodiscard]] bool has_logged(const std::string& text) const {
+    return std::ranges::any_of(value_of(recorded_logs(work_.store(), 1)).patterns,
+                               [&](const LogPattern& lines) { return lines.example.find(text) != std::string::npos; });
+  }
+
   void expect_no_fault(const RunRecord& record, const std::string& error) const {
     EXPECT_EQ(record.verdict, RunVerdict::kInvalid);
     EXPECT_THAT(record.reason, testing::HasSubstr(error));
@@ -67,7 +75,17 @@ TEST_P(Logins, TheLeadersZonePasses) { EXPECT_EQ(StoreWithLogin(GetParam()).run(
 std::string name_of_store(const testing::TestParamInfo<std::string>& store) { return store.param; }
 
 INSTANTIATE_TEST_SUITE_P(Catalogue, Logins, testing::Values("etcd", "zookeeper"), name_of_store);
-INSTANTIATE_TEST_SUITE_P(Files, Logins, testing::Values("consul", "nats", "rabbitmq"), name_of_store);
+INSTANTIATE_TEST_SUITE_P(Files, Logins, testing::Values("consul", "nats"), name_of_store);
+
+// In some runs, the node of RabbitMQ 3.10.8 that was in the minority hangs for good when it starts again.
+TEST(Rabbitmq, FailsOverAndPassesUnlessItsLogShowsAHang) {
+  StoreWithLogin rabbitmq("rabbitmq");
+  const RunRecord run = rabbitmq.run();
+  for (const char* id : {"new-leader-elsewhere", "old-leader-gives-up", "majority-acknowledges-writes"})
+    EXPECT_EQ(rabbitmq.verdict_of(id), "confirmed") << id;
+  const bool hangs = rabbitmq.has_logged("Global hang workaround") && !rabbitmq.has_logged("Server startup complete");
+  EXPECT_EQ(run.verdict, hangs ? RunVerdict::kFailed : RunVerdict::kPassed);
+}
 
 TEST(Mongodb, PassesWithALoginIfConnectingGivesUpSoon) {
   StoreWithLogin mongodb("mongodb");

@@ -121,8 +121,7 @@ INSTANTIATE_TEST_SUITE_P(
 // These need `scripts/setup NAME`.
 INSTANTIATE_TEST_SUITE_P(Files, Systems,
                          ::testing::Values(Case{"Consul", "t2-c6-coordinator-leader-zone", "consul-3.toml"},
-                                           Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"},
-                                           Case{"Rabbitmq", "t2-c6-coordinator-leader-zone", "rabbitmq-3.toml"}),
+                                           Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"}),
                          [](const auto& instance) { return std::string(instance.param.name); });
 
 // After an election, a secondary of MongoDB 5.0.3 tries for 30 s to connect to the lost member before it replicates.
