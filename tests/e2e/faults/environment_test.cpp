@@ -42,7 +42,8 @@ TEST(Environment, AddsToWhatAFaultDoes) {
 
 TEST(Environment, WithPacketsOnTheirWayForLongLeavesThemOutOfAPartition) {
   Workspace work("bare-2-regions.toml");
-  const auto done = run_to_end(work.run_command(work.file("e.toml", partition_experiment("6s"))), seconds(120));
+  const std::string experiment = partition_experiment("6s", "quorum_loss = true");  // it has two masters
+  const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(120));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   for (const PathRecord& path : value_of(work.store().paths(1))) {
     if (!path.expected_cut) continue;
