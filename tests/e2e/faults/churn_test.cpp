@@ -42,7 +42,7 @@ TEST(Churn, TheOtherSideKeepsUpThePartition) {
   (void)work.file("roster.toml", value_of(zq::read_file(source_dir() + "/tests/support/systems/roster.toml")));
   (void)work.file("members.json", R"(["a1"])");
   // The agents fail in a phase of their own, so that the test need not guess when the partition has been observed.
-  std::string experiment = partition_experiment("5s", "max_churn = '50%'");
+  std::string experiment = partition_experiment("7s", "max_churn = '50%'");
   experiment.insert(experiment.find("name  = \"recovery\""), R"(name = "churn"
 lasts = "12s"
 fault = [{ kind = "partition", between = ["cut", "!cut"] }]
