@@ -40,7 +40,7 @@ TEST(Discover, WritesAClusterFileAndSeesWhatChangesAfterwards) {
   const Workspace work("etcd-3.toml");
   start_testbed(work);
   const std::vector<std::string> nodes{"e1", "e2", "e3"};
-  const std::string experiment = work.file("cut.toml", partition_experiment("5s"));
+  const std::string experiment = work.file("cut.toml", partition_experiment("7s"));
 
   // etcd knows no zones: the file marks where they are missing, and is refused as it stands.
   const auto open = call(discover(work, "etcd=http://{ip}:2379", nodes));

@@ -99,7 +99,7 @@ TEST(GameDayWindow, IsNotOutlastedByAFault) {
 }
 
 TEST_F(GameDayOnATestbed, GoesOnWhereItsControllerDied) {
-  const std::string begin = "interrupted = \"continue\"\n" + run("first.toml", partition_experiment("5s"));
+  const std::string begin = "interrupted = \"continue\"\n" + run("first.toml", partition_experiment("7s"));
   const auto long_one = command(begin + run("second.toml", partition_experiment("60s")));
   {
     Running killed(long_one);
@@ -109,7 +109,7 @@ TEST_F(GameDayOnATestbed, GoesOnWhereItsControllerDied) {
     EXPECT_THAT(again.err, HasSubstr("is already running, in process "));
     killed.signal(SIGKILL);
   }
-  const auto short_one = command(begin + run("second.toml", partition_experiment("5s")));
+  const auto short_one = command(begin + run("second.toml", partition_experiment("7s")));
   const Finished done = run_to_end(short_one, seconds(180));
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
   const GameDayRecord day = only();

@@ -46,7 +46,7 @@ TEST(Fault, PartitionIsProvenHealedAndLeavesNothing) {
 TEST(Fault, OpensOnAllNodesAtOneInstantUnderFiveThousandPacketsASecond) {
   Workspace work("bare-3x2.toml");
   const auto done = run_to_end(
-      work.run_command(work.file("e.toml", partition_experiment("5s")), {"--probe-rate", "1500"}), seconds(120));
+      work.run_command(work.file("e.toml", partition_experiment("7s")), {"--probe-rate", "1500"}), seconds(120));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   const Store store = work.store();
   const auto evidence = store.evidence(1);

@@ -41,7 +41,7 @@ TEST(Refusal, ForeignFilterAheadHindersNoRun) {
                             "bpf", "da", "bytecode", "1,6 0 0 4294967295"});
   ASSERT_EQ(added.exit_code, 0) << added.err;
   const auto before = tc_in(work, "b1", {"filter", "show", "dev", device, "ingress"}).out;
-  const auto done = run_to_end({zonequake(), "run", work.file("e.toml", partition_experiment("5s")), "--cluster",
+  const auto done = run_to_end({zonequake(), "run", work.file("e.toml", partition_experiment("7s")), "--cluster",
                                 work.cluster_file(), "--db", work.db()},
                                seconds(90));
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;

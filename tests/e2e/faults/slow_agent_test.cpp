@@ -21,7 +21,7 @@ TEST(SlowAgent, ThatStallsBeyondItsLeaseInTheBaselineLeavesTheRunValid) {
   std::ofstream(work.cluster_file(), std::ios::app)
       << "\n[[signal]]\nname = \"tick\"\nkind = \"measurement\"\ncommand = [\"/bin/sh\", \"-c\", \"echo >> " << ticks
       << "\"]\n";
-  Running run(work.run_command(work.file("e.toml", partition_experiment("5s")), {"--orphan", "30s"}));
+  Running run(work.run_command(work.file("e.toml", partition_experiment("7s")), {"--orphan", "30s"}));
   ASSERT_TRUE(run.wait_for_output("baseline for", seconds(120))) << run.output();
   const pid_t agent = work.agent_pid("b1");
   ASSERT_GT(agent, 0);

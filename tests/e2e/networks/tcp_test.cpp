@@ -118,7 +118,7 @@ TEST_F(Tcp, AClusterIsCutOverItsOwnNetwork) {
 
   const std::string db = file("results.db");
   const Finished run = run_to_end(
-      on_first({"run", file("e.toml", partition_experiment("5s")), "--cluster", cluster_, "--db", db}), seconds(120));
+      on_first({"run", file("e.toml", partition_experiment("7s")), "--cluster", cluster_, "--db", db}), seconds(120));
   EXPECT_EQ(run.exit_code, 0) << run.out << run.err;
   EXPECT_THAT(run.out, HasSubstr("none passed"));
 
