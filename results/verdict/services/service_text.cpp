@@ -36,11 +36,15 @@ std::string describe_client_groups(const std::vector<ClientGroup>& groups) {
   return fmt::to_string(fmt::join(names, ", "));
 }
 
+bool lacks_requests(const StageResult& result) {
+  return result.outcome == ObjectiveOutcome::kNotObserved && result.miss == ObjectiveMiss::kNone;
+}
+
 // Returns " (status 503: ...)" or an empty text. Only a few examples are recorded, so it falls back on those from
 // before the judged time.
 std::string quote_usual_failure(const PlannedService& service, const StageResult& result,
                                 std::span<const FailedRequest> examples) {
-  const bool is_unobserved = result.outcome == ObjectiveOutcome::kNotObserved;
+  const bool is_unobserved = lacks_requests(result);
   std::map<std::string, std::pair<int, int>> counts;  // in the judged time, and before it
   for (const FailedRequest& example : examples) {
     const MonoTime at = mono_from_ns(example.at_mono_ns);
@@ -103,7 +107,7 @@ std::string describe_recovery(const PlannedService& service, const StageResult& 
 std::string explain_stage(const PlannedService& service, const StageResult& result,
                           std::span<const FailedRequest> examples) {
   const std::string example = quote_usual_failure(service, result, examples);
-  if (result.outcome == ObjectiveOutcome::kNotObserved) return explain_unobserved(result) + example;
+  if (lacks_requests(result)) return explain_unobserved(result) + example;
   const Nanos skipped = result.judged_from - result.stage.from;
   std::string text = fmt::format("{} requests failed", describe_failed(result.judged));
   if (skipped > Nanos{}) text += " after the first " + rounded(skipped);
@@ -112,6 +116,8 @@ std::string explain_stage(const PlannedService& service, const StageResult& resu
   text += "; observed for " + rounded(result.stage.until - result.stage.from);
   if (result.outcome == ObjectiveOutcome::kStillFailing) text += ", which ended before a recovery";
   if (result.outcome == ObjectiveOutcome::kTooFewRequests) text += ", which is too short to decide";
+  if (result.outcome == ObjectiveOutcome::kNotObserved)
+    text += "; our clients stalled near those failures, so the machines may have been overloaded";
   return text;
 }
 

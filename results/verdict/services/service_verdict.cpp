@@ -54,12 +54,16 @@ bool cpu_explains_miss(const RecordedRun& recorded, const StageResult& result) {
   return was_short_of_cpu(recorded.series, result.stage.from, recovered) || waited >= recovered - *result.missed_at;
 }
 
-// Only a testbed reports its waits for a CPU. Elsewhere, clients that stall too often for a pass show an overload.
-// Returns whether the miss rests on the failures around those stalls.
+// Stalled clients show an overload, also where no testbed reports its waits for a CPU. Returns whether the miss rests
+// on the failures around their stalls. An outage that began with the stage has an evident cause, so only clients that
+// stalled too often for a pass can excuse it. Any stall may have caused a later one.
 bool stalls_explain_miss(const RecordedRun& recorded, const PlannedService& service, const StageResult& result) {
+  const bool began_later = result.miss == ObjectiveMiss::kRelapse || result.miss == ObjectiveMiss::kShare;
   std::set<MonoTime> stalls;
   for (const RequestInterval& interval : recorded.requests) {
-    if (interval.unknown > 0 && result.unobserved.contains(interval.node)) stalls.insert(interval.from());
+    if (interval.unknown == 0 || interval.service != service.name || result.stage.lost.contains(interval.node))
+      continue;
+    if (began_later || result.unobserved.contains(interval.node)) stalls.insert(interval.from());
   }
   if (stalls.empty()) return false;
   std::vector<RequestInterval> excused;
@@ -73,13 +77,21 @@ bool stalls_explain_miss(const RecordedRun& recorded, const PlannedService& serv
   return judge_stage(service, result.stage, excused).outcome != ObjectiveOutcome::kMissed;
 }
 
-VerdictCode code_of_stage(const RecordedRun& recorded, const PlannedService& service, const StageResult& result) {
+// Such a stage keeps its `miss`, so that the evidence can name the failures.
+void doubt_misses_at_stalls(const RecordedRun& recorded, ServiceResult& service) {
+  for (StageResult& result : service.stages) {
+    if (result.outcome == ObjectiveOutcome::kMissed && stalls_explain_miss(recorded, service.service, result))
+      result.outcome = ObjectiveOutcome::kNotObserved;
+  }
+}
+
+VerdictCode code_of_stage(const RecordedRun& recorded, const StageResult& result) {
+  if (result.miss != ObjectiveMiss::kNone && cpu_explains_miss(recorded, result)) return VerdictCode::kShortOfCpu;
   switch (result.outcome) {
     case ObjectiveOutcome::kMet:
       return VerdictCode::kHeld;
     case ObjectiveOutcome::kMissed:
-      if (cpu_explains_miss(recorded, result)) return VerdictCode::kShortOfCpu;
-      return stalls_explain_miss(recorded, service, result) ? VerdictCode::kNotObserved : VerdictCode::kObjectiveMissed;
+      return VerdictCode::kObjectiveMissed;
     case ObjectiveOutcome::kStillFailing:
       return VerdictCode::kStillFailing;
     case ObjectiveOutcome::kTooFewRequests:
@@ -95,7 +107,7 @@ const StageResult* deciding_stage(const RecordedRun& recorded, const ServiceResu
   const StageResult* worst = nullptr;
   for (const StageResult& result : service.stages) {
     if (result.stage.has_fault != has_fault || is_expected_outage(recorded.plan, service, result)) continue;
-    if (code_of_stage(recorded, service.service, result) == VerdictCode::kObjectiveMissed) return &result;
+    if (code_of_stage(recorded, result) == VerdictCode::kObjectiveMissed) return &result;
     if (worst == nullptr || stage_severity(result) >= stage_severity(*worst)) worst = &result;
   }
   return worst;
@@ -109,12 +121,10 @@ Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& serv
     verdict.evidence = "the run ended before that time";
     return verdict;
   }
-  verdict.code = code_of_stage(recorded, service, *result);
+  verdict.code = code_of_stage(recorded, *result);
   verdict.kind = info_of(verdict.code).kind;
   verdict.evidence = explain_stage(service, *result, recorded.failed_requests);
   if (verdict.code == VerdictCode::kShortOfCpu) verdict.evidence += "; but the testbed was short of CPU";
-  if (verdict.code == VerdictCode::kNotObserved && result->outcome == ObjectiveOutcome::kMissed)
-    verdict.evidence += "; but our clients stalled at those times, so the machines may have been overloaded";
   verdict.watched = to_seconds(result->stage.until - result->stage.from);
   verdict.at = result->missed_at;
   if (result->recovered_after) {
@@ -137,6 +147,7 @@ std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
         recorded.plan.faults, start, mono_from_ns(recorded.healed_mono_ns()), mono_from_ns(end) - unreported);
     excuse_departed_clients(recorded, service, stages);
     results.push_back(judge_service(service, stages, recorded.requests));
+    doubt_misses_at_stalls(recorded, results.back());
     if (has_event(recorded.events, EventKind::kEarlyEnd)) doubt_shortened_fault(results.back());
   }
   return results;
@@ -151,7 +162,7 @@ bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service, 
   if (!plan.expects_outage) return false;
   // The outage may outlast a short pause between two faults.
   const bool is_pause = result.stage.until < service.stages.back().stage.until;
-  return result.stage.has_fault || (is_pause && result.outcome != ObjectiveOutcome::kMissed);
+  return result.stage.has_fault || (is_pause && result.miss == ObjectiveMiss::kNone);
 }
 
 std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded) {

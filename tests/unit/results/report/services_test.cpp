@@ -106,8 +106,8 @@ TEST_F(ServicesInReports, AMissNeedsAProvenFaultAndEnoughCpu) {
 }
 
 TEST_F(ServicesInReports, AMissMustNotRestOnTimesAtWhichClientsStalled) {
-  const auto with_stall = [&](const std::string& node, double seconds, double down_until) {
-    send(shop_down(32, down_until));
+  const auto with_stall = [&](const std::string& node, double seconds, double down_until, double down_from = 32) {
+    send(shop_down(down_from, down_until));
     for (RequestInterval& interval : run_.requests) {
       if (interval.node == node && interval.from() >= test::shop_time(32) &&
           interval.from() < test::shop_time(32 + seconds))
@@ -117,7 +117,11 @@ TEST_F(ServicesInReports, AMissMustNotRestOnTimesAtWhichClientsStalled) {
   };
   EXPECT_EQ(with_stall("a1", 4, 40), "not-observed");
   EXPECT_EQ(with_stall("a1", 4, 60), "objective-missed");
-  EXPECT_EQ(with_stall("a1", 1, 40), "objective-missed");
+  EXPECT_EQ(with_stall("a1", 4, 40, 0), "not-observed");
+  EXPECT_EQ(with_stall("a1", 1, 40, 0), "objective-missed") << "the fault began that outage";
+  EXPECT_EQ(with_stall("a1", 1, 60), "objective-missed");
+  EXPECT_EQ(with_stall("a1", 1, 40), "not-observed");
+  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("stalled"), testing::Not(HasSubstr("failing at")))));
   EXPECT_EQ(with_stall("b1", 4, 40), "objective-missed") << "that client is lost";
 }
 
