@@ -15,7 +15,7 @@ namespace {
 // Without a terminal, an unchanged status is repeated every 10 s, or less often to keep a phase to 60 lines.
 constexpr Nanos kPlainInterval = std::chrono::seconds(10);
 constexpr int kPlainLines = 60;
-// More health checks do not fit a line, and one of them changes at almost every tick.
+// More health checks do not fit a line.
 constexpr std::size_t kChecksListed = 3;
 
 // A summary of the latest signal values, for progress output.
@@ -32,8 +32,8 @@ struct SignalCounts {
 };
 
 struct Summary {
-  std::string state;  // status without counters: "answering a=1 b=2; zookeeper led by m1"
-  std::string all;    // `state` plus the counters: "...; acknowledged a=12 b=12"
+  std::string state;  // what rarely changes: "answering a=1 b=2; zookeeper led by m1"
+  std::string all;    // `state` plus health checks and counters: "...; acknowledged a=12 b=12"
 };
 
 // The clients in a lost zone fail anyway, so half of them suffice.
@@ -59,11 +59,11 @@ Summary summarise(const SignalCounts& counts) {
   for (const auto& [system, nodes] : counts.leaders) {
     parts.push_back(fmt::format("{} led by {}", system, fmt::join(nodes, " and ")));
   }
+  Summary summary{.state = together(), .all = {}};
   for (const auto& [signal, count] : counts.own) {
     if (counts.own.size() <= kChecksListed)
       parts.push_back(fmt::format("{} for {} of {}", signal, count.first, count.second));
   }
-  Summary summary{.state = together(), .all = {}};
   if (counts.own.size() > kChecksListed) parts.push_back(summarise_checks(counts));
   for (const auto& [what, totals] : {std::pair("acknowledged", &counts.written), {"launched", &counts.launched}}) {
     if (totals->empty()) continue;

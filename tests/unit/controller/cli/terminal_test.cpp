@@ -29,7 +29,8 @@ TEST(PlainProgress, HasALineForEachChangeOfStateAndFewForNumbersThatGrow) {
   listener.phase("split", 7200s);
   const auto tick = [&](Nanos elapsed, const std::string& leader, double written) {
     listener.tick("split", elapsed, 7200s,
-                  {value_on("coordinator.leads", leader, 1), value_on("write.acknowledged", "a", written)});
+                  {value_on("coordinator.leads", leader, 1), value_on("write.acknowledged", "a", written),
+                   value_on("shop.ok", "a", static_cast<int>(written) % 2)});
   };
   for (int second = 0; second < 300; ++second) tick(second * 1s, "a", second);
   tick(300s, "b", 300);
@@ -41,10 +42,10 @@ TEST(PlainProgress, HasALineForEachChangeOfStateAndFewForNumbersThatGrow) {
   text.resize(std::fread(text.data(), 1, text.size(), out.get()));
   EXPECT_EQ(text,
             "split for 2h00m\n"
-            "  split   0s/7200s  etcd led by a1 in a; acknowledged a=0\n"
-            "  split 120s/7200s  etcd led by a1 in a; acknowledged a=120\n"
-            "  split 240s/7200s  etcd led by a1 in a; acknowledged a=240\n"
-            "  split 300s/7200s  etcd led by b1 in b; acknowledged a=300\n"
+            "  split   0s/7200s  etcd led by a1 in a; shop.ok for 0 of 1; acknowledged a=0\n"
+            "  split 120s/7200s  etcd led by a1 in a; shop.ok for 0 of 1; acknowledged a=120\n"
+            "  split 240s/7200s  etcd led by a1 in a; shop.ok for 0 of 1; acknowledged a=240\n"
+            "  split 300s/7200s  etcd led by b1 in b; shop.ok for 0 of 1; acknowledged a=300\n"
             "  split 301s/7200s  answering a=1; running b=1\n");
 }
 
