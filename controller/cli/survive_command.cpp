@@ -279,7 +279,8 @@ class SurviveCommand {
       const std::string why = own_invocation(arguments_.db).command(fmt::format("why {}", failed->id));
       print_now(out_, fmt::format("All suspects: {}\n", why));
     }
-    const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", *ids.begin()));
+    const RunId example = failed != survival.runs.end() ? failed->id : *ids.begin();
+    const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", example));
     print_now(out_, fmt::format("Proof and details of a run: {}\n", show));
     return code;
   }
