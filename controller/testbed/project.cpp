@@ -71,6 +71,14 @@ Result<std::string> cgroup_beside_owner(const compose::Container& container,
   return path.replace(path.find(owner.id), owner.id.size(), container.id);
 }
 
+bool limits_cpu(const ComposeSpec& spec) {
+  const nlohmann::json model = parse_json(spec.model);
+  return std::ranges::any_of(compose::members_at(model, {"services"}), [](const nlohmann::json& service) {
+    return service.contains("cpus") || service.contains("cpu_quota") ||
+           compose::members_at(service, {"deploy", "resources", "limits"}).contains("cpus");
+  });
+}
+
 Status enter_network(const compose::Container& owner, State& state) {
   const Layout layout{state.cluster};
   state.project->networks[owner.node] = identity_of(owner.pid);
@@ -163,6 +171,9 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
         {container.node, container.service, container.id, *cgroup, container.restart, container.log});
     link_log(container, Layout{state.cluster});
   }
+  // The kernel also counts the waits at a container's own limit, which must not excuse a lack of capacity.
+  if (!project.containers.empty() && !limits_cpu(*cluster.compose()))
+    project.cpu_cgroup = std::filesystem::path(project.containers.front().cgroup).parent_path();
   return {};
 }
 

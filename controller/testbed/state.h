@@ -25,6 +25,7 @@ struct ProjectState {
   Identity command = {};     // the process with which the testbed ends; PID 0 = none
   std::vector<Container> containers = {};
   std::map<std::string, Identity> networks = {};  // by node, the process whose exit ends its network
+  std::string cpu_cgroup = {};  // its waits for a CPU show an overload of the machine; empty = none does
 };
 
 struct State {

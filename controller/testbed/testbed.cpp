@@ -458,7 +458,10 @@ Status Testbed::check_environment(const Cluster& cluster) const {
   return environment_alive();
 }
 
-std::optional<Nanos> Testbed::cpu_wait() const { return testbed::cgroup_cpu_wait(impl_->layout.nodes_cgroup()); }
+std::optional<Nanos> Testbed::cpu_wait() const {
+  const std::string cgroup = impl_->state.project ? impl_->state.project->cpu_cgroup : impl_->layout.nodes_cgroup();
+  return cgroup.empty() ? std::nullopt : testbed::cgroup_cpu_wait(cgroup);
+}
 
 Status Testbed::environment_alive() const {
   if (impl_->project) return impl_->project->check();
