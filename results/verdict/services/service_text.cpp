@@ -117,7 +117,7 @@ std::string explain_stage(const PlannedService& service, const StageResult& resu
   if (result.outcome == ObjectiveOutcome::kStillFailing) text += ", which ended before a recovery";
   if (result.outcome == ObjectiveOutcome::kTooFewRequests) text += ", which is too short to decide";
   if (result.outcome == ObjectiveOutcome::kNotObserved)
-    text += "; our clients stalled near those failures, so the machines may have been overloaded";
+    text += "; machines stalled near those failures, and may have been overloaded";
   return text;
 }
 

@@ -16,6 +16,8 @@ constexpr Nanos kTimeToRecordRequests = std::chrono::seconds(2);
 // A server that has stalled with its machine stays out of its balancer until its next health check. This is the default
 // period of Kubernetes' probes.
 constexpr Nanos kReachOfStall = std::chrono::seconds(10);
+// A testbed's waits for a CPU are sampled once a second, so a shorter time cannot show that it stalled.
+constexpr Nanos kShortestTestbedStall = std::chrono::seconds(4);
 
 // Stops counting the silent clients whose nodes left the run, if their zones have others.
 void excuse_departed_clients(const RecordedRun& recorded, const PlannedService& service,
@@ -54,17 +56,26 @@ bool cpu_explains_miss(const RecordedRun& recorded, const StageResult& result) {
   return was_short_of_cpu(recorded.series, result.stage.from, recovered) || waited >= recovered - *result.missed_at;
 }
 
-// Stalled clients show an overload, also where no testbed reports its waits for a CPU. Returns whether the miss rests
-// on the failures around their stalls. An outage that began with the stage has an evident cause, so only clients that
-// stalled too often for a pass can excuse it. Any stall may have caused a later one.
-bool stalls_explain_miss(const RecordedRun& recorded, const PlannedService& service, const StageResult& result) {
+// Returns the times at which an overload may have caused the miss. An outage that began with the stage has an evident
+// cause, so only clients that stalled too often for a pass count. Any stall of a client or of the testbed may have
+// caused a later one.
+std::set<MonoTime> times_of_stalls(const RecordedRun& recorded, const PlannedService& service,
+                                   const StageResult& result) {
   const bool began_later = result.miss == ObjectiveMiss::kRelapse || result.miss == ObjectiveMiss::kShare;
   std::set<MonoTime> stalls;
   for (const RequestInterval& interval : recorded.requests) {
-    if (interval.unknown == 0 || interval.service != service.name || result.stage.lost.contains(interval.node))
-      continue;
-    if (began_later || result.unobserved.contains(interval.node)) stalls.insert(interval.from());
+    if (interval.service != service.name || result.stage.lost.contains(interval.node)) continue;
+    const MonoTime at = interval.from();
+    if (interval.unknown > 0 && (began_later || result.unobserved.contains(interval.node))) stalls.insert(at);
+    if (began_later && interval.failed() > 0 && was_short_of_cpu(recorded.series, at, at + kShortestTestbedStall))
+      stalls.insert(at);
   }
+  return stalls;
+}
+
+// Returns whether the miss rests on the failures around the stalls.
+bool stalls_explain_miss(const RecordedRun& recorded, const PlannedService& service, const StageResult& result) {
+  const std::set<MonoTime> stalls = times_of_stalls(recorded, service, result);
   if (stalls.empty()) return false;
   std::vector<RequestInterval> excused;
   for (const RequestInterval& interval : recorded.requests) {

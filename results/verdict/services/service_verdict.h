@@ -8,7 +8,7 @@ namespace zq {
 
 struct RecordedRun;  // results/store/recorded_run.h
 
-// Judges every stage of every service in the run's plan. It needs no series.
+// Judges every stage of every service in the run's plan. Of the series, it needs only kCpuWait.
 [[nodiscard]] std::vector<ServiceResult> judge_services(const RecordedRun& recorded);
 
 // VerdictRecord::temporal of a service's verdict.

@@ -125,6 +125,21 @@ TEST_F(ServicesInReports, AMissMustNotRestOnTimesAtWhichClientsStalled) {
   EXPECT_EQ(with_stall("b1", 4, 40), "objective-missed") << "that client is lost";
 }
 
+TEST_F(ServicesInReports, ABriefStallOfTheTestbedExcusesOnlyALaterOutageNearIt) {
+  Series waited{.signal = signals::kCpuWait, .labels = {}, .stale_after = std::chrono::seconds(1), .segments = {}};
+  for (int at = 0; at <= 60; ++at)
+    waited.segments.push_back({test::shop_time(at), test::shop_time(at), std::clamp(at - 32.0, 0.0, 3.0)});
+  run_.series = {waited};
+  const auto with_outage = [&](double from, double until) {
+    send(shop_down(from, until));
+    return judged().at(1);
+  };
+  EXPECT_EQ(with_outage(32, 40), "not-observed");
+  EXPECT_EQ(with_outage(32, 60), "objective-missed");
+  EXPECT_EQ(with_outage(46, 54), "objective-missed");
+  EXPECT_EQ(with_outage(0, 40), "objective-missed");
+}
+
 TEST_F(ServicesInReports, AFaultThatEndedEarlyShowsOnlyAMiss) {
   run_.events.push_back({kFault, EventKind::kEarlyEnd, "", "a service had missed its objective"});
   send(shop_down(0, 0));
