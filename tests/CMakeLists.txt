@@ -161,6 +161,9 @@ add_dependencies(treatment_test zonequake-agent)
 zq_test(testbed_clusters_test FILES ${controller}/testbed/real_systems_test.cpp
         LINK zq_cluster zq_systems zq_dataplane LABELS clusters TIMEOUT 300)
 add_dependencies(testbed_clusters_test zonequake-agent zonequake-load)
+zq_test(testbed_systems_test FILES ${controller}/testbed/systems_test.cpp
+        LINK zq_cluster zq_systems zq_dataplane LABELS swarm TIMEOUT 300)
+add_dependencies(testbed_systems_test zonequake-agent zonequake-load)
 zq_test(testbed_test DIRS ${controller}/testbed LINK zq_cluster zq_systems zq_dataplane LABELS integration TIMEOUT 300 TIMED vm)
 add_dependencies(testbed_test zonequake-agent zonequake-load)
 zq_test(server_test DIRS integration/results LINK zq_cli LABELS integration)
