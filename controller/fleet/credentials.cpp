@@ -58,10 +58,11 @@ std::shared_ptr<grpc::ChannelCredentials> make_credentials(
 
 grpc::ChannelArguments channel_arguments() {
   // An idle connection need not keep 34 KiB of TLS buffers. gRPC has no option for that, but OpenSSL has a hook.
-  const auto on_new = [](void* connection, void*, CRYPTO_EX_DATA*, int, long, void*) {
-    SSL_set_mode(static_cast<SSL*>(connection), SSL_MODE_RELEASE_BUFFERS);
+  // Connections inherit their context's mode. Their own hook runs too early to set it in OpenSSL 3.5.
+  const auto on_new = [](void* context, void*, CRYPTO_EX_DATA*, int, long, void*) {
+    SSL_CTX_set_mode(static_cast<SSL_CTX*>(context), SSL_MODE_RELEASE_BUFFERS);
   };
-  [[maybe_unused]] static const int kHook = SSL_get_ex_new_index(0, nullptr, on_new, nullptr, nullptr);
+  [[maybe_unused]] static const int kHook = SSL_CTX_get_ex_new_index(0, nullptr, on_new, nullptr, nullptr);
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(kMaxReplyBytes);
   // Channels to different agents must not share a connection, which gRPC would do if their arguments are equal.
