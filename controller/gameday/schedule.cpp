@@ -22,9 +22,10 @@ constexpr std::size_t kStartsShown = 3;
 constexpr int kStartsTried = 100;
 constexpr std::chrono::days kChangesAhead{366};
 
-// Parses a "Next elapse: Sun 2027-03-21 01:30:00 UTC" or "Iter. #2: ..." line. Returns nothing for others and "never".
+// Parses a "Next elapse: Sun 2027-03-21 01:30:00 UTC" or "Iteration #2: ..." line, which older versions of systemd
+// write as "Iter. #2". Returns nothing for others and "never".
 std::optional<sys_seconds> elapse_in(std::string_view line) {
-  if (line.find("Next elapse: ") == std::string_view::npos && line.find("Iter. #") == std::string_view::npos) {
+  if (line.find("Next elapse: ") == std::string_view::npos && line.find(" Iter") == std::string_view::npos) {
     return std::nullopt;
   }
   absl::Time time;
