@@ -25,9 +25,9 @@ TEST(Jq, AnExpressionHasOneResultOrNone) {
 TEST(Jq, AddedFunctions) {
   EXPECT_EQ(jq_result(R"(map(is("a", "b")))", R"(["b","c",null])"), "[true,false,null]");
   EXPECT_EQ(jq_result("map(seconds)", R"(["1m30s","250ms","soon"])"), "[90,0.25,null]");
-  EXPECT_EQ(
-      jq_result(R"([metric("up", "up{a=\"1\"}", "down")])", R"("# HELP up 7\nset_up 3\nup 1e2\nup{a=\"1\"} 5 1700\n")"),
-      "[100,5,null]");
+  EXPECT_EQ(jq_result(R"([metric("up", "up{a=\"1\"}", "down")])",
+                      R"("# HELP up 7\nset_up 3\nup 25e-1\nup{a=\"1\"} 5 1700\n")"),
+            "[2.5,5,null]");
 }
 
 TEST(Jq, HasNoEnvironmentAndCannotReadLaterRequests) {
