@@ -61,7 +61,11 @@ static __always_inline __u32 find_transit(__u32 source, __u32 destination) {
 
 static __always_inline bool in_prefix(const struct zq_address* address, const volatile struct zq_exemption* rule) {
   __u32 difference = 0;
-  for (int i = 0; i < 4; ++i) difference |= (address->word[i] & rule->mask.word[i]) ^ rule->address.word[i];
+  for (int i = 0; i < 4; ++i) {
+    difference |= (address->word[i] & rule->mask.word[i]) ^ rule->address.word[i];
+    // Otherwise clang 19 first copies all words to the stack, and the callers exceed the kernel's 512 bytes.
+    barrier_var(difference);
+  }
   return difference == 0;
 }
 
