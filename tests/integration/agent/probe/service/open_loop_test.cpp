@@ -197,8 +197,24 @@ TEST(OpenLoop, NeitherAvoidsNorClosesAConnectionThatHangs) {
   EXPECT_EQ(server.accepted(), kPool);
 }
 
+// Answers the first HTTP/2 request with status 200 (RFC 9113), and no other.
+void answer_http2_once(int connection) {
+  const auto receive = [&](std::size_t size) {
+    std::vector<std::uint8_t> bytes(size);
+    if (size != 0 && ::recv(connection, bytes.data(), size, MSG_WAITALL) != std::ssize(bytes)) bytes.clear();
+    return bytes;
+  };
+  constexpr char kHeaders = 1, kSettings = 4, kEndOfHeadersAndStream = 5, kStatus200 = '\x88';
+  receive(24);  // the preface
+  for (auto frame = receive(9); !frame.empty() && frame[3] != kHeaders; frame = receive(9))
+    receive(frame[1] * 256U + frame[2]);
+  write_all(connection, std::string{0, 0, 0, kSettings, 0, 0, 0, 0, 0} +
+                            std::string{0, 0, 1, kHeaders, kEndOfHeadersAndStream, 0, 0, 0, 1, kStatus200});
+  hang(connection);
+}
+
 TEST(OpenLoop, KeepsAnHttp2ConnectionThatHangs) {
-  const Server server = Server::tcp(hang);
+  const Server server = Server::tcp(answer_http2_once);
   zonequake::Probe probe = http_service(server.url(), 0, 20, kBriefMs);
   probe.mutable_service()->set_protocol(ServiceProbe::HTTP2);
   DrivenClient client(probe);
