@@ -16,8 +16,8 @@ using namespace fields;
 using nlohmann::json;
 
 // New connections a second, of all clients together; HTTP adds as many requests on kept-alive ones. If one pod of three
-// is lost, the surviving zones then miss the last 2 s of the outage with a probability of (2/3)^16 < 0.2 %.
-constexpr double kProbeConnectionRate = 12;
+// is lost, the surviving zones then miss the last 2 s of the outage with a probability of (2/3)^21 = 0.02 %.
+constexpr double kProbeConnectionRate = 16;
 // The requests of the last timeout of a fault are not judged, and a fault may be measured for only 15 s.
 constexpr double kLongestProbeSeconds = 10;
 
