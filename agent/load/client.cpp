@@ -176,7 +176,8 @@ class TemplateClient final : public DescribedClient {
       ZQ_TRY(const json body, evaluate(form.json(), request));
       http.set_body(body.dump());
     }
-    ZQ_TRY(ProbeResult response, http_exchange(http_, http, mono_now() + options_.timeout, options_.stop));
+    KeptConnection* const kept = op == "read" || op == "read_local" ? &read_connection_ : nullptr;
+    ZQ_TRY(ProbeResult response, http_exchange(http_, http, mono_now() + options_.timeout, options_.stop, kept));
     ClientReply reply{.error = fmt::format("HTTP {}: {}", response.status, response.body)};
     request.update(jq_input(observation_of(std::move(response))));
     return read_response(form, request, std::move(reply));
@@ -206,6 +207,7 @@ class TemplateClient final : public DescribedClient {
 
   Jq jq_;
   HttpClient http_{refuse_cloud_secrets};
+  KeptConnection read_connection_;  // with a TLS handshake for each key, the read-back would miss its deadline
 };
 
 }  // namespace

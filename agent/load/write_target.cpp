@@ -19,8 +19,8 @@ Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop
 }
 
 Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request, MonoTime deadline,
-                                  const std::stop_token& stop) {
-  const auto transfer = client.start(request, deadline - mono_now());
+                                  const std::stop_token& stop, KeptConnection* kept) {
+  const auto transfer = client.start(request, client.names(), deadline - mono_now(), {}, {.kept = kept});
   client.perform();
   while (!transfer->result() && mono_now() < deadline) {
     if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");

@@ -75,9 +75,10 @@ inline constexpr Nanos kRequestedLease = std::chrono::seconds(3), kRenewEach = s
 inline constexpr Nanos kStopCheck = std::chrono::milliseconds(100);
 // Returns when one of the sockets is ready; fails when the time is up or a stop was requested.
 Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop, const char* store);
-// Sends an HTTP request and returns the response, whatever its status. Fails without a response.
+// Sends an HTTP request and returns the response, whatever its status. Fails without a response. Pass `kept` only for
+// a request that may take effect twice: libcurl silently sends it again if a reused connection breaks.
 Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request, MonoTime deadline,
-                                  const std::stop_token& stop);
+                                  const std::stop_token& stop, KeptConnection* kept = nullptr);
 
 // Returns "ROOT/A/B/" for the name "ROOT/A/B/C", or an empty string if the name has too few components.
 [[nodiscard]] std::string prefix_below(const std::string& root, const std::string& name);

@@ -37,7 +37,7 @@ using ConnectRule = std::function<std::string(const IpAddress&)>;
 struct HttpTransport {
   bool http2 = false;  // a response in another version is an error
   KeptConnection* kept = nullptr;
-  // If `kept` is closed, the result has `needs_connection`. Without this, `kept` must not be open.
+  // If `kept` is closed, the result has `needs_connection`. HTTP/2 needs this if `kept` is open.
   bool only_reuses = false;
   std::size_t max_body_mib = 8;  // a larger response is an error
 };

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include <atomic>
 #include <fstream>
 
 #include "results/verdict/history/checkers.h"
@@ -235,6 +236,27 @@ TEST_F(ClientTest, TemplatesWriteToAStoreOverHttpAndFindALostWrite) {
   ASSERT_TRUE(store->remove(prefix, store->names(prefix).front()));
   EXPECT_EQ(read_back()["lost"], 1);
   EXPECT_THAT(store->names(prefix), testing::IsEmpty());
+}
+
+TEST(Templates, ReadOnOneConnectionButNeverSendAWriteTwice) {
+  std::atomic<int> writes = 0;
+  const Server server = Server::tcp([&](int connection) {
+    std::string head;
+    while ((head = read_head(connection)).starts_with("GET /read"))
+      write_all(connection, "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
+    if (!head.empty()) ++writes;  // and the connection closes without a response
+  });
+  WriteTargetOptions options{.endpoint = server.url(), .prefix = "/zonequake/a1/r/", .timeout = 30s, .stop = {}};
+  for (const std::string op : {"read", "read_local", "write"}) {
+    options.given.mutable_client()->add_operations(op);
+    options.given.mutable_client()->add_templates()->set_missing(".status == 404");
+    options.given.add_requests()->set_url(server.url("/" + op));
+  }
+  const auto target = open_client(options).value();
+  for (const char* const key : {"a", "b"}) EXPECT_TRUE(target->read(key) && target->read_own_copy(key));
+  EXPECT_EQ(server.accepted(), 1U);
+  EXPECT_FALSE(target->put("a", "value"));
+  EXPECT_EQ(writes, 1);
 }
 
 TEST_F(ClientTest, FollowsAServerToItsNewAddressAndStillFindsTheWritesThatItLostBefore) {
