@@ -119,11 +119,15 @@ Status SearchSession::start(const std::string& intent, RunSetup options) {
 Status SearchSession::load_recorded() {
   const std::string selection = fmt::format("{}={}", command_, options_.labels[command_]);
   ZQ_TRY(store_, open_results(arguments_.db, std::span(&selection, 1)));
-  ZQ_TRY(auto runs, store_->runs({options_.labels, {}, RunFilter::kAll}));
+  auto labels = options_.labels;
+  labels[explore::kSubjectLabel] = subject_.system;
+  ZQ_TRY(auto runs, store_->runs({labels, {}, RunFilter::kAll}));
   std::erase_if(runs, std::not_fn(explore::is_trial));
   const auto newest = std::ranges::find_if(runs, says_something, &RunRecord::verdict);
-  if (newest == runs.end())
-    return fail(ErrorCode::kInput, "cannot report: no trial has the label {}; check --db and --name", selection);
+  if (newest == runs.end()) {
+    return fail(ErrorCode::kInput, "cannot report: no trial of {} has the label {}; check --db, --name and --system",
+                subject_.system, selection);
+  }
   const RunRecord chosen = *newest;  // NOLINT(*-copy-initialization): erase_if() moves the original
   const auto others = std::erase_if(runs, [&](const RunRecord& run) { return run.setup_hash != chosen.setup_hash; });
   if (others > 0)

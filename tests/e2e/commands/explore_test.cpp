@@ -36,6 +36,14 @@ TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
   const Finished site =
       run_to_end({"/bin/sh", "-c", search_site, zonequake(), stale.db(), out}, std::chrono::seconds(60));
   EXPECT_EQ(site.exit_code, 0) << site.err;
+  const auto report_on = [&](const std::string& cluster) {
+    const std::string name = value_of(stale.store().run(1)).cluster_name;
+    return run_to_end(
+        {zonequake(), "explore", "--report", "-c", cluster, "--name", name, "--db", stale.db(), "--out", out},
+        std::chrono::seconds(60));
+  };
+  EXPECT_THAT(report_on(stale.cluster_file()).out, testing::HasSubstr("etcd-not-linearizable"));
+  EXPECT_THAT(report_on("consul-3").err, testing::HasSubstr("no trial of consul"));
   const std::vector<std::string> run{"run", out + "/etcd-not-linearizable.toml"};
   const Finished failed = call_on_testbed(stale, run);
   EXPECT_EQ(failed.exit_code, 1) << failed.err;
