@@ -1,5 +1,6 @@
 #include "controller/testbed/program.h"
 
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <map>
@@ -245,8 +246,8 @@ std::string hosts_text(const Cluster& cluster) {
 }
 
 Status check_needs(const Recipe& recipe, const std::string& bin_dir) {
-  std::string missing;
-  std::string packages;
+  std::vector<std::string> missing;
+  std::set<std::string> packages;
   for (const auto& [file, package] : recipe.needs) {
     const auto path = find_program(file, bin_dir);
     if (!path) {
@@ -257,11 +258,12 @@ Status check_needs(const Recipe& recipe, const std::string& bin_dir) {
     if (package.find(' ') != std::string::npos) {  // advice, because no Debian package has the file
       return fail(ErrorCode::kInput, "the testbed's recipe needs {}; {}", *path, package);
     }
-    missing += (missing.empty() ? "" : ", ") + *path;
-    packages += " " + package;
+    missing.push_back(*path);
+    packages.insert(package);
   }
   if (missing.empty()) return {};
-  return fail(ErrorCode::kInput, "the testbed's recipe needs {}; install it: apt-get install{}", missing, packages);
+  return fail(ErrorCode::kInput, "the testbed's recipe needs {}; install it: apt-get install {}",
+              fmt::join(missing, ", "), fmt::join(packages, " "));
 }
 
 void to_json(nlohmann::json& json, const Launch& launch) {

@@ -170,10 +170,10 @@ TEST_F(RecipeTest, ChecksTheStepsBeforehand) {
 
 TEST_F(RecipeTest, NamesThePackageThatIsMissing) {
   EXPECT_TRUE(check_needs(parsed(kRecipe)));
-  const auto missing = check_needs(parsed(with(kRecipe, "/bin/sh", "/nowhere/prog")));
+  const auto missing = check_needs(parsed(with(kRecipe, R"("/bin/sh")", "'/nowhere/a' = 'dash'\n'/nowhere/b'")));
   ASSERT_FALSE(missing);
   EXPECT_EQ(missing.error().code, ErrorCode::kInput);
-  EXPECT_THAT(missing.error().message, HasSubstr("apt-get install dash"));
+  EXPECT_THAT(missing.error().message, testing::EndsWith("/nowhere/a, /nowhere/b; install it: apt-get install dash"));
 }
 
 TEST_F(RecipeTest, SaysWhyItNeedsIpv4) {
