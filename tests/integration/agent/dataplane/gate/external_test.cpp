@@ -1,6 +1,8 @@
 // The gate and the addresses that no node has: subnets, `outside`, and what a node forwards.
 #include <gmock/gmock.h>
 
+#include <fstream>
+
 #include "tests/support/frames.h"
 #include "tests/support/two_nodes.h"
 
@@ -133,6 +135,21 @@ TEST_F(ExternalGate, EqualShortDatagramsOfTwoSendersHaveDifferentFingerprints) {
   const auto customer = counted().undeclared_peers.at(0);
   EXPECT_FALSE(customer.sent.empty());
   EXPECT_NE(customer.sent, customer.received);
+}
+
+TEST_F(ExternalGate, TheFingerprintOfAShortDatagramCoversItsLastByte) {
+  for (const TestNetns* node : {&nodes_.a, &nodes_.b})
+    node->run([] { std::ofstream("/proc/sys/net/ipv6/auto_flowlabels") << 0; });
+  for (const std::size_t length : {1U, 8U, 9U, 31U}) {
+    for (const char last : {'p', 'q'}) {
+      gate_.reset();
+      drop({1});
+      ASSERT_TRUE(arrives(nodes_.a, TwoNodes::kA6, nodes_.b, kCustomer6, std::string(length, 'p')));
+      ASSERT_TRUE(arrives(nodes_.b, kCustomer6, nodes_.a, TwoNodes::kA6, std::string(length - 1, 'p') + last));
+      const auto customer = counted().undeclared_peers.at(0);
+      EXPECT_EQ(customer.sent == customer.received, last == 'p') << length;
+    }
+  }
 }
 
 TEST_F(ExternalGate, KnowsAnAddressThatOnlySentToNodes) {
