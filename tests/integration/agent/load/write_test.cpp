@@ -401,15 +401,16 @@ TEST(WriteProbe, ValuesExpireInStoresThatCanDoThat) {
 TEST(TimedWriteProbe, StopsSoonWithAServerThatNeverAnswers) {
   const Server server = Server::tcp(hang);
   const std::string address = fmt::format("127.0.0.1:{}", server.port());
-  for (const auto& [kind, endpoint] : {std::pair{"etcd", server.url("")}, std::pair{"zookeeper", address},
-                                       std::pair{"redis-sentinel", address + "/main"},
-                                       std::pair{"patroni", fmt::format("host=127.0.0.1 port={}", server.port())}}) {
+  for (const auto& [kind, endpoint] :
+       {std::pair{"etcd", server.url("")}, std::pair{"zookeeper", address},
+        std::pair{"redis-sentinel", address + "/main"},
+        std::pair{"patroni", fmt::format("host=127.0.0.1 port={} user=me", server.port())}}) {
     const zonequake::Probe probe = write_probe(kind, endpoint, "/zonequake/x/", 60'000);
     Collector collector;
     ProbeEngine engine(collector.sink(), kLoadProgram);
     engine.set_probes(make_set({probe}));
     ASSERT_TRUE(collector.wait_count("write", 1));
-    EXPECT_EQ(count_of(collector.all("write").front(), "attempted"), 1U);
+    EXPECT_EQ(count_of(collector.all("write").front(), "attempted"), 1U) << kind;
     const MonoTime begin = mono_now();
     engine.stop();
     EXPECT_LT(mono_now() - begin, 4s);
