@@ -308,7 +308,7 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   if (!parsed) return TC_ACT_UNSPEC;
   const bool peer_v4 = envelope ? take_sender(packet, envelope) : packet->v4;
   __u32 peer_place = find_place(egress ? &packet->destination : &packet->source, peer_v4);
-  if (is_external(peer_place) && !transit_zones && packet->protocol != IPPROTO_TCP) {
+  if (is_external(peer_place) && !transit_zones && may_be_envelope(packet)) {
     const __u32 relayed = find_relayed(skb, ref_of(packet), direction);
     if (relayed != NO_GROUP) peer_place = relayed;
   }

@@ -20,10 +20,11 @@ static __always_inline bool is_frame_for_many(struct __sk_buff* skb, __u32 direc
   if (direction == ZQ_INGRESS) {
     return skb->pkt_type == PACKET_BROADCAST || skb->pkt_type == PACKET_MULTICAST;
   }
-  struct ethhdr frame;
-  if (!read_bytes(skb, BPF_HDR_START_MAC, 0, &frame, sizeof frame)) return false;
+  // The link header of an outgoing frame is always in the linear part of the skb.
+  const struct ethhdr* frame = (void*)(long)skb->data;
+  if ((const void*)(frame + 1) > (void*)(long)skb->data_end) return false;
   // Tunnels have no Ethernet header, so check that these bytes really are one.
-  return frame.h_proto == (__u16)skb->protocol && (frame.h_dest[0] & 1);
+  return frame->h_proto == (__u16)skb->protocol && (frame->h_dest[0] & 1);
 }
 
 // Returns whether a packet whose destination is in no group is a multicast or a broadcast.

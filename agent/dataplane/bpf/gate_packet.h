@@ -20,10 +20,11 @@ enum inside { NOTHING_INSIDE, IP_INSIDE, NO_IP_INSIDE };
 struct packet {
   struct zq_address source;
   struct zq_address destination;
-  __u32 start;           // BPF_HDR_START_*: the base of the offsets
+  __u16 start;           // BPF_HDR_START_*: the base of the offsets
+  __u16 ip_length;       // the IP header's length field, which includes that header only in IPv4
   __u32 header;          // offset of the IP header
   __u32 payload;         // offset of the data after the IP header
-  __u32 identification;  // IP ID of a fragmented datagram
+  __u32 identification;  // IP ID, or for unfragmented IPv6 the end of the flow label; in network byte order
   __u32 connection;      // connection hash of a tunnel's inner packet
   __u8 protocol;
   __u8 series;  // IPv4 only: the header's protocol, within which IP IDs are unique
@@ -122,6 +123,7 @@ static __always_inline bool parse_v4(struct __sk_buff* skb, struct packet* packe
   packet->protocol = header.protocol;
   packet->series = header.protocol;
   packet->payload = offset + header.ihl * 4U;
+  packet->ip_length = bpf_ntohs(header.tot_len);
   packet->identification = header.id;
   packet->later_fragment = (header.frag_off & bpf_htons(IP_OFFSET)) != 0;
   packet->first_fragment = !packet->later_fragment && (header.frag_off & bpf_htons(IP_MORE)) != 0;
@@ -139,6 +141,8 @@ static __always_inline bool parse_v6(struct __sk_buff* skb, struct packet* packe
   packet->protocol = header.nexthdr;
   packet->series = 0;
   packet->payload = offset + sizeof header;
+  packet->ip_length = bpf_ntohs(header.payload_len);
+  packet->identification = bpf_htons(header.flow_lbl[1] << 8 | header.flow_lbl[2]);
   packet->first_fragment = false;
   packet->later_fragment = false;
   return true;

@@ -65,6 +65,11 @@ static __always_inline bool skip_udp(struct __sk_buff* skb, struct packet* packe
   return (first & GENEVE_FIXED) == 0 && (type == ETH_P_TEB || type == ETH_P_IP || type == ETH_P_IPV6);
 }
 
+// Returns false for the common protocols that carry no tunnel, which spares them the copy in find_relayed().
+static __always_inline bool may_be_envelope(const struct packet* packet) {
+  return packet->protocol != IPPROTO_TCP && packet->protocol != IPPROTO_ICMP && packet->protocol != IPPROTO_ICMPV6;
+}
+
 static __always_inline bool skip_envelope(struct __sk_buff* skb, struct packet* packet, struct next* next) {
   switch (packet->protocol) {
     case IPPROTO_IPIP:

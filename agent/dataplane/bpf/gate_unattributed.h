@@ -125,8 +125,8 @@ static __always_inline __u64 mix_into(__u64 hash, __u64 value) {
 }
 
 // Returns how many bytes follow `header_bytes` of transport header. It exceeds skb->len if the packet is malformed.
-static __always_inline __u32 payload_length(const struct packet* packet, __u16 ip_length, __u32 header_bytes) {
-  const __u32 end = packet->header + ip_length + (packet->v4 ? 0 : sizeof(struct ipv6hdr));
+static __always_inline __u32 payload_length(const struct packet* packet, __u32 header_bytes) {
+  const __u32 end = packet->header + packet->ip_length + (packet->v4 ? 0 : sizeof(struct ipv6hdr));
   return end - packet->payload - header_bytes;
 }
 
@@ -147,11 +147,11 @@ static __always_inline __u64 hash_payload(struct __sk_buff* skb, __u32 length) {
 }
 
 // Returns a hash of a payload that is too short for hash_payload(), or 0 for a longer one. Unrelated senders repeat
-// such payloads, so it includes IPv4's identification or the end of IPv6's flow label, which a NAT gateway keeps.
+// such payloads, so it includes the packet's identification, which a NAT gateway keeps.
 static __always_inline __u64 hash_short_datagram(struct __sk_buff* skb, const struct packet* packet, __u32 header_bytes,
-                                                 __u32 length, __u16 id) {
+                                                 __u32 length) {
   if (length >= FEWEST_PIECES * PIECE_BYTES) return 0;
-  __u64 hash = mix_into(packet->protocol, (__u64)id << 16 | length << 8);
+  __u64 hash = mix_into(packet->protocol, (__u64)bpf_ntohl(packet->identification) << 16 | length << 8);
   // Ethernet pads short frames, so the payload may not be the end of the packet.
   for (__u32 i = 0; i < FEWEST_PIECES * PIECE_BYTES && i < length; i += sizeof(__u64)) {
     __u64 word = 0;
@@ -191,15 +191,10 @@ __attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_r
   if (!packet || packet->truncated || packet->later_fragment) return 0;
   const int header_bytes = rewritten_bytes(skb, packet);
   if (header_bytes < 0) return 0;
-  // Bytes 2 to 5 of the IP header: IPv4's length and identification, or the end of IPv6's flow label and its length.
-  __u32 fields = 0;
-  if (!read_bytes(skb, packet->start, packet->header + 2, &fields, sizeof fields)) return 0;
-  const __u16 first = bpf_ntohl(fields) >> 16, second = bpf_ntohl(fields) & 0xffff;
-  const __u32 length = payload_length(packet, packet->v4 ? first : second, (__u32)header_bytes);
+  const __u32 length = payload_length(packet, (__u32)header_bytes);
   const __u64 hash = hash_payload(skb, length);
   if (hash != 0) return bpf_ntohs(packet->port[0]) < bpf_ntohs(packet->port[1]) ? hash | ZQ_OF_RESPONSE : hash;
-  if (packet->protocol != IPPROTO_TCP)
-    return hash_short_datagram(skb, packet, (__u32)header_bytes, length, packet->v4 ? second : first);
+  if (packet->protocol != IPPROTO_TCP) return hash_short_datagram(skb, packet, (__u32)header_bytes, length);
   // Only the two numbers together are unique. A SYN or a reset has just one of them.
   __u32 numbers[2];
   if (!read_bytes(skb, packet->start, packet->payload + 4, numbers, sizeof numbers)) return 0;
