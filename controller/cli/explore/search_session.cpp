@@ -119,10 +119,11 @@ Status SearchSession::start(const std::string& intent, RunSetup options) {
 Status SearchSession::load_recorded() {
   const std::string selection = fmt::format("{}={}", command_, options_.labels[command_]);
   ZQ_TRY(store_, open_results(arguments_.db, std::span(&selection, 1)));
-  auto labels = options_.labels;
-  labels[explore::kSubjectLabel] = subject_.system;
-  ZQ_TRY(auto runs, store_->runs({labels, {}, RunFilter::kAll}));
-  std::erase_if(runs, std::not_fn(explore::is_trial));
+  ZQ_TRY(auto runs, store_->runs({options_.labels, {}, RunFilter::kAll}));
+  std::erase_if(runs, [&](const RunRecord& run) {
+    const auto system = run.labels.find(explore::kSubjectLabel);  // early builds of 0.2 did not store it
+    return !explore::is_trial(run) || (system != run.labels.end() && system->second != subject_.system);
+  });
   const auto newest = std::ranges::find_if(runs, says_something, &RunRecord::verdict);
   if (newest == runs.end()) {
     return fail(ErrorCode::kInput, "cannot report: no trial of {} has the label {}; check --db, --name and --system",

@@ -1,4 +1,5 @@
 // The clients, the checkers and `explore` against real stores.
+#include <SQLiteCpp/Database.h>
 #include <gmock/gmock.h>
 
 #include <filesystem>
@@ -44,6 +45,8 @@ TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
   };
   EXPECT_THAT(report_on(stale.cluster_file()).out, testing::HasSubstr("etcd-not-linearizable"));
   EXPECT_THAT(report_on("consul-3").err, testing::HasSubstr("no trial of consul"));
+  stale.store().database().exec("DELETE FROM run_labels WHERE name = 'subject'");  // as early builds stored them
+  EXPECT_THAT(report_on(stale.cluster_file()).out, testing::HasSubstr("etcd-not-linearizable"));
   const std::vector<std::string> run{"run", out + "/etcd-not-linearizable.toml"};
   const Finished failed = call_on_testbed(stale, run);
   EXPECT_EQ(failed.exit_code, 1) << failed.err;
