@@ -42,6 +42,13 @@ Echoes ping(const Place& place, int count, double interval_s) {
   return echoes;
 }
 
+// Gives the test VM's kernel workers, which carry WireGuard's packets, real-time priority below that of ping. Otherwise
+// even a SCHED_IDLE thread sometimes keeps the only processor until the next tick. Workers come and go, so call this
+// just before a measurement.
+void prioritise_kernel_workers(const Place& place) {
+  (void)output_of(place.a, "test -d /run/vm && pgrep ^kworker/0: | xargs -n 1 chrt --fifo --pid 10 || true");
+}
+
 // Echo requests that the far end's kernel has received.
 int requests_at_far_end(const Place& place) {
   const std::string text = output_of(*place.to.where, "nstat -asz IcmpInEchos");
@@ -145,6 +152,7 @@ void delay(Agents& agents, const Place& place, const Topology& /*topology*/) {
   Impairment impairment;
   impairment.delay = 20ms;
   agents.begin(impair(impairment));
+  prioritise_kernel_workers(place);
   const Echoes echoes = ping(place, 5, 0.2);
   EXPECT_EQ(echoes.received, 5);
   EXPECT_GE(echoes.shortest_ms, 39.9);
