@@ -3,8 +3,8 @@
 
 // The sanitizers call these by their names.
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming)
-extern "C" const char* __asan_default_options() { return "log_path='" ZQ_BUILD_DIR "/report'"; }
+extern "C" const char* __asan_default_options() { return "log_path='" ZQ_BUILD_DIR "/reports/pid'"; }
 extern "C" const char* __ubsan_default_options() {
-  return "log_path='" ZQ_BUILD_DIR "/report' print_stacktrace=1 print_summary=1";
+  return "log_path='" ZQ_BUILD_DIR "/reports/pid' print_stacktrace=1 print_summary=1";
 }
 // NOLINTEND(bugprone-reserved-identifier, readability-identifier-naming)

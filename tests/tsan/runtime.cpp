@@ -35,7 +35,8 @@ extern "C" grpc_event grpc_completion_queue_next(grpc_completion_queue* cq, gpr_
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming)
 extern "C" const char* __tsan_default_options() {
   // Reports go to files, because tests do not read an agent's output. Some tests start threads in a child of fork().
-  return "log_path='" ZQ_BUILD_DIR "/report' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer-19";
+  return "log_path='" ZQ_BUILD_DIR
+         "/reports/pid' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer-19";
 }
 
 // What gRPC and the libraries that it calls under its locks copy, compare and free.
@@ -56,6 +57,9 @@ extern "C" const char* __tsan_default_suppressions() {
          "called_from_lib:libabsl_time_zone.so\n"
          // Copies the text of an error, which gRPC has made with libstdc++'s strings. It calls nothing of ours.
          "race:grpc::internal::CallOpClientRecvStatus::FinishOp\n"
+         // ZooKeeper's sessions print an address into one static buffer, for a log that we discard. The library has no
+         // symbols to name, but our own code never calls sprintf().
+         "race_top:^vsprintf$\n"
          // gRPC hands this verifier to another thread after it was made; it only writes a name under a mutex.
          "race:AnyAgent::Verify\n";
 }
