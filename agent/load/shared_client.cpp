@@ -14,7 +14,7 @@ constexpr const char* kRegisterKey = "w-register";
 constexpr const char* kCasKey = "w-cas";
 constexpr const char* kLockKey = "w-lock";
 constexpr const char* kFloodKey = "w-flood";
-constexpr const char* kUnwrittenKey = "w-unwritten";
+constexpr const char* kUnwrittenKeyStart = "w-unwritten-";
 
 constexpr int kRenewals = 2;
 constexpr int kWritesPerRead = 3;  // in some stores a quorum read costs as much as a write
@@ -124,9 +124,10 @@ void SharedClient::flood() {
   pause_until(done ? next : next + shared_.interval);
 }
 
+// Each node has its own key. A client may prove a read with a conditional write, and two of those would conflict.
 void SharedClient::try_read() {
   const MonoTime next = mono_now() + kWritesPerRead * shared_.interval;
-  const Operation read = perform({.kind = OperationKind::kRead, .key = kUnwrittenKey});
+  const Operation read = perform({.kind = OperationKind::kRead, .key = kUnwrittenKeyStart + shared_.node});
   if (read.outcome == OperationOutcome::kOk) shared_.note_result(kind_, {});
   pause_until(next);
 }

@@ -32,7 +32,7 @@ class SharedClient {
     WatchProgress& progress;
     std::atomic<std::uint64_t>& flooded;                         // acknowledged writes of the flood
     std::function<void(ClientKind, const Status&)> note_result;  // called on the client's thread
-    std::string node;                                            // begins each value
+    std::string node;                                            // makes values and keys unique
     Nanos interval;
   };
   // `target` has the key prefix that all nodes share.

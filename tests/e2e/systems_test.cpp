@@ -122,6 +122,7 @@ INSTANTIATE_TEST_SUITE_P(
 // These need `scripts/setup NAME`.
 INSTANTIATE_TEST_SUITE_P(Files, Systems,
                          ::testing::Values(Case{"Consul", "t2-c6-coordinator-leader-zone", "consul-3.toml"},
+                                           Case{"NatsLatency", "t2-x1-coordinator-latency", "nats-3.toml"},
                                            Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"}),
                          [](const auto& instance) { return std::string(instance.param.name); });
 

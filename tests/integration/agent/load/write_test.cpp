@@ -109,7 +109,8 @@ TEST_P(WriteWorkloadTest, ReadsSucceedOnlyWhileTheServerAnswers) {
   ASSERT_TRUE(collector_.wait("write", [](const Observation& o) { return !body_of(o).contains("untested"); }));
   store_->pause();
   const auto has_failed = [paused = to_ns(mono_now())](const nlohmann::json& entry) {
-    return entry.value("client", "") == "reads" && entry.contains("error") && entry.at("start") > paused;
+    return entry.value("client", "") == "reads" && entry.at("key") == "w-unwritten-a1" && entry.contains("error") &&
+           entry.at("start") > paused;
   };
   EXPECT_TRUE(collector_.wait("write", [&](const Observation& o) {
     const nlohmann::json body = body_of(o);
