@@ -59,7 +59,7 @@ extern "C" const char* __tsan_default_suppressions() {
          "race:grpc::internal::CallOpClientRecvStatus::FinishOp\n"
          // ZooKeeper's sessions print an address into one static buffer, for a log that we discard. The library has no
          // symbols to name, but our own code never calls sprintf().
-         "race_top:^vsprintf$\n"
+         "race_top:vsprintf$\n"
          // gRPC hands this verifier to another thread after it was made; it only writes a name under a mutex.
          "race:AnyAgent::Verify\n";
 }
