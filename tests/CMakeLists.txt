@@ -126,7 +126,7 @@ zq_test(cli_test DIRS unit/controller/cli unit/controller/campaign unit/controll
         LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)
 zq_test(testbed_unit_test DIRS unit/controller/compose unit/controller/testbed LINK zq_cluster zq_systems LABELS unit)
-foreach(script ctest_twice house_rules release setup setup_kubernetes usage)
+foreach(script house_rules release run_tests setup setup_kubernetes usage)
   add_test(NAME scripts.${script} COMMAND unit/scripts/${script}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(scripts.${script} PROPERTIES LABELS unit)
 endforeach()
@@ -213,7 +213,8 @@ if(NOT ZQ_SANITIZE)
   add_test(NAME docs.guide_table COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/guide_table_test)
   set_tests_properties(docs.commands docs.guide_table PROPERTIES LABELS unit TIMEOUT 120)
   add_test(NAME docs.tutorial COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/tutorial_test ${CMAKE_BINARY_DIR})
-  set_tests_properties(docs.tutorial PROPERTIES LABELS clusters TIMEOUT 2400 RUN_SERIAL ON ENVIRONMENT "${audit}")
+  set_tests_properties(docs.tutorial PROPERTIES LABELS clusters TIMEOUT 2400 RUN_SERIAL ON ENVIRONMENT "${audit}"
+                       REQUIRED_FILES ${PROJECT_SOURCE_DIR}/docs/tutorial.md)
 endif()
 
 # The experiments about Kubernetes itself, each as EXPERIMENT:CLUSTER. They need `scripts/setup kubernetes`.
@@ -221,8 +222,9 @@ foreach(run k1-eviction-rate:large-zone k2-partial-zone:large-zone k3-all-worker
             k4-statefulset:apps k4-out-of-service:apps k5-disruption-budget:apps k6-spread-constraint:apps
             k7-dead-endpoints:small k8-api-server-loses-etcd:t2 k9-webhook-deadlock:webhook k10-dns:dns
             k11-controller-killed:t2 k11-controller-paused:t2 k12-kubelet-restarts:small)
-  string(REPLACE ":" ";--cluster;kubernetes-" arguments kubernetes-${run})
-  add_test(NAME kubernetes.${run} COMMAND zonequake run ${arguments} --testbed --db kubernetes.db)
+  string(REPLACE ":" ";kubernetes-" arguments kubernetes-${run})
+  add_test(NAME kubernetes.${run}
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/experiment_test ${CMAKE_BINARY_DIR} ${arguments})
   set_tests_properties(kubernetes.${run} PROPERTIES LABELS kubernetes TIMEOUT 900 RUN_SERIAL ON ENVIRONMENT "${audit}")
 endforeach()
 
@@ -273,7 +275,8 @@ zq_vm_test(races vm_faults_test FILTER "Race.*" REAL_TIME)
 # Networks of all kinds. The first cells cover each topology once; the others take long.
 zq_test(vm_places_test DIRS vm/places LINK zq_plan zq_agent)
 add_test(NAME matrix.document COMMAND vm_places_test --gtest_filter=MatrixDocument.*)
-set_tests_properties(matrix.document PROPERTIES LABELS timed)  # the first part that builds the program
+set_tests_properties(matrix.document PROPERTIES LABELS timed  # the first part that builds the program
+                     REQUIRED_FILES ${PROJECT_SOURCE_DIR}/docs/development/networks.md)
 set(first_cells "Cell/*_Delay_BothEnds")
 zq_vm_test(matrix_first vm_places_test FILTER ${first_cells})
 zq_vm_test(matrix_others vm_places_test FILTER "-MatrixDocument.*:${first_cells}" TIMEOUT 3600)

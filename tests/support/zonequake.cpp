@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <iostream>
 #include <nlohmann/json.hpp>
 #include <regex>
 #include <sstream>
@@ -175,6 +176,7 @@ Workspace::Workspace(const std::string& cluster, const std::function<void(std::s
 
 Workspace::~Workspace() {
   run_to_end({zonequake(), "testbed", "down", "--name", name_}, std::chrono::seconds(60));
+  std::cout << run_to_end({source_dir() + "/tests/support/print-verdicts", db()}, seconds(60)).out << std::flush;
   std::error_code error;
   fs::remove_all(dir_, error);
 }

@@ -49,7 +49,8 @@ Finished run_to_end(const std::vector<std::string>& argv, std::chrono::seconds w
 std::string zonequake();  // the built command
 std::string source_dir();
 
-// A folder and a cluster name of its own; whatever the test left up is taken down at the end.
+// A folder and a cluster name of its own; whatever the test left up is taken down at the end. It then prints the
+// verdicts of its runs, which decide whether a failed test is repeated.
 class Workspace {
  public:
   // `cluster` is a file of experiments/clusters, or with folders one of the sources; it is copied
