@@ -51,6 +51,12 @@ function(zq_vm_test name binary)
                                              COST ${ARG_TIMEOUT} FAIL_REGULAR_EXPRESSION "Running 0 tests")
 endfunction()
 
+# The weights of tests on clusters, for which scripts/test has three slots on two cores. A test runs alone if it is
+# heavy, measures times, kills agents or looks at the whole machine.
+set(weight_light PROCESSORS 1)   # up to a quarter of a core
+set(weight_medium PROCESSORS 2)  # about half of one
+set(weight_alone RUN_SERIAL ON)
+
 # zq_test(NAME DIRS dir... LINK targets... LABELS label [TIMED label] [TIMEOUT seconds]): one binary from every
 # .cpp below the directories, or of FILES. Tests that an earlier FILES has named are not taken again.
 # Suites whose name begins with Timed assert how long something takes, which no busy machine can keep:
@@ -72,6 +78,8 @@ function(zq_test name)
   endif()
   if(ARG_LABELS MATCHES "^(unit|integration)$")
     add_dependencies(basic_tests ${name})
+  elseif(ARG_LABELS MATCHES "^(short|clusters)$")
+    set(weight ${weight_alone})
   endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
@@ -84,7 +92,7 @@ function(zq_test name)
     endforeach()
   elseif(ARG_LABELS)
     gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 TEST_FILTER "-${timed_suites}"
-                         PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT "${audit}")
+                         PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} ${weight} ENVIRONMENT "${audit}")
   endif()
   if(ARG_TIMED)
     zq_vm_test(${name}.timed ${name} FILTER ${timed_suites} LABEL ${ARG_TIMED})
@@ -162,7 +170,7 @@ zq_test(testbed_clusters_test FILES ${controller}/testbed/real_systems_test.cpp
         LINK zq_cluster zq_systems zq_dataplane LABELS clusters TIMEOUT 300)
 add_dependencies(testbed_clusters_test zonequake-agent zonequake-load)
 zq_test(testbed_systems_test FILES ${controller}/testbed/systems_test.cpp
-        LINK zq_cluster zq_systems zq_dataplane LABELS swarm TIMEOUT 300)
+        LINK zq_cluster zq_systems zq_dataplane LABELS clusters TIMEOUT 300)
 add_dependencies(testbed_systems_test zonequake-agent zonequake-load)
 zq_test(testbed_test DIRS ${controller}/testbed LINK zq_cluster zq_systems zq_dataplane LABELS integration TIMEOUT 300 TIMED vm)
 add_dependencies(testbed_test zonequake-agent zonequake-load)
@@ -170,40 +178,42 @@ zq_test(server_test DIRS integration/results LINK zq_cli LABELS integration)
 zq_test(commands_test DIRS ${controller}/cli LINK zq_cli LABELS integration)
 add_dependencies(commands_test zonequake)
 
-# Whole runs. A plain scripts/test runs the label `smoke`. CI adds `swarm`, a whole partition, and `short`, which covers
-# each way to end a run in four minutes. The others take an hour.
-string(JOIN ":" smoke_runs
-       Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain Crash.CtrlCHealsDisarmsAndRecordsAborted
-       Witnesses.AKillOrPauseMustSilenceTheServer)
-string(JOIN ":" short_runs
-       Outside.IsASideOfItsOwn Outside.AZoneWithoutPowerLosesItsCustomers Outside.AnUndeclaredTargetOfACheckPreventsAPass
-       OwnSystem.PassesOnlyWhileAllItsExpressionsEnd Exploration.* Churn.*)
-set(swarm_cut "Catalogue/Systems.BehaveAsPredicted/SwarmAgentZonePartitioned")
+# Whole runs. A plain scripts/test runs the label `smoke`. CI adds `short`, which covers each way to end a run, and
+# `survive` and `why` on the shop and on a Compose project. The others take hours.
 zq_test(alerting_test FILES e2e/alerting_test.cpp LINK zq_run absl::time LABELS short TIMEOUT 600)
 add_dependencies(alerting_test zonequake zonequake-agent zonequake-load)
 zq_test(large_fleet_test FILES e2e/large_fleet_test.cpp LINK zq_simulated_agents LABELS short TIMEOUT 600)
 add_dependencies(large_fleet_test zonequake)
 zq_test(e2e_test DIRS e2e LINK zq_results zq_dataplane)
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${swarm_cut}
-                     PROPERTIES LABELS swarm TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${smoke_runs}
-                     PROPERTIES LABELS smoke TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${short_runs}
-                     PROPERTIES LABELS short TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "-${swarm_cut}:${smoke_runs}:${short_runs}:Apps/*:Files/*:Mongodb.*:Rabbitmq.*:Nomad.*:CrashDocument.*:Cell/Crashes.*:Seed/Deaths.*"
-                     PROPERTIES LABELS clusters TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Apps/*:Files/*:Mongodb.*:Rabbitmq.*:Nomad.*"
-                     PROPERTIES LABELS systems TIMEOUT 600 ENVIRONMENT "${audit}")
+
+# zq_whole_runs(LABEL WEIGHT patterns...): labels the tests of e2e_test that match, and that no earlier call has taken.
+set(taken_runs "CrashDocument.*")
+function(zq_whole_runs label weight)
+  string(JOIN ":" patterns ${ARGN})
+  gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "${patterns}-${taken_runs}"
+                       PROPERTIES LABELS ${label} TIMEOUT 600 ${weight_${weight}} ENVIRONMENT "${audit}")
+  set(taken_runs "${taken_runs}:${patterns}" PARENT_SCOPE)
+endfunction()
+zq_whole_runs(smoke alone Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain Crash.CtrlCHealsDisarmsAndRecordsAborted
+              Witnesses.AKillOrPauseMustSilenceTheServer)
+zq_whole_runs(short light Outside.IsASideOfItsOwn Outside.AZoneWithoutPowerLosesItsCustomers
+              Outside.AnUndeclaredTargetOfACheckPreventsAPass)
+zq_whole_runs(short medium Apps/*/shop_pool)
+zq_whole_runs(short alone OwnSystem.PassesOnlyWhileAllItsExpressionsEnd Exploration.* Churn.*)
+zq_whole_runs(systems medium Apps/*/shop_* Apps/*/pool_hangs Apps/*/retry_storm Files/*/Consul Files/*/Nats)
+zq_whole_runs(systems light Apps/*)
+zq_whole_runs(systems alone Files/* Mongodb.* Rabbitmq.* Nomad.*)
+# Every crash at every step takes hours of waiting: `scripts/test --all crashes` runs them all.
+zq_whole_runs(clusters alone Cell/Crashes.*_Agent_Fault Cell/Crashes.*/Kill_*_Arming Seed/Deaths.*/1)
+zq_whole_runs(crashes light Cell/Crashes.* Seed/Deaths.*)
+zq_whole_runs(clusters light SurviveOnApps.* Outside.* OwnService.* Agentless.* Until.* UnsoundSystems.*
+              Catalogue/*/Etcd*)
+zq_whole_runs(clusters medium WhyConfirm.* Catalogue/*/Zookeeper*)
+zq_whole_runs(clusters alone *)
 if(NOT ZQ_SANITIZE)  # sanitizer builds leave the program out
   add_test(NAME crashes.document COMMAND e2e_test --gtest_filter=CrashDocument.*)
   set_tests_properties(crashes.document PROPERTIES LABELS unit)
 endif()
-# Every crash at every step takes hours of waiting: `scripts/test --all crashes` runs them all.
-set(first_crashes "Cell/Crashes.*_Agent_Fault:Cell/Crashes.*/Kill_*_Arming:Seed/Deaths.*/1")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${first_crashes}
-                     PROPERTIES LABELS clusters TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Cell/Crashes.*:Seed/Deaths.*-${first_crashes}"
-                     PROPERTIES LABELS crashes TIMEOUT 600 ENVIRONMENT "${audit}")
 add_dependencies(e2e_test zonequake zonequake-agent zonequake-load)
 
 if(NOT ZQ_SANITIZE)
@@ -214,6 +224,7 @@ if(NOT ZQ_SANITIZE)
     add_test(NAME compose.${step} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose/compose_test ${CMAKE_BINARY_DIR} ${step})
     set_tests_properties(compose.${step} PROPERTIES LABELS systems TIMEOUT 1200 RUN_SERIAL ON)
   endforeach()
+  set_tests_properties(compose.restarts PROPERTIES LABELS short)
   add_test(NAME docs.commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/commands_test ${CMAKE_BINARY_DIR})
   add_test(NAME docs.guide_table COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/guide_table_test)
   set_tests_properties(docs.commands docs.guide_table PROPERTIES LABELS unit TIMEOUT 120)
