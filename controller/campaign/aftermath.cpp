@@ -33,7 +33,7 @@ std::string find_safety_violation(const Invariants& invariants) {
 }
 
 std::string find_app_not_back(const RecordedRun& recorded) {
-  for (const AppResult& result : judge_apps(recorded)) {
+  for (const AppResult& result : recorded.result.apps) {
     if (result.stages.empty() || result.stages.back().stage.has_fault) continue;
     const AppStage& last = result.stages.back();
     if (is_failure(last.outcome)) return fmt::format("{}: {}", result.app.name, explain_app_stage(result.app, last));
@@ -57,7 +57,7 @@ Aftermath read_aftermath(const Store& store, RunId run) {
   const Result<RunReport> report = RunReport::load(store, run);
   if (!report) return {.unhealed = report.error().message};
   const Findings findings = findings_in(report->events);
-  const Invariants invariants = check_invariants(*report, prove_faults(*report));
+  const Invariants& invariants = report->result.invariants;
   const std::string damage = find_damage(findings, invariants);
   return {.unhealed = find_unhealed(findings, report->processes),
           .damage = damage.empty() ? find_app_not_back(*report) : damage,

@@ -95,7 +95,7 @@ EventRecord judged_event(const RunRecord& before, const Experiment& experiment, 
 Status replace_verdict(Store& store, const RunRecord& before, const Experiment& experiment,
                        const Judgement& judgement) {
   return store.write_at_once([&]() -> Status {
-    ZQ_RETURN_IF_ERROR(store.put_verdicts(before.id, judgement.records));
+    ZQ_RETURN_IF_ERROR(put_judgement(store, before.id, judgement));
     ZQ_RETURN_IF_ERROR(store.add_event(before.id, judged_event(before, experiment, judgement.verdict)));
     return says_something(before.verdict) ? store.finish_run(before.id, judgement.verdict, judgement.reason) : Status{};
   });

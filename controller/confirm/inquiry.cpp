@@ -38,8 +38,8 @@ HeldRoles roles_at_fault(const RecordedRun& recorded) {
 }
 
 // Returns a result without stages if the run has no such service.
-ServiceResult judge_named_service(const RecordedRun& recorded, const std::string& name) {
-  for (const ServiceResult& result : judge_services(recorded)) {
+ServiceResult result_of_service(const RecordedRun& recorded, const std::string& name) {
+  for (const ServiceResult& result : recorded.result.services) {
     if (result.service.name == name) return result;
   }
   return {};
@@ -59,7 +59,7 @@ std::string doubt_about_repeat(const RecordedRun& original, const RecordedRun& r
   if (!repeat.missing.empty() || !repeat.plan.unreadable.empty()) return "its record is damaged";
   const std::vector<std::string> unproven = findings_in(repeat.events).texts(FindingEffect::kUnproven);
   if (!unproven.empty()) return unproven.front();
-  for (const FaultProof& proof : prove_faults(repeat)) {
+  for (const FaultProof& proof : repeat.result.proofs) {
     if (proof.status == ProofStatus::kUnproven) return fmt::format("the {} is not proven", proof.name());
   }
   if (repeat.plan.zones_cut != original.plan.zones_cut) return "its faults affected other zones";
@@ -91,10 +91,7 @@ std::string doubt_about_traffic(const FailureScene& original, const FailureScene
 }  // namespace
 
 Result<RecordedRun> load_for_inquiry(const Store& store, RunId run) {
-  const auto is_read = [](const std::string& signal) {
-    return shows_roles(signal) || readiness_signals().contains(signal);
-  };
-  ZQ_TRY(RecordedRun recorded, RecordedRun::load(store, run, is_read));
+  ZQ_TRY(RecordedRun recorded, RecordedRun::load(store, run, shows_roles));
   ZQ_TRY(recorded.missing, missing_data(store, run));
   return recorded;
 }
@@ -170,8 +167,8 @@ RepeatResult Inquiry::read(const RecordedRun& repeat, const SuspectSet& spared) 
   RepeatResult result{.run = repeat.run.id, .spared = spared, .doubt = doubt_about_repeat(*original_, repeat)};
   if (!result.doubt.empty()) return result;
   const Diagnosis& diagnosis = failure_.diagnosis;
-  const ServiceResult before = judge_named_service(*original_, diagnosis.service);
-  const ServiceResult now = judge_named_service(repeat, diagnosis.service);
+  const ServiceResult before = result_of_service(*original_, diagnosis.service);
+  const ServiceResult now = result_of_service(repeat, diagnosis.service);
   const auto is_earlier = [&](const StageResult& other) { return other.stage.from < diagnosis.stage.from; };
   const auto index = static_cast<std::size_t>(std::ranges::count_if(before.stages, is_earlier));
   if (!is_same_service(before.service, now.service) || index >= now.stages.size() ||

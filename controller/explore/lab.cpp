@@ -84,8 +84,8 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   auto& labels = report.run.labels;
   const auto purpose = std::ranges::find(kPurposes, labels["purpose"]);
   if (purpose == kPurposes.end()) return fail(ErrorCode::kInput, "run {} is not a trial", run);
-  const std::vector<FaultProof> proofs = prove_faults(report);
-  Invariants found = check_invariants(report, proofs);
+  const std::vector<FaultProof>& proofs = report.result.proofs;
+  Invariants found = report.result.invariants;
   add_service_outages(report.verdicts, found);
   const std::int64_t started = report.run.started_wall_ns;
   TrialRecord record{.run = run,

@@ -10,11 +10,10 @@
 #include "results/store/inventory.h"
 #include "results/store/recorded_context.h"
 #include "results/store/recorded_run.h"
+#include "results/store/stored_result.h"
 #include "results/verdict/expectations/app_subjects.h"
 #include "results/verdict/expectations/failover.h"
 #include "results/verdict/expectations/rescheduling.h"
-#include "results/verdict/invariants/invariants.h"
-#include "results/verdict/workloads/readiness.h"
 
 namespace zq {
 namespace {
@@ -134,14 +133,17 @@ Result<Judgement> judge_recorded(const Store& store, RunId run, const Experiment
   ZQ_TRY(const RunRecord record, store.run(run));
   ZQ_TRY(const std::vector<KnownDeviation> known, deviations_of(record, experiment, deviations));
   const std::vector<std::string> used = signals_to_judge(experiment, known);
-  const auto is_needed = [&](const std::string& signal) {
-    return contains(used, signal) || is_used_by_invariants(signal) || readiness_signals().contains(signal);
-  };
-  ZQ_TRY(RecordedRun recorded, RecordedRun::load(store, run, is_needed));
+  const auto is_needed = [&](const std::string& signal) { return contains(used, signal); };
+  ZQ_TRY(RecordedRun recorded, RecordedRun::load_without_result(store, run, is_needed));
   ZQ_TRY(recorded.missing, missing_data(store, run));
   // A run is judged before its end is stored. Mark it as ended, or its faults would be reported as not yet verified.
   if (recorded.run.goes_on()) recorded.run.verdict = RunVerdict::kInconclusive;
   return judge_run(recorded, experiment, known);
+}
+
+Status put_judgement(Store& store, RunId run, const Judgement& judgement) {
+  ZQ_RETURN_IF_ERROR(store.put_verdicts(run, judgement.records));
+  return judgement.result ? put_result(store, run, *judgement.result) : Status();
 }
 
 std::string_view to_string(Standing standing) {

@@ -18,6 +18,9 @@ namespace zq {
 Result<Judgement> judge_recorded(const Store& store, RunId run, const Experiment& experiment,
                                  std::span<const Deviation> deviations);
 
+// Stores the judgement's records and its result. The caller stores the run's verdict.
+Status put_judgement(Store& store, RunId run, const Judgement& judgement);
+
 // The provisional state of an expectation during a run.
 enum class Standing {
   kLater,  // the expectation's phase has not begun

@@ -168,7 +168,7 @@ void record_end(const RunContext& run, const RunProgress& conducted) {
 Result<Judgement> judge_and_store(const RunContext& run, Store& store) {
   const RunId id = run.records.run().id;
   ZQ_TRY(Judgement judgement, judge_recorded(store, id, run.experiment, run.options.deviations));
-  ZQ_RETURN_IF_ERROR(store.put_verdicts(id, judgement.records));
+  ZQ_RETURN_IF_ERROR(put_judgement(store, id, judgement));
   ZQ_RETURN_IF_ERROR(take_inventory(store, id));
   return judgement;
 }

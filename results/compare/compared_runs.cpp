@@ -97,8 +97,8 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
       measure_run(recorded_context(run, report.phases), zones_left_out_as_isolated(report.plan), report.nodes, series);
   if (!measured.own.empty()) measured.more_is_worse = own_directions(run.cluster_text);
   measured.id = run.id;
-  count_failed_requests(judge_services(report), measured);
-  measured.invariants = check_invariants(report, prove_faults(report));
+  count_failed_requests(report.result.services, measured);
+  measured.invariants = report.result.invariants;
   for (const VerdictRecord& verdict : report.verdicts) {
     const auto invariant = find_invariant(verdict.expectation);
     if (invariant && verdict.temporal == kInvariantKey) {

@@ -211,7 +211,7 @@ std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
   if (recorded.run.verdict == RunVerdict::kInvalid) return {};
   std::vector<Diagnosis> diagnoses = diagnose_canaries(recorded);
   if (failed.empty() && unexplained.empty()) return diagnoses;
-  for (const ServiceResult& result : judge_services(recorded)) {
+  for (const ServiceResult& result : recorded.result.services) {
     const auto missed = std::ranges::find_if(result.stages, [&](const StageResult& stage) {
       return stage.outcome == ObjectiveOutcome::kMissed && !is_expected_outage(recorded.plan, result, stage);
     });
@@ -219,7 +219,7 @@ std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
     diagnoses.push_back(diagnose_scene(recorded, FailureScene::of(recorded, result.service, *missed)));
     for (const std::string& app : diagnoses.back().apps) unexplained.erase(app);
   }
-  for (const AppResult& result : judge_apps(recorded)) {
+  for (const AppResult& result : recorded.result.apps) {
     const auto missed = std::ranges::find_if(result.stages, [&](const AppStage& judged) {
       return is_failure(judged.outcome) && (!judged.stage.has_fault || !recorded.plan.expects_outage);
     });

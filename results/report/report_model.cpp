@@ -127,7 +127,7 @@ ReportModel make_report_model(const RunReport& report) {
   const RunRecord& run = report.run;
   ReportModel model;
   model.findings = findings_in(report.events);
-  model.proofs = prove_faults(report);
+  model.proofs = report.result.proofs;
   model.injected = describe_injection(report, model.proofs);
   model.cleanup = describe_cleanup(report, model.restored);
   if (const std::string recovery = describe_recovery(report); !recovery.empty())
@@ -137,7 +137,7 @@ ReportModel make_report_model(const RunReport& report) {
   model.diagnoses = explain_failures(report);
   model.alerts = find_alerts(report, model.proofs);
   // Violations of an invalid run may have the same cause that made it invalid.
-  if (run.verdict != RunVerdict::kInvalid) model.invariants = check_invariants(report, model.proofs);
+  if (run.verdict != RunVerdict::kInvalid) model.invariants = report.result.invariants;
 
   const bool was_ended = run.verdict == RunVerdict::kAborted || run.is_cut_short();
   for (const VerdictRecord& verdict : report.verdicts) {

@@ -10,9 +10,6 @@
 #include "agent/base/list.h"
 #include "results/report/alerts.h"
 #include "results/report/table.h"
-#include "results/verdict/expectations/rescheduling.h"
-#include "results/verdict/invariants/invariants.h"
-#include "results/verdict/workloads/readiness.h"
 
 namespace zq {
 namespace {
@@ -29,13 +26,9 @@ void name_groups(RunReport& report) {
 }  // namespace
 
 Result<RunReport> RunReport::load(const Store& store, RunId run) {
-  const auto is_needed = [](const std::string& signal) {
-    return is_used_by_invariants(signal) || is_alert_signal(signal) || readiness_signals().contains(signal) ||
-           contains(kLaunchSignals, signal);
-  };
   RunReport report;
   RecordedRun& recorded = report;
-  ZQ_TRY(recorded, RecordedRun::load(store, run, is_needed));
+  ZQ_TRY(recorded, RecordedRun::load(store, run, is_alert_signal));
   name_groups(report);
   return report;
 }

@@ -8,6 +8,7 @@
 #include "results/store/logs.h"
 #include "results/store/requests.h"
 #include "results/store/store.h"
+#include "results/store/stored_result.h"
 
 namespace zq {
 namespace {
@@ -43,6 +44,14 @@ void unify_owners_of_instances(RecordedRun& recorded) {
 
 Result<RecordedRun> RecordedRun::load(const Store& store, RunId run,
                                       const std::function<bool(const std::string&)>& is_needed) {
+  ZQ_TRY(RecordedRun recorded, load_without_result(store, run, is_needed));
+  ZQ_TRY(std::optional<RunResult> stored, stored_result(store, run));
+  recorded.result = stored ? std::move(*stored) : evaluate_run(recorded);
+  return recorded;
+}
+
+Result<RecordedRun> RecordedRun::load_without_result(const Store& store, RunId run,
+                                                     const std::function<bool(const std::string&)>& is_needed) {
   RecordedRun recorded;
   ZQ_TRY(recorded.run, store.run(run));
   recorded.plan = RecordedPlan::parse(recorded.run.plan_json);
@@ -63,7 +72,7 @@ Result<RecordedRun> RecordedRun::load(const Store& store, RunId run,
   unify_owners_of_instances(recorded);
   ZQ_TRY(recorded.logs, recorded_logs(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
-  std::erase_if(signals, std::not_fn(is_needed));
+  std::erase_if(signals, [&](const std::string& signal) { return !is_needed(signal) && !is_used_by_result(signal); });
   signals.emplace_back(signals::kCpuWait);
   ZQ_TRY(recorded.series, store.series(run, signals));
   if (recorded.run.goes_on()) {

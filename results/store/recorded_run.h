@@ -10,13 +10,18 @@
 #include "results/records/logs.h"
 #include "results/records/recorded_plan.h"
 #include "results/store/store.h"
+#include "results/verdict/run_result.h"
 
 namespace zq {
 
 struct RecordedRun {
-  // Loads a run, with the series of the signals that `is_needed` accepts. Returns kNotFound if it does not exist.
+  // Loads a run, with the series of the signals that `is_needed` or is_used_by_result() accepts. Returns kNotFound if
+  // it does not exist.
   static Result<RecordedRun> load(const Store& store, RunId run,
                                   const std::function<bool(const std::string&)>& is_needed);
+  // Like load(), but leaves `result` empty, for the judge that is about to compute it.
+  static Result<RecordedRun> load_without_result(const Store& store, RunId run,
+                                                 const std::function<bool(const std::string&)>& is_needed);
 
   RunRecord run;
   RecordedPlan plan;
@@ -35,7 +40,9 @@ struct RecordedRun {
   RecordedConnections connections;
   RecordedLogs logs;
   RecordedInstances instances;
-  std::vector<Series> series;  // Only those of the signals that load() was asked for.
+  std::vector<Series> series;  // Only those of some signals; see load().
+  // As stored with the verdict. load() computes it for a run that has none, because it is unfinished or from 0.3.
+  RunResult result;
   // The result of missing_data(). That counts every sample, so load() leaves it to the callers that judge the run.
   std::vector<std::string> missing;
   // When the recording of an unfinished run ends. Its phases are truncated here, as later times are only planned.

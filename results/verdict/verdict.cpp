@@ -95,8 +95,7 @@ class RunJudge {
       : recorded_(recorded),
         experiment_(experiment),
         findings_(findings_in(recorded.events)),
-        proofs_(prove_faults(recorded)),
-        invariants_(check_invariants(recorded, proofs_)),
+        result_(evaluate_run(recorded)),
         context_(recorded_context(recorded.run, recorded.phases)),
         unproven_(why_unproven()),
         undecided_(undecided_histories()) {
@@ -113,24 +112,29 @@ class RunJudge {
       if (applies_to_run(expectation, context_, recorded_.series)) add_expectation(expectation, verdicts[i]);
     }
     for (const Invariant code : required_invariants()) add_invariant(code);
-    for (const ServiceVerdict& service : service_verdicts(recorded_)) add_objective(service, kServiceKey);
-    for (const ServiceVerdict& app : app_verdicts(recorded_)) add_objective(app, kAppKey);
+    for (const ServiceVerdict& service : service_verdicts(recorded_, result_.services))
+      add_objective(service, kServiceKey);
+    for (const ServiceVerdict& app : app_verdicts(recorded_, result_.apps)) add_objective(app, kAppKey);
 
-    if (ids_.contains(VerdictKind::kRefuted)) return {RunVerdict::kFailed, list(VerdictKind::kRefuted), records_};
+    if (ids_.contains(VerdictKind::kRefuted)) return conclude(RunVerdict::kFailed, list(VerdictKind::kRefuted));
     std::string doubt = unproven_;
     if (doubt.empty() && ids_.contains(VerdictKind::kInconclusive)) doubt = list(VerdictKind::kInconclusive);
     if (doubt.empty()) doubt = first_of_each_code(findings_, FindingEffect::kInconclusive);
     if (doubt.empty() && records_.empty()) doubt = "the run has no expectation and no service to judge";
-    if (!doubt.empty()) return {RunVerdict::kInconclusive, doubt, records_};
-    const InvariantViolation* const loss = invariants_.find(Invariant::kWritesLost);
-    return {RunVerdict::kPassed, loss == nullptr ? "" : loss->text, records_};
+    if (!doubt.empty()) return conclude(RunVerdict::kInconclusive, doubt);
+    const InvariantViolation* const loss = result_.invariants.find(Invariant::kWritesLost);
+    return conclude(RunVerdict::kPassed, loss == nullptr ? "" : loss->text);
   }
 
  private:
+  [[nodiscard]] Judgement conclude(RunVerdict verdict, const std::string& reason) const {
+    return {.verdict = verdict, .reason = reason, .records = records_, .result = result_};
+  }
+
   // Returns why the observations cannot be attributed to the faults, or an empty text.
   [[nodiscard]] std::string why_unproven() const {
     Findings all = findings_;
-    for (const FaultProof& proof : proofs_) {
+    for (const FaultProof& proof : result_.proofs) {
       if (proof.status != ProofStatus::kUnproven || proof.findings.has(FindingEffect::kUnproven)) continue;
       all.add({FindingCode::kFaultNotHit,
                "no packet counter, and no record of a process being killed, stopped or paused, proves that this fault "
@@ -156,7 +160,7 @@ class RunJudge {
     planned.erase(ClientKind::kReads);  // it tests no promise
     std::set<Invariant> undecided;
     for (const ClientKind client : planned) {
-      if (invariants_.decided_clients.count(client) < planned.count(client))
+      if (result_.invariants.decided_clients.count(client) < planned.count(client))
         undecided.insert(tested_by(client, recorded_.plan));
     }
     return undecided;
@@ -166,10 +170,10 @@ class RunJudge {
   [[nodiscard]] std::vector<Invariant> required_invariants() const {
     std::vector<Invariant> required = experiment_.invariants;
     for (const Invariant code : undecided_) add_once(required, code);
-    for (const auto& [code, signs] : invariants_.doubts) add_once(required, code);
+    for (const auto& [code, signs] : result_.invariants.doubts) add_once(required, code);
     // The run fails anyway, often for the same fact, and reports list all violations.
     if (ids_.contains(VerdictKind::kRefuted)) return required;
-    for (const InvariantViolation& violation : invariants_.violations) {
+    for (const InvariantViolation& violation : result_.invariants.violations) {
       if (violation.fails_run()) add_once(required, violation.code);
     }
     return required;
@@ -196,18 +200,18 @@ class RunJudge {
   void add_invariant(Invariant code) {
     Verdict verdict;
     verdict.expectation = to_string(code);
-    const InvariantViolation* const violation = invariants_.find(code);
+    const InvariantViolation* const violation = result_.invariants.find(code);
     if (violation != nullptr && (violation->fails_run() || contains(experiment_.invariants, code))) {
       verdict.code = code_of_violation(*violation);
       verdict.evidence = violation->text;
       verdict.at = mono_from_ns(violation->from_mono_ns);
-    } else if (invariants_.held.contains(code) && !undecided_.contains(code)) {
+    } else if (result_.invariants.held.contains(code) && !undecided_.contains(code)) {
       verdict.code = VerdictCode::kHeld;
       verdict.evidence = type_of(code).holds;
     } else {
       verdict.code = VerdictCode::kNoData;
-      verdict.evidence = invariants_.doubts.contains(code) ? invariants_.doubts.at(code)
-                                                           : "the run did not observe enough to decide this";
+      verdict.evidence = result_.invariants.doubts.contains(code) ? result_.invariants.doubts.at(code)
+                                                                  : "the run did not observe enough to decide this";
     }
     verdict.kind = info_of(verdict.code).kind;
     ids_[verdict.kind].push_back(verdict.expectation);
@@ -231,8 +235,7 @@ class RunJudge {
   const RecordedRun& recorded_;
   const Experiment& experiment_;
   const Findings findings_;
-  const std::vector<FaultProof> proofs_;
-  const Invariants invariants_;
+  const RunResult result_;
   JudgeContext context_;
   const std::string unproven_;
   const std::set<Invariant> undecided_;

@@ -11,6 +11,7 @@
 #include "results/records/digest.h"
 #include "results/store/store.h"
 #include "results/verdict/expectations/judge.h"
+#include "results/verdict/run_result.h"
 
 namespace zq {
 
@@ -21,10 +22,11 @@ struct Judgement {
   std::string reason = {};                  // why the run did not pass
   std::vector<VerdictRecord> records = {};  // the expectations, required invariants, services and workloads
   std::string damage = {};                  // what the record lacks, if that prevented its evaluation
+  std::optional<RunResult> result = {};     // empty if the run was not evaluated
 };
 
 // Judges a run that has ended, without side effects. It must have the series of the signals that the expectations, the
-// deviations and the invariants use. `experiment` may differ from the run's own in its expectations.
+// deviations and the result use. `experiment` may differ from the run's own in its expectations.
 [[nodiscard]] Judgement judge_run(const RecordedRun& recorded, const Experiment& experiment,
                                   std::span<const KnownDeviation> deviations);
 

@@ -176,8 +176,8 @@ std::string AppSummary::judged_by() const {
 std::vector<AppSummary> summarize_apps(const RunReport& report, std::span<const ServiceSummary> services,
                                        bool is_sound) {
   std::vector<AppSummary> all;
-  for (AppResult& result : judge_apps(report)) {
-    AppSummary summary{.result = std::move(result)};
+  for (const AppResult& result : report.result.apps) {
+    AppSummary summary{.result = result};
     read_app_verdicts(report, is_sound, summary);
     const AppStage* const worst = worst_app_stage(summary.result, true);
     const AppStage pods = worst != nullptr ? *worst : AppStage();

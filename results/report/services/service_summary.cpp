@@ -95,7 +95,7 @@ std::string StageRow::text() const {
 
 std::vector<ServiceSummary> summarize_services(const RunReport& report) {
   std::vector<ServiceSummary> all;
-  for (const ServiceResult& result : judge_services(report)) {
+  for (const ServiceResult& result : report.result.services) {
     const PlannedService& service = result.service;
     all.push_back({service, fmt::format("{} must {}", service.name, describe_objective(service)), {}});
     for (const StageResult& stage : result.stages) all.back().rows.push_back(row_of_stage(report, result, stage));

@@ -176,9 +176,9 @@ bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service, 
   return result.stage.has_fault || (is_pause && result.miss == ObjectiveMiss::kNone);
 }
 
-std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded) {
+std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded, std::span<const ServiceResult> results) {
   std::vector<ServiceVerdict> verdicts;
-  for (const ServiceResult& result : judge_services(recorded)) {
+  for (const ServiceResult& result : results) {
     const PlannedService& service = result.service;
     const auto add = [&](const StageResult* stage, const char* suffix, const char* when) {
       verdicts.push_back({verdict_of_stage(recorded, service, stage), fmt::format("{} served {}", service.name, when),

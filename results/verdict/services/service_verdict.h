@@ -21,7 +21,8 @@ struct ServiceVerdict {
 
 // Returns the verdicts "NAME.during-fault" and "NAME.after-heal" of each service, each from its worst stage. The first
 // is left out if the run has no fault, or expects an outage.
-[[nodiscard]] std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded);
+[[nodiscard]] std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded,
+                                                           std::span<const ServiceResult> results);
 // Returns the NAME of such a verdict.
 [[nodiscard]] inline std::string service_of_verdict(const std::string& id) { return id.substr(0, id.find('.')); }
 

@@ -239,9 +239,9 @@ const AppStage* worst_app_stage(const AppResult& result, bool has_fault) {
   return worst;
 }
 
-std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded) {
+std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded, std::span<const AppResult> results) {
   std::vector<ServiceVerdict> verdicts;
-  for (const AppResult& result : judge_apps(recorded)) {
+  for (const AppResult& result : results) {
     const PlannedApp& app = result.app;
     const AppStage* const faulty = recorded.plan.expects_outage ? nullptr : worst_app_stage(result, true);
     // Requests show more than the scheduler does, but no replacements, and a probe shows no quorum.

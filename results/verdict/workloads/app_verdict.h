@@ -26,6 +26,6 @@ inline constexpr const char* kReadyAfterHeal = ".ready-after-heal";
 
 // Returns both verdicts of each workload; `measured` is the outage in seconds. The first is left out if the run has no
 // fault or expects an outage, and if only the workload's requests were observed.
-[[nodiscard]] std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded);
+[[nodiscard]] std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded, std::span<const AppResult> results);
 
 }  // namespace zq

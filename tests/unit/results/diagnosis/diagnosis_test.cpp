@@ -8,6 +8,7 @@
 #include "results/diagnosis/instance_rules.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/workloads/app_verdict.h"
+#include "tests/unit/results/evaluated.h"
 #include "tests/unit/results/verdict/services/shop_traffic.h"
 #include "tests/unit/results/verdict/workloads/ready_pods.h"
 
@@ -56,7 +57,7 @@ class DiagnosedShop : public testing::Test {
   void fails(double from, double until) {
     run_.requests = test::shop_traffic(run_.plan.services[0], 120, test::shop_down(from, until));
     run_.verdicts.clear();
-    for (const ServiceVerdict& judged : service_verdicts(run_)) {
+    for (const ServiceVerdict& judged : service_verdicts(run_, judge_services(run_))) {
       VerdictRecord& verdict = run_.verdicts.emplace_back();
       verdict.expectation = judged.verdict.expectation;
       verdict.verdict = to_string(judged.verdict.kind);
@@ -119,10 +120,10 @@ class DiagnosedShop : public testing::Test {
     }
   }
 
-  [[nodiscard]] Suspect first() const { return diagnose_services(run_).at(0).suspects.at(0); }
+  [[nodiscard]] Suspect first() const { return diagnose_services(test::evaluated(run_)).at(0).suspects.at(0); }
 
   [[nodiscard]] std::vector<std::string> suspects() const {
-    const Diagnosis diagnosis = explain_failures(run_).at(0).diagnosis;
+    const Diagnosis diagnosis = explain_failures(test::evaluated(run_)).at(0).diagnosis;
     std::vector<std::string> names;
     for (const Suspect& suspect : diagnosis.suspects)
       names.push_back(fmt::format("{} {} {}:{}", to_string(suspect.kind), suspect.parties[0].owner, suspect.peer.node,
@@ -137,7 +138,8 @@ TEST_F(DiagnosedShop, HarmlessLinksAreNoCause) {
   logs("out of memory", 35);
   logs("over before the deadline", 0);
   EXPECT_THAT(suspects(), IsEmpty());
-  EXPECT_THAT(diagnose_services(run_).at(0).logs, ElementsAre(testing::Field(&QuotedLog::example, "out of memory")));
+  EXPECT_THAT(diagnose_services(test::evaluated(run_)).at(0).logs,
+              ElementsAre(testing::Field(&QuotedLog::example, "out of memory")));
 }
 
 TEST_F(DiagnosedShop, ALostEntryIsSuspectOnlyIfFailedRequestsMayHaveUsedIt) {
@@ -157,10 +159,10 @@ TEST_F(DiagnosedShop, AServerInUseSurvivesAlsoIfNoListenerWasSeen) {
 TEST_F(DiagnosedShop, OnlyAMeasuredFailureIsExplained) {
   talks(link("shop", "a1", 5432), kBusy, kDead);
   run_.run.verdict = RunVerdict::kInvalid;
-  EXPECT_TRUE(diagnose_services(run_).empty());
+  EXPECT_TRUE(diagnose_services(test::evaluated(run_)).empty());
   run_.run.verdict = RunVerdict::kPassed;
   fails(0, 3);
-  EXPECT_TRUE(diagnose_services(run_).empty());
+  EXPECT_TRUE(diagnose_services(test::evaluated(run_)).empty());
 }
 
 TEST_F(DiagnosedShop, ANodeWithoutSamplesHasNotFallenSilent) {
@@ -341,11 +343,11 @@ TEST_F(DiagnosedPods, AFailedWorkloadIsExplainedOnceWithOrWithoutRequests) {
   verdict.expectation = std::string("cart") + kReadyDuringFault;
   verdict.verdict = to_string(VerdictKind::kRefuted);
   verdict.temporal = kAppKey;
-  const Diagnosis cart = diagnose_services(run_).at(1);
+  const Diagnosis cart = diagnose_services(test::evaluated(run_)).at(1);
   EXPECT_FALSE(cart.has_requests);
   EXPECT_EQ(cart.suspects.at(0).instances.at(0).name, "cart-a1");
   run_.plan.apps.back().services = {"shop"};
-  EXPECT_EQ(diagnose_services(run_).size(), 1U);
+  EXPECT_EQ(diagnose_services(test::evaluated(run_)).size(), 1U);
 }
 
 TEST_F(DiagnosedPods, AServiceMaySelectOnlyThePrimary) {
@@ -386,7 +388,7 @@ TEST_F(DiagnosedPods, TheTroubleOfAnUnrelatedWorkloadIsNoCause) {
   logs("read-only", 35);
   run_.logs.patterns[0].owner = "pod mail-b1";
   EXPECT_THAT(suspects(), IsEmpty());
-  EXPECT_THAT(diagnose_services(run_).at(0).logs, IsEmpty());
+  EXPECT_THAT(diagnose_services(test::evaluated(run_)).at(0).logs, IsEmpty());
 }
 
 TEST_F(DiagnosedPods, APodDoesNotWaitForOurLostClients) {
@@ -429,9 +431,9 @@ TEST_F(DiagnosedPods, WhatAProbeNeedsComesFirstAndSharesItsBrief) {
   talks(dials("shop", "db", "a1"), kBusy, {});
   happens(kSurvivingPod, InstanceTrouble::kReadiness, 5, 62);
   EXPECT_THAT(suspects(), ElementsAre("single-zone pod shop-b1 a1:8080", "failing-pods pod shop-b1 :0"));
-  std::vector<ExplainedFailure> failures = explain_failures(run_);
+  std::vector<ExplainedFailure> failures = explain_failures(test::evaluated(run_));
   run_.connections.entries[0].address = "db.ip";
-  failures.push_back(explain_failures(run_).at(0));
+  failures.push_back(explain_failures(test::evaluated(run_)).at(0));
   ASSERT_EQ(failure_briefs(failures).size(), 1U);
   EXPECT_THAT(failure_briefs(failures)[0].lines,
               ElementsAre(failures[1].suspects[0].finding, failures[0].suspects[0].finding,
@@ -444,7 +446,8 @@ TEST_F(DiagnosedPods, TheSlowStartOfANewPodMattersOnlyIfItIsMissed) {
   run_.instances.all[2].is_new = true;
   happens(2, InstanceTrouble::kReadiness, 20, 62);
   EXPECT_THAT(suspects(), IsEmpty());
-  const AppStage missed{.stage = diagnose_services(run_).at(0).stage, .outcome = AppOutcome::kNotReplaced};
+  const AppStage missed{.stage = diagnose_services(test::evaluated(run_)).at(0).stage,
+                        .outcome = AppOutcome::kNotReplaced};
   EXPECT_EQ(missing_replacements(FailureScene::of(run_, run_.plan.apps[0], missed), run_).size(), 1U);
   happens(2, InstanceTrouble::kNotPlaced, 10, 10);
   EXPECT_THAT(suspects(), ElementsAre("no-replacement pod shop-c1 :0"));
@@ -481,9 +484,9 @@ class DiagnosedCanary : public DiagnosedShop {
 TEST_F(DiagnosedCanary, ExpectationsShareTheReasonAtTheirDeadlines) {
   refutes("complete", "recovery");
   lacks(InstanceTrouble::kNotDue, 0, 40);
-  EXPECT_TRUE(diagnose_services(run_).empty());
+  EXPECT_TRUE(diagnose_services(test::evaluated(run_)).empty());
   lacks(InstanceTrouble::kNotCreated, 40, 120);
-  const std::vector<ExplainedFailure> failures = explain_failures(run_);
+  const std::vector<ExplainedFailure> failures = explain_failures(test::evaluated(run_));
   ASSERT_EQ(failures.size(), 1U);
   EXPECT_THAT(failures[0].diagnosis.expectations, ElementsAre("copies", "complete"));
   ASSERT_EQ(failures[0].suspects.size(), 1U);
@@ -494,10 +497,10 @@ TEST_F(DiagnosedCanary, ExpectationsShareTheReasonAtTheirDeadlines) {
 
 TEST_F(DiagnosedCanary, AShortOrUnobservedStateIsNoCause) {
   lacks(InstanceTrouble::kNotCreated, 49, 52);
-  EXPECT_TRUE(diagnose_services(run_).empty());
+  EXPECT_TRUE(diagnose_services(test::evaluated(run_)).empty());
   lacks(InstanceTrouble::kNotCreated, 6, 120);
   run_.series[0].segments[0].last = test::shop_time(30);
-  EXPECT_TRUE(diagnose_services(run_).empty());
+  EXPECT_TRUE(diagnose_services(test::evaluated(run_)).empty());
 }
 
 TEST_F(DiagnosedCanary, AShortageExplainsNoOtherFailure) {
@@ -505,7 +508,7 @@ TEST_F(DiagnosedCanary, AShortageExplainsNoOtherFailure) {
   for (const char* condition : {"sum(app.answers) <= replicas", "sum(app.answers{zone=cut}) >= baseline",
                                 "sum(app.answers{app=db}) >= db.replicas", "sum(master.leads) == 1"}) {
     run_.verdicts[0].condition = condition;
-    EXPECT_TRUE(diagnose_services(run_).empty()) << condition;
+    EXPECT_TRUE(diagnose_services(test::evaluated(run_)).empty()) << condition;
   }
 }
 
@@ -523,7 +526,8 @@ TEST_F(DiagnosedCanary, AWorkloadWithSurvivorsMustBridgeTheTimeUntilAReplacement
   EXPECT_THAT(suspects(), IsEmpty());
   run_.instances.all[1].node = "a1";
   EXPECT_THAT(suspects(), ElementsAre("lost-pods web.1 :0", "no-replacement web.1 :0"));
-  EXPECT_THAT(explain_failures(run_).at(0).suspects.at(0).finding, testing::Not(testing::HasSubstr("pod")));
+  EXPECT_THAT(explain_failures(test::evaluated(run_)).at(0).suspects.at(0).finding,
+              testing::Not(testing::HasSubstr("pod")));
 }
 
 }  // namespace

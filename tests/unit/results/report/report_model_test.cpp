@@ -58,7 +58,7 @@ class ModelTest : public test::SummaryTest {
     RunReport with = run_;
     if (finding) with.events.push_back(finding_event(kFault, *finding));
     std::string text;
-    for (const FaultProof& proof : make_report_model(with).proofs) {
+    for (const FaultProof& proof : make_report_model(test::evaluated(with)).proofs) {
       text += fmt::format("{}{}", text.empty() ? "" : " ", to_string(proof.status));
     }
     return text;
@@ -79,14 +79,15 @@ class ModelTest : public test::SummaryTest {
   // Returns the violations of what was observed since the last call.
   std::vector<std::string> violations() {
     std::vector<std::string> texts;
-    for (const auto& violation : make_report_model(run_).invariants.violations) texts.push_back(violation.text);
+    for (const auto& violation : make_report_model(test::evaluated(run_)).invariants.violations)
+      texts.push_back(violation.text);
     run_.series.clear();
     return texts;
   }
 
   std::vector<std::string> all_formats() const {
-    return {render_summary(run_, {}), render_markdown(run_), junit_suite(run_),
-            model_json(make_report_model(run_)).dump()};
+    return {render_summary(test::evaluated(run_), {}), render_markdown(test::evaluated(run_)),
+            junit_suite(test::evaluated(run_)), model_json(make_report_model(test::evaluated(run_))).dump()};
   }
 
   RunReport run_;
@@ -158,7 +159,7 @@ TEST_F(ModelTest, TheScoreCountsOnlyWhatWasConfirmedAsHeld) {
   const auto score = [&](const std::vector<std::string>& kinds) {
     run_.verdicts.clear();
     for (const std::string& kind : kinds) run_.verdicts.push_back(verdict(kind, "", {}, {}));
-    return make_report_model(run_).score;
+    return make_report_model(test::evaluated(run_)).score;
   };
   EXPECT_EQ(score({"confirmed"}), "the expectation held");
   EXPECT_EQ(score({"confirmed", "found", "confirmed"}), "all 2 expectations held");
@@ -186,12 +187,12 @@ TEST_F(ModelTest, EveryNodeThatIsUnhealthyAfterTheHealIsNamedTheLongestFirst) {
 }
 
 TEST_F(ModelTest, APassWithLostWritesIsNeverShownAsAPlainOne) {
-  const MarkdownSection plain_pass = markdown_section(run_);
-  EXPECT_THAT(render_summary(run_, {}), testing::StartsWith("PASSED  "));
+  const MarkdownSection plain_pass = markdown_section(test::evaluated(run_));
+  EXPECT_THAT(render_summary(test::evaluated(run_), {}), testing::StartsWith("PASSED  "));
   run_.run.reason = "3 acknowledged writes were lost";
   EXPECT_THAT(all_formats(), ElementsAre(testing::StartsWith("PASSED WITH LOSS  "), HasSubstr("passed with loss: "),
                                          HasSubstr("<skipped message=\"3 "), HasSubstr(run_.run.reason)));
-  const std::vector<MarkdownSection> sections{plain_pass, markdown_section(run_)};
+  const std::vector<MarkdownSection> sections{plain_pass, markdown_section(test::evaluated(run_))};
   EXPECT_THAT(markdown_document(sections), HasSubstr("1 passed, 1 passed with loss"));
 }
 
@@ -205,7 +206,8 @@ TEST_F(ModelTest, LeadersAndMembersAreCheckedWithoutAnExpectation) {
                                         HasSubstr("No unaffected node of etcd was the leader for 15 s")));
   leads("b1", 1, 15.05);  // last seen leading before a1 was first seen leading
   leads("a1", 0, 15);
-  EXPECT_THAT(make_report_model(run_).invariants.held, testing::Not(testing::Contains(Invariant::kTwoLeaders)));
+  EXPECT_THAT(make_report_model(test::evaluated(run_)).invariants.held,
+              testing::Not(testing::Contains(Invariant::kTwoLeaders)));
   EXPECT_THAT(violations(), ElementsAre(HasSubstr("No unaffected node of etcd was the leader")));
   const auto member = [&](const char* name, double from) {
     observe("member.state", {{"node", name}, {"seen_by", "a1"}}, {{-10, 1}, {3, 0}, {61, 1}, {from, 0}, {from + 2, 1}});
@@ -227,10 +229,10 @@ TEST_F(ModelTest, InstancesAreCountedOnlyWhereTheyWereObserved) {
   observe("app.answers", {{"node", "a1"}}, {{-10, 1}, {12, std::nullopt}});
   observe("master.leads", {{"node", "a1"}}, {{-10, std::nullopt}});
   observe("write.lost", {}, {{-10, std::nullopt}});
-  EXPECT_THAT(make_report_model(run_).invariants.held, IsEmpty());
+  EXPECT_THAT(make_report_model(test::evaluated(run_)).invariants.held, IsEmpty());
   EXPECT_THAT(violations(), IsEmpty());
   observe("write.lost", {}, {{70, 0}});
-  EXPECT_THAT(make_report_model(run_).invariants.held, Contains(Invariant::kWritesLost));
+  EXPECT_THAT(make_report_model(test::evaluated(run_)).invariants.held, Contains(Invariant::kWritesLost));
 }
 
 TEST_F(ModelTest, QuotesWhatWasLoggedWhileAnExpectationFailed) {
@@ -245,13 +247,13 @@ TEST_F(ModelTest, QuotesWhatWasLoggedWhileAnExpectationFailed) {
   VerdictRecord& verdict = run_.verdicts.front();
   verdict.verdict = "confirmed";
   run_.verdicts.resize(1);
-  EXPECT_THAT(make_report_model(run_).new_in_logs, IsEmpty());
+  EXPECT_THAT(make_report_model(test::evaluated(run_)).new_in_logs, IsEmpty());
 
   verdict.verdict = "refuted";
   verdict.during = verdict.through = run_.phases[1].name;
-  EXPECT_THAT(make_report_model(run_).new_in_logs,
+  EXPECT_THAT(make_report_model(test::evaluated(run_)).new_in_logs,
               ElementsAre(HasSubstr("panic"), AllOf(HasSubstr("error"), HasSubstr("21")), HasSubstr("voting")));
-  EXPECT_THAT((std::vector{render_markdown(run_), junit_suite(run_)}),
+  EXPECT_THAT((std::vector{render_markdown(test::evaluated(run_)), junit_suite(test::evaluated(run_))}),
               Each(AllOf(HasSubstr("voting"), Not(HasSubstr("<b>")))));
 }
 

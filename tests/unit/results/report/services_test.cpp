@@ -44,6 +44,7 @@ class ServicesInReports : public test::SummaryTest {
     const Judgement judgement = judge_run(run_, Experiment{}, {});
     run_.run.verdict = judgement.verdict;
     run_.verdicts = judgement.records;
+    run_.result = judgement.result.value();
     std::vector<std::string> codes{std::string(to_string(judgement.verdict))};
     for (const VerdictRecord& result : judgement.records) codes.push_back(result.code);
     return codes;

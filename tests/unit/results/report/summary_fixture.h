@@ -10,11 +10,14 @@
 #include "results/report/report_model.h"
 #include "results/report/run_report.h"
 #include "results/report/verdict_text.h"
+#include "tests/unit/results/evaluated.h"
 #include "tests/unit/results/report/report_fixture.h"
 
 namespace zq::test {
 
-inline std::string fault_summary_of(const RunReport& report) { return make_report_model(report).fault_summary(); }
+inline std::string fault_summary_of(const RunReport& report) {
+  return make_report_model(evaluated(report)).fault_summary();
+}
 
 class SummaryTest : public ReportTest {
  protected:

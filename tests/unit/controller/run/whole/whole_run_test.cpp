@@ -1404,6 +1404,16 @@ TEST(DamagedRun, NeverPassesAndKeepsItsFailure) {
   }
 }
 
+TEST(DamagedRun, IsReportedAsItWasJudged) {
+  Scenario s;
+  crash_all_servers(s);
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  s.store.database().exec("DELETE FROM series; DELETE FROM evidence");
+  const RunResult result = load_for_inquiry(s.store, s.record.id).value().result;
+  EXPECT_NE(result.invariants.find(Invariant::kProcessCrashed), nullptr);
+  EXPECT_EQ(result.proofs.at(0).status, ProofStatus::kProven);
+}
+
 // The inventory cannot notice a renamed key or value.
 TEST(DamagedRun, WithAnUnknownWordInItsPlanStaysFailed) {
   Scenario s;
