@@ -41,7 +41,7 @@ class Campaign {
   // Releases the target of the last run.
   Status release() { return last_ == nullptr ? Status() : last_->release(); }
 
-  [[nodiscard]] const Store& store() const { return context_.store; }
+  [[nodiscard]] Store& store() const { return context_.store; }
 
  private:
   struct LastRun {

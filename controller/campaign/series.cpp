@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "experiments/format/expression/signal_names.h"
 #include "results/records/recorded_plan.h"
@@ -60,8 +61,10 @@ Result<RunSeries> RunSeries::open(Campaign& campaign, const SeriesPlan& plan, st
 Status RunSeries::take_recorded(SeriesEntry& entry) {
   ZQ_TRY(const std::vector<RunRecord> recorded, campaign_.recorded(entry.request));
   for (const RunRecord& record : recorded) {
-    // After `judge --save`, the verdict may be that of other expectations than the setup's.
     ZQ_TRY(const std::vector<EventRecord> events, campaign_.store().events(record.id));
+    // A setup cannot name every input, such as a mounted folder, and users change those once they have an answer.
+    if (has_event(events, EventKind::kSeriesFinished)) break;
+    // After `judge --save`, the verdict may be that of other expectations than the setup's.
     if (has_event(events, EventKind::kJudged)) continue;
     ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), record));
     const bool counts = run.left_out.empty() && entry.done < plan_.repeat;
@@ -69,6 +72,21 @@ Status RunSeries::take_recorded(SeriesEntry& entry) {
     // A comparison must mention the runs that it leaves out, and a replacement must not hide a proven failure.
     const bool is_replaced_failure = record.verdict == RunVerdict::kFailed && !run.left_out.empty();
     if (counts || plan_.compares || is_replaced_failure) entry.runs.insert(entry.runs.begin(), std::move(run));
+  }
+  return {};
+}
+
+Status RunSeries::record_if_finished() {
+  std::vector<RunId> runs;
+  for (const SeriesEntry& entry : entries_) {
+    const auto counted = std::ranges::count(entry.runs, std::string(), &SeriesRun::left_out);
+    if (!abandoned_.empty() || (!entry.is_skipped && std::cmp_less(counted, plan_.repeat))) return {};
+    for (const SeriesRun& run : entry.runs) runs.push_back(run.outcome.id);
+  }
+  Store& store = campaign_.store();
+  for (const RunId run : runs) {
+    ZQ_TRY(const auto end, store.last_recorded_mono_ns(run));
+    ZQ_RETURN_IF_ERROR(store.add_event(run, {end.value_or(0), EventKind::kSeriesFinished, "", "no run is missing"}));
   }
   return {};
 }
@@ -94,6 +112,7 @@ Status RunSeries::run(SeriesListener& listener) {
       if (entry->done <= round && tries == kMostTries) abandon(*entry);
     }
   }
+  ZQ_RETURN_IF_ERROR(record_if_finished());
   ZQ_RETURN_IF_ERROR(campaign_.release());
   if (done() > 0 || plan_.compares) return {};
   return fail(ErrorCode::kInput, "no experiment was run: the cluster's timeouts rule out each of them");

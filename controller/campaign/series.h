@@ -11,7 +11,7 @@ inline constexpr const char* kVariantLabel = "variant";
 
 struct SeriesPlan {
   std::size_t repeat = 1;
-  bool resume = false;       // recorded runs that `compare` would use count towards `repeat`
+  bool resume = false;       // the runs of an unfinished series count towards `repeat`, if `compare` would use them
   bool skips_unfit = false;  // an experiment that the live cluster's timeouts rule out is skipped
   // The sides are variants with the same experiments, and have kVariantLabel. They take turns as A B B A, so that a
   // drift over time affects them alike. Each run gets a new testbed, and is replaced if `compare` would not use it.
@@ -85,6 +85,7 @@ class RunSeries {
   RunSeries(Campaign& campaign, const SeriesPlan& plan, std::vector<SeriesEntry> entries)
       : campaign_(campaign), plan_(plan), entries_(std::move(entries)) {}
   Status take_recorded(SeriesEntry& entry);
+  Status record_if_finished();
   [[nodiscard]] std::vector<Turn> turns();
   Status share_recovery_times(RunTarget& target) const;
   Status run_once(SeriesEntry& entry, SeriesListener& listener);

@@ -354,7 +354,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   run->add_flag(
       "--resume", arguments->resume,
-      "Count recorded runs towards --repeat and run only the missing ones. A run counts if it has the same setup "
+      "Continue an unfinished command, and perform only its missing runs. A run counts if it has the same setup "
       "(files, parameters and programs) and all labels given here, and `compare` would use it. The exit code, the "
       "table and the result files include the recorded runs");
   arguments->variants.add_options(*run);

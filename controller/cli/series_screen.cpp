@@ -41,7 +41,8 @@ void SeriesScreen::print(const std::string& paragraph) const {
 
 Status SeriesScreen::start() {
   if (series_.plan().resume)
-    print(fmt::format("{} of {} runs are already recorded with this setup", series_.done(), series_.planned()));
+    print(fmt::format("{} of {} runs are recorded by an unfinished command with this setup", series_.done(),
+                      series_.planned()));
   for (const SeriesEntry& entry : series_.entries()) {
     for (const SeriesRun& run : entry.runs) {
       if (!series_.plan().compares) ZQ_RETURN_IF_ERROR(outputs_.files.add(store_, run.outcome.id));

@@ -357,7 +357,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   command->add_option("--repeat", arguments->repeat, "Lose each zone this many times")
       ->check(CLI::Range(1U, 100U))
       ->capture_default_str();
-  command->add_flag("--resume", arguments->resume, "Count recorded runs with the same setup, and run only the others");
+  command->add_flag("--resume", arguments->resume, "Continue an unfinished command with the same setup");
   arguments->variants.add_options(*command);
   on_call(command, arguments, exit_code, run_survive);
 }

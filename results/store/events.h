@@ -30,8 +30,9 @@ enum class EventKind {
   kSilent,
   kUnhealthyBefore,
   kUnhealthyAtEnd,
-  kFinding,  // It holds a RunFinding.
-  kJudged,   // The stored run was evaluated again; the text has the old and the new verdict.
+  kFinding,         // It holds a RunFinding.
+  kJudged,          // The stored run was evaluated again; the text has the old and the new verdict.
+  kSeriesFinished,  // Its command has all the runs that it needs, so no later command may resume it.
 };
 [[nodiscard]] std::string_view to_string(EventKind kind);
 

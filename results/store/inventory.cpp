@@ -7,7 +7,7 @@
 namespace zq {
 namespace {
 
-// Returns a WITH clause that defines `counts` for the run ?1. It leaves out what `judge --save` changes.
+// Returns a WITH clause that defines `counts` for the run ?1. It leaves out what changes after the run.
 std::string with_counts(SQLite::Database& database) {
   std::string sql = R"(WITH counts (part, size) AS MATERIALIZED (
       SELECT 'series of ' || signal, count(*) FROM series WHERE run = ?1 GROUP BY signal
@@ -19,7 +19,7 @@ std::string with_counts(SQLite::Database& database) {
       UNION ALL SELECT 'the start of the faults', count(fault_mono_ns) FROM runs WHERE id = ?1
       UNION ALL SELECT 'values of the plan', count(*)
         FROM json_tree((SELECT plan_json FROM runs WHERE id = ?1 AND json_valid(plan_json)))
-      UNION ALL SELECT 'events', count(*) FROM events WHERE run = ?1 AND kind <> 'judged')";
+      UNION ALL SELECT 'events', count(*) FROM events WHERE run = ?1 AND kind NOT IN ('judged', 'series-finished'))";
   for (const std::string& table : tables_of_runs(database)) {
     if (table == "series" || table == "events" || table == "verdicts") continue;
     sql += fmt::format(" UNION ALL SELECT '{0}', count(*) FROM \"{0}\" WHERE run = ?1", table);

@@ -41,19 +41,29 @@ TEST_F(SeriesOfRuns, ResumesOnlyWhatAComparisonWouldUse) {
   EXPECT_EQ(turns_of({.repeat = 6}, 1, 1), "AAAAAA");
   EXPECT_EQ(series_of({.resume = true}, 1, 1).entries()[0].runs.at(0).outcome.verdict, RunVerdict::kFailed);
   EXPECT_EQ(turns_of({.repeat = 3, .resume = true}, 1, 2), "aaAa");
-  EXPECT_EQ(turns_of({.repeat = 3, .resume = true}, 1, 2), "");
+}
+
+TEST_F(SeriesOfRuns, ResumesNothingOfAFinishedSeriesOrFromBeforeIt) {
+  EXPECT_EQ(turns_of({.repeat = 2}, 1, 1, ".x"), "AA");
+  EXPECT_EQ(turns_of({}, 1, 1), "A");
+  EXPECT_EQ(turns_of({.resume = true}, 1, 1), "A");
+  EXPECT_EQ(turns_of({.resume = true}, 1, 2, ".x"), "Aa");
+  EXPECT_EQ(turns_of({.resume = true}, 1, 2), "a");
+  EXPECT_EQ(turns_of({.resume = true}, 1, 2), "Aa");
 }
 
 TEST_F(SeriesOfRuns, ResumingKeepsTheFailureOfARunThatDoesNotCount) {
   special_[1].verdict = RunVerdict::kFailed;
   special_[1].cpu_wait = 0.6;
   EXPECT_EQ(turns_of({}, 1, 1), "A");
-  EXPECT_EQ(turns_of({.resume = true}, 1, 1), "A");
-  EXPECT_EQ(series_of({.resume = true}, 1, 1).entries()[0].runs.at(0).outcome.verdict, RunVerdict::kFailed);
+  RunSeries resumed = series_of({.resume = true}, 1, 1);
+  ASSERT_TRUE(resumed.run(*this));
+  EXPECT_EQ(log_, "A");
+  EXPECT_EQ(resumed.entries()[0].runs.at(0).outcome.verdict, RunVerdict::kFailed);
 }
 
 TEST_F(SeriesOfRuns, DoesNotResumeARunWhoseVerdictWasReplaced) {
-  EXPECT_EQ(turns_of({}, 1, 1), "A");
+  EXPECT_EQ(turns_of({}, 1, 2, ".x"), "Aa");
   ASSERT_TRUE(store().add_event(1, {1, EventKind::kJudged, "", "failed -> passed"}));
   EXPECT_EQ(turns_of({.resume = true}, 1, 1), "A");
 }
@@ -102,15 +112,18 @@ TEST_F(SeriesOfRuns, VariantsResumeOnlyTheRunsOfTheSameBuild) {
   EXPECT_EQ(runs_, 12);
   EXPECT_EQ(resumed.comparison.verdict(true), RunVerdict::kPassed);
   EXPECT_THAT(resumed.selectors, ElementsAre("variant=A", "variant=B"));
+  special_[15] = special_[5];
+  ASSERT_FALSE(compare(false));
   targets_[1].parts.insert({SetupKind::kProgram, "etcd", "2"});
-  EXPECT_THAT(compare(true).value().selectors, ElementsAre("variant=A", "13,14,15,16,17"));
-  EXPECT_EQ(compare(false).value().selectors[0], "18,21,22,25,26");
+  EXPECT_THAT(compare(true).value().selectors, ElementsAre("13,18,19,22,23", "16,17,20,21,24"));
 }
 
 TEST_F(SeriesOfRuns, VariantsDoNotPassByReplacingARunThatALimitEnded) {
-  special_[2] = {.verdict = RunVerdict::kAborted, .end_cause = FindingCode::kAbortLimit};
-  for (const bool resume : {false, true})
-    EXPECT_EQ(compare(resume).value().comparison.verdict(true), RunVerdict::kInconclusive);
+  special_[2] = special_[13] = {.verdict = RunVerdict::kAborted, .end_cause = FindingCode::kAbortLimit};
+  EXPECT_EQ(compare(false).value().comparison.verdict(true), RunVerdict::kInconclusive);
+  special_[16] = {.verdict = RunVerdict::kAborted, .end_cause = FindingCode::kStopped};
+  ASSERT_FALSE(compare(false));
+  EXPECT_EQ(compare(true).value().comparison.verdict(true), RunVerdict::kInconclusive);
 }
 
 TEST_F(SeriesOfRuns, VariantsDoNotPassWithMissingRuns) {

@@ -85,10 +85,10 @@ TEST_F(RunWithoutAgents, GivesTheSeedToTheCatalogueAndResumesOnlyWithIt) {
   EXPECT_TRUE(store().run(1).value().setup.contains({SetupKind::kOption, "--seed", "7"}));
   // What failed before stays failed, for the pipeline as well.
   ASSERT_TRUE(store().finish_run(1, RunVerdict::kFailed, ""));
+  EXPECT_EQ(run_catalogue({"--seed", "8", "--resume"}).exit_code, kExitUndecided);
   const std::string junit = data_.file("junit.xml");
   EXPECT_EQ(run_catalogue({"--seed", "7", "--resume", "--junit", junit}).exit_code, kExitFailed);
   EXPECT_THAT(read_file(junit).value_or(""), HasSubstr("<testsuite "));
-  EXPECT_EQ(run_catalogue({"--seed", "8", "--resume"}).exit_code, kExitUndecided);
   EXPECT_EQ(store().runs({}).value().size(), 2U);
 }
 
