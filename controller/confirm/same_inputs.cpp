@@ -33,6 +33,11 @@ Result<Cluster> cluster_to_repeat(const RunRecord& original, Cluster cluster) {
     std::vector<std::string> values;
     for (const std::string_view value : split(part.value, ' ')) values.emplace_back(value);
     if (part.name == kUrlOption) {
+      if (part.value.find(kRedacted) != std::string::npos) {
+        return fail(ErrorCode::kInput,
+                    "cannot repeat run {}: the key in its URL was not stored; write a [[service]], and run it again",
+                    original.id);
+      }
       ZQ_TRY(cluster.services, services_for_urls(cluster, values));
     }
     for (SystemSpec& system : cluster.systems) {

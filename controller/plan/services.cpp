@@ -10,6 +10,7 @@
 #include "agent/base/list.h"
 #include "experiments/format/experiment/process_target.h"
 #include "experiments/format/expression/bound.h"
+#include "experiments/format/inline_secrets.h"
 
 namespace zq {
 namespace {
@@ -114,7 +115,8 @@ std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map
   for (const ServiceSpec& spec : cluster.services) {
     services.push_back(
         {.name = spec.name,
-         .target = spec.command.empty() ? spec.http + spec.tcp : spec.command.front(),
+         .target =
+             spec.command.empty() ? redact_inline(spec.http, /*only_urls=*/true) + spec.tcp : spec.command.front(),
          .objective = {.recover_within = recovery_time(cluster, spec, variables).value_or(kDefaultRecovery),
                        .success = spec.success,
                        .timeout = spec.timeout,

@@ -5,6 +5,7 @@
 #include <cctype>
 #include <utility>
 
+#include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/base/url.h"
 #include "agent/toml/toml_reader.h"
@@ -56,6 +57,11 @@ bool is_secret_name(std::string_view name) {
   return std::ranges::any_of(kEnds, [&](std::string_view end) { return words.ends_with(end); });
 }
 
+bool may_sign_url(std::string_view parameter) {
+  const std::string name = lower_case(parameter);
+  return name == "key" || name.ends_with("-key") || name == "sig" || name.ends_with("signature");
+}
+
 // Returns the first argument of `text`, without its quotes and without an HTTP authentication scheme.
 std::string_view first_argument(std::string_view text) {
   std::string_view value = text_after(text, " \t\r\n\"'\\,=");
@@ -70,7 +76,7 @@ std::string_view first_argument(std::string_view text) {
 
 class SecretFinder {
  public:
-  explicit SecretFinder(std::string_view text) : text_(text) {}
+  SecretFinder(std::string_view text, bool finds_signatures) : text_(text), finds_signatures_(finds_signatures) {}
 
   std::vector<InlineSecret> find() && {
     while (at_ < text_.size()) {
@@ -86,8 +92,12 @@ class SecretFinder {
  private:
   void check_name(char previous, std::string_view rest) {
     if (rest.starts_with("://")) return check_url(text_before(rest.substr(3), " \t\r\n\"<>\\"));
-    if (at_ < url_end_) {
-      if (rest.starts_with('=') && is_secret_name(name_)) add(text_before(rest.substr(1), "& \t\r\n\"'\\"));
+    // An access log has the query without the start of its URL.
+    const bool is_signature =
+        finds_signatures_ && (previous == '?' || previous == '&') && may_sign_url(name_) && !rest.starts_with("={");
+    if (at_ < url_end_ || is_signature) {
+      if (rest.starts_with('=') && (is_signature || is_secret_name(name_)))
+        add(text_before(rest.substr(1), "& \t\r\n\"'\\"));
       return;
     }
     const std::string_view sign = text_after(rest, " \t\"'\\");
@@ -162,6 +172,7 @@ class SecretFinder {
   };
 
   const std::string_view text_;
+  const bool finds_signatures_;
   std::string_view name_;  // ends at `at_`
   std::size_t at_ = 0, url_end_ = 0;
   Command command_;
@@ -170,7 +181,20 @@ class SecretFinder {
 
 }  // namespace
 
-std::vector<InlineSecret> find_inline_secrets(std::string_view text) { return SecretFinder(text).find(); }
+std::vector<InlineSecret> find_inline_secrets(std::string_view text) {
+  return SecretFinder(text, /*finds_signatures=*/false).find();
+}
+
+std::string redact_inline(std::string_view text, bool only_urls) {
+  std::string masked;
+  const char* copied = text.data();
+  for (const InlineSecret& secret : SecretFinder(text, /*finds_signatures=*/true).find()) {
+    if (only_urls && !secret.is_in_url && secret.value.find("://") == text.npos) continue;
+    masked.append(copied, secret.value.data()).append(kRedacted);
+    copied = secret.value.data() + secret.value.size();
+  }
+  return masked.append(copied, text.data() + text.size());
+}
 
 Result<std::string> read_file_without_secrets(const std::string& path) {
   ZQ_TRY(std::string text, read_text_file(path));

@@ -1,5 +1,5 @@
 // Finds secrets that are written into a file instead of being referenced (see cluster/secret_reference.h). Cluster,
-// experiment and game day files are stored unchanged with their results, so a file with such a secret is refused.
+// experiment and game day files are stored with their results, so a file with such a secret is refused.
 #pragma once
 
 #include <string>
@@ -23,6 +23,10 @@ struct InlineSecret {
 // URL, or the value of a key, variable, header, query parameter or option that is meant for secrets. References, shell
 // variables and kRedacted are not secrets.
 [[nodiscard]] std::vector<InlineSecret> find_inline_secrets(std::string_view text);
+
+// Replaces those secrets with kRedacted, and also the query parameters `key`, `sig` and `signature`. These are too
+// often harmless to refuse a file for them.
+[[nodiscard]] std::string redact_inline(std::string_view text, bool only_urls);
 
 // Reads a file like read_text_file(). Fails with kInput and the position of each inline secret, without quoting it.
 // Texts that are already stored are parsed without this check, so that old runs can still be judged.

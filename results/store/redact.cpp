@@ -23,17 +23,6 @@ Mutex remembered_mutex;
 // The size and value of each secret to mask. The longest come first, because one secret may contain another.
 std::set<std::pair<std::size_t, std::string>, std::greater<>> remembered_secrets ZQ_GUARDED_BY(remembered_mutex);
 
-std::string redact_inline(std::string_view text, bool only_urls) {
-  std::string masked;
-  const char* copied = text.data();
-  for (const InlineSecret& secret : find_inline_secrets(text)) {
-    if (only_urls && !secret.is_in_url && secret.value.find("://") == text.npos) continue;
-    masked.append(copied, secret.value.data()).append(kRedacted);
-    copied = secret.value.data() + secret.value.size();
-  }
-  return masked.append(copied, text.data() + text.size());
-}
-
 // Adds the text as it is, and as JSON and URLs escape it.
 void remember_spellings(const std::string& text) ZQ_REQUIRES(remembered_mutex) {
   const std::string quoted = json_line(nlohmann::json(text));

@@ -123,6 +123,8 @@ TEST_F(InquiryInputs, AreTheClusterUrlsAndParametersOfTheRun) {
   EXPECT_EQ(cluster_to_repeat(run, cluster).value().services.size(), 2U);
   EXPECT_TRUE(check_same_parameters(run, {SetupPart{SetupKind::kParameter, "pool", "4"}}));
   EXPECT_FALSE(check_same_parameters(run, {SetupPart{SetupKind::kParameter, "pool", "8"}}));
+  run.setup.insert({SetupKind::kOption, kUrlOption, "http://shop/?sig=[redacted]"});
+  EXPECT_FALSE(cluster_to_repeat(run, cluster));
 }
 
 }  // namespace

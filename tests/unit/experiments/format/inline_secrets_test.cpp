@@ -98,6 +98,17 @@ TEST(InlineSecrets, MakeEachKindOfFileUnreadableWithoutBeingQuoted) {
   std::filesystem::remove(path);
 }
 
+TEST(InlineSecrets, SignaturesOfUrlsAreMaskedButNotRefused) {
+  for (const std::string name : {"sig", "key", "Signature", "X-Amz-Signature", "subscription-key"}) {
+    const std::string url = "http://h/?" + name, logged = "GET /?a=1&" + name;
+    EXPECT_TRUE(find_inline_secrets(url + "=x").empty());
+    EXPECT_EQ(redact_inline(url + "=x&a=1", /*only_urls=*/true), url + "=[redacted]&a=1");
+    EXPECT_EQ(redact_inline(logged + "=x 200", /*only_urls=*/false), logged + "=[redacted] 200");
+  }
+  for (const char* const plain : {"http://h/?monkey=1&key={name}", "sig=9 key=x"})
+    EXPECT_EQ(redact_inline(plain, /*only_urls=*/false), plain);
+}
+
 TEST(InlineSecrets, AreInNoShippedFile) {
   std::size_t files = 0;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(ZQ_SOURCE_DIR "/experiments")) {
