@@ -151,7 +151,7 @@ void add_report_command(CLI::App& app, int& exit_code) {
                    "comparison")
       ->excludes("--format", "--output")
       ->option_text("DIR");
-  command->add_flag("--no-logs", arguments->no_logs, "Leave out all log lines, as they may have private data");
+  command->add_flag("--no-logs", arguments->no_logs, "Leave out log lines and responses, which may be private");
   command->add_option("--db", arguments->database, kResultsHelp);
   on_call(command, arguments, exit_code, write_report, report_results_error);
 }

@@ -166,9 +166,23 @@ class WhyCommand {
                       "missed instances.",
                       record.id, verdict_word(record.verdict, record.reason)));
     }
-    for (const Inquiry& inquiry : inquiries_)
+    for (const Inquiry& inquiry : inquiries_) {
       fmt::print("{}\n", inquiry_text(inquiry, terminal_width(), wants_color(STDOUT_FILENO)));
+      show_last_response(inquiry.failure().diagnosis);
+    }
     show_next_step();
+  }
+
+  // It may have personal data, so it is no part of the diagnosis, which pipelines publish.
+  void show_last_response(const Diagnosis& diagnosis) const {
+    std::string last;
+    for (const FailedRequest& failed : original_.failed_requests) {
+      const MonoTime at = mono_from_ns(failed.at_mono_ns);
+      if (failed.service == diagnosis.service && failed.cause == FailureCause::kResponse &&
+          at >= diagnosis.stage.from && at < diagnosis.stage.until && !diagnosis.stage.lost.contains(failed.node))
+        last = to_plain_text(failed.detail);
+    }
+    if (!last.empty()) fmt::print("{}\n", hanging("Last wrong response: ", last, terminal_width()));
   }
 
   void show_next_step() {

@@ -29,7 +29,8 @@ void read_stored(const std::string& name, FailureCause& cause) {
 }
 
 std::string FailedRequest::text() const {
-  if (status != 0) return fmt::format("status {}{}{}", status, detail.empty() ? "" : ": ", detail);
+  if (cause == FailureCause::kResponse)
+    return fmt::format("status {}{}", status, status / 100 == 2 ? ", but not the expected response" : "");
   return detail.empty() ? std::string(to_string(cause)) : detail;
 }
 

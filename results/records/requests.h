@@ -87,7 +87,7 @@ struct FailedRequest {
   std::string peer = {};    // "ADDRESS:PORT", if known
   std::string detail = {};  // the start of the body, or the error: one short line, redacted
 
-  // Returns a description such as "status 503: no server is available".
+  // Returns a description such as "status 503". It quotes no response, as verdicts and findings get published.
   [[nodiscard]] std::string text() const;
   bool operator==(const FailedRequest&) const = default;
 };

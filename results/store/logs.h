@@ -10,7 +10,7 @@ namespace zq {
 Status put_logs(Store& store, RunId run, const RecordedLogs& logs);
 // Returns the records in the order in which they were added.
 Result<RecordedLogs> recorded_logs(const Store& store, RunId run);
-// Makes every later read through this object find no logs, so that no report can quote one. The file stays unchanged.
+// Makes every later read through this object find no logs and no responses to clients. The file stays unchanged.
 Status hide_logs(Store& store);
 
 }  // namespace zq

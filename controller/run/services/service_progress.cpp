@@ -64,8 +64,11 @@ bool has_wrong_request(const ClientLog::Recent& recent) {
 Status give_up_service(const RunContext& run, Preparation& preparation, const PlannedService& service,
                        const std::string& what) {
   std::string example;
-  if (const auto& failure = run.hub.clients().recent(service.name).last_failure)
+  if (const auto& failure = run.hub.clients().recent(service.name).last_failure) {
     example = fmt::format(" (from {}: {})", failure->node.empty() ? "the controller" : failure->node, failure->text());
+    if (failure->cause == FailureCause::kResponse && !failure->detail.empty())
+      run.listener.step(fmt::format("the last response of {}: {}", service.name, failure->detail));
+  }
   const std::string why = fmt::format("service '{}' at {} {}{}", service.name, service.target, what, example);
   const bool is_probe = std::ranges::find(run.cluster.services, service.name, &ServiceSpec::name)->is_probe;
   const bool others_remain = std::ranges::any_of(preparation.plan.apps, [&](const PlannedApp& app) {

@@ -40,7 +40,7 @@ bool lacks_requests(const StageResult& result) {
   return result.outcome == ObjectiveOutcome::kNotObserved && result.miss == ObjectiveMiss::kNone;
 }
 
-// Returns " (status 503: ...)" or an empty text. Only a few examples are recorded, so it falls back on those from
+// Returns " (status 503)" or an empty text. Only a few examples are recorded, so it falls back on those from
 // before the judged time.
 std::string quote_usual_failure(const PlannedService& service, const StageResult& result,
                                 std::span<const FailedRequest> examples) {

@@ -72,10 +72,11 @@ TEST_F(ServicesInReports, AnOutageWithinTheObjectivePassesAndIsShown) {
 TEST_F(ServicesInReports, AMissFailsTheRunWithAnExample) {
   send(shop_down(0, 60));
   run_.failed_requests = {{"shop", "b1", false, kFault, FailureCause::kResponse, 500},
-                          {"shop", "a1", false, kFault, FailureCause::kResponse, 503}};
+                          {"shop", "a1", false, kFault, FailureCause::kResponse, 503, "", "no order of alice"}};
   EXPECT_THAT(judged(), ElementsAre("failed", "objective-missed", "held"));
   EXPECT_EQ(run_.verdicts.at(0).at_mono_ns, kFault + 30 * kSecond);
   EXPECT_THAT(run_.verdicts.at(0).evidence, HasSubstr("503"));
+  EXPECT_THAT(formats(), Each(testing::Not(HasSubstr("alice"))));
   EXPECT_THAT(formats(), Each(HasSubstr("1,200 of 1,200")));
   expect_fits(render_summary(run_, {}), kSummaryLines, 80);
 }

@@ -26,5 +26,14 @@ TEST_F(StoredInstances, HidingTheLogsHidesTheMessagesOfEvents) {
   EXPECT_EQ(recorded_instances(store(), run).value().events.at(0).message, "");
 }
 
+TEST_F(StoredInstances, HidingTheLogsHidesResponsesButNotTheirStatus) {
+  const RunId run = begin();
+  std::vector<FailedRequest> failures{{.service = "shop", .node = "a1", .status = 500, .detail = "no order of alice"}};
+  ASSERT_TRUE(put_requests(store(), run, {}, failures));
+  ASSERT_TRUE(hide_logs(store()));
+  failures[0].detail.clear();
+  EXPECT_EQ(recorded_failed_requests(store(), run).value(), failures);
+}
+
 }  // namespace
 }  // namespace zq::test
