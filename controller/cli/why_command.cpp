@@ -1,6 +1,8 @@
 // `zonequake why`: shows the diagnoses of a recorded run, and tests their suspects.
+#include <fmt/ranges.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "agent/base/json.h"
@@ -18,6 +20,8 @@
 #include "controller/confirm/same_inputs.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/plan/services.h"
+#include "controller/run/offline_plan.h"
+#include "controller/systems/trusted_files.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -63,6 +67,11 @@ class WhyCommand {
 
  private:
   Status load() {
+    // The results choose the experiment and the URLs of a repeat. SQLite also reads the files beside them.
+    for (const std::string& file : {arguments_.db, arguments_.db + "-wal", arguments_.db + "-journal"}) {
+      if (std::error_code missing; arguments_.confirms && std::filesystem::exists(file, missing))
+        ZQ_RETURN_IF_ERROR(check_trusted(file));
+    }
     ZQ_TRY(const std::string wanted, run_to_explain(arguments_));
     ZQ_TRY(const Store store, open_results(arguments_.db, std::span(&wanted, 1)));
     ZQ_TRY(const RunId id, parse_run_id(store, wanted));
@@ -101,6 +110,10 @@ class WhyCommand {
         "are lost when it rejoins.\n",
         plural(suspect_subsets(candidates).size(), "run"), cluster.name, inquiry.failure().diagnosis.service,
         request.experiment.title, describe_blast(entry), inquiry.destinations(candidates));
+    intent += "Each run lasts up to " + format_duration(entry.lasts);
+    if (!entry.assumed_bounds.empty())
+      intent += fmt::format(", assuming {}s for {}", kAssumedBound, fmt::join(entry.assumed_bounds, ", "));
+    intent += ".\n";
     const HeldRoles& roles = request.options.repeat->roles;
     if (!roles.empty()) intent += fmt::format("Each run needs these roles: {}\n", describe_roles(roles));
     for (const PlannedService& service : plan_services(cluster, {}))

@@ -92,6 +92,14 @@ TEST_F(RunWithoutAgents, GivesTheSeedToTheCatalogueAndResumesOnlyWithIt) {
   EXPECT_EQ(store().runs({}).value().size(), 2U);
 }
 
+TEST_F(RunWithoutAgents, IsNotRepeatedFromResultsThatOthersCanWrite) {
+  ASSERT_EQ(run_catalogue({}).exit_code, kExitUndecided);
+  const std::vector<std::string> confirm{"why", "1", "--db", path(), "--confirm", "-c", data_.file("cluster.toml")};
+  EXPECT_EQ(test::call_command(add_why_command, confirm).exit_code, kExitUndecided);
+  std::filesystem::permissions(path(), std::filesystem::perms::all);
+  EXPECT_EQ(test::call_command(add_why_command, confirm).exit_code, kExitBadInput);
+}
+
 TEST_F(RunWithoutAgents, ListsTheExperimentsAndStartsNoneWithoutConsent) {
   ASSERT_NE(std::freopen("/dev/null", "r", stdin), nullptr);
   const test::Called refused = run_catalogue({}, /*consents=*/false);
