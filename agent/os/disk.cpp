@@ -117,11 +117,10 @@ Status Disk::cut_power(const std::function<void()>& kill) const {
 
 bool Disk::is_off() const { return ::access((path_ + kOffSuffix).c_str(), F_OK) == 0; }
 
-Status Disk::create() const {
-  constexpr off_t kGibibyte = off_t{1} << 30;
+Status Disk::create(off_t bytes) const {
   // The outer one needs no journal, because it is frozen, and so consistent, when it shuts down.
-  ZQ_RETURN_IF_ERROR(outer_mount(path_).create(17 * kGibibyte, {"-O^has_journal", "-N16"}));
-  ZQ_RETURN_IF_ERROR(inner_mount(path_).create(16 * kGibibyte, {"-Jsize=16"}));
+  ZQ_RETURN_IF_ERROR(outer_mount(path_).create(bytes, {"-O^has_journal", "-N16"}));
+  ZQ_RETURN_IF_ERROR(inner_mount(path_).create(bytes / 17 * 16, {"-Jsize=16"}));
   ZQ_RETURN_IF_ERROR(overwrite_witness(path_));
   return sync();
 }

@@ -24,6 +24,7 @@ namespace zq {
 class Disk {
  public:
   static constexpr std::string_view kFileSystem = "ext4";
+  static constexpr off_t kLargest = off_t{17} << 30;
   // Returns whether this process can mount ext4 on loop devices, and mkfs.ext4 is installed.
   [[nodiscard]] static bool is_supported();
   // Returns the disks whose PATH is in the folder, mounted or not.
@@ -52,8 +53,8 @@ class Disk {
 
   // The rest changes mounts, so only the controller calls it: those of an agent do not propagate to the servers.
 
-  // Makes an empty disk. Call unmount() even if it fails.
-  Status create() const;
+  // Makes an empty disk whose file can grow to `bytes`, of which 16/17 hold data. Call unmount() even if it fails.
+  Status create(off_t bytes = kLargest) const;
   // Mounts a disk that is off. Returns whether the witness proves the power failure: a synced write is there, and an
   // unsynced one from before the kill is gone.
   [[nodiscard]] Result<bool> power_on() const;

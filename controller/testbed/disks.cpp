@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 
 #include "agent/base/text.h"
 #include "agent/os/disk.h"
@@ -37,9 +38,23 @@ Status check_recipe_disks(const Experiment& experiment, const Cluster& cluster) 
   return {};
 }
 
+Result<off_t> size_of_each_disk(std::uintmax_t free_bytes, std::size_t disks) {
+  constexpr std::uintmax_t kLeastMebibytes = 512;
+  const std::uintmax_t mebibytes = (free_bytes >> 20U) * 9 / 10 / std::max<std::size_t>(disks, 1);
+  if (mebibytes >= kLeastMebibytes)
+    return static_cast<off_t>(std::min<std::uintmax_t>(mebibytes << 20U, Disk::kLargest));
+  return fail(ErrorCode::kRefused,
+              "cannot create {} of {} MiB: {} has only {} MiB free; make room, or set disk = false in the recipe",
+              plural(disks, "disk"), kLeastMebibytes, kDataRoot, free_bytes >> 20U);
+}
+
 Status create_disks(const Cluster& cluster) {
   const Layout layout{cluster.testbed_name()};
   const std::string folder = layout.data_dir();
+  std::error_code error;
+  const std::uintmax_t free_bytes = std::filesystem::space(folder, error).available;
+  if (error) return fail_errno(error.value(), "cannot read the free space of " + folder);
+  ZQ_TRY(const off_t bytes, size_of_each_disk(free_bytes, cluster.nodes.size()));
   // The agents have slave mount namespaces, and see the new mounts after a power failure only below a shared mount.
   // Making it private first keeps them out of the machine's other namespaces.
   for (const auto flag : {MS_BIND, MS_PRIVATE, MS_SHARED}) {
@@ -47,7 +62,7 @@ Status create_disks(const Cluster& cluster) {
       return fail_errno(errno, "cannot make a shared mount of " + folder);
   }
   for (const Node& node : cluster.nodes) {
-    const Status made = Disk(layout.node_data_dir(node.name)).create();
+    const Status made = Disk(layout.node_data_dir(node.name)).create(bytes);
     if (!made) return fail(made.error().code, "{}; a recipe with disk = false needs no disks", made.error().message);
   }
   return {};

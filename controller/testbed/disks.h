@@ -16,6 +16,9 @@ namespace zq::testbed {
 // to the run, which may happen on another.
 Status check_recipe_disks(const Experiment& experiment, const Cluster& cluster);
 
+// Returns the bytes that each of `disks` may take, so that full disks leave a tenth of the free space to the machine.
+// Fails with kRefused if that is too little for a store.
+Result<off_t> size_of_each_disk(std::uintmax_t free_bytes, std::size_t disks);
 // Mounts a new disk on each node's data directory. Call it before the agents start.
 Status create_disks(const Cluster& cluster);
 // Syncs all disks, so that a power failure loses nothing that is older than the run.
