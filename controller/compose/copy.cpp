@@ -37,18 +37,79 @@ std::string replica_service(const Container& container) {
 }
 bool is_external(const json& object) { return json_bool(object, {"external"}).value_or(false); }
 
-// Returns whether the service has rights on the host, or on a container outside the project.
-bool reaches_host(const json& service) {
-  const auto is_foreign = [](const json& value) {
-    const std::string mode = text_at(value, {});
-    return mode == "host" || mode.starts_with("container:");
+// The keys that give a container, or its build, no rights on the machine, whatever their values.
+constexpr auto kConfinedKeys = std::to_array<std::string_view>({"attach",        "blkio_config",
+                                                                "cap_drop",      "command",
+                                                                "configs",       "container_name",
+                                                                "cpu_period",    "cpu_quota",
+                                                                "cpu_shares",    "cpus",
+                                                                "cpuset",        "depends_on",
+                                                                "develop",       "dns",
+                                                                "dns_opt",       "dns_search",
+                                                                "domainname",    "entrypoint",
+                                                                "environment",   "expose",
+                                                                "extra_hosts",   "group_add",
+                                                                "healthcheck",   "hostname",
+                                                                "image",         "init",
+                                                                "labels",        "links",
+                                                                "logging",       "mac_address",
+                                                                "mem_limit",     "mem_reservation",
+                                                                "memswap_limit", "networks",
+                                                                "pids_limit",    "platform",
+                                                                "ports",         "profiles",
+                                                                "pull_policy",   "read_only",
+                                                                "restart",       "scale",
+                                                                "secrets",       "shm_size",
+                                                                "stdin_open",    "stop_grace_period",
+                                                                "stop_signal",   "sysctls",
+                                                                "tmpfs",         "tty",
+                                                                "ulimits",       "user",
+                                                                "volumes",       "working_dir"});
+constexpr auto kConfinedBuildKeys = std::to_array<std::string_view>(
+    {"additional_contexts", "args", "cache_from", "context", "dockerfile", "dockerfile_inline", "extra_hosts", "labels",
+     "no_cache", "platforms", "pull", "secrets", "tags", "target"});
+constexpr auto kConfinedCapabilities =
+    std::to_array<std::string_view>({"CHOWN", "DAC_OVERRIDE", "FOWNER", "IPC_LOCK", "KILL", "NET_ADMIN",
+                                     "NET_BIND_SERVICE", "NET_RAW", "SETGID", "SETUID"});
+
+// Returns whether a key of a service is known to give no rights on the host, or on a container outside the project.
+bool is_confined(const std::string& key, const json& value) {
+  const auto each = [&](auto holds) {
+    const auto items = value.items();
+    return std::all_of(items.begin(), items.end(), [&](const auto& item) {
+      return holds(value.is_object() ? item.key() : text_at(item.value(), {}));
+    });
   };
-  for (const char* const key : {"network_mode", "pid", "ipc"}) {
-    if (service.contains(key) && is_foreign(service[key])) return true;
+  if (key == "network_mode" || key == "pid" || key == "ipc") {
+    return each([](const std::string& mode) {
+      return mode.starts_with("service:") || contains(std::array{"none", "bridge", "private", "shareable"}, mode);
+    });
   }
-  const json& lenders = json_list(service, {"volumes_from"});
-  return json_bool(service, {"privileged"}).value_or(false) || service.contains("devices") ||
-         service.contains("use_api_socket") || std::any_of(lenders.begin(), lenders.end(), is_foreign);
+  if (key == "volumes_from") return each([](const std::string& lender) { return !lender.starts_with("container:"); });
+  if (key == "security_opt") return each([](const std::string& name) { return name.starts_with("no-new-privileges"); });
+  if (key == "cap_add") return each([](const std::string& name) { return contains(kConfinedCapabilities, name); });
+  if (key == "build") return each([](const std::string& name) { return contains(kConfinedBuildKeys, name); });
+  if (key == "deploy") return json_at(value, {"resources", "reservations", "devices"}) == nullptr;
+  return key.starts_with("x-") || contains(kConfinedKeys, key);
+}
+
+// Returns whether a path is known to have only stored files. A read-only mount protects no socket, pipe or device.
+bool has_only_files(const std::string& source) {
+  namespace fs = std::filesystem;
+  constexpr int kMostEntries = 200'000;
+  std::error_code error;
+  const fs::path path = fs::canonical(source, error);
+  if (error || fs::space(path, error).capacity == 0) return false;  // as for /proc and /sys
+  if (!fs::is_directory(path, error)) return fs::is_regular_file(path, error);
+  if ((path / "").string().starts_with("/usr/")) return true;  // it is static, and too large to search
+  // Programs create their sockets in these at any time.
+  if (path == "/run" || (fs::status(path, error).permissions() & fs::perms::sticky_bit) != fs::perms::none)
+    return false;
+  int entries = 0;
+  for (fs::recursive_directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
+    if (++entries > kMostEntries || (!entry->is_symlink(error) && entry->is_other(error))) return false;
+  }
+  return !error;
 }
 
 class ModelCopier {
@@ -211,19 +272,33 @@ json model_of_copy(const Cluster& cluster, const std::string& project) { return 
 
 std::vector<std::string> shared_with_copy(const json& model) {
   std::vector<std::string> shared;
+  std::set<std::string> read_only;
   for (const auto& service : members_at(model, {"services"}).items()) {
     for (const json& mount : json_list(service.value(), {"volumes"})) {
-      const std::string source = text_at(mount, {"source"});
-      const bool is_bind = text_at(mount, {"type"}) == "bind";
-      // A read-only mount does not protect a device or a socket, such as Docker's.
-      if (std::error_code missing;
-          json_bool(mount, {"read_only"}).value_or(false) && !(is_bind && std::filesystem::is_other(source, missing)))
-        continue;
+      const std::string source = text_at(mount, {"source"}), type = text_at(mount, {"type"});
       const json& volume = members_at(model, {"volumes", source});
-      if (is_external(volume) || volume.contains("driver_opts")) add_once(shared, "volume " + source);
-      if (is_bind) add_once(shared, source);
+      if (type == "volume") {
+        if (is_external(volume) || volume.contains("driver_opts") ||
+            json_string(volume, {"driver"}).value_or("local") != "local")
+          add_once(shared, "volume " + source);
+      } else if (type == "bind" && json_bool(mount, {"read_only"}).value_or(false)) {
+        read_only.insert(source);
+      } else if (type != "tmpfs") {
+        add_once(shared, source);
+      }
     }
-    if (reaches_host(service.value())) shared.push_back("machine through the service " + service.key());
+    for (const auto& setting : service.value().items()) {
+      if (!is_confined(setting.key(), setting.value()))
+        shared.push_back(fmt::format("machine through `{}` of {}", setting.key(), service.key()));
+    }
+  }
+  for (const char* const kind : {"configs", "secrets"}) {
+    for (const json& mounted : members_at(model, {kind})) {
+      if (const auto file = json_string(mounted, {"file"})) read_only.insert(*file);
+    }
+  }
+  for (const std::string& source : read_only) {
+    if (!has_only_files(source)) add_once(shared, source);
   }
   for (const auto& network : members_at(model, {"networks"}).items()) {
     if (is_external(network.value()) || json_string(network.value(), {"driver"}).value_or("bridge") != "bridge")

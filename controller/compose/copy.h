@@ -12,8 +12,8 @@ namespace zq::compose {
 // Returns the model of the copy with the name `project`. If the cluster has real addresses, the containers get those.
 [[nodiscard]] nlohmann::json model_of_copy(const Cluster& cluster, const std::string& project);
 
-// Describes what a copy could change of the user's: networks other than its own bridges, writable mounts other than
-// its own volumes, and the machine if a service has rights on it.
+// Describes what a copy could change of the user's. That is all but its own bridges and volumes, read-only mounts of
+// plain files, and the keys of a service that are known to be safe.
 [[nodiscard]] std::vector<std::string> shared_with_copy(const nlohmann::json& model);
 
 // Pulls or builds missing images, starts the copy, and waits for its health checks. Fails with kUnavailable if a

@@ -1,4 +1,5 @@
 #include <gmock/gmock.h>
+#include <sys/stat.h>
 
 #include "agent/base/json.h"
 #include "controller/compose/cluster.h"
@@ -6,6 +7,7 @@
 #include "controller/compose/gaps.h"
 #include "controller/plan/groups.h"
 #include "controller/systems/files.h"
+#include "tests/unit/results/results_fixture.h"
 
 namespace zq::compose {
 namespace {
@@ -135,16 +137,28 @@ TEST_F(ComposeProject, ACopyThatCanChangeTheUsersDataIsReal) {
     return read().value().is_real();
   };
   EXPECT_FALSE(is_real_with("volume", "data", false));
-  EXPECT_FALSE(is_real_with("bind", "/srv", true));
-  EXPECT_TRUE(is_real_with("bind", "/srv", false));
+  EXPECT_FALSE(is_real_with("bind", "/usr", true));
+  EXPECT_TRUE(is_real_with("bind", "/usr", false));
   EXPECT_TRUE(is_real_with("volume", "shared", false));
   EXPECT_TRUE(is_real_with("bind", "/etc/passwd", false));
-  EXPECT_TRUE(is_real_with("bind", "/dev/null", true));
+  EXPECT_TRUE(is_real_with("volume", "shared", true));
+  for (const char* const path : {"/dev/null", "/dev", "/run", "/var/run", "/usr/../run", "/proc", "/tmp", "/missing"})
+    EXPECT_TRUE(is_real_with("bind", path, true)) << path;
+
+  const test::TemporaryDirectory folder;
+  std::filesystem::create_directory(folder.file("below"));
+  EXPECT_FALSE(is_real_with("bind", folder.file("").c_str(), true));
+  ASSERT_EQ(::mknod(folder.file("below/socket").c_str(), S_IFSOCK, 0), 0);
+  EXPECT_TRUE(is_real_with("bind", folder.file("").c_str(), true));
 }
 
 TEST(ComposeCopy, SharesTheMachineThroughRightsAndNetworks) {
   for (const char* const model :
        {R"({"services": {"a": {"privileged": true}}})", R"({"services": {"a": {"pid": "host"}}})",
+        R"({"services": {"a": {"cap_add": ["IPC_LOCK", "SYS_ADMIN"], "ipc": "service:b"}}})",
+        R"({"services": {"a": {"a_future_key": 1, "x-note": 1}}})",
+        R"({"services": {"a": {"security_opt": ["seccomp=unconfined"]}}})",
+        R"({"services": {"a": {"build": {"network": "host"}}}})", R"({"secrets": {"a": {"file": "/dev/null"}}})",
         R"({"services": {"a": {"volumes_from": ["container:b"]}}})", R"({"networks": {"a": {"driver": "macvlan"}}})"})
     EXPECT_EQ(shared_with_copy(parse_json(model)).size(), 1U) << model;
 }
