@@ -148,7 +148,10 @@ class ModelCopier {
     service.erase("profiles");        // the model has only the active ones
     service["labels"][kRoleLabel] = "job";
     service["logging"] = {{"driver", "json-file"}, {"options", {{"max-size", "50m"}, {"max-file", "2"}}}};
-    if (!service.contains("image")) service["image"] = text_at(original_, {"name"}) + "-" + name;
+    const std::string image = image_in_copy(original_, name, project_);
+    if (image != text_at(service, {"image"})) service["pull_policy"] = service.contains("build") ? "build" : "never";
+    service["image"] = image;
+    if (service.contains("build")) service["build"].erase("tags");
     for (const Container& other : containers_) {
       const json* const need = json_at(service, {"depends_on", other.service});
       if (need != nullptr && !other.node.empty()) service["depends_on"][replica_service(other)] = *need;
@@ -267,6 +270,20 @@ Result<bool> remove_objects(const Engine& engine, const std::string& project, St
 }
 
 }  // namespace
+
+std::string image_in_copy(const json& model, const std::string& service, const std::string& project) {
+  const auto image_of = [&](const std::string& name) {
+    const std::string image =
+        json_string(model, {"services", name, "image"}).value_or(text_at(model, {"name"}) + "-" + name);
+    return image.substr(0, image.ends_with(":latest") ? image.rfind(':') : image.size());
+  };
+  if (json_at(model, {"services", service, "build"}) != nullptr) return project + "-build:" + service;
+  for (const auto& other : members_at(model, {"services"}).items()) {
+    if (other.value().contains("build") && image_of(other.key()) == image_of(service))
+      return project + "-build:" + other.key();
+  }
+  return text_at(model, {"services", service, "image"});
+}
 
 json model_of_copy(const Cluster& cluster, const std::string& project) { return ModelCopier(cluster, project).run(); }
 

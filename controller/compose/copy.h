@@ -9,6 +9,11 @@
 
 namespace zq::compose {
 
+// Returns the image of a service in the copy `project`. An image that the project builds has a tag of the copy, so that
+// building it leaves the user's alone.
+[[nodiscard]] std::string image_in_copy(const nlohmann::json& model, const std::string& service,
+                                        const std::string& project);
+
 // Returns the model of the copy with the name `project`. If the cluster has real addresses, the containers get those.
 [[nodiscard]] nlohmann::json model_of_copy(const Cluster& cluster, const std::string& project);
 
@@ -16,7 +21,7 @@ namespace zq::compose {
 // plain files, and the keys of a service that are known to be safe.
 [[nodiscard]] std::vector<std::string> shared_with_copy(const nlohmann::json& model);
 
-// Pulls or builds missing images, starts the copy, and waits for its health checks. Fails with kUnavailable if a
+// Builds and pulls the images, starts the copy, and waits for its health checks. Fails with kUnavailable if a
 // container fails. Call remove_copy() in any case.
 Status start_copy(const Cluster& cluster, const std::string& project, Call call);
 

@@ -31,12 +31,14 @@ std::string project_name(const Cluster& cluster) {
 }
 
 // Returns the model, the images that exist, and the single files that containers mount.
-RunSetup setup_of_project(const ComposeSpec& spec) {
+RunSetup setup_of_project(const Cluster& cluster) {
+  const ComposeSpec& spec = *cluster.compose();
   RunSetup setup{model_part(spec)};
   const nlohmann::json model = parse_json(spec.model);
   std::set<std::string> images;
   for (const compose::Container& container : compose::planned_containers(model)) {
-    images.insert(container.image);
+    images.insert(spec.is_attached ? container.image
+                                   : compose::image_in_copy(model, container.service, project_name(cluster)));
     for (const nlohmann::json& volume : json_list(model, {"services", container.service, "volumes"})) {
       const std::string source = text_at(volume, {"source"});
       if (std::error_code missing; !source.starts_with('/') || !std::filesystem::is_regular_file(source, missing))
@@ -45,8 +47,10 @@ RunSetup setup_of_project(const ComposeSpec& spec) {
     }
   }
   for (const std::string& image : images) {
-    const auto id = compose::Engine{spec.engine}.docker({"image", "inspect", "--format={{.Id}}", image});
-    if (id) setup.insert({SetupKind::kProgram, image, digest_of(*id)});
+    // The ID can change with each build, even with one from the cache.
+    const auto content =
+        compose::Engine{spec.engine}.docker({"image", "inspect", "--format={{json .RootFS}}{{json .Config}}", image});
+    if (content) setup.insert({SetupKind::kProgram, image, digest_of(*content)});
   }
   return setup;
 }
@@ -146,7 +150,7 @@ Result<State> plan_project(const Cluster& cluster) {
   const Layout layout{cluster.testbed_name()};
   State state;
   state.cluster = layout.cluster;
-  state.setup = setup_of_project(spec);
+  state.setup = setup_of_project(cluster);
   state.project = ProjectState{.engine = spec.engine, .name = project_name(cluster), .is_attached = spec.is_attached};
   for (const Node& node : cluster.nodes) state.netns.push_back(layout.node_netns(node.name));
   return state;
@@ -156,7 +160,7 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
   ProjectState& project = *state.project;
   if (!project.is_attached) {
     ZQ_RETURN_IF_ERROR(start_project(cluster, state, stop));
-    state.setup = setup_of_project(*cluster.compose());  // with the images that were missing
+    state.setup = setup_of_project(cluster);  // with the new images
   }
   ZQ_TRY(const auto containers, compose::read_containers({project.engine}, project.name));
   ZQ_RETURN_IF_ERROR(compose::with_addresses(cluster, containers));

@@ -166,12 +166,23 @@ TEST(ComposeCopy, SharesTheMachineThroughRightsAndNetworks) {
 TEST_F(ComposeProject, HoldersOwnTheNetworksOfACopy) {
   json services = model_of_copy(read().value(), "copy")["services"];
   EXPECT_EQ(services["app.2"]["network_mode"], "service:app-2-holder");
-  EXPECT_EQ(services["app.2"]["image"], "shop-app");
   EXPECT_EQ(services["exporter"]["network_mode"], "service:db-1-holder");
   EXPECT_EQ(services["db-1-holder"]["networks"]["back"]["aliases"], json::array({"sql", "db", "the-db"}));
   EXPECT_TRUE(services["proxy-1-holder"].contains("ports"));
   EXPECT_TRUE(services["proxy"]["depends_on"].contains("app.2"));
   EXPECT_FALSE(services["migrate"].contains("network_mode"));
+}
+
+TEST_F(ComposeProject, ACopyAlwaysBuildsAndTakesNoTagOfTheUser) {
+  model_["services"]["app"]["build"]["tags"] = json::array({"shop:stable"});
+  model_["services"]["migrate"]["image"] = "shop-app:latest";
+  json services = model_of_copy(read().value(), "copy")["services"];
+  for (const std::string name : {"app", "app.2", "migrate"}) {
+    EXPECT_EQ(services[name]["image"], "copy-build:app");
+    EXPECT_EQ(services[name]["pull_policy"], name == "app" ? "build" : "never");
+  }
+  EXPECT_FALSE(services["app"]["build"].contains("tags"));
+  EXPECT_EQ(services["db"]["image"], "db");
 }
 
 TEST_F(ComposeProject, ACopyCanHaveTheAddressesOfAStoredRun) {
