@@ -12,9 +12,9 @@
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
 #include "controller/compose/copy.h"
+#include "controller/compose/inputs.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/files.h"
-#include "controller/systems/trusted_files.h"
 #include "experiments/format/cluster/compose_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
 
@@ -175,14 +175,26 @@ Result<ComposeSpec> read_head(const std::string& path, const std::string& text, 
   return spec;
 }
 
+Result<std::string> interpolate(const Engine& engine, const std::string& text,
+                                const std::vector<std::string>& env_files) {
+  std::vector<std::string> arguments{"--env-file=/dev/null"};
+  for (const std::string& file : env_files) arguments.push_back("--env-file=" + file);
+  arguments.insert(arguments.end(), {"--project-name=text", "--file=-", "config", "--format=json"});
+  nlohmann::json project;
+  project["services"]["text"] = {{"image", "none"}, {"hostname", text}};
+  const Result<std::string> model = engine.compose(arguments, {.input = json_line(project)});
+  if (model) return text_at(parse_json(*model), {"services", "text", "hostname"});
+  return fail(ErrorCode::kInput, "cannot resolve the path {} of a Compose file: {}", text, model.error().message);
+}
+
 Result<std::string> read_model(const Engine& engine, const std::vector<std::string>& files) {
   std::vector<std::string> arguments;
   for (const std::string& file : files) {
     if (std::error_code error; !std::filesystem::is_regular_file(file, error))
       return fail(ErrorCode::kInput, "there is no Compose file {}", file);
-    ZQ_RETURN_IF_ERROR(check_trusted(file));
     arguments.insert(arguments.end(), {"--file", file});
   }
+  ZQ_RETURN_IF_ERROR(check_project_files(files, std::bind_front(interpolate, engine)));
   arguments.insert(arguments.end(), {"config", "--format", "json"});
   Result<std::string> model = engine.compose(arguments);
   if (model) return model;
@@ -249,6 +261,7 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   spec.engine = engine.host;
   ZQ_TRY(spec.model, read_model(engine, spec.files));
   const nlohmann::json model = parse_json(spec.model);
+  ZQ_RETURN_IF_ERROR(check_dockerfiles(model));
   const std::string project = text_at(model, {"name"});
   const std::vector<Container> planned = planned_containers(model);
   ZQ_TRY(std::vector<Container> running, read_containers(engine, project));

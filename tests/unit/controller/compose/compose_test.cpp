@@ -1,10 +1,13 @@
 #include <gmock/gmock.h>
 #include <sys/stat.h>
 
+#include <fstream>
+
 #include "agent/base/json.h"
 #include "controller/compose/cluster.h"
 #include "controller/compose/copy.h"
 #include "controller/compose/gaps.h"
+#include "controller/compose/inputs.h"
 #include "controller/plan/groups.h"
 #include "controller/systems/files.h"
 #include "tests/unit/results/results_fixture.h"
@@ -255,6 +258,42 @@ TEST_F(ComposeProject, ACallThroughAPublishedPortAvoidsAFaultThatSparesTheHost) 
   EXPECT_TRUE(assess_outside_peers(cluster, plan, {call}).has(FindingEffect::kInconclusive)) << "between later sides";
   plan.external_ids.outside = 2;
   EXPECT_FALSE(avoids("db-1"));
+}
+
+TEST(ComposeFiles, AreAllRefusedIfOthersCanWriteThem) {
+  namespace fs = std::filesystem;
+  const std::map<std::string, std::string> files{{"compose.yaml", R"(
+include: [sub/short.yaml, "oci://remote", {path: [long.yaml], env_file: long.env, project_directory: sub}]
+x-shared: &shared {env_file: [{path: merged.env}, missing.env], <<: *shared}
+services: {a: {<<: [*shared], extends: {file: sub/base.yaml}}}
+---
+include: ["$NAME"])"},
+                                                 {"sub/short.yaml", "include: [../compose.yaml]"},
+                                                 {"long.yaml", "services: {b: {label_file: labels}}"},
+                                                 {"sub/base.yaml", "services: {c: {env_file: base.env}}"},
+                                                 {"named.yaml", ""},
+                                                 {".env", ""},
+                                                 {"long.env", ""},
+                                                 {"merged.env", ""},
+                                                 {"sub/.env", ""},
+                                                 {"sub/labels", ""},
+                                                 {"sub/base.env", ""},
+                                                 {"Dockerfile", ""}};
+  const test::TemporaryDirectory folder;
+  fs::create_directory(folder.file("sub"));
+  for (const auto& [name, text] : files) std::ofstream(folder.file(name)) << text;
+  json model;
+  model["services"]["a"]["build"] = {{"context", folder.file("")}, {"dockerfile", "Dockerfile"}};
+  const Interpolate named = [](const auto&, const auto&) { return std::string("named.yaml"); };
+  const auto is_trusted = [&] {
+    return check_project_files({folder.file("compose.yaml")}, named) && check_dockerfiles(model);
+  };
+  EXPECT_TRUE(is_trusted());
+  for (const auto& [name, text] : files) {
+    fs::permissions(folder.file(name), fs::perms::all);
+    EXPECT_FALSE(is_trusted()) << name;
+    fs::permissions(folder.file(name), fs::perms::owner_all);
+  }
 }
 
 TEST(ComposeNames, StayApartWhenTheyAreShortened) {
