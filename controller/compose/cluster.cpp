@@ -17,6 +17,7 @@
 #include "controller/systems/files.h"
 #include "experiments/format/cluster/compose_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
+#include "results/store/redact.h"
 
 namespace zq::compose {
 namespace {
@@ -194,11 +195,13 @@ Result<std::string> read_model(const Engine& engine, const std::vector<std::stri
       return fail(ErrorCode::kInput, "there is no Compose file {}", file);
     arguments.insert(arguments.end(), {"--file", file});
   }
-  ZQ_RETURN_IF_ERROR(check_project_files(files, std::bind_front(interpolate, engine)));
+  ZQ_TRY(const auto variable_files, check_project_files(files, std::bind_front(interpolate, engine)));
   arguments.insert(arguments.end(), {"config", "--format", "json"});
   Result<std::string> model = engine.compose(arguments);
-  if (model) return model;
-  return fail(ErrorCode::kInput, "cannot read the Compose project of {}: {}", files.front(), model.error().message);
+  if (!model)
+    return fail(ErrorCode::kInput, "cannot read the Compose project of {}: {}", files.front(), model.error().message);
+  for (const std::string& secret : secrets_of(parse_json(*model), variable_files)) remember_secret(secret);
+  return model;
 }
 
 // Projects in two folders can have the same name.
