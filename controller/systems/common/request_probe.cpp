@@ -17,6 +17,15 @@ std::uint32_t milliseconds(Nanos time) {
 
 }  // namespace
 
+zonequake::HttpProbe to_http_probe(const HttpSpec& request, const FillText& fill) {
+  zonequake::HttpProbe probe;
+  probe.set_url(fill(request.http));
+  probe.set_method(request.method);
+  probe.set_body(fill(request.body));
+  for (const auto& [name, value] : request.headers) (*probe.mutable_headers())[name] = fill(value);
+  return probe;
+}
+
 zonequake::Probe request_probe(const Cluster& cluster, const RequestSpec& spec, NodeId node, Nanos every) {
   const auto filled = [&](const std::string& text) {
     return expand_template(text, node == kController ? PlaceholderValues{} : cluster.nodes[node].placeholders());
@@ -35,12 +44,9 @@ zonequake::Probe request_probe(const Cluster& cluster, const RequestSpec& spec, 
     probe.mutable_tcp()->set_port(target.port);
     return probe;
   }
-  zonequake::HttpProbe& request = *probe.mutable_http();
-  request.mutable_headers()->insert(spec.headers.begin(), spec.headers.end());
+  zonequake::HttpProbe& request = *probe.mutable_http() = to_http_probe(spec);
   request.set_follow_redirects(spec.status / 100 != 3);
-  request.set_url(filled(spec.http));
-  request.set_method(spec.method);
-  request.set_body(spec.body);
+  request.set_url(filled(spec.http));  // the body stays as it is, since GraphQL has braces too
   request.set_look_for(spec.contains);
   return probe;
 }

@@ -1,4 +1,4 @@
-// What the probes of a [[service]] and of a [[signal]] have in common.
+// Turns the requests of cluster and system files into probes.
 #pragma once
 
 #include <string>
@@ -7,6 +7,10 @@
 #include "controller/systems/adapter.h"
 
 namespace zq {
+
+// Converts a request, except for its `json`. `fill` replaces the placeholders of its URL, body and headers.
+using FillText = std::function<std::string(const std::string&)>;
+[[nodiscard]] zonequake::HttpProbe to_http_probe(const HttpSpec& request, const FillText& fill = std::identity());
 
 // Returns the probe that sends the request from `node`, which may be kController. It has no ID and no credentials.
 [[nodiscard]] zonequake::Probe request_probe(const Cluster& cluster, const RequestSpec& spec, NodeId node, Nanos every);

@@ -64,9 +64,7 @@ bool is_zero_in_silence(const Reading& reading) {
   return signals::is_liveness(reading.name) || signals::is_service(reading.name);
 }
 
-bool is_success(const ProbeSpec& probe, int status) {
-  return probe.http.path.empty() ? status == 0 : status / 100 == 2;
-}
+bool is_success(const ProbeSpec& probe, int status) { return probe.http.empty() ? status == 0 : status / 100 == 2; }
 
 // Returns the server's or the command's own words for a query that went wrong. Returns an empty string after a success,
 // and after silence, which is a fact about the server.
@@ -75,8 +73,7 @@ std::string error_in(const Observation& seen, const ProbeSpec& probe) {
   if (seen.outcome() == Observation::FAILED && is_from_agent) return seen.error();
   if (seen.outcome() != Observation::ANSWER || is_success(probe, seen.status())) return "";
   const std::string text(first_line(seen.error().empty() ? seen.body() : seen.error()));
-  return fmt::format("{} {}: {:.200}", probe.http.path.empty() ? "exit code" : "HTTP", seen.status(),
-                     to_plain_text(text));
+  return fmt::format("{} {}: {:.200}", probe.http.empty() ? "exit code" : "HTTP", seen.status(), to_plain_text(text));
 }
 
 // An error's body lacks the fields that an expression compares, which would turn "unknown" into "false". Rejected
@@ -132,12 +129,12 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
     if (!spec.tcp.empty()) {
       ZQ_RETURN_IF_ERROR(connect(*probe.mutable_tcp(), spec.tcp));
     } else if (spec.command.empty()) {
-      ZQ_TRY(*probe.mutable_http(), evaluator_.request(spec.http, node, evaluator_.context(node)));
+      ZQ_TRY(*probe.mutable_http(), evaluator_.request(spec, node, evaluator_.context(node)));
     } else {
       for (const std::string& word : spec.command) probe.mutable_exec()->add_argv(evaluator_.expand(word, node));
       probe.mutable_exec()->set_unprivileged(!spec.as_root);
       if (!spec.as_root) *probe.mutable_exec()->mutable_login() = evaluator_.login(spec.env, node);
-      if (!spec.http.endpoint.empty()) ZQ_RETURN_IF_ERROR(connect(*probe.mutable_exec(), spec.http.endpoint));
+      if (!spec.endpoint.empty()) ZQ_RETURN_IF_ERROR(connect(*probe.mutable_exec(), spec.endpoint));
     }
   }
   return {};

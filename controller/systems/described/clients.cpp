@@ -58,17 +58,10 @@ class CanaryClient final : public Scheduler {
     return input;
   }
 
-  Result<SchedulerAnswer> call(HttpTemplate CanarySpec::* which, const AppSpec& app,
-                               const DeployOptions& options = {}) {
+  Result<SchedulerAnswer> call(HttpSpec CanarySpec::* which, const AppSpec& app, const DeployOptions& options = {}) {
     if (!evaluator_) return tl::unexpected(evaluator_.error());
-    HttpTemplate http = evaluator_->file.canary.*which;
-    const auto fill = [&](std::string& text) {
-      text = expand_template(text, {{"app", app.name}}, TemplatePass::kPartial);
-    };
-    fill(http.path);
-    fill(http.body);
-    for (auto& [name, value] : http.headers) fill(value);
-    ZQ_TRY(const auto request, evaluator_->relative_request(http, evaluator_->nodes.front(), input_for(app, options)));
+    ZQ_TRY(const auto request, evaluator_->relative_request(evaluator_->file.canary.*which, evaluator_->nodes.front(),
+                                                            input_for(app, options), {{"app", app.name}}));
     return send_to_any(request);
   }
 
@@ -105,7 +98,7 @@ Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
   json context = evaluator.context(node);
   if (client.command().empty()) context.update(evaluator.shared_context());  // a program has no expressions
   client.set_context(context.dump());
-  for (const HttpTemplate& http : spec.requests) {
+  for (const HttpSpec& http : spec.requests) {
     ZQ_TRY(*writer.settings.add_requests(), evaluator.request(http, node, nullptr));
   }
   return writer;

@@ -6,6 +6,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/url.h"
+#include "controller/systems/common/request_probe.h"
 #include "controller/systems/common/system_adapter.h"
 #include "controller/systems/files.h"
 #include "controller/systems/registry.h"
@@ -116,24 +117,23 @@ zonequake::Login Evaluator::login(const std::map<std::string, std::string>& env,
   return built;
 }
 
-Result<zonequake::HttpProbe> Evaluator::relative_request(const HttpTemplate& http, const SystemNode& node,
-                                                         const json& input) {
-  zonequake::HttpProbe built;
-  built.set_url(expand(http.path, node));
-  built.set_method(http.method);
-  built.set_body(expand(http.body, node));
-  for (const auto& [name, value] : http.headers) (*built.mutable_headers())[name] = expand(value, node);
+Result<zonequake::HttpProbe> Evaluator::relative_request(const HttpSpec& http, const SystemNode& node,
+                                                         const json& input, const PlaceholderValues& more) {
+  zonequake::HttpProbe built = to_http_probe(
+      http, [&](const std::string& text) { return expand(expand_template(text, more, TemplatePass::kPartial), node); });
   for (const std::string& name : file.response_headers) built.add_want_headers(name);
-  if (http.json.value.empty() || input.is_null()) return built;
-  ZQ_TRY(const json body, evaluate(http.json, input.dump()));
+  if (http.json.empty() || input.is_null()) return built;
+  ZQ_TRY(const json body, evaluate(*std::ranges::find(file.expressions, http.json, &JqText::value), input.dump()));
   built.set_body(body.dump());
   return built;
 }
 
-Result<zonequake::HttpProbe> Evaluator::request(const HttpTemplate& http, const SystemNode& node, const json& input) {
-  ZQ_TRY(const HttpEndpoint endpoint,
-         parse_http_endpoint(system, http.endpoint.empty() ? node.endpoint : expand(http.endpoint, node)));
+Result<zonequake::HttpProbe> Evaluator::request(const HttpSpec& http, const SystemNode& node, const json& input) {
   ZQ_TRY(zonequake::HttpProbe built, relative_request(http, node, input));
+  if (built.url().starts_with("http://") || built.url().starts_with("https://")) return built;
+  if (!built.url().starts_with('/'))
+    return fail(ErrorCode::kInput, "{}: 'http' must be a URL or begin with '/', unlike '{}'", file.path, built.url());
+  ZQ_TRY(const HttpEndpoint endpoint, parse_http_endpoint(system, node.endpoint));
   return address_to(built, endpoint, built.url());
 }
 

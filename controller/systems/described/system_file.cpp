@@ -8,6 +8,7 @@
 #include "controller/systems/common/zone_labels.h"
 #include "controller/systems/described/adapter.h"
 #include "controller/systems/described/clients.h"
+#include "experiments/format/cluster/request_parse.h"
 #include "experiments/format/expression/toml_language.h"
 
 namespace zq::described {
@@ -48,7 +49,7 @@ class SystemFileReader {
       table.finish();
     }
     for (TomlTable& table : root.tables("option")) read_option(table);
-    read_texts(root, "headers", {}, headers_);
+    read_texts(root, "headers", headers_);
     if (root.lacks("probe")) root.add_missing("probe", "at least one [[probe]]");
     for (TomlTable& table : root.tables("probe")) read_probe(table);
     for (const TomlEntry& entry : entries_of(root.raw("bounds"), report_)) read_bound(entry);
@@ -203,31 +204,19 @@ class SystemFileReader {
   }
 
   // Reads headers or variables. They may contain the password, unlike arguments, which all users of a node can see.
-  void read_texts(TomlTable& table, const char* key, Names more, std::map<std::string, std::string>& all) {
+  void read_texts(TomlTable& table, const char* key, std::map<std::string, std::string>& all) {
     auto texts = table.table(key);
     if (!texts) return;
-    more.emplace_back("user");
-    more.emplace_back("password");
-    for (const auto& [name, value] : texts->named_strings()) all[name.value] = with_placeholders(value, more);
+    for (const auto& [name, value] : texts->named_strings())
+      all[name.value] = with_placeholders(value, {"user", "password"});
   }
 
-  HttpTemplate read_http(TomlTable& table, const Names& more) {
-    HttpTemplate http;
-    http.headers = headers_;
-    http.endpoint = with_placeholders(table.string("endpoint"), {});
-    http.path = with_placeholders(table.required_string("http", "a path, like \"/status\""), more);
-    if (!http.path.empty() && !http.path.starts_with('/')) {
-      report_.add(table.value_position("http"),
-                  "'http' must be a path that begins with '/'; for another server, set 'endpoint'");
-    }
-    http.body = with_placeholders(table.string("body"), more);
-    if (table.has("body")) table.refuse("json", "a request has either 'body' or 'json'");
-    http.json = expression(table, "json");
-    if (table.has("json")) http.headers["Content-Type"] = "application/json";
-    http.method = table.optional_text("method", "a method, like \"PUT\"");
-    if (http.method.empty() && (table.has("body") || table.has("json"))) http.method = "POST";
-    read_texts(table, "headers", more, http.headers);
-    return http;
+  void read_http(TomlTable& table, Names known, HttpSpec& request) {
+    if (!table.has("http")) table.add_missing("http", "a path, like \"/status\"");
+    known.insert(known.end(), placeholders_.begin(), placeholders_.end());
+    request.headers = headers_;
+    read_http_request(table, &known, request);
+    add_expression({request.json, table.value_position("json")});
   }
 
   void read_probe(TomlTable& table) {
@@ -243,13 +232,13 @@ class SystemFileReader {
       report_.add(table.position(), "'every' and 'timeout' must be between 50ms and 1h");
     probe.tcp = with_placeholders(table.string("tcp"), {});
     probe.command = read_command(table, table.has("endpoint") ? Names{"address", "user"} : Names{"user"});
-    if (table.has("http")) probe.http = read_http(table, {});
-    if (table.has("command")) probe.http.endpoint = with_placeholders(table.string("endpoint"), {});
+    if (table.has("http")) read_http(table, {}, probe);
+    if (table.has("command")) probe.endpoint = with_placeholders(table.string("endpoint"), {});
     if (table.has("command")) probe.as_root = table.boolean("root").value_or(false);
-    if (table.has("command") && !probe.as_root) read_texts(table, "env", {}, probe.env);
+    if (table.has("command") && !probe.as_root) read_texts(table, "env", probe.env);
     if (int{table.has("http")} + int{!probe.tcp.empty()} + int{!probe.command.empty()} != 1)
       report_.add(table.position(), "a probe needs exactly one of 'http', 'tcp' and 'command'");
-    if (probe.name != kUpdateProbe && contains(Names{"PUT", "PATCH", "DELETE"}, probe.http.method))
+    if (probe.name != kUpdateProbe && contains(Names{"PUT", "PATCH", "DELETE"}, probe.method))
       report_.add(table.value_position("method"), "only a probe named \"{}\" may change the system", kUpdateProbe);
     probe.when = expression(table, "when");
     read_readings(table, probe);
@@ -349,7 +338,7 @@ class SystemFileReader {
     file_.kind.write_clients = write_clients;
     spec.role = table.optional_text("role", "a role, like \"master\"");
     spec.builtin = table.optional_text("builtin", "a store of zonequake-load");
-    read_texts(table, "env", {}, spec.env);
+    read_texts(table, "env", spec.env);
     spec.secret_files = table.scalars("secret_files");
     for (const TomlString& server : table.strings("servers")) spec.servers.push_back(with_placeholders(server, {}));
     if (table.has("builtin")) {
@@ -380,9 +369,9 @@ class SystemFileReader {
   void read_operation(TomlTable& table, const std::string& name) {
     ClientSpec& spec = file_.client;
     spec.client.add_operations(name);
-    spec.requests.push_back(read_http(table, {"key", "value", "old"}));
+    read_http(table, {"key", "value", "old"}, spec.requests.emplace_back());
     zonequake::Client::Template& form = *spec.client.add_templates();
-    form.set_json(spec.requests.back().json.value);
+    form.set_json(spec.requests.back().json);
     form.set_ok(expression(table, "ok", ".status >= 200 and .status < 300").value);
     form.set_fail(expression(table, "fail").value);
     if (name != "write" && name != "cas") form.set_missing(expression(table, "missing", ".status == 404").value);
@@ -399,8 +388,8 @@ class SystemFileReader {
       if (!table.has(key)) table.add_missing(key, "an HTTP request");
       auto request = table.table(key);
       if (!request) continue;
-      request->refuse("endpoint", "requests for canaries go to the system's endpoint");
-      *http = read_http(*request, {"app"});
+      read_http(*request, {"app"}, *http);
+      if (!http->http.starts_with('/')) request->refuse("http", "a canary's 'http' must be a path below the endpoint");
       if (http == &spec.status)
         spec.result = add_expression(request->required_string("result", "an expression").value_or(JqText{}));
       request->finish();

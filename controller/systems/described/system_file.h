@@ -28,20 +28,13 @@ struct Reading {
   bool per_node = false;  // one node's timeout or mode says nothing about another's
 };
 
-// An HTTP request. All texts may have placeholders.
-struct HttpTemplate {
-  std::string endpoint, path, method, body;
-  std::map<std::string, std::string> headers;
-  JqText json;
-};
-
-// Exactly one of `http.path`, `tcp` and `command` is set. A command may have `http.endpoint`.
-struct ProbeSpec {
+// Exactly one of `http`, `tcp` and `command` is set. All texts may have placeholders.
+struct ProbeSpec : HttpSpec {
   std::string name, role;
   Nanos every{}, timeout{};
-  HttpTemplate http;
   std::string tcp;
   std::vector<std::string> command;
+  std::string endpoint;                    // for `command`
   std::map<std::string, std::string> env;  // for `command`
   bool as_root = false;                    // for `command`
   JqText when;
@@ -63,12 +56,12 @@ struct ClientSpec {
   std::vector<std::string> options;  // for `builtin`, if the cluster file sets them
   std::vector<std::string> servers;  // "HOST,HOST:PORT", with placeholders
   std::map<std::string, std::string> env, secret_files;
-  zonequake::Client client;            // with placeholders, and without a context
-  std::vector<HttpTemplate> requests;  // in the order of client.operations()
+  zonequake::Client client;        // with placeholders, and without a context
+  std::vector<HttpSpec> requests;  // in the order of client.operations()
 };
 
 struct CanarySpec {
-  HttpTemplate deploy, remove, status;
+  HttpSpec deploy, remove, status;
   JqText result;
 };
 

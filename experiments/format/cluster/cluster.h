@@ -206,16 +206,20 @@ struct AppSpec {
   return group == "/" || path == group || path.starts_with(group + "/");
 }
 
-// What a [[service]] and a [[signal]] have in common. In URLs and in `tcp`, "{ip}" and "{name}" stand for the node that
-// sends the request.
-struct RequestSpec {
-  std::string name;
-  std::string http;  // URL
-  std::string tcp;   // HOST:PORT
-  std::vector<std::string> command;
-  // The HTTP request. A header value may refer to a secret; see secret_reference.h.
+// An HTTP request of a cluster file or a system file. A header value may refer to a secret; see secret_reference.h.
+struct HttpSpec {
+  std::string http;  // a URL, or in a system file also a path below the endpoint
   std::string method, body;
   std::map<std::string, std::string> headers;
+  std::string json;  // instead of `body`: a jq expression that computes it
+};
+
+// What a [[service]] and a [[signal]] have in common. In URLs and in `tcp`, "{ip}" and "{name}" stand for the node that
+// sends the request.
+struct RequestSpec : HttpSpec {
+  std::string name;
+  std::string tcp;  // HOST:PORT
+  std::vector<std::string> command;
   unsigned status = 0;                      // expected HTTP status; 0 = 200 to 299
   std::string contains;                     // text that the response body must contain
   Nanos timeout = std::chrono::seconds(1);  // a slower response is a failure

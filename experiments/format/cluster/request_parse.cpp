@@ -17,7 +17,21 @@ constexpr Nanos kShortestPause = std::chrono::milliseconds(100);
 constexpr Nanos kShortestTimeout = std::chrono::milliseconds(10);
 constexpr Nanos kLongest = std::chrono::hours(1);
 
-bool is_http_word(std::string_view text) { return !text.empty() && std::ranges::all_of(text, is_name_character); }
+// Error messages never quote a header's value, which may be a secret.
+void read_headers(TomlTable& table, const std::vector<std::string>* known, HttpSpec& request) {
+  auto headers = table.table("headers");
+  if (!headers) return;
+  std::vector<std::string> with_login{"user", "password"};
+  if (known != nullptr) with_login.insert(with_login.end(), known->begin(), known->end());
+  for (const auto& [name, value] : headers->named_strings()) {
+    if (name.value.empty() || !std::ranges::all_of(name.value, is_name_character))
+      table.report().add(name.position, "'{}' is not a header name; expected one like Content-Type", name.value);
+    if (value.value.find_first_of("\r\n") != std::string::npos)
+      table.report().add(value.position, "the header '{}' contains a line break", name.value);
+    if (known != nullptr) check_placeholders(value, with_login, table.report());
+    request.headers[name.value] = value.value;
+  }
+}
 
 }  // namespace
 
@@ -27,6 +41,23 @@ bool is_http_url(std::string_view text) {
   // libcurl reads the mistyped address "10.0.1" as 10.0.0.1.
   if (address && address->is_v4() && text.find(url.host) == text.npos) return false;
   return url.port != 0 && (address || is_host_name(url.host));
+}
+
+void read_http_request(TomlTable& table, const std::vector<std::string>* known, HttpSpec& request) {
+  table.refuse("endpoint", "a request has no 'endpoint'; write its whole URL as 'http'");
+  if (table.has("body")) table.refuse("json", "a request has either 'body' or 'json'");
+  request.http = table.optional_text("http", "a URL");
+  request.body = table.optional_text("body", "the request's body");
+  request.json = table.optional_text("json", "a jq expression");
+  request.method = table.optional_text("method", "a method like \"POST\"");
+  if (!std::ranges::all_of(request.method, [](char letter) { return letter >= 'A' && letter <= 'Z'; }))
+    table.report().add(table.value_position("method"), "'{}' is not an HTTP method; expected one like \"POST\"",
+                       request.method);
+  if (request.method.empty() && (table.has("body") || table.has("json"))) request.method = "POST";
+  read_headers(table, known, request);
+  if (known == nullptr) return;
+  check_placeholders({request.http, table.value_position("http")}, *known, table.report());
+  check_placeholders({request.body, table.value_position("body")}, *known, table.report());
 }
 
 RequestReader::RequestReader(TomlTable& table, RequestContext& context, std::string_view what, RequestSpec& spec)
@@ -55,52 +86,29 @@ std::string RequestReader::choose(const std::vector<std::string>& keys) {
 }
 
 void RequestReader::read_request(const std::string& chosen, bool on_nodes) {
-  spec_.http = read_url("http", on_nodes);
   read_tcp(on_nodes);
   spec_.command = read_command(table_, "command", context_.folder, {});
   if (chosen.empty() || chosen == "http") {
-    read_http_keys();
-  } else {
-    for (const char* const key : {"status", "contains", "method", "body"}) refuse(key, chosen);
+    read_http_request(table_, nullptr, spec_);
+    if (!spec_.http.empty()) read_url("http", on_nodes);
+    table_.refuse("json", "a [[{}]] has no input for the expression 'json'; write 'body'", what_);
+    spec_.status = table_.integer("status", {100, 599}).value_or(0);
+    spec_.contains = table_.optional_text("contains", "text that a healthy response contains");
+    return read_access(table_, spec_.access);
   }
-  if (chosen == "tcp" || chosen == "command" || chosen == "client") {
-    for (const char* const key : {"credentials", "auth", "ca", "tls_verify", "cert", "key", "headers"})
-      refuse(key, chosen);
-  } else {
-    read_headers_and_access();
-  }
+  for (const char* const key : {"status", "contains", "method", "body"}) refuse(key, chosen);
+  if (chosen == "grpc" || chosen == "prometheus") return read_headers_and_access();
+  for (const char* const key : {"credentials", "auth", "ca", "tls_verify", "cert", "key", "headers"})
+    refuse(key, chosen);
 }
 
 void RequestReader::refuse(std::string_view key, std::string_view chosen) {
   table_.refuse(key, "'{}' does not apply to a [[{}]] with '{}'", key, what_, chosen);
 }
 
-void RequestReader::read_http_keys() {
-  spec_.status = table_.integer("status", {100, 599}).value_or(0);
-  spec_.contains = table_.optional_text("contains", "text that a healthy response contains");
-  spec_.body = table_.optional_text("body", "the request's body");
-  spec_.method = table_.optional_text("method", "a method like \"POST\"");
-  const auto is_capital = [](char letter) { return letter >= 'A' && letter <= 'Z'; };
-  if (!std::ranges::all_of(spec_.method, is_capital)) {
-    report().add(table_.value_position("method"), "'{}' is not an HTTP method; expected one like \"POST\"",
-                 spec_.method);
-  }
-  if (spec_.method.empty() && !spec_.body.empty()) spec_.method = "POST";
-}
-
-// Error messages never quote a header's value, which may be a secret.
 void RequestReader::read_headers_and_access() {
   read_access(table_, spec_.access);
-  auto headers = table_.table("headers");
-  if (!headers) return;
-  for (const auto& [name, value] : headers->named_strings()) {
-    if (!is_http_word(name.value)) {
-      report().add(name.position, "'{}' is not a header name; expected one like Content-Type", name.value);
-    } else if (value.value.find_first_of("\r\n") != std::string::npos) {
-      report().add(value.position, "the header '{}' contains a line break", name.value);
-    }
-    spec_.headers[name.value] = value.value;
-  }
+  read_headers(table_, nullptr, spec_);
 }
 
 std::optional<std::string> RequestReader::example_of(const TomlString& text, bool on_nodes) {

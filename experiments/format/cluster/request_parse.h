@@ -1,4 +1,4 @@
-// Reads the keys that [[service]] and [[signal]] have in common.
+// Reads HTTP requests, and the other keys that [[service]] and [[signal]] have in common.
 #pragma once
 
 #include <filesystem>
@@ -15,6 +15,10 @@ namespace zq {
 
 // Returns whether the text is an HTTP or HTTPS URL with a valid host. It must have no placeholders.
 [[nodiscard]] bool is_http_url(std::string_view text);
+
+// Reads the keys of an HTTP request; its headers add to those in `request`. The caller checks where `http` leads.
+// Unless `known` is null, the texts may have only those placeholders, and headers also {user} and {password}.
+void read_http_request(TomlTable& table, const std::vector<std::string>* known, HttpSpec& request);
 
 // What the tables of both kinds need from the rest of the cluster file.
 struct RequestContext {
@@ -46,7 +50,6 @@ class RequestReader {
 
  private:
   TomlReport& report() { return table_.report(); }
-  void read_http_keys();
   void read_tcp(bool on_nodes);
   // Returns the text with example values for its placeholders, or nothing if a placeholder is invalid.
   std::optional<std::string> example_of(const TomlString& text, bool on_nodes);

@@ -61,6 +61,12 @@ TEST_F(SystemFileTest, MistakesHaveAPositionAndARemedy) {
            {"[[documented]]\ncode = 'writes-lost'\nreason = 'r'", "isolated-leader"},
            {"[[documented]]\ncode = 'writes-lost'\nreason = 'r'\nwhen = 'always'", "max_writes"},
            {"[[documented]]\ncode = 'writes-lost'\nreason = 'r'\nwhen = 'stale-read'", "cannot explain"},
+           {"endpoint = 'http://{ip}:1'", "whole URL as 'http'"},
+           {"method = 'put'", "not an HTTP method"},
+           {"headers = { 'A B' = 'c' }", "not a header name"},
+           {"body = 'a {password}'", "acme.toml:8:11"},
+           {"[[probe]]\nname = 'q'\nhttp = 'status'", "must be a URL"},
+           {"[canary.deploy]\nhttp = 'http://other/'", "must be a path"},
            {"[client.write]\nhttp = '/{key}'", "must write and read"},
            {"signals.master.up = '1'\n[[probe]]\nname = 'q'\ntcp = '{ip}:1'\nsignals.master.up = '1'",
             "two probes on node n1 give master.up"}}) {
@@ -95,6 +101,16 @@ TEST_F(SystemFileTest, AResultOfTheWrongFormIsUnknown) {
   for (const char* const body : {"null", "\"1\"", "[]", "{}", "-1"}) EXPECT_TRUE(all_unknown(read(body))) << body;
   EXPECT_EQ(value_of(read("2"), "coordinator.leads", {}), std::nullopt);
   EXPECT_EQ(value_of(read("2"), "coordinator.term", {}), 2);
+}
+
+TEST_F(SystemFileTest, ARequestCanHaveAWholeUrl) {
+  ASSERT_EQ(describe("[[probe]]\nname = 'q'\nhttp = 'http://{name}:9100/q/'\nbody = '{name}'\nheaders.A = '{name}'"),
+            "");
+  const zonequake::HttpProbe request = adapter_->probes().at(1).probe.http();
+  EXPECT_EQ(request.url(), "http://n1:9100/q/");
+  EXPECT_EQ(request.method(), "POST");
+  EXPECT_EQ(request.body(), "n1");
+  EXPECT_EQ(request.headers().at("A"), "n1");
 }
 
 TEST_F(SystemFileTest, AStaleAnswerIsUnknown) {
