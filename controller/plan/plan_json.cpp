@@ -187,6 +187,12 @@ json settings_json(const ClusterSettings& settings) {
   return list;
 }
 
+json maxima_json(const ClusterSettings& settings) {
+  json by_system = json::object();
+  for (const auto& [system, own] : settings) by_system[system] = own.maxima;
+  return by_system;
+}
+
 // The invariants of a stored run must not depend on the system files of the machine that reads it.
 json systems_json(const Plan& plan, const Cluster& cluster, const ClusterSettings& settings) {
   json list = json::array();
@@ -323,6 +329,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
                    {"faults", faults_json(plan, cluster)},
                    {"systems", systems_json(plan, cluster, settings)},
                    {"settings", settings_json(settings)},
+                   {"plausible_maxima", maxima_json(settings)},
                    {"processes", processes_json(plan, cluster)},
                    {"selections", selections_json(plan.selections, cluster)},
                    {"environment", std::move(environment)},

@@ -208,6 +208,8 @@ void read_settings(const RunContext& run, LiveReading& reading) {
   for (const auto& [name, bound] : run.hub.systems().bounds()) {
     std::string& text = reading.derivations[name] = bound.derivation;
     if (!assumed[name].empty()) text += "; " + describe_assumptions(assumed[name]);
+    if (!assumed[name].empty() && bound.leeway > 0 && !is_earliest_reaction(name))
+      text += "; plausible maximum " + format_duration(from_seconds(bound.maximum()));
     run.log.event(EventKind::kBound,
                   fmt::format("{} = {}: {}", name, format_duration(from_seconds(bound.seconds)), text));
   }

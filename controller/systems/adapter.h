@@ -124,6 +124,9 @@ class Adapter {
     double seconds = 0;
     std::string derivation;  // "dispatcher heartbeat 1s x 3 + ..."
     SettingOrigins origins = {};
+    double leeway = 0;  // the seconds that it gains if each assumed setting has its plausible maximum
+
+    [[nodiscard]] double maximum() const { return seconds + leeway; }
   };
   [[nodiscard]] virtual std::map<std::string, Bound> bounds() const = 0;
   // Returns the modes that the system may report, or that the cluster file sets.

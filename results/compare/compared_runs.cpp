@@ -342,7 +342,7 @@ std::vector<Failure> failures_of(std::span<const MeasuredRun> runs) {
       if (type.of == InvariantClass::kNote && !is_expected) continue;
       add(run.id, {.id = fmt::format("invariant.{}", type.name),
                    .text = fmt::format("{} [{}]", violation.full_text(), type.name),
-                   .fails_run = violation.fails_run() || is_expected});
+                   .fails_run = (violation.fails_run() || is_expected) && violation.assumptions.empty()});
     }
   }
   for (const MeasuredRun& run : runs) {

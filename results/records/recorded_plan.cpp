@@ -183,6 +183,9 @@ RecordedPlan RecordedPlan::parse(const std::string& text) {
   if (plan.has_settings) {
     for (const PlanObject& setting : stored.list("settings")) read_setting(setting, plan.settings);
   }
+  std::map<std::string, std::map<std::string, double>> maxima;
+  stored.read_optional("plausible_maxima", maxima);
+  for (auto& [system, own] : plan.settings) own.maxima = maxima[system];
   if (document.contains("services") || document.contains("expects_outage")) {
     for (const PlanObject& service : stored.list("services")) plan.services.push_back(read_planned_service(service));
     stored.read("expects_outage", plan.expects_outage);

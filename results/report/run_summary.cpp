@@ -210,12 +210,17 @@ bool has_verdict_code(const RunReport& report, VerdictCode code) {
 }
 
 // Returns advice for an inconclusive run. Repeating it unchanged helps only if observations were missing.
-std::string_view how_to_decide(const RunReport& report, const ReportModel& model) {
+std::string how_to_decide(const RunReport& report, const ReportModel& model) {
   if (met_nothing(report)) {
     return "Add a workload whose traffic matches the fault, and run it again.";
   }
   for (const VerdictCode code : {VerdictCode::kStillFailing, VerdictCode::kTooFewRequests, VerdictCode::kNotObserved}) {
-    if (model.reason.empty() && has_verdict_code(report, code)) return info_of(code).remedy;
+    if (model.reason.empty() && has_verdict_code(report, code)) return std::string(info_of(code).remedy);
+  }
+  if (has_verdict_code(report, VerdictCode::kAssumption)) {
+    Assumptions timeouts;
+    for (auto& [bound, assumed] : assumptions_by_variable(report.plan.settings)) timeouts.merge(assumed);
+    return fmt::format("To decide it, set {} in the cluster file's `options`.", list_options(timeouts));
   }
   return model.reason.empty() ? "Observations were missing. Run it again to decide it."
                               : "Missing evidence keeps the run from passing. Remove the cause, and run it again.";

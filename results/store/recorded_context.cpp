@@ -40,8 +40,9 @@ void add_selections(const RecordedPlan& plan, std::span<const NodeRecord> nodes,
 
 void add_assumptions(const RecordedPlan& plan, const Experiment& experiment, JudgeContext& context) {
   context.assumptions = assumptions_by_variable(plan.settings);
+  context.maxima = plausible_maxima(context.variables, plan.settings);
   for (const Phase& phase : experiment.phases) {
-    if (!phase.lasts.empty()) context.length_variables[phase.name] = phase.lasts.variables();
+    if (!phase.lasts.empty()) context.lengths[phase.name] = phase.lasts;
   }
 }
 

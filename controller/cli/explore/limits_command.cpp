@@ -79,7 +79,7 @@ Result<int> run_limits(const LimitsArguments& arguments) {
     text += "\n" +
             hanging("! ", fmt::format("{} (run {})", finding.violation.full_text(), finding.run), terminal_width(fd));
     violations.push_back(violation_json(finding.violation));
-    if (finding.violation.fails_run()) code = kExitFailed;
+    if (finding.violation.fails_run() && finding.violation.assumptions.empty()) code = kExitFailed;
   }
   ZQ_RETURN_IF_ERROR(session.finish(ended, text,
                                     {{"format", "zonequake-limits"},

@@ -52,7 +52,10 @@ ClusterSettings SystemsView::settings() const {
     SystemSettings& own = all[system.name];
     own.modes = system.adapter->modes();
     for (const auto& [name, bound] : system.adapter->bounds()) {
-      if (!bound.origins.empty()) own.bounds[name] = bound.origins;
+      if (bound.origins.empty()) continue;
+      own.bounds[name] = bound.origins;
+      // A bound that subtracts an assumed setting is longest with its minimum, which is unknown.
+      if (bound.leeway >= 0) own.maxima[name] = bound.maximum();
     }
   }
   return all;

@@ -38,6 +38,10 @@ using Bounds = std::map<std::string, Adapter::Bound>;
 // Adds `more` to `bounds`. If both have a name, it keeps the value with which an expectation is less likely to fail.
 void merge_cautiously(Bounds& bounds, const Bounds& more);
 
+// Sets the leeway of `bounds` from `slowest`, which are the same bounds with the assumed settings at their plausible
+// maximum. A plain sum of from_option() and other parts does not need that.
+[[nodiscard]] Bounds with_leeway(Bounds bounds, const Bounds& slowest);
+
 // Returns a bound that is the sum of `parts`. `derivation` has one {} for each part: "token {} + consensus {}".
 template <std::same_as<double>... Parts>
 [[nodiscard]] Adapter::Bound sum_of(fmt::format_string<std::conditional_t<true, std::string, Parts>...> derivation,

@@ -484,8 +484,8 @@ Bounds DescribedAdapter::timeouts() const {
       all.at(name).origins[key] = SettingOrigin::kLive;
       continue;
     }
-    const SettingOrigin origin = evaluator_.options.origin(key);
-    const Bound stated{evaluator_.options.seconds(key), describe_origin(origin, system_, key), {{key, origin}}};
+    Bound stated = from_option(name, evaluator_.options, key);
+    stated.derivation = describe_origin(evaluator_.options.origin(key), system_, key);
     merge_cautiously(all, {{name, stated}});
   }
   return all;
@@ -501,13 +501,17 @@ Bounds DescribedAdapter::bounds() const {
     if (!seconds || *seconds < 0) continue;  // a timeout has not been reported yet
     std::vector<std::string> parts{spec.time.text()};
     SettingOrigins origins;
+    std::map<std::string, double> maxima = times;
     for (const std::string& name : spec.time.variables()) {
       add_once(parts, fmt::format("{} = {}", name, seconds_text(times.at(name))));
-      if (all.contains(name)) origins.insert(all.at(name).origins.begin(), all.at(name).origins.end());
+      if (!all.contains(name)) continue;
+      origins.insert(all.at(name).origins.begin(), all.at(name).origins.end());
+      maxima[name] = all.at(name).maximum();
     }
     times[spec.name] = *seconds;
-    all[spec.name] = {
-        *seconds, fmt::format("{}{}{}", spec.reason, spec.reason.empty() ? "" : ": ", fmt::join(parts, "; ")), origins};
+    all[spec.name] = {*seconds,
+                      fmt::format("{}{}{}", spec.reason, spec.reason.empty() ? "" : ": ", fmt::join(parts, "; ")),
+                      origins, evaluate_number(spec.time, maxima).value_or(0) - *seconds};
   }
   return all;
 }

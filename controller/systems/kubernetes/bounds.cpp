@@ -124,21 +124,23 @@ Bounds all_bounds(const Timeouts& timeouts) {
   return bounds;
 }
 
-// Sets the values that an option stands for, unless a component has reported them. `value` has the option's unit.
-Timeouts with_option(Timeouts timeouts, std::string_view key, double value) {
-  const double seconds = value / 1000;
+// Changes the values that an option stands for, unless a component has reported them. `change` takes and returns a
+// value in the option's unit.
+Timeouts with_option(Timeouts timeouts, std::string_view key, const auto& change) {
+  const auto set = [&](double& seconds) { seconds = change(1000 * seconds) / 1000; };
   const auto set_election = [&](ElectionSettings& election) {
-    if (key == "lease_duration_ms") election.lease_duration = seconds;
-    if (key == "renew_deadline_ms") election.renew_deadline = seconds;
-    if (key == "retry_period_ms") election.retry_period = seconds;
+    if (key == "lease_duration_ms") set(election.lease_duration);
+    if (key == "renew_deadline_ms") set(election.renew_deadline);
+    if (key == "retry_period_ms") set(election.retry_period);
   };
   if (!timeouts.scheduler_is_live) set_election(timeouts.scheduler);
   if (timeouts.manager_is_live) return timeouts;
-  set_election(timeouts.manager.election);
-  if (key == "grace_period_ms") timeouts.manager.grace_period = seconds;
-  if (key == "eviction_interval_ms") timeouts.manager.eviction_rate = 1 / seconds;
-  if (key == "monitor_period_ms") timeouts.manager.monitor_period = seconds;
-  if (key == "api_qps") timeouts.manager.qps = value;
+  ManagerSettings& manager = timeouts.manager;
+  set_election(manager.election);
+  if (key == "grace_period_ms") set(manager.grace_period);
+  if (key == "eviction_interval_ms") manager.eviction_rate = 1000 / change(1000 / manager.eviction_rate);
+  if (key == "monitor_period_ms") set(manager.monitor_period);
+  if (key == "api_qps") manager.qps = change(manager.qps);
   return timeouts;
 }
 
@@ -178,17 +180,23 @@ Bounds bounds_from(Timeouts timeouts, const Options& options) {
                              "monitor_period_ms",
                              "api_qps"};
   for (const char* const key : kKeys) {
-    if (options.origin(key) == SettingOrigin::kUser) timeouts = with_option(timeouts, key, options.number(key));
+    if (options.origin(key) == SettingOrigin::kUser)
+      timeouts = with_option(timeouts, key, [&](double) { return options.number(key); });
   }
   Bounds bounds = all_bounds(timeouts);
   // A bound rests on an option if another value of that option changes it.
   constexpr double kOtherValue = 1e8;
   for (const char* const key : kKeys) {
-    for (const auto& [name, other] : all_bounds(with_option(timeouts, key, kOtherValue))) {
+    for (const auto& [name, other] : all_bounds(with_option(timeouts, key, [](double) { return kOtherValue; }))) {
       if (other.seconds != bounds.at(name).seconds) bounds.at(name).origins[key] = options.origin(key);
     }
   }
-  return bounds;
+  for (const std::string_view key : kKeys) {
+    const double factor = plausible_factor(options.origin(key));
+    timeouts =
+        with_option(timeouts, key, [&](double value) { return key == "api_qps" ? value / factor : value * factor; });
+  }
+  return with_leeway(bounds, all_bounds(timeouts));
 }
 
 }  // namespace zq::kubernetes

@@ -81,11 +81,15 @@ Bounds marathon_bounds(const MarathonSettings& settings, const Options& options)
   };
   if (settings.zookeeper) {
     const auto requested = reported_or_option("--zk_session_timeout", info.zk_session, options, "zk_session_ms");
-    const double session = settings.zookeeper->session(requested.seconds);
-    bounds["scheduler_exit_max"] =
-        settings.zookeeper->notice(session) + sum_of("process exit {} + {} polling delay", kExit, kProbeDelay);
-    bounds["scheduler_election_max"] = wait_for_successor(*settings.zookeeper, session, bounds.at("start_max")) +
-                                       leader_preparation(info, options) + sum_of("{} polling delay", kProbeDelay);
+    const auto failover = [&](const ZooKeeperTiming& zookeeper, double requested_session) -> Bounds {
+      const double session = zookeeper.session(requested_session);
+      const Adapter::Bound seen = sum_of("{} polling delay", kProbeDelay);
+      return {{"scheduler_exit_max", zookeeper.notice(session) + sum_of("process exit {}", kExit) + seen},
+              {"scheduler_election_max", wait_for_successor(zookeeper, session, bounds.at("start_max")) +
+                                             leader_preparation(info, options) + seen}};
+    };
+    bounds.merge(with_leeway(failover(*settings.zookeeper, requested.seconds),
+                             failover(settings.zookeeper->at_maximum(), requested.maximum())));
     for (const char* const name : {"scheduler_exit_max", "scheduler_election_max"})
       bounds[name].origins.insert(requested.origins.begin(), requested.origins.end());
   }

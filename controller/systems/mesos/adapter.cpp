@@ -77,7 +77,9 @@ class MesosAdapter final : public SystemAdapter {
   }
 
   std::map<std::string, Bound> bounds() const override {
-    return knows_settings() ? mesos_bounds(settings_, *zookeeper_.timing(), *rto_max()) : Bounds();
+    if (!knows_settings()) return {};
+    const ZooKeeperTiming zk = *zookeeper_.timing();
+    return with_leeway(mesos_bounds(settings_, zk, *rto_max()), mesos_bounds(settings_, zk.at_maximum(), *rto_max()));
   }
 
   bool ready() const override {

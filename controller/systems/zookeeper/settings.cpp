@@ -17,6 +17,12 @@ ZooKeeperConf slowest(const std::map<NodeId, ZooKeeperConf>& servers) {
   return conf;
 }
 
+ZooKeeperTiming ZooKeeperTiming::at_maximum() const {
+  const auto factor = [this](const char* key) { return origins.contains(key) ? plausible_factor(origins.at(key)) : 1; };
+  const double ticks = factor("zk_tick_ms");
+  return {tick * ticks, sync * ticks * factor("zk_sync_limit"), init * ticks * factor("zk_init_limit"), source};
+}
+
 double ZooKeeperTiming::session(double requested) const { return std::clamp(requested, 2 * tick, 20 * tick); }
 
 Adapter::Bound ZooKeeperTiming::notice(double session) const {

@@ -35,6 +35,8 @@ struct ZooKeeperTiming {
   std::string source;                   // origin of these timeouts, shown with derived bounds
   SettingOrigins origins = {};
 
+  // Returns the timeouts with each assumed setting at its plausible maximum.
+  [[nodiscard]] ZooKeeperTiming at_maximum() const;
   // Returns the session timeout that the servers grant: `requested`, clamped to between 2 and 20 ticks.
   [[nodiscard]] double session(double requested) const;
   // Both bounds count from the start of a partition. notice() ends when a client has noticed that it lost its server

@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <vector>
 
 namespace zq {
@@ -27,6 +28,21 @@ std::map<std::string, Assumptions> assumptions_by_variable(const ClusterSettings
   return all;
 }
 
+std::map<std::string, double> plausible_maxima(std::map<std::string, double> variables,
+                                               const ClusterSettings& settings) {
+  constexpr double kUnlimited = 1e7;  // seconds; sums of such bounds do not overflow
+  for (const auto& [system, own] : settings) {
+    for (const auto& [bound, origins] : own.bounds) {
+      if (std::ranges::count(origins, SettingOrigin::kAssumed, &SettingOrigins::value_type::second) == 0) continue;
+      const double maximum = own.maxima.contains(bound) ? own.maxima.at(bound) : kUnlimited;
+      for (const std::string& name : {bound, fmt::format("{}.{}", system, bound)}) {
+        if (variables.contains(name)) variables[name] = std::max(variables[name], maximum);
+      }
+    }
+  }
+  return variables;
+}
+
 Assumptions all_assumptions(const ClusterSettings& settings) {
   Assumptions all;
   for (auto& [variable, assumed] : assumptions_by_variable(settings)) all.merge(assumed);
@@ -38,13 +54,17 @@ Assumptions all_assumptions(const ClusterSettings& settings) {
   return all;
 }
 
-std::string describe_assumptions(const Assumptions& assumptions) {
+std::string list_options(const Assumptions& assumptions) {
   std::map<std::string, std::vector<std::string>> by_system;
   for (const auto& [system, option] : assumptions) by_system[system].push_back(option);
   std::vector<std::string> parts;
   for (const auto& [system, options] : by_system)
     parts.push_back(fmt::format("{} (system '{}')", fmt::join(options, ", "), system));
-  return fmt::format("the default of {} was assumed", fmt::join(parts, " and "));
+  return fmt::format("{}", fmt::join(parts, " and "));
+}
+
+std::string describe_assumptions(const Assumptions& assumptions) {
+  return fmt::format("the default of {} was assumed", list_options(assumptions));
 }
 
 std::string describe_origin(SettingOrigin origin, std::string_view system, std::string_view option) {

@@ -74,8 +74,8 @@ Assumptions assumptions_behind(const Expectation& expectation, const JudgeContex
   std::vector<std::string> names = expectation.condition.variables();
   if (expectation.within) std::ranges::copy(expectation.within->variables(), std::back_inserter(names));
   const auto add_length = [&](const PhaseWindow& phase, bool is_deadline) {
-    if (!context.length_variables.contains(phase.name)) return;
-    for (const std::string& name : context.length_variables.at(phase.name)) {
+    if (!context.lengths.contains(phase.name)) return;
+    for (const std::string& name : context.lengths.at(phase.name).variables()) {
       if (is_deadline || is_earliest_reaction(name)) names.push_back(name);
     }
   };
@@ -98,8 +98,9 @@ Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run,
   }
   const PhaseWindow* last = find_phase(context, expectation.last_phase());
   const PhaseWindow window{.name = last == first ? first->name : first->name + "' through '" + expectation.through,
-                           .from = first->from,
+                           .from = first->from + context.skipped,
                            .until = (last == nullptr ? context.phases.back() : *last).until};
+  if (window.until <= window.from) return not_evaluated("its phases are too short");
   const WindowSeries read = series_in_window(expectation.condition, series, window.from, context.phases.back().until);
   const auto compiled = compile(expectation.condition, expectation.temporal == Temporal::kNever, context, read.all);
   if (!compiled) return not_evaluated(compiled.error().message);
@@ -233,11 +234,46 @@ void for_each_own(const Expression& condition, const JudgeContext& context, std:
   });
 }
 
+// Returns the context as it would be if the bounds were known to have these values.
+JudgeContext supposing(const std::map<std::string, double>& variables, const Expectation& expectation,
+                       const JudgeContext& assumed) {
+  JudgeContext context = assumed;
+  context.variables = variables;
+  // An early reaction needs a shorter setting, and there is no plausible minimum.
+  std::erase_if(context.assumptions, [](const auto& entry) {
+    return !is_earliest_reaction(entry.first.substr(entry.first.rfind('.') + 1));
+  });
+  // Without `within`, the deadline is the end of the previous phase, which would have lasted longer.
+  const auto own = std::ranges::find(context.phases, expectation.during, &PhaseWindow::name);
+  if (expectation.has_bound() || own == context.phases.begin()) return context;
+  if (const auto lasts = context.lengths.find(std::prev(own)->name); lasts != context.lengths.end()) {
+    const auto supposed = evaluate_number(lasts->second, context, {}, own->from);
+    const auto actual = evaluate_number(lasts->second, assumed, {}, own->from);
+    const double longer = supposed && actual ? supposed->low - actual->low : kLongestBoundSeconds;
+    context.skipped = from_seconds(std::clamp(longer, 0.0, kLongestBoundSeconds));
+  }
+  return context;
+}
+
 Verdict judge_with_allowances(const Expectation& expectation, const JudgeContext& context,
                               std::span<const Series> series) {
-  return judge_with_dry_runs(expectation, context, series, [](const auto&... arguments) {
-    return judge_with_failover(arguments..., judge_statement);
-  });
+  const auto judge_in = [&](const JudgeContext& given) {
+    return judge_with_dry_runs(expectation, given, series, [](const auto&... arguments) {
+      return judge_with_failover(arguments..., judge_statement);
+    });
+  };
+  Verdict verdict = judge_in(context);
+  if (verdict.code != VerdictCode::kAssumption) return verdict;
+  // A condition may also use a bound as a lower limit, so the expectation must fail at both ends of the range.
+  std::map<std::string, double> minima = context.variables;
+  for (const auto& [name, assumed] : context.assumptions) {
+    if (!assumed.empty() && minima.contains(name)) minima[name] = 0;
+  }
+  if (judge_in(supposing(minima, expectation, context)).kind != VerdictKind::kRefuted) return verdict;
+  Verdict at_maxima = judge_in(supposing(context.maxima, expectation, context));
+  if (at_maxima.kind != VerdictKind::kRefuted) return verdict;
+  at_maxima.evidence += fmt::format("; that allows {} times the default of each assumed setting", kPlausibleFactor);
+  return at_maxima;
 }
 
 // Judges an expectation in each of the phases that its key `among` lists, and stops at the first in which it fails.

@@ -26,7 +26,8 @@
 // edge of the window, or one whose start and end different nodes observed, unless their queries show the order (two
 // leaders may have followed each other). If a testbed's processes waited for a CPU (signal kCpuWait), a time that
 // exceeds its limit by no more than that wait is inconclusive, as is any excess if they waited for half of the time.
-// A missed limit that rests on the assumed default of an option is inconclusive too.
+// A missed limit that rests on the assumed default of an option is inconclusive too, unless it is also missed with
+// the option's plausible maximum.
 #pragma once
 
 #include <map>
@@ -84,8 +85,10 @@ struct JudgeContext {
   std::map<std::string, SelectedNames> selected_in;
   // The nodes without which the run went on; see results/verdict/expectations/lost_nodes.h.
   std::set<std::string> lost_nodes = {};
-  std::map<std::string, Assumptions> assumptions = {};                    // by variable
-  std::map<std::string, std::vector<std::string>> length_variables = {};  // those in `lasts`, by phase
+  std::map<std::string, Assumptions> assumptions = {};  // by variable
+  std::map<std::string, double> maxima = {};       // `variables` with the plausible maximum of each assumed setting
+  std::map<std::string, Expression> lengths = {};  // `lasts`, by phase
+  Nanos skipped{};                                 // the time at the start of the window that is not judged
   // The user's workloads. The variable `replicas` has only the canaries, and conditions add what these desire.
   std::vector<PlannedApp> apps = {};
   // Limits the signals of apps and `replicas` to one of `apps`, or with "" to the canaries.
@@ -99,8 +102,8 @@ struct JudgeContext {
 // The version of the rules above, which is stored with each verdict. In version 1, `eventually` was confirmed by
 // any moment at which the condition held, also by an answer from before its phase. In version 2, a kill or a known
 // deviation excused the rest of the run, and a watch could fall silent. In version 3, a documented weakness had no
-// limits.
-inline constexpr int kJudgeRules = 4;
+// limits. In version 4, an assumed setting excused any miss.
+inline constexpr int kJudgeRules = 5;
 
 struct Verdict {
   std::string expectation;

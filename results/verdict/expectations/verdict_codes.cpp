@@ -41,7 +41,7 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
      "Run it again with less load on the machine."},
     {"assumed-bound", VerdictKind::kInconclusive,
      "The expectation missed a bound that rests on a timeout which the system does not report.",
-     "Set the option that the evidence names in the cluster file, and run it again."},
+     "Set the option that the evidence names in the cluster file."},
     {"fault-unproven", VerdictKind::kInconclusive,
      "The expectation did not hold, but the run cannot attribute that to the planned fault.",
      "Resolve the run's findings, and run it again."},

@@ -166,11 +166,10 @@ void check_return(Evaluation& run, const RecordedSystem& system, const std::stri
     return;
   }
   const bool is_overdue = down.back().until > start_deadline(run, system, *started);
-  // No timeout of an election or of a connection keeps a process from running, so only its start can be assumed.
-  if (const Assumptions assumed = run.assumed(system, {"start_max"}); !assumed.empty()) {
-    run.doubts.emplace(Invariant::kProcessCrashed, text + "; but " + describe_assumptions(assumed));
-  } else if (is_overdue && !was_short_of_cpu(run.recorded.series, *started, down.back().until)) {
-    run.add(Invariant::kProcessCrashed, text, {{*started, down.back().until}}, system, node);
+  if (is_overdue && !was_short_of_cpu(run.recorded.series, *started, down.back().until)) {
+    // No timeout of an election or of a connection keeps a process from running, so only its start can be assumed.
+    run.add(Invariant::kProcessCrashed, text, {{*started, down.back().until}}, system, node).assumptions =
+        run.assumed(system, {"start_max"});
   } else {
     run.doubts.emplace(Invariant::kProcessCrashed, text);
   }

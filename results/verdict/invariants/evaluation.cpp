@@ -17,7 +17,7 @@ Stretch in_force(const FaultProof& fault) {
 }
 
 Evaluation::Evaluation(const RecordedRun& run, std::span<const FaultProof> planned, Stretch length)
-    : recorded(run), whole(length), faulty(length) {
+    : recorded(run), whole(length), faulty(length), bounds_(run.run.variables) {
   for (const Series& series : run.series) by_signal_[series.signal].push_back(&series);
   std::ranges::copy_if(planned, std::back_inserter(faults), &FaultProof::began);
   if (!faults.empty()) faulty = in_force(faults.front());
@@ -52,8 +52,8 @@ MonoTime Evaluation::before_faults() const {
 
 std::optional<Nanos> Evaluation::bound(const RecordedSystem& system, const char* name) const {
   for (const std::string& variable : {system.name + "." + name, std::string(name)}) {
-    const auto found = recorded.run.variables.find(variable);
-    if (found != recorded.run.variables.end()) return from_seconds(found->second);
+    const auto found = bounds_.find(variable);
+    if (found != bounds_.end()) return from_seconds(found->second);
   }
   return std::nullopt;
 }
@@ -66,6 +66,28 @@ Assumptions Evaluation::assumed(const RecordedSystem& system, std::initializer_l
     all.merge(by_variable[recorded.run.variables.contains(own) ? own : name]);
   }
   return all;
+}
+
+void Evaluation::check(void (&find_violations)(Evaluation&, const RecordedSystem&), const RecordedSystem& system) {
+  const std::size_t earlier = violations_.size();
+  find_violations(*this, system);
+  std::optional<Evaluation> slowest;
+  for (InvariantViolation& violation : std::span(violations_).subspan(earlier)) {
+    if (violation.assumptions.empty()) continue;
+    if (!slowest) {
+      slowest.emplace(recorded, faults, whole).bounds_ = plausible_maxima(bounds_, recorded.plan.settings);
+      find_violations(*slowest, system);
+    }
+    const auto is_same = [&](const InvariantViolation& other) {
+      return other.code == violation.code && other.node == violation.node && other.documented == violation.documented &&
+             other.from_mono_ns <= violation.until_mono_ns && violation.from_mono_ns <= other.until_mono_ns;
+    };
+    if (std::ranges::any_of(slowest->violations_, is_same)) {
+      violation.assumptions.clear();
+    } else {
+      violation.text += "; but " + describe_assumptions(violation.assumptions);
+    }
+  }
 }
 
 Nanos Evaluation::time_to_rejoin(const RecordedSystem& system, bool must_start) const {
@@ -122,7 +144,6 @@ InvariantViolation& Evaluation::add_late(Invariant code, std::string text, const
   const auto has_ended = [&](const FaultProof& fault) { return fault.until_mono_ns < violation.until_mono_ns; };
   if (std::ranges::any_of(faults, has_ended))
     violation.assumptions.merge(assumed(system, {"reregister_max", "start_max"}));
-  if (!violation.assumptions.empty()) violation.text += "; but " + describe_assumptions(violation.assumptions);
   return violation;
 }
 
@@ -133,7 +154,8 @@ void Evaluation::observed(Invariant code, bool was_observed) {
 Invariants Evaluation::result() && {
   Invariants all{std::move(violations_), {}, std::move(decided_clients), std::move(doubts)};
   std::ranges::stable_sort(all.violations, {}, [](const InvariantViolation& violation) {
-    return std::tuple(!violation.fails_run(), violation.code, !violation.documented.empty());
+    return std::tuple(!violation.fails_run(), violation.code, !violation.documented.empty(),
+                      !violation.assumptions.empty());
   });
   for (const auto& [code, holds] : observed_) {
     if (holds) all.held.insert(code);

@@ -26,6 +26,9 @@ class Evaluation {
   [[nodiscard]] std::optional<Nanos> bound(const RecordedSystem& system, const char* name) const;
   // Returns the assumptions on which these bounds of the system rest.
   [[nodiscard]] Assumptions assumed(const RecordedSystem& system, std::initializer_list<const char*> names) const;
+  // Runs a check. If a violation rests on assumptions, it runs the check again with the plausible maximum of each
+  // assumed setting, and a violation that remains no longer rests on them.
+  void check(void (&find_violations)(Evaluation&, const RecordedSystem&), const RecordedSystem& system);
   // Returns how long the system may need to get over a healed fault, which may have ended its servers.
   [[nodiscard]] Nanos time_to_rejoin(const RecordedSystem& system, bool must_start) const;
   // Returns the time for which a fault is an excuse: until time_to_rejoin() after its heal.
@@ -54,6 +57,7 @@ class Evaluation {
   std::map<Invariant, std::string> doubts;    // Likewise.
 
  private:
+  std::map<std::string, double> bounds_;  // in seconds
   std::map<std::string_view, Group> by_signal_;
   std::vector<InvariantViolation> violations_;
   std::map<Invariant, bool> observed_;

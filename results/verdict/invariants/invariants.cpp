@@ -193,8 +193,8 @@ Invariants check_invariants(const RecordedRun& recorded, std::span<const FaultPr
     check_history(run, system == systems.end() ? RecordedSystem{name} : *system, writers);
   }
   for (const RecordedSystem& system : systems) {
-    check_crashes(run, system);
-    check_availability(run, system);
+    run.check(check_crashes, system);
+    run.check(check_availability, system);
   }
   check_signals(run);
   return std::move(run).result();

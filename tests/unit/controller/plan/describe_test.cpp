@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "results/records/recorded_plan.h"
 #include "tests/support/golden.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
@@ -33,6 +34,18 @@ Example example() {
 TEST(DescribePlan, GoldenPlan) {
   const Example it = example();
   test::expect_golden("plan.txt", describe_plan(it.plan, it.cluster, it.experiment));
+}
+
+TEST(DescribePlan, JsonHoldsThePlausibleMaximaWhichOlderPlansLack) {
+  const Example it = example();
+  const SystemSettings zk{.bounds = {{"start_max", {{"start_ms", SettingOrigin::kAssumed}}}},
+                          .maxima = {{"start_max", 9}}};
+  auto document = nlohmann::json::parse(plan_to_json(it.plan, it.cluster, {{"zk", zk}}));
+  EXPECT_EQ(RecordedPlan::parse(document.dump()).settings.at("zk").maxima, zk.maxima);
+  document.erase("plausible_maxima");
+  const RecordedPlan older = RecordedPlan::parse(document.dump());
+  EXPECT_TRUE(older.unreadable.empty());
+  EXPECT_GT(plausible_maxima({{"start_max", 1}}, older.settings).at("start_max"), 86'400);
 }
 
 TEST(DescribePlan, JsonHoldsTheWholePlan) {
@@ -68,8 +81,8 @@ TEST(DescribePlan, NamesWhatNoFaultTouches) {
   it.cluster.exempt = {
       {.prefix = std::nullopt, .protocol = "tcp", .port = 22, .why = "the operators' way in", .position = {}}};
   EXPECT_THAT(describe_plan(it.plan, it.cluster, it.experiment),
-              HasSubstr("everything dropped\n  exempt from all faults: tcp port 22 "
-                        "(the operators' way in)\n"));
+              testing::HasSubstr("everything dropped\n  exempt from all faults: tcp port 22 "
+                                 "(the operators' way in)\n"));
   EXPECT_EQ(nlohmann::json::parse(plan_to_json(it.plan, it.cluster)).at("exempt").at(0),
             "tcp port 22 (the operators' way in)");
 }

@@ -184,6 +184,14 @@ TEST_F(SummaryTest, RepeatingARunIsAdvisedOnlyIfThatCanDecideIt) {
   EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("Add a workload"), Not(HasSubstr(kAgain))));
 }
 
+TEST_F(SummaryTest, TheAdviceForAnAssumedBoundNamesItsOption) {
+  RunReport run = report(RunVerdict::kInconclusive, "inconclusive: apps-continue");
+  run.verdicts.back().verdict = "inconclusive";
+  run.verdicts.back().code = "assumed-bound";
+  run.plan.settings["db"].bounds["election_max"]["lease_ms"] = SettingOrigin::kAssumed;
+  EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("set lease_ms"), Not(HasSubstr("it again"))));
+}
+
 TEST_F(SummaryTest, ProofOfOtherFaults) {
   RunReport run = report(RunVerdict::kPassed);
   run.evidence.resize(1);

@@ -193,8 +193,10 @@ TEST_F(EtcdTest, ASettingIsLiveOnlyIfEveryMemberThatAnswersReportsIt) {
   };
   EXPECT_EQ(flags(0, R"("--config-file=f","--election-timeout=300","--pre-vote")"), kAssumed);
   EXPECT_EQ(adapter_->modes().at("pre_vote").origin, kAssumed);
+  EXPECT_DOUBLE_EQ(adapter_->bounds().at("election_max").maximum(), 4 * 10 + 1 + 3);
   EXPECT_EQ(flags(0, R"("--election-timeout=300","--pre-vote")"), kLive);
   EXPECT_EQ(adapter_->modes().at("pre_vote"), (SystemMode{true, kLive}));
+  EXPECT_DOUBLE_EQ(adapter_->bounds().at("election_max").maximum(), 4 * 0.3 + 1 + 3);
   EXPECT_EQ(flags(1, R"("--pre-vote=false")"), kAssumed);
   EXPECT_TRUE(adapter_->modes().empty()) << "the members differ";
   EXPECT_TRUE(adapter_->bounds().at("start_max").origins.empty());

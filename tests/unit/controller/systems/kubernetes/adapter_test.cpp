@@ -364,6 +364,10 @@ TEST_F(Kubernetes, AManagedControlPlaneHasTheDefaultsOfItsVersion) {
   EXPECT_EQ(adapter_->bounds().at("election_max").origins.at("retry_period_ms"), SettingOrigin::kAssumed);
   EXPECT_EQ(adapter_->bounds().at("endpoints_max").origins.at("api_qps"), SettingOrigin::kAssumed);
   EXPECT_TRUE(adapter_->bounds().at("reregister_max").origins.empty());
+  EXPECT_DOUBLE_EQ(adapter_->bounds().at("unreachable_max").maximum(), 400 + 2 * 50 + 3);
+  EXPECT_GT(adapter_->bounds().at("endpoints_max").leeway, adapter_->bounds().at("unreachable_max").leeway);
+  for (const auto& [name, derived] : adapter_->bounds())
+    EXPECT_EQ(derived.leeway > 0, !derived.origins.empty()) << name;
   EXPECT_EQ(value_of(list_all(), "member.state", {{"node", "c1"}, {"seen_by", "api"}}), 1);
   EXPECT_TRUE(adapter_->ready());
   EXPECT_EQ(bound("grace_period"), 50);

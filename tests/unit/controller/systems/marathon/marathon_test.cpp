@@ -395,6 +395,7 @@ TEST_F(MarathonTest, AnIntervalThatIsNotReportedIsAssumed) {
     EXPECT_FALSE(adapter_->bounds().at(name).origins.contains(key)) << name;
     ask(kM1, "info", R"({"version":"1.4.0"})");
     EXPECT_EQ(adapter_->bounds().at(name).origins.at(key), SettingOrigin::kAssumed) << name;
+    EXPECT_GT(adapter_->bounds().at(name).leeway, 0) << name;
   }
 }
 

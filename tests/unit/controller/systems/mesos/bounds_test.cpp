@@ -95,6 +95,8 @@ TEST(MesosBounds, TakeUnreportedZooKeeperTimeoutsFromOptions) {
   const auto exit = adapter->bounds()["leader_exit_max"];
   EXPECT_NEAR(exit.seconds, 20.0 / 3 + 10 + 3, 1e-9) << "2S/3 outlasts (4 + 1) x 0.5 s";
   EXPECT_NE(exit.derivation.find("options"), std::string::npos);
+  EXPECT_EQ(exit.leeway, 0);
+  EXPECT_NEAR(adapter->bounds()["election_max"].leeway, 90 * 0.5, 1e-9) << "only initLimit is assumed";
 }
 
 }  // namespace

@@ -85,7 +85,11 @@ TEST_F(AllowFailover, ExcusesNothingIfTheElectionIsLate) {
   ClusterSettings settings;
   settings["marathon"].bounds["scheduler_election_max"]["zk_tick_ms"] = SettingOrigin::kAssumed;
   around_.assumptions = assumptions_by_variable(settings);
-  EXPECT_EQ(updates().code, VerdictCode::kAssumption);
+  for (const auto& [maximum, code] : {std::pair{80, VerdictCode::kAssumption}, {61, VerdictCode::kOverTolerance}}) {
+    settings["marathon"].maxima["scheduler_election_max"] = maximum;
+    around_.maxima = plausible_maxima(around_.variables, settings);
+    EXPECT_EQ(updates().code, code);
+  }
 }
 
 TEST_F(AllowFailover, DoesNotCountALeaderThatNeededTheHeal) {

@@ -299,6 +299,18 @@ TEST_F(InvariantsTest, OnlyAMissedDeadlineRestsOnAnAssumption) {
   settings_["s"].bounds["reregister_max"]["retry_ms"] = SettingOrigin::kAssumed;
   EXPECT_EQ(state_of(kNotRecovered), "assumed");
   EXPECT_EQ(state_of(kWritesLost), "violated");
+  settings_["s"].maxima["reregister_max"] = 20;
+  EXPECT_EQ(state_of(kNotRecovered), "violated");
+}
+
+TEST_F(InvariantsTest, AnAssumptionExcusesAnOutageUpToItsPlausibleMaximum) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  settings_["s"].bounds["election_max"]["lease_ms"] = SettingOrigin::kAssumed;
+  settings_["s"].maxima["election_max"] = 10;
+  for (const auto& [until, state] : {std::pair{5.0, "held"}, {10.0, "assumed"}, {15.0, "violated"}}) {
+    set(kServes, "abc", 1, {{1, 0}, {until, 1}});
+    EXPECT_EQ(state_of(kNeedlessOutage), state) << until;
+  }
 }
 
 TEST_F(InvariantsTest, DamageNeedsTheTimeToRejoinToHavePassed) {
@@ -404,6 +416,17 @@ TEST_F(InvariantsTest, AServerThatWasStartedAgainMustComeBack) {
     processes_.push_back({.node = "a", .step = "kill", .target = "cgroup", .done_mono_ns = ns(91)});
     EXPECT_EQ(state_of(kProcessCrashed), "undecided");
   }
+}
+
+TEST_F(InvariantsTest, AServerMustComeBackWithinThePlausibleMaximumOfAnAssumedStart) {
+  fault("kill", {{"a"}});
+  set("process.up", "a", 1, {{0, 0}});
+  processes_.push_back({.node = "a", .step = "start", .target = "", .done_mono_ns = ns(30), .heals = true});
+  settings_["s"].bounds["start_max"]["start_ms"] = SettingOrigin::kAssumed;
+  settings_["s"].maxima["start_max"] = 65;
+  EXPECT_EQ(state_of(kProcessCrashed), "assumed");
+  settings_["s"].maxima["start_max"] = 55;
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
 }
 
 TEST_F(InvariantsTest, AFaultExcusesOnlyItsOwnSystemAndNothingBeforeIt) {
