@@ -364,7 +364,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
   run->add_option("--seed", arguments->seed, kSeedHelp);
   run->add_option("--probe-rate", arguments->probe_rate,
                   fmt::format("Path probes per second from each node to each of its targets "
-                              "(default: {0}; fewer for partitions of large clusters)",
+                              "(default: {0}; fewer for long partitions and large clusters)",
                               kProbeRate))
       ->check(CLI::Range(1.0, 5000.0));
   run->add_option("--lease", arguments->lease, "Faults expire this long after the agent stops renewing them")

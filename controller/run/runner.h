@@ -35,7 +35,7 @@ struct RunWorld {
   Site& site;
 };
 
-inline constexpr double kProbeRate = 50;  // the default, except in large clusters
+inline constexpr double kProbeRate = 50;  // the default for short faults and for measurements
 
 struct ArmSettings {
   std::optional<double> probe_rate = {};  // path probes per second and target; see probe_rate.h

@@ -69,5 +69,23 @@ TEST(ProbeSample, IsSparseOnlyIfALargeRunMeasuresNothing) {
     EXPECT_EQ(with_probe_rate({}, candidate, large).arm.probe_rate, kProbeRate);
 }
 
+TEST(ProbeSample, IsSlowerOnlyIfEveryFaultIsCertainToBeLong) {
+  const Cluster cluster = ProbedCluster({3}).cluster;
+  const auto lasting = [](const char* length) {
+    return experiment({phase("cut", length, {fault(FaultKind::kPartition, "node:n0", "node:n1")})});
+  };
+  const RunOptions slow = with_probe_rate({}, lasting("election_max + 20s"), cluster);
+  EXPECT_EQ(slow.arm.probe_rate, kLongFaultProbeRate);
+  EXPECT_GT(to_seconds(slow.pace.paths_before) * kLongFaultProbeRate, double{kEnoughProbes});
+
+  std::vector<Experiment> others(5, lasting("20s"));
+  others[0] = lasting("election_max + 19s");
+  others[1].phases[1].faults.at(0).after = 1_sec;
+  others[2].phases[1].faults.at(0).lasts = 1_sec;
+  others[3].phases[1].faults.at(0).kind = FaultKind::kImpair;
+  others[4].phases[1].until = Expression::parse_condition("min(net.reachable) == 0", {}).value();
+  for (const Experiment& other : others) EXPECT_EQ(with_probe_rate({}, other, cluster).arm.probe_rate, kProbeRate);
+}
+
 }  // namespace
 }  // namespace zq::test
