@@ -288,6 +288,17 @@ class ConnectionGrouping {
 
 }  // namespace
 
+bool may_need_nat(const NodeTraffic& traffic) {
+  constexpr std::uint16_t kDnsPort = 53;
+  const auto is_local_query = [](const NodeTraffic::Translated& translated) {
+    const TranslatedConnection& connection = translated.connection;
+    return connection.client.peer_port == kDnsPort && connection.client.peer.means_this_machine() &&
+           connection.server.address.means_this_machine();
+  };
+  return std::ranges::any_of(traffic.namespaces, &NamespaceSockets::is_container) ||
+         !std::ranges::all_of(traffic.translated, is_local_query);
+}
+
 zonequake::NodeConnections group_connections(const NodeTraffic& traffic, std::size_t most_rows) {
   return ConnectionGrouping(traffic).sample(most_rows);
 }

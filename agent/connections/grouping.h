@@ -40,6 +40,10 @@ struct NodeTraffic {
   PortRange ephemeral = {};
 };
 
+// Returns whether address translation may matter on the node: it has containers, or translates more than the queries
+// to a local name server, as Docker does inside each container.
+[[nodiscard]] bool may_need_nat(const NodeTraffic& traffic);
+
 // Sets the groups and the listeners, at most `most_rows` of each, and `omitted`. Those that show trouble come first.
 // It leaves out the agent's own sockets.
 [[nodiscard]] zonequake::NodeConnections group_connections(const NodeTraffic& traffic, std::size_t most_rows);

@@ -10,6 +10,7 @@ namespace zq {
 namespace {
 
 constexpr std::size_t kMostMissingParts = 8;
+constexpr Nanos kUnusedNatInterval = std::chrono::seconds(30);
 
 Result<NetlinkSocket> open_diag_socket(const std::string& netns_path) {
   ZQ_TRY(const UniqueFd netns, open_netns(netns_path));
@@ -75,6 +76,7 @@ zonequake::NodeConnections ConnectionReader::read(const Inventory& inventory) {
   }
   reading.note(add_dropped(reading));
   reading.note(add_translated(reading));
+  needs_nat_ = needs_nat_ || may_need_nat(reading.traffic);
 
   zonequake::NodeConnections sample = group_connections(reading.traffic, most_rows_);
   sample.set_at_mono_ns(to_ns(now));
@@ -129,8 +131,10 @@ Status ConnectionReader::add_namespace(std::uint64_t number, NamespaceSockets ne
 
 Status ConnectionReader::add_translated(Reading& reading) {
   const std::set<Flow> before = std::exchange(translated_, {});
-  if (!tracks_connections()) return {};
+  // The kernel walks the table of the whole machine, which costs more than the rest of a sample.
+  if ((!needs_nat_ && mono_now() < next_nat_check_) || !tracks_connections()) return {};
   ZQ_TRY(const auto connections, list_translated_connections());
+  next_nat_check_ = mono_now() + kUnusedNatInterval;
   for (const TranslatedConnection& connection : connections) {
     if (translated_.size() == kMostSockets) {
       return fail(ErrorCode::kRefused, "cannot read more than {} translated connections", kMostSockets);

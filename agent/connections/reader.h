@@ -43,6 +43,8 @@ class ConnectionReader {
   std::optional<MonoTime> previous_at_;
   std::map<std::uint64_t, KnownSockets> sockets_;  // by Container::netns
   std::set<Flow> translated_;
+  bool needs_nat_ = false;     // may_need_nat() was true for a sample
+  MonoTime next_nat_check_{};  // applies until then
 };
 
 }  // namespace zq

@@ -45,6 +45,15 @@ class GroupedConnections : public testing::Test {
   zonequake::NodeConnections sample_;
 };
 
+TEST_F(GroupedConnections, NeedNatForContainersAndForAllButLocalDns) {
+  EXPECT_TRUE(may_need_nat(traffic_));
+  traffic_.namespaces.pop_back();
+  translate(tcp("127.0.0.1", 40'000, "127.0.0.11", 53), tcp("127.0.0.11", 41'000, "127.0.0.1", 40'000));
+  EXPECT_FALSE(may_need_nat(traffic_));
+  translate(tcp("10.66.0.1", 40'000, "10.96.0.10", 53), tcp("10.66.0.2", 53, "10.66.0.1", 40'000));
+  EXPECT_TRUE(may_need_nat(traffic_));
+}
+
 TEST_F(GroupedConnections, DropsAfterMasqueradingCountForTheContainersSocket) {
   const Flow dialed = tcp("10.90.0.2", 40'000, "10.96.0.1", 80);
   add(kInContainer, "web", dialed, State::kConnecting);
