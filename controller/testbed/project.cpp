@@ -1,6 +1,8 @@
 #include "controller/testbed/project.h"
 
 #include <fcntl.h>
+#include <poll.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -212,6 +214,13 @@ Status leave_project(const State& state) {
   return all;
 }
 
+ProjectControl::ProjectControl(ProjectState state) : state_(std::move(state)) {
+  for (const auto& [node, owner] : state_.networks) {
+    exits_[node].reset(static_cast<int>(::syscall(SYS_pidfd_open, owner.pid, 0)));
+    if (!is_alive(owner)) exits_[node].reset();  // another process may have its PID
+  }
+}
+
 std::vector<Site::ProcessInfo> ProjectControl::status() const {
   std::vector<Site::ProcessInfo> infos;
   for (const ProjectState::Container& container : state_.containers) {
@@ -265,7 +274,9 @@ void ProjectControl::restart(const std::vector<std::string>& nodes) {
 
 Status ProjectControl::check() const {
   for (const auto& [node, owner] : state_.networks) {
-    if (is_alive(owner)) continue;
+    // A run checks this in every turn, and reading /proc costs much more than a poll.
+    pollfd exited{exits_.at(node).get(), POLLIN, 0};
+    if ((exited.fd >= 0 && ::poll(&exited, 1, 0) == 0) || is_alive(owner)) continue;
     return fail(
         ErrorCode::kUnavailable,
         "cannot follow the container {}: it has exited, perhaps because of the fault, and a restart takes it away from "

@@ -5,6 +5,7 @@
 #include <future>
 #include <stop_token>
 
+#include "agent/os/unique_fd.h"
 #include "controller/compose/gaps.h"
 #include "controller/testbed/site.h"
 #include "controller/testbed/state.h"
@@ -37,7 +38,7 @@ Status leave_project(const State& state);
 // background, one after another. The destructor waits for them.
 class ProjectControl {
  public:
-  explicit ProjectControl(ProjectState state) : state_(std::move(state)) {}
+  explicit ProjectControl(ProjectState state);
 
   // Each works like the function of Site.
   [[nodiscard]] std::vector<Site::ProcessInfo> status() const;
@@ -54,7 +55,8 @@ class ProjectControl {
   void revive(const ProjectState::Container& container);
 
   ProjectState state_;
-  std::shared_future<Status> queued_;  // the last command, with the first error
+  std::map<std::string, UniqueFd> exits_;  // by node, a pidfd of the process in `state_.networks`
+  std::shared_future<Status> queued_;      // the last command, with the first error
 };
 
 }  // namespace zq::testbed
