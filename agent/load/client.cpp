@@ -10,10 +10,8 @@
 #include "agent/base/template.h"
 #include "agent/base/text.h"
 #include "agent/jq/expressions.h"
-#include "agent/os/file.h"
+#include "agent/load/program.h"
 #include "agent/probe/cloud_secrets.h"
-#include "agent/probe/login.h"
-#include "agent/probe/workload.h"
 
 namespace zq {
 namespace {
@@ -22,10 +20,7 @@ using nlohmann::json;
 
 // How late a program's reply may be. It covers the start of an interpreter on a busy node.
 constexpr Nanos kReplyGrace = std::chrono::seconds(8);
-constexpr std::size_t kQuotedReply = 120;  // bytes
 constexpr std::int64_t kNanosPerMilli = 1'000'000, kLongestLeaseMs = 86'400'000;
-
-bool returns_value(const json& op) { return op == "read" || op == "read_local" || op == "event"; }
 
 // Translates the workload's calls into requests of the protocol.
 class DescribedClient : public WriteTarget {
@@ -90,56 +85,14 @@ class ProgramClient final : public DescribedClient {
 
  private:
   Result<ClientReply> send(json request) override {
-    Result<ClientReply> reply = exchange(std::move(request));
-    for (const std::string& secret : secrets_)
-      replace_all(reply ? reply->error : reply.error().message, secret, "[redacted]");
+    Result<ClientReply> reply = program_.send(std::move(request), options_.timeout).and_then([this] {
+      return program_.await_reply(options_.timeout + kReplyGrace, options_.stop);
+    });
     if (reply || reply.error().code == ErrorCode::kCancelled) return reply;
-    program_.reset();
     return fail(ErrorCode::kInternal, "{} {}", spec().command(0), reply.error().message);
   }
 
-  // The program's errors are stored with the run, and only the node knows what its secret files contain.
-  void learn_secrets(const std::string& path) {
-    constexpr std::size_t kShortest = 4;
-    std::string text = read_file(path).value_or("");
-    std::ranges::replace_if(text, [](char letter) { return contains(":=\"' \t\r", letter); }, '\n');
-    for (const std::string_view word : lines_of(text)) {
-      if (word.size() >= kShortest) add_once(secrets_, std::string(word));
-    }
-  }
-
-  Result<ClientReply> exchange(json request) {
-    if (!program_) {
-      ZQ_TRY(program_, start());
-    }
-    request["id"] = ++last_id_;
-    request["timeout_ms"] = options_.timeout / std::chrono::milliseconds(1);
-    ZQ_TRY(const std::string line, program_->exchange(request.dump(), options_.timeout + kReplyGrace, options_.stop));
-    return parse_client_reply(line, last_id_, returns_value(request["op"]));
-  }
-
-  Result<Coprocess> start() {
-    SubprocessOptions child{.argv = {spec().command().begin(), spec().command().end()}, .death_signal = SIGKILL};
-    // The agent passes the secret files and the program as descriptors, and their paths in the environment.
-    for (char** variable = environ; *variable != nullptr; ++variable) {
-      const std::string_view path = split(*variable, '=').back();
-      if (!path.starts_with(kDescriptorPath)) continue;
-      const std::string_view name = split(*variable, '=').front();
-      if (name != kClientVariable && name != kCaVariable) learn_secrets(std::string(path));
-      child.kept.push_back(parse_integer<int>(path.substr(kDescriptorPath.size())).value_or(0));
-    }
-    if (const std::string password = from_environment(kPasswordVariable); !password.empty())
-      add_once(secrets_, password);
-    const char* const opened = std::getenv(kClientVariable);
-    if (opened != nullptr && ::access(child.argv[0].c_str(), X_OK) != 0) child.argv[0] = opened;
-    return Coprocess::start(std::move(child)).map_error([](Error error) {
-      return std::move(error).with_context("must be executable for all users");
-    });
-  }
-
-  std::optional<Coprocess> program_;
-  std::vector<std::string> secrets_;
-  std::uint64_t last_id_ = 0;
+  ClientProgram program_{std::vector<std::string>(spec().command().begin(), spec().command().end())};
 };
 
 std::vector<std::string> expressions_of(const zonequake::Client& client) {
@@ -211,32 +164,6 @@ class TemplateClient final : public DescribedClient {
 };
 
 }  // namespace
-
-Result<ClientReply> parse_client_reply(const std::string& line, std::uint64_t id, bool is_read) {
-  const auto expected = [&](const std::string& what) {
-    return fail(ErrorCode::kInput, "printed '{}'; expected {}", to_plain_text(line.substr(0, kQuotedReply)), what);
-  };
-  json object = parse_json(line);
-  if (!object.is_object() || object["id"] != id) return expected(fmt::format("a JSON object with \"id\": {}", id));
-  ClientReply reply;
-  try {
-    read_stored(object["outcome"], reply.outcome);
-  } catch (const std::exception&) {
-    return expected(R"(the "outcome" "ok", "fail" or "unknown")");
-  }
-  if (object["error"].is_string()) object["error"].get_to(reply.error);
-  for (const auto& [key, number] :
-       {std::pair{"revision", &reply.revision}, {"session", &reply.session}, {"lease_ms", &reply.lease_ms}}) {
-    if (object[key].is_null()) continue;
-    if (!object[key].is_number_unsigned() || object[key].get_to(number->emplace()) < 0)
-      return expected(fmt::format("a whole number as \"{}\"", key));
-  }
-  if (!is_read || reply.outcome != OperationOutcome::kOk) return reply;
-  const json value = object.value("value", json(false));
-  if (!value.is_string() && !value.is_null()) return expected("a string or null as \"value\"");
-  if (value.is_string()) value.get_to(reply.value.emplace());
-  return reply;
-}
 
 Result<std::unique_ptr<WriteTarget>> open_client(WriteTargetOptions options) {
   if (options.given.client().command().empty()) return std::make_unique<TemplateClient>(std::move(options));

@@ -34,8 +34,12 @@ Coprocess::Coprocess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd
     : child_(std::move(child)), input_(std::move(input)), output_(std::move(output)), errors_(std::move(errors)) {}
 
 Result<std::string> Coprocess::exchange(std::string line, Nanos timeout, const std::stop_token& stop) {
-  const MonoTime deadline = mono_now() + timeout;
   send(std::move(line));
+  return await_reply(timeout, stop);
+}
+
+Result<std::string> Coprocess::await_reply(Nanos timeout, const std::stop_token& stop) {
+  const MonoTime deadline = mono_now() + timeout;
   while (!stop.stop_requested()) {
     std::array<pollfd, 4> ready = waits();
     (void)::poll(ready.data(), ready.size(), kStopCheckMs);

@@ -28,6 +28,8 @@ class Coprocess {
   void send(std::string line) { unsent_ = std::move(line) + '\n'; }
   Result<std::optional<std::string>> receive();
   [[nodiscard]] std::array<pollfd, 4> waits() const;
+  // Does the rest of exchange() after send().
+  Result<std::string> await_reply(Nanos timeout, const std::stop_token& stop);
 
   // After an error, returns the signal that killed the child, or 0.
   [[nodiscard]] int killed_by() const { return child_.killed_by(); }

@@ -25,9 +25,9 @@ constexpr std::size_t kMaxErrorText = 4096;  // bytes of stderr kept for error m
 
 class ExecAttempt : public Attempt {
  public:
-  ExecAttempt(const zonequake::ExecProbe& probe, Subprocess child, UniqueFd out, UniqueFd errors)
-      : program_(probe.argv(0)),
-        unprivileged_(probe.unprivileged()),
+  ExecAttempt(const SubprocessOptions& options, Subprocess child, UniqueFd out, UniqueFd errors)
+      : program_(options.argv.front()),
+        unprivileged_(options.unprivileged),
         child_(std::move(child)),
         out_(std::move(out)),
         errors_(std::move(errors)) {}
@@ -74,26 +74,23 @@ class ExecAttempt : public Attempt {
   std::string error_text_;
 };
 
-Result<std::unique_ptr<Attempt>> start_command(const zonequake::ExecProbe& probe) {
-  const std::vector<std::string> command_line{probe.argv().begin(), probe.argv().end()};
-  if (command_line.empty() || command_line.front().empty()) return fail(ErrorCode::kInput, "the probe has no command");
+Result<std::unique_ptr<Attempt>> spawn_command(SubprocessOptions options) {
+  if (options.argv.empty() || options.argv.front().empty()) return fail(ErrorCode::kInput, "the probe has no command");
   ZQ_TRY(const UniqueFd input, open_file("/dev/null", O_RDONLY));
   ZQ_TRY(Pipe out, pipe_from_child());
   ZQ_TRY(Pipe errors, pipe_from_child());
-  SubprocessOptions options{.argv = command_line, .group = SubprocessOptions::Group::kNew};
-  std::vector<UniqueFd> certificates;
-  if (probe.unprivileged()) {
-    options = unprivileged_child(command_line);
-    ZQ_TRY(certificates, pass_login(probe.login(), options));
-  }
   options.stdio = {input.get(), out.write.get(), errors.write.get()};
+  options.group = SubprocessOptions::Group::kNew;
   ZQ_TRY(Subprocess child, Subprocess::start(options));
-  return std::make_unique<ExecAttempt>(probe, std::move(child), std::move(out.read), std::move(errors.read));
+  return std::make_unique<ExecAttempt>(options, std::move(child), std::move(out.read), std::move(errors.read));
 }
 
 std::unique_ptr<Attempt> run_command(const zonequake::ExecProbe& probe) {
-  auto attempt = start_command(probe);
-  return attempt ? std::move(*attempt) : start_known(failed_result(attempt.error().message));
+  const std::vector<std::string> command_line{probe.argv().begin(), probe.argv().end()};
+  if (!probe.unprivileged()) return start_command({.argv = command_line});
+  SubprocessOptions options = unprivileged_child(command_line);
+  const Result<std::vector<UniqueFd>> certificates = pass_login(probe.login(), options);
+  return certificates ? start_command(std::move(options)) : start_known(failed_result(certificates.error().message));
 }
 
 std::unique_ptr<Attempt> run_command_at(zonequake::ExecProbe probe, const IpAddress& address) {
@@ -130,6 +127,11 @@ class ExecAtHost : public Attempt {
 };
 
 }  // namespace
+
+std::unique_ptr<Attempt> start_command(SubprocessOptions options) {
+  auto attempt = spawn_command(std::move(options));
+  return attempt ? std::move(*attempt) : start_known(failed_result(attempt.error().message));
+}
 
 std::unique_ptr<Attempt> start_exec(const zonequake::ExecProbe& probe, const PinnedNames& names) {
   if (probe.host().empty()) return run_command(probe);

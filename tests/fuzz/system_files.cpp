@@ -1,6 +1,6 @@
 // Fuzzes system files, their test cases, the replies of client programs and the operations in a workload's report.
 #include "agent/base/json.h"
-#include "agent/load/client.h"
+#include "agent/load/program.h"
 #include "controller/systems/described/trial.h"
 #include "tests/fuzz/fuzz.h"
 
