@@ -109,7 +109,7 @@ std::vector<Suspect> likeliest_suspects(const FailureScene& scene, std::span<con
 std::vector<FailedRequest> failures_in_scene(const FailureScene& scene, std::vector<FailedRequest> examples) {
   std::erase_if(examples, [&](const FailedRequest& example) {
     const MonoTime at = mono_from_ns(example.at_mono_ns);
-    return example.service != scene.service || scene.stage.lost.contains(example.node) || at < scene.from ||
+    return example.service != scene.service || !scene.stage.counts(example.node) || at < scene.from ||
            at >= scene.until;
   });
   return examples;

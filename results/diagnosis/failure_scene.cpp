@@ -83,7 +83,7 @@ void find_failing_time(FailureScene& scene, std::span<const RequestInterval> req
   const auto failures_since = [&](MonoTime from) {
     std::map<double, MonoTime> sums{{0.0, scene.until}};
     for (const RequestInterval& interval : requests) {
-      if (interval.service != scene.service || scene.stage.lost.contains(interval.node)) continue;
+      if (interval.service != scene.service || !scene.stage.counts(interval.node)) continue;
       if (interval.until() <= from || interval.from() >= scene.until) continue;
       sums.try_emplace(sums.rbegin()->first + static_cast<double>(interval.failed()), interval.until());
     }

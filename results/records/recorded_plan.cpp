@@ -72,6 +72,7 @@ RecordedFault read_fault(const PlanObject& stored) {
   stored.read("from_ns", fault.from_ns);
   stored.read("until_ns", fault.until_ns);
   stored.read_optional("lost", fault.lost);
+  stored.read_optional("degraded", fault.degraded);
   stored.read_optional("is_partial", fault.is_partial);
   return fault;
 }
@@ -127,6 +128,7 @@ PlannedService read_planned_service(const PlanObject& stored) {
                                .zone = client.get("zone"),
                                .fresh_rate = client.get<double>("fresh_rate"),
                                .kept_rate = client.get<double>("kept_rate")});
+    client.read_optional("sessions", service.clients.back().sessions);
   }
   return service;
 }

@@ -26,6 +26,7 @@ struct RecordedFault {
   std::int64_t from_ns = 0, until_ns = 0;
   std::set<std::string> lost = {};  // the nodes whose clients and instances do not count; "" is the controller
   bool is_partial = false;
+  std::set<std::string> degraded = {};  // the nodes whose clients do not count, although their instances do
 };
 
 // A node fault or hook; see ProcessStep.

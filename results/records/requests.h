@@ -29,6 +29,7 @@ struct Objective {
 struct PlannedClient {
   std::string node, zone;
   double fresh_rate = 0, kept_rate = 0;  // requests a second; a kind of connection with 0 has no intervals
+  unsigned sessions = 0;                 // that share `kept_rate`; runs of 0.3 did not count by session
 
   [[nodiscard]] double rate() const { return fresh_rate + kept_rate; }
 };
@@ -39,7 +40,7 @@ struct PlannedService {
   Objective objective = {};
   std::vector<PlannedClient> clients = {};
 
-  [[nodiscard]] double rate() const;  // of all clients
+  [[nodiscard]] double rate() const;  // of all clients; during a fault, of those that count
 };
 
 // The outcomes of the requests that one client scheduled on one kind of connection during one kRequestInterval. Empty
@@ -51,11 +52,15 @@ struct RequestInterval {
   std::int64_t from_mono_ns = 0;
   std::uint32_t ok = 0;
   std::uint32_t wrong = 0;      // a response in time, with the wrong status, body or exit code
-  std::uint32_t timed_out = 0;  // also while it waited for a kept-alive connection
+  std::uint32_t timed_out = 0;  // also because its session still waited for an earlier response
   std::uint32_t errors = 0;     // of the name, the connection or TLS
   std::uint32_t unknown = 0;    // our client could not send it, or read its response, in time
   // RequestLatencies::packed() of the successes, measured from their scheduled times.
   std::vector<std::uint32_t> latencies = {};
+  // The known outcomes of kept requests by the number of their session, without trailing zeros.
+  std::vector<std::uint32_t> ok_by_session = {}, failed_by_session = {};
+  // The age of the oldest request that had missed its deadline and still had no response. Clients watch only a few.
+  std::int64_t hanging_ns = 0;
 
   [[nodiscard]] std::uint64_t failed() const { return std::uint64_t{wrong} + timed_out + errors; }
   [[nodiscard]] MonoTime from() const { return mono_from_ns(from_mono_ns); }
@@ -70,8 +75,8 @@ enum class FailureCause {
   kConnection,
   kName,
   kTls,
-  kNotSent,   // why a request is unknown
-  kDeadPeer,  // not a request: the client closed a kept-alive connection whose peer acknowledged nothing
+  kNotSent,  // why a request is unknown
+  kDeadPeer,
 };
 [[nodiscard]] std::string_view to_string(FailureCause cause);
 // Reads the result of to_string() for the store, which catches the exception for any other name.
@@ -81,7 +86,7 @@ void read_stored(const std::string& name, FailureCause& cause);
 struct FailedRequest {
   std::string service, node;
   bool kept = false;
-  std::int64_t at_mono_ns = 0;  // when the request was scheduled, or the connection closed
+  std::int64_t at_mono_ns = 0;  // when the request was scheduled
   FailureCause cause = FailureCause::kResponse;
   std::int32_t status = 0;  // kResponse: the HTTP status or exit code
   std::string peer = {};    // "ADDRESS:PORT", if known

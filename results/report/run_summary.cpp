@@ -214,7 +214,7 @@ std::string how_to_decide(const RunReport& report, const ReportModel& model) {
   if (met_nothing(report)) {
     return "Add a workload whose traffic matches the fault, and run it again.";
   }
-  for (const VerdictCode code : {VerdictCode::kStillFailing, VerdictCode::kTooFewRequests, VerdictCode::kNotObserved}) {
+  for (const VerdictCode code : {VerdictCode::kPhaseTooShort, VerdictCode::kNotObserved}) {
     if (model.reason.empty() && has_verdict_code(report, code)) return std::string(info_of(code).remedy);
   }
   if (has_verdict_code(report, VerdictCode::kAssumption)) {

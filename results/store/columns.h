@@ -93,11 +93,19 @@ template <>
 struct RecordTable<RequestInterval> {
   using R = RequestInterval;
   static constexpr std::string_view kName = "requests", kOrder = "from_mono_ns, service, node, kept";
-  static constexpr std::tuple kColumns{
-      Column{"service", &R::service},           Column{"node", &R::node},     Column{"kept", &R::kept},
-      Column{"from_mono_ns", &R::from_mono_ns}, Column{"ok", &R::ok},         Column{"wrong", &R::wrong},
-      Column{"timed_out", &R::timed_out},       Column{"errors", &R::errors}, Column{"unknown", &R::unknown},
-      Column{"latencies", &R::latencies}};
+  static constexpr std::tuple kColumns{Column{"service", &R::service},
+                                       Column{"node", &R::node},
+                                       Column{"kept", &R::kept},
+                                       Column{"from_mono_ns", &R::from_mono_ns},
+                                       Column{"ok", &R::ok},
+                                       Column{"wrong", &R::wrong},
+                                       Column{"timed_out", &R::timed_out},
+                                       Column{"errors", &R::errors},
+                                       Column{"unknown", &R::unknown},
+                                       Column{"latencies", &R::latencies},
+                                       Column{"ok_by_session", &R::ok_by_session},
+                                       Column{"failed_by_session", &R::failed_by_session},
+                                       Column{"hanging_ns", &R::hanging_ns}};
 };
 
 template <>

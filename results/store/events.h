@@ -25,6 +25,7 @@ enum class EventKind {
   kBound,            // A time limit was derived from the live cluster's timeouts.
   kExternalTraffic,  // Traffic of addresses that belong to no node passed during a fault.
   kEarlyEnd,         // A phase was shortened because its outcome was decided.
+  kOtherPage,        // A service's requests ended on another page than its URL names, already in the baseline.
   // A [[signal]] had no data at the run's end, or was unhealthy before the first fault or at the
   // planned end. The node is the one that queried it; the text names the signal and the cause.
   kSilent,

@@ -8,7 +8,7 @@ namespace zq {
 ZQ_MEMBERS(RunResult, proofs, invariants, services, apps)
 
 ZQ_MEMBERS(RecordedFault, kind, phase, index, packets, processes, nodes, hit, requests, sides, from_ns, until_ns, lost,
-           is_partial)
+           is_partial, degraded)
 ZQ_MEMBERS(RunFinding, code, text, node, phase, fault)
 
 // ZQ_MEMBERS cannot bind a struct that adds members to a base, nor private members.
@@ -29,10 +29,10 @@ ZQ_MEMBERS(Operation, system, node, sequence, kind, key, value, old, outcome, er
 ZQ_MEMBERS(ServiceResult, service, stages)
 ZQ_MEMBERS(PlannedService, name, target, objective, clients)
 ZQ_MEMBERS(Objective, recover_within, success, timeout, rejoin_within)
-ZQ_MEMBERS(PlannedClient, node, zone, fresh_rate, kept_rate)
+ZQ_MEMBERS(PlannedClient, node, zone, fresh_rate, kept_rate, sessions)
 ZQ_MEMBERS(StageResult, stage, outcome, requests, failed, unknown, recovered_after, p99, miss, judged_from, judged,
-           missed_at, failing, unobserved, outage)
-ZQ_MEMBERS(ServiceStage, from, until, has_fault, lost, is_undisturbed)
+           missed_at, failing, unobserved, outage, failing_sessions, sessions, hanging, uncounted)
+ZQ_MEMBERS(ServiceStage, from, until, has_fault, lost, is_undisturbed, degraded)
 ZQ_MEMBERS(RequestCount, requests, failed)
 ZQ_MEMBERS(ClientGroup, zone, kept)
 

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cmath>
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
@@ -17,14 +18,14 @@
 namespace zq {
 namespace {
 
-constexpr std::size_t kDeadPeersNamed = 3;
+constexpr int kHangInTimeouts = 3;
 constexpr std::int64_t kMostTrafficSteps = 2000;  // about one for each pixel of the page
 
 std::set<std::string> zones_without_clients(const PlannedService& service, const ServiceStage& stage) {
   std::set<std::string> zones;
   for (const PlannedClient& client : service.clients) zones.insert(client.zone);
   for (const PlannedClient& client : service.clients) {
-    if (!stage.lost.contains(client.node)) zones.erase(client.zone);
+    if (stage.counts(client.node)) zones.erase(client.zone);
   }
   return zones;
 }
@@ -42,18 +43,18 @@ StageRow row_of_stage(const RunReport& report, const ServiceResult& of, const St
   return row;
 }
 
-// Returns "b1 to 10.0.0.1:80" for the connections that the clients closed, except those of lost clients.
-std::vector<std::string> dead_connections(const RunReport& report, const ServiceSummary& summary) {
-  std::vector<std::string> names;
-  for (const FailedRequest& closed : report.failed_requests) {
-    if (closed.cause != FailureCause::kDeadPeer || closed.service != summary.service.name) continue;
-    const MonoTime at = mono_from_ns(closed.at_mono_ns);
-    const bool was_lost = std::ranges::any_of(summary.rows, [&](const StageRow& row) {
-      return row.result.stage.from <= at && row.result.stage.lost.contains(closed.node);
-    });
-    if (!was_lost) add_once(names, describe_service_client(closed.node) + " to " + to_plain_text(closed.peer));
+// Returns the requests a second that the clients sent and that counted during the faults, if those fell short of the
+// planned rate by more than their random times explain. Otherwise returns that rate.
+double tested_rate(const ServiceResult& of) {
+  constexpr double kLeastShare = 0.9;
+  double sent = 0, seconds = 0;
+  for (const StageResult& result : of.stages) {
+    if (!result.stage.has_fault) continue;
+    sent += static_cast<double>(result.requests);
+    seconds += to_seconds(result.stage.until - result.stage.from);
   }
-  return names;
+  const bool fell_short = sent + 1 < kLeastShare * of.service.rate() * seconds;
+  return fell_short ? std::round(10 * sent / seconds) / 10 : of.service.rate();
 }
 
 nlohmann::json stage_row_json(const StageRow& row) {
@@ -70,6 +71,9 @@ nlohmann::json stage_row_json(const StageRow& row) {
           {"requests", result.requests},
           {"failed", result.failed},
           {"unknown", result.unknown},
+          {"uncounted_requests", result.uncounted.requests},
+          {"uncounted_failed", result.uncounted.failed},
+          {"hanging_ns", result.hanging.count()},
           {"recovered_after_ns", in_ns(result.recovered_after)},
           {"p99_ns", in_ns(result.p99)},
           {"when", row.when},
@@ -97,19 +101,33 @@ std::vector<ServiceSummary> summarize_services(const RunReport& report) {
   std::vector<ServiceSummary> all;
   for (const ServiceResult& result : report.result.services) {
     const PlannedService& service = result.service;
-    all.push_back({service, fmt::format("{} must {}", service.name, describe_objective(service)), {}});
+    all.push_back({service,
+                   fmt::format("At {:g} requests a second, {} must {}", tested_rate(result), service.name,
+                               describe_objective(service)),
+                   {}});
     for (const StageResult& stage : result.stages) all.back().rows.push_back(row_of_stage(report, result, stage));
   }
   return all;
 }
 
 std::vector<std::string> service_remarks(const RunReport& report, std::span<const ServiceSummary> services) {
-  std::vector<std::string> remarks, hung;
+  std::vector<std::string> remarks, hung, uncounted;
+  Nanos longest_hang{};
   for (const ServiceSummary& summary : services) {
-    RequestCount expected;
+    RequestCount expected, elsewhere;
     for (const StageRow& row : summary.rows) {
-      if (row.is_expected) expected = {expected.requests + row.result.requests, expected.failed + row.result.failed};
+      if (row.is_expected) expected += {row.result.requests, row.result.failed};
+      elsewhere += row.result.uncounted;
+      // A failure says more than this warning, and a response that is a little late is no hang.
+      if (row.result.outcome != ObjectiveOutcome::kMet ||
+          row.result.hanging < kHangInTimeouts * summary.service.objective.timeout)
+        continue;
+      add_once(hung, summary.service.name);
+      longest_hang = std::max(longest_hang, row.result.hanging);
     }
+    if (elsewhere.requests > 0)
+      uncounted.push_back(
+          fmt::format("{} {:.0f}%", summary.service.name, std::floor(100 * (1 - elsewhere.failed_share()))));
     if (expected.failed > 0) {
       remarks.push_back(fmt::format("EXPECTED OUTAGE: {} failed {} requests during the fault", summary.service.name,
                                     describe_failed(expected)));
@@ -119,20 +137,17 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
       remarks.push_back(fmt::format("Note: {} was measured on {} of {} nodes; its `from` chooses them", service.name,
                                     service.clients.size(), report.nodes.size()));
     }
-    std::vector<std::string> dead = dead_connections(report, summary);
-    if (dead.empty()) continue;
-    if (is_service_of_app(report.plan.apps, service.name)) {
-      hung.push_back(service.name);
-      continue;
-    }
-    remarks.push_back(fmt::format("Note: clients of {} closed dead connections, on which yours may hang: {}",
-                                  summary.service.name, join_first(std::move(dead), kDeadPeersNamed)));
+  }
+  for (const EventRecord& event : report.events) {
+    if (event.kind == EventKind::kOtherPage) remarks.push_back("Warning: " + event.text);
   }
   if (!hung.empty()) {
     remarks.push_back(fmt::format(
-        "Note: open connections to lost {}s of {} hung until our clients closed them; yours may hang for longer",
-        report.plan.apps.front().unit(), some_names(std::move(hung))));
+        "Warning: {} left connections hanging for {} or more; if your callers have no timeout, set `wait_forever`",
+        some_names(std::move(hung)), rounded(longest_hang)));
   }
+  if (!uncounted.empty())
+    remarks.push_back("Not counted: availability inside the affected zone: " + some_names(std::move(uncounted)));
   return remarks;
 }
 

@@ -27,9 +27,10 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
      "The evidence names the series. Make its probe work, or select only the nodes that can report "
      "it; `tolerate` also covers short gaps."},
     {"phase-too-short", VerdictKind::kInconclusive,
-     "The phase ended before the bound, or before the condition was observed for long enough.",
+     "The phase ended before the bound, or before the condition or a service was observed for long enough.",
      "Make the phase longer than `within` plus `for` and some probe periods, or extend the "
-     "expectation to a later phase with `through`."},
+     "expectation to a later phase with `through`. For a service, write `lasts = \"recover_max + 30s\"`, or raise "
+     "its `rate`."},
     {"already-true", VerdictKind::kRefuted,
      "The condition of a `once` was true before its phase, so the fault cannot have caused it.",
      "Check the condition and its selectors. Use `always` or `eventually` for a state that lasts."},
@@ -52,14 +53,8 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
      "A service did not recover in time, or too many of its requests failed afterwards.",
      "The evidence names the clients and a typical error. Check the service's logs at that time. If the fault must "
      "cause an outage, set `expects_outage` in the experiment."},
-    {"still-failing", VerdictKind::kInconclusive,
-     "A fault or the run ended during an outage of a service, before that had missed its objective.",
-     "Make the phase longer, as with `lasts = \"recover_max + 30s\"`, or lower the service's `recover_within`."},
-    {"too-few-requests", VerdictKind::kInconclusive,
-     "The clients sent too few requests to decide whether a service met its objective.",
-     "Make the phase longer, or raise the service's `rate`."},
     {"not-observed", VerdictKind::kInconclusive,
-     "All clients of a service were on lost nodes, or one did not send or report its requests.",
+     "No client of a service counted, or the requests that were not sent or reported could change the result.",
      "Place clients in other zones with `from`, or check the load and the agent of the node that the evidence names."},
     {"pods-not-ready", VerdictKind::kRefuted,
      "A workload lacked ready pods on the surviving nodes, or they kept restarting, after its time to recover.",

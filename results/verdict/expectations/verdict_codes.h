@@ -27,8 +27,6 @@ enum class VerdictCode {
   kFaultUnproven,
   kNotEvaluated,
   kObjectiveMissed,
-  kStillFailing,
-  kTooFewRequests,
   kNotObserved,
   kPodsNotReady,
   kBrokenBefore,

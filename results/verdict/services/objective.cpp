@@ -13,142 +13,116 @@ constexpr std::uint64_t kFewestRequests = 50;
 // An outage in this last part of a stage prevents a pass, because its length is unknown.
 constexpr Nanos kEndOfStage = std::chrono::seconds(2);
 
-// Returns whether the stage follows a heal, and its clients were failing until then. They may have been lost ones.
-bool begins_in_outage(const PlannedService& service, const ServiceStage& stage,
-                      std::span<const RequestInterval> requests) {
-  if (stage.has_fault || stage.is_undisturbed) return false;
-  const Nanos length = kEndOfStage + service.objective.timeout;  // the heal may have saved the last requests
-  const ServiceStage before{.from = stage.from - length, .until = stage.from, .lost = stage.lost};
-  return StageRequests(service, before, requests).counts().first_outage({0, slots_in(length)}).has_value();
+std::size_t deadline_of(const Objective& objective, const ServiceStage& stage) {
+  return stage.is_undisturbed ? 0 : slots_in(objective.time_to_recover(stage.has_fault));
 }
 
+// Judges a stage under one assumption about its unknown requests.
 class StageJudge {
  public:
-  StageJudge(const PlannedService& service, const ServiceStage& stage, std::span<const RequestInterval> requests)
-      : requests_(service, stage, requests),
-        counts_(requests_.counts()),
-        needed_(stage.is_undisturbed ? kFewestRequests : requests_needed(service.objective)),
-        deadline_(stage.is_undisturbed ? 0 : slots_in(service.objective.time_to_recover(stage.has_fault))),
-        end_(requests_.judged_until()),
-        outage_(outage_before_deadline(begins_in_outage(service, stage, requests))),
-        result_(requests_.totals()) {
-    result_.unobserved = requests_.unobserved();
+  StageJudge(const Objective& objective, const StageRequests& requests, UnknownRequests unknown)
+      : requests_(requests),
+        unknown_(unknown),
+        budget_(objective),
+        result_(requests.totals()),
+        needed_(result_.stage.is_undisturbed ? kFewestRequests : requests_needed(objective)),
+        deadline_(deadline_of(objective, result_.stage)) {
+    for (const SlotRange outage : outages_) {
+      if (outage.from < deadline_) recovery_ = outage.until;
+      result_.outage += (is_over(outage.until) ? time_of(outage.until) : result_.stage.until) - time_of(outage.from);
+    }
   }
 
   StageResult judge() && {
-    if (has_recovered_in_time() && counts_.misses(since(outage_->until))) {
-      miss(ObjectiveMiss::kRelapse, since(outage_->until));
-    } else if (is_overdue()) {
-      const bool lasted = outage_->is_over && !counts_.misses(since(outage_->until));
-      miss(lasted ? ObjectiveMiss::kLate : ObjectiveMiss::kNoRecovery, {deadline_, lasted ? outage_->until : end_});
-      if (lasted) set_recovery(outage_->until);
-    } else if (counts_.misses(since(deadline_))) {
-      miss(has_recovered_in_time() ? ObjectiveMiss::kRelapse : ObjectiveMiss::kShare, since(deadline_));
+    const GroupedRequests measured = requests_.since(deadline_, unknown_);
+    const bool is_late =
+        recovery_ > deadline_ && budget_.dense_start(std::span(slots_).subspan(deadline_, recovery_ - deadline_));
+    if (is_late || budget_.is_spent(measured.total) || any_fails(measured)) {
+      describe_miss(measured, is_late);
     } else {
-      judge_without_miss();
+      judge_without_miss(measured);
     }
-    result_.outage = total_outage();
     return std::move(result_);
   }
 
-  // Returns whether no requests up to `until` can make up for the failures so far.
-  [[nodiscard]] bool is_beyond_repair(MonoTime until) const {
-    const auto is_spent = [&](std::size_t from) {
-      return counts_.misses_among(since(from), requests_.most_requests_in(until - time_of(from)));
-    };
-    if (is_spent(deadline_)) return true;
-    // Requests that are reported late could still move the recovery.
-    return result_.unobserved.empty() && has_recovered_in_time() && is_spent(outage_->until);
-  }
-
  private:
-  [[nodiscard]] SlotRange since(std::size_t slot) const { return {slot, end_}; }
   [[nodiscard]] MonoTime time_of(std::size_t slot) const { return result_.stage.from + length_of_slots(slot); }
-
-  [[nodiscard]] std::optional<ServiceOutage> outage_before_deadline(bool began_earlier) const {
-    const std::optional<ServiceOutage> outage = counts_.first_outage(since(0));
-    // Clients that the heal helped at once have recovered too, so their next outage is a relapse.
-    if (began_earlier && outage && was_healthy_until(outage->from)) return ServiceOutage{{0, 0}, true};
-    return outage && outage->from < deadline_ ? outage : std::nullopt;
-  }
-  [[nodiscard]] bool was_healthy_until(std::size_t slot) const {
-    const SlotRange range{0, slot};
-    return slot >= slots_in(kHealthAfterOutage) && counts_.total(range).requests >= needed_ && counts_.holds(range);
-  }
-  [[nodiscard]] bool has_recovered_in_time() const {
-    return outage_ && outage_->is_over && outage_->until <= deadline_;
-  }
-  [[nodiscard]] bool is_overdue() const { return outage_ && counts_.misses({deadline_, outage_->until}); }
-
-  [[nodiscard]] Nanos total_outage() const {
-    Nanos sum{};
-    for (auto outage = counts_.first_outage(since(0)); outage; outage = counts_.first_outage(since(outage->until))) {
-      // The last requests of a stage are not judged.
-      if (end_ - outage->until < slots_in(kEndOfStage)) return sum + (result_.stage.until - time_of(outage->from));
-      sum += length_of_slots(outage->until - outage->from);
-    }
-    return sum;
+  [[nodiscard]] bool is_over(std::size_t outage_end) const {
+    return outage_end + slots_in(kEndOfStage) <= slots_.size();
   }
 
-  [[nodiscard]] bool ends_in_outage() const {
-    return counts_.first_outage(since(end_ - std::min(end_, slots_in(kEndOfStage)))).has_value();
+  // Takes the requests of one group or session.
+  [[nodiscard]] bool fails(RequestCount count) const {
+    return budget_.is_spent_by_group(count, requests_.groups().size() + result_.sessions);
   }
 
-  // Returns the slot from which the share must hold. Failures without a clear end get the whole time to recover.
-  [[nodiscard]] std::size_t start_of_measuring() const {
-    if (has_recovered_in_time()) return outage_->until;
-    return counts_.holds(since(0)) ? 0 : deadline_;
+  [[nodiscard]] bool any_fails(const GroupedRequests& counts) const {
+    const auto is_failing = [this](RequestCount count) { return fails(count); };
+    return std::ranges::any_of(counts.groups, is_failing) || std::ranges::any_of(counts.sessions, is_failing);
   }
 
-  void judge_without_miss() {
-    const SlotRange range = since(start_of_measuring());
-    set_judged(range.from < end_ ? range : since(0));
-    if (requests_.groups().empty() || !result_.unobserved.empty()) {
-      result_.outcome = ObjectiveOutcome::kNotObserved;
-    } else if (ends_in_outage() || (range.from >= end_ && counts_.misses(since(0)))) {
+  [[nodiscard]] bool is_proof(const GroupedRequests& counts) const {
+    const auto was_served = [](RequestCount count) { return count.failed < count.requests; };
+    return counts.total.requests >= needed_ && budget_.allows(counts.total) && !any_fails(counts) &&
+           std::ranges::all_of(counts.groups, was_served) && std::ranges::all_of(counts.sessions, was_served);
+  }
+
+  // The requests between the recovery and the deadline cannot cause a miss, but they can complete the proof.
+  void judge_without_miss(const GroupedRequests& measured) {
+    const std::size_t recovery = std::min(recovery_, deadline_);
+    const GroupedRequests recovered = requests_.since(recovery, unknown_);
+    set_judged(recovery, recovered);
+    if (!outages_.empty() && !is_over(outages_.back().until)) {
       result_.outcome = ObjectiveOutcome::kStillFailing;
-    } else if (is_proven(range)) {
+      set_judged(outages_.back().from, requests_.since(outages_.back().from, unknown_));
+    } else if (is_proof(measured) || (budget_.allows(measured.total) && is_proof(recovered))) {
       result_.outcome = ObjectiveOutcome::kMet;
-      set_recovery(outage_ ? std::min(outage_->until, deadline_) : range.from);
+      set_recovery(recovery);
     } else {
       result_.outcome = ObjectiveOutcome::kTooFewRequests;
     }
   }
 
-  [[nodiscard]] bool is_proven(SlotRange range) const {
-    return counts_.total(range).requests >= needed_ && counts_.each_group_succeeds(range) && counts_.holds(range) &&
-           counts_.holds(since(deadline_));
-  }
-
-  void miss(ObjectiveMiss how, SlotRange range) {
+  void describe_miss(const GroupedRequests& measured, bool is_late) {
     result_.outcome = ObjectiveOutcome::kMissed;
-    result_.miss = how;
-    set_judged(range);
-    const auto later = is_overdue() ? std::nullopt : counts_.first_outage(range);
-    result_.missed_at = time_of(later ? later->from : range.from);
-    const std::vector<ClientGroup>& groups = requests_.groups();
-    for (std::size_t i = 0; i < groups.size(); ++i) {
-      if (counts_.group_misses(i, range)) result_.failing.push_back(groups[i]);
+    result_.missed_at = time_of(deadline_);
+    set_judged(deadline_, measured);
+    if (!is_late) {
+      result_.miss = ObjectiveMiss::kShare;
+      const auto later = std::ranges::lower_bound(outages_, deadline_, {}, &SlotRange::from);
+      if (later != outages_.end()) result_.missed_at = time_of(later->from);
+    } else if (is_over(recovery_) && budget_.allows(requests_.since(recovery_, unknown_).total)) {
+      result_.miss = ObjectiveMiss::kLate;
+      set_recovery(recovery_);
+    } else {
+      result_.miss = ObjectiveMiss::kNoRecovery;
     }
-    if (result_.failing.size() == groups.size()) result_.failing.clear();
+    for (std::size_t i = 0; i < measured.groups.size(); ++i) {
+      if (fails(measured.groups[i])) result_.failing.push_back(requests_.groups()[i]);
+    }
+    if (result_.failing.size() == measured.groups.size()) result_.failing.clear();
+    for (const RequestCount session : measured.sessions) result_.failing_sessions += fails(session) ? 1U : 0U;
   }
 
-  void set_judged(SlotRange range) {
-    result_.judged_from = time_of(range.from);
-    result_.judged = counts_.total(since(range.from));
+  void set_judged(std::size_t from, const GroupedRequests& counts) {
+    result_.judged_from = time_of(from);
+    result_.judged = counts.total;
   }
 
   void set_recovery(std::size_t slot) {
     result_.recovered_after = length_of_slots(slot);
-    result_.p99 = requests_.latency(since(slot), 0.99);
+    result_.p99 = requests_.latency(slot, 0.99);
   }
 
-  const StageRequests requests_;
-  const RequestCounts counts_;
-  const std::uint64_t needed_;
-  const std::size_t deadline_, end_;  // slots; the stage may end before the time to recover does
-  const std::optional<ServiceOutage> outage_;
+  const StageRequests& requests_;
+  const UnknownRequests unknown_;
+  const ErrorBudget budget_;
+  const std::vector<RequestCount> slots_ = requests_.by_slot(unknown_);
+  const std::vector<SlotRange> outages_ = budget_.outages(slots_);
   StageResult result_;
+  const std::uint64_t needed_;
+  const std::size_t deadline_;  // a slot; the stage may end before it
+  std::size_t recovery_ = 0;    // the end of the last outage that began before the deadline
 };
 
 // Joins each loss of nodes with its repetitions in the following phases, so that a new phase gives no new time to
@@ -171,7 +145,6 @@ std::vector<RecordedFault> without_repetitions(std::span<const RecordedFault> fa
 }  // namespace
 
 std::uint64_t requests_needed(const Objective& objective) {
-  if (objective.success >= 1) return kFewestRequests;  // no number proves 100 %, so it means that none may fail
   // The objective allows half a failure among them, as 99 % does among kFewestRequests.
   return std::max(kFewestRequests, static_cast<std::uint64_t>(std::llround(0.5 / (1 - objective.success))));
 }
@@ -184,7 +157,8 @@ std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, 
   for (const RecordedFault& fault : without_repetitions(faults)) {
     const MonoTime from = start + Nanos{fault.from_ns};
     if (from >= std::min(healed, end)) continue;
-    in_force.push_back({from, std::min({start + Nanos{fault.until_ns}, healed, end}), true, fault.lost});
+    in_force.push_back(
+        {from, std::min({start + Nanos{fault.until_ns}, healed, end}), true, fault.lost, false, fault.degraded});
     edges.insert({from, in_force.back().until});
   }
   std::vector<ServiceStage> stages;
@@ -196,6 +170,7 @@ std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, 
       if (fault.until <= stage.from) continue;
       stage.has_fault = true;
       stage.lost.insert(fault.lost.begin(), fault.lost.end());
+      stage.degraded.insert(fault.degraded.begin(), fault.degraded.end());
     }
     stages.push_back(std::move(stage));
   }
@@ -204,7 +179,16 @@ std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, 
 
 StageResult judge_stage(const PlannedService& service, const ServiceStage& stage,
                         std::span<const RequestInterval> requests) {
-  return StageJudge(service, stage, requests).judge();
+  const StageRequests counted(service, stage, requests);
+  if (counted.groups().empty()) return counted.totals();
+  StageResult result = StageJudge(service.objective, counted, UnknownRequests::kLeftOut).judge();
+  result.unobserved = counted.clients_with_unknown(0);
+  if (result.outcome == ObjectiveOutcome::kMissed || result.unobserved.empty()) return result;
+  if (StageJudge(service.objective, counted, UnknownRequests::kFailed).judge().outcome != result.outcome) {
+    result.outcome = ObjectiveOutcome::kNotObserved;
+    result.recovered_after.reset();
+  }
+  return result;
 }
 
 StageResult judge_baseline(const PlannedService& service, MonoTime from, MonoTime until,
@@ -217,7 +201,13 @@ bool is_certain_to_miss(const PlannedService& service, const ServiceStage& stage
   // If the stage ended now, the requests of the last `timeout` might not be judged.
   ServiceStage so_far = stage;
   so_far.until = std::min(now, stage.until) - service.objective.timeout;
-  return StageJudge(service, so_far, requests).is_beyond_repair(stage.until);
+  const std::size_t deadline = deadline_of(service.objective, stage);
+  RequestCount at_best = StageRequests(service, so_far, requests).since(deadline, UnknownRequests::kLeftOut).total;
+  // Each of a client's two streams has one request at a random time in each period, and so up to two at the edges.
+  const double seconds = std::max(to_seconds(stage.until - stage.from - length_of_slots(deadline)), 0.0);
+  at_best.requests =
+      std::max(at_best.requests, static_cast<std::uint64_t>(service.rate() * seconds) + 4 * service.clients.size());
+  return ErrorBudget(service.objective).is_spent(at_best);
 }
 
 ServiceResult judge_service(const PlannedService& service, std::span<const ServiceStage> stages,

@@ -19,8 +19,12 @@ namespace zq {
 struct ServiceStage {
   MonoTime from, until;
   bool has_fault = false;
-  std::set<std::string> lost = {};  // see RecordedFault::lost
-  bool is_undisturbed = false;      // no fault has begun yet, so there is no time to recover
+  std::set<std::string> lost = {};      // see RecordedFault::lost
+  bool is_undisturbed = false;          // no fault has begun yet, so there is no time to recover
+  std::set<std::string> degraded = {};  // see RecordedFault::degraded
+
+  // Returns whether the requests of the node's client count.
+  [[nodiscard]] bool counts(const std::string& node) const { return !lost.contains(node) && !degraded.contains(node); }
 };
 
 enum class ObjectiveOutcome {
@@ -29,13 +33,13 @@ enum class ObjectiveOutcome {
   // The others are inconclusive.
   kStillFailing,    // the stage ended during an outage that had not yet missed the objective
   kTooFewRequests,  // a longer stage could have decided it
-  kNotObserved,     // no client counts, or one that counts has gaps or too many unknown requests
+  kNotObserved,     // no client counts, unknown requests could change the outcome, or a testbed was short of CPU
 };
 
-// Requests with a known outcome.
 struct RequestCount {
   std::uint64_t requests = 0, failed = 0;
 
+  RequestCount& operator+=(RequestCount more) { return *this = {requests + more.requests, failed + more.failed}; }
   [[nodiscard]] double failed_share() const {
     return requests == 0 ? 0 : static_cast<double>(failed) / static_cast<double>(requests);
   }
@@ -52,8 +56,7 @@ enum class ObjectiveMiss {
   kNone,
   kNoRecovery,
   kLate,
-  kRelapse,  // too many requests failed after a recovery
-  kShare,    // too many failed after the time to recover, without an outage before it
+  kShare,  // too many requests failed after the time to recover, although no outage lasted until then
 };
 
 // The numbers are those of the clients that count.
@@ -70,8 +73,11 @@ struct StageResult {
   RequestCount judged = {};
   std::optional<MonoTime> missed_at = {};  // the end of the time to recover, or the start of the later outage
   std::vector<ClientGroup> failing = {};   // the groups that missed the objective, unless all did
-  std::set<std::string> unobserved = {};   // the clients with gaps or too many unknown requests
+  std::set<std::string> unobserved = {};   // the clients with unknown or unreported requests
   Nanos outage{};                          // the total length of the outages, also without a recovery
+  std::size_t failing_sessions = 0, sessions = 0;
+  Nanos hanging{};              // the longest time for which a connection was seen without a response
+  RequestCount uncounted = {};  // the requests of the other clients
 };
 
 struct ServiceResult {
@@ -83,11 +89,12 @@ struct ServiceResult {
 [[nodiscard]] std::uint64_t requests_needed(const Objective& objective);
 
 // Divides the time from `start`, which is T, to `end`. No fault lasts beyond `healed`, whatever was planned. Of the
-// faults, it reads only the times, `kind` and `lost`. A loss of nodes that the next phase repeats is one fault.
+// faults, it reads only the times, `kind`, `lost` and `degraded`. A loss of nodes that the next phase repeats is one
+// fault.
 [[nodiscard]] std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, MonoTime start,
                                                        MonoTime healed, MonoTime end);
 
-// Judges one stage by the requests of the clients outside of `stage.lost`.
+// Judges one stage by the requests of the clients that count.
 [[nodiscard]] StageResult judge_stage(const PlannedService& service, const ServiceStage& stage,
                                       std::span<const RequestInterval> requests);
 

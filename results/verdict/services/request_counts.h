@@ -1,9 +1,5 @@
-// The statistics of an objective: whether too many requests failed in some time, and when there was an outage.
+// The statistics of an objective: whether too many requests failed, and when there was an outage.
 #pragma once
-
-#include <cstddef>
-#include <optional>
-#include <vector>
 
 #include "results/verdict/services/objective.h"
 
@@ -18,41 +14,29 @@ struct SlotRange {
 [[nodiscard]] std::size_t slots_in(Nanos duration);
 [[nodiscard]] Nanos length_of_slots(std::size_t slots);
 
-// An outage is over after this much health.
-inline constexpr Nanos kHealthAfterOutage = std::chrono::seconds(5);
-
-struct ServiceOutage : SlotRange {
-  bool is_over = false;  // enough health followed it to call that a recovery
-};
-
-class RequestCounts {
+// The share of the requests that may fail. No test here gets milder if a success turns into a failure.
+class ErrorBudget {
  public:
-  // `groups` has the same number of slots for each group of clients. A range must not go beyond them.
-  RequestCounts(std::vector<std::vector<RequestCount>> groups, double success);
+  explicit ErrorBudget(const Objective& objective) : allowed_(1 - objective.success) {}
 
-  [[nodiscard]] RequestCount total(SlotRange range) const;
-  // Returns whether the failed share of all requests is too high, or a group fails its binomial test.
-  [[nodiscard]] bool misses(SlotRange range) const;
-  [[nodiscard]] bool group_misses(std::size_t group, SlotRange range) const;
-  // Returns whether the failures are allowed. With only a few requests, a range may neither hold nor miss.
-  [[nodiscard]] bool holds(SlotRange range) const;
-  // Returns whether the range would miss even if successes filled it up to this many requests.
-  [[nodiscard]] bool misses_among(SlotRange range, double requests) const;
-  [[nodiscard]] bool each_group_succeeds(SlotRange range) const;
-
-  // An outage begins with failures that are too dense for chance, and lasts until a stretch of health follows.
-  [[nodiscard]] std::optional<ServiceOutage> first_outage(SlotRange range) const;
+  // Returns whether the failures are within the share, or just one.
+  [[nodiscard]] bool allows(RequestCount count) const;
+  // Returns whether they are clearly above it. A few failures may be neither.
+  [[nodiscard]] bool is_spent(RequestCount count) const;
+  // Returns whether one of so many groups of requests has more failures than chance explains.
+  [[nodiscard]] bool is_spent_by_group(RequestCount count, std::size_t groups) const;
+  // An outage begins with failures that are too dense for chance, and lasts until the first of the successes with
+  // which the share holds again.
+  [[nodiscard]] std::vector<SlotRange> outages(std::span<const RequestCount> slots) const;
+  // Returns the smallest number of the first slots whose failures are too dense for chance, if there is one.
+  [[nodiscard]] std::optional<std::size_t> dense_start(std::span<const RequestCount> slots) const;
 
  private:
-  [[nodiscard]] RequestCount of_group(std::size_t group, SlotRange range) const;
   [[nodiscard]] bool exceeds(RequestCount count) const;
   // Returns whether a service that just meets its objective has so many failures with less than this probability.
   [[nodiscard]] bool is_unlikely(RequestCount count, double probability) const;
-  [[nodiscard]] bool is_unlikely_anywhere(SlotRange range, double probability) const;
-  [[nodiscard]] ServiceOutage follow_outage(SlotRange outage, std::size_t end) const;
 
-  std::vector<std::vector<RequestCount>> sums_;  // by group, of the slots before each index
-  double allowed_;                               // the share that may fail
+  double allowed_;
 };
 
 }  // namespace zq

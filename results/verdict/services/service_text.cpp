@@ -15,7 +15,6 @@ namespace {
 
 std::string describe_miss(const PlannedService& service, const StageResult& result) {
   const std::string at = rounded(*result.missed_at - result.stage.from);
-  if (result.miss == ObjectiveMiss::kRelapse) return "relapsed at " + at;
   if (result.miss == ObjectiveMiss::kShare) return "failing at " + at;
   if (result.miss == ObjectiveMiss::kLate) return rounded(*result.recovered_after) + ", too late";
   return "not within " + rounded(service.objective.time_to_recover(result.stage.has_fault));
@@ -48,10 +47,9 @@ std::string quote_usual_failure(const PlannedService& service, const StageResult
   std::map<std::string, std::pair<int, int>> counts;  // in the judged time, and before it
   for (const FailedRequest& example : examples) {
     const MonoTime at = mono_from_ns(example.at_mono_ns);
-    if (example.service != service.name || result.stage.lost.contains(example.node)) continue;
+    if (example.service != service.name || !result.stage.counts(example.node)) continue;
     if (at < result.stage.from || at >= result.stage.until) continue;
-    if (example.cause == FailureCause::kDeadPeer || (example.cause == FailureCause::kNotSent) != is_unobserved)
-      continue;
+    if ((example.cause == FailureCause::kNotSent) != is_unobserved) continue;
     auto& [judged, earlier] = counts[example.text()];
     ++(at >= result.judged_from ? judged : earlier);
   }
@@ -60,7 +58,7 @@ std::string quote_usual_failure(const PlannedService& service, const StageResult
 }
 
 std::string explain_unobserved(const StageResult& result) {
-  if (result.unobserved.empty()) return "every client was on a lost node";
+  if (result.unobserved.empty()) return "no client was outside the zone that the fault hit";
   std::vector<std::string> names;
   for (const std::string& node : result.unobserved) names.push_back(describe_service_client(node));
   return fmt::format("too many requests of {} were not sent or not reported", fmt::join(names, ", "));
@@ -101,7 +99,7 @@ std::string describe_recovery(const PlannedService& service, const StageResult& 
     case ObjectiveOutcome::kNotObserved:
       break;
   }
-  return "not observed";
+  return result.miss == ObjectiveMiss::kNone ? "not observed" : "short of CPU";
 }
 
 std::string explain_stage(const PlannedService& service, const StageResult& result,
@@ -113,11 +111,12 @@ std::string explain_stage(const PlannedService& service, const StageResult& resu
   if (skipped > Nanos{}) text += " after the first " + rounded(skipped);
   if (result.judged.failed > 0) text += example;
   if (!result.failing.empty()) text += ", mostly from " + describe_client_groups(result.failing);
+  if (result.failing_sessions > 0 && result.failing_sessions < result.sessions)
+    text += fmt::format("; {} of {} sessions kept failing", result.failing_sessions, result.sessions);
   text += "; observed for " + rounded(result.stage.until - result.stage.from);
   if (result.outcome == ObjectiveOutcome::kStillFailing) text += ", which ended before a recovery";
   if (result.outcome == ObjectiveOutcome::kTooFewRequests) text += ", which is too short to decide";
-  if (result.outcome == ObjectiveOutcome::kNotObserved)
-    text += "; machines stalled near those failures, and may have been overloaded";
+  if (result.outcome == ObjectiveOutcome::kNotObserved) text += "; but the testbed was short of CPU";
   return text;
 }
 

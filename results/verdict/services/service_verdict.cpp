@@ -29,7 +29,7 @@ void excuse_departed_clients(const RecordedRun& recorded, const PlannedService& 
     if (result.outcome != ObjectiveOutcome::kNotObserved) continue;
     std::set<std::string> covered;
     for (const PlannedClient& client : service.clients) {
-      if (!result.unobserved.contains(client.node) && !stage.lost.contains(client.node)) covered.insert(client.zone);
+      if (!departed.contains(client.node) && stage.counts(client.node)) covered.insert(client.zone);
     }
     for (const PlannedClient& client : service.clients) {
       if (result.unobserved.contains(client.node) && departed.contains(client.node) && covered.contains(client.zone))
@@ -47,70 +47,52 @@ void doubt_shortened_fault(ServiceResult& service) {
   last->recovered_after.reset();
 }
 
-// Applies the rule of judge.h for a testbed that was short of CPU.
-bool cpu_explains_miss(const RecordedRun& recorded, const StageResult& result) {
-  if (result.miss != ObjectiveMiss::kLate)
-    return was_short_of_cpu(recorded.series, result.stage.from, result.stage.until);
-  const MonoTime recovered = result.stage.from + *result.recovered_after;
-  const Nanos waited = waited_for_cpu(recorded.series, result.stage.from, recovered);
-  return was_short_of_cpu(recorded.series, result.stage.from, recovered) || waited >= recovered - *result.missed_at;
-}
-
-// Returns the times at which an overload may have caused the miss. An outage that began with the stage has an evident
-// cause, so only clients that stalled too often for a pass count. Any stall of a client or of the testbed may have
-// caused a later one.
-std::set<MonoTime> times_of_stalls(const RecordedRun& recorded, const PlannedService& service,
-                                   const StageResult& result) {
-  const bool began_later = result.miss == ObjectiveMiss::kRelapse || result.miss == ObjectiveMiss::kShare;
-  std::set<MonoTime> stalls;
+// Returns the times at which a testbed's machine starved it, or the service's clients, of CPU.
+std::set<MonoTime> times_of_starvation(const RecordedRun& recorded, const std::string& service) {
+  std::set<MonoTime> times;
+  if (std::ranges::count(recorded.series, signals::kCpuWait, &Series::signal) == 0) return times;
   for (const RequestInterval& interval : recorded.requests) {
-    if (interval.service != service.name || result.stage.lost.contains(interval.node)) continue;
+    if (interval.service != service) continue;
     const MonoTime at = interval.from();
-    if (interval.unknown > 0 && (began_later || result.unobserved.contains(interval.node))) stalls.insert(at);
-    if (began_later && interval.failed() > 0 && was_short_of_cpu(recorded.series, at, at + kShortestTestbedStall))
-      stalls.insert(at);
+    if (interval.unknown > 0 || was_short_of_cpu(recorded.series, at, at + kShortestTestbedStall)) times.insert(at);
   }
-  return stalls;
+  return times;
 }
 
-// Returns whether the miss rests on the failures around the stalls.
-bool stalls_explain_miss(const RecordedRun& recorded, const PlannedService& service, const StageResult& result) {
-  const std::set<MonoTime> stalls = times_of_stalls(recorded, service, result);
-  if (stalls.empty()) return false;
-  std::vector<RequestInterval> excused;
+// Leaves a miss undecided if it rests on failures that a busy machine explains: those soon after a starvation, and
+// those that are later than the deadline by no more than the testbed has waited for a CPU. The result keeps its `miss`.
+void doubt_starved_miss(const RecordedRun& recorded, const PlannedService& service, StageResult& result) {
+  if (result.outcome != ObjectiveOutcome::kMissed) return;
+  const std::set<MonoTime> starved = times_of_starvation(recorded, service.name);
+  const MonoTime postponed =
+      result.judged_from + waited_for_cpu(recorded.series, result.stage.from, result.judged_from);
+  std::vector<RequestInterval> others;
   for (const RequestInterval& interval : recorded.requests) {
     if (interval.service != service.name) continue;
-    RequestInterval& copy = excused.emplace_back(interval);
-    const auto stall = stalls.lower_bound(interval.from() - kReachOfStall);
-    if (stall != stalls.end() && *stall <= interval.from() + kReachOfStall)
-      copy.ok += std::exchange(copy.wrong, 0U) + std::exchange(copy.timed_out, 0U) + std::exchange(copy.errors, 0U);
+    RequestInterval& copy = others.emplace_back(interval);
+    const auto stall = starved.lower_bound(interval.from() - kReachOfStall);
+    const bool is_near = stall != starved.end() && *stall <= interval.until() + service.objective.timeout;
+    if (!is_near && (interval.from() < result.judged_from || interval.until() > postponed)) continue;
+    copy.ok += std::exchange(copy.wrong, 0U) + std::exchange(copy.timed_out, 0U) + std::exchange(copy.errors, 0U);
+    copy.failed_by_session.clear();
   }
-  return judge_stage(service, result.stage, excused).outcome != ObjectiveOutcome::kMissed;
+  if (judge_stage(service, result.stage, others).outcome != ObjectiveOutcome::kMissed)
+    result.outcome = ObjectiveOutcome::kNotObserved;
 }
 
-// Such a stage keeps its `miss`, so that the evidence can name the failures.
-void doubt_misses_at_stalls(const RecordedRun& recorded, ServiceResult& service) {
-  for (StageResult& result : service.stages) {
-    if (result.outcome == ObjectiveOutcome::kMissed && stalls_explain_miss(recorded, service.service, result))
-      result.outcome = ObjectiveOutcome::kNotObserved;
-  }
-}
-
-VerdictCode code_of_stage(const RecordedRun& recorded, const StageResult& result) {
-  if (result.miss != ObjectiveMiss::kNone && cpu_explains_miss(recorded, result)) return VerdictCode::kShortOfCpu;
+VerdictCode code_of_stage(const StageResult& result) {
   switch (result.outcome) {
     case ObjectiveOutcome::kMet:
       return VerdictCode::kHeld;
     case ObjectiveOutcome::kMissed:
       return VerdictCode::kObjectiveMissed;
     case ObjectiveOutcome::kStillFailing:
-      return VerdictCode::kStillFailing;
     case ObjectiveOutcome::kTooFewRequests:
-      return VerdictCode::kTooFewRequests;
+      return VerdictCode::kPhaseTooShort;
     case ObjectiveOutcome::kNotObserved:
       break;
   }
-  return VerdictCode::kNotObserved;
+  return result.miss == ObjectiveMiss::kNone ? VerdictCode::kNotObserved : VerdictCode::kShortOfCpu;
 }
 
 // Returns the worst of the stages with a fault, or of those without; null if none counts.
@@ -118,7 +100,7 @@ const StageResult* deciding_stage(const RecordedRun& recorded, const ServiceResu
   const StageResult* worst = nullptr;
   for (const StageResult& result : service.stages) {
     if (result.stage.has_fault != has_fault || is_expected_outage(recorded.plan, service, result)) continue;
-    if (code_of_stage(recorded, result) == VerdictCode::kObjectiveMissed) return &result;
+    if (result.outcome == ObjectiveOutcome::kMissed) return &result;
     if (worst == nullptr || stage_severity(result) >= stage_severity(*worst)) worst = &result;
   }
   return worst;
@@ -132,10 +114,9 @@ Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& serv
     verdict.evidence = "the run ended before that time";
     return verdict;
   }
-  verdict.code = code_of_stage(recorded, *result);
+  verdict.code = code_of_stage(*result);
   verdict.kind = info_of(verdict.code).kind;
   verdict.evidence = explain_stage(service, *result, recorded.failed_requests);
-  if (verdict.code == VerdictCode::kShortOfCpu) verdict.evidence += "; but the testbed was short of CPU";
   verdict.watched = to_seconds(result->stage.until - result->stage.from);
   verdict.at = result->missed_at;
   if (result->recovered_after) {
@@ -158,7 +139,7 @@ std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
         recorded.plan.faults, start, mono_from_ns(recorded.healed_mono_ns()), mono_from_ns(end) - unreported);
     excuse_departed_clients(recorded, service, stages);
     results.push_back(judge_service(service, stages, recorded.requests));
-    doubt_misses_at_stalls(recorded, results.back());
+    for (StageResult& result : results.back().stages) doubt_starved_miss(recorded, service, result);
     if (has_event(recorded.events, EventKind::kEarlyEnd)) doubt_shortened_fault(results.back());
   }
   return results;

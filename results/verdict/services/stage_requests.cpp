@@ -1,29 +1,46 @@
 #include "results/verdict/services/stage_requests.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "agent/api/request_latencies.h"
 
 namespace zq {
 namespace {
 
-// A client may lack this much of a stage, which covers its edges and one stall of its agent.
-constexpr Nanos kBlindTimeAllowed = std::chrono::seconds(1);
-constexpr double kUnknownShareAllowed = 0.02;  // besides that, because a long stage sees more stalls
+RequestCount requests_in(const RequestInterval& interval, UnknownRequests unknown) {
+  const std::uint64_t failed = interval.failed() + (unknown == UnknownRequests::kFailed ? interval.unknown : 0);
+  return {interval.ok + failed, failed};
+}
 
 }  // namespace
 
+void StageRequests::for_each_since(std::size_t from, const auto& visit) const {
+  for (const Stream& stream : streams_) {
+    for (const RequestInterval* const interval : stream.intervals) {
+      const std::size_t slot = slots_in(interval->from() - stage_.from);
+      if (slot >= from && slot < end_) visit(stream, slot, *interval);
+    }
+  }
+}
+
 StageRequests::StageRequests(const PlannedService& service, const ServiceStage& stage,
                              std::span<const RequestInterval> requests)
-    : objective_(service.objective), stage_(stage), slots_(slots_in(stage.until - stage.from) + 1), totals_{stage} {
+    : objective_(service.objective), stage_(stage), end_(slots_in(stage.until - stage.from) + 1), totals_{stage} {
+  double own_rates = 0;
   for (const PlannedClient& client : service.clients) {
-    if (stage.lost.contains(client.node)) continue;
+    if (!stage.counts(client.node)) continue;
+    own_rates += client.rate();
     for (const bool kept : {false, true}) add_stream(client, kept);
   }
   for (const RequestInterval& interval : requests) {
     if (interval.until() > stage.from && interval.from() < stage.until && interval.service == service.name)
       add(interval);
   }
+  for (Stream& stream : streams_) fill_gaps(stream, stream.rate * service.rate() / own_rates);
+  const Nanos inside = stage.until - stage.from - kRequestInterval;  // later intervals may reach into the next stage
+  const Nanos slowest = latency(slots_in(inside - objective_.timeout), 1).value_or(Nanos{});
+  end_ = slots_in(inside - std::min(slowest, objective_.timeout));
 }
 
 void StageRequests::add_stream(const PlannedClient& client, bool kept) {
@@ -32,84 +49,84 @@ void StageRequests::add_stream(const PlannedClient& client, bool kept) {
   const ClientGroup group{client.zone, kept};
   const auto index = static_cast<std::size_t>(std::ranges::find(groups_, group) - groups_.begin());
   if (index == groups_.size()) groups_.push_back(group);
-  streams_.push_back({client.node, kept, rate, index});
+  streams_.push_back({client.node, kept, rate, index, totals_.sessions, kept ? client.sessions : 0});
+  totals_.sessions += streams_.back().sessions;
 }
 
 void StageRequests::add(const RequestInterval& interval) {
   const auto stream = std::ranges::find_if(
       streams_, [&](const Stream& other) { return other.kept == interval.kept && other.node == interval.node; });
-  if (stream == streams_.end()) return;
-  if (interval.from() >= stage_.from) stream->intervals.push_back(&interval);
+  if (stream != streams_.end() && interval.from() >= stage_.from) stream->intervals.push_back(&interval);
   // In the totals, an interval on a boundary belongs to the stage that has most of it.
   const MonoTime middle = interval.from() + kRequestInterval / 2;
   if (middle < stage_.from || middle >= stage_.until) return;
+  if (stream == streams_.end()) {
+    totals_.uncounted += requests_in(interval, UnknownRequests::kLeftOut);
+    return;
+  }
   totals_.requests += interval.ok + interval.failed();
   totals_.failed += interval.failed();
   totals_.unknown += interval.unknown;
+  // An older request began to hang in an earlier stage, in which its client may not have counted.
+  if (const Nanos age{interval.hanging_ns}; age <= interval.until() - stage_.from + objective_.timeout)
+    totals_.hanging = std::max(totals_.hanging, age);
 }
 
-std::size_t StageRequests::slot_of(const RequestInterval& interval) const {
-  return slots_in(interval.from() - stage_.from);
-}
-
-RequestCounts StageRequests::counts() const {
-  std::vector<std::vector<RequestCount>> all(groups_.size(), std::vector<RequestCount>(slots_));
-  for (const Stream& stream : streams_) {
-    for (const RequestInterval* interval : stream.intervals) {
-      RequestCount& count = all[stream.group][slot_of(*interval)];
-      count.requests += interval->ok + interval->failed();
-      count.failed += interval->failed();
+// Adds the intervals that the client did not report, with as many unknown requests as it should have sent.
+void StageRequests::fill_gaps(Stream& stream, double rate) {
+  std::vector<MonoTime> starts;
+  starts.reserve(stream.intervals.size() + 1);
+  for (const RequestInterval* const interval : stream.intervals) starts.push_back(interval->from());
+  starts.push_back(stage_.until);
+  std::ranges::sort(starts);
+  const auto unknown = static_cast<std::uint32_t>(std::ceil(rate * to_seconds(kRequestInterval)));
+  // Half an interval allows for changes in the estimate of the client's clock.
+  MonoTime due = stage_.from + kRequestInterval;
+  for (const MonoTime start : starts) {
+    for (; due + kRequestInterval / 2 < start; due += kRequestInterval) {
+      unreported_.push_back({.service = {}, .node = {}, .from_mono_ns = to_ns(due), .unknown = unknown});
+      stream.intervals.push_back(&unreported_.back());
     }
+    due = start + kRequestInterval;
   }
-  return {std::move(all), objective_.success};
 }
 
-std::size_t StageRequests::judged_until() const {
-  const Nanos inside = stage_.until - stage_.from - kRequestInterval;  // later intervals may reach into the next stage
-  const SlotRange last{slots_in(inside - objective_.timeout), slots_};
-  const Nanos slowest = std::min(latency(last, 1).value_or(Nanos{}), objective_.timeout);
-  return slots_in(inside - slowest);
+std::vector<RequestCount> StageRequests::by_slot(UnknownRequests unknown) const {
+  std::vector<RequestCount> slots(end_);
+  for_each_since(0, [&](const Stream&, std::size_t slot, const RequestInterval& interval) {
+    slots[slot] += requests_in(interval, unknown);
+  });
+  return slots;
 }
 
-std::optional<Nanos> StageRequests::latency(SlotRange range, double share) const {
-  RequestLatencies latencies;
-  for (const Stream& stream : streams_) {
-    for (const RequestInterval* interval : stream.intervals) {
-      if (interval->latencies.empty()) continue;
-      const std::size_t slot = slot_of(*interval);
-      if (slot >= range.from && slot < range.until) latencies.merge(interval->latencies);
-    }
-  }
-  return latencies.percentile(share);
+GroupedRequests StageRequests::since(std::size_t from, UnknownRequests unknown) const {
+  GroupedRequests all{{}, std::vector<RequestCount>(groups_.size()), std::vector<RequestCount>(totals_.sessions)};
+  for_each_since(from, [&](const Stream& stream, std::size_t, const RequestInterval& interval) {
+    all.groups[stream.group] += requests_in(interval, unknown);
+    const std::vector<std::uint32_t>&ok = interval.ok_by_session, &failed = interval.failed_by_session;
+    for (std::size_t i = 0; i < std::min(stream.sessions, ok.size()); ++i)
+      all.sessions[stream.first_session + i] += {ok[i], 0};
+    for (std::size_t i = 0; i < std::min(stream.sessions, failed.size()); ++i)
+      all.sessions[stream.first_session + i] += {failed[i], failed[i]};
+  });
+  for (const RequestCount group : all.groups) all.total += group;
+  return all;
 }
 
-bool StageRequests::is_observed(const Stream& stream) const {
-  MonoTime from = stage_.from;
-  // After a heal, a client's machine may have to boot. It has the time to recover for that.
-  if (!stage_.has_fault && !stage_.is_undisturbed && !stream.intervals.empty()) {
-    const RequestInterval* const first = std::ranges::min(stream.intervals, {}, &RequestInterval::from_mono_ns);
-    from = std::min(first->from(), from + objective_.recover_within);
-  }
-  if (stage_.until - from - length_of_slots(stream.intervals.size()) > kBlindTimeAllowed) return false;
-  double unknown = 0;
-  for (const RequestInterval* interval : stream.intervals) unknown += interval->unknown;
-  const double seconds = to_seconds(kBlindTimeAllowed) + kUnknownShareAllowed * to_seconds(stage_.until - from);
-  return unknown <= std::max(1.0, stream.rate * seconds);
-}
-
-std::set<std::string> StageRequests::unobserved() const {
+std::set<std::string> StageRequests::clients_with_unknown(std::size_t from) const {
   std::set<std::string> nodes;
-  for (const Stream& stream : streams_) {
-    if (!is_observed(stream)) nodes.emplace(stream.node);
-  }
+  for_each_since(from, [&](const Stream& stream, std::size_t, const RequestInterval& interval) {
+    if (interval.unknown > 0) nodes.emplace(stream.node);
+  });
   return nodes;
 }
 
-double StageRequests::most_requests_in(Nanos duration) const {
-  constexpr double kAtTheEdges = 2;  // a stream has one request at a random time in each period
-  double most = 0;
-  for (const Stream& stream : streams_) most += stream.rate * std::max(to_seconds(duration), 0.0) + kAtTheEdges;
-  return most;
+std::optional<Nanos> StageRequests::latency(std::size_t from, double share) const {
+  RequestLatencies latencies;
+  for_each_since(from, [&](const Stream&, std::size_t, const RequestInterval& interval) {
+    if (!interval.latencies.empty()) latencies.merge(interval.latencies);
+  });
+  return latencies.percentile(share);
 }
 
 }  // namespace zq

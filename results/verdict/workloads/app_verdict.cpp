@@ -150,7 +150,7 @@ VerdictCode code_of_app_stage(const RecordedRun& recorded, const AppStage& resul
   if (result.outcome == AppOutcome::kBrokenBefore) return VerdictCode::kBrokenBefore;
   if (result.outcome == AppOutcome::kNoMajority) return VerdictCode::kNoMajority;
   if (result.outcome == AppOutcome::kNotDue || result.outcome == AppOutcome::kUnsettled)
-    return VerdictCode::kStillFailing;
+    return VerdictCode::kPhaseTooShort;
   return result.outcome == AppOutcome::kMet ? VerdictCode::kHeld : VerdictCode::kNoData;
 }
 

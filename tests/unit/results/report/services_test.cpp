@@ -107,27 +107,16 @@ TEST_F(ServicesInReports, AMissNeedsAProvenFaultAndEnoughCpu) {
   EXPECT_THAT(judged(), ElementsAre("inconclusive", "fault-unproven", "held"));
 }
 
-TEST_F(ServicesInReports, AMissMustNotRestOnTimesAtWhichClientsStalled) {
-  const auto with_stall = [&](const std::string& node, double seconds, double down_until, double down_from = 32) {
-    send(shop_down(down_from, down_until));
-    for (RequestInterval& interval : run_.requests) {
-      if (interval.node == node && interval.from() >= test::shop_time(32) &&
-          interval.from() < test::shop_time(32 + seconds))
-        std::swap(interval.unknown, interval.wrong);
-    }
-    return judged().at(1);
-  };
-  EXPECT_EQ(with_stall("a1", 4, 40), "not-observed");
-  EXPECT_EQ(with_stall("a1", 4, 60), "objective-missed");
-  EXPECT_EQ(with_stall("a1", 4, 40, 0), "not-observed");
-  EXPECT_EQ(with_stall("a1", 1, 40, 0), "objective-missed") << "the fault began that outage";
-  EXPECT_EQ(with_stall("a1", 1, 60), "objective-missed");
-  EXPECT_EQ(with_stall("a1", 1, 40), "not-observed");
-  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("stalled"), testing::Not(HasSubstr("failing at")))));
-  EXPECT_EQ(with_stall("b1", 4, 40), "objective-missed") << "that client is lost";
+TEST_F(ServicesInReports, AStallOfAClientExplainsFailuresOnlyOnATestbed) {
+  send(shop_down(32, 40));
+  std::ranges::find(run_.requests, test::shop_time(32), &RequestInterval::from)->unknown = 1;
+  EXPECT_EQ(judged().at(1), "objective-missed");
+  run_.series = {{.signal = signals::kCpuWait, .labels = {}, .stale_after = {}, .segments = {}}};
+  EXPECT_EQ(judged().at(1), "short-of-cpu");
+  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("short of CPU"), testing::Not(HasSubstr("failing at")))));
 }
 
-TEST_F(ServicesInReports, ABriefStallOfTheTestbedExcusesOnlyALaterOutageNearIt) {
+TEST_F(ServicesInReports, ABriefStallOfTheTestbedExplainsOnlyTheFailuresNearIt) {
   Series waited{.signal = signals::kCpuWait, .labels = {}, .stale_after = std::chrono::seconds(1), .segments = {}};
   for (int at = 0; at <= 60; ++at)
     waited.segments.push_back({test::shop_time(at), test::shop_time(at), std::clamp(at - 32.0, 0.0, 3.0)});
@@ -136,16 +125,16 @@ TEST_F(ServicesInReports, ABriefStallOfTheTestbedExcusesOnlyALaterOutageNearIt) 
     send(shop_down(from, until));
     return judged().at(1);
   };
-  EXPECT_EQ(with_outage(32, 40), "not-observed");
+  EXPECT_EQ(with_outage(32, 40), "short-of-cpu");
   EXPECT_EQ(with_outage(32, 60), "objective-missed");
   EXPECT_EQ(with_outage(46, 54), "objective-missed");
-  EXPECT_EQ(with_outage(0, 40), "objective-missed");
+  EXPECT_EQ(with_outage(0, 3), "held");
 }
 
 TEST_F(ServicesInReports, AFaultThatEndedEarlyShowsOnlyAMiss) {
   run_.events.push_back({kFault, EventKind::kEarlyEnd, "", "a service had missed its objective"});
   send(shop_down(0, 0));
-  EXPECT_THAT(judged(), ElementsAre("inconclusive", "too-few-requests", "held"));
+  EXPECT_THAT(judged(), ElementsAre("inconclusive", "phase-too-short", "held"));
   send(shop_down(0, 60));
   EXPECT_THAT(judged(), ElementsAre("failed", "objective-missed", "held"));
 }
@@ -160,12 +149,22 @@ TEST_F(ServicesInReports, AnExpectedOutageIsShownAndMustEnd) {
   EXPECT_THAT(judged(), ElementsAre("failed", "objective-missed"));
 }
 
-TEST_F(ServicesInReports, DeadConnectionsOfCountingClientsAreNamed) {
-  send(shop_down(0, 10));
-  run_.failed_requests = {{"shop", "a1", true, kFault, FailureCause::kDeadPeer, 0, "10.66.0.2:80"},
-                          {"shop", "b1", true, kFault, FailureCause::kDeadPeer, 0, "10.66.0.1:80"}};
-  EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
-  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("10.66.0.2:80"), testing::Not(HasSubstr("10.66.0.1:80")))));
+TEST_F(ServicesInReports, APassWarnsOfTheHangingConnectionsOfClientsThatCount) {
+  for (const std::string node : {"a1", "b1"}) {
+    send(shop_down(0, 10));
+    for (RequestInterval& interval : run_.requests) {
+      if (interval.node == node) interval.hanging_ns = to_ns(interval.until()) - kFault;
+    }
+    EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
+    for (const std::string& text : formats()) EXPECT_EQ(text.find("wait_forever") != text.npos, node == "a1") << text;
+  }
+}
+
+TEST_F(ServicesInReports, APassSaysWhichPageWasTestedAndAtWhichRate) {
+  send(shop_down(0, 0));
+  run_.events.push_back({kFault, EventKind::kOtherPage, "", "http://shop/login"});
+  judged();
+  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("/login"), HasSubstr("At 20 requests"))));
 }
 
 TEST_F(ServicesInReports, ASilentClientIsLeftOutOnlyIfItsNodeLeftAndItsZoneHasAnother) {

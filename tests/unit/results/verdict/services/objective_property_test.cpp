@@ -13,26 +13,47 @@ namespace {
 class ObjectiveProperty : public testing::Test {
  protected:
   static constexpr int kRuns = 10'000;
+  static constexpr unsigned kSessions = 9;
   using Outcomes = std::map<ObjectiveOutcome, int>;
+
+  // Two zones send the whole rate.
+  ObjectiveProperty() {
+    shop_.clients.erase(shop_.clients.begin());
+    for (PlannedClient& client : shop_.clients) client.sessions = kSessions;
+  }
 
   // Calls `visit` with `runs` recordings of a stage, in which each request that `is_hit` fails with a probability.
   template <class Visit>
   void simulate(const ServiceStage& stage, int runs, double probability, const test::ShopFailure& is_hit,
                 const Visit& visit) {
     std::vector<RequestInterval> requests = test::shop_traffic(shop_, to_seconds(stage.until - stage.from), is_hit);
-    std::vector<RequestInterval*> exposed;  // once for each request
+    std::vector<std::pair<RequestInterval*, std::size_t>> exposed;  // each request, with its session
+    std::map<std::pair<std::string, bool>, std::size_t> turns;
     for (RequestInterval& interval : requests) {
-      exposed.insert(exposed.end(), interval.wrong, &interval);
       interval.latencies.clear();
+      interval.ok_by_session.resize(kSessions);
+      interval.failed_by_session.resize(kSessions);
+      for (std::uint32_t i = 0; i < interval.ok + interval.wrong; ++i) {
+        const std::size_t session = turns[{interval.node, interval.kept}]++ % kSessions;
+        ++interval.ok_by_session[session];
+        if (interval.wrong > 0) exposed.emplace_back(&interval, session);
+      }
+      interval.ok += std::exchange(interval.wrong, 0);
     }
     std::geometric_distribution<std::size_t> successes(probability);
     for (int run = 0; run < runs; ++run) {
-      for (RequestInterval& interval : requests) interval.ok += std::exchange(interval.wrong, 0);
-      for (std::size_t i = successes(random_); i < exposed.size(); i += 1 + successes(random_)) {
-        --exposed[i]->ok;
-        ++exposed[i]->wrong;
+      std::vector<std::pair<RequestInterval*, std::size_t>> failed;
+      for (std::size_t i = successes(random_); i < exposed.size(); i += 1 + successes(random_))
+        failed.push_back(exposed[i]);
+      for (const auto& [interval, session] : failed) {
+        --interval->ok, --interval->ok_by_session[session];
+        ++interval->wrong, ++interval->failed_by_session[session];
       }
       visit(requests);
+      for (const auto& [interval, session] : failed) {
+        ++interval->ok, ++interval->ok_by_session[session];
+        --interval->wrong, --interval->failed_by_session[session];
+      }
     }
   }
 
@@ -43,10 +64,10 @@ class ObjectiveProperty : public testing::Test {
     return all;
   }
 
-  const PlannedService shop_ = test::shop_service();
+  PlannedService shop_ = test::shop_service(45);
   const MonoTime start_ = test::shop_time(0);
   const ServiceStage fault_{start_, start_ + shop_.objective.recover_within + kTimeToMeasure, true, {"a1"}};
-  const test::ShopFailure all_ = test::shop_down(0, 60);
+  const test::ShopFailure all_ = test::shop_down(0, 75);
   std::mt19937_64 random_{55};
 };
 
@@ -74,8 +95,8 @@ TEST_F(ObjectiveProperty, AServiceThatLosesATenthOfOneGroupFails) {
 
 TEST_F(ObjectiveProperty, ALuckyStretchIsNoRecovery) {
   const ServiceStage brief{start_, test::shop_time(15), true, {"a1"}};
-  EXPECT_GE(outcomes(brief, 0.1, all_, 1000)[ObjectiveOutcome::kStillFailing], 990);
-  // Nor are the failures that follow it a relapse.
+  EXPECT_LE(outcomes(brief, 0.1, all_, 1000)[ObjectiveOutcome::kMet], 10);
+  // Nor are the failures that follow it a miss.
   for (const double share : {0.02, 0.05, 0.1, 0.5})
     EXPECT_GE(outcomes(fault_, share, test::shop_down(0, 20), 500)[ObjectiveOutcome::kMet], 490) << share;
 }
@@ -83,7 +104,7 @@ TEST_F(ObjectiveProperty, ALuckyStretchIsNoRecovery) {
 TEST_F(ObjectiveProperty, ACertainMissIsAMissWheneverTheFaultEnds) {
   int certain = 0;
   const auto twice = [](double at, const RequestInterval&) { return at < 4 || (at >= 22 && at < 33); };
-  simulate(fault_, 500, 0.1, twice, [&](const auto& requests) {
+  simulate(fault_, 500, 0.2, twice, [&](const auto& requests) {
     if (!is_certain_to_miss(shop_, fault_, test::shop_time(34), requests)) return;
     ++certain;
     for (const double end : {34, 40, 60}) {

@@ -86,28 +86,45 @@ TEST_F(ServiceObjective, LostClientsCountOnlyAfterTheHeal) {
   EXPECT_EQ(again().outcome, kNotObserved);
 }
 
-TEST_F(ServiceObjective, ARelapseCountsAlsoBeforeTheDeadline) {
-  for (const double from : {10, 45}) {
-    const StageResult result = judged([&](double at, const auto&) { return at < 3 || (at >= from && at < from + 2); });
-    EXPECT_EQ(result.miss, ObjectiveMiss::kRelapse);
-    EXPECT_EQ(result.missed_at, shop_time(from));
-  }
-  EXPECT_EQ(judged([](double at, const auto&) { return at < 3 || (at >= 6 && at < 8); }).recovered_after, 8s);
+TEST_F(ServiceObjective, ClientsInADegradedZoneAreShownButDoNotCount) {
+  stage_.degraded = std::exchange(stage_.lost, {});
+  EXPECT_EQ(judged([](double, const RequestInterval& interval) { return interval.node == "a1"; }).outcome, kMet);
+  EXPECT_EQ(again().uncounted.failed, 600U);
 }
 
-TEST_F(ServiceObjective, AnOutageThatTheHealEndsAtOnceCanRelapse) {
-  stage_ = {shop_time(20), shop_time(70)};
-  const auto with_storm = [&](double a1_fails_until) {
-    return judged(
-        [=](double at, const RequestInterval& interval) {
-          return (interval.node == "a1" && at < a1_fails_until) || (at >= 34 && at < 44);
-        },
-        70);
+// If an earlier one counted, a service would pass by staying down in between.
+TEST_F(ServiceObjective, ASecondOutageCountsOnlyAfterTheDeadline) {
+  const auto again_at = [&](double from) {
+    return judged([&](double at, const auto&) { return at < 3 || (at >= from && at < from + 2); });
   };
-  for (const double until : {19, 20, 22}) EXPECT_EQ(with_storm(until).miss, ObjectiveMiss::kRelapse) << until;
-  EXPECT_EQ(with_storm(0).recovered_after, 24s);
-  shop_ = test::shop_service(3);
-  EXPECT_NE(with_storm(20).miss, ObjectiveMiss::kRelapse) << "too few requests showed a recovery";
+  EXPECT_EQ(again_at(10).recovered_after, 12s);
+  EXPECT_EQ(again().outage, 5s);
+  EXPECT_EQ(again_at(45).miss, ObjectiveMiss::kShare);
+  EXPECT_EQ(again().missed_at, shop_time(45));
+}
+
+TEST_F(ServiceObjective, EverySessionMustRecover) {
+  shop_ = test::shop_service(600);
+  shop_.clients[1].sessions = 2;
+  // The second session sends once a second.
+  const auto with_failures = [&](int count, bool sends = true) {
+    healthy();
+    for (RequestInterval& interval : requests_) {
+      if (interval.node != "b1" || !interval.kept) continue;
+      interval.ok_by_session = {interval.ok};
+      if (!sends || (interval.from() - stage_.from) % 1s != 0s) continue;
+      const bool fails = interval.from() >= shop_time(30) && count-- > 0;
+      ++(fails ? interval.wrong : interval.ok);
+      interval.ok_by_session.push_back(fails ? 0 : 1);
+      if (fails) interval.failed_by_session = {0, 1};
+    }
+    return again().outcome;
+  };
+  EXPECT_EQ(with_failures(3), kMet);
+  EXPECT_EQ(with_failures(0, false), kTooFewRequests);
+  EXPECT_EQ(with_failures(30), kMissed);
+  EXPECT_EQ(again().failing_sessions, 1U);
+  EXPECT_THAT(again().failing, testing::IsEmpty());
 }
 
 TEST_F(ServiceObjective, EarlyHealthDoesNotDiluteLaterFailures) {
@@ -132,8 +149,6 @@ TEST_F(ServiceObjective, OneStrayFailureDecidesNothing) {
   healthy(4);
   fail_one(1);
   EXPECT_EQ(again().outcome, kMet);
-  shop_.objective.success = 1;
-  EXPECT_EQ(again().outcome, kTooFewRequests);
 }
 
 TEST_F(ServiceObjective, AStageThatEndsInAnOutageDoesNotPass) {
@@ -162,21 +177,22 @@ TEST_F(ServiceObjective, AStricterObjectiveNeedsMoreRequests) {
 
 TEST_F(ServiceObjective, ACommandIsJudgedAtItsLowRate) {
   shop_.clients = {{"", "", 2, 0}};
-  EXPECT_EQ(judged(shop_down(0, 1)).recovered_after, 1s);
+  EXPECT_EQ(judged(shop_down(0, 1)).recovered_after, 1250ms) << "that of the first success";
   EXPECT_EQ(judged(shop_down(0, 29)).outcome, kMet);
   EXPECT_EQ(judged(shop_down(0, 32)).outcome, kMissed);
 }
 
-TEST_F(ServiceObjective, MissingDataPreventsAPassButNotAFailure) {
-  for (const double from : {0, 20, 58}) {
+TEST_F(ServiceObjective, MissingDataPreventsOnlyAPassThatItCouldChange) {
+  for (const double from : {0, 20, 40, 58}) {
     healthy();
     forget("c1", from, from + 2);
-    EXPECT_EQ(again().outcome, kNotObserved) << from;
+    EXPECT_EQ(again().outcome, from < 30 ? kMet : kNotObserved) << from;
   }
   healthy();
   for (RequestInterval& interval : requests_) {
     if (interval.node == "c1" && interval.from() >= shop_time(55)) interval.unknown = std::exchange(interval.ok, 0);
   }
+  EXPECT_EQ(again().outcome, kNotObserved);
   EXPECT_THAT(again().unobserved, testing::ElementsAre("c1"));
   judged(shop_down(0, 60));
   forget("c1", 0, 60);
@@ -207,7 +223,7 @@ TEST_F(ServiceObjective, AMissIsCertainSoonAfterTheDeadline) {
 TEST_F(ServiceObjective, AStageBeginsWhenTheFaultsChange) {
   const std::vector faults{loss("a1", 2s, 10s), loss("a1", 10s, 50s), loss("b1", 20s, 50s), loss("c1", 45s, 50s)};
   const auto is = [](double from, double until, const std::set<std::string>& lost) {
-    return testing::FieldsAre(shop_time(from), shop_time(until), !lost.empty(), lost, from == 0);
+    return testing::FieldsAre(shop_time(from), shop_time(until), !lost.empty(), lost, from == 0, testing::IsEmpty());
   };
   EXPECT_THAT(service_stages(faults, shop_time(0), shop_time(40), shop_time(60)),
               testing::ElementsAre(is(0, 2, {}), is(2, 20, {"a1"}), is(20, 40, {"a1", "b1"}), is(40, 60, {})));
