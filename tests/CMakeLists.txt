@@ -104,7 +104,7 @@ add_test(NAME base.dropped_result COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/unit/agent
                                           ${CMAKE_CXX_COMPILER})
 set_tests_properties(base.dropped_result PROPERTIES LABELS unit)
 zq_test(codec_test PURE DIRS unit/agent/api LINK zq_codec LABELS unit)
-zq_test(processes_test DIRS unit/agent/connections unit/agent/logs unit/agent/probe unit/agent/processes unit/agent/session
+zq_test(processes_test DIRS unit/agent/connections unit/agent/load unit/agent/logs unit/agent/processes unit/agent/session
         LINK zq_agent LABELS unit)
 zq_test(dataplane_unit_test DIRS unit/agent/dataplane LINK zq_dataplane LABELS unit)
 zq_test(experiments_test PURE DIRS unit/experiments LINK zq_systems LABELS unit TIMED timed)
@@ -140,7 +140,9 @@ foreach(script house_rules release run_tests setup setup_kubernetes usage)
 endforeach()
 
 set(agent integration/agent)
-zq_test(probe_test DIRS ${agent}/probe LINK zq_probe LABELS integration TIMED timed)
+zq_test(probe_test DIRS ${agent}/probe FILES ${agent}/load/service/open_loop_test.cpp
+        LINK zq_probe LABELS integration TIMED timed)
+add_dependencies(probe_test zonequake-load)
 zq_test(dataplane_test DIRS ${agent}/dataplane/gate ${agent}/dataplane/netlink LINK zq_dataplane LABELS integration TIMED timed)
 zq_test(delay_line_test DIRS ${agent}/dataplane/delay_line LINK zq_dataplane LABELS integration TIMED vm)
 zq_test(shaper_test DIRS ${agent}/dataplane/queues LINK zq_dataplane LABELS integration TIMED timed)

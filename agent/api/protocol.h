@@ -11,7 +11,7 @@ namespace zq {
 
 // The protocol version of this build. Raise it when agent.proto changes after a release. A controller only uses
 // agents of its own version, because another agent would silently ignore fields that it does not know.
-inline constexpr std::uint32_t kProtocol = 10;
+inline constexpr std::uint32_t kProtocol = 11;
 
 // The port on which armed agents receive each other's path probes (UDP) and bulk traffic (TCP).
 inline constexpr std::uint16_t kPathPort = 5799;
@@ -29,9 +29,10 @@ inline constexpr Nanos kRequestInterval = std::chrono::milliseconds(250);
 // kMostFreshRate leaves more than half of Linux's 28,000 ports to the node's own clients of the same service.
 inline constexpr double kMostRequestRate = 10'000;
 inline constexpr double kMostFreshRate = 200;
-inline constexpr unsigned kMostKeptConnections = 64;
+inline constexpr unsigned kMostSessions = 64;
 
-// The owner of the programs that an agent runs, such as a service's command. The agent's own sockets are not recorded.
+// The owner of the programs that an agent runs, such as a service's command. The sockets of the agent and of
+// zonequake-load are not recorded.
 inline constexpr std::string_view kOwnPrograms = "zonequake";
 // An agent does not know the names of pods and containers. Their owner is one of these words, a space and an ID.
 inline constexpr std::string_view kPodOwner = "pod", kContainerOwner = "container";

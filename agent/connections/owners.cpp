@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "agent/api/protocol.h"
+#include "agent/base/capability.h"
 #include "agent/base/text.h"
 #include "agent/os/cgroup.h"
 #include "agent/os/proc.h"
@@ -30,6 +31,7 @@ ConnectionOwner owner_of_process(int process, const std::string& name, const std
     owner.name = to_plain_text(owner_of_cgroup(cgroup));
   } else if (descends_from(process, context.agent)) {
     owner.name = kOwnPrograms;
+    owner.is_agent |= name == capability::kLoadProgram;
   }
   if (owner.name.empty()) owner.name = owner.program;
   return owner;

@@ -15,7 +15,7 @@ namespace zq {
 struct ConnectionOwner {
   std::string name = {};     // empty = unknown
   std::string program = {};  // the name of the process, if known
-  bool is_agent = false;
+  bool is_agent = false;     // or a zonequake-load that the agent has started
 };
 
 // Returns what a cgroup v2 path stands for: "pod 1f0c2a9e", "container 4be1a07c55d2", "orders.service" or the name of a

@@ -11,6 +11,7 @@
 #include "agent/load/bulk.h"
 #include "agent/load/canary.h"
 #include "agent/load/mesos.h"
+#include "agent/load/service/client.h"
 #include "agent/load/workload.h"
 #include "agent/load/write.h"
 
@@ -213,6 +214,8 @@ int run(int argc, char** argv) {
   add_launch(app, names, exit_code);
   add_bulk(app, exit_code);
   add_canary(app, exit_code);
+  app.add_subcommand("service", "Sends the requests of a service, which it reads from standard input")
+      ->callback([&exit_code] { exit_code = finish(run_service_client()); });
   app.add_subcommand("version", "Reports the version, which shows that the program can run here")->callback([] {
     fmt::print("{} {}\n", to_ns(mono_now()), ZQ_VERSION);
   });

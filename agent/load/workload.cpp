@@ -55,15 +55,26 @@ void end_for_certain() {
 
 }  // namespace
 
-Status run_workload(const std::function<Result<std::unique_ptr<RunningWorkload>>()>& start) {
+Result<UniqueFd> catch_stop_signals() {
   sigset_t signals;
   ::sigfillset(&signals);
   if (::sigprocmask(SIG_BLOCK, &signals, nullptr) != 0) return fail_errno(errno, "sigprocmask");
   ::sigemptyset(&signals);
   ::sigaddset(&signals, SIGTERM);
   ::sigaddset(&signals, SIGINT);
-  const UniqueFd stop(::signalfd(-1, &signals, SFD_CLOEXEC));
+  UniqueFd stop(::signalfd(-1, &signals, SFD_CLOEXEC));
   if (!stop) return fail_errno(errno, "signalfd");
+  return stop;
+}
+
+Status print_report(const std::string& report) {
+  fmt::print("{} {}\n", to_ns(mono_now()), report);
+  if (std::fflush(stdout) != 0) return fail_errno(errno, "writing a report");
+  return {};
+}
+
+Status run_workload(const std::function<Result<std::unique_ptr<RunningWorkload>>()>& start) {
+  ZQ_TRY(const UniqueFd stop, catch_stop_signals());
 
   ZQ_TRY(const std::unique_ptr<RunningWorkload> workload, start());
   std::array<pollfd, 2> polled{{{.fd = stop.get(), .events = POLLIN, .revents = 0}, {STDIN_FILENO, POLLIN, 0}}};
@@ -85,11 +96,8 @@ Status run_workload(const std::function<Result<std::unique_ptr<RunningWorkload>>
     }
     if (workload->has_just_completed()) next = mono_now();
     if (mono_now() < next) continue;
-    const std::string report = workload->report();
-    const MonoTime now = mono_now();
-    next = std::max(next + kReportEach, now);
-    fmt::print("{} {}\n", to_ns(now), report);
-    if (std::fflush(stdout) != 0) return fail_errno(errno, "writing a report");
+    ZQ_RETURN_IF_ERROR(print_report(workload->report()));
+    next = std::max(next + kReportEach, mono_now());
   }
 }
 

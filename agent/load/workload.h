@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/os/unique_fd.h"
 
 namespace zq {
 
@@ -28,6 +29,11 @@ class RunningWorkload {
   // Returns true once after each step of reading back. The run waits for that, so the report is sent without delay.
   [[nodiscard]] virtual bool has_just_completed() { return false; }
 };
+
+// Blocks all signals, and returns a descriptor that becomes readable with SIGTERM or SIGINT.
+Result<UniqueFd> catch_stop_signals();
+// Prints one line for the agent: the time and the report.
+Status print_report(const std::string& report);
 
 // Runs a workload until SIGTERM or SIGINT, after which the process has 10 s to clean up. Prints a report every second:
 // CLOCK_MONOTONIC in ns, a space, JSON. Calls read_back() at the end of standard input. `start` runs with all signals

@@ -28,13 +28,20 @@ struct ProbeResult {
   // Without a response: whether the name, the connection or TLS failed.
   zonequake::ServiceReport::Cause cause = zonequake::ServiceReport::CONNECTION;
   bool needs_connection = false;  // see HttpTransport::only_reuses
-  std::string moved_to{};         // the path to which redirects led, if it is not the requested one
+  std::string final_url{};        // where redirects led; empty if there was none
 };
 
 // A file descriptor that an attempt waits for.
 struct DescriptorWait {
   int fd = -1;
   bool writable = false;  // true: wait until it is writable; false: until it is readable
+};
+
+// What is left of an attempt after its caller has stopped waiting.
+enum class Remainder {
+  kNothing,
+  kConnection,  // no request will use it again; advance() returns a result once the server responds or closes it
+  kWork,        // it cannot be cancelled, and holds up its session until advance() returns a result
 };
 
 class Attempt {
@@ -55,9 +62,8 @@ class Attempt {
   virtual std::optional<ProbeResult> advance() = 0;
   // Returns the result to report when the timeout expires before advance() has returned one.
   virtual ProbeResult time_out() = 0;
-  // After time_out(), asks the attempt only to await its response. Returns true if cancelling it would close a
-  // kept-alive connection; advance() then returns a result once that connection is free.
-  [[nodiscard]] virtual bool linger() { return false; }
+  // Gives the attempt up after time_out(), as a caller with a deadline does.
+  [[nodiscard]] virtual Remainder give_up() { return Remainder::kNothing; }
 };
 
 // Returns an attempt with a fixed result, for probes that cannot run.

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/names.h"
@@ -122,17 +123,16 @@ class ClientAttempt : public Attempt {
         send(found.addresses);
       }
       std::optional<ProbeResult> result = request_->advance();
-      if (!result || lingers_) return result;
+      if (!result || is_abandoned_) return result;
       if (result->needs_connection) {
         resolve();
         continue;
       }
       if (result->clients_fail_too) result->outcome = Observation::CLIENT_ERROR;
       if (!follows(*result)) {
-        if (redirects_ > 0 && path() != requested_path_) result->moved_to = path();
+        if (redirects_ > 0) result->final_url = probe_.http().url();
         return result;
       }
-      if (redirects_ == 0) requested_path_ = path();
       if (++redirects_ > kMostRedirects) return client_error(fmt::format("more than {} redirects", kMostRedirects));
       *probe_.mutable_http() = redirected(probe_.http(), *result);
       begin();
@@ -146,9 +146,9 @@ class ClientAttempt : public Attempt {
     return {.outcome = Observation::TIMED_OUT, .error = fmt::format("cannot resolve {}: no answer in time", host())};
   }
 
-  [[nodiscard]] bool linger() override {
-    lingers_ = !pending_ && request_->linger();
-    return lingers_;
+  [[nodiscard]] Remainder give_up() override {
+    is_abandoned_ = true;
+    return pending_ ? Remainder::kNothing : request_->give_up();
   }
 
  private:
@@ -156,7 +156,12 @@ class ClientAttempt : public Attempt {
     return probe_.has_tcp() ? probe_.tcp().host() : parse_url(probe_.http().url()).host;
   }
 
-  [[nodiscard]] std::string path() const { return parse_url(probe_.http().url()).path; }
+  // The tested service is not trusted, so it must not aim requests at whatever else this machine can reach.
+  [[nodiscard]] bool may_connect(const IpAddress& address) const {
+    if (host() == named_host_ || contains(named_addresses_, address)) return true;
+    return !address.means_this_machine() &&
+           std::ranges::any_of(options_.declared, [&](const IpPrefix& prefix) { return prefix.contains(address); });
+  }
 
   // Redirects on a unix socket are not followed, because they could bypass the node's list of allowed paths.
   [[nodiscard]] bool follows(const ProbeResult& result) const {
@@ -164,10 +169,12 @@ class ClientAttempt : public Attempt {
   }
 
   void begin() {
-    if (options_.kept == nullptr || options_.kept->names().addresses_of(host()).empty()) return resolve();
+    HttpTransport transport = options_.transport;
+    if (transport.kept == nullptr || transport.kept->names().addresses_of(host()).empty()) return resolve();
+    if (redirects_ == 0) named_addresses_ = transport.kept->names().addresses_of(named_host_);
     // libcurl must not reconnect by itself, because the name may have other addresses by now.
-    request_ = http_.start(probe_.http(), options_.kept->names(), deadline_ - mono_now(), {},
-                           {.http2 = options_.http2, .kept = options_.kept, .only_reuses = true});
+    transport.only_reuses = true;
+    request_ = http_.start(probe_.http(), transport.kept->names(), deadline_ - mono_now(), {}, transport);
   }
 
   void resolve() {
@@ -181,13 +188,22 @@ class ClientAttempt : public Attempt {
   }
 
   void send(const std::vector<IpAddress>& addresses) {
-    for (const IpAddress& address : addresses) addresses_.insert(address.to_string());
+    if (redirects_ == 0) named_addresses_ = addresses;
+    for (const IpAddress& address : addresses) {
+      if (redirects_ > 0 && !may_connect(address)) {
+        request_ = start_known(
+            client_error(fmt::format("did not follow a redirect to {}: {} is no declared address of the service",
+                                     parse_url(probe_.http().url()).server, address.to_string())));
+        return;
+      }
+      addresses_.insert(address.to_string());
+    }
     PinnedNames names;
     names.pin(host(), addresses);
     if (probe_.has_http()) {
-      if (options_.kept != nullptr) options_.kept->names().pin(host(), addresses);
+      if (options_.transport.kept != nullptr) options_.transport.kept->names().pin(host(), addresses);
       const Nanos time_limit = options_.address_timeout ? 2 * *options_.address_timeout : deadline_ - mono_now();
-      request_ = http_.start(probe_.http(), names, time_limit, {}, {.http2 = options_.http2, .kept = options_.kept});
+      request_ = http_.start(probe_.http(), names, time_limit, {}, options_.transport);
     } else if (std::string why = http_.forbids(addresses); !why.empty()) {
       request_ = start_known(failed_result(std::move(why)));
     } else {
@@ -201,9 +217,10 @@ class ClientAttempt : public Attempt {
   HttpClient& http_;
   const ClientOptions options_;
   const MonoTime deadline_;
-  bool lingers_ = false;
+  const std::string named_host_ = host();
+  std::vector<IpAddress> named_addresses_;
+  bool is_abandoned_ = false;
   int redirects_ = 0;
-  std::string requested_path_;  // set by the first redirect
   std::set<std::string> addresses_;
   std::shared_ptr<PendingName> pending_;  // the running DNS lookup; no request runs meanwhile
   std::unique_ptr<Attempt> request_;

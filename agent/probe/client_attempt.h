@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "agent.pb.h"
@@ -19,8 +20,8 @@ using RecentLookUps = std::map<std::string, std::shared_ptr<PendingName>>;
 
 // What the requests of a service's client have in common. The objects must outlive the attempt.
 struct ClientOptions {
-  bool http2 = false;
-  KeptConnection* kept = nullptr;  // needs no DNS lookup while it is open
+  HttpTransport transport = {};             // `kept` needs no DNS lookup while it is open
+  std::span<const IpPrefix> declared = {};  // see ServiceProbe
   RecentLookUps* look_ups = nullptr;
   // How long the first of several addresses may be silent. By default, the next one is tried within the deadline.
   std::optional<Nanos> address_timeout = {};

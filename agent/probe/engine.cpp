@@ -12,14 +12,13 @@
 #include <vector>
 
 #include "agent/api/probe_times.h"
+#include "agent/base/base64.h"
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/os/thread.h"
 #include "agent/probe/dispatch.h"
 #include "agent/probe/event_stream.h"
 #include "agent/probe/http.h"
-#include "agent/probe/service/client.h"
-#include "agent/probe/service/open_loop.h"
 #include "agent/probe/workload.h"
 
 namespace zq {
@@ -43,13 +42,16 @@ bool needs_running_workload(const zonequake::WorkloadProbe& probe) {
   return probe.read_back() || !probe.input_lines().empty();
 }
 
-// Returns whether a running probe can continue: its new definition is the same, apart from a workload's input.
-bool is_same_work(const zonequake::Probe& old, const zonequake::Probe& wanted) {
-  if (!needs_running_workload(wanted.workload())) return MessageDifferencer::Equals(old, wanted);
-  zonequake::Probe reading = old;
-  reading.mutable_workload()->set_read_back(wanted.workload().read_back());
-  *reading.mutable_workload()->mutable_input_lines() = wanted.workload().input_lines();
-  return MessageDifferencer::Equals(reading, wanted);
+bool runs_load_program(const zonequake::Probe& probe) { return probe.has_workload() || probe.has_service(); }
+
+// Returns whether a running probe can continue: its new definition is the same, apart from zonequake-load's input.
+bool is_same_work(zonequake::Probe old, const zonequake::Probe& wanted) {
+  if (old.has_service()) *old.mutable_service()->mutable_stages() = wanted.service().stages();
+  if (needs_running_workload(wanted.workload())) {
+    old.mutable_workload()->set_read_back(wanted.workload().read_back());
+    *old.mutable_workload()->mutable_input_lines() = wanted.workload().input_lines();
+  }
+  return MessageDifferencer::Equals(old, wanted);
 }
 
 }  // namespace
@@ -96,10 +98,9 @@ class ProbeEngine::Impl {
     MonoTime alive_at;      // when to confirm next that the stream is open
     bool too_fast = false;  // events came too fast, so the stream was closed; not reported yet
     std::unique_ptr<WorkloadProcess> workload;
-    std::unique_ptr<ServiceClient> client;
     std::string ended;  // why the workload or client ended; it is never restarted
 
-    [[nodiscard]] bool is_running() const { return attempt || workload || stream || client; }
+    [[nodiscard]] bool is_running() const { return attempt || workload || stream; }
   };
 
   void run(const std::stop_token& stopped) {
@@ -125,7 +126,7 @@ class ProbeEngine::Impl {
         } else if (slot.stream) {
           wake_at = std::min(wake_at, slot.stream->wake_at());
           if (slot.stream->had_event()) wake_at = std::min(wake_at, slot.alive_at);
-        } else if (!slot.client) {
+        } else {
           wake_at = std::min(wake_at, slot.next);
         }
       }
@@ -154,7 +155,7 @@ class ProbeEngine::Impl {
     busy_until_ = std::clamp(busy_until_, now, now + 2s);
     if (busy_until_ < now + 1s || now - idle_from < 1ms) return;
     for (const auto& [id, slot] : slots_) {
-      if (slot.attempt || slot.workload || (slot.stream && !slot.stream->watches())) return;
+      if (slot.attempt || slot.probe.has_workload() || (slot.stream && !slot.stream->watches())) return;
     }
     std::this_thread::sleep_for(std::min(kGatherTime, wake_at - now));
   }
@@ -168,10 +169,9 @@ class ProbeEngine::Impl {
     }
     if (wanted) take_probes(std::move(*wanted));
     for (auto& [id, slot] : slots_) {
-      if (!no_workloads_.stop_requested() || !(slot.probe.has_workload() || slot.probe.has_service())) continue;
+      if (!no_workloads_.stop_requested() || !runs_load_program(slot.probe)) continue;
       if (!slot.ended.empty()) continue;
       retire(slot);
-      slot.client.reset();
       slot.ended =
           "the workload (test load) was stopped because the run released the node (ended on it), or a user ran "
           "'zonequake halt'";
@@ -187,7 +187,7 @@ class ProbeEngine::Impl {
       if (auto old = slots_.extract(probe.id())) slot = std::move(old.mapped());
       const bool runs = slot.is_running() || slot.next != MonoTime{};
       if (runs && is_same_work(slot.probe, probe)) {
-        if (slot.workload) slot.workload->follow(probe.workload(), http_.names());
+        if (slot.workload) slot.workload->follow(probe, http_.names());
         slot.probe = std::move(probe);
         continue;
       }
@@ -219,7 +219,7 @@ class ProbeEngine::Impl {
       }
       // The interval runs from start to start. A late probe skips the missed attempts and returns to its original
       // phase, because results that drift apart would reach the controller in more and more messages.
-      const Nanos interval = slot.probe.has_workload() ? kReportInterval : probe_time(slot.probe.interval_ms());
+      const Nanos interval = runs_load_program(slot.probe) ? kReportInterval : probe_time(slot.probe.interval_ms());
       slot.next += interval * ((now - slot.next) / interval + 1);
     }
   }
@@ -236,12 +236,10 @@ class ProbeEngine::Impl {
     }
     if (!slot.ended.empty()) {
       slot.attempt = start_known(failed_result(slot.ended));
-    } else if (slot.probe.has_workload()) {
+    } else if (runs_load_program(slot.probe)) {
       start_workload(slot);
     } else if (std::string why = forbidden(slot.probe); !why.empty()) {
       slot.attempt = start_known(failed_result(std::move(why)));
-    } else if (slot.probe.has_service()) {
-      start_client(slot);
     } else {
       slot.attempt = start_attempt(slot.probe, http_);
     }
@@ -258,31 +256,19 @@ class ProbeEngine::Impl {
   }
 
   void start_workload(Slot& slot) {
-    const zonequake::WorkloadProbe& probe = slot.probe.workload();
-    if (needs_running_workload(probe)) {
+    if (needs_running_workload(slot.probe.workload())) {
       // A new workload process does not know which writes were acknowledged, so it would wrongly report no loss.
       slot.attempt =
           start_known(failed_result("cannot read writes back: the write workload is not running on this agent"));
-    } else if (auto started = WorkloadProcess::start(load_program_, probe, http_.names())) {
+    } else if (auto started = WorkloadProcess::start(load_program_, slot.probe, http_.names())) {
       slot.workload = std::move(*started);
     } else {
       slot.attempt = start_known(failed_result(started.error().message));
     }
   }
 
-  void start_client(Slot& slot) {
-    if (const Status valid = OpenLoop::check(slot.probe); !valid) {
-      slot.attempt = start_known(failed_result(valid.error().message));
-      return;
-    }
-    slot.client = std::make_unique<ServiceClient>(slot.probe, http_.rule(), [this] { http_.wake(); });
-  }
-
   void advance_slot(Slot& slot) {
     const MonoTime now = mono_now();
-    if (slot.client) {
-      for (zonequake::Observation& report : slot.client->take_reports()) sink_(std::move(report), ProbeNews::kTimed);
-    }
     if (slot.workload) return advance_workload(slot);
     if (slot.stream) advance_stream(slot, now);
     if (!slot.attempt) return;
@@ -299,8 +285,15 @@ class ProbeEngine::Impl {
 
   void advance_workload(Slot& slot) {
     for (WorkloadReport& report : slot.workload->advance()) {
-      emit(slot, ProbeNews::kResult, report.at, report.at,
-           {.outcome = zonequake::Observation::ANSWER, .body = std::move(report.body)});
+      zonequake::Observation seen;
+      if (!slot.probe.has_service()) {
+        seen.set_body(std::move(report.body));
+      } else if (!seen.ParseFromString(from_base64(report.body))) {
+        continue;
+      }
+      seen.set_probe(slot.probe.id());
+      seen.set_at_mono_ns(to_ns(report.at));
+      sink_(std::move(seen), slot.probe.has_service() ? ProbeNews::kTimed : ProbeNews::kResult);
     }
     if (!slot.workload->end()) return;
     slot.ended = *slot.workload->end();

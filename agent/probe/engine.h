@@ -1,5 +1,5 @@
 // Runs the probes of a ProbeSet on one background thread and passes every result to a sink. An agent has one engine for
-// each controller that observes its node. Workloads run as child processes, and the clients of services on threads.
+// each controller that observes its node. All clients run in zonequake-load, as child processes.
 #pragma once
 
 #include <functional>
@@ -30,7 +30,7 @@ class ProbeEngine {
 
   // Starts the engine's thread, which calls `sink` with one result at a time, in order (at_mono_ns never decreases for
   // a probe), and never after stop(). `sink` must not block for long or call the engine. `load_program` is the path of
-  // zonequake-load. `rule` restricts the addresses of all probes except workloads. A stop request on `no_workloads`
+  // zonequake-load. `rule` restricts the addresses of all probes except clients. A stop request on `no_workloads`
   // ends all workloads and clients of services, regardless of set_probes(), and they are FAILED from then on.
   explicit ProbeEngine(Sink sink, std::string load_program = {}, ConnectRule rule = {},
                        std::stop_token no_workloads = {});

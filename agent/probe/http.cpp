@@ -79,6 +79,7 @@ std::size_t HttpTransfer::take_body(char* data, std::size_t size, std::size_t co
 
 curl_socket_t HttpTransfer::open_socket(void* self, curlsocktype, curl_sockaddr* address) {
   auto& transfer = *static_cast<HttpTransfer*>(self);
+  if (transfer.must_not_send()) return CURL_SOCKET_BAD;
   transfer.needs_connection_ = transfer.transport_.only_reuses;
   if (transfer.needs_connection_) return CURL_SOCKET_BAD;
   const bool is_ip = address->family == AF_INET || address->family == AF_INET6;
@@ -94,9 +95,15 @@ curl_socket_t HttpTransfer::open_socket(void* self, curlsocktype, curl_sockaddr*
   if (opened < 0 || !is_ip) return opened;
   transfer.last_socket_ = opened;
   transfer.new_sockets_.emplace_back(::fcntl(opened, F_DUPFD_CLOEXEC, 0));
-  if (transfer.transport_.kept != nullptr)
-    transfer.transport_.kept->watch(opened, join_host_port(server.to_string(), transfer.url_.port));
+  if (transfer.transport_.kept != nullptr) transfer.transport_.kept->watch(opened);
   return opened;
+}
+
+int HttpTransfer::before_sending(void* self, char*, char*, int, int) {
+  auto& transfer = *static_cast<HttpTransfer*>(self);
+  if (transfer.must_not_send()) return CURL_PREREQFUNC_ABORT;
+  transfer.was_sent_ = true;
+  return CURL_PREREQFUNC_OK;
 }
 
 Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
@@ -169,6 +176,8 @@ Status HttpTransfer::set_options(bool with_body) {
   if (!request_.unix_socket().empty()) set(CURLOPT_UNIX_SOCKET_PATH, request_.unix_socket().c_str());
   set(CURLOPT_OPENSOCKETFUNCTION, &HttpTransfer::open_socket);
   set(CURLOPT_OPENSOCKETDATA, static_cast<void*>(this));
+  set(CURLOPT_PREREQFUNCTION, &HttpTransfer::before_sending);
+  set(CURLOPT_PREREQDATA, static_cast<void*>(this));
   if (with_body) {
     set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request_.body().size()));
     set(CURLOPT_POSTFIELDS, request_.body().c_str());
@@ -225,16 +234,22 @@ Status HttpTransfer::set_transport() {
   };
   // With "prior knowledge", libcurl 7.88 starts HTTP/2 again on an open connection, which breaks it.
   const auto http2 = transport_.only_reuses ? CURL_HTTP_VERSION_2TLS : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
-  const bool ok = transport_.kept != nullptr ? transport_.kept->attach(easy_.get())
-                                             : set(CURLOPT_FRESH_CONNECT, 1) && set(CURLOPT_FORBID_REUSE, 1);
+  const bool connects = transport_.kept == nullptr || (transport_.http2 && !transport_.only_reuses);
+  const bool ok = (transport_.kept != nullptr ? transport_.kept->attach(easy_.get()) : set(CURLOPT_FORBID_REUSE, 1)) &&
+                  set(CURLOPT_FRESH_CONNECT, connects ? 1 : 0);
   if (ok && set(CURLOPT_HTTP_VERSION, transport_.http2 ? http2 : CURL_HTTP_VERSION_1_1)) return {};
   return fail(ErrorCode::kInternal, "libcurl rejected the options of the connection");
 }
 
-bool HttpTransfer::was_sent() const {
-  long bytes = 0;
-  if (easy_) curl_easy_getinfo(easy_.get(), CURLINFO_REQUEST_SIZE, &bytes);
-  return bytes > 0;
+Remainder HttpTransfer::give_up() {
+  // HTTP/2 cancels a request without closing the connection.
+  if (transport_.http2 || !was_sent_) return Remainder::kNothing;
+  // The first line of a late response ends the transfer, so that its cookies do not reach the session.
+  const curl_write_callback refuse = [](char*, std::size_t, std::size_t, void*) -> std::size_t { return 0; };
+  curl_easy_setopt(easy_.get(), CURLOPT_HEADERFUNCTION, refuse);
+  curl_easy_setopt(easy_.get(), CURLOPT_FORBID_REUSE, 1L);
+  transport_.sends_once = true;
+  return Remainder::kConnection;
 }
 
 std::string HttpTransfer::peer() const {
@@ -310,6 +325,8 @@ ProbeResult HttpTransfer::broken(CURLcode code) {
   curl_easy_getinfo(easy_.get(), CURLINFO_OS_ERRNO, &os_error);
   const int error_number = static_cast<int>(os_error);
   if (!forbidden_.empty() && !dialled_) return failed_result(forbidden_);
+  if (must_not_send() && (code == CURLE_COULDNT_CONNECT || code == CURLE_ABORTED_BY_CALLBACK))
+    return closed_result("the server closed the connection without a response");
   if (too_large_) return failed_result(fmt::format("the answer is larger than {} MiB", transport_.max_body_mib));
   if (!request_.unix_socket().empty() && code == CURLE_COULDNT_CONNECT &&
       (error_number == 0 || error_number == EAGAIN)) {
@@ -361,7 +378,7 @@ ProbeResult HttpTransfer::broken(CURLcode code) {
 ProbeResult HttpTransfer::time_out() {
   curl_off_t connected_us = 0;
   curl_easy_getinfo(easy_.get(), CURLINFO_CONNECT_TIME_T, &connected_us);
-  const bool is_connected = connected_us > 0 || was_sent();
+  const bool is_connected = connected_us > 0 || was_sent_;
   const char* why = status() != 0  ? "only a part of the answer came in time"
                     : is_connected ? "connected, but no answer came in time"
                                    : "no connection in time";

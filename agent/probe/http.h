@@ -39,6 +39,8 @@ struct HttpTransport {
   KeptConnection* kept = nullptr;
   // If `kept` is closed, the result has `needs_connection`. HTTP/2 needs this if `kept` is open.
   bool only_reuses = false;
+  // Fails the request if `kept` closes before the response, where libcurl would send it again.
+  bool sends_once = false;
   std::size_t max_body_mib = 8;  // a larger response is an error
 };
 
@@ -57,8 +59,7 @@ class HttpTransfer : public Attempt {
   [[nodiscard]] std::map<std::string, std::string> headers() const;  // only the requested headers
   // Returns a TIMED_OUT result that says how far the request got.
   ProbeResult time_out() override;
-  // HTTP/2 can cancel a request without closing the connection.
-  [[nodiscard]] bool linger() override { return transport_.kept != nullptr && !transport_.http2 && was_sent(); }
+  [[nodiscard]] Remainder give_up() override;
 
  private:
   friend class HttpClient;
@@ -75,12 +76,13 @@ class HttpTransfer : public Attempt {
   Status set_options(bool with_body);
   Status set_tls_options();
   Status set_transport();
-  [[nodiscard]] bool was_sent() const;
+  [[nodiscard]] bool must_not_send() const { return was_sent_ && transport_.sends_once; }
   [[nodiscard]] std::string peer() const;
   [[nodiscard]] ProbeResult answer();
   void finish(CURLcode code);
   [[nodiscard]] ProbeResult broken(CURLcode code);
   static curl_socket_t open_socket(void* self, curlsocktype purpose, curl_sockaddr* address);
+  static int before_sending(void* self, char* peer, char* local, int peer_port, int local_port);
   static std::size_t take_body(char* data, std::size_t size, std::size_t count, void* self);
 
   CURLM* multi_ = nullptr;  // the multi handle that runs this transfer
@@ -88,7 +90,7 @@ class HttpTransfer : public Attempt {
   std::unique_ptr<CURL, FreedBy<curl_easy_cleanup>> easy_;
   const zonequake::HttpProbe request_;
   const Url url_ = parse_url(request_.url());
-  const HttpTransport transport_;
+  HttpTransport transport_;
   const BodySink on_body_;
   const ConnectRule rule_;
   std::vector<UniqueFd>& new_sockets_;              // the client's
@@ -98,6 +100,7 @@ class HttpTransfer : public Attempt {
   std::array<char, CURL_ERROR_SIZE> error_text_{};  // libcurl's detailed error message
   std::string body_;
   bool needs_connection_ = false;
+  bool was_sent_ = false;
   bool too_large_ = false;
   bool has_several_addresses_ = false;
   std::optional<ProbeResult> result_;
@@ -114,7 +117,6 @@ class HttpClient {
   // Sets fixed addresses for host names. Other names are resolved asynchronously.
   void set_names(PinnedNames names) { names_ = std::move(names); }
   [[nodiscard]] const PinnedNames& names() const { return names_; }
-  [[nodiscard]] const ConnectRule& rule() const { return rule_; }
 
   // Starts a request. A body is sent as application/json unless a header overrides that. An invalid request has a
   // FAILED result immediately. `time_limit` (0 = one second) is how long the caller will wait: each of the host's

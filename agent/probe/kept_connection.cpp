@@ -24,7 +24,8 @@ bool ended_unacknowledged(int socket) {
 
 }  // namespace
 
-KeptConnection::KeptConnection() : cache_(curl_share_init()) {
+KeptConnection::KeptConnection(bool detects_dead_peer)
+    : detects_dead_peer_(detects_dead_peer), cache_(curl_share_init()) {
   for (const curl_lock_data kept : {CURL_LOCK_DATA_CONNECT, CURL_LOCK_DATA_COOKIE}) {
     if (!cache_ || curl_share_setopt(cache_.get(), CURLSHOPT_SHARE, kept) != CURLSHE_OK) throw std::bad_alloc();
   }
@@ -37,7 +38,8 @@ bool KeptConnection::attach(CURL* easy) {
          curl_easy_setopt(easy, CURLOPT_CLOSESOCKETDATA, static_cast<void*>(this)) == CURLE_OK;
 }
 
-void KeptConnection::watch(int socket, std::string peer) {
+void KeptConnection::watch(int socket) const {
+  if (!detects_dead_peer_) return;
   const auto set = [socket](int level, int option, int value) {
     (void)::setsockopt(socket, level, option, &value, sizeof value);
   };
@@ -46,13 +48,10 @@ void KeptConnection::watch(int socket, std::string peer) {
   set(IPPROTO_TCP, TCP_KEEPIDLE, kKeepaliveSeconds);
   set(IPPROTO_TCP, TCP_KEEPINTVL, kKeepaliveSeconds);
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(kDeadPeerTimeout.count()));
-  peers_[socket] = std::move(peer);
 }
 
 int KeptConnection::close_socket(void* self, curl_socket_t socket) {
-  auto& connection = *static_cast<KeptConnection*>(self);
-  const auto peer = connection.peers_.extract(socket);
-  if (peer && ended_unacknowledged(socket)) connection.dead_peers_.push_back(peer.mapped());
+  static_cast<KeptConnection*>(self)->had_dead_peer_ |= ended_unacknowledged(socket);
   return ::close(socket);
 }
 

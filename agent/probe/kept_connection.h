@@ -3,11 +3,8 @@
 
 #include <curl/curl.h>
 
-#include <map>
 #include <memory>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "agent/base/time.h"
 #include "agent/os/names.h"
@@ -15,24 +12,24 @@
 
 namespace zq {
 
-// The kernel gives up on a kept-alive connection after it has waited this long for an acknowledgement. By default it
-// would wait for 15 minutes, and no service whose clients connect to a lost node could pass.
+// How long the kernel waits for an acknowledgement before it ends a connection that detects a dead peer. Its default is
+// 15 minutes.
 inline constexpr std::chrono::milliseconds kDeadPeerTimeout = std::chrono::seconds(10);
 
-// libcurl takes any idle connection from its cache, so each KeptConnection is a cache of its own. It serves one request
-// at a time, and has one socket for each server to which redirects lead. It must outlive its transfers.
+// libcurl takes any idle connection from its cache, so each KeptConnection is a cache of its own. Concurrent requests
+// and redirects open further sockets in it. It must outlive its transfers.
 class KeptConnection {
  public:
-  KeptConnection();
+  explicit KeptConnection(bool detects_dead_peer = true);
   KeptConnection(const KeptConnection&) = delete;
   KeptConnection& operator=(const KeptConnection&) = delete;
 
   // Makes a transfer use this connection. Returns false if libcurl rejects that.
   [[nodiscard]] bool attach(CURL* easy);
-  // Applies kDeadPeerTimeout to a TCP socket that an attached transfer has created.
-  void watch(int socket, std::string peer);
-  // Returns the "ADDRESS:PORT" of each socket that was closed because of kDeadPeerTimeout since the last call.
-  [[nodiscard]] std::vector<std::string> take_dead_peers() { return std::exchange(dead_peers_, {}); }
+  // Takes each TCP socket that an attached transfer has created.
+  void watch(int socket) const;
+  // Returns whether a socket was closed because of kDeadPeerTimeout since the last call.
+  [[nodiscard]] bool take_dead_peer() { return std::exchange(had_dead_peer_, false); }
   // The addresses that its hosts had when it last connected.
   [[nodiscard]] PinnedNames& names() { return names_; }
 
@@ -40,8 +37,8 @@ class KeptConnection {
   static int close_socket(void* self, curl_socket_t socket);
 
   PinnedNames names_;
-  std::map<int, std::string> peers_;  // by socket
-  std::vector<std::string> dead_peers_;
+  const bool detects_dead_peer_;
+  bool had_dead_peer_ = false;
   std::unique_ptr<CURLSH, FreedBy<curl_share_cleanup>> cache_;  // declared last, because it calls close_socket()
 };
 

@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "agent/base/base64.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/probe/http.h"
@@ -39,7 +40,13 @@ Result<UniqueFd> copy_secret(const std::string& path) {
   return private_file(*text);
 }
 
-Result<std::string> settings_of(const zonequake::WorkloadProbe& probe) {
+std::string line_of(const google::protobuf::MessageLite& message) {
+  return to_base64(message.SerializeAsString()) + '\n';
+}
+
+Result<std::string> settings_of(const zonequake::Probe& wanted) {
+  if (wanted.has_service()) return line_of(wanted);
+  const zonequake::WorkloadProbe& probe = wanted.workload();
   if (probe.requests().empty() && !probe.has_client()) return std::string();
   zonequake::WorkloadProbe secret;
   *secret.mutable_requests() = probe.requests();
@@ -53,27 +60,32 @@ Result<std::string> settings_of(const zonequake::WorkloadProbe& probe) {
 }  // namespace
 
 Result<std::unique_ptr<WorkloadProcess>> WorkloadProcess::start(const std::string& program,
-                                                                const zonequake::WorkloadProbe& probe,
+                                                                const zonequake::Probe& wanted,
                                                                 const PinnedNames& names) {
+  const zonequake::WorkloadProbe& probe = wanted.workload();
   UniqueFd binary(::open(program.c_str(), O_RDONLY | O_CLOEXEC));
   if (!binary) {
     return fail(ErrorCode::kUnavailable,
-                "{}: {}; workloads need this program: install it next to zonequake-agent, or "
+                "{}: {}; clients need this program: install it next to zonequake-agent, or "
                 "start the agent with --load-program PATH",
                 program, std::strerror(errno));
   }
-  ZQ_TRY(std::string settings, settings_of(probe));
+  ZQ_TRY(std::string settings, settings_of(wanted));
   SubprocessOptions options = unprivileged_child({"zonequake-load"});
+  if (wanted.has_exec() && !wanted.exec().unprivileged()) options = {.argv = options.argv, .group = options.group};
+  if (::geteuid() != 0) options.unprivileged = false;  // a controller need not be root
   options.program = binary.get();
   options.death_signal = SIGTERM;  // lets the workload clean up if the agent dies
   for (const std::string& pin : names.texts()) options.argv.push_back("--pin=" + pin);
   options.argv.insert(options.argv.end(), probe.arguments().begin(), probe.arguments().end());
+  if (wanted.has_service()) options.argv.emplace_back("service");
   std::map<std::string, UniqueFd> files;
   for (const auto& [variable, path] : probe.secret_files()) {
     ZQ_TRY(files[variable], copy_secret(path));
   }
-  if (!probe.client().command().empty()) {
-    ZQ_TRY(files[kClientVariable], open_file(probe.client().command(0), O_PATH));
+  const auto& command = wanted.exec().unprivileged() ? wanted.exec().argv() : probe.client().command();
+  if (!command.empty() && command[0].starts_with('/')) {
+    ZQ_TRY(files[kClientVariable], open_file(command[0], O_PATH));
   }
   for (const auto& [variable, file] : files) {
     if (file) pass_file(variable, file, options);
@@ -111,7 +123,14 @@ void WorkloadProcess::collect(std::vector<DescriptorWait>& waits) const {
   if (errors_) waits.push_back({.fd = errors_.get()});
 }
 
-void WorkloadProcess::follow(const zonequake::WorkloadProbe& probe, const PinnedNames& names) {
+void WorkloadProcess::follow(const zonequake::Probe& wanted, const PinnedNames& names) {
+  if (wanted.has_service()) {
+    zonequake::Probe update;
+    *update.mutable_service()->mutable_stages() = wanted.service().stages();
+    settings_ += line_of(update);
+    return;
+  }
+  const zonequake::WorkloadProbe& probe = wanted.workload();
   if (names.texts() != pins_) {
     pins_ = names.texts();
     settings_ += kPinsLine;
@@ -180,8 +199,8 @@ void WorkloadProcess::request_stop() {
 bool WorkloadProcess::finished() const { return end_ || child_.has_ended() || mono_now() >= stop_deadline_; }
 
 Status try_load_program(const std::string& program) {
-  zonequake::WorkloadProbe probe;
-  probe.add_arguments("version");
+  zonequake::Probe probe;
+  probe.mutable_workload()->add_arguments("version");
   ZQ_TRY(const auto process, WorkloadProcess::start(program, probe, PinnedNames()));
   std::string version;
   const MonoTime deadline = mono_now() + kTrialTime;

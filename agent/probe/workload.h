@@ -27,10 +27,10 @@ struct WorkloadReport {
 
 class WorkloadProcess {
  public:
-  // Starts zonequake-load from the path `program` with the pinned `names`. It gets SIGTERM when the calling thread
-  // ends.
-  static Result<std::unique_ptr<WorkloadProcess>> start(const std::string& program,
-                                                        const zonequake::WorkloadProbe& probe,
+  // Starts zonequake-load from the path `program` for a probe with a `workload` or a `service`, with the pinned
+  // `names`. It gets SIGTERM when the calling thread ends. Only for an `exec` that is not `unprivileged`, it keeps the
+  // caller's user, folder and environment.
+  static Result<std::unique_ptr<WorkloadProcess>> start(const std::string& program, const zonequake::Probe& wanted,
                                                         const PinnedNames& names);
   // Sends SIGTERM, gives the program 5 s to clean up, and then kills it.
   ~WorkloadProcess();
@@ -45,8 +45,8 @@ class WorkloadProcess {
   [[nodiscard]] const std::optional<std::string>& end() const { return end_; }
 
   // Passes changed `names` and the probe's new `input_lines` to zonequake-load, and then closes its standard input if
-  // `read_back` is set.
-  void follow(const zonequake::WorkloadProbe& probe, const PinnedNames& names);
+  // `read_back` is set. Of a service's client, it passes the stages.
+  void follow(const zonequake::Probe& wanted, const PinnedNames& names);
 
   void request_stop();
   // After request_stop(), returns whether the destructor can run without waiting.

@@ -162,6 +162,7 @@ Result<Cluster> refresh_nodes(const Cluster& cluster) {
   ZQ_TRY(Cluster current,
          with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path, &cluster));
   current.limits = cluster.limits;  // with the command's flags
+  current.service_options = cluster.service_options;
   current.apps = cluster.apps;
   for (std::size_t i = 0; i < cluster.systems.size(); ++i)
     current.systems[i].namespaces = cluster.systems[i].namespaces;

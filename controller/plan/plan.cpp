@@ -175,7 +175,8 @@ void note_faults(const PlanInput& input, const std::vector<ResolvedFault>& fault
     plan.faults[i].taken = nodes_taken_by(input.cluster, faults[i]);
     // One of two zones may have most of the nodes.
     plan.faults[i].hit.insert(plan.faults[i].taken.begin(), plan.faults[i].taken.end());
-    plan.faults[i].lost = lost_clients(input, faults[i]);
+    plan.faults[i].lost = client_names(input, plan.faults[i].taken);
+    plan.faults[i].degraded = client_names(input, nodes_degraded_by(faults[i]));
   }
 }
 

@@ -84,9 +84,10 @@ struct PlannedFault {
   std::vector<std::string> requests = {};  // the keys of its impairment, such as "delay"
   Window window = {};
   std::vector<NodeSet> sides = {};
-  std::set<std::string> lost = {};  // see lost_clients()
-  NodeSet taken = {};               // see nodes_taken_by()
-  bool is_partial = false;          // a network fault that lets some connections between its sides work
+  std::set<std::string> lost = {};      // the names of `taken`; see client_names()
+  NodeSet taken = {};                   // see nodes_taken_by()
+  std::set<std::string> degraded = {};  // the names of nodes_degraded_by()
+  bool is_partial = false;              // a network fault that lets some connections between its sides work
 };
 
 // How close the faults come to the eviction of a pod from a node that cannot report to the control plane.

@@ -119,6 +119,7 @@ json faults_json(const Plan& plan, const Cluster& cluster) {
                     {"from_ns", fault.window.from.count()},
                     {"until_ns", fault.window.until.count()}});
     if (!fault.lost.empty()) list.back()["lost"] = fault.lost;
+    if (!fault.degraded.empty()) list.back()["degraded"] = fault.degraded;
     if (fault.is_partial) list.back()["is_partial"] = true;
   }
   return list;
@@ -132,7 +133,8 @@ json planned_services_json(const Plan& plan) {
       clients.push_back({{"node", client.node},
                          {"zone", client.zone},
                          {"fresh_rate", client.fresh_rate},
-                         {"kept_rate", client.kept_rate}});
+                         {"kept_rate", client.kept_rate},
+                         {"sessions", client.sessions}});
     }
     list.push_back({{"name", service.name},
                     {"target", service.target},

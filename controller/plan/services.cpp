@@ -15,19 +15,32 @@
 namespace zq {
 namespace {
 
-// Requests a second. Two of three zones then send 20, which fills the usual connection pool of a service that hangs.
+// Requests a second. That fills the usual connection pool of a service that hangs.
 constexpr double kDefaultServiceRate = 30;
 // For each client whose requests may change data or start a process.
 constexpr Nanos kCautiousSpacing = std::chrono::milliseconds(500);
 constexpr Nanos kDefaultRecovery = std::chrono::seconds(30);
-// A balancer may choose backends at random. Two such pools miss one zone of three with a probability of (2/3)^12 < 1 %.
-constexpr double kUsualPool = 6;
-// A run waits until the whole pool has been used, so a client that sends rarely gets a smaller one.
+// A balancer may choose backends at random. So many sessions miss one zone of three with a probability of
+// (2/3)^12 < 1 %. If two zones with clients survive, each needs half as many.
+constexpr double kSessionsForCoverage = 12;
+// A run waits until every session has been used, so a client that sends rarely gets fewer.
 constexpr Nanos kLongestPoolTurn = std::chrono::seconds(6);
 
-double fresh_part(const ServiceSpec& service, double rate) {
-  if (service.protocol == ServiceSpec::Protocol::kProgram) return 0;
-  return service.http.empty() ? rate : std::min(rate / 2, kMostFreshRate);
+void set_client_rate(const ServiceSpec& service, double rate, PlannedClient& client) {
+  const bool is_program = service.protocol == ServiceSpec::Protocol::kProgram;
+  client.fresh_rate = is_program ? 0 : service.http.empty() ? rate : std::min(rate / 2, kMostFreshRate);
+  client.kept_rate = rate - client.fresh_rate;
+}
+
+// `zones` is the number of those with clients. Up to a limit, a session's request has ended before its next turn, also
+// while the client makes up for a lost zone.
+unsigned count_sessions(double kept_rate, Nanos timeout, double zones) {
+  if (kept_rate == 0) return 0;
+  // The extra one is for a request at the very end of its slot, whose successor comes at the start of its own.
+  const double for_deadline = std::ceil(kept_rate * zones / std::max(zones - 1, 1.0) * to_seconds(timeout)) + 1;
+  const double for_coverage =
+      std::min(kSessionsForCoverage / (zones > 2 ? 2 : 1), std::ceil(kept_rate * to_seconds(kLongestPoolTurn)));
+  return static_cast<unsigned>(std::min<double>(std::max(for_deadline, for_coverage), kMostSessions));
 }
 
 // Returns a bound of the system that runs pods: 0 without such a system, and nothing if `variables` lacks it.
@@ -43,6 +56,7 @@ std::optional<Nanos> platform_bound(const Cluster& cluster, const std::map<std::
 // Returns nothing if `variables` lacks a bound that the default needs.
 std::optional<Nanos> recovery_time(const Cluster& cluster, const ServiceSpec& service,
                                    const std::map<std::string, double>& variables) {
+  if (cluster.service_options.recover_within) return cluster.service_options.recover_within;
   if (service.recover_within) return service.recover_within;
   // Requests go to the pods of a lost node until the platform has detected the loss.
   const std::optional<Nanos> detection = platform_bound(cluster, variables, "unreachable_max");
@@ -52,7 +66,8 @@ std::optional<Nanos> recovery_time(const Cluster& cluster, const ServiceSpec& se
 // A healed node sends requests to evicted pods until its proxy's watch has waited out its backoff, like the kubelet's.
 Nanos rejoin_time(const Cluster& cluster, const ServiceSpec& service, const std::map<std::string, double>& variables) {
   if (service.rejoin_within) return *service.rejoin_within;
-  return service.recover_within ? Nanos{} : platform_bound(cluster, variables, "reregister_max").value_or(Nanos{});
+  if (service.recover_within || cluster.service_options.recover_within) return {};
+  return platform_bound(cluster, variables, "reregister_max").value_or(Nanos{});
 }
 
 // Returns the index of the side of a partition that has to keep serving, if there is one.
@@ -89,11 +104,15 @@ std::vector<PlannedClient> place_clients(const Cluster& cluster, const ServiceSp
 
   std::optional<Nanos> every = service.every;
   if (!every && !service.rate && (service.may_write() || !service.command.empty())) every = kCautiousSpacing;
-  const double zone_rate = service.rate.value_or(kDefaultServiceRate) / static_cast<double>(in_zone.size());
+  double rate = service.rate.value_or(kDefaultServiceRate);
+  if (cluster.service_options.rate && !service.is_probe) {
+    rate = *cluster.service_options.rate;
+    every.reset();
+  }
+  const double zone_rate = rate / static_cast<double>(in_zone.size());
   for (PlannedClient& client : clients) {
-    const double rate = every ? 1 / to_seconds(*every) : zone_rate / in_zone[client.zone];
-    client.fresh_rate = fresh_part(service, rate);
-    client.kept_rate = rate - client.fresh_rate;
+    set_client_rate(service, every ? 1 / to_seconds(*every) : zone_rate / in_zone[client.zone], client);
+    client.sessions = count_sessions(client.kept_rate, service.timeout, static_cast<double>(in_zone.size()));
   }
   return clients;
 }
@@ -102,12 +121,15 @@ Nanos request_spacing(const PlannedClient& client) {
   return from_seconds(1 / std::max(client.fresh_rate, client.kept_rate));
 }
 
-unsigned kept_connections(const PlannedClient& client, Nanos timeout) {
-  if (client.kept_rate == 0) return 0;
-  // The extra one is for a request at the very end of its slot, whose successor comes at the start of its own.
-  const double for_deadline = std::ceil(client.kept_rate * to_seconds(timeout)) + 1;
-  const double for_coverage = std::min(kUsualPool, std::ceil(client.kept_rate * to_seconds(kLongestPoolTurn)));
-  return static_cast<unsigned>(std::min<double>(std::max(for_deadline, for_coverage), kMostKeptConnections));
+PlannedClient with_whole_rate(const ServiceSpec& service, PlannedClient client, std::span<const PlannedClient> all,
+                              const std::set<std::string>& uncounted) {
+  double whole = 0, counted = 0;
+  for (const PlannedClient& other : all) {
+    whole += other.rate();
+    if (!uncounted.contains(other.node)) counted += other.rate();
+  }
+  if (!uncounted.contains(client.node)) set_client_rate(service, client.rate() * (whole / counted), client);
+  return client;
 }
 
 std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map<std::string, double>& variables) {
@@ -169,18 +191,23 @@ NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
   return taken;
 }
 
-std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault) {
+NodeSet nodes_degraded_by(const ResolvedFault& resolved) {
+  const Fault& fault = *resolved.fault;
+  if (fault.kind != FaultKind::kImpair || !fault.pods.empty() || !resolved.scope.everything()) return {};
+  if (resolved.opposes_the_rest()) return resolved.sides.front();
+  return resolved.sides.size() == 2 && fault.a.text() == "!" + fault.b.text() ? resolved.sides.back() : NodeSet();
+}
+
+std::set<std::string> client_names(const PlanInput& input, const NodeSet& nodes) {
   const Cluster& cluster = input.cluster;
-  if (cluster.services.empty() && !cluster.has_own_apps()) return {};
-  const NodeSet taken = nodes_taken_by(cluster, fault);
-  if (taken.size() == cluster.nodes.size()) return {};  // no zone is lost more than another
-  std::set<std::string> lost;
-  for (const NodeId node : taken) lost.insert(cluster.nodes[node].name);
-  if (!input.controller || !taken.contains(*input.controller)) return lost;
+  if ((cluster.services.empty() && !cluster.has_own_apps()) || nodes.size() == cluster.nodes.size()) return {};
+  std::set<std::string> found;
+  for (const NodeId node : nodes) found.insert(cluster.nodes[node].name);
+  if (!input.controller || !nodes.contains(*input.controller)) return found;
   for (const ServiceSpec& service : cluster.services) {
-    if (place_clients(cluster, service).back().node.empty()) lost.emplace();
+    if (place_clients(cluster, service).back().node.empty()) found.emplace();
   }
-  return lost;
+  return found;
 }
 
 std::string describe_planned_services(const Plan& plan, const Cluster& cluster) {
@@ -202,7 +229,8 @@ std::string describe_planned_services(const Plan& plan, const Cluster& cluster) 
   }
   for (const PlannedFault& fault : plan.faults) {
     std::set<std::string> lost;
-    std::ranges::set_intersection(fault.lost, all_clients, std::inserter(lost, lost.end()));
+    for (const auto* const nodes : {&fault.lost, &fault.degraded})
+      std::ranges::set_intersection(*nodes, all_clients, std::inserter(lost, lost.end()));
     if (lost.empty()) continue;
     text += fmt::format("  clients that do not count in phase '{}': {}\n", fault.phase, list_clients(lost));
   }

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -15,9 +16,9 @@ namespace zq {
 [[nodiscard]] std::vector<PlannedClient> place_clients(const Cluster& cluster, const ServiceSpec& service);
 // Returns the mean time between two requests on one kind of connection. No gap is more than twice as long.
 [[nodiscard]] Nanos request_spacing(const PlannedClient& client);
-// Returns the size of the client's pool. Up to a limit, a request waits for its connection only if the previous one on
-// it has missed its deadline.
-[[nodiscard]] unsigned kept_connections(const PlannedClient& client, Nanos timeout);
+// Returns the client with its rates while those in `uncounted` do not count. The others then send the whole rate.
+[[nodiscard]] PlannedClient with_whole_rate(const ServiceSpec& service, PlannedClient client,
+                                            std::span<const PlannedClient> all, const std::set<std::string>& uncounted);
 
 // Returns the services in the order of the cluster file. `variables` has the systems' bounds in seconds.
 [[nodiscard]] std::vector<PlannedService> plan_services(const Cluster& cluster,
@@ -32,10 +33,12 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
 // Returns the nodes that the fault stops as a whole, or separates from the side that has to keep serving.
 [[nodiscard]] NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved);
 
-// Returns the clients that the fault takes away with their nodes, by PlannedClient::node. Their requests do not count
-// while it lasts. See "Which clients count" in docs/reference/services.md.
-// It adds all other nodes that the fault takes, because their pods and connections do not count either.
-[[nodiscard]] std::set<std::string> lost_clients(const PlanInput& input, const ResolvedFault& fault);
+// Returns X for a fault that impairs all packets between "X" and "!X", in either direction.
+[[nodiscard]] NodeSet nodes_degraded_by(const ResolvedFault& resolved);
+
+// Returns the names of these nodes, and "" if the controller has a client on one. Their requests do not count while a
+// fault loses or degrades them, so it returns nothing if they are all nodes, or if nothing is measured.
+[[nodiscard]] std::set<std::string> client_names(const PlanInput& input, const NodeSet& nodes);
 
 // Returns the lines that `zonequake plan` prints about the services.
 [[nodiscard]] std::string describe_planned_services(const Plan& plan, const Cluster& cluster);

@@ -1,16 +1,29 @@
 #include "controller/run/own_machine.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <string>
 #include <utility>
 
 #include "agent/base/list.h"
 #include "agent/os/names.h"
 #include "agent/os/netns.h"
+#include "agent/probe/cloud_secrets.h"
 #include "controller/run/signals/names.h"
 #include "controller/systems/adapter.h"
 
 namespace zq {
+namespace {
+
+// The controller's Debian package has a copy of its own, because the agent's package need not be installed.
+std::string own_load_program() {
+  std::error_code error;
+  const std::filesystem::path folder = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
+  const std::filesystem::path packaged = folder.parent_path() / "lib/zonequake/zonequake-load";
+  return std::filesystem::exists(packaged, error) ? packaged : folder / "zonequake-load";
+}
+
+}  // namespace
 
 std::optional<NodeId> own_node(const Inventories& inventories) {
   const auto own = own_netns_number();
@@ -26,13 +39,15 @@ std::optional<NodeId> own_node(const Inventories& inventories) {
 }
 
 OwnMachine::OwnMachine(const std::vector<zonequake::Probe>& probes, Take take)
-    : engine_([take = std::move(take)](zonequake::Observation seen, ProbeNews news) {
-        if (news == ProbeNews::kAlive) return true;
-        zonequake::ObservationBatch batch;
-        *batch.add_observations() = std::move(seen);
-        take(batch);
-        return true;
-      }) {
+    : engine_(
+          [take = std::move(take)](zonequake::Observation seen, ProbeNews news) {
+            if (news == ProbeNews::kAlive) return true;
+            zonequake::ObservationBatch batch;
+            *batch.add_observations() = std::move(seen);
+            take(batch);
+            return true;
+          },
+          own_load_program(), refuse_cloud_secrets) {
   std::vector<std::string> names;
   for (const zonequake::Probe& probe : probes) {
     for (const std::string& name : names_used({.node = kController, .probe = probe})) add_once(names, name);

@@ -185,19 +185,18 @@ std::string survive_steady_table(const Cluster& cluster) {
 Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& spec, const std::string& place) {
   double seconds = 0;
   for (const PlannedService& service : plan_services(cluster, {})) {
-    double rate = 0;
-    for (const PlannedClient& client : service.clients) {
+    const auto is_there = [&](const PlannedClient& client) {
       const Node* const node = cluster.find_node(client.node);
-      if (node == nullptr || spec.fault == SurviveSpec::kSlow || place_of_node(*node, spec) != place)
-        rate += client.rate();
-    }
-    if (rate == 0) {
+      return node != nullptr && place_of_node(*node, spec) == place;
+    };
+    if (std::ranges::all_of(service.clients, is_there)) {
       return fail(ErrorCode::kInput,
                   "cannot judge service '{}' without {} {}: all its clients are there; widen its `from`, or set "
                   "`from_controller`",
                   service.name, spec.level(), place);
     }
-    seconds = std::max(seconds, kSpareRequests * static_cast<double>(requests_needed(service.objective)) / rate);
+    seconds =
+        std::max(seconds, kSpareRequests * static_cast<double>(requests_needed(service.objective)) / service.rate());
   }
   return std::ceil(seconds);
 }

@@ -76,7 +76,6 @@ enum class FailureCause {
   kName,
   kTls,
   kNotSent,  // why a request is unknown
-  kDeadPeer,
 };
 [[nodiscard]] std::string_view to_string(FailureCause cause);
 // Reads the result of to_string() for the store, which catches the exception for any other name.

@@ -7,6 +7,7 @@ install(FILES agent/package/zonequake-agent.service DESTINATION lib/systemd/syst
 install(FILES docs/reference/agent.md DESTINATION share/doc/zonequake-agent RENAME README.md COMPONENT agent)
 
 install(TARGETS zonequake RUNTIME DESTINATION bin COMPONENT controller)
+install(TARGETS zonequake-load RUNTIME DESTINATION lib/zonequake COMPONENT controller)  # for its own clients
 foreach(folder catalogue clusters definitions examples gamedays guide init)
   install(DIRECTORY experiments/${folder} DESTINATION share/zonequake COMPONENT controller
           FILES_MATCHING PATTERN "*.toml")

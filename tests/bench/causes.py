@@ -53,6 +53,7 @@ class Case:
             text, recipe = (ROOT / "experiments/clusters/shop.toml").read_text(), ROOT / "experiments/recipes/shop.toml"
         else:
             text, recipe = (APPS / "cluster.toml").read_text() + SERVICE, APPS / f"{self.name}.toml"
+            text += self.defect.get("keys", "")
         # Its own name lets a case run beside another.
         text = re.sub(r"(?m)^name = .*", f'name = "cause{list(DEFECTS).index(self.name)}"', text, count=1)
         return re.sub(r"(?m)^recipe = .*", f'recipe = "{recipe}"', text)

@@ -167,14 +167,21 @@ def compare_failures(folder):
     return agree
 
 
+def children_of(process):
+    """Returns the children of an agent, such as the zonequake-load that sends its requests."""
+    pids = subprocess.check_output(["pgrep", "--parent", process.name], text=True).split()
+    return [pathlib.Path("/proc", pid) for pid in pids]
+
+
 def compare_cost(folder):
     with partition(folder, ["steady"], 2000, record=False) as (rival,):
         k6 = pathlib.Path(f"/proc/{rival.pid}")
         agent = next(agent for agent in find_agents(NAME) if (agent / "ns/net").samefile(k6 / "ns/net"))
-        before = {process: cpu_seconds(process) for process in (agent, k6)}
+        sides = [[agent, *children_of(agent)], [k6]]
+        before = [sum(map(cpu_seconds, side)) for side in sides]
         time.sleep(FAULT_SECONDS)
-        cpu = [100 * (cpu_seconds(process) - used) / FAULT_SECONDS for process, used in before.items()]
-        memory = [sum_fields(process / "status", "VmHWM") * 1024 / 1e6 for process in (agent, k6)]
+        cpu = [100 * (sum(map(cpu_seconds, side)) - used) / FAULT_SECONDS for side, used in zip(sides, before)]
+        memory = [sum(sum_fields(process / "status", "VmHWM") for process in side) * 1024 / 1e6 for side in sides]
     print_row("CPU, % of a core", *cpu, f"ratio {cpu[0] / cpu[1]:.2f}; goal: 0.5")
     print_row("peak memory, MB", *memory)
     [(served, seconds)] = query(folder, "SELECT sum(ok), sum(kept) * ? FROM requests", INTERVAL)

@@ -15,6 +15,9 @@ namespace {
 // The least time between two stored examples of the same failure of a client.
 constexpr Nanos kBetweenExamples = std::chrono::seconds(5);
 
+// A client gets its stages again if its clock has moved by more than this, as after a reboot.
+constexpr Nanos kClockStep = std::chrono::milliseconds(100);
+
 zonequake::ServiceProbe::Protocol wire_protocol(ServiceSpec::Protocol protocol) {
   switch (protocol) {
     case ServiceSpec::Protocol::kHttp2:
@@ -43,6 +46,22 @@ void aim_at_cluster_ip(const IpAddress& address, zonequake::Probe& probe) {
   request.set_url(text.replace(from, length, join_host_port(address.to_string(), url.port)));
 }
 
+// Says where redirects may lead.
+void describe_hosts(const Cluster& cluster, zonequake::ServiceProbe& service) {
+  const auto declare = [&](const std::vector<IpPrefix>& prefixes) {
+    for (const IpPrefix& prefix : prefixes) service.add_declared(prefix.to_string());
+  };
+  for (const Zone& zone : cluster.zones) declare(zone.subnets);
+  for (const External& external : cluster.externals) declare(external.addresses);
+  for (const Node& node : cluster.nodes) {
+    declare(node.addresses);
+    service.add_members(node.name);
+    for (const IpPrefix& prefix : node.addresses) service.add_members(prefix.address().to_string());
+    // A container answers to the name of its service.
+    if (cluster.compose() != nullptr) service.mutable_members()->Add(node.roles.begin(), node.roles.end());
+  }
+}
+
 // It redacts first, because a secret is harder to recognise in an excerpt. An error page rarely says why in its first
 // line.
 std::string redacted_excerpt(const std::string& text) {
@@ -66,9 +85,26 @@ zonequake::ServiceReport service_report_in(const zonequake::Observation& seen) {
 
 }  // namespace
 
+RequestInterval recorded_interval(const std::string& service, const std::string& node,
+                                  const zonequake::ServiceReport::Interval& interval, Nanos shift) {
+  return {.service = service,
+          .node = node,
+          .kept = interval.kept(),
+          .from_mono_ns = interval.from_mono_ns() + shift.count(),
+          .ok = interval.ok(),
+          .wrong = interval.wrong(),
+          .timed_out = interval.timed_out(),
+          .errors = interval.errors(),
+          .unknown = interval.unknown(),
+          .latencies = {interval.latencies().begin(), interval.latencies().end()},
+          .ok_by_session = {interval.ok_by_session().begin(), interval.ok_by_session().end()},
+          .failed_by_session = {interval.failed_by_session().begin(), interval.failed_by_session().end()},
+          .hanging_ns = interval.hanging_ns()};
+}
+
 ServiceProber::ServiceProber(const Cluster& cluster, ServiceSpec spec, ClientLog* log)
-    : cluster_(cluster), spec_(std::move(spec)), log_(log) {
-  for (const PlannedClient& planned : place_clients(cluster, spec_)) {
+    : cluster_(cluster), spec_(std::move(spec)), log_(log), planned_(place_clients(cluster, spec_)) {
+  for (const PlannedClient& planned : planned_) {
     const Node* const node = cluster.find_node(planned.node);
     const NodeId id = node == nullptr ? kController : static_cast<NodeId>(node - cluster.nodes.data());
     clients_.emplace(id,
@@ -88,14 +124,40 @@ std::vector<NodeProbe> ServiceProber::probes() const {
     if (spec_.cluster_ip) aim_at_cluster_ip(*spec_.cluster_ip, probe);
     if (spec_.is_probe && probe.has_http()) probe.mutable_http()->set_follow_redirects(false);
     if (log_ == nullptr) continue;
-    zonequake::ServiceProbe& service = *probe.mutable_service();
-    service.set_protocol(wire_protocol(spec_.protocol));
-    service.set_fresh_rate(client.planned.fresh_rate);
-    service.set_kept_rate(client.planned.kept_rate);
-    service.set_connections(kept_connections(client.planned, spec_.timeout));
-    service.set_status(spec_.status);
+    describe_client(client, *probe.mutable_service());
+    if (probe.http().follow_redirects()) describe_hosts(cluster_, *probe.mutable_service());
   }
   return all;
+}
+
+void ServiceProber::describe_client(const Client& client, zonequake::ServiceProbe& service) const {
+  service.set_protocol(wire_protocol(spec_.protocol));
+  service.set_fresh_rate(client.planned.fresh_rate);
+  service.set_kept_rate(client.planned.kept_rate);
+  service.set_sessions(client.planned.sessions);
+  service.set_status(spec_.status);
+  service.set_waits_forever(spec_.waits_forever);
+  service.set_names_member(spec_.http.find("//{") != std::string::npos);
+  for (const ServiceStage& stage : stages_) {
+    std::set<std::string> uncounted;
+    for (const PlannedClient& other : planned_) {
+      if (!stage.counts(other.node)) uncounted.insert(other.node);
+    }
+    const PlannedClient then = with_whole_rate(spec_, client.planned, planned_, uncounted);
+    zonequake::ServiceProbe::Stage& added = *service.add_stages();
+    added.set_from_mono_ns(to_ns(stage.from - client.shift));
+    added.set_fresh_rate(then.fresh_rate);
+    added.set_kept_rate(then.kept_rate);
+    added.set_counts(stage.counts(client.planned.node));
+  }
+  // The clocks are uncertain, and a client must not take the first effects of a fault for its baseline.
+  if (!stages_.empty())
+    service.mutable_stages(0)->set_from_mono_ns(service.stages(0).from_mono_ns() - 2 * kClockStep.count());
+}
+
+void ServiceProber::expect_stages(std::vector<ServiceStage> stages) {
+  stages_ = std::move(stages);
+  has_changed_ = true;
 }
 
 std::vector<Sample> ServiceProber::interpret(const Answer& answer) {
@@ -105,18 +167,14 @@ std::vector<Sample> ServiceProber::interpret(const Answer& answer) {
   if (log_ == nullptr || seen.at_mono_ns() == 0) return client.window.unknown(answer.at);
   const Nanos shift = answer.at - mono_from_ns(seen.at_mono_ns());
   const zonequake::ServiceReport report = service_report_in(seen);
+  if (std::chrono::abs(shift - client.shift) > kClockStep) {
+    client.shift = shift;
+    has_changed_ = !stages_.empty();
+  }
   RequestBatch batch;
+  if (!report.other_page().empty()) log_->add_other_page(spec_.name, redacted_excerpt(report.other_page()), answer.at);
   for (const auto& interval : report.intervals()) {
-    batch.intervals.push_back({.service = spec_.name,
-                               .node = client.planned.node,
-                               .kept = interval.kept(),
-                               .from_mono_ns = interval.from_mono_ns() + shift.count(),
-                               .ok = interval.ok(),
-                               .wrong = interval.wrong(),
-                               .timed_out = interval.timed_out(),
-                               .errors = interval.errors(),
-                               .unknown = interval.unknown(),
-                               .latencies = {interval.latencies().begin(), interval.latencies().end()}});
+    batch.intervals.push_back(recorded_interval(spec_.name, client.planned.node, interval, shift));
   }
   std::ranges::stable_sort(batch.intervals, {}, &RequestInterval::from_mono_ns);
   std::vector<Sample> samples;
@@ -146,12 +204,10 @@ void ServiceProber::add_failure(Client& client, const zonequake::ServiceReport::
                         .peer = printable_excerpt(reported.peer()),
                         .detail = redacted_excerpt(reported.detail())};
   if (failure.cause == FailureCause::kNotSent) client.is_sending = false;
-  if (failure.cause != FailureCause::kDeadPeer) {
-    client.last_failure = failure.text();
-    MonoTime& next = client.next_example[{failure.cause, failure.status}];
-    if (at < next) return;
-    next = at + kBetweenExamples;
-  }
+  client.last_failure = failure.text();
+  MonoTime& next = client.next_example[{failure.cause, failure.status}];
+  if (at < next) return;
+  next = at + kBetweenExamples;
   batch.failures.push_back(std::move(failure));
 }
 

@@ -9,8 +9,13 @@
 #include "controller/run/services/request_window.h"
 #include "controller/run/signals/client_log.h"
 #include "controller/systems/adapter.h"
+#include "results/verdict/services/objective.h"
 
 namespace zq {
+
+// `shift` converts the times of the node to the controller's.
+[[nodiscard]] RequestInterval recorded_interval(const std::string& service, const std::string& node,
+                                                const zonequake::ServiceReport::Interval& interval, Nanos shift);
 
 class ServiceProber {
  public:
@@ -20,6 +25,10 @@ class ServiceProber {
 
   [[nodiscard]] const std::string& name() const { return spec_.name; }
   [[nodiscard]] std::vector<NodeProbe> probes() const;
+  // Gives the clients their rates for these stages, and the end of the baseline.
+  void expect_stages(std::vector<ServiceStage> stages);
+  // Returns true once after each change of probes().
+  [[nodiscard]] bool take_change() { return std::exchange(has_changed_, false); }
   // Adds a report's records to the log, and returns the samples of the service's signals.
   std::vector<Sample> interpret(const Answer& answer);
   // Returns why a client's recent requests have failed, "shop from b1: status 503", or an empty string.
@@ -31,16 +40,20 @@ class ServiceProber {
     RequestWindow window;
     std::string last_failure = {};
     bool is_sending = true;
+    Nanos shift{};  // roughly converts its times to the controller's
     std::map<std::pair<FailureCause, std::int32_t>, MonoTime> next_example = {};  // by cause and status
   };
-  // `shift` converts the agent's times to the controller's.
+  void describe_client(const Client& client, zonequake::ServiceProbe& service) const;
   void add_failure(Client& client, const zonequake::ServiceReport::Failure& reported, Nanos shift,
                    RequestBatch& batch) const;
 
   const Cluster& cluster_;
   const ServiceSpec spec_;
   ClientLog* const log_;
+  const std::vector<PlannedClient> planned_;
   std::map<NodeId, Client> clients_;
+  std::vector<ServiceStage> stages_;
+  bool has_changed_ = false;
 };
 
 }  // namespace zq

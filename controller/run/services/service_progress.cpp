@@ -28,7 +28,7 @@ MonoTime all_reported_until(const RunContext& run, const PlannedService& service
   return until;
 }
 
-// Returns whether the client has used its whole pool, and has had the objective's share of successes since `from`.
+// Returns whether the client has used all its sessions, and has had the objective's share of successes since `from`.
 bool is_client_served(const PlannedClient& client, const Objective& objective, MonoTime from,
                       std::span<const RequestInterval> requests) {
   std::uint64_t kept = 0, ok = 0, failed = 0;
@@ -39,7 +39,7 @@ bool is_client_served(const PlannedClient& client, const Objective& objective, M
     ok += interval.ok;
     failed += interval.failed();
   }
-  return ok > 0 && kept >= kept_connections(client, objective.timeout) &&
+  return ok > 0 && kept >= client.sessions &&
          static_cast<double>(ok) >= objective.success * static_cast<double>(ok + failed);
 }
 
@@ -129,26 +129,40 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
       const StageResult result = judge_baseline(service, since, until, requests);
       if (result.outcome == ObjectiveOutcome::kMet) continue;
       are_all_met = false;
+      // New requests decide it sooner than they would outweigh the unknown ones.
+      if (result.outcome == ObjectiveOutcome::kNotObserved) from = until;
       if (result.outcome == ObjectiveOutcome::kMissed || until > deadline)
         ZQ_RETURN_IF_ERROR(give_up_service(run, preparation, service, why_baseline_is_unmet(result)));
     }
-    if (are_all_met) return {};
+    if (are_all_met) break;
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
   }
+  for (const PlannedService& service : preparation.plan.services) {
+    const std::string page = run.hub.clients().other_page(service.name, from);
+    if (page.empty()) continue;
+    run.log.announce(EventKind::kOtherPage,
+                     fmt::format("{} redirects to {}, so that is the page that was tested", service.name, page));
+  }
+  return {};
 }
 
-const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, MonoTime start) {
+std::vector<ServiceStage> planned_stages(const Plan& plan, MonoTime start) {
   std::vector<RecordedFault> faults;
   for (const PlannedFault& planned : plan.faults) {
     faults.push_back({.kind = planned.kind,
                       .phase = planned.phase,
                       .from_ns = planned.window.from.count(),
                       .until_ns = planned.window.until.count(),
-                      .lost = planned.lost});
+                      .lost = planned.lost,
+                      .degraded = planned.degraded});
   }
-  const MonoTime now = run.clock.now();
   const PlannedPhase& recovery = plan.phases.back();
-  for (const ServiceStage& stage : service_stages(faults, start, start + recovery.from, start + recovery.until)) {
+  return service_stages(faults, start, start + recovery.from, start + recovery.until);
+}
+
+const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, MonoTime start) {
+  const MonoTime now = run.clock.now();
+  for (const ServiceStage& stage : planned_stages(plan, start)) {
     if (now < stage.from || now >= stage.until) continue;
     for (const PlannedService& service : plan.services) {
       if (is_certain_to_miss(service, stage, now, run.hub.clients().recent(service.name).requests)) return &service;
@@ -167,7 +181,7 @@ bool services_have_recovered(const RunContext& run, const Plan& plan, MonoTime h
 bool services_need_longer(const RunContext& run, const Plan& plan, MonoTime healed) {
   return std::ranges::any_of(plan.services, [&](const PlannedService& service) {
     const ObjectiveOutcome outcome = outcome_since_heal(run, service, healed);
-    return outcome == ObjectiveOutcome::kStillFailing || outcome == ObjectiveOutcome::kTooFewRequests;
+    return outcome != ObjectiveOutcome::kMet && outcome != ObjectiveOutcome::kMissed;
   });
 }
 

@@ -4,6 +4,7 @@
 
 #include "controller/run/preparation.h"
 #include "controller/run/watch.h"
+#include "results/verdict/services/objective.h"
 
 namespace zq {
 
@@ -15,6 +16,9 @@ Status wait_for_services(const RunContext& run, Watch& watch, Preparation& prepa
 // Ends the run with kServiceNotReady unless all services have met their objectives since `from`, the start of the
 // baseline. It waits while there are too few requests to know.
 Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparation& preparation, MonoTime from);
+
+// Returns the stages as planned. `start` is T.
+[[nodiscard]] std::vector<ServiceStage> planned_stages(const Plan& plan, MonoTime start);
 
 // Returns a service that is certain to miss its objective under the present faults, or null. `start` is T.
 [[nodiscard]] const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, MonoTime start);

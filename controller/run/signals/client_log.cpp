@@ -30,6 +30,17 @@ void ClientLog::add(RequestBatch batch) {
   arrived_.push_back(std::move(batch));
 }
 
+void ClientLog::add_other_page(const std::string& service, std::string url, MonoTime at) {
+  const MutexLock lock(mutex_);
+  other_pages_[service] = {at, std::move(url)};
+}
+
+std::string ClientLog::other_page(const std::string& service, MonoTime since) {
+  const MutexLock lock(mutex_);
+  const auto& [at, url] = other_pages_[service];
+  return at >= since ? url : "";
+}
+
 std::vector<Operation> ClientLog::take_operations() {
   const MutexLock lock(mutex_);
   return std::exchange(operations_, {});

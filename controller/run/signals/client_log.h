@@ -1,5 +1,5 @@
 // Passes what the clients of workloads and services report from the adapters' thread to that of the run.
-// Threading: any thread may call add(). Call everything else from one thread.
+// Threading: any thread may call the functions that add. Call everything else from one thread.
 #pragma once
 
 #include <map>
@@ -25,6 +25,10 @@ class ClientLog {
 
   void add(std::vector<Operation> operations);
   void add(RequestBatch batch);
+  // Notes that a service's requests end on another page than its URL names.
+  void add_other_page(const std::string& service, std::string url, MonoTime at);
+  // Returns the latest of those pages, or an empty string if there was none since then.
+  [[nodiscard]] std::string other_page(const std::string& service, MonoTime since);
 
   // Each moves out what was added since its last call, for the store.
   [[nodiscard]] std::vector<Operation> take_operations();
@@ -38,6 +42,7 @@ class ClientLog {
   Mutex mutex_;
   std::vector<Operation> operations_ ZQ_GUARDED_BY(mutex_);
   std::vector<RequestBatch> arrived_ ZQ_GUARDED_BY(mutex_);
+  std::map<std::string, std::pair<MonoTime, std::string>> other_pages_ ZQ_GUARDED_BY(mutex_);
   RequestBatch unstored_;
   std::map<std::string, Recent> recent_;  // by service
 };

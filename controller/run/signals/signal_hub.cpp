@@ -4,7 +4,6 @@
 #include <set>
 
 #include "agent/toml/hint.h"
-#include "controller/run/services/service_prober.h"
 #include "controller/run/signals/names.h"
 #include "controller/systems/common/bulk_workload.h"
 #include "controller/systems/common/canary.h"
@@ -110,7 +109,8 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
     ZQ_TRY(const Access access, resolve_access(service));
     if (!may_write && (service.may_write() || !service.command.empty())) continue;
     ClientLog* const log = may_write ? &hub->clients_ : nullptr;
-    hub->add_source(std::make_shared<ServiceProber>(cluster, service, log), access, user_of(service));
+    hub->services_.push_back(std::make_shared<ServiceProber>(cluster, service, log));
+    hub->add_source(hub->services_.back(), access, user_of(service));
   }
   for (const SignalSpec& signal : cluster.signals) {
     ZQ_TRY(const Access access, resolve_access(signal));
@@ -155,6 +155,9 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
       return prober->probes();
     }
   };
+  sources_.push_back({probes, access, user, access.revision()});
+  if constexpr (requires { prober->take_change(); })
+    sources_.back().take_change = [prober] { return prober->take_change(); };
   Interpreter interpret;
   if constexpr (std::is_same_v<Prober, OwnSignal> || std::is_same_v<Prober, ServiceProber>) {
     // The reason is published before the sample, which may abort the run.
@@ -170,7 +173,6 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
     problem_sources_.emplace_back([prober] { return prober->problems(); });
     interpret = [prober = std::move(prober)](const Answer& answer) { return prober->interpret(answer); };
   }
-  sources_.push_back({probes, access, user, access.revision(), std::is_same_v<Prober, WriteWorkload>});
   for (const NodeProbe& probe : probes(false)) {
     if (probe.node != kController && !is_made_by_agent(probe)) continue;  // no agent could run it
     probes_[{probe.node, probe.probe.id()}] = {.interpret = interpret,
@@ -261,10 +263,11 @@ void SignalHub::start_clients(MonoTime now) {
   publish_locked();
 }
 
-void SignalHub::expect_faults(FaultOutlook faults) {
-  queue_.post([this, expected = std::move(faults)]() ZQ_REQUIRES(mutex_) {
+void SignalHub::expect_faults(FaultOutlook faults, std::vector<ServiceStage> stages) {
+  queue_.post([this, expected = std::move(faults), planned = std::move(stages)]() ZQ_REQUIRES(mutex_) {
     faults_ = expected;
     for (const auto& signal : own_) signal->expect_faults(expected);
+    for (const auto& service : services_) service->expect_stages(planned);
   });
 }
 
@@ -290,11 +293,10 @@ void SignalHub::publish_locked() {
                   [this](const NodeProbe& probe) { return probe.node != kController && !is_made_by_agent(probe); });
     publish_probes(std::move(changed), access);
   }
-  bool has_new_input = false;
-  for (const auto& workload : workloads_) has_new_input |= workload->take_change();
   for (Source& source : sources_) {
     const std::uint64_t revision = source.access.revision();
-    if (std::exchange(source.access_revision, revision) != revision || (has_new_input && source.is_writer))
+    const bool has_changed = source.take_change();
+    if (std::exchange(source.access_revision, revision) != revision || has_changed)
       publish_probes(source.probes(reads_back_), source.access);
   }
   for (const auto& workload : workloads_) {

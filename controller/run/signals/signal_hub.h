@@ -17,6 +17,7 @@
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "controller/plan/fault_outlook.h"
+#include "controller/run/services/service_prober.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/adapter_queue.h"
 #include "controller/run/signals/client_log.h"
@@ -103,7 +104,7 @@ class SignalHub {
   // Adds samples, and returns them as interned points.
   std::vector<SeriesPoint> add(const std::vector<Sample>& samples, Nanos stale_after);
   // Sets the faults by which failures and alerts are interpreted. Call it before they start, and when they change.
-  void expect_faults(FaultOutlook faults);
+  void expect_faults(FaultOutlook faults, std::vector<ServiceStage> stages = {});
   // Changes the write workloads' probes, so that they stop and read their writes back.
   void read_back(ReadBackScope scope);
   // Returns the probes that are new, or whose requests or credentials have changed since the last call, oldest first.
@@ -142,7 +143,7 @@ class SignalHub {
     Access access;
     std::string user;                   // what uses the probes' host names, for messages; may be empty
     std::uint64_t access_revision = 0;  // of the credentials that the agents have
-    bool is_writer = false;             // it is a WriteWorkload
+    std::function<bool()> take_change = [] { return false; };  // returns true once after `probes` has changed
   };
   struct ProbeState {
     Interpreter interpret;
@@ -178,6 +179,7 @@ class SignalHub {
   std::vector<std::shared_ptr<WriteWorkload>> workloads_;
   std::vector<std::function<std::vector<ObserverProblem>()>> problem_sources_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<OwnSignal>> own_ ZQ_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<ServiceProber>> services_ ZQ_GUARDED_BY(mutex_);
   std::vector<Source> sources_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::vector<zonequake::HostName>> pinned_;  // resolved host names by node, if any
 

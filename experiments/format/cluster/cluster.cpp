@@ -180,8 +180,9 @@ NodeSet client_nodes(const Cluster& cluster, const ServiceSpec& service) {
   // Where each client measures the server on its own node, covering the nodes matters more.
   const std::size_t most_in_zone = (service.http + service.tcp).find('{') == std::string::npos ? 3 : 10;
   constexpr std::size_t kZonesWithMost = 4;
-  const NodeSet allowed =
-      service.from.empty() && service.command.empty() ? nodes_that_reach(cluster, service) : service.from;
+  const NodeSet allowed = service.from.empty() && service.command.empty() && !service.from_controller
+                              ? nodes_that_reach(cluster, service)
+                              : service.from;
   std::map<std::string, std::vector<NodeId>> zones;
   for (const NodeId node : allowed) {
     // A node of the control plane need not run kube-proxy.

@@ -241,7 +241,8 @@ struct ServiceSpec : RequestSpec {
   };
   Protocol protocol = Protocol::kPlain;
   NodeSet from;                  // the nodes among which the clients are placed; all have agents
-  bool from_controller = false;  // the controller has a client too
+  bool from_controller = false;  // the controller has a client; without `from`, the only one
+  bool waits_forever = false;    // the key `wait_forever`; see zonequake::ServiceProbe
   std::optional<double> rate;    // requests a second, of all clients together
   std::optional<Nanos> every;    // instead of `rate`: the mean time between two requests of each client
   double success = 0.99;         // the share of the requests that must succeed
@@ -329,7 +330,7 @@ struct ComposeSpec {
   std::string model = {};                    // the JSON of `docker compose config`, which may contain secrets
   std::vector<std::string> unfiltered = {};  // the services that use a foreign network namespace, such as the host's
   std::vector<std::string> shared = {};      // the user's data and networks that a copy can change, which make it real
-  std::map<std::string, NodeSet> clients = {};  // for each host name of a container, the nodes that can reach it
+  std::map<std::string, NodeSet> clients = {};  // for each host name of a container, where its callers are
 };
 
 struct TestbedSpec {
@@ -351,6 +352,12 @@ struct ClusterLimits {
   std::optional<bool> sparing = {};     // see RepeatOptions::spared
 };
 
+// The options of a command that replace the keys of every service. The rate is not that of readiness probes.
+struct ServiceOptions {
+  std::optional<double> rate = {};
+  std::optional<Nanos> recover_within = {};
+};
+
 struct Cluster {
   std::string name;
   std::string path;  // as given, for messages
@@ -370,6 +377,7 @@ struct Cluster {
   std::vector<std::string> warnings = {};  // about the nodes that `nodes_from` found
   ClusterLimits limits = {};               // the file's, and the command's flags where the file is silent
   bool has_file = true;                    // if not, zonequake generated the text, and only flags set limits
+  ServiceOptions service_options = {};
 
   // Returns whether faults can reach machines outside of a testbed, as they can with the address of any agent.
   [[nodiscard]] bool is_real() const;

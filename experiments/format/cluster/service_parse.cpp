@@ -13,9 +13,6 @@
 namespace zq {
 namespace {
 
-// Requests a second. Fewer would decide nothing in a run.
-constexpr double kLowestServiceRate = 0.1;
-
 class ServiceReader {
  public:
   ServiceReader(TomlTable& table, RequestContext& context)
@@ -45,6 +42,11 @@ class ServiceReader {
     if (auto program = read_command(table_, "client", folder_, {}); !program.empty()) {
       spec_.protocol = ServiceSpec::Protocol::kProgram;
       spec_.command = std::move(program);
+    }
+    if (chosen == "tcp" || !spec_.command.empty()) {
+      request_.refuse("wait_forever", chosen);
+    } else {
+      spec_.waits_forever = table_.boolean("wait_forever").value_or(false);
     }
     if (!chosen.empty() && chosen != "http") {
       request_.refuse("http2", chosen);

@@ -7,6 +7,9 @@
 
 namespace zq {
 
+// Requests a second. Fewer would decide nothing in a run.
+inline constexpr double kLowestServiceRate = 0.1;
+
 std::vector<ServiceSpec> read_services(TomlTable& root, RequestContext& context);
 
 // Returns a valid name that is not taken: "shop" for the host www.shop.example.

@@ -55,6 +55,11 @@ zonequake::ServiceReport simulated_requests(const zonequake::ServiceProbe& clien
     interval.set_from_mono_ns(to_ns(from));
     interval.set_kept(kept);
     interval.set_ok(static_cast<std::uint32_t>(sent_by(from + kRequestInterval) - sent_by(from)));
+    if (const auto sessions = static_cast<int>(client.sessions()); kept && sessions > 0) {
+      auto& counts = *interval.mutable_ok_by_session();
+      counts.Resize(sessions, 0);
+      for (std::uint32_t i = 0; i < interval.ok(); ++i) ++counts[static_cast<int>((sent_by(from) + i) % sessions)];
+    }
     RequestLatencies latencies;
     for (std::uint32_t i = 0; i < interval.ok(); ++i) latencies.add(1ms + Nanos{to_ns(from) % 999'983});
     for (const std::uint32_t value : latencies.packed()) interval.add_latencies(value);

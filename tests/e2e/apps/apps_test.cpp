@@ -87,7 +87,7 @@ struct AppDefect {
   std::string name;
   bool is_shop = false;
   std::vector<std::string> broken = {};
-  std::string fixed = {};
+  std::string fixed = {}, keys = {};
   std::map<std::string, std::string> cause = {};
 };
 
@@ -104,6 +104,7 @@ std::vector<AppDefect> app_defects() {
     AppDefect defect{.name = table.required_text("name", "a name"),
                      .is_shop = table.boolean("shop").value_or(false),
                      .fixed = table.optional_text("fixed", "a parameter"),
+                     .keys = table.optional_text("keys", "lines of a [[service]]"),
                      .cause = table.scalars("cause")};
     for (const TomlString& parameter : table.strings("broken")) defect.broken.push_back(parameter.value);
     defects.push_back(std::move(defect));
@@ -126,7 +127,9 @@ std::string app_test_name(const testing::TestParamInfo<AppDefect>& instance) {
 // Loses zone a, expects the exit code, and returns the diagnoses of `zonequake why`.
 nlohmann::json diagnoses_without_zone_a(const AppDefect& defect, const std::vector<std::string>& parameters,
                                         int exit_code) {
-  const Workspace work = defect.is_shop ? Workspace("shop.toml") : app_workspace(defect.name);
+  const std::string service =
+      defect.keys.empty() ? "" : "[[service]]\nname = 'web'\nhttp = 'http://10.66.2.1:8080/'\n" + defect.keys;
+  const Workspace work = defect.is_shop ? Workspace("shop.toml") : app_workspace(defect.name, service);
   std::vector<std::string> arguments{"--zone", "a"};
   if (!defect.is_shop) arguments.insert(arguments.begin(), "http://10.66.2.1:8080/");
   for (const std::string& parameter : parameters) arguments.insert(arguments.end(), {"--set", parameter});

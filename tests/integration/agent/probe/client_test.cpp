@@ -81,7 +81,7 @@ TEST(ClientProbe, SendsNoCredentialsToAnotherOrigin) {
   }
 }
 
-TEST(ClientProbe, ObeysTheConnectRuleAfterRedirectsAndLookUps) {
+TEST(ClientProbe, ObeysTheConnectRuleAfterLookUps) {
   const Server server = redirecting_server();
   zonequake::Probe tcp = make_probe("tcp", 100, 10'000);
   tcp.set_as_client(true);
@@ -90,7 +90,7 @@ TEST(ClientProbe, ObeysTheConnectRuleAfterRedirectsAndLookUps) {
   Collector collector;
   ProbeEngine engine(collector.sink(), "",
                      [](const IpAddress& address) { return address.to_string() == "127.66.0.9" ? "forbidden" : ""; });
-  engine.set_probes(make_set({client_probe(server.url("/302?http://127.66.0.9/")), tcp}));
+  engine.set_probes(make_set({client_probe("http://127.66.0.9/"), tcp}));
   for (const char* const id : {"client", "tcp"}) {
     const Observation result = collector.wait(id).value_or(Observation());
     EXPECT_EQ(result.outcome(), Observation::FAILED) << id;
@@ -98,10 +98,11 @@ TEST(ClientProbe, ObeysTheConnectRuleAfterRedirectsAndLookUps) {
   }
 }
 
-TEST(ClientProbe, ReportsEveryAddressThatItWasLedTo) {
+TEST(ClientProbe, FollowsNoRedirectToAnotherHost) {
   const Server server = redirecting_server();
-  EXPECT_THAT(first_result(client_probe(server.url("/302?http://127.66.0.9:1/"))).addresses(),
-              testing::ElementsAre("127.0.0.1", "127.66.0.9"));
+  const Observation seen = first_result(client_probe(server.url("/302?http://127.66.0.9:1/")));
+  EXPECT_EQ(seen.outcome(), Observation::CLIENT_ERROR);
+  EXPECT_THAT(seen.addresses(), testing::ElementsAre("127.0.0.1"));
 }
 
 TEST(ClientProbe, DistinguishesClientErrorsFromProbeFailures) {

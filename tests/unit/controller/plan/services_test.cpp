@@ -34,6 +34,8 @@ TEST_F(PlannedServices, ShareTheirRateEquallyAmongZonesOfAnySize) {
   for (int i = 3; i < 100; ++i) add_node(cluster_, fmt::format("a{}", i), "a", {}, {});
   cluster_.nodes[2].agent = kNoAgent;
   shop_.from_controller = true;
+  EXPECT_EQ(planned().clients.size(), 1U);
+  shop_.from = nodes_with_agents(cluster_);
   const PlannedService service = planned();
   EXPECT_EQ(service.clients.size(), 3 + 1 + 2 + 1U);
   std::map<std::string, double> rates;
@@ -52,13 +54,13 @@ TEST_F(PlannedServices, StayWithinTheLimitsOfAClient) {
   const PlannedClient client = planned().clients.at(0);
   EXPECT_DOUBLE_EQ(client.fresh_rate, kMostFreshRate);
   EXPECT_DOUBLE_EQ(client.rate(), 2000);
-  EXPECT_EQ(kept_connections(client, std::chrono::seconds(1)), kMostKeptConnections);
+  EXPECT_EQ(client.sessions, kMostSessions);
 }
 
 TEST_F(PlannedServices, KeepEnoughConnectionsToReachEachZoneAtTheDefaultRates) {
   for (const char* const method : {"GET", "POST"}) {
     shop_.method = method;
-    for (const PlannedClient& client : planned().clients) EXPECT_EQ(kept_connections(client, shop_.timeout), 6U);
+    for (const PlannedClient& client : planned().clients) EXPECT_EQ(client.sessions, 6U);
   }
 }
 
@@ -134,6 +136,25 @@ TEST_F(PlannedServices, LoseNoClientWhereNoZoneIsLost) {
   EXPECT_THAT(lost_by(slow), IsEmpty());
 }
 
+TEST_F(PlannedServices, DoNotCountTheClientsOfAZoneThatAnImpairmentNames) {
+  const auto degraded = [this](const char* a, const char* b) {
+    Fault slow = fault(FaultKind::kImpair, a, b);
+    slow.impairments.emplace_back().delay = 1_sec;
+    const Plan plan = plan_of(cluster_, experiment({phase("fault", "9s", {slow})})).value();
+    return RecordedPlan::parse(plan_to_json(plan, cluster_, {})).faults.at(0).degraded;
+  };
+  EXPECT_THAT(degraded("zone:a", "!zone:a"), ElementsAre("a1", "a2"));
+  EXPECT_THAT(degraded("!zone:a", "zone:a"), ElementsAre("a1", "a2"));
+  EXPECT_THAT(degraded("zone:a", "zone:b"), IsEmpty());
+}
+
+TEST_F(PlannedServices, TakeTheOptionsOfTheCommandBeforeTheirKeys) {
+  shop_.every = shop_.recover_within = 1_sec;
+  cluster_.service_options = {.rate = 60, .recover_within = 7_sec};
+  EXPECT_DOUBLE_EQ(planned().rate(), 60);
+  EXPECT_EQ(planned().objective.recover_within, 7_sec);
+}
+
 TEST(FaultOutlookOfAPlan, KnowsTheAddressesOfTheLostSideWhileTheFaultLasts) {
   const Cluster cluster = three_zones();
   const Experiment split = experiment({phase("fault", "9s", {fault(FaultKind::kPartition, "zone:a", "!zone:a")})});
@@ -161,6 +182,7 @@ TEST_F(PlannedServices, AreReadBackFromTheStoredPlan) {
   const PlannedService& service = stored.services.at(0);
   EXPECT_DOUBLE_EQ(service.rate(), 30);
   EXPECT_EQ(service.objective.recover_within, 30_sec);
+  EXPECT_EQ(service.clients.at(0).sessions, 16U);
   EXPECT_EQ(service.objective.success, 0.99);
   EXPECT_EQ(service.objective.timeout, 1_sec);
 }

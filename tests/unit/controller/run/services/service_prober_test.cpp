@@ -29,6 +29,8 @@ class ServiceReports : public testing::Test {
     interval.set_ok(ok);
     interval.set_timed_out(timed_out);
     interval.set_unknown(unknown);
+    interval.add_ok_by_session(ok);
+    interval.add_failed_by_session(timed_out);
     RequestLatencies latencies;
     for (unsigned i = 0; i < ok; ++i) latencies.add(10ms);
     for (const std::uint32_t value : latencies.packed()) interval.add_latencies(value);
@@ -59,7 +61,7 @@ TEST_F(ServiceReports, ComeFromProbesThatCauseLoadOnlyInARun) {
   const zonequake::Probe probe = prober_.probes().at(2).probe;
   EXPECT_EQ(probe.http().url(), "http://10.66.2.1/");
   EXPECT_EQ(probe.service().kept_rate(), 2.5);
-  EXPECT_EQ(probe.service().connections(), 6U);
+  EXPECT_EQ(probe.service().sessions(), 6U);
   EXPECT_FALSE(ServiceProber(cluster_, shop(), nullptr).probes().at(2).probe.has_service());
 }
 

@@ -155,7 +155,10 @@ void SimulatedFleet::report_requests(std::size_t node, const zonequake::Probe& p
   seen.set_probe(probe.id());
   seen.set_at_mono_ns(to_ns(time_on(node)));
   for (const bool kept : {false, true}) {
-    const double rate = kept ? probe.service().kept_rate() : probe.service().fresh_rate();
+    double rate = kept ? probe.service().kept_rate() : probe.service().fresh_rate();
+    for (const auto& stage : probe.service().stages()) {
+      if (stage.from_mono_ns() <= seen.at_mono_ns()) rate = kept ? stage.kept_rate() : stage.fresh_rate();
+    }
     if (rate == 0) continue;
     const auto sent_by = [rate](Nanos time) { return static_cast<int>(rate * to_seconds(time)); };
     auto& interval = *seen.mutable_service()->add_intervals();
@@ -164,6 +167,11 @@ void SimulatedFleet::report_requests(std::size_t node, const zonequake::Probe& p
     RequestLatencies latencies;
     for (int i = sent_by(begun); i < sent_by(begun + kRequestInterval); ++i) {
       const int status = does_.service_is_down ? 503 : does_.request_status(node, kept);
+      if (const auto sessions = static_cast<int>(probe.service().sessions()); kept) {
+        auto& counts = status == 200 ? *interval.mutable_ok_by_session() : *interval.mutable_failed_by_session();
+        counts.Resize(sessions, 0);
+        ++counts[i % sessions];
+      }
       if (status == 200) {
         interval.set_ok(interval.ok() + 1);
         latencies.add(2 * kOneWay);

@@ -545,6 +545,19 @@ TEST(ServiceInARun, PassesAndIsRecordedToTheEndOnTheControllersClock) {
   EXPECT_LE(requests.back().until(), s.clock.now());
 }
 
+TEST(ServiceInARun, KeepsItsWholeRateWithoutTheLostZone) {
+  Scenario s;
+  s.add_service();
+  ASSERT_NO_FATAL_FAILURE(expect_pass(s));
+  double sent = 0;
+  const std::vector<RequestInterval> requests = recorded_requests(s.store, s.outcome.id).value();
+  for (const RequestInterval& interval : requests) {
+    const Nanos at{interval.from_mono_ns - s.record.fault_mono_ns.value()};
+    if (at >= 0s && at < 40s && (interval.node != "b1" || at >= 35s)) sent += interval.ok;
+  }
+  EXPECT_NEAR(sent / 40, 30, 0.3);
+}
+
 TEST(ServiceInARun, RecordsTheConnectionsOfTheNodesThatAnswer) {
   Scenario s;
   s.add_service();

@@ -1,5 +1,5 @@
 // Tests the client of a service against real sockets and programs.
-#include "agent/probe/service/open_loop.h"
+#include "agent/load/service/open_loop.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -16,6 +16,7 @@
 
 #include "agent.grpc.pb.h"
 #include "agent/api/protocol.h"
+#include "agent/load/service/drivers.h"
 #include "tests/support/netns_fixture.h"
 #include "tests/support/tls.h"
 
@@ -28,12 +29,13 @@ using zonequake::ServiceReport;
 
 constexpr std::uint32_t kAmpleMs = 20'000, kBriefMs = 300;  // timeouts
 constexpr unsigned kPool = 2;
+constexpr const char* kLoad = ZQ_BIN_DIR "/zonequake-load";
 
 zonequake::Probe service_probe(double fresh_rate, double kept_rate, std::uint32_t timeout_ms) {
   zonequake::Probe probe = make_probe("shop", 100, timeout_ms);
   probe.mutable_service()->set_fresh_rate(fresh_rate);
   probe.mutable_service()->set_kept_rate(kept_rate);
-  probe.mutable_service()->set_connections(kept_rate > 0 ? kPool : 0);
+  probe.mutable_service()->set_sessions(kept_rate > 0 ? kPool : 0);
   return probe;
 }
 
@@ -67,8 +69,8 @@ Server::Handler keep_answering(Nanos delay = {}) {
 
 // Runs a loop on the test's thread, and adds up its reports.
 struct DrivenClient {
-  explicit DrivenClient(const zonequake::Probe& probe, ConnectRule rule = {})
-      : http(std::move(rule)), loop(probe, http) {
+  explicit DrivenClient(zonequake::Probe wanted, ConnectRule rule = {})
+      : probe(std::move(wanted)), http(std::move(rule)) {
     ::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL
   }
 
@@ -78,35 +80,45 @@ struct DrivenClient {
       ok += interval.ok();
       failed += interval.wrong() + interval.timed_out() + interval.errors();
       unknown += interval.unknown();
+      hanging = std::max(hanging, Nanos{interval.hanging_ns()});
     }
+    addresses.insert(seen.addresses().begin(), seen.addresses().end());
     for (const RequestFailure& failure : seen.service().failures()) examples[failure.cause()] = failure;
   }
   bool run_until(const std::function<bool()>& condition) {
-    for (const MonoTime deadline = mono_now() + 40s; mono_now() < deadline; loop.wait()) {
+    for (const MonoTime deadline = mono_now() + 40s; mono_now() < deadline;) {
       step();
       if (condition()) return true;
+      std::vector<DescriptorWait> waits;
+      const MonoTime until = loop.prepare_wait(waits);
+      http.wait(waits, until);
     }
     return false;
   }
-  // Returns whether ten more requests succeed, and all earlier ones have.
+  // Returns whether ten more requests succeed, and no earlier one has failed.
   bool is_served() {
     const unsigned wanted = ok + 10;
-    return run_until([&] { return ok >= wanted || !examples.empty(); }) && examples.empty();
+    return run_until([&] { return ok >= wanted || failed > 0; }) && failed == 0;
   }
   RequestFailure await(ServiceReport::Cause cause) {
     EXPECT_TRUE(run_until([&] { return examples.contains(cause); })) << ServiceReport::Cause_Name(cause);
     return examples[cause];
   }
 
+  zonequake::Probe probe;
   HttpClient http;
-  OpenLoop loop;
+  std::unique_ptr<RequestDriver> driver = make_driver(probe, http);
+  OpenLoop loop{probe, *driver, mono_now, 1};
+  Nanos hanging{};
+  std::set<std::string> addresses;
   unsigned ok = 0, failed = 0, unknown = 0;
   std::map<ServiceReport::Cause, RequestFailure> examples;
 };
 
-TEST(OpenLoop, ReusesOnlyItsPool) {
+// A session that is still busy opens another connection, so the numbers are exact only without stalls.
+TEST(TimedOpenLoop, KeepsOneConnectionForEachSession) {
   const Server server = Server::tcp(keep_answering());
-  EXPECT_TRUE(DrivenClient(http_service(server.url(), 0, 40)).is_served());
+  EXPECT_TRUE(DrivenClient(http_service(server.url(), 0, 4)).is_served());
   EXPECT_EQ(server.accepted(), kPool);
   EXPECT_TRUE(DrivenClient(http_service(server.url(), 40, 0)).is_served());
   EXPECT_GE(server.accepted(), kPool + 10);
@@ -153,8 +165,42 @@ TEST(OpenLoop, DoesNotTakeANewRedirectForASuccess) {
   probe.mutable_http()->set_follow_redirects(true);
   DrivenClient client(probe);
   EXPECT_TRUE(client.is_served());
+  client.probe.mutable_service()->add_stages()->set_fresh_rate(40);
   page = "/sorry";
   EXPECT_THAT(client.await(ServiceReport::RESPONSE).detail(), HasSubstr("/sorry"));
+}
+
+TEST(OpenLoop, FollowsRedirectsOnlyToDeclaredAddressesOfOtherMachines) {
+  const test::TestNetns netns;
+  netns.run([] {
+    for (const std::string host : {"10.66.0.9", "10.67.0.9", "127.0.0.9", "0.0.0.0", "[::ffff:127.0.0.9]"}) {
+      const Server server = Server::tcp([&](int connection) {
+        (void)read_head(connection);
+        write_all(connection, fmt::format("HTTP/1.0 307 X\r\nLocation: http://{}:1/\r\n\r\n", host));
+      });
+      zonequake::Probe probe = http_service(server.url(), 20, 20);
+      probe.mutable_http()->set_follow_redirects(true);
+      for (const char* const prefix : {"10.66.0.0/16", "127.0.0.0/8", "0.0.0.0/8"})
+        probe.mutable_service()->add_declared(prefix);
+      std::set<IpAddress> dialled;
+      DrivenClient client(probe, [&](const IpAddress& address) { return dialled.insert(address), ""; });
+      client.await(ServiceReport::CONNECTION);
+      EXPECT_EQ(dialled.size(), host == "10.66.0.9" ? 2U : 1U) << host;
+      EXPECT_EQ(client.addresses.size(), dialled.size());
+    }
+  });
+}
+
+TEST(OpenLoop, RepeatsOnlyARequestThatCannotChangeData) {
+  const Server server = Server::tcp([](int connection) {
+    (void)read_head(connection);
+    write_all(connection, "HTTP/1.1 204 X\r\n\r\n");
+    (void)read_head(connection);
+  });
+  zonequake::Probe probe = http_service(server.url(), 0, 40);
+  EXPECT_TRUE(DrivenClient(probe).is_served());
+  probe.mutable_http()->set_method("POST");
+  EXPECT_THAT(DrivenClient(probe).await(ServiceReport::CONNECTION).detail(), HasSubstr("closed"));
 }
 
 TEST(OpenLoop, AcceptsARedirectThatItIsNotToFollow) {
@@ -188,13 +234,47 @@ TEST(OpenLoop, KeepsSendingWhileNothingResponds) {
   EXPECT_EQ(client.ok + client.failed + client.unknown, 0U);
 }
 
-TEST(OpenLoop, NeitherAvoidsNorClosesAConnectionThatHangs) {
-  std::atomic<int> connections{0};
-  const Server server =
-      Server::tcp([&](int connection) { connections++ == 0 ? hang(connection) : keep_answering()(connection); });
-  DrivenClient client(http_service(server.url(), 0, 40, kBriefMs));
-  EXPECT_TRUE(client.run_until([&] { return client.ok >= 20 && client.failed >= 20; }));
+// The first connection gets a cookie, and then hangs. `returns` counts the requests with that cookie on the others.
+Server server_that_loses_a_connection(std::atomic<int>& returns) {
+  return Server::tcp([&returns, connections = std::make_shared<std::atomic<int>>(0)](int connection) {
+    if ((*connections)++ == 0) {
+      (void)read_head(connection);
+      write_all(connection, "HTTP/1.1 204 X\r\nSet-Cookie: user=first\r\n\r\n");
+      return hang(connection);
+    }
+    for (std::string head; !(head = read_head(connection)).empty();) {
+      if (head.find("user=first") != std::string::npos) ++returns;
+      write_all(connection, "HTTP/1.1 204 X\r\n\r\n");
+    }
+  });
+}
+
+TEST(TimedOpenLoop, GivesUpAConnectionAtTheDeadlineAndKeepsItsCookies) {
+  std::atomic<int> returns{0};
+  const Server server = server_that_loses_a_connection(returns);
+  DrivenClient client(http_service(server.url(), 0, 3, kBriefMs));
+  EXPECT_TRUE(client.run_until([&] { return returns >= 3 && client.hanging > 3s; }));
+  EXPECT_EQ(client.failed, 1U);
+}
+
+TEST(TimedOpenLoop, FailsTheTurnsOfACallerThatWaitsForever) {
+  std::atomic<int> returns{0};
+  const Server server = server_that_loses_a_connection(returns);
+  zonequake::Probe probe = http_service(server.url(), 0, 3, kBriefMs);
+  probe.mutable_service()->set_waits_forever(true);
+  DrivenClient client(probe);
+  EXPECT_TRUE(client.run_until([&] { return client.ok >= 5 && client.failed >= 5; }));
   EXPECT_EQ(server.accepted(), kPool);
+}
+
+TEST(OpenLoop, ListensOnlyToAFewOfTheConnectionsThatItGaveUp) {
+  std::atomic<int> closed{0};
+  const Server server = Server::tcp([&](int connection) {
+    hang(connection);
+    ++closed;
+  });
+  DrivenClient client(http_service(server.url(), 0, 40, kBriefMs));
+  EXPECT_TRUE(client.run_until([&] { return closed >= 20 && client.hanging > 1s; }));
 }
 
 // Answers the first HTTP/2 request with status 200 (RFC 9113), and no other.
@@ -213,9 +293,9 @@ void answer_http2_once(int connection) {
   hang(connection);
 }
 
-TEST(OpenLoop, KeepsAnHttp2ConnectionThatHangs) {
+TEST(TimedOpenLoop, KeepsAnHttp2ConnectionThatHangs) {
   const Server server = Server::tcp(answer_http2_once);
-  zonequake::Probe probe = http_service(server.url(), 0, 20, kBriefMs);
+  zonequake::Probe probe = http_service(server.url(), 0, 8, kBriefMs);
   probe.mutable_service()->set_protocol(ServiceProbe::HTTP2);
   DrivenClient client(probe);
   EXPECT_TRUE(client.run_until([&] { return client.failed >= 20; }));
@@ -239,31 +319,26 @@ TEST(TimedOpenLoop, DoesNotBlameTheServiceForItsOwnStall) {
   EXPECT_NEAR(client.unknown, 48, 6);
 }
 
-TEST(TimedOpenLoop, DoesNotBlameTheServiceForASmallPool) {
+TEST(TimedOpenLoop, SendsItsRateWithFewSessions) {
   const Server server = Server::tcp(keep_answering(100ms));
   DrivenClient client(http_service(server.url(), 0, 40, kBriefMs));
-  EXPECT_TRUE(client.run_until([&] { return client.ok >= 40 && client.unknown >= 20; }));
-  EXPECT_EQ(client.failed, 0U);
+  EXPECT_TRUE(client.run_until([&] { return client.ok >= 80; }));
+  EXPECT_EQ(client.failed + client.unknown, 0U);
 }
 
-TEST(OpenLoop, ClosesOnlyTheConnectionsOfADeadPeer) {
+TEST(OpenLoop, ClosesAnHttp2ConnectionToADeadPeer) {
   const test::TestNetns netns;
   netns.run([] {
-    const Server lost = Server::tcp(keep_answering()), alive = Server::tcp(hang);
-    DrivenClient of_lost(http_service(lost.url(), 0, 20, kBriefMs)),
-        of_alive(http_service(alive.url(), 0, 20, kBriefMs));
-    ASSERT_TRUE(of_alive.run_until([&] { return of_alive.failed >= 10; }));
-    ASSERT_TRUE(of_lost.run_until([&] { return of_lost.ok >= 10; }));
+    const Server lost = Server::tcp(answer_http2_once);
+    zonequake::Probe probe = http_service(lost.url(), 0, 4, 2000);
+    probe.mutable_service()->set_protocol(ServiceProbe::HTTP2);
+    DrivenClient client(probe);
+    ASSERT_TRUE(client.run_until([&] { return client.ok > 0; }));
     test::shell(
         fmt::format("nft 'add table inet t; add chain inet t c {{ type filter hook input priority 0; }}; "
                     "add rule inet t c tcp dport {} drop'",
                     lost.port()));
-    EXPECT_EQ(of_lost.await(ServiceReport::DEAD_PEER).peer(), fmt::format("127.0.0.1:{}", lost.port()));
-    test::shell("nft delete table inet t");
-    of_lost.ok = of_alive.failed = 0;
-    EXPECT_TRUE(of_lost.run_until([&] { return of_lost.ok >= 10; }));
-    EXPECT_TRUE(of_alive.run_until([&] { return of_alive.failed >= 10; }));
-    EXPECT_EQ(alive.accepted(), kPool);
+    EXPECT_TRUE(client.run_until([&] { return client.hanging == kDeadPeerTimeout; }));
   });
 }
 
@@ -360,8 +435,8 @@ TEST(OpenLoop, ReadsTheRepliesOfAClientProgram) {
     EXPECT_EQ(DrivenClient(program_service(failing)).await(ServiceReport::RESPONSE).detail(), "sold out");
   for (const char* const broken : {"exit 0", "echo ok", "reply fine", "id=0; reply ok"}) {
     DrivenClient client(program_service(broken));
-    client.await(ServiceReport::NOT_SENT);
-    EXPECT_EQ(client.ok + client.failed, 0U) << broken;
+    EXPECT_TRUE(client.run_until([&] { return client.failed > 2 * kPool; })) << broken;
+    EXPECT_EQ(client.ok, 0U) << broken;
   }
 }
 
@@ -375,7 +450,7 @@ TEST(ServiceClient, ReportsEveryIntervalUntilTheNodeIsHalted) {
   const Server server = Server::tcp(keep_answering());
   Collector collector;
   std::stop_source halt;
-  ProbeEngine engine(collector.sink(), "", {}, halt.get_token());
+  ProbeEngine engine(collector.sink(), kLoad, {}, halt.get_token());
   engine.set_probes(make_set({http_service(server.url(), 20, 20)}));
   ASSERT_TRUE(collector.wait_count("shop", 3));
   Observation all;
@@ -392,14 +467,34 @@ TEST(ServiceClient, ReportsEveryIntervalUntilTheNodeIsHalted) {
   EXPECT_TRUE(collector.wait("shop", [](const Observation& seen) { return seen.outcome() == Observation::FAILED; }));
 }
 
+TEST(ServiceClient, RunsWithoutPrivilegesAndTakesNewRatesWithoutARestart) {
+  zonequake::Probe probe = service_probe(4, 0, kAmpleMs);
+  probe.mutable_exec()->set_unprivileged(true);
+  for (const char* const word : {"sh", "-c", "grep -E '^(Pid|Uid)' /proc/$PPID/status; exit 1"})
+    probe.mutable_exec()->add_argv(word);
+  Collector collector;
+  ProbeEngine engine(collector.sink(), kLoad);
+  const auto parent_at = [&](unsigned per_interval) {
+    engine.set_probes(make_set({probe}));
+    const auto seen = collector.wait("shop", [&](const Observation& report) {
+      return !report.service().failures().empty() && report.service().intervals(0).wrong() >= per_interval;
+    });
+    return seen ? seen->service().failures(0).detail() : "";
+  };
+  const std::string parent = parent_at(1);
+  EXPECT_THAT(parent, HasSubstr("65523"));
+  probe.mutable_service()->add_stages()->set_fresh_rate(20);
+  EXPECT_EQ(parent_at(4), parent);
+}
+
 TEST(ServiceClient, RefusesWhatExceedsItsLimits) {
   const std::string url = "http://127.0.0.1:1/";
   zonequake::Probe no_pool = http_service(url, 0, 1);
-  no_pool.mutable_service()->set_connections(0);
+  no_pool.mutable_service()->set_sessions(0);
   for (const zonequake::Probe& probe :
        {no_pool, service_probe(1, 0, 1000), http_service(url, 201, 0, 1000), http_service(url, 100, 0, 60'000),
         http_service(url, 0, 1e9), http_service(url, -1, 0)}) {
-    EXPECT_EQ(first_result(probe).outcome(), Observation::FAILED) << probe.ShortDebugString();
+    EXPECT_EQ(first_result(probe, kLoad).outcome(), Observation::FAILED) << probe.ShortDebugString();
   }
 }
 

@@ -1,4 +1,4 @@
-#include "agent/probe/service/tally.h"
+#include "agent/load/service/tally.h"
 
 #include <utility>
 
@@ -10,6 +10,13 @@ namespace {
 using zonequake::ServiceReport;
 
 constexpr Nanos kExampleSpacing = std::chrono::seconds(1);
+
+void count_for(SessionNumber session, google::protobuf::RepeatedField<std::uint32_t>& counts) {
+  if (!session) return;
+  const auto index = static_cast<int>(*session);
+  counts.Resize(std::max(counts.size(), index + 1), 0);
+  ++counts[index];
+}
 
 }  // namespace
 
@@ -30,14 +37,16 @@ RequestTally::Stream& RequestTally::settle(MonoTime scheduled, bool kept) {
   return kept ? interval.kept : interval.fresh;
 }
 
-void RequestTally::add_success(MonoTime scheduled, bool kept, Nanos latency) {
-  Stream& stream = settle(scheduled, kept);
+void RequestTally::add_success(MonoTime scheduled, SessionNumber session, Nanos latency) {
+  Stream& stream = settle(scheduled, session.has_value());
+  count_for(session, *stream.counts.mutable_ok_by_session());
   stream.counts.set_ok(stream.counts.ok() + 1);
   stream.latencies.add(latency);
 }
 
-void RequestTally::add_failure(MonoTime scheduled, bool kept, RequestFailure failure) {
-  ServiceReport::Interval& counts = settle(scheduled, kept).counts;
+void RequestTally::add_failure(MonoTime scheduled, SessionNumber session, RequestFailure failure) {
+  ServiceReport::Interval& counts = settle(scheduled, session.has_value()).counts;
+  if (failure.cause() != ServiceReport::NOT_SENT) count_for(session, *counts.mutable_failed_by_session());
   switch (failure.cause()) {
     case ServiceReport::RESPONSE:
       counts.set_wrong(counts.wrong() + 1);
@@ -55,16 +64,13 @@ void RequestTally::add_failure(MonoTime scheduled, bool kept, RequestFailure fai
   if (scheduled < next_example) return;
   next_example = scheduled + kExampleSpacing;
   failure.set_at_mono_ns(to_ns(scheduled));
-  failure.set_kept(kept);
+  failure.set_kept(session.has_value());
   *report_.add_failures() = std::move(failure);
 }
 
-void RequestTally::add_dead_peer(MonoTime at, const std::string& peer) {
-  RequestFailure& failure = *report_.add_failures();
-  failure.set_at_mono_ns(to_ns(at));
-  failure.set_kept(true);
-  failure.set_cause(ServiceReport::DEAD_PEER);
-  failure.set_peer(peer);
+void RequestTally::add_hanging(MonoTime now, Nanos length) {
+  ServiceReport::Interval& interval = interval_at(now).kept.counts;
+  interval.set_hanging_ns(std::max(interval.hanging_ns(), length.count()));
 }
 
 void RequestTally::report(const Stream& stream, bool kept) {

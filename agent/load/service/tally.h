@@ -14,6 +14,9 @@ namespace zq {
 
 using RequestFailure = zonequake::ServiceReport::Failure;
 
+// The number of the session that sends a request; empty for one on a fresh connection.
+using SessionNumber = std::optional<std::size_t>;
+
 class RequestTally {
  public:
   // The first interval begins at `start`.
@@ -21,10 +24,11 @@ class RequestTally {
 
   // Announces a request. Its interval is held back until add_success() or add_failure() has counted it.
   void expect(MonoTime scheduled);
-  void add_success(MonoTime scheduled, bool kept, Nanos latency);
+  void add_success(MonoTime scheduled, SessionNumber session, Nanos latency);
   // Counts the request by the failure's cause, and may keep the failure as an example.
-  void add_failure(MonoTime scheduled, bool kept, RequestFailure failure);
-  void add_dead_peer(MonoTime at, const std::string& peer);
+  void add_failure(MonoTime scheduled, SessionNumber session, RequestFailure failure);
+  // Notes that a request of a session has been without a response for `length`.
+  void add_hanging(MonoTime now, Nanos length);
 
   // Returns the complete intervals, if there are any. All requests before `now` must have been announced.
   [[nodiscard]] std::optional<zonequake::ServiceReport> take(MonoTime now);

@@ -1,4 +1,4 @@
-#include "agent/probe/service/timing.h"
+#include "agent/load/service/timing.h"
 
 #include <gtest/gtest.h>
 
@@ -20,26 +20,6 @@ TEST(RequestTimes, AreSpreadOverTheirSlots) {
   }
   EXPECT_EQ(tenths.size(), 10U);
   EXPECT_EQ(RequestTimes(start, 0, 1).next(), MonoTime::max());
-}
-
-TEST(PoolTurns, SkipOnlyALoneSlowRequestAndNotForGood) {
-  const auto at = [](int second) { return MonoTime(std::chrono::seconds(second)); };
-  PoolTurns turns(2, at(0));
-  const auto uses_first = [&](int second) { return turns.next(at(second)) + turns.next(at(second)) < 2; };
-  const auto hang = [&](int second) {
-    turns.note_failure(at(second));
-    return turns.skip_if_lone(0);
-  };
-  EXPECT_TRUE(hang(10));
-  EXPECT_FALSE(uses_first(44));
-  EXPECT_TRUE(uses_first(46));
-  EXPECT_TRUE(hang(50));
-  turns.resume(0);
-  EXPECT_TRUE(uses_first(51));
-  EXPECT_TRUE(hang(60));
-  turns.note_failure(at(62));
-  EXPECT_TRUE(uses_first(62));
-  EXPECT_FALSE(hang(64));
 }
 
 TEST(RunningClock, CountsWaitsButNotStalls) {

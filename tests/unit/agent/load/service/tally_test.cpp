@@ -1,4 +1,4 @@
-#include "agent/probe/service/tally.h"
+#include "agent/load/service/tally.h"
 
 #include <gtest/gtest.h>
 
@@ -22,7 +22,7 @@ TEST(RequestTally, ReportsEveryIntervalOnceItsRequestsHaveEnded) {
   tally.expect(kFirstInterval + 300ms);
   EXPECT_EQ(tally.take(kFirstInterval + 1s).value().intervals_size(), 1);
   EXPECT_FALSE(tally.take(kFirstInterval + 1s));
-  tally.add_success(kFirstInterval + 300ms, false, 700ms);
+  tally.add_success(kFirstInterval + 300ms, std::nullopt, 700ms);
   const ServiceReport report = tally.take(kFirstInterval + 1s).value();
   ASSERT_EQ(report.intervals_size(), 3);
   EXPECT_EQ(report.intervals(0).from_mono_ns(), to_ns(kFirstInterval + 250ms));
@@ -39,7 +39,7 @@ TEST(RequestTally, CountsAllFailuresAndKeepsFewExamples) {
     RequestFailure failure;
     failure.set_cause(cause);
     tally.expect(kFirstInterval);
-    tally.add_failure(kFirstInterval, false, failure);
+    tally.add_failure(kFirstInterval, std::nullopt, failure);
   }
   const ServiceReport report = tally.take(kFirstInterval + 250ms).value();
   EXPECT_EQ(report.intervals(0).wrong(), 2U);

@@ -1,0 +1,52 @@
+#include "agent/load/service/client.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <iostream>
+
+#include "agent/base/base64.h"
+#include "agent/load/service/drivers.h"
+#include "agent/load/workload.h"
+#include "agent/probe/cloud_secrets.h"
+
+namespace zq {
+namespace {
+
+Result<zonequake::Probe> read_probe_line() {
+  std::string line;
+  if (!std::getline(std::cin, line)) return fail(ErrorCode::kCancelled, "standard input has ended");
+  if (zonequake::Probe probe; probe.ParseFromString(from_base64(line))) return probe;
+  return fail(ErrorCode::kInput, "expected a probe in base64 on standard input");
+}
+
+bool has_input(int fd) {
+  pollfd polled{.fd = fd, .events = POLLIN, .revents = 0};
+  return ::poll(&polled, 1, 0) > 0;
+}
+
+}  // namespace
+
+Status run_service_client() {
+  (void)std::setvbuf(stdin, nullptr, _IONBF, 0);  // a buffer would hide lines from poll()
+  ZQ_TRY(zonequake::Probe probe, read_probe_line());
+  ZQ_RETURN_IF_ERROR(OpenLoop::check(probe));
+  ZQ_TRY(const UniqueFd stop, catch_stop_signals());
+  HttpClient http(refuse_cloud_secrets);
+  const std::unique_ptr<RequestDriver> driver = make_driver(probe, http);
+  OpenLoop loop(probe, *driver, mono_now, std::random_device()());
+  while (true) {
+    if (const std::optional<zonequake::Observation> report = loop.advance())
+      ZQ_RETURN_IF_ERROR(print_report(to_base64(report->SerializeAsString())));
+    std::vector<DescriptorWait> waits{{.fd = stop.get()}, {.fd = STDIN_FILENO}};
+    const MonoTime until = loop.prepare_wait(waits);
+    http.wait(waits, until);
+    if (has_input(stop.get())) return {};
+    if (!has_input(STDIN_FILENO)) continue;
+    ZQ_TRY(const zonequake::Probe update, read_probe_line());
+    *probe.mutable_service()->mutable_stages() = update.service().stages();
+    ZQ_RETURN_IF_ERROR(OpenLoop::check(probe));
+  }
+}
+
+}  // namespace zq

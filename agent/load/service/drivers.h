@@ -1,0 +1,14 @@
+// The kinds of a service's request: HTTP and gRPC, a TCP connection, a command, and a client program.
+#pragma once
+
+#include <memory>
+
+#include "agent/load/service/open_loop.h"
+#include "agent/probe/http.h"
+
+namespace zq {
+
+// Returns the driver for a probe that has passed OpenLoop::check(). `http` must outlive it.
+[[nodiscard]] std::unique_ptr<RequestDriver> make_driver(const zonequake::Probe& probe, HttpClient& http);
+
+}  // namespace zq

@@ -1,0 +1,95 @@
+#include "agent/load/service/expected_page.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "agent/base/text.h"
+#include "agent/base/url.h"
+
+namespace zq {
+namespace {
+
+// Only the end of the baseline counts, because a service that is starting may show its maintenance page too.
+constexpr Nanos kEndOfBaseline = std::chrono::seconds(5);
+// Two values are alternatives, such as the pages for new and for returning users. More are IDs or tokens.
+constexpr std::size_t kMostAlternatives = 2;
+constexpr std::size_t kMostUrls = 100;
+constexpr double kFewestSamples = 8;  // of a client that sends rarely
+
+}  // namespace
+
+ExpectedPage::ExpectedPage(const zonequake::Probe& probe)
+    : named_(probe.http().url()),
+      members_(probe.service().members().begin(), probe.service().members().end()),
+      memory_(std::max(
+          kEndOfBaseline,
+          from_seconds(kFewestSamples / std::max(probe.service().fresh_rate() + probe.service().kept_rate(), 1e-3)))),
+      members_are_one_(probe.service().names_member()),
+      latest_(named_) {}
+
+bool ExpectedPage::accepts(const std::string& url, MonoTime now, bool is_baseline) {
+  if (is_baseline) learns_until_ = now;
+  if (!learns_until_) learns_until_ = now + memory_;
+  if (now <= *learns_until_) {
+    last_seen_[latest_ = url] = now;
+    if (last_seen_.size() > kMostUrls)
+      last_seen_.erase(std::ranges::min_element(last_seen_, {}, [](const auto& entry) { return entry.second; }));
+    std::erase_if(last_seen_, [&](const auto& entry) { return now - entry.second > memory_; });
+    return true;
+  }
+  if (last_seen_.contains(url)) return true;
+  if (values_.empty()) learn();
+  const auto [shape, values] = shape_and_values(url);
+  const auto fits = [](const std::set<std::string>& seen, const std::string& value) {
+    return seen.size() > kMostAlternatives || seen.contains(value);
+  };
+  const auto known = values_.find(shape);
+  return known != values_.end() && std::equal(known->second.begin(), known->second.end(), values.begin(), fits);
+}
+
+std::string ExpectedPage::other_page() const {
+  if (latest_ == named_) return "";
+  const Url named = parse_url(named_), found = parse_url(latest_);
+  const bool is_same_path = found.path == named.path || found.path == named.path + "/";
+  const bool is_same_site =
+      found.host == named.host ? found.port == named.port || found.scheme != named.scheme : is_member(found.host);
+  return is_same_path && is_same_site ? "" : found.server + found.path;
+}
+
+bool ExpectedPage::is_member(const std::string& host) const {
+  return members_.contains(host) || members_.contains(host.substr(0, host.find('.')));
+}
+
+std::pair<ExpectedPage::Shape, std::vector<std::string>> ExpectedPage::shape_and_values(const std::string& text) const {
+  const Url url = parse_url(text);
+  const bool is_any_member = members_are_one_ && (is_member(url.host) || url.host == parse_url(named_).host);
+  Shape shape{fmt::format("{}://{}:{}", url.scheme, is_any_member ? "" : lower_case(url.host), url.port)};
+  std::vector<std::string> values;
+  for (const std::string_view segment : split(url.path, '/')) {
+    shape.emplace_back("/");
+    values.emplace_back(segment);
+  }
+  const std::string_view query = std::string_view(text).substr(std::min(text.find('?'), text.size()));
+  for (const std::string_view parameter : split(query, '&')) {
+    const std::size_t equals = parameter.find('=');
+    shape.emplace_back(parameter.substr(0, equals == parameter.npos ? 0 : equals));
+    values.emplace_back(parameter);
+  }
+  return {shape, values};
+}
+
+void ExpectedPage::learn() {
+  for (const auto& [url, at] : last_seen_) {
+    const std::string host = parse_url(url).host;
+    members_are_one_ |= host != parse_url(named_).host && is_member(host);
+  }
+  for (const auto& [url, at] : last_seen_) {
+    const auto [shape, values] = shape_and_values(url);
+    std::vector<std::set<std::string>>& seen = values_[shape];
+    seen.resize(values.size());
+    for (std::size_t i = 0; i < values.size(); ++i) seen[i].insert(values[i]);
+  }
+}
+
+}  // namespace zq

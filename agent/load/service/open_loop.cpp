@@ -1,0 +1,190 @@
+#include "agent/load/service/open_loop.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "agent/api/protocol.h"
+
+namespace zq {
+namespace {
+
+using zonequake::Observation;
+using zonequake::ServiceReport;
+
+// The most connections or commands that a hanging service may cause. Stalls prolong requests, so twice as many can be
+// open before the client stops sending.
+constexpr std::size_t kMostInFlight = 2'000;
+// A connection that is kept open only to see how long it hangs may occupy a thread of the server.
+constexpr std::ptrdiff_t kMostWatched = 4;
+constexpr double kLeastStreamRate = 1e-6;  // keeps the scheduled times within MonoTime
+// While requests are in flight, the loop wakes up this often during a timeout, in order to notice stalls.
+constexpr int kChecksPerTimeout = 20;
+constexpr std::size_t kLongestDetail = 1024;  // see ServiceReport.Failure
+constexpr const char* kStalled = "the client stalled; its machine may be short of CPU";
+
+bool is_rate_within(double rate, double most) { return rate == 0 || (rate >= kLeastStreamRate && rate <= most); }
+
+// `rates` is the probe's service, or one of its stages.
+Status check_rates(const zonequake::Probe& probe, const auto& rates) {
+  const zonequake::ServiceProbe& service = probe.service();
+  const bool is_program = service.protocol() == zonequake::ServiceProbe::PROGRAM;
+  const bool has_request = probe.has_http() || probe.has_tcp() || !probe.exec().argv().empty();
+  const bool has_sessions = service.sessions() > 0 && (probe.has_http() || is_program);
+  if (!has_request || probe.timeout_ms() == 0 || service.sessions() > kMostSessions ||
+      (rates.kept_rate() > 0 && !has_sessions) || (rates.fresh_rate() > 0 && is_program))
+    return fail(ErrorCode::kInput, "this agent does not support this kind of client");
+  const double timeout = to_seconds(std::chrono::milliseconds(probe.timeout_ms()));
+  const double most_fresh = std::min(kMostFreshRate, static_cast<double>(kMostInFlight) / timeout);
+  if (is_rate_within(rates.fresh_rate(), most_fresh) && is_rate_within(rates.kept_rate(), kMostRequestRate)) return {};
+  return fail(ErrorCode::kInput,
+              "cannot send at this rate: with this 'timeout', a client starts at most {:.0f} connections or commands a "
+              "second; lower 'rate', or send from more nodes",
+              most_fresh);
+}
+
+ServiceReport::Cause failure_cause(const ProbeResult& result) {
+  switch (result.outcome) {
+    case Observation::ANSWER:
+      return ServiceReport::RESPONSE;
+    case Observation::TIMED_OUT:
+      return ServiceReport::TIMEOUT;
+    case Observation::FAILED:
+      return ServiceReport::NOT_SENT;
+    default:
+      return result.cause;
+  }
+}
+
+}  // namespace
+
+std::optional<std::string> RequestDriver::flaw_of(const ProbeResult& answer, bool /*is_baseline*/) {
+  if (answer.status == 0) return std::nullopt;
+  return answer.error.empty() ? answer.body : answer.error;
+}
+
+Status OpenLoop::check(const zonequake::Probe& probe) {
+  for (const auto& stage : probe.service().stages()) ZQ_RETURN_IF_ERROR(check_rates(probe, stage));
+  return check_rates(probe, probe.service());
+}
+
+OpenLoop::OpenLoop(const zonequake::Probe& probe, RequestDriver& driver, std::function<MonoTime()> now,
+                   std::uint32_t seed)
+    : service_(probe.service()),
+      driver_(driver),
+      now_(std::move(now)),
+      timeout_(std::chrono::milliseconds(probe.timeout_ms())),
+      tolerance_(std::max(timeout_ / 4, kThreadJitter)),
+      fresh_times_(start_, service_.fresh_rate(), seed),
+      kept_times_(start_, service_.kept_rate(), ~seed) {}
+
+std::optional<Observation> OpenLoop::advance() {
+  const MonoTime now = now_();
+  for (; fresh_times_.next() <= now; fresh_times_.advance()) send(fresh_times_.next(), std::nullopt);
+  // Sessions take strict turns. Preferring idle ones would hide those that the service leaves hanging.
+  for (; kept_times_.next() <= now; kept_times_.advance()) send(kept_times_.next(), turn_++ % service_.sessions());
+  const auto* const stage = stage_at(now);
+  fresh_times_.set_rate(now, stage != nullptr ? stage->fresh_rate() : service_.fresh_rate());
+  kept_times_.set_rate(now, stage != nullptr ? stage->kept_rate() : service_.kept_rate());
+
+  // Read before the responses are, so that no request expires while its response lies unread.
+  const Nanos running = clock_.read(now_());
+  driver_.perform();
+  for (auto request = requests_.begin(); request != requests_.end();)
+    request = is_over(*request, running) ? requests_.erase(request) : std::next(request);
+
+  report_at_ = tally_.interval_end(now);
+  std::optional<ServiceReport> report = tally_.take(now);
+  if (!report) return std::nullopt;
+  driver_.complete(*report);
+  Observation seen = observation_of({.outcome = Observation::ANSWER, .addresses = std::exchange(addresses_, {})});
+  *seen.mutable_service() = std::move(*report);
+  return seen;
+}
+
+MonoTime OpenLoop::prepare_wait(std::vector<DescriptorWait>& waits) {
+  const MonoTime now = now_();
+  const Nanos running = clock_.read(now);
+  MonoTime until = std::min({fresh_times_.next(), kept_times_.next(), report_at_});
+  for (const Request& request : requests_) {
+    request.attempt->collect(waits);
+    until = std::min(until, request.attempt->wake_at());
+    if (!request.remainder)
+      until = std::min({until, now + timeout_ / kChecksPerTimeout, now + timeout_ - (running - request.started)});
+  }
+  clock_.will_wait(until);
+  return until;
+}
+
+// Returns null in the baseline.
+const zonequake::ServiceProbe::Stage* OpenLoop::stage_at(MonoTime time) const {
+  const zonequake::ServiceProbe::Stage* found = nullptr;
+  for (const auto& stage : service_.stages()) {
+    if (stage.from_mono_ns() <= to_ns(time)) found = &stage;
+  }
+  return found;
+}
+
+void OpenLoop::send(MonoTime scheduled, SessionNumber session) {
+  Request request{.scheduled = scheduled, .session = session, .started = clock_.read(now_())};
+  tally_.expect(scheduled);
+  // Catching up after a stall would hit the service with a burst.
+  if (now_() - scheduled > tolerance_ || requests_.size() >= 2 * kMostInFlight)
+    return count_failure(request, failed_result(""), kStalled);
+  for (const Request& earlier : requests_) {
+    if (earlier.session == session && earlier.remainder == Remainder::kWork)
+      return count_failure(request, earlier.attempt->time_out(), "the session still waits for an earlier response");
+  }
+  request.attempt = driver_.send(session);
+  requests_.push_back(std::move(request));
+}
+
+bool OpenLoop::is_over(Request& request, Nanos running) {
+  const std::optional<ProbeResult> result = request.attempt->advance();
+  if (request.remainder) {
+    tally_.add_hanging(now_(), running - request.started);
+    return result.has_value();
+  }
+  if (!result && running - request.started < timeout_) return false;
+  addresses_.merge(request.attempt->addresses());
+  if (result) {
+    count_result(request, *result);
+    return true;
+  }
+  const ProbeResult silence = request.attempt->time_out();
+  count_failure(request, silence, silence.error);
+  request.remainder = give_up(request);
+  return request.remainder == Remainder::kNothing;
+}
+
+Remainder OpenLoop::give_up(Request& request) {
+  if (!request.session) return Remainder::kNothing;
+  const auto counts_at = [this](MonoTime time) { return stage_at(time) == nullptr || stage_at(time)->counts(); };
+  if (service_.waits_forever() && counts_at(request.scheduled) && counts_at(now_())) return Remainder::kWork;
+  const Remainder left = request.attempt->give_up();
+  const bool is_sample_full =
+      std::ranges::count(requests_, Remainder::kConnection, &Request::remainder) >= kMostWatched;
+  return left == Remainder::kConnection && is_sample_full ? Remainder::kNothing : left;
+}
+
+void OpenLoop::count_result(const Request& request, const ProbeResult& result) {
+  const MonoTime now = now_();
+  const std::optional<std::string> flaw =
+      result.outcome == Observation::ANSWER ? driver_.flaw_of(result, stage_at(now) == nullptr) : result.error;
+  if (flaw) return count_failure(request, result, *flaw);
+  const Nanos latency = now - request.scheduled;
+  if (latency <= timeout_) return tally_.add_success(request.scheduled, request.session, latency);
+  const Nanos own_delay = latency - (clock_.read(now) - request.started);
+  if (own_delay > kThreadJitter) return count_failure(request, failed_result(""), kStalled);
+  count_failure(request, {.outcome = Observation::TIMED_OUT, .peer = result.peer}, "the response came too late");
+}
+
+void OpenLoop::count_failure(const Request& request, const ProbeResult& result, const std::string& detail) {
+  RequestFailure failure;
+  failure.set_cause(failure_cause(result));
+  failure.set_status(result.status);
+  failure.set_peer(result.peer);
+  failure.set_detail(detail.substr(0, kLongestDetail));
+  tally_.add_failure(request.scheduled, request.session, std::move(failure));
+}
+
+}  // namespace zq

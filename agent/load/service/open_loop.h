@@ -1,0 +1,82 @@
+// Sends a service's requests on schedule, whatever became of the earlier ones, and counts the outcome of each.
+//
+// A request succeeds only if its response arrives within the deadline of its scheduled time. It times out only after
+// the client has run for that long. If a delay of the client itself makes the difference, the request is unknown.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "agent.pb.h"
+#include "agent/base/error.h"
+#include "agent/load/service/tally.h"
+#include "agent/load/service/timing.h"
+#include "agent/probe/attempt.h"
+
+namespace zq {
+
+// One kind of request: how it is sent, and what counts as its success. It must outlive its attempts.
+class RequestDriver {
+ public:
+  virtual ~RequestDriver() = default;
+
+  // Sends a request. An earlier one of the same session may still be under way.
+  [[nodiscard]] virtual std::unique_ptr<Attempt> send(SessionNumber session) = 0;
+  // Lets all attempts make progress, without blocking.
+  virtual void perform() {}
+  // Returns why an ANSWER is no success. By default its status must be 0, and otherwise the program's output says why.
+  [[nodiscard]] virtual std::optional<std::string> flaw_of(const ProbeResult& answer, bool is_baseline);
+  // Adds what the driver has noticed besides the outcomes of requests.
+  virtual void complete(zonequake::ServiceReport& /*report*/) {}
+};
+
+// It does no I/O of its own, and is not thread-safe.
+class OpenLoop {
+ public:
+  // Returns kInput if the probe's streams do not fit its kind of request, or exceed the limits of a client.
+  static Status check(const zonequake::Probe& probe);
+
+  // The probe must have passed check(), and only its stages may change. It and `driver` must outlive the loop.
+  OpenLoop(const zonequake::Probe& probe, RequestDriver& driver, std::function<MonoTime()> now, std::uint32_t seed);
+
+  // Sends the requests that are due and collects responses. Returns a report if that completed an interval.
+  [[nodiscard]] std::optional<zonequake::Observation> advance();
+  // Appends the descriptors to wait for, and returns when advance() is due. A later call counts as a stall.
+  [[nodiscard]] MonoTime prepare_wait(std::vector<DescriptorWait>& waits);
+
+ private:
+  struct Request {
+    MonoTime scheduled;
+    SessionNumber session;
+    Nanos started{};  // on the RunningClock
+    std::unique_ptr<Attempt> attempt = {};
+    std::optional<Remainder> remainder = {};  // set once it has been counted as timed out
+  };
+
+  [[nodiscard]] const zonequake::ServiceProbe::Stage* stage_at(MonoTime time) const;
+  void send(MonoTime scheduled, SessionNumber session);
+  [[nodiscard]] bool is_over(Request& request, Nanos running);
+  [[nodiscard]] Remainder give_up(Request& request);
+  void count_result(const Request& request, const ProbeResult& result);
+  void count_failure(const Request& request, const ProbeResult& result, const std::string& detail);
+
+  const zonequake::ServiceProbe& service_;
+  RequestDriver& driver_;
+  const std::function<MonoTime()> now_;
+  const Nanos timeout_;
+  const Nanos tolerance_;  // how late the client may send a request
+  const MonoTime start_ = now_();
+  RequestTally tally_{service_, start_};
+  RunningClock clock_{start_};
+  RequestTimes fresh_times_, kept_times_;
+  MonoTime report_at_;
+  std::size_t turn_ = 0;
+  std::list<Request> requests_;      // those under way, and the remainders of others
+  std::set<std::string> addresses_;  // resolved since the last report
+};
+
+}  // namespace zq

@@ -1,0 +1,68 @@
+#include "agent/load/service/expected_page.h"
+
+#include <gtest/gtest.h>
+
+namespace zq {
+namespace {
+
+using namespace std::chrono_literals;
+
+class PageOfBaseline : public testing::Test {
+ protected:
+  PageOfBaseline() {
+    probe_.mutable_http()->set_url("http://shop/cart");
+    probe_.mutable_service()->set_fresh_rate(30);
+    for (const char* const member : {"a1", "b1", "10.66.0.3"}) probe_.mutable_service()->add_members(member);
+  }
+
+  // The baseline has one response a second.
+  void learn(const std::vector<std::string>& urls) {
+    page_.emplace(probe_);
+    for (const std::string& url : urls) EXPECT_TRUE(page_->accepts(url, now_ += 1s, true));
+  }
+  bool accepts(const std::string& url) { return page_->accepts(url, now_ += 1s, false); }
+
+  zonequake::Probe probe_;
+  MonoTime now_{1h};
+  std::optional<ExpectedPage> page_;
+};
+
+TEST_F(PageOfBaseline, IsTheWholeUrl) {
+  learn({"http://shop/cart"});
+  EXPECT_EQ(page_->other_page(), "");
+  EXPECT_TRUE(accepts("http://shop:80/cart"));
+  for (const char* const other : {"http://shop/sorry", "http://shop:81/cart", "http://sorry/cart", "http://b1/cart",
+                                  "http://shop/cart/sorry", "http://shop/cart?error=1", "http://shop/cart?down"})
+    EXPECT_FALSE(accepts(other)) << other;
+}
+
+TEST_F(PageOfBaseline, IgnoresOnlyThePartsThatVaried) {
+  learn({"http://shop/order/1?t=a&l=en", "http://shop/order/2?t=b&l=en", "http://shop/order/3?t=c&l=en"});
+  EXPECT_TRUE(accepts("http://shop/order/4?t=d&l=en"));
+  for (const char* const other : {"http://shop/sorry/4?t=d&l=en", "http://shop/order/4?t=d&l=no", "http://shop/cart"})
+    EXPECT_FALSE(accepts(other)) << other;
+  learn({"http://shop/cart", "http://shop/login?secret"});
+  EXPECT_EQ(page_->other_page(), "http://shop/login");
+  learn({"http://shop/cart", "http://shop/login"});
+  EXPECT_TRUE(accepts("http://shop/cart"));
+  EXPECT_FALSE(accepts("http://shop/sorry"));
+}
+
+TEST_F(PageOfBaseline, MayMoveAmongMembersThatPassRequestsOn) {
+  learn({"http://a1/cart"});
+  EXPECT_EQ(page_->other_page(), "");
+  for (const char* const same : {"http://b1.internal/cart", "http://10.66.0.3/cart", "http://shop/cart"})
+    EXPECT_TRUE(accepts(same)) << same;
+  for (const char* const other : {"http://b1:81/cart", "http://b1/sorry", "http://sorry/cart"})
+    EXPECT_FALSE(accepts(other)) << other;
+}
+
+TEST_F(PageOfBaseline, IsNotThatOfAStartingService) {
+  std::vector<std::string> urls(8, "http://shop/cart");
+  urls.front() = "http://shop/sorry";
+  learn(urls);
+  EXPECT_FALSE(accepts("http://shop/sorry"));
+}
+
+}  // namespace
+}  // namespace zq
