@@ -145,15 +145,22 @@ std::vector<Node> nodes_of(const std::vector<Container>& containers, std::map<st
   return nodes;
 }
 
+// The callers of an entry point are outside the zones, so its clients run beside it. A name of a container that can be
+// lost is an internal one, which all containers on its networks may call.
 std::map<std::string, NodeSet> clients_by_host(const Cluster& cluster, const std::vector<Container>& containers) {
-  std::map<std::string, NodeSet> clients;
+  std::map<std::string, NodeSet> clients, servers;
   for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
     const Container& client = *std::ranges::find(containers, cluster.nodes[id].name, &Container::name);
+    for (const std::string& name : client.host_names) servers[name].insert(id);
     const auto is_shared = [&](const auto& network) { return client.networks.contains(network.first); };
     for (const Container& server : containers) {
       if (std::ranges::none_of(server.networks, is_shared)) continue;
       for (const std::string& name : server.host_names) clients[name].insert(id);
     }
+  }
+  for (const auto& [name, nodes] : servers) {
+    if (std::ranges::all_of(nodes, [&](NodeId id) { return cluster.nodes[id].zone == kNeverLostZone; }))
+      clients[name] = nodes;
   }
   return clients;
 }

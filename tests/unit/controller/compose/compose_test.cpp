@@ -107,7 +107,9 @@ TEST_F(ComposeProject, ClientsAndProbesStayInTheirNetworks) {
   const NodeId db = id_of(cluster, "db-1"), proxy = id_of(cluster, "proxy-1");
   ServiceSpec service;
   service.http = "http://proxy:8080/";
-  EXPECT_EQ(client_nodes(cluster, service), (NodeSet{app, other, proxy}));
+  EXPECT_EQ(client_nodes(cluster, service), NodeSet{proxy}) << "an entry point";
+  service.http = "http://db:8080/";
+  EXPECT_EQ(client_nodes(cluster, service), (NodeSet{app, other, db}));
   EXPECT_FALSE(cluster.address_between(proxy, db));
   EXPECT_EQ(cluster.address_between(proxy, app).value().to_string(), "10.89.1.2");
   EXPECT_EQ(cluster.address_between(db, app).value().to_string(), "10.89.2.2");
