@@ -37,6 +37,7 @@ namespace {
 struct SurviveArguments {
   std::vector<std::string> urls, labels;
   SurviveSpec spec;
+  std::map<std::string, std::string> service_options;  // those that were given, by name
   std::string cluster, name_space, group, db = default_db(), page, save, measure = format_duration(kTimeToMeasure);
   ComposeArguments project;
   TestbedArguments testbed;
@@ -99,6 +100,8 @@ class SurviveCommand {
       if (!arguments_.urls.empty()) {
         ZQ_TRY(cluster.services, services_for_urls(cluster, arguments_.urls));
       }
+      for (const auto& [name, value] : arguments_.service_options)
+        ZQ_RETURN_IF_ERROR(set_service_option(name, value, cluster.service_options));
       ZQ_RETURN_IF_ERROR(add_workloads(cluster));
       sides_.push_back({variant, std::move(cluster), nullptr});
     }
@@ -114,7 +117,8 @@ class SurviveCommand {
       ZQ_RETURN_IF_ERROR(write_results(path, step.experiment.text));
       print_now(out_, fmt::format("wrote {}\n", path));
     }
-    if (!arguments_.urls.empty()) print_now(out_, "To run them, the cluster file needs a [[service]] for each URL.\n");
+    if (!arguments_.urls.empty() || !arguments_.service_options.empty())
+      print_now(out_, "To run them, write each URL and its objective as a [[service]].\n");
     return kExitPassed;
   }
 
@@ -211,6 +215,8 @@ class SurviveCommand {
     ZQ_TRY(options.labels, parse_pairs(arguments_.labels, "--label"));
     if (!arguments_.urls.empty())
       options.setup.insert({SetupKind::kOption, kUrlOption, fmt::to_string(fmt::join(arguments_.urls, " "))});
+    for (const auto& [name, value] : arguments_.service_options)
+      options.setup.insert({SetupKind::kOption, name, value});
     std::vector<SeriesEntry> entries;
     for (std::size_t i = 0; i < sides_.size(); ++i) {
       if (arguments_.variants.given()) options.labels[kVariantLabel] = sides_[i].variant.name;
@@ -301,6 +307,17 @@ class SurviveCommand {
   PredictedSurvival predicted_;
 };
 
+void add_service_options(CLI::App& command, std::map<std::string, std::string>& given) {
+  const auto add = [&](const char* name, const char* kind, const char* help) {
+    command
+        .add_option_function<std::string>(
+            name, [&given, name](const std::string& value) { given[name] = value; }, help)
+        ->option_text(kind);
+  };
+  add(kRateOption, "N", "Requests a second to each service, also while a zone is lost (default: 30)");
+  add(kRecoverOption, "TIME", "The time in which clients must be served again (default: 30s)");
+}
+
 Result<int> run_survive(const SurviveArguments& arguments) {
   ResultFiles files = arguments.files;
   return files.finish(SurviveCommand(arguments, files).run());
@@ -312,7 +329,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<SurviveArguments>();
   CLI::App* command = app.add_subcommand("survive", "Test whether a service survives the loss of each zone");
   command->footer(
-      "It takes away one zone after another, while clients in every zone send requests. By default they must recover "
+      "It takes away one zone after another, while clients send requests. By default they must recover "
       "within 30 s, and 99% of their requests must then succeed within 1 s. A [[service]] in the cluster file sets "
       "other requests and objectives. See `zonequake help survive`.\n"
       "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 bad input or beyond the limits.\n\n"
@@ -331,6 +348,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
                    "isolate (default) drops the zone's packets, down also kills its processes, and slow adds latency")
       ->check(CLI::IsMember(SurviveSpec::faults()))
       ->option_text("KIND");
+  add_service_options(*command, arguments->service_options);
   command->add_option("--measure", arguments->measure, "How long each fault goes on after the time to recover")
       ->capture_default_str();
   command->add_flag("--replacements", arguments->spec.replacements,

@@ -30,6 +30,7 @@ Result<Cluster> cluster_to_repeat(const RunRecord& original, Cluster cluster) {
   }
   for (const SetupPart& part : original.setup) {
     if (part.kind != SetupKind::kOption) continue;
+    ZQ_RETURN_IF_ERROR(set_service_option(part.name, part.value, cluster.service_options));
     std::vector<std::string> values;
     for (const std::string_view value : split(part.value, ' ')) values.emplace_back(value);
     if (part.name == kUrlOption) {

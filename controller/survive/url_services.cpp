@@ -1,7 +1,10 @@
 #include "controller/survive/url_services.h"
 
+#include <absl/strings/numbers.h>
+
 #include <algorithm>
 
+#include "agent/api/protocol.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
@@ -26,6 +29,24 @@ Status check_service_url(const std::string& url) {
 }
 
 }  // namespace
+
+Status set_service_option(const std::string& name, const std::string& value, ServiceOptions& options) {
+  if (name == kRateOption) {
+    double rate = 0;
+    const bool is_valid = absl::SimpleAtod(value, &rate) && rate >= kLowestServiceRate && rate <= kMostRequestRate;
+    if (!is_valid) {
+      return fail(ErrorCode::kInput, "cannot use {} {}: expected {} to {} requests a second", name, value,
+                  kLowestServiceRate, kMostRequestRate);
+    }
+    options.rate = rate;
+  } else if (name == kRecoverOption) {
+    const Result<Nanos> time = parse_duration(value);
+    if (!time || *time > std::chrono::hours(1))
+      return fail(ErrorCode::kInput, "cannot use {} {}: expected a duration like 10s, up to 1h", name, value);
+    options.recover_within = *time;
+  }
+  return {};
+}
 
 Result<std::vector<ServiceSpec>> services_for_urls(const Cluster& cluster, const std::vector<std::string>& urls) {
   std::vector<ServiceSpec> services = cluster.services;

@@ -1,4 +1,4 @@
-// Turns the URLs of a command line into services.
+// Turns the URLs and options of a command line into services.
 #pragma once
 
 #include "experiments/format/cluster/cluster.h"
@@ -7,6 +7,12 @@ namespace zq {
 
 // The part of a run's setup that has the URLs, separated by spaces.
 inline constexpr const char* kUrlOption = "URL";
+// Those for ServiceOptions.
+inline constexpr const char* kRateOption = "--rate";
+inline constexpr const char* kRecoverOption = "--recover-within";
+
+// Sets the option if it is one of those two. Fails with kInput if the value is invalid.
+Status set_service_option(const std::string& name, const std::string& value, ServiceOptions& options);
 
 // Returns the cluster's [[service]] for a URL that has one. Any other gets the defaults, and is named after its host:
 // "shop" for http://shop.internal/. Fails with kInput if a URL is invalid or contains a secret.
