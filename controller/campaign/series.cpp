@@ -8,7 +8,10 @@
 
 #include "experiments/format/expression/signal_names.h"
 #include "results/records/recorded_plan.h"
+#include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
+#include "results/verdict/services/service_verdict.h"
+#include "results/verdict/verdict.h"
 
 namespace zq {
 namespace {
@@ -21,6 +24,27 @@ Result<SeriesRun> read_series_run(const Store& store, const RunRecord& record) {
   ZQ_TRY(const std::vector<Series> waits, store.series(record.id, std::vector<std::string>{signals::kCpuWait}));
   run.short_of_cpu = ran_short_of_cpu(record, phases, waits);
   return run;
+}
+
+bool was_machine_busy(const RecordedRun& recorded) {
+  for (const VerdictCode code : kCodesOfBusyMachine) {
+    if (std::ranges::count(recorded.verdicts, to_string(code), &VerdictRecord::code) > 0) return true;
+  }
+  return !times_of_starvation(recorded).empty();
+}
+
+// Returns the IDs of the confirmed verdicts, if nothing but other verdicts kept the run from passing.
+std::set<std::string> proven_verdicts(const RecordedRun& recorded) {
+  const Findings findings = findings_in(recorded.events);
+  if (recorded.run.verdict != RunVerdict::kInconclusive || findings.has(FindingEffect::kInconclusive) ||
+      findings.has(FindingEffect::kUnproven) ||
+      std::ranges::count(recorded.result.proofs, ProofStatus::kUnproven, &FaultProof::status) > 0)
+    return {};
+  std::set<std::string> ids;
+  for (const VerdictRecord& verdict : recorded.verdicts) {
+    if (verdict.verdict == to_string(VerdictKind::kConfirmed)) ids.insert(verdict.expectation);
+  }
+  return ids;
 }
 
 const std::string& variant_of(const SeriesEntry& entry) { return entry.request.options.labels.at(kVariantLabel); }
@@ -108,7 +132,7 @@ std::vector<RunSeries::Turn> RunSeries::turns() {
 Status RunSeries::run(SeriesListener& listener) {
   for (const auto& [entry, round] : turns()) {
     for (std::size_t tries = 1; entry->done <= round && !entry->is_skipped; ++tries) {
-      ZQ_RETURN_IF_ERROR(run_once(*entry, listener));
+      ZQ_RETURN_IF_ERROR(run_once(*entry, listener, plan_.retries_if_busy && tries < kMostTries));
       if (entry->done <= round && tries == kMostTries) abandon(*entry);
     }
   }
@@ -131,7 +155,7 @@ Status RunSeries::share_recovery_times(RunTarget& target) const {
   return {};
 }
 
-Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener) {
+Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener, bool may_retry) {
   if (plan_.compares) ZQ_RETURN_IF_ERROR(share_recovery_times(entry.request.target));
   const MonoTime began = mono_now();
   ZQ_TRY(const RunOutcome outcome, campaign_.run(entry.request, listener.begins(entry)));
@@ -143,6 +167,15 @@ Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener) {
   ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), *record));
   run.outcome = outcome;
   run.took = mono_now() - began;  // with the testbed's start, which an estimate must include
+  std::set<std::string>& passed = entry.request.options.passed_earlier;
+  const bool is_undecided = outcome.verdict == RunVerdict::kInconclusive || outcome.verdict == RunVerdict::kInvalid;
+  if (may_retry && is_undecided && !entry.request.target.cluster().is_real()) {
+    ZQ_TRY(const RunReport report, RunReport::load(campaign_.store(), outcome.id));
+    run.is_retried = was_machine_busy(report);
+    passed.merge(proven_verdicts(report));
+    if (run.is_retried) return listener.ended(entry, run);
+  }
+  passed.clear();
   entry.is_skipped = outcome.unfit && plan_.skips_unfit;
   if (!entry.is_skipped) {
     entry.runs.push_back(run);

@@ -17,7 +17,8 @@ struct SeriesPlan {
   // drift over time affects them alike. Each run gets a new testbed, and is replaced if `compare` would not use it.
   // All get the objectives of the first one's services.
   bool compares = false;
-  bool needs_faults = false;  // it ends after a run that was invalid before its faults, as the others would be too
+  bool needs_faults = false;     // it ends after a run that was invalid before its faults, as the others would be too
+  bool retries_if_busy = false;  // a testbed's run that a busy machine left undecided is replaced
 };
 
 struct SeriesRun {
@@ -25,6 +26,7 @@ struct SeriesRun {
   Nanos took{};
   std::string left_out = {};  // why `compare` would not use it; empty if it would
   bool short_of_cpu = false;
+  bool is_retried = false;  // see SeriesPlan::retries_if_busy; its entry does not keep it
 };
 
 // One experiment on one side, which is a cluster or a variant.
@@ -44,7 +46,7 @@ class SeriesListener {
   virtual ~SeriesListener() = default;
   // Returns the listener of the entry's next run, which must be valid until ended(), or null.
   virtual RunListener* begins(const SeriesEntry& entry) = 0;
-  // The entry already has the run, unless that has shown that the experiment must be skipped.
+  // The entry already has the run, unless that is retried, or has shown that the experiment must be skipped.
   virtual Status ended(const SeriesEntry& entry, const SeriesRun& run) = 0;
 };
 
@@ -55,7 +57,8 @@ struct ComparedVariants {
 
 class RunSeries {
  public:
-  // A comparison abandons an experiment after this many successive runs on one variant that do not count.
+  // A comparison abandons an experiment after this many successive runs on one variant that do not count. It also
+  // limits the tries on a busy machine.
   static constexpr std::size_t kMostTries = 3;
 
   // Takes over the recorded runs if the plan resumes. `entries` are ordered by side, and must not be empty. The
@@ -88,7 +91,7 @@ class RunSeries {
   Status record_if_finished();
   [[nodiscard]] std::vector<Turn> turns();
   Status share_recovery_times(RunTarget& target) const;
-  Status run_once(SeriesEntry& entry, SeriesListener& listener);
+  Status run_once(SeriesEntry& entry, SeriesListener& listener, bool may_retry);
   void abandon(const SeriesEntry& entry);
 
   Campaign& campaign_;

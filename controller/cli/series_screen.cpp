@@ -72,6 +72,10 @@ Status SeriesScreen::ended(const SeriesEntry& entry, const SeriesRun& run) {
   if (live_) live_->over(run.outcome);
   live_.reset();
   terminal_.reset();
+  if (run.is_retried) {
+    print(fmt::format("run {}: the machine was too busy to decide it; repeating the step", id));
+    return {};
+  }
   if (outputs_.is_brief) {
     print(fmt::format("run {}: {}", id, verdict_word(run.outcome.verdict, run.outcome.reason)));
   } else {

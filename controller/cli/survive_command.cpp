@@ -66,8 +66,11 @@ class SurviveCommand {
     ZQ_TRY(const auto live, WebServer::open_live(arguments_.listen, arguments_.db, out_));
     Campaign campaign(store, interrupt_token(), printing_to(out_), arguments_.safety.keep_going);
     const bool compares = arguments_.variants.given();
-    const SeriesPlan plan{
-        .repeat = arguments_.repeat, .resume = arguments_.resume, .compares = compares, .needs_faults = !compares};
+    const SeriesPlan plan{.repeat = arguments_.repeat,
+                          .resume = arguments_.resume,
+                          .compares = compares,
+                          .needs_faults = !compares,
+                          .retries_if_busy = !compares};
     ZQ_TRY(RunSeries series, RunSeries::open(campaign, plan, std::move(entries)));
     SeriesScreen screen(
         series, store,

@@ -256,6 +256,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   RunRecords records(*recorder, std::move(record));
   const RunContext run{world, experiment, cluster, options, stop, announcer, *recorder, *hub, log, records};
   if (options.repeat) log.add({FindingCode::kRepeatedRun, "the run only tests the suspects of an earlier failure"});
+  for (const std::string& verdict : options.passed_earlier) log.event(EventKind::kPassedEarlier, verdict);
   FaultNotices notices(run, receivers);
   const RunProgress conducted = conduct(run, notices);
   fleet.close();

@@ -78,7 +78,8 @@ struct RunOptions {
   // Ends the last fault phase as soon as a service is certain to miss its objective in it.
   bool until_failed = false;
   std::optional<RepeatOptions> repeat = {};
-  bool samples_connections = false;  // even if the cluster has no service, signal or app to diagnose
+  bool samples_connections = false;           // even if the cluster has no service, signal or app to diagnose
+  std::set<std::string> passed_earlier = {};  // see EventKind::kPassedEarlier
 };
 
 // Receives a run's progress, from one thread. It may block without prolonging a fault. This base class is silent.

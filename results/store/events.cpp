@@ -7,11 +7,26 @@ namespace zq {
 namespace {
 
 // In the order of EventKind. The names are stored, so changing one needs a migration.
-constexpr auto kEventKinds = std::to_array<std::string_view>(
-    {"note", "phase", "fault", "process", "violation", "abort", "clock", "address", "name", "bound", "external-traffic",
-     "early-end", "other-page",
-
-     "silent", "unhealthy-before", "unhealthy-at-end", "finding", "judged", "series-finished"});
+constexpr auto kEventKinds = std::to_array<std::string_view>({"note",
+                                                              "phase",
+                                                              "fault",
+                                                              "process",
+                                                              "violation",
+                                                              "abort",
+                                                              "clock",
+                                                              "address",
+                                                              "name",
+                                                              "bound",
+                                                              "external-traffic",
+                                                              "early-end",
+                                                              "other-page",
+                                                              "passed-earlier",
+                                                              "silent",
+                                                              "unhealthy-before",
+                                                              "unhealthy-at-end",
+                                                              "finding",
+                                                              "judged",
+                                                              "series-finished"});
 static_assert(kEventKinds.size() == static_cast<std::size_t>(EventKind::kSeriesFinished) + 1);
 
 }  // namespace

@@ -26,6 +26,7 @@ enum class EventKind {
   kExternalTraffic,  // Traffic of addresses that belong to no node passed during a fault.
   kEarlyEnd,         // A phase was shortened because its outcome was decided.
   kOtherPage,        // A service's requests ended on another page than its URL names, already in the baseline.
+  kPassedEarlier,    // An earlier try of the same step confirmed a verdict; the text is its ID.
   // A [[signal]] had no data at the run's end, or was unhealthy before the first fault or at the
   // planned end. The node is the one that queried it; the text names the signal and the cause.
   kSilent,

@@ -17,6 +17,9 @@ namespace zq {
 
 struct RecordedRun;  // results/store/recorded_run.h
 
+// The reasons for an undecided objective that another try on a less busy machine can remove.
+inline constexpr std::array kCodesOfBusyMachine{VerdictCode::kShortOfCpu, VerdictCode::kNotObserved};
+
 struct Judgement {
   RunVerdict verdict = RunVerdict::kInconclusive;
   std::string reason = {};                  // why the run did not pass

@@ -47,23 +47,11 @@ void doubt_shortened_fault(ServiceResult& service) {
   last->recovered_after.reset();
 }
 
-// Returns the times at which a testbed's machine starved it, or the service's clients, of CPU.
-std::set<MonoTime> times_of_starvation(const RecordedRun& recorded, const std::string& service) {
-  std::set<MonoTime> times;
-  if (std::ranges::count(recorded.series, signals::kCpuWait, &Series::signal) == 0) return times;
-  for (const RequestInterval& interval : recorded.requests) {
-    if (interval.service != service) continue;
-    const MonoTime at = interval.from();
-    if (interval.unknown > 0 || was_short_of_cpu(recorded.series, at, at + kShortestTestbedStall)) times.insert(at);
-  }
-  return times;
-}
-
 // Leaves a miss undecided if it rests on failures that a busy machine explains: those soon after a starvation, and
 // those that are later than the deadline by no more than the testbed has waited for a CPU. The result keeps its `miss`.
 void doubt_starved_miss(const RecordedRun& recorded, const PlannedService& service, StageResult& result) {
   if (result.outcome != ObjectiveOutcome::kMissed) return;
-  const std::set<MonoTime> starved = times_of_starvation(recorded, service.name);
+  const std::set<MonoTime> starved = times_of_starvation(recorded);
   const MonoTime postponed =
       result.judged_from + waited_for_cpu(recorded.series, result.stage.from, result.judged_from);
   std::vector<RequestInterval> others;
@@ -127,6 +115,18 @@ Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& serv
 }
 
 }  // namespace
+
+std::set<MonoTime> times_of_starvation(const RecordedRun& recorded) {
+  std::set<MonoTime> times;
+  const auto waits = std::ranges::find(recorded.series, signals::kCpuWait, &Series::signal);
+  if (waits == recorded.series.end()) return times;
+  for (const RequestInterval& interval : recorded.requests) {
+    const MonoTime at = interval.from();
+    // The kernel's counter misses a pause of the whole machine, in which the clients cannot send.
+    if (interval.unknown > 0 || was_short_of_cpu({waits, 1}, at, at + kShortestTestbedStall)) times.insert(at);
+  }
+  return times;
+}
 
 std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
   std::vector<ServiceResult> results;

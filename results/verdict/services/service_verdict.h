@@ -11,6 +11,9 @@ struct RecordedRun;  // results/store/recorded_run.h
 // Judges every stage of every service in the run's plan. Of the series, it needs only kCpuWait.
 [[nodiscard]] std::vector<ServiceResult> judge_services(const RecordedRun& recorded);
 
+// Returns the times of the requests at which a testbed's machine starved it or its clients of CPU.
+[[nodiscard]] std::set<MonoTime> times_of_starvation(const RecordedRun& recorded);
+
 // VerdictRecord::temporal of a service's verdict.
 inline constexpr std::string_view kServiceKey = "service";
 

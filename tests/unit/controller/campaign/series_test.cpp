@@ -75,6 +75,25 @@ TEST_F(SeriesOfRuns, SkipsWhatDoesNotFitButNotEverything) {
   EXPECT_EQ(failure_code(compare(false)), ErrorCode::kInput);
 }
 
+TEST_F(SeriesOfRuns, RetriesOnlyWhatABusyMachineLeftUndecidedOnATestbed) {
+  for (const RunId run : {1, 2, 3, 5, 7}) {
+    special_[run].verdict = run == 5 ? RunVerdict::kFailed : RunVerdict::kInconclusive;
+    std::vector<VerdictRecord>& verdicts = verdicts_[run] = std::vector<VerdictRecord>(2);
+    verdicts[0].expectation = std::to_string(run);
+    verdicts[0].verdict = "confirmed";
+    verdicts[1].verdict = "inconclusive";
+    verdicts[1].code = "short-of-cpu";
+  }
+  findings_[2] = FindingCode::kServiceAroundFault;
+  EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "AAAA");
+  EXPECT_THAT(passed_earlier_[3], ElementsAre("1"));
+  EXPECT_THAT(passed_earlier_[4], ElementsAre());
+  special_[6].verdict = RunVerdict::kInconclusive;
+  EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "AA");
+  targets_[0].make_real();
+  EXPECT_EQ(turns_of({.retries_if_busy = true}, 1, 1), "A");
+}
+
 TEST_F(SeriesOfRuns, BalancesVariants) {
   EXPECT_EQ(turns_of({.repeat = 4, .compares = true}, 2, 1), "ABBAABBA");
   EXPECT_EQ(turns_of({.repeat = 2, .compares = true}, 3, 2), "ABCabcCBAcba");

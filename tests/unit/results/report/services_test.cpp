@@ -131,6 +131,17 @@ TEST_F(ServicesInReports, ABriefStallOfTheTestbedExplainsOnlyTheFailuresNearIt) 
   EXPECT_EQ(with_outage(0, 3), "held");
 }
 
+TEST_F(ServicesInReports, AnEarlierTryDecidesOnlyWhatABusyMachineLeftOpen) {
+  run_.events.push_back({kFault, EventKind::kPassedEarlier, "", "shop.during-fault"});
+  send(shop_down(0, 60));
+  EXPECT_EQ(judged().front(), "failed");
+  for (RequestInterval& interval : run_.requests) std::swap(interval.unknown, interval.wrong);
+  EXPECT_EQ(judged().front(), "passed");
+  EXPECT_THAT(formats(), Each(HasSubstr("earlier try")));
+  run_.events.back().text = "shop.after-heal";
+  EXPECT_EQ(judged().front(), "inconclusive");
+}
+
 TEST_F(ServicesInReports, AFaultThatEndedEarlyShowsOnlyAMiss) {
   run_.events.push_back({kFault, EventKind::kEarlyEnd, "", "a service had missed its objective"});
   send(shop_down(0, 0));
