@@ -76,6 +76,7 @@ enum class FailureCause {
   kName,
   kTls,
   kNotSent,  // why a request is unknown
+  kPage,     // the response came from another URL than in the baseline
 };
 [[nodiscard]] std::string_view to_string(FailureCause cause);
 // Reads the result of to_string() for the store, which catches the exception for any other name.

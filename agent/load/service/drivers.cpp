@@ -81,24 +81,20 @@ class NetworkDriver : public RequestDriver {
 
   void perform() override { http_.perform(); }
 
-  std::optional<std::string> flaw_of(const ProbeResult& answer, bool is_baseline) override {
+  std::optional<RequestFlaw> flaw_of(const ProbeResult& answer, bool is_baseline) override {
     if (!request_.has_http()) return std::nullopt;
-    const auto wanted = static_cast<int>(service_.status());
-    // Like the kubelet, a client accepts a redirect that it is not meant to follow.
-    const bool is_usual = answer.status / 100 == 2 || (answer.status / 100 == 3 && !request_.http().follow_redirects());
-    if (wanted == 0 ? !is_usual : answer.status != wanted) return answer.body;
-    if (service_.protocol() == ServiceProbe::GRPC_HEALTH) return flaw_of_health(answer);
-    if (answer.body.find(wanted_text_) == std::string::npos)
-      return fmt::format("the body lacks '{}': {}", wanted_text_, answer.body);
-    if (!wanted_text_.empty()) return std::nullopt;
+    if (std::optional<std::string> detail = flaw_of_content(answer)) return RequestFlaw{std::move(*detail)};
     // A maintenance page has the status 200 too.
     const std::string& url = answer.final_url.empty() ? request_.http().url() : answer.final_url;
-    if (page_.accepts(url, mono_now(), is_baseline)) return std::nullopt;
-    return fmt::format("the response came from {}, unlike in the baseline; if that is a success, set `contains`", url);
+    if (!wanted_text_.empty() || page_.accepts(url, mono_now(), is_baseline)) return std::nullopt;
+    const Url page = parse_url(url);  // its query may hold a token
+    return RequestFlaw{fmt::format("answered from {}{}{}, unlike in the baseline; if that is a success, set `contains`",
+                                   page.server, page.path, url.find('?') == url.npos ? "" : "?..."),
+                       zonequake::ServiceReport::PAGE};
   }
 
   void complete(zonequake::ServiceReport& report) override {
-    report.set_other_page(page_.other_page());
+    if (request_.http().follow_redirects()) report.set_other_page(page_.other_page());
     for (KeptConnection& session : sessions_) {
       if (session.take_dead_peer())
         report.mutable_intervals()->rbegin()->set_hanging_ns(Nanos(kDeadPeerTimeout).count());
@@ -106,6 +102,16 @@ class NetworkDriver : public RequestDriver {
   }
 
  private:
+  [[nodiscard]] std::optional<std::string> flaw_of_content(const ProbeResult& answer) const {
+    const auto wanted = static_cast<int>(service_.status());
+    // Like the kubelet, a client accepts a redirect that it is not meant to follow.
+    const bool is_usual = answer.status / 100 == 2 || (answer.status / 100 == 3 && !request_.http().follow_redirects());
+    if (wanted == 0 ? !is_usual : answer.status != wanted) return answer.body;
+    if (service_.protocol() == ServiceProbe::GRPC_HEALTH) return flaw_of_health(answer);
+    if (answer.body.find(wanted_text_) != std::string::npos) return std::nullopt;
+    return fmt::format("the body lacks '{}': {}", wanted_text_, answer.body);
+  }
+
   const ServiceProbe service_;
   const std::string wanted_text_;
   zonequake::Probe request_;

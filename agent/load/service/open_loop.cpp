@@ -20,7 +20,6 @@ constexpr double kLeastStreamRate = 1e-6;  // keeps the scheduled times within M
 // While requests are in flight, the loop wakes up this often during a timeout, in order to notice stalls.
 constexpr int kChecksPerTimeout = 20;
 constexpr std::size_t kLongestDetail = 1024;  // see ServiceReport.Failure
-constexpr const char* kStalled = "the client stalled; its machine may be short of CPU";
 
 bool is_rate_within(double rate, double most) { return rate == 0 || (rate >= kLeastStreamRate && rate <= most); }
 
@@ -42,24 +41,19 @@ Status check_rates(const zonequake::Probe& probe, const auto& rates) {
               most_fresh);
 }
 
-ServiceReport::Cause failure_cause(const ProbeResult& result) {
-  switch (result.outcome) {
-    case Observation::ANSWER:
-      return ServiceReport::RESPONSE;
-    case Observation::TIMED_OUT:
-      return ServiceReport::TIMEOUT;
-    case Observation::FAILED:
-      return ServiceReport::NOT_SENT;
-    default:
-      return result.cause;
-  }
+RequestFlaw own_stall() { return {"the client stalled; its machine may be short of CPU", ServiceReport::NOT_SENT}; }
+
+// Takes any result but an ANSWER.
+RequestFlaw flaw_of_error(const ProbeResult& result) {
+  if (result.outcome == Observation::FAILED) return {result.error, ServiceReport::NOT_SENT};
+  return {result.error, result.outcome == Observation::TIMED_OUT ? ServiceReport::TIMEOUT : result.cause};
 }
 
 }  // namespace
 
-std::optional<std::string> RequestDriver::flaw_of(const ProbeResult& answer, bool /*is_baseline*/) {
+std::optional<RequestFlaw> RequestDriver::flaw_of(const ProbeResult& answer, bool /*is_baseline*/) {
   if (answer.status == 0) return std::nullopt;
-  return answer.error.empty() ? answer.body : answer.error;
+  return RequestFlaw{answer.error.empty() ? answer.body : answer.error};
 }
 
 Status OpenLoop::check(const zonequake::Probe& probe) {
@@ -129,10 +123,11 @@ void OpenLoop::send(MonoTime scheduled, SessionNumber session) {
   tally_.expect(scheduled);
   // Catching up after a stall would hit the service with a burst.
   if (now_() - scheduled > tolerance_ || requests_.size() >= 2 * kMostInFlight)
-    return count_failure(request, failed_result(""), kStalled);
+    return count_failure(request, own_stall());
   for (const Request& earlier : requests_) {
     if (earlier.session == session && earlier.remainder == Remainder::kWork)
-      return count_failure(request, earlier.attempt->time_out(), "the session still waits for an earlier response");
+      return count_failure(request, {"the session still waits for an earlier response", ServiceReport::TIMEOUT},
+                           earlier.attempt->time_out());
   }
   request.attempt = driver_.send(session);
   requests_.push_back(std::move(request));
@@ -141,7 +136,7 @@ void OpenLoop::send(MonoTime scheduled, SessionNumber session) {
 bool OpenLoop::is_over(Request& request, Nanos running) {
   const std::optional<ProbeResult> result = request.attempt->advance();
   if (request.remainder) {
-    tally_.add_hanging(now_(), running - request.started);
+    if (request.remainder == Remainder::kConnection) tally_.add_hanging(now_(), running - request.started);
     return result.has_value();
   }
   if (!result && running - request.started < timeout_) return false;
@@ -151,7 +146,7 @@ bool OpenLoop::is_over(Request& request, Nanos running) {
     return true;
   }
   const ProbeResult silence = request.attempt->time_out();
-  count_failure(request, silence, silence.error);
+  count_failure(request, flaw_of_error(silence), silence);
   request.remainder = give_up(request);
   return request.remainder == Remainder::kNothing;
 }
@@ -168,22 +163,22 @@ Remainder OpenLoop::give_up(Request& request) {
 
 void OpenLoop::count_result(const Request& request, const ProbeResult& result) {
   const MonoTime now = now_();
-  const std::optional<std::string> flaw =
-      result.outcome == Observation::ANSWER ? driver_.flaw_of(result, stage_at(now) == nullptr) : result.error;
-  if (flaw) return count_failure(request, result, *flaw);
+  const std::optional<RequestFlaw> flaw =
+      result.outcome == Observation::ANSWER ? driver_.flaw_of(result, stage_at(now) == nullptr) : flaw_of_error(result);
+  if (flaw) return count_failure(request, *flaw, result);
   const Nanos latency = now - request.scheduled;
   if (latency <= timeout_) return tally_.add_success(request.scheduled, request.session, latency);
   const Nanos own_delay = latency - (clock_.read(now) - request.started);
-  if (own_delay > kThreadJitter) return count_failure(request, failed_result(""), kStalled);
-  count_failure(request, {.outcome = Observation::TIMED_OUT, .peer = result.peer}, "the response came too late");
+  if (own_delay > kThreadJitter) return count_failure(request, own_stall());
+  count_failure(request, {"the response came too late", ServiceReport::TIMEOUT}, {.peer = result.peer});
 }
 
-void OpenLoop::count_failure(const Request& request, const ProbeResult& result, const std::string& detail) {
+void OpenLoop::count_failure(const Request& request, const RequestFlaw& flaw, const ProbeResult& result) {
   RequestFailure failure;
-  failure.set_cause(failure_cause(result));
+  failure.set_cause(flaw.cause);
   failure.set_status(result.status);
   failure.set_peer(result.peer);
-  failure.set_detail(detail.substr(0, kLongestDetail));
+  failure.set_detail(flaw.detail.substr(0, kLongestDetail));
   tally_.add_failure(request.scheduled, request.session, std::move(failure));
 }
 

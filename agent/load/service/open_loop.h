@@ -19,6 +19,12 @@
 
 namespace zq {
 
+// Why a request was no success.
+struct RequestFlaw {
+  std::string detail;
+  zonequake::ServiceReport::Cause cause = zonequake::ServiceReport::RESPONSE;
+};
+
 // One kind of request: how it is sent, and what counts as its success. It must outlive its attempts.
 class RequestDriver {
  public:
@@ -29,7 +35,7 @@ class RequestDriver {
   // Lets all attempts make progress, without blocking.
   virtual void perform() {}
   // Returns why an ANSWER is no success. By default its status must be 0, and otherwise the program's output says why.
-  [[nodiscard]] virtual std::optional<std::string> flaw_of(const ProbeResult& answer, bool is_baseline);
+  [[nodiscard]] virtual std::optional<RequestFlaw> flaw_of(const ProbeResult& answer, bool is_baseline);
   // Adds what the driver has noticed besides the outcomes of requests.
   virtual void complete(zonequake::ServiceReport& /*report*/) {}
 };
@@ -62,7 +68,7 @@ class OpenLoop {
   [[nodiscard]] bool is_over(Request& request, Nanos running);
   [[nodiscard]] Remainder give_up(Request& request);
   void count_result(const Request& request, const ProbeResult& result);
-  void count_failure(const Request& request, const ProbeResult& result, const std::string& detail);
+  void count_failure(const Request& request, const RequestFlaw& flaw, const ProbeResult& result = {});
 
   const zonequake::ServiceProbe& service_;
   RequestDriver& driver_;

@@ -49,6 +49,7 @@ void RequestTally::add_failure(MonoTime scheduled, SessionNumber session, Reques
   if (failure.cause() != ServiceReport::NOT_SENT) count_for(session, *counts.mutable_failed_by_session());
   switch (failure.cause()) {
     case ServiceReport::RESPONSE:
+    case ServiceReport::PAGE:
       counts.set_wrong(counts.wrong() + 1);
       break;
     case ServiceReport::TIMEOUT:

@@ -167,7 +167,7 @@ TEST(OpenLoop, DoesNotTakeANewRedirectForASuccess) {
   EXPECT_TRUE(client.is_served());
   client.probe.mutable_service()->add_stages()->set_fresh_rate(40);
   page = "/sorry";
-  EXPECT_THAT(client.await(ServiceReport::RESPONSE).detail(), HasSubstr("/sorry"));
+  EXPECT_THAT(client.await(ServiceReport::PAGE).detail(), HasSubstr("/sorry"));
 }
 
 TEST(OpenLoop, FollowsRedirectsOnlyToDeclaredAddressesOfOtherMachines) {
