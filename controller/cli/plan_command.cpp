@@ -52,6 +52,8 @@ std::string describe_expectations(const Experiment& experiment) {
     if (!expected.allow_failover.empty()) text += ", allow_failover " + expected.allow_failover;
     text += '\n';
   }
+  for (const Invariant code : experiment.invariants)
+    text += fmt::format("  {}, during the whole run\n    {}\n", to_string(code), type_of(code).holds);
   return text.empty() ? text : "\nExpectations\n" + text;
 }
 

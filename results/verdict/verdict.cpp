@@ -209,7 +209,10 @@ class RunJudge {
   void add_invariant(Invariant code) {
     Verdict verdict;
     verdict.expectation = to_string(code);
-    const InvariantViolation* const violation = result_.invariants.find(code);
+    const InvariantViolation* violation = result_.invariants.find(code);
+    // An outage of all nodes is also one of each.
+    if (violation == nullptr && code == Invariant::kMemberNotServed)
+      violation = result_.invariants.find(Invariant::kNeedlessOutage);
     if (violation != nullptr && (violation->fails_run() || contains(experiment_.invariants, code))) {
       verdict.code = code_of_violation(*violation);
       verdict.evidence = violation->text;

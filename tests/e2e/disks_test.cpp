@@ -50,7 +50,7 @@ const std::vector<DiskCase> kOtherDiskCases{
     {"NatsSyncing", kAllLosePower, "nats-3", {"--set", "sync=true"}},
     {"Patroni", kAllLosePower, "patroni-3-sync"},
     {"PatroniWithoutFsync", kAllLosePower, "patroni-3-sync", {"--set", "fsync=false"}, kNothingIsLost},
-    {"PatroniStalled", "t2-r3-leader-disk-stalls", "patroni-3", {}, "majority-acknowledges-writes"},
+    {"PatroniStalled", "t2-r3-leader-disk-stalls", "patroni-3", {}, "member-not-served"},
     {"OldEtcdAlone",
      "t1-r3-stalled-disk-loses-power",
      "etcd-1",

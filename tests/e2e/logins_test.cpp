@@ -81,7 +81,7 @@ INSTANTIATE_TEST_SUITE_P(Files, Logins, testing::Values("consul", "nats"), name_
 TEST(Rabbitmq, FailsOverAndPassesUnlessItsLogShowsAHang) {
   StoreWithLogin rabbitmq("rabbitmq");
   const RunRecord run = rabbitmq.run();
-  for (const char* id : {"new-leader-elsewhere", "old-leader-gives-up", "majority-acknowledges-writes"})
+  for (const char* id : {"new-leader-elsewhere", "old-leader-gives-up", "member-not-served"})
     EXPECT_EQ(rabbitmq.verdict_of(id), "confirmed") << id;
   const bool hangs = rabbitmq.has_logged("Global hang workaround") && !rabbitmq.has_logged("Server startup complete");
   EXPECT_EQ(run.verdict, hangs ? RunVerdict::kFailed : RunVerdict::kPassed);

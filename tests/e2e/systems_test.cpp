@@ -130,10 +130,9 @@ INSTANTIATE_TEST_SUITE_P(Files, Systems,
 TEST(Mongodb, AcknowledgesNoWriteLongAfterTheElection) {
   Workspace work("mongodb-3.toml");
   const auto done = run_to_end(work.run_command("t2-c6-coordinator-leader-zone"), seconds(420));
-  EXPECT_THAT(
-      value_of(work.store().verdicts(1)),
-      testing::Contains(testing::AllOf(testing::Field(&VerdictRecord::expectation, "majority-acknowledges-writes"),
-                                       testing::Field(&VerdictRecord::verdict, "refuted"))))
+  EXPECT_THAT(value_of(work.store().verdicts(1)),
+              testing::Contains(testing::AllOf(testing::Field(&VerdictRecord::expectation, "member-not-served"),
+                                               testing::Field(&VerdictRecord::verdict, "refuted"))))
       << done.out << done.err;
 }
 

@@ -11,10 +11,10 @@
 
 #include "controller/systems/adapter.h"
 #include "controller/systems/common/options.h"
+#include "experiments/format/expression/polling_delay.h"
 
 namespace zq {
 
-inline constexpr double kProbeDelay = 3;       // time to see a change: 2 polls + a 2 s response
 inline constexpr double kContainerStart = 10;  // a container's start on a busy machine
 inline constexpr double kContainerStop = 5;    // container shutdown after the grace period
 inline constexpr double kServerStart = 15;     // restart of a killed server

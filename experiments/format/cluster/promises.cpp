@@ -56,7 +56,7 @@ constexpr auto kInvariantTypes = std::to_array<InvariantType>({
      "The system marked a node unreachable that no fault had affected.",
      "Read that node's log, and compare the system's timeouts with the time of its elections."},
     {"needless-outage", InvariantClass::kOutage, "a connected majority kept serving",
-     "No node that reached a majority served clients, for longer than an election takes.",
+     "All nodes that reached a majority failed clients, for longer than an election takes.",
      "Read the logs for failed elections, or for a slow leader that kept the lead."},
     {"member-not-served", InvariantClass::kOutage, "each node with a majority kept serving",
      "A node that reached a majority did not serve its clients, while others did.",

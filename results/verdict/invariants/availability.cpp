@@ -6,9 +6,10 @@
 #include <algorithm>
 #include <tuple>
 
+#include "experiments/format/expression/polling_delay.h"
 #include "results/records/rounded.h"
 #include "results/verdict/invariants/members.h"
-#include "results/verdict/invariants/traffic.h"
+#include "results/verdict/invariants/store_clients.h"
 
 namespace zq::invariants {
 namespace {
@@ -23,14 +24,13 @@ struct Shortfall {
   Invariant code{};
   std::string node;  // empty for all nodes with a majority
   Stretches time;
-  const Traffic* example = nullptr;         // null if the system's own signals showed it
+  TrafficResult seen = {};  // by one client in the first period; no failure if the system's own signals showed it
   std::set<OperationKind> operations = {};  // see ViolationCause
 };
 
 class Availability {
  public:
-  Availability(Evaluation& run, const RecordedSystem& system)
-      : run_(run), system_(system), traffic_(traffic_of(run, system)) {
+  Availability(Evaluation& run, const RecordedSystem& system) : run_(run), system_(system) {
     for (const Series& series : run.recorded.series) {
       if (label_of(series, "system") == system.name)
         by_node_[{series.signal, label_of(series, "node")}].push_back(&series);
@@ -38,20 +38,18 @@ class Availability {
   }
 
   void check_outages(Nanos election) {
-    Group serving;
-    for (const auto& [node, writes] : traffic_[kSteadyWrites]) serving.push_back(&writes.served);
-    if (serving.empty())
-      serving =
+    const StoreClients clients(run_, system_, election);
+    const bool has_clients = !clients.by_kind().empty();
+    if (has_clients) {
+      check_clients(clients);
+    } else {
+      const Group serving =
           run_.first_known(system_, {signals::kSchedulerAccepts, signals::kMasterServes, signals::kCoordinatorServes});
-    if (serving.empty() || !is_up(TallyLine(serving, false).at(run_.before_faults()))) return;
-    for (const Stretch& period : periods()) {
-      check_serving(serving, period, election);
-      for (const auto& [kind, nodes] : traffic_) {
-        if (kind != kSteadyWrites) check_traffic(kind, &Traffic::served, period, election);
-        check_traffic(kind, &Traffic::quick, period, election);
-      }
+      if (!is_up(TallyLine(serving, false).at(run_.before_faults()))) return;
+      for (const Stretch& period : periods()) check_serving(serving, period, election);
     }
-    for (const auto& [key, shortfall] : shortfalls_) report(shortfall, election);
+    for (const auto& [key, shortfall] : shortfalls_)
+      report(shortfall, has_clients ? clients.recover_within() : election);
   }
 
   void check_elections(Nanos election) {
@@ -107,6 +105,7 @@ class Availability {
   }
 
  private:
+  // Judges a system without clients by its own signals.
   void check_serving(const Group& serving, Stretch period, Nanos election) {
     // In some systems only the leader serves.
     const bool all_serve = !is_down(TallyLine(serving, false).at(run_.before_faults()));
@@ -121,47 +120,77 @@ class Availability {
       return period.length() - total(tallied.where(is_up, period, {}));
     };
     run_.observed(Invariant::kNeedlessOutage, unproven(line) <= election);
-    if (total(none) > election) note({Invariant::kNeedlessOutage, "", none, writes_on(label_of(*due.front(), "node"))});
+    if (total(none) > election) note({Invariant::kNeedlessOutage, "", none});
     const Stretches unserved = line.where(std::not_fn(is_up), period, {});
     for (const Series* series : all_serve ? due : Group()) {
       const std::string node = label_of(*series, "node");
       run_.observed(Invariant::kMemberNotServed, unproven(TallyLine({series}, false)) <= election);
       Stretches alone = where(*series, is_down, period);
       for (const Stretch& shared : unserved) alone = without(alone, shared);
-      if (total(alone) > election) note({Invariant::kMemberNotServed, node, alone, writes_on(node)});
+      if (total(alone) > election) note({Invariant::kMemberNotServed, node, alone});
     }
   }
 
-  // Checks the availability or the latency of one kind of operation on each node that has a quorum.
-  void check_traffic(TrafficKind kind, Series Traffic::* quality, Stretch period, Nanos election) {
-    const bool is_latency = quality == &Traffic::quick;
-    std::vector<Shortfall> found;
-    std::size_t due = 0;
-    for (const auto& [node, traffic] : traffic_.at(kind)) {
-      const Traffic* const writes = writes_on(node);
-      if (writes == nullptr || traffic.served.at(run_.before_faults()) == 0.0 || !has_quorum(node, period)) continue;
-      ++due;
-      Stretches bad = where(traffic.*quality, is_down, period);
-      // A slow link to the leader is the fault itself.
-      if (is_latency) bad = unless_cut_from_leader(run_, system_, node, bad);
-      Shortfall shortfall{is_latency ? Invariant::kSlowService : Invariant::kMemberNotServed, node, bad, &traffic};
+  void check_clients(const StoreClients& clients) {
+    Nanos owed{};
+    std::size_t acknowledged = 0;
+    for (Stretch period : periods()) {
+      period.until = std::min(period.until, clients.end());  // from then on, the invariant not-recovered applies
+      if (period.length() <= clients.recover_within()) continue;
+      const std::size_t served = check_period(clients, period);
+      if (period.from >= run_.faulty.until) continue;
+      owed += period.length() - clients.recover_within();
+      acknowledged += served;
+    }
+    for (const Invariant code : {Invariant::kNeedlessOutage, Invariant::kMemberNotServed, Invariant::kSlowService})
+      run_.observed(code, acknowledged >= clients.writes_needed(owed));
+  }
+
+  // Judges each kind of operation on each node that has a quorum. Returns how many writes those acknowledged.
+  std::size_t check_period(const StoreClients& clients, Stretch period) {
+    std::size_t acknowledged = 0;
+    std::set<std::string> unserved_writers, slow_writers;
+    for (const auto& [kind, nodes] : clients.by_kind()) {
+      std::vector<Shortfall> unserved, slow;
+      std::size_t due = 0, held = 0;
+      for (const auto& [node, traffic] : nodes) {
+        if (!has_quorum(node, period)) continue;
+        const TrafficResult served = clients.judge_availability(traffic, period);
+        const TrafficResult quick = served.has_missed ? TrafficResult() : clients.judge_latency(traffic, period);
+        ++due;
+        if (served.has_held) ++held;
+        if (served.has_missed) unserved.push_back({Invariant::kMemberNotServed, node, {served.failing}, served});
+        // A slow link to the leader is the fault itself.
+        const Stretches needless = unless_cut_from_leader(run_, system_, node, {quick.failing});
+        if (quick.has_missed && total(needless) > clients.recover_within())
+          slow.push_back({Invariant::kSlowService, node, needless, quick});
+        if (kind != kSteadyWrites) continue;
+        acknowledged += served.succeeded;
+        run_.observed(Invariant::kSlowService, quick.has_held);
+      }
+      run_.observed(Invariant::kNeedlessOutage, due == 0 || held > 0);
+      run_.observed(Invariant::kMemberNotServed, held == due);
+      note_all(kind, std::move(unserved), due, unserved_writers);
+      note_all(kind, std::move(slow), due, slow_writers);
+    }
+    return acknowledged;
+  }
+
+  // Notes the shortfalls of one kind, as one if all `due` nodes have it. What hit a node's writes too is no finding of
+  // its own: they are the first kind, and `writers` collects those nodes.
+  void note_all(TrafficKind kind, std::vector<Shortfall> found, std::size_t due, std::set<std::string>& writers) {
+    std::erase_if(found, [&](const Shortfall& shortfall) { return writers.contains(shortfall.node); });
+    for (Shortfall& shortfall : found) {
       if (kind == kSteadyWrites) {
-        const Nanos unproven = period.length() - total(where(traffic.quick, is_up, period));
-        run_.observed(Invariant::kSlowService, traffic.usual.has_value() && unproven <= election);
+        writers.insert(shortfall.node);
       } else {
         shortfall.operations.insert(kind.second);
-        for (const Stretch& shared : TallyLine({&(writes->*quality)}, false).where(std::not_fn(is_up), period, {}))
-          bad = without(bad, shared);
       }
-      if (total(shortfall.time) <= election) continue;
-      run_.observed(shortfall.code, false);
-      // What mostly hit the writes too is not a finding of its own.
-      if (total(bad) > election / 2) found.push_back(std::move(shortfall));
     }
     if (due > 0 && found.size() == due) {
       found.resize(1);
       found[0].node.clear();
-      if (!is_latency) found[0].code = Invariant::kNeedlessOutage;
+      if (found[0].code == Invariant::kMemberNotServed) found[0].code = Invariant::kNeedlessOutage;
     }
     for (const Shortfall& shortfall : found) note(shortfall);
   }
@@ -177,34 +206,29 @@ class Availability {
       all.time.insert(all.time.end(), more.time.begin(), more.time.end());
   }
 
-  void report(const Shortfall& shortfall, Nanos election) {
+  void report(const Shortfall& shortfall, Nanos allowed) {
     using Symptom = ViolationCause::Symptom;
-    const auto& [code, node, time, example, operations] = shortfall;
+    const auto& [code, node, time, seen, operations] = shortfall;
     std::vector<std::string_view> names;
     std::ranges::transform(operations, std::back_inserter(names), [](OperationKind kind) { return to_string(kind); });
-    if (names.empty()) names.emplace_back(example == nullptr ? "client" : "write");
+    if (names.empty()) names.emplace_back("write");
     std::string text = node.empty() ? fmt::format("The nodes of {} that reached a majority", system_.name)
                                     : fmt::format("{} reached a majority of {}, but", node, system_.name);
     Symptom symptom = Symptom::kNone;
-    if (example != nullptr) symptom = example->median_in(time) < kShortestHang ? Symptom::kErrors : Symptom::kHangs;
-    if (example != nullptr && code == Invariant::kSlowService) {
+    if (seen.failed == 0) {
+      text += " served no client";
+    } else if (code == Invariant::kSlowService) {
       symptom = Symptom::kSlow;
-      text += fmt::format(" took {:.0f} ms instead of {:.0f} ms per {}", 1000 * to_seconds(example->median_in(time)),
-                          1000 * to_seconds(example->usual.value_or(Nanos{})),
-                          to_string(example->operations.front()->kind));
+      text += fmt::format(" took {:.0f} ms per {}", 1000 * to_seconds(seen.failure_took), fmt::join(names, " or "));
     } else {
-      text += fmt::format(" served no {}", fmt::join(names, " or "));
+      symptom = seen.failure_took < kShortestHang ? Symptom::kErrors : Symptom::kHangs;
+      text += fmt::format(" failed to {} ({} of one client's {} attempts)", fmt::join(names, " or "), seen.failed,
+                          seen.failed + seen.succeeded);
     }
-    text += run_.how_long(time);
-    if (node.empty()) text += "; an election takes up to " + rounded(election);
+    text += fmt::format("{}; an election explains up to {}", run_.how_long(time), rounded(allowed));
     ViolationCause& cause = run_.add_late(code, text, time, system_, node).cause;
     cause.operations = operations;
     cause.symptom = symptom;
-  }
-
-  [[nodiscard]] const Traffic* writes_on(const std::string& node) const {
-    const TrafficByNode& writers = traffic_.at(kSteadyWrites);
-    return writers.contains(node) ? &writers.at(node) : nullptr;
   }
 
   // A node whose write.lost is known has read its writes from the quorum, so it can only be waiting for its member.
@@ -281,11 +305,24 @@ class Availability {
   // Divides the run wherever a fault or a server's downtime begins or ends, because each may justify one election.
   [[nodiscard]] Stretches periods() const {
     std::set<MonoTime> edges{run_.before_faults(), run_.whole.until};
-    for (const FaultProof& fault : run_.faults)
-      edges.insert({in_force(fault).from, in_force(fault).until, run_.lingering(fault, system_).until});
+    // A fault that the next phase repeats is no change.
+    const auto continues = [](const FaultProof& first, const FaultProof& second) {
+      return first.until_mono_ns == second.from_mono_ns && first.kind == second.kind && first.sides == second.sides &&
+             first.requests.empty();
+    };
+    for (const FaultProof& fault : run_.faults) {
+      if (std::ranges::none_of(run_.faults, [&](const FaultProof& other) { return continues(other, fault); }))
+        edges.insert(in_force(fault).from);
+      if (std::ranges::none_of(run_.faults, [&](const FaultProof& other) { return continues(fault, other); }))
+        edges.insert({in_force(fault).until, run_.lingering(fault, system_).until});
+    }
     for (const Series* up : run_.first_known(system_, {signals::kProcessUp})) {
-      for (const Stretch& down : where(*up, is_down, {run_.before_faults(), run_.whole.until}))
-        edges.insert({down.from, down.until});
+      for (const Stretch& down : where(*up, is_down, {run_.before_faults(), run_.whole.until})) {
+        // Nor is the late news of a kill.
+        if (cause_at(run_, system_, label_of(*up, "node"), down.from).side != ViolationCause::Side::kNodeFault)
+          edges.insert(down.from);
+        edges.insert(down.until);
+      }
     }
     Stretches all;
     for (auto edge = edges.begin(); *edge < run_.whole.until; ++edge) all.push_back({*edge, *std::next(edge)});
@@ -294,7 +331,6 @@ class Availability {
 
   Evaluation& run_;
   const RecordedSystem& system_;
-  std::map<TrafficKind, TrafficByNode> traffic_;
   // By invariant, node and cause, and by whether they hit all operations.
   std::map<std::tuple<Invariant, std::string, std::vector<std::string>, bool>, Shortfall> shortfalls_;
   std::map<std::pair<std::string_view, std::string>, Group> by_node_;  // signal, node
@@ -305,8 +341,10 @@ class Availability {
 void check_availability(Evaluation& run, const RecordedSystem& system) {
   Availability availability(run, system);
   const auto election = run.bound(system, "election_max");
-  if (!election || system.voters.empty()) return;
-  availability.check_outages(*election);
+  if (system.voters.empty()) return;
+  // A control run needs no election, and a standalone server has no bound for one.
+  if (election || run.faults.empty()) availability.check_outages(election.value_or(from_seconds(kProbeDelay)));
+  if (!election) return;
   availability.check_elections(*election);
   if (!run.recorded.run.goes_on()) availability.check_recovery(*election);
 }

@@ -4,6 +4,7 @@
 
 #include "results/store/events.h"
 #include "results/store/recorded_run.h"
+#include "results/verdict/verdict.h"
 
 namespace zq {
 namespace {
@@ -60,6 +61,33 @@ class InvariantsTest : public testing::Test {
     }
   }
 
+  // Lets each node write every 100 ms, one write at a time. `answer` gets the second and the number of each write, and
+  // returns whether it succeeds and how many seconds it takes.
+  using Answer = std::pair<bool, double>;
+  std::string state_of_writes(const std::function<Answer(double, int)>& answer) {
+    experiment_ = "workload = [{ system = 's', every = '100ms', timeout = '2s' }]";
+    operations_.clear();
+    for (const std::string node : {"a", "b", "c"}) {
+      int number = 0;
+      for (double second = -4.99; second < 50;) {
+        const auto [succeeds, took] = second < 0 ? Answer(true, 0.005) : answer(second, ++number);
+        operations_.push_back({.system = "s",
+                               .node = node,
+                               .outcome = succeeds ? OperationOutcome::kOk : OperationOutcome::kUnknown,
+                               .start_mono_ns = ns(second),
+                               .end_mono_ns = ns(second + took)});
+        second += std::max(took, 0.1);
+      }
+    }
+    return state_of(kNeedlessOutage);
+  }
+
+  std::string state_of_outage(double from, double until, double failure_takes = 0.005) {
+    return state_of_writes([=](double second, int) {
+      return second >= from && second < until ? Answer(false, failure_takes) : Answer(true, 0.005);
+    });
+  }
+
   // Adds an acknowledged write, which is missing at the end.
   void lose(const std::string& node, double second) {
     Operation operation{.system = "s",
@@ -86,12 +114,13 @@ class InvariantsTest : public testing::Test {
     return state_of(kWritesLost);
   }
 
-  Invariants evaluate() {
+  RecordedRun record() {
     RecordedRun recorded;
     recorded.run.verdict = RunVerdict::kPassed;
     recorded.run.fault_mono_ns = ns(0);
     recorded.run.variables = {{"election_max", 5}, {"reregister_max", 10}, {"start_max", 10}};
     recorded.run.uncertainty_ns = uncertainty_.count();
+    recorded.run.experiment_text = experiment_;
     recorded.run.versions = versions_;
     recorded.plan.systems = {system_};
     recorded.plan.settings = settings_;
@@ -101,8 +130,10 @@ class InvariantsTest : public testing::Test {
     recorded.events = events_;
     recorded.operations = operations_;
     for (const auto& [name, series] : series_) recorded.series.push_back(series);
-    return check_invariants(recorded, faults_);
+    return recorded;
   }
+
+  Invariants evaluate() { return check_invariants(record(), faults_); }
 
   Names cause_of(Invariant code) {
     const Invariants found = evaluate();
@@ -121,6 +152,7 @@ class InvariantsTest : public testing::Test {
   static constexpr const char* kLeads = "coordinator.leads";
   std::map<std::string, std::string> versions_{{"s", "4.2"}};
   RecordedSystem system_{.name = "s", .voters = {"a", "b", "c"}};
+  std::string experiment_ = "workload = [{ system = 's', every = '1s', timeout = '3s' }]";
   ClusterSettings settings_;
   Nanos uncertainty_{};
   std::vector<ProcessRecord> processes_;
@@ -197,9 +229,79 @@ TEST_F(InvariantsTest, EachKindOfOperationHasItsOwnAvailability) {
   EXPECT_EQ(state_of(kNeedlessOutage), "violated");
   std::erase_if(operations_, [](const Operation& operation) {
     return operation.kind == OperationKind::kRenew && operation.start_mono_ns > ns(1) &&
-           operation.start_mono_ns < ns(28);
+           operation.start_mono_ns < ns(30);
   });
-  EXPECT_EQ(state_of(kNeedlessOutage), "held") << "there was no request between the failures";
+  EXPECT_NE(state_of(kNeedlessOutage), "violated") << "a client without a lock has nothing to renew";
+}
+
+TEST_F(InvariantsTest, AStoreThatRefusesAShareOfItsWritesMissesTheObjective) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  for (const int one_in : {2, 3, 10, 30, 250}) {
+    for (const double took : {0.005, 2.0}) {
+      const std::string state = state_of_writes([=](double second, int number) {
+        return second < 30 && number % one_in == 1 ? Answer(false, took) : Answer(true, 0.005);
+      });
+      EXPECT_EQ(state, one_in == 250 && took < 1 ? "held" : "violated") << one_in << " " << took;
+    }
+  }
+}
+
+TEST_F(InvariantsTest, AnOutageOfAllNodesRefutesThatEachServed) {
+  Experiment experiment;
+  experiment.invariants = {kMemberNotServed};
+  ASSERT_EQ(state_of_outage(0, 0), "held");
+  EXPECT_EQ(judge_run(record(), experiment, {}).verdict, RunVerdict::kPassed);
+  ASSERT_EQ(state_of_outage(0, 20), "violated");
+  EXPECT_EQ(judge_run(record(), experiment, {}).verdict, RunVerdict::kFailed);
+}
+
+// 5 s for an election, without 3 s of polling delay, and a timeout of 2 s.
+TEST_F(InvariantsTest, ClientsGetNoPollingDelayAndTheirLastFailureCounts) {
+  fault("kill", {{"a"}});
+  set("process.up", "a", 1, {{2, 0}, {31, 1}});
+  EXPECT_EQ(state_of_outage(0, 3.9), "held");
+  EXPECT_EQ(state_of_outage(0, 3.9, 2), "held");
+  EXPECT_EQ(state_of_outage(0, 4.9), "violated");
+  EXPECT_EQ(state_of_outage(0, 4.1, 2), "violated");
+  EXPECT_NEAR(to_seconds(evaluate().find(kNeedlessOutage)->lasted), 6, 0.01);
+}
+
+TEST_F(InvariantsTest, AHangNeverHoldsWhereQuickErrorsDoNot) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  for (const double from : {0, 10, 24, 27, 33}) {
+    for (const double length : {1, 3, 5, 9}) {
+      if (state_of_outage(from, from + length) == "held") continue;
+      EXPECT_NE(state_of_outage(from, from + length, 2), "held") << from << " " << length;
+    }
+  }
+}
+
+TEST_F(InvariantsTest, EachChangeOfTheFaultsExplainsOneOutage) {
+  fault("partition", {{"a"}, {"b", "c"}}, 0, 15);
+  fault("partition", {{"a"}, {"b", "c"}}, 15, 30);
+  const auto state_with_second_at = [&](double from) {
+    return state_of_writes(
+        [=](double second, int) { return Answer(second > 2 && (second < from || second > from + 2), 0.005); });
+  };
+  EXPECT_EQ(state_with_second_at(15), "violated") << "the same fault went on";
+  EXPECT_EQ(state_with_second_at(34), "held") << "the member returned late";
+  EXPECT_EQ(state_with_second_at(47), "held") << "the clients stopped soon after that";
+}
+
+TEST_F(InvariantsTest, ASlowStoreDoesNotMissTheObjectiveButNeedsEnoughWrites) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  EXPECT_EQ(state_of_writes([](double, int) { return Answer(true, 0.8); }), "held");
+  EXPECT_EQ(state_of_writes([](double, int) { return Answer(true, 1.9); }), "undecided");
+}
+
+TEST_F(InvariantsTest, WhatNoClientWithAQuorumSawDoesNotHold) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  EXPECT_EQ(state_of_outage(27, 30), "undecided") << "only the heal ended it";
+  ASSERT_EQ(state_of_outage(0, 0), "held");
+  std::erase_if(operations_, [](const Operation& write) { return write.node == "b" && write.start_mono_ns > ns(20); });
+  EXPECT_EQ(state_of(kMemberNotServed), "undecided");
+  fault("partition", {{"b"}, {"c"}});
+  EXPECT_EQ(state_of_outage(0, 0), "undecided");
 }
 
 TEST_F(InvariantsTest, LatencyIsComparedWithTheBaseline) {
