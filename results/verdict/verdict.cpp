@@ -228,6 +228,9 @@ class RunJudge {
     verdict.kind = info_of(verdict.code).kind;
     ids_[verdict.kind].push_back(verdict.expectation);
     records_.push_back(invariant_record(verdict, code));
+    // Reports show the documented violation too, so only the rest is undecided.
+    if (violation != nullptr && !violation->documented.empty() && verdict.code == VerdictCode::kNoData)
+      records_.back().title += " beyond what is documented";
   }
 
   // A violation of safety is a fact whatever caused it. Others count only with a proven fault and enough CPU.

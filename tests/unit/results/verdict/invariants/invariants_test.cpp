@@ -726,6 +726,16 @@ TEST_F(InvariantsTest, AStaleReadMustReturnAnEarlierValue) {
   }
 }
 
+TEST_F(InvariantsTest, ADocumentedLossIsNotCalledUndecided) {
+  system_.documented = {{.invariant = kWritesLost, .reason = "w=1"}};
+  Experiment experiment;
+  experiment.workloads.resize(2);  // the second decides nothing
+  const auto title = [&] { return judge_run(record(), experiment, {}).records.at(0).title; };
+  EXPECT_EQ(title(), type_of(kWritesLost).holds);
+  set("write.lost", "a", 265);
+  EXPECT_THAT(title(), testing::EndsWith("documented"));
+}
+
 TEST_F(InvariantsTest, ABridgeExplainsOnlyTheOutageOfTheNodeBehindIt) {
   system_.documented = {{.invariant = kMemberNotServed, .reason = "forwards", .when = DocumentedWhen::kCutFromLeader}};
   fault("partition", {{"a"}, {"c"}});
