@@ -27,9 +27,6 @@ class DescribedClient : public WriteTarget {
  public:
   explicit DescribedClient(WriteTargetOptions options) : options_(std::move(options)) {}
 
-  Status put(const std::string& name, const std::string& value) override {
-    return call(name, {{"op", "write"}, {"value", value}}).map([](const auto&) {});
-  }
   Status perform(Operation& operation) override {
     json request{{"op", to_string(operation.kind)}};
     if (operation.value) request["value"] = *operation.value;

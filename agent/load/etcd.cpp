@@ -80,11 +80,6 @@ class EtcdTarget : public WriteTarget {
     client_.set_names(options_.names);
   }
 
-  Status put(const std::string& name, const std::string& value) override {
-    Operation write{.kind = OperationKind::kWrite, .key = name, .value = value};
-    return perform(write);
-  }
-
   Status perform(Operation& operation) override try {
     const std::string key = to_base64(options_.prefix + operation.key);
     switch (operation.kind) {

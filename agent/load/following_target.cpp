@@ -31,10 +31,6 @@ class FollowingTarget final : public WriteTarget {
     return {};
   }
 
-  Status put(const std::string& name, const std::string& value) override {
-    ZQ_RETURN_IF_ERROR(follow());
-    return client_->put(name, value);
-  }
   Status perform(Operation& operation) override {
     // Only the client that took a lock can renew it, and closing that client may release the lock early.
     const bool ends_lease = operation.kind == OperationKind::kUnlock && operation.client == ClientKind::kLeases;

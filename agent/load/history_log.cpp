@@ -10,21 +10,21 @@ namespace {
 // These keep a report below the agent's limit of 1 MiB.
 constexpr std::size_t kReportedBytes = 500'000, kLongestText = 700;
 
-}  // namespace
-
 OperationOutcome outcome_of(const Status& done) {
   if (done) return OperationOutcome::kOk;
   return done.error().code == ErrorCode::kRefused ? OperationOutcome::kFail : OperationOutcome::kUnknown;
 }
 
-void HistoryLog::begin(Operation& operation) {
-  const MutexLock lock(mutex_);
-  operation.sequence = next_sequence_++;
-  if (operation.start_mono_ns == 0) operation.start_mono_ns = to_ns(mono_now());
-  unreported_[operation.sequence] = operation;
-}
+}  // namespace
 
-void HistoryLog::finish(Operation& operation, const Status& done) {
+void HistoryLog::record(Operation& operation, const std::function<Status()>& perform) {
+  {
+    const MutexLock lock(mutex_);
+    operation.sequence = next_sequence_++;
+    if (operation.start_mono_ns == 0) operation.start_mono_ns = to_ns(mono_now());
+    unreported_[operation.sequence] = operation;
+  }
+  const Status done = perform();
   operation.end_mono_ns = to_ns(mono_now());
   operation.outcome = outcome_of(done);
   if (operation.value) operation.value = operation.value->substr(0, kLongestText);
@@ -40,6 +40,7 @@ nlohmann::json HistoryLog::take_report() {
   std::size_t bytes = 0;
   for (auto next = unreported_.begin(); next != unreported_.end() && bytes < kReportedBytes;) {
     report.push_back(report_operation(next->second));
+    if (next->second.client == ClientKind::kWrites) report.back()["key"] = prefix_ + next->second.key;
     bytes += json_line(report.back()).size();
     next = next->second.end_mono_ns ? unreported_.erase(next) : std::next(next);
   }

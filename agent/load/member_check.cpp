@@ -48,8 +48,8 @@ std::optional<KeyList> KeyList::parse(const std::string& text) try {
   return std::nullopt;
 }
 
-Status record_reads(WriteTarget& target, OperationKind kind, const std::string& start, bool by_key,
-                    std::vector<std::string>& unread, HistoryLog& history) {
+Status read_keys(WriteTarget& target, OperationKind kind, const std::string& start, bool by_key,
+                 std::vector<std::string>& unread, const std::function<void(const Operation&)>& take) {
   StoredValues found;
   for (std::int64_t requested_ns = 0; !unread.empty(); unread.pop_back()) {
     const std::string& name = unread.back();
@@ -60,8 +60,7 @@ Status record_reads(WriteTarget& target, OperationKind kind, const std::string& 
     }
     Operation read{.kind = kind, .key = name, .start_mono_ns = requested_ns, .client = ClientKind::kChanges};
     if (found.contains(name)) read.value = found.at(name);
-    history.begin(read);
-    history.finish(read, {});
+    take(read);
   }
   return {};
 }
@@ -102,19 +101,13 @@ Status MemberCheck::read_rest(WriteTarget& target) {
     if (newest.empty()) return fail(ErrorCode::kUnavailable, "it has not caught up with {}{}", keys_.prefix, last);
     has_caught_up_ = true;
   }
-  StoredValues found;
-  if (!by_key_) {
-    ZQ_TRY(found, target.read_own_copy(keys_.start));
-  }
-  for (; !unread_.empty(); unread_.pop_back()) {
-    const std::string& name = unread_.back();
-    if (by_key_) {
-      ZQ_TRY(found, target.read_own_copy(name));
-      publish({});
-    }
-    if (found[name] != written_value(name)) ++missing_;
-  }
-  return record_reads(target, OperationKind::kReadLocal, keys_.start, by_key_, uncompared_, history_);
+  const auto count_missing = [this](const Operation& read) {
+    if (read.value != written_value(read.key)) ++missing_;
+    publish({});
+  };
+  ZQ_RETURN_IF_ERROR(read_keys(target, OperationKind::kReadLocal, keys_.start, by_key_, unread_, count_missing));
+  return read_keys(target, OperationKind::kReadLocal, keys_.start, by_key_, uncompared_,
+                   [this](const Operation& read) { history_.add(read); });
 }
 
 }  // namespace zq

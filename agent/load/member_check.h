@@ -34,11 +34,11 @@ struct KeyList {
 [[nodiscard]] std::string written_name(const std::string& start, std::size_t sequence);
 [[nodiscard]] std::string written_value(const std::string& name);
 
-// Reads keys of one writer, whose names begin with `start`, and records the results as those of ClientKind::kChanges.
-// `kind` is kRead or kReadLocal. `by_key` says that the client reads one key with each request. After an error,
-// `unread` has the keys that are left.
-Status record_reads(WriteTarget& target, OperationKind kind, const std::string& start, bool by_key,
-                    std::vector<std::string>& unread, HistoryLog& history);
+// Reads keys of one writer, whose names begin with `start`, from the back of `unread`. `take` gets each result as an
+// operation of ClientKind::kChanges. `kind` is kRead or kReadLocal. `by_key` says that the client reads one key with
+// each request. After an error, `unread` has the keys that are left.
+Status read_keys(WriteTarget& target, OperationKind kind, const std::string& start, bool by_key,
+                 std::vector<std::string>& unread, const std::function<void(const Operation&)>& take);
 
 // Waits on a thread of its own until the member has the newest key. It has then caught up, so any older key that it
 // lacks is lost. Only the reads of the compared keys are part of the history.

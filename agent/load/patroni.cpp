@@ -36,17 +36,6 @@ class PostgresTarget : public WriteTarget {
         hosts_(std::move(hosts)),
         table_(fmt::format("zonequake_{:016x}", std::hash<std::string>{}(options_.prefix))) {}
 
-  Status put(const std::string& name, const std::string& value) override {
-    deadline_ = mono_now() + options_.timeout;
-    if (!primary_) {
-      ZQ_RETURN_IF_ERROR(use(/*all=*/false));
-    }
-    const auto written = query(fmt::format("INSERT INTO {} VALUES ($1, $2)", table_), {name, value});
-    if (written) return {};
-    primary_.reset();
-    return tl::unexpected<Error>(written.error());
-  }
-
   Status perform(Operation& operation) override {
     std::string statement;
     std::vector<std::string> parameters{operation.key};
@@ -61,7 +50,8 @@ class PostgresTarget : public WriteTarget {
       return WriteTarget::perform(operation);
     }
     deadline_ = mono_now() + options_.timeout;
-    if (!primary_) ZQ_RETURN_IF_ERROR(choose(/*all=*/false));
+    const bool owns_table = operation.client == ClientKind::kWrites;
+    if (!primary_) ZQ_RETURN_IF_ERROR(owns_table ? use(/*all=*/false) : choose(/*all=*/false));
     const auto rows = query(statement, parameters);
     if (!rows) {
       primary_.reset();

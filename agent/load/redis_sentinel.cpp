@@ -49,16 +49,11 @@ class RedisTarget : public WriteTarget {
   RedisTarget(WriteTargetOptions options, HostPort sentinel, std::string master)
       : options_(std::move(options)), sentinel_(std::move(sentinel)), master_(std::move(master)) {}
 
-  Status put(const std::string& name, const std::string& value) override {
-    if (options_.written) options_.written->insert(options_.prefix + name);
-    Operation write{.kind = OperationKind::kWrite, .key = name, .value = value};
-    return perform(write);
-  }
-
   Status perform(Operation& operation) override {
     const std::string key = options_.prefix + operation.key;
     const auto discard = [](const RedisReply&) {};
     if (operation.kind == OperationKind::kWrite) {
+      if (operation.client == ClientKind::kWrites && options_.written) options_.written->insert(key);
       const std::string seconds = std::to_string(std::chrono::seconds(kKeptFor).count());
       return call_master({"SET", key, *operation.value, "EX", seconds}, REDIS_REPLY_STATUS).map(discard);
     }

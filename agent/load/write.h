@@ -1,8 +1,6 @@
 // The write workload writes unique values sequentially to a replicated store and reads them back afterwards. An
-// acknowledged write that is missing then was lost. The report has "attempted", "acknowledged", "failed",
-// "acknowledged_in_last_s", "latency_ms" (the median of the last second, or null), "last_error", "first_ack_mono_ns",
-// "last_ack_mono_ns" and "read_back". After reading back it also has "lost", "lost_keys", "unexpected" and "cleaned".
-// "succeeds" says that one of the last two writes was acknowledged. "flooded" counts the writes of the flood.
+// acknowledged write that is missing then was lost. The report has "read_back", and once that is true also "lost"
+// and "cleaned". "flooded" counts the writes of the flood, which are not in the history.
 // "operations" is the result of HistoryLog::take_report(). "untested" has the latest error until every
 // client has succeeded once, which includes reading a write back. "broken" is present once a client cannot be trusted.
 //
@@ -40,7 +38,7 @@ struct WriteOptions {
   zonequake::WorkloadProbe given = {};
   std::vector<ClientKind> clients = {};  // those in addition to kWrites
   std::string shared_prefix = {};        // of their keys: the `prefix` of one of the run's nodes
-  // Set by start_write(). A client of a store that cannot list keys cheaply notes here those of its put().
+  // Set by start_write(). A client of a store that cannot list keys cheaply notes here the writer's.
   std::shared_ptr<std::set<std::string>> written = {};
   std::shared_ptr<CurrentPins> pins = {};  // also set by start_write()
 };

@@ -32,11 +32,9 @@ class WriteTarget {
   WriteTarget(const WriteTarget&) = delete;
   WriteTarget& operator=(const WriteTarget&) = delete;
 
-  // Writes `value` to the key prefix plus `name`. Succeeds only if the store acknowledged the write. After an error the
-  // value may or may not be stored.
-  virtual Status put(const std::string& name, const std::string& value) = 0;
-  // Performs an operation on the key prefix plus its key, which may exist, and fills in the results: the value of a
-  // read or an event, the revision, the session and the granted lease. A kEvent gets no revision if none is waiting.
+  // Performs an operation on the key prefix plus its key, and fills in the results: the value of a read or an event,
+  // the revision, the session and the granted lease. A kEvent gets no revision if none is waiting. A built-in client
+  // may assume that ClientKind::kWrites writes only new keys.
   virtual Status perform(Operation& operation) {
     return fail(ErrorCode::kInternal, "it has no operation '{}'", to_string(operation.kind));
   }

@@ -107,12 +107,6 @@ class ZooKeeperTarget : public WriteTarget {
     while (options_.prefix.ends_with('/')) options_.prefix.pop_back();
   }
 
-  Status put(const std::string& name, const std::string& value) override {
-    const MonoTime deadline = mono_now() + options_.timeout;
-    ZQ_RETURN_IF_ERROR(connect(deadline));
-    return create_key(path_of(name), value, deadline, ZOO_PERSISTENT);
-  }
-
   Status perform(Operation& operation) override {
     const MonoTime deadline = mono_now() + options_.timeout;
     ZQ_RETURN_IF_ERROR(connect(deadline));
@@ -128,6 +122,7 @@ class ZooKeeperTarget : public WriteTarget {
       return {};
     }
     if (operation.kind != OperationKind::kWrite) return use_lock(path, operation, deadline);
+    if (operation.client == ClientKind::kWrites) return create_key(path, *operation.value, deadline, ZOO_PERSISTENT);
     ZQ_TRY(const ZookeeperReply reply, set(path, *operation.value));
     if (reply.code == ZNONODE) return create_key(path, *operation.value, deadline, ZOO_PERSISTENT);
     operation.revision = reply.stat.mzxid;

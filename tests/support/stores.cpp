@@ -115,7 +115,8 @@ class OwnClientStore : public Store {
     return remove(prefix, name) && add(prefix, name);
   }
   bool add(const std::string& prefix, const std::string& name) override {
-    return target(prefix)->put(name, "other").has_value();
+    Operation write{.key = name, .value = "other"};
+    return target(prefix)->perform(write).has_value();
   }
   std::vector<std::string> names(const std::string& prefix) override {
     std::vector<std::string> names;

@@ -1,6 +1,7 @@
 // Workloads as agents run them: zonequake-load, without privileges.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,24 @@ inline std::vector<Operation> history_of(const std::vector<Observation>& reports
     }
   }
   return all;
+}
+
+// Returns the writer's acknowledged writes so far, or its other finished ones.
+inline std::size_t writes_in(const std::vector<Observation>& reports, bool acknowledged = true) {
+  return static_cast<std::size_t>(std::ranges::count_if(history_of(reports), [=](const Operation& operation) {
+    return operation.client == ClientKind::kWrites && operation.kind == OperationKind::kWrite &&
+           (operation.outcome == OperationOutcome::kOk) == acknowledged;
+  }));
+}
+
+// Waits until the probe "write" has reported so many of them, and returns its latest report.
+inline std::optional<Observation> wait_writes(Collector& collector, std::size_t count, bool acknowledged = true) {
+  for (const MonoTime deadline = mono_now() + std::chrono::seconds(20); mono_now() < deadline;) {
+    const std::vector<Observation> reports = collector.all("write");
+    if (writes_in(reports, acknowledged) >= count) return reports.back();
+    collector.wait_count("write", reports.size() + 1);
+  }
+  return std::nullopt;
 }
 
 }  // namespace zq::probe_test

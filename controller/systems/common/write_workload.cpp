@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cmath>
 #include <set>
 #include <span>
 
@@ -18,6 +19,30 @@ namespace zq {
 namespace {
 
 using nlohmann::json;
+
+// Counts the writes of one node's writer, which come in order and may come again.
+struct WriteCounts {
+  double attempted = 0, acknowledged = 0;
+  std::optional<std::uint64_t> last_begun, last_acknowledged;  // sequence numbers
+  std::vector<std::pair<MonoTime, Nanos>> recent;              // the ends and latencies of acknowledged writes
+
+  void add(const Operation& write) {
+    if (write.sequence > last_begun) ++attempted;
+    last_begun = std::max(last_begun.value_or(0), write.sequence);
+    if (write.outcome != OperationOutcome::kOk || !write.end_mono_ns || write.sequence <= last_acknowledged) return;
+    ++acknowledged;
+    last_acknowledged = write.sequence;
+    recent.emplace_back(mono_from_ns(*write.end_mono_ns), Nanos{*write.end_mono_ns - write.start_mono_ns});
+  }
+
+  // Returns the median of the last second, and forgets older writes.
+  std::optional<double> latency_ms(MonoTime now) {
+    std::erase_if(recent, [&](const auto& write) { return write.first <= now - std::chrono::seconds(1); });
+    if (recent.empty()) return std::nullopt;
+    std::ranges::sort(recent, {}, &std::pair<MonoTime, Nanos>::second);
+    return std::round(to_seconds(recent[recent.size() / 2].second) * 1e4) / 10;
+  }
+};
 
 class SystemWorkload final : public WriteWorkload {
  public:
@@ -70,13 +95,14 @@ class SystemWorkload final : public WriteWorkload {
     std::optional<double> attempted, acknowledged, latency, lost, read_back;
     if (root.contains("broken")) {
       done_.insert(node->id);
-    } else if (is_report) {
-      attempted = json_number(root, {"attempted"});
-      acknowledged = json_number(root, {"acknowledged"});
-      latency = json_number(root, {"latency_ms"});
+    } else if (root.contains("operations")) {
+      writer->second.has_reported = true;
+      attempted = writer->second.writes.attempted;
+      acknowledged = writer->second.writes.acknowledged;
+      latency = writer->second.writes.latency_ms(answer.at);
       // The number of lost writes is unknown until all writes have been read back.
       if (json_bool(root, {"read_back"}).value_or(false)) lost = json_number(root, {"lost"});
-      if (attempted) read_back = 0;
+      read_back = 0;
       if (lost) {
         take_checks(writer->second, root);
         read_back = has_read_all(writer->second);
@@ -146,7 +172,7 @@ class SystemWorkload final : public WriteWorkload {
     for (const auto& [id, writer] : writers_) {
       const auto& operations = writer.client.settings.client().operations();  // none for a built-in client
       const bool deletes = operations.empty() || contains(operations, "clean") || contains(operations, "delete");
-      if (writer.begun == 0 || (writer.has_cleaned && deletes)) continue;
+      if (!writer.has_reported || (writer.has_cleaned && deletes)) continue;
       prefixes.push_back(key_prefix(writer.client.node.name, run_).substr(operations.empty() ? 0 : 1));
     }
     Findings all;
@@ -162,6 +188,8 @@ class SystemWorkload final : public WriteWorkload {
     std::uint64_t begun = 0;  // the number of operations whose start has arrived
     ObserverProblem problem = {};
     Operation last_ended = {};
+    WriteCounts writes = {};
+    bool has_reported = false;
     bool owes_read_back = false;
     bool has_cleaned = false;
     // As in its report; see agent/load/write.h.
@@ -216,6 +244,8 @@ class SystemWorkload final : public WriteWorkload {
         *operation->end_mono_ns += offset;
         if (operation->client == ClientKind::kWrites) writer.last_ended = *operation;
       }
+      if (operation->client == ClientKind::kWrites && operation->kind == OperationKind::kWrite)
+        writer.writes.add(*operation);
       if (operation->client == ClientKind::kLocks && operation->kind == OperationKind::kLock &&
           operation->end_mono_ns) {
         was_locked_ |= operation->outcome == OperationOutcome::kOk;
@@ -247,15 +277,16 @@ class SystemWorkload final : public WriteWorkload {
 
   static void check_client(Writer& writer, const json& report, const zonequake::Observation& seen) {
     if (writer.problem.is_final) return;
+    const Operation& last = writer.last_ended;
     if (const auto broken = json_string(report, {"broken"})) {
       writer.problem = {"is broken: " + *broken, true};
     } else if (const auto untested = json_string(report, {"untested"})) {
       writer.problem = {"has not passed its test: " + *untested};
-    } else if (json_bool(report, {"succeeds"}) == false) {
-      writer.problem = {"cannot write: " + text_at(report, {"last_error"})};
+    } else if (last.kind == OperationKind::kWrite && last.end_mono_ns && last.outcome != OperationOutcome::kOk) {
+      writer.problem = {"cannot write: " + last.error};
     } else if (report.is_object()) {
       writer.problem = {};
-    } else if (writer.begun == 0) {
+    } else if (!writer.has_reported) {
       // An agent never restarts a workload. The answer with which a run begins is not from an agent, and has no time.
       writer.problem = {"has not started: " + seen.error(), seen.at_mono_ns() != 0};
     }

@@ -43,9 +43,6 @@ class WriteWorkloadTest : public testing::TestWithParam<std::unique_ptr<Store> (
     return probe;
   }
 
-  std::optional<Observation> wait_at_least(const char* key, std::uint64_t count) {
-    return collector_.wait("write", [&](const Observation& o) { return count_of(o, key) >= count; });
-  }
   std::optional<Observation> wait_read_back() {
     return collector_.wait("write", [](const Observation& o) {
       return body_of(o).at("read_back").get<bool>() && body_of(o).at("cleaned").get<bool>();
@@ -60,31 +57,20 @@ TEST_P(WriteWorkloadTest, WhatWasAcknowledgedIsThereAndIsCleanedAway) {
   ASSERT_TRUE(store_->add(kPrefix, "unrelated"));
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(make_set({probe(false)}));
-  const auto writing = wait_at_least("acknowledged", 40);
+  const auto writing = wait_writes(collector_, 40);
   ASSERT_TRUE(writing);
   EXPECT_EQ(writing->outcome(), Observation::ANSWER);
-  EXPECT_GT(count_of(*writing, "acknowledged_in_last_s"), 5U);
-  EXPECT_LE(count_of(*writing, "acknowledged_in_last_s"), 60U);
-  EXPECT_GT(body_of(*writing).at("latency_ms"), 0);
-  EXPECT_LT(body_of(*writing).at("latency_ms"), 1000);
   EXPECT_FALSE(body_of(*writing).at("read_back").get<bool>());
   EXPECT_GE(store_->names(kPrefix).size(), 41U);
 
   engine.set_probes(make_set({probe(true)}));
   const auto result = wait_read_back();
   ASSERT_TRUE(result);
-  const auto body = body_of(*result);
-  EXPECT_GE(body.at("acknowledged"), 40) << "the mode switch forgot the workload";
-  EXPECT_EQ(body.at("acknowledged"), body.at("attempted"));
-  EXPECT_EQ(body.at("failed"), 0);
-  EXPECT_EQ(body.at("lost"), 0);
-  EXPECT_EQ(body.at("lost_keys"), nlohmann::json::array());
-  EXPECT_EQ(body.at("unexpected"), 0);
-  EXPECT_EQ(body.at("last_error"), "");
-  EXPECT_LT(body.at("first_ack_mono_ns"), body.at("last_ack_mono_ns"));
-  EXPECT_LE(body.at("last_ack_mono_ns"), result->at_mono_ns());
+  EXPECT_EQ(writes_in(collector_.all("write"), false), 0U);
+  EXPECT_EQ(count_of(*result, "lost"), 0U);
+  EXPECT_EQ(history::check_lost_writes(history_of(collector_.all("write"))).holds, history::Holds::kYes);
   EXPECT_EQ(store_->names(kPrefix), std::vector<std::string>{"unrelated"});
-  // Nothing changes once the last acknowledgement is a second old: consecutive answers are equal.
+  // Nothing changes any more: consecutive answers are equal.
   const std::size_t seen = collector_.all("write").size();
   ASSERT_TRUE(collector_.wait_count("write", seen + 2));
   const auto results = collector_.all("write");
@@ -95,7 +81,7 @@ TEST_P(WriteWorkloadTest, IsUntestedUntilAWriteSucceeds) {
   store_->kill();
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(make_set({probe(false)}));
-  EXPECT_TRUE(body_of(wait_at_least("failed", 1).value()).contains("untested"));
+  EXPECT_TRUE(body_of(wait_writes(collector_, 1, false).value()).contains("untested"));
   store_->start();
   EXPECT_TRUE(collector_.wait("write", [](const Observation& o) { return !body_of(o).contains("untested"); }));
 }
@@ -131,13 +117,13 @@ TEST_P(WriteWorkloadTest, FindsItsServerByAPinnedName) {
   set.mutable_names(0)->add_addresses(address);
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(set);
-  EXPECT_TRUE(wait_at_least("acknowledged", 10));
+  EXPECT_TRUE(wait_writes(collector_, 10));
 }
 
 TEST_P(WriteWorkloadTest, LostAndChangedValuesAreFound) {
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(make_set({probe(false)}));
-  ASSERT_TRUE(wait_at_least("acknowledged", 10));
+  ASSERT_TRUE(wait_writes(collector_, 10));
   std::vector<std::string> names = store_->names(kPrefix);
   std::ranges::sort(names);
   ASSERT_TRUE(store_->remove(kPrefix, names.at(2)));
@@ -146,7 +132,7 @@ TEST_P(WriteWorkloadTest, LostAndChangedValuesAreFound) {
   const auto result = wait_read_back();
   ASSERT_TRUE(result);
   EXPECT_EQ(count_of(*result, "lost"), 2U);
-  EXPECT_EQ(body_of(*result).at("lost_keys"), (nlohmann::json{names.at(2), names.at(4)}));
+  EXPECT_EQ(history::check_lost_writes(history_of(collector_.all("write"))).count, 2U);
 }
 
 TEST_P(WriteWorkloadTest, AMemberLacksKeysOnlyOnceItHasTheNewest) {
@@ -157,13 +143,13 @@ TEST_P(WriteWorkloadTest, AMemberLacksKeysOnlyOnceItHasTheNewest) {
     engine.set_probes(make_set({ordered}));
   };
   engine.set_probes(make_set({ordered}));
-  ASSERT_TRUE(wait_at_least("acknowledged", 10));
+  ASSERT_TRUE(wait_writes(collector_, 10));
   send_line("");
   const auto listed = collector_.wait("write", [](const Observation& o) { return body_of(o).contains("keys"); });
   ASSERT_TRUE(listed);
   const std::string keys = body_of(*listed).at("keys").dump();
   const std::vector<std::string> names = KeyList::parse(keys).value().names();
-  EXPECT_EQ(names.size(), count_of(*listed, "acknowledged"));
+  EXPECT_EQ(names.size(), writes_in(collector_.all("write")));
 
   ASSERT_TRUE(store_->remove(kPrefix, names.at(2)));
   ASSERT_TRUE(store_->remove(kPrefix, names.back()));
@@ -211,46 +197,42 @@ TEST_P(WriteWorkloadTest, ChangesAndLeasesAreRecordedComparedAndCleanedAway) {
 TEST_P(WriteWorkloadTest, DeadServerMakesFailuresNotLosses) {
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(make_set({probe(false, 400)}));
-  ASSERT_TRUE(wait_at_least("acknowledged", 10));
+  ASSERT_TRUE(wait_writes(collector_, 10));
   store_->kill();
-  const auto dead = wait_at_least("failed", 3);
-  ASSERT_TRUE(dead);
-  EXPECT_NE(body_of(*dead).at("last_error"), "");
+  ASSERT_TRUE(wait_writes(collector_, 3, false));
 
   // Reading back goes on until the server is there again.
   engine.set_probes(make_set({probe(true, 400)}));
   ASSERT_TRUE(collector_.wait("write", [](const Observation& o) {
-    return body_of(o).at("last_error").get<std::string>().starts_with("cannot read back: ");
+    return std::ranges::any_of(history_of({o}), [](const Operation& read) {
+      return read.kind == OperationKind::kRead && !read.error.empty();
+    });
   }));
   store_->start();
   const auto result = wait_read_back();
   ASSERT_TRUE(result);
   EXPECT_EQ(count_of(*result, "lost"), 0U);
-  EXPECT_GE(count_of(*result, "failed"), 3U);
-  EXPECT_EQ(count_of(*result, "acknowledged") + count_of(*result, "failed"), count_of(*result, "attempted"));
 }
 
 TEST_P(WriteWorkloadTest, HangingServerMakesFailuresThatMayBeThere) {
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(make_set({probe(false, 300)}));
-  ASSERT_TRUE(wait_at_least("acknowledged", 10));
+  ASSERT_TRUE(wait_writes(collector_, 10));
   store_->pause();
   // Reports go on while a write hangs.
-  ASSERT_TRUE(wait_at_least("failed", 2));
+  ASSERT_TRUE(wait_writes(collector_, 2, false));
   store_->resume();
-  const auto before = collector_.all("write").back();
-  ASSERT_TRUE(wait_at_least("acknowledged", count_of(before, "acknowledged") + 10)) << "the workload did not come back";
+  ASSERT_TRUE(wait_writes(collector_, writes_in(collector_.all("write")) + 10)) << "the workload did not come back";
   engine.set_probes(make_set({probe(true, 300)}));
   const auto result = wait_read_back();
   ASSERT_TRUE(result);
   EXPECT_EQ(count_of(*result, "lost"), 0U);
-  EXPECT_LE(count_of(*result, "unexpected"), count_of(*result, "failed"));
 }
 
 TEST_P(WriteWorkloadTest, NothingStaysWhenItIsReportedToEnd) {
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(make_set({probe(false)}));
-  ASSERT_TRUE(wait_at_least("acknowledged", 10));
+  ASSERT_TRUE(wait_writes(collector_, 10));
   EXPECT_GE(store_->names(kPrefix).size(), 10U);
   engine.stop();
   EXPECT_EQ(store_->names(kPrefix), std::vector<std::string>{});
@@ -264,7 +246,7 @@ TEST_P(WriteWorkloadTest, NothingStaysWhenItsAgentIsKilled) {
   if (agent == 0) {
     ProbeEngine engine(collector_.sink(), kLoadProgram);
     engine.set_probes(make_set({probe(false)}));
-    if (wait_at_least("acknowledged", 10)) std::ofstream(writes).flush();
+    if (wait_writes(collector_, 10)) std::ofstream(writes).flush();
     ::pause();
     ::_exit(1);
   }
@@ -292,10 +274,9 @@ TEST_P(WriteWorkloadTest, WhatEarlierRunsHaveLeftIsSwept) {
   for (const std::string& prefix : {same_node, other_node}) ASSERT_TRUE(store_->add(prefix, "w-1"));
   ProbeEngine engine(collector_.sink(), kLoadProgram);
   engine.set_probes(make_set({probe(false)}));
-  ASSERT_TRUE(wait_at_least("acknowledged", 10));
+  ASSERT_TRUE(wait_writes(collector_, 10));
   engine.set_probes(make_set({probe(true)}));
   ASSERT_TRUE(wait_read_back());
-  EXPECT_EQ(body_of(collector_.all("write").back()).at("last_error"), "");
   EXPECT_EQ(store_->names(same_node).empty(), store_->kind() != "redis-sentinel") << "there they expire";
   EXPECT_EQ(store_->names(other_node), std::vector<std::string>{"w-1"}) << "that run may go on";
   engine.stop();
@@ -314,7 +295,7 @@ std::string after_workload(zonequake::Probe probe, std::vector<std::string> comm
   Collector collector;
   ProbeEngine engine(collector.sink(), kLoadProgram);
   engine.set_probes(make_set({probe}));
-  EXPECT_TRUE(collector.wait("write", [](const Observation& o) { return count_of(o, "acknowledged") > 20; }));
+  EXPECT_TRUE(wait_writes(collector, 21));
   probe.mutable_workload()->set_read_back(true);
   engine.set_probes(make_set({probe}));
   EXPECT_TRUE(collector.wait("write", [](const Observation& o) { return body_of(o).value("cleaned", false); }));
@@ -373,7 +354,7 @@ TEST(WriteProbe, ContactsNoLinkLocalAddress) {
   Collector collector;
   ProbeEngine engine(collector.sink(), kLoadProgram);
   engine.set_probes(make_set({write_probe("etcd", "http://[fe80::1]:2379", kPrefix)}));
-  const auto failed = collector.wait("write", [](const Observation& o) { return count_of(o, "failed") > 0; });
+  const auto failed = wait_writes(collector, 1, false);
   ASSERT_TRUE(failed);
   EXPECT_THAT(failed->body(), testing::HasSubstr("may not send HTTP to the link-local"));
 }
@@ -394,7 +375,7 @@ TEST(WriteProbe, ValuesExpireInStoresThatCanDoThat) {
     Collector collector;
     ProbeEngine engine(collector.sink(), kLoadProgram);
     engine.set_probes(make_set({write_probe(store->kind(), store->endpoint(), kPrefix)}));
-    ASSERT_TRUE(collector.wait("write", [](const Observation& o) { return count_of(o, "acknowledged") > 0; }));
+    ASSERT_TRUE(wait_writes(collector, 1));
     EXPECT_TRUE(store->expires(kPrefix, store->names(kPrefix).at(0))) << store->kind();
   }
 }
@@ -411,7 +392,7 @@ TEST(TimedWriteProbe, StopsSoonWithAServerThatNeverAnswers) {
     ProbeEngine engine(collector.sink(), kLoadProgram);
     engine.set_probes(make_set({probe}));
     ASSERT_TRUE(collector.wait_count("write", 1));
-    EXPECT_EQ(count_of(collector.all("write").front(), "attempted"), 1U) << kind;
+    EXPECT_EQ(body_of(collector.all("write").front()).at("operations").size(), 1U) << kind;
     const MonoTime begin = mono_now();
     engine.stop();
     EXPECT_LT(mono_now() - begin, 4s);

@@ -19,6 +19,17 @@ class WriteWorkloadTest : public ::testing::Test {
     EXPECT_TRUE(workload) << workload.error().message;
     return std::move(*workload);
   }
+  // Reports a write that took 50 ms and ended `ago`, or else is in progress.
+  std::vector<Sample> report_write(NodeId node, std::uint64_t sequence, std::optional<bool> succeeded, Nanos ago = {}) {
+    Operation write{.sequence = sequence, .start_mono_ns = Nanos(10s - 50ms - ago).count()};
+    if (succeeded.has_value()) write.end_mono_ns = Nanos(10s - ago).count();
+    if (succeeded == true) write.outcome = OperationOutcome::kOk;
+    if (succeeded == false) write.error = "no space";
+    Answer seen = answer(node, "etcd/write", R"({"operations":[)" + report_operation(write).dump() + "]}");
+    seen.observation.set_at_mono_ns(Nanos(10s).count());
+    return workload_->interpret(seen);
+  }
+
   Cluster cluster_ = coordinator_cluster("etcd", "http://{ip}:2379/");
   std::unique_ptr<WriteWorkload> workload_ = make(cluster_);
 };
@@ -57,7 +68,7 @@ TEST_F(WriteWorkloadTest, TheHistoryIsOnTheControllersClockAndAGapIsNoticed) {
     return workload_->take_operations().at(0);
   };
   EXPECT_EQ(report({.sequence = 0, .start_mono_ns = 1}).end_mono_ns, std::nullopt);
-  const Operation ended = report({.sequence = 0, .start_mono_ns = 1, .end_mono_ns = 2});
+  const Operation ended = report({.outcome = OperationOutcome::kOk, .start_mono_ns = 1, .end_mono_ns = 2});
   EXPECT_EQ(std::tuple(ended.node, ended.start_mono_ns, ended.end_mono_ns), std::tuple("n2", 101, 102));
   report({.sequence = 1});
   report({.sequence = 2});
@@ -88,19 +99,19 @@ TEST_F(WriteWorkloadTest, WritesAndReadsHaveSeparateResultsAtTheirOwnTimes) {
 
 TEST_F(WriteWorkloadTest, NamesTheKeysUntilTheirDeletionIsConfirmed) {
   EXPECT_TRUE(workload_->keys_left().all().empty());
-  nlohmann::json report{{"attempted", 1}};
+  nlohmann::json report;
   report["operations"].push_back(report_operation({.sequence = 0}));
   workload_->interpret(answer(0, "etcd/write", report.dump()));
   EXPECT_THAT(workload_->keys_left().texts(FindingEffect::kNote),
               testing::ElementsAre(testing::EndsWith("/zonequake/n1/run7/")));
-  workload_->interpret(answer(0, "etcd/write", R"({"read_back":true,"lost":0,"cleaned":true})"));
+  workload_->interpret(answer(0, "etcd/write", R"({"operations":[],"read_back":true,"lost":0,"cleaned":true})"));
   EXPECT_TRUE(workload_->keys_left().all().empty());
 }
 
 TEST_F(WriteWorkloadTest, AnUnfinishedReadBackIsAFinding) {
   const auto after = [&](OperationOutcome outcome, bool done) {
     const Operation read{.kind = OperationKind::kRead, .outcome = outcome, .end_mono_ns = 1};
-    nlohmann::json report{{"attempted", 9}, {"read_back", done}, {"lost", 0}};
+    nlohmann::json report{{"read_back", done}, {"lost", 0}};
     report["operations"].push_back(report_operation(read));
     workload_->interpret(answer(0, "etcd/write", report.dump()));
     return workload_->unfinished_read_backs();
@@ -116,36 +127,34 @@ TEST_F(WriteWorkloadTest, LossIsUnknownUntilReadBack) {
   EXPECT_TRUE(all_unknown(samples));
   expect_known_names(samples);
 
-  samples = workload_->interpret(answer(0, "etcd/write", R"({"attempted":12,"acknowledged":10,"failed":2,"lost":0})"));
-  EXPECT_EQ(value_of(samples, "write.attempted", {{"node", "n1"}, {"zone", "a"}}), 12);
-  EXPECT_EQ(value_of(samples, "write.acknowledged", {}), 10);
-  EXPECT_EQ(value_of(samples, "write.lost", {}), std::nullopt);
-  EXPECT_EQ(value_of(samples, "write.latency_ms", {}), std::nullopt);
-
-  samples =
-      workload_->interpret(answer(0, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":false,"lost":0})"));
+  for (const NodeId node : {0U, 1U, 2U}) report_write(node, 0, true);
+  samples = workload_->interpret(answer(0, "etcd/write", R"({"operations":[],"read_back":false,"lost":0})"));
   EXPECT_EQ(value_of(samples, "write.lost", {}), std::nullopt);
   EXPECT_EQ(value_of(samples, "write.read_back", {}), 0);
   EXPECT_FALSE(workload_->complete());
 
   for (const NodeId node : {0U, 1U, 2U}) {
     EXPECT_FALSE(workload_->complete());
-    samples = workload_->interpret(answer(
-        node, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":true,"lost":3,"lost_keys":["k"]})"));
+    samples = workload_->interpret(answer(node, "etcd/write", R"({"operations":[],"read_back":true,"lost":3})"));
     EXPECT_EQ(value_of(samples, "write.lost", {}), 3);
     EXPECT_FALSE(workload_->complete()) << "its keys are still there";
-    workload_->interpret(
-        answer(node, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":true,"lost":3,"cleaned":true})"));
+    workload_->interpret(answer(node, "etcd/write", R"({"operations":[],"read_back":true,"lost":3,"cleaned":true})"));
   }
   EXPECT_TRUE(workload_->complete());
 }
 
 TEST_F(WriteWorkloadTest, KeysStayUntilEveryMemberHasReturnedThoseOfAllNodes) {
   const auto report = [&](NodeId node, int checked, const char* behind = "", int missing = 0) {
-    const nlohmann::json body{{"attempted", 9},     {"read_back", true},  {"lost", 0},       {"keys", node},
-                              {"checked", checked}, {"missing", missing}, {"behind", behind}};
+    const nlohmann::json body{{"operations", nlohmann::json::array()},
+                              {"read_back", true},
+                              {"lost", 0},
+                              {"keys", node},
+                              {"checked", checked},
+                              {"missing", missing},
+                              {"behind", behind}};
     return workload_->interpret(answer(node, "etcd/write", body.dump()));
   };
+  report_write(2, 0, true);
   const auto order = [&] { return workload_->probes(true).at(0).probe.workload(); };
   EXPECT_EQ(value_of(report(2, 0), "write.read_back", {}), 0);
   EXPECT_EQ(value_of(report(2, 1), "write.read_back", {}), std::nullopt) << "the others may be lost";
@@ -169,28 +178,29 @@ TEST_F(WriteWorkloadTest, KeysStayUntilEveryMemberHasReturnedThoseOfAllNodes) {
 }
 
 TEST_F(WriteWorkloadTest, AfterAnEarlyEndNoNodeWaitsAndNoDeletedKeyIsLost) {
+  report_write(0, 0, true);
   workload_->skip_member_checks();
   EXPECT_TRUE(workload_->probes(true).at(0).probe.workload().read_back());
-  const auto samples = workload_->interpret(answer(0, "etcd/write", R"({"read_back":true,"lost":0,"missing":5})"));
+  const auto samples =
+      workload_->interpret(answer(0, "etcd/write", R"({"operations":[],"read_back":true,"lost":0,"missing":5})"));
   EXPECT_EQ(value_of(samples, "write.lost", {}), 0);
 }
 
 TEST_F(WriteWorkloadTest, NoLossAmongNoWritesIsUnknown) {
-  const auto samples =
-      workload_->interpret(answer(0, "etcd/write", R"({"attempted":9,"acknowledged":0,"read_back":true,"lost":0})"));
+  const auto samples = workload_->interpret(answer(0, "etcd/write", R"({"operations":[],"read_back":true,"lost":0})"));
   EXPECT_EQ(value_of(samples, "write.lost", {}), std::nullopt);
 }
 
 TEST_F(WriteWorkloadTest, ABuiltInClientIsAProblemUnlessItWorks) {
   workload_->interpret(silence(0, "etcd/write", kFailed));
   EXPECT_EQ(workload_->problems().size(), 1U);
-  for (const char* body : {R"({"untested":"no space"})", R"({"succeeds":false,"last_error":"no space"})"}) {
-    const auto workload = make(cluster_);
-    workload->interpret(answer(0, "etcd/write", body));
-    EXPECT_THAT(workload->problems().at(0).text, testing::HasSubstr("no space"));
-    workload->interpret(answer(0, "etcd/write", R"({"succeeds":true})"));
-    EXPECT_TRUE(workload->problems().empty());
-  }
+  workload_ = make(cluster_);
+  workload_->interpret(answer(0, "etcd/write", R"({"untested":"no login"})"));
+  EXPECT_THAT(workload_->problems().at(0).text, testing::HasSubstr("no login"));
+  report_write(0, 0, false);
+  EXPECT_THAT(workload_->problems().at(0).text, testing::HasSubstr("no space"));
+  report_write(0, 1, true);
+  EXPECT_TRUE(workload_->problems().empty());
 }
 
 TEST_F(WriteWorkloadTest, SomeClientMustGetTheLock) {
@@ -209,15 +219,23 @@ TEST_F(WriteWorkloadTest, SomeClientMustGetTheLock) {
 }
 
 TEST_F(WriteWorkloadTest, LatencyIsUnknownWhileNothingIsAcknowledged) {
-  const auto latency = [&](const char* body) {
-    return value_of(workload_->interpret(answer(0, "etcd/write", body)), "write.latency_ms", {});
-  };
-  EXPECT_EQ(latency(R"({"attempted":12,"acknowledged":10,"latency_ms":50.3})"), 50.3);
-  EXPECT_EQ(latency(R"({"attempted":13,"acknowledged":10,"latency_ms":null})"), std::nullopt);
+  EXPECT_EQ(value_of(report_write(0, 0, true, 2s), "write.latency_ms", {}), std::nullopt);
+  EXPECT_EQ(value_of(report_write(0, 1, false), "write.latency_ms", {}), std::nullopt);
+  EXPECT_EQ(value_of(report_write(0, 2, true), "write.latency_ms", {}), 50);
+}
+
+TEST_F(WriteWorkloadTest, EachWriteCountsOnceHoweverOftenItIsReported) {
+  report_write(0, 0, std::nullopt);
+  report_write(0, 0, true);
+  report_write(0, 0, true);
+  report_write(0, 1, false);
+  const auto samples = report_write(0, 2, std::nullopt);
+  EXPECT_EQ(value_of(samples, "write.attempted", {{"node", "n1"}, {"zone", "a"}}), 3);
+  EXPECT_EQ(value_of(samples, "write.acknowledged", {}), 1);
 }
 
 TEST_F(WriteWorkloadTest, NothingReadableIsUnknown) {
-  for (const char* body : {"", "[]", "{", R"({"attempted":"12"})", R"({"read_back":true})"}) {
+  for (const char* body : {"", "[]", "{", R"({"read_back":true})"}) {
     EXPECT_TRUE(all_unknown(workload_->interpret(answer(0, "etcd/write", body)))) << body;
   }
   EXPECT_FALSE(workload_->complete());

@@ -261,11 +261,11 @@ TEST_F(SystemFileTest, AClientIsAProblemUntilTestedAndOnceBroken) {
   const auto workload = make_write_workload(cluster_, cluster_.systems[0], "r", {}).value();
   EXPECT_EQ(workload->probes(false)[1].probe.workload().client().command(1), "10.66.2.1");
   const auto report = [&](const std::string& body) { return workload->interpret(answer(0, "acme/write", body)); };
-  report(R"({"attempted":0,"untested":"write failed"})");
+  report(R"({"operations":[],"untested":"write failed"})");
   EXPECT_FALSE(workload->problems().at(0).is_final);
-  EXPECT_FALSE(all_unknown(report(R"({"attempted":5})")));
+  EXPECT_FALSE(all_unknown(report(R"({"operations":[]})")));
   EXPECT_THAT(workload->problems(), IsEmpty());
-  EXPECT_TRUE(all_unknown(report(R"({"attempted":5,"broken":"it exited"})")));
+  EXPECT_TRUE(all_unknown(report(R"({"operations":[],"broken":"it exited"})")));
   EXPECT_TRUE(workload->problems().at(0).is_final);
 }
 
