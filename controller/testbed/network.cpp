@@ -23,10 +23,8 @@ namespace zq::testbed {
 namespace {
 
 constexpr const char* kNetnsDir = "/run/netns";
-// This file exists if a testbed made /run/netns a mount point. It contains kMadeDirectory if the testbed also created
-// the directory.
+// This file exists if a testbed made /run/netns a mount point.
 constexpr const char* kNetnsMarker = "/run/zonequake/netns-mount";
-constexpr const char* kMadeDirectory = "directory";
 constexpr const char* kBridge = "br0";
 constexpr const char* kBridgeUplink = "core";
 constexpr const char* kNodeDevice = "eth0";
@@ -45,12 +43,11 @@ Result<UniqueFd> lock_netns_directory() {
 // Makes /run/netns a shared mount. Otherwise every new mount namespace would keep a private copy of its mounts, and so
 // keep deleted network namespaces alive.
 Status prepare_netns_directory() {
-  const bool made = !path_exists(kNetnsDir);
   ZQ_RETURN_IF_ERROR(make_directories(kNetnsDir));
   if (::mount("", kNetnsDir, "none", MS_SHARED | MS_REC, nullptr) == 0) return {};
   if (errno != EINVAL) return fail_errno(errno, fmt::format("sharing {}", kNetnsDir));
   // Write in place, because a temporary file would be left behind if the process died now.
-  std::ofstream(kNetnsMarker) << (made ? kMadeDirectory : "");
+  std::ofstream(kNetnsMarker).close();
   if (::mount(kNetnsDir, kNetnsDir, "none", MS_BIND | MS_REC, nullptr) != 0) {
     return fail_errno(errno, fmt::format("bind-mounting {}", kNetnsDir));
   }
@@ -264,15 +261,12 @@ Status remove_netns(const std::string& name) {
 
 void release_netns_directory() {
   const auto lock = lock_netns_directory();
-  if (!lock) return;
-  const auto marker = read_file(kNetnsMarker);
-  if (!marker) return;
+  if (!lock || !path_exists(kNetnsMarker)) return;
   std::error_code ignored;
   if (path_exists(kNetnsDir)) {
     if (!std::filesystem::is_empty(kNetnsDir, ignored)) return;
     // The kernel refuses to unmount while another program has a namespace mounted there.
     if (::umount2(kNetnsDir, 0) != 0 && errno != EINVAL) return;
-    if (*marker == kMadeDirectory) ::rmdir(kNetnsDir);
   }
   ::unlink(kNetnsMarker);
 }

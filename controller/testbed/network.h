@@ -32,7 +32,8 @@ Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zon
 Status name_netns(const std::string& name, int pid);
 // Removes a namespace's name; the kernel frees the namespace once it is unused. Succeeds if the name does not exist.
 Status remove_netns(const std::string& name);
-// Unmounts and removes /run/netns if a testbed created it and it is no longer in use.
+// Unmounts /run/netns if a testbed mounted it and it is no longer in use. The directory stays: removing it would detach
+// what other mount namespaces have mounted there, and so destroy their network namespaces.
 void release_netns_directory();
 
 }  // namespace zq::testbed

@@ -1,4 +1,4 @@
-// /run/netns, which testbeds share: the first one makes it, and the last one removes it.
+// /run/netns, which testbeds share: the first one mounts it, and the last one unmounts it.
 #include "controller/testbed/network.h"
 
 #include <gtest/gtest.h>
@@ -47,7 +47,7 @@ TEST(TestbedNetwork, LeavesNoMountWhenSeveralAreMadeAtOnce) {
     for (int round = 0; round < 50; ++round) {
       build_and_remove_at_once(4);
       ASSERT_EQ(testbed::mounts_below(kNetnsDir), std::vector<std::string>()) << round;
-      ASSERT_FALSE(std::filesystem::exists(kNetnsDir)) << round;
+      ASSERT_TRUE(std::filesystem::exists(kNetnsDir)) << "another mount namespace may have a mount on it";
     }
   });
 }
