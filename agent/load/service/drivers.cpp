@@ -85,11 +85,13 @@ class NetworkDriver : public RequestDriver {
     if (!request_.has_http()) return std::nullopt;
     if (std::optional<std::string> detail = flaw_of_content(answer)) return RequestFlaw{std::move(*detail)};
     // A maintenance page has the status 200 too.
-    const std::string& url = answer.final_url.empty() ? request_.http().url() : answer.final_url;
+    std::string url = answer.final_url.empty() ? request_.http().url() : answer.final_url;
+    // A form that is shown again is another page than the answer to its POST.
+    if (transport_.sends_once && answer.final_url == request_.http().url()) url += "#form";
     if (!wanted_text_.empty() || page_.accepts(url, mono_now(), is_baseline)) return std::nullopt;
     const Url page = parse_url(url);  // its query may hold a token
     return RequestFlaw{fmt::format("answered from {}{}{}, unlike in the baseline; if that is a success, set `contains`",
-                                   page.server, page.path, url.find('?') == url.npos ? "" : "?..."),
+                                   page.server, page.path, url.find_first_of("?#") == url.npos ? "" : "..."),
                        zonequake::ServiceReport::PAGE};
   }
 

@@ -17,6 +17,13 @@ constexpr std::size_t kMostAlternatives = 2;
 constexpr std::size_t kMostUrls = 100;
 constexpr double kFewestSamples = 8;  // of a client that sends rarely
 
+bool have_same_form(const std::string& a, const std::string& b) {
+  const auto is_number = [](const std::string& text) {
+    return !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
+  };
+  return is_number(a) ? is_number(b) : a.size() == b.size();
+}
+
 }  // namespace
 
 ExpectedPage::ExpectedPage(const zonequake::Probe& probe)
@@ -41,11 +48,18 @@ bool ExpectedPage::accepts(const std::string& url, MonoTime now, bool is_baselin
   if (last_seen_.contains(url)) return true;
   if (values_.empty()) learn();
   const auto [shape, values] = shape_and_values(url);
-  const auto fits = [](const std::set<std::string>& seen, const std::string& value) {
-    return seen.size() > kMostAlternatives || seen.contains(value);
-  };
   const auto known = values_.find(shape);
-  return known != values_.end() && std::equal(known->second.begin(), known->second.end(), values.begin(), fits);
+  if (known == values_.end()) return false;
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    const std::set<std::string>& seen = known->second[i];
+    if (seen.contains(values[i])) continue;
+    if (seen.size() <= kMostAlternatives) return false;
+    if (std::ranges::any_of(seen, [&](const std::string& other) { return have_same_form(other, values[i]); })) continue;
+    // IDs do not repeat, but the name of an error page in their place does.
+    if (unusual_.size() > kMostUrls) unusual_.clear();
+    if (!unusual_.emplace(i, values[i]).second) return false;
+  }
+  return true;
 }
 
 std::string ExpectedPage::other_page() const {
@@ -70,11 +84,11 @@ std::pair<ExpectedPage::Shape, std::vector<std::string>> ExpectedPage::shape_and
     shape.emplace_back("/");
     values.emplace_back(segment);
   }
-  const std::string_view query = std::string_view(text).substr(std::min(text.find('?'), text.size()));
+  const std::string_view query = std::string_view(text).substr(std::min(text.find_first_of("?#"), text.size()));
   for (const std::string_view parameter : split(query, '&')) {
-    const std::size_t equals = parameter.find('=');
-    shape.emplace_back(parameter.substr(0, equals == parameter.npos ? 0 : equals));
-    values.emplace_back(parameter);
+    const std::size_t value_from = parameter.find('=') + 1;  // 0 if it has no name
+    shape.emplace_back(parameter.substr(0, value_from));
+    values.emplace_back(parameter.substr(value_from));
   }
   return {shape, values};
 }

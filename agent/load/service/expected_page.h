@@ -13,8 +13,9 @@
 namespace zq {
 
 // A URL must have the scheme, host and port of one from the end of the baseline, and the same segments of the path and
-// values in the query, except for those that varied there. If the service's members pass requests on, as to a leader,
-// they are one host. That is so if the baseline was redirected to a node, or each client's URL names another node.
+// values in the query or fragment, except for those that varied there. If the service's members pass requests on, as to
+// a leader, they are one host. That is so if the baseline was redirected to a node, or each client's URL names another
+// node.
 class ExpectedPage {
  public:
   explicit ExpectedPage(const zonequake::Probe& probe);
@@ -40,6 +41,7 @@ class ExpectedPage {
   std::map<std::string, MonoTime> last_seen_;  // by URL
   std::string latest_;
   std::map<Shape, std::vector<std::set<std::string>>> values_;  // empty until the baseline is over
+  std::set<std::pair<std::size_t, std::string>> unusual_;       // later values of another form, with their positions
 };
 
 }  // namespace zq

@@ -170,6 +170,22 @@ TEST(OpenLoop, DoesNotTakeANewRedirectForASuccess) {
   EXPECT_THAT(client.await(ServiceReport::PAGE).detail(), HasSubstr("/sorry"));
 }
 
+TEST(OpenLoop, DoesNotTakeTheFormForTheAnswerToItsPost) {
+  std::atomic<int> status{200};
+  const Server server = Server::tcp([&](int connection) {
+    const bool is_post = read_head(connection).starts_with("POST");
+    write_all(connection, fmt::format("HTTP/1.0 {} X\r\nLocation: /order\r\n\r\n", is_post ? status.load() : 200));
+  });
+  zonequake::Probe probe = http_service(server.url("/order"), 40, 0);
+  probe.mutable_http()->set_method("POST");
+  probe.mutable_http()->set_follow_redirects(true);
+  DrivenClient client(probe);
+  EXPECT_TRUE(client.is_served());
+  client.probe.mutable_service()->add_stages()->set_fresh_rate(40);
+  status = 303;
+  client.await(ServiceReport::PAGE);
+}
+
 TEST(OpenLoop, FollowsRedirectsOnlyToDeclaredAddressesOfOtherMachines) {
   const test::TestNetns netns;
   netns.run([] {

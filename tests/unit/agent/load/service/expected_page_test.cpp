@@ -31,8 +31,9 @@ TEST_F(PageOfBaseline, IsTheWholeUrl) {
   learn({"http://shop/cart"});
   EXPECT_EQ(page_->other_page(), "");
   EXPECT_TRUE(accepts("http://shop:80/cart"));
-  for (const char* const other : {"http://shop/sorry", "http://shop:81/cart", "http://sorry/cart", "http://b1/cart",
-                                  "http://shop/cart/sorry", "http://shop/cart?error=1", "http://shop/cart?down"})
+  for (const char* const other :
+       {"http://shop/sorry", "http://shop:81/cart", "http://sorry/cart", "http://b1/cart", "http://shop/cart/sorry",
+        "http://shop/cart?error=1", "http://shop/cart?down", "http://shop/cart#/error"})
     EXPECT_FALSE(accepts(other)) << other;
 }
 
@@ -46,6 +47,15 @@ TEST_F(PageOfBaseline, IgnoresOnlyThePartsThatVaried) {
   learn({"http://shop/cart", "http://shop/login"});
   EXPECT_TRUE(accepts("http://shop/cart"));
   EXPECT_FALSE(accepts("http://shop/sorry"));
+}
+
+TEST_F(PageOfBaseline, IsNoErrorPageInThePlaceOfAnId) {
+  for (const std::string start : {"http://shop/", "http://shop/pad-", "http://shop/?order="}) {
+    learn({start + "7", start + "8", start + "9"});
+    for (const char* const id : {"6", "6", "10", "11"}) EXPECT_TRUE(accepts(start + id)) << start << id;
+    (void)accepts(start + "failed");
+    EXPECT_FALSE(accepts(start + "failed")) << start;
+  }
 }
 
 TEST_F(PageOfBaseline, MayMoveAmongMembersThatPassRequestsOn) {
