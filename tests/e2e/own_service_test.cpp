@@ -179,6 +179,18 @@ TEST(IllService, IsNotCutAtAll) {
               AllOf(HasSubstr("abort_if = 'min(orders.ok) < 1' is true"), HasSubstr("no fault was injected")));
 }
 
+TEST(ClientAtController, SendsNothingToATestbedFromOutsideIt) {
+  Workspace work("bare-3-zones.toml", [](std::string& text) {
+    move_addresses(text);
+    text += "\n[[service]]\nname = 'shop'\nhttp = 'http://10.93.2.1/'\nfrom_controller = true\n";
+  });
+  std::vector<std::string> command = work.run_command(work.file("e.toml", partition_experiment("5s")));
+  command.insert(command.begin(), {"/usr/bin/unshare", "--net"});  // no route out, in case it does
+  const auto done = run_to_end(command, seconds(90));
+  EXPECT_EQ(done.exit_code, 64) << done.out << done.err;
+  EXPECT_THAT(done.err, HasSubstr("10.93.2.1"));
+}
+
 TEST(SilentCheck, EndsARunAndIsSaidToBeSilent) {
   Workspace work("bare-3-zones.toml", [](std::string& text) {
     move_addresses(text);
