@@ -5,7 +5,7 @@
 
 #include <future>
 
-#include "agent/load/shared_client.h"
+#include "agent/load/store_scripts.h"
 #include "tests/support/harness.h"
 
 namespace zq::probe_test {
@@ -49,8 +49,10 @@ TEST(EtcdWatch, OnlyACompactionExcusesAGap) {
 }
 
 TEST(WatchProgress, AWorkloadWaitsForItsWatch) {
-  WatchProgress progress{.written = 1, .reported = 1};
-  const auto waiting = std::async(std::launch::async, [&] { progress.await_watch({}); });
+  HistoryLog history("");
+  ClientContext progress{history, {}, {}, "", "", {}, false, {}};
+  progress.written = progress.watched = 1;
+  const auto waiting = std::async(std::launch::async, [&] { await_watch(progress); });
   const auto ends_within = [&](int writes) {
     for (int i = 0; i < writes; ++i) {
       ++progress.written;
@@ -59,7 +61,7 @@ TEST(WatchProgress, AWorkloadWaitsForItsWatch) {
     return false;
   };
   EXPECT_FALSE(ends_within(4));
-  progress.reported = 1000;
+  progress.watched = 1000;
   EXPECT_TRUE(ends_within(50));
 }
 

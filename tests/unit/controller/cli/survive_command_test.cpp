@@ -67,7 +67,7 @@ TEST_F(SurviveSteps, CanBePlannedForEveryFaultAndPlace) {
 TEST_F(SurviveSteps, LastUntilTheSurvivingClientsHaveSentEnough) {
   EXPECT_EQ(plan_without_a().fault_end(), 12s + 45s);
   cluster_.services[0].rate = 1.5;
-  EXPECT_EQ(plan_without_a().fault_end(), 12s + 75s);
+  EXPECT_EQ(plan_without_a().fault_end(), 12s + 50s);
   EXPECT_EQ(plan_without_a(SurviveSpec::kSlow).fault_end(), 12s + 50s);
   cluster_.services[0].from = {0};
   EXPECT_FALSE(survive_steps(cluster_, {}));

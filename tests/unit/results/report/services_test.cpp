@@ -167,7 +167,7 @@ TEST_F(ServicesInReports, APassWarnsOfTheHangingConnectionsOfClientsThatCount) {
       if (interval.node == node) interval.hanging_ns = to_ns(interval.until()) - kFault;
     }
     EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
-    for (const std::string& text : formats()) EXPECT_EQ(text.find("wait_forever") != text.npos, node == "a1") << text;
+    for (const std::string& text : formats()) EXPECT_EQ(text.find("hanging") != text.npos, node == "a1") << text;
   }
 }
 
