@@ -184,6 +184,7 @@ class SimulatedAgents::Server {
       bool ok = false;
       const auto status = queue_->AsyncNext(&tag, &ok, std::chrono::system_clock::now() + wait);
       if (status == grpc::CompletionQueue::SHUTDOWN) return;
+      if (status == grpc::CompletionQueue::TIMEOUT) tag = nullptr;  // it may be that of an event of gRPC itself
       const std::lock_guard lock(mutex);
       const std::unique_ptr<Completion> completion(static_cast<Completion*>(tag));
       if (completion && !is_closing_) (*completion)(ok);
