@@ -158,7 +158,7 @@ class ClientAttempt : public Attempt {
 
   // The tested service is not trusted, so it must not aim requests at whatever else this machine can reach.
   [[nodiscard]] bool may_connect(const IpAddress& address) const {
-    if (host() == named_host_ || contains(named_addresses_, address)) return true;
+    if (contains(named_addresses_, address) || host() == named_host_) return true;
     return !address.means_this_machine() &&
            std::ranges::any_of(options_.declared, [&](const IpPrefix& prefix) { return prefix.contains(address); });
   }
@@ -187,17 +187,15 @@ class ClientAttempt : public Attempt {
     }
   }
 
-  void send(const std::vector<IpAddress>& addresses) {
+  void send(std::vector<IpAddress> addresses) {
     if (redirects_ == 0) named_addresses_ = addresses;
-    for (const IpAddress& address : addresses) {
-      if (redirects_ > 0 && !may_connect(address)) {
-        request_ = start_known(
-            client_error(fmt::format("did not follow a redirect to {}: {} is no declared address of the service",
-                                     parse_url(probe_.http().url()).server, address.to_string())));
-        return;
-      }
-      addresses_.insert(address.to_string());
+    std::erase_if(addresses, [this](const IpAddress& address) { return !may_connect(address); });
+    if (addresses.empty()) {
+      request_ = start_known(client_error(fmt::format("did not follow a redirect to {}, which has no declared address",
+                                                      parse_url(probe_.http().url()).server)));
+      return;
     }
+    for (const IpAddress& address : addresses) addresses_.insert(address.to_string());
     PinnedNames names;
     names.pin(host(), addresses);
     if (probe_.has_http()) {
