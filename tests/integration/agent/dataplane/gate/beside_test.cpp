@@ -147,6 +147,7 @@ TEST(Overtaking, AProgramAttachedInFrontIsOvertakenWithoutAGap) {
     for (int i = 0; i < 10; ++i) {
       const UniqueFd link = put_ahead(nodes.a, kEgress, harmless.program());
       EXPECT_THAT(value_of(gate.stay_ahead()), testing::IsEmpty());
+      check(detach_tcx(link));  // closing it is not enough while another process inspects the link
     }
     flood.stop();
     EXPECT_GT(harmless.count(), 0U);
@@ -158,6 +159,7 @@ TEST(Overtaking, AProgramAttachedInFrontIsOvertakenWithoutAGap) {
   for (int i = 0; i < 30 && found.empty(); ++i) {
     const UniqueFd link = put_ahead(nodes.a, kEgress, blinding.program());
     found = value_of(gate.stay_ahead());
+    check(detach_tcx(link));
   }
   EXPECT_THAT(found, testing::ElementsAre(
                          testing::ContainsRegex("up0 egress: tcx program [0-9]+ 'blinding' repeatedly moves")));
