@@ -66,15 +66,14 @@ Status Campaign::restore() {
 Status Campaign::check_may_go_on(const LastRun& last, const Aftermath& left) const {
   const RunOutcome& outcome = last.outcome;
   const Cluster& cluster = last_->cluster();
-  const bool is_replaceable = last_->is_disposable() && !cluster.is_real();
-  if (!left.unhealed.empty() && !is_replaceable) {
+  if (!left.unhealed.empty() && !last_->is_replaceable()) {
     return fail(ErrorCode::kUnavailable,
                 "cannot inject a further fault: run {} may not have healed {}: {}; check the cluster first", outcome.id,
                 cluster.name, left.unhealed);
   }
   ZQ_TRY(const RunRecord record, context_.store.run(outcome.id));
   if (record.end_cause == FindingCode::kStopped) return fail(ErrorCode::kCancelled, "{}", outcome.reason);
-  if (keeps_going_ || is_replaceable) return {};
+  if (keeps_going_ || last_->is_replaceable()) return {};
 
   const auto refuse = [&](ErrorCode code, const char* what, const std::string& why) {
     return fail(code,

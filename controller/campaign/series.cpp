@@ -171,11 +171,15 @@ Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener, bool ma
   run.took = mono_now() - began;  // with the testbed's start, which an estimate must include
   std::set<std::string>& passed = entry.request.options.passed_earlier;
   const bool is_undecided = outcome.verdict == RunVerdict::kInconclusive || outcome.verdict == RunVerdict::kInvalid;
-  if (may_retry && is_undecided && !entry.request.target.cluster().is_real()) {
+  if (may_retry && is_undecided && entry.request.target.is_replaceable()) {
     ZQ_TRY(const RunReport report, RunReport::load(campaign_.store(), outcome.id));
     run.is_retried = was_machine_busy(report);
     passed.merge(proven_verdicts(report));
-    if (run.is_retried) return listener.ended(entry, run);
+  }
+  if (run.is_retried) {
+    ZQ_RETURN_IF_ERROR(listener.ended(entry, run));
+    // This try has moved leaders and connections out of the zone, so that losing it again would test nothing.
+    return entry.request.target.discard();
   }
   passed.clear();
   entry.is_skipped = outcome.unfit && plan_.skips_unfit;

@@ -18,7 +18,7 @@ struct SeriesPlan {
   // All get the objectives of the first one's services.
   bool compares = false;
   bool needs_faults = false;     // it ends after a run that was invalid before its faults, as the others would be too
-  bool retries_if_busy = false;  // a testbed's run that a busy machine left undecided is replaced
+  bool retries_if_busy = false;  // a run that a busy machine left undecided is repeated, only on a new testbed
 };
 
 struct SeriesRun {

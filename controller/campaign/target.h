@@ -29,6 +29,8 @@ class RunTarget {
   virtual Result<Versions> live_versions(const CampaignContext& context, const Experiment& experiment) = 0;
   // Returns whether it is a testbed that start() creates.
   [[nodiscard]] virtual bool is_disposable() const = 0;
+  // Returns whether nothing of a run remains after discard().
+  [[nodiscard]] bool is_replaceable() const { return is_disposable() && !cluster().is_real(); }
   // Sets the `recover_within` and `rejoin_within` of a service, from the next start() on.
   virtual void set_recovery_times(const std::string& service, const Objective& objective) = 0;
 

@@ -73,7 +73,7 @@ Status SeriesScreen::ended(const SeriesEntry& entry, const SeriesRun& run) {
   live_.reset();
   terminal_.reset();
   if (run.is_retried) {
-    print(fmt::format("run {}: the machine was too busy to decide it; repeating the step", id));
+    print(fmt::format("run {}: the machine was too busy to decide it; repeating it on a new testbed", id));
     return {};
   }
   if (outputs_.is_brief) {

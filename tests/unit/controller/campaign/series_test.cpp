@@ -81,8 +81,9 @@ TEST_F(SeriesOfRuns, SkipsWhatDoesNotFitButNotEverything) {
   EXPECT_EQ(failure_code(compare(false)), ErrorCode::kInput);
 }
 
-TEST_F(SeriesOfRuns, RetriesOnlyWhatABusyMachineLeftUndecidedOnATestbed) {
-  for (const RunId run : {1, 2, 3, 5, 7}) {
+TEST_F(SeriesOfRuns, RetriesOnlyWhatABusyMachineLeftUndecidedAndOnlyOnANewTestbed) {
+  targets_[0].disposable = true;
+  for (const RunId run : {1, 2, 3, 5, 7, 8}) {
     special_[run].verdict = run == 5 ? RunVerdict::kFailed : RunVerdict::kInconclusive;
     std::vector<VerdictRecord>& verdicts = verdicts_[run] = std::vector<VerdictRecord>(2);
     verdicts[0].expectation = std::to_string(run);
@@ -91,13 +92,16 @@ TEST_F(SeriesOfRuns, RetriesOnlyWhatABusyMachineLeftUndecidedOnATestbed) {
     verdicts[1].code = "short-of-cpu";
   }
   findings_[2] = FindingCode::kServiceAroundFault;
-  EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "AAAA");
+  EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "(A)(A)(AA)");
   EXPECT_THAT(passed_earlier_[3], ElementsAre("1"));
   EXPECT_THAT(passed_earlier_[4], ElementsAre());
   special_[6].verdict = RunVerdict::kInconclusive;
-  EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "AA");
-  targets_[0].make_real();
+  EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "(AA)");
+  targets_[0].disposable = false;
   EXPECT_EQ(turns_of({.retries_if_busy = true}, 1, 1), "A");
+  targets_[0].disposable = true;
+  targets_[0].make_real();  // like a copy that shares a volume
+  EXPECT_EQ(turns_of({.retries_if_busy = true}, 1, 1), "(A)");
 }
 
 TEST_F(SeriesOfRuns, BalancesVariants) {
