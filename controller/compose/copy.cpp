@@ -259,11 +259,13 @@ Result<bool> remove_objects(const Engine& engine, const std::string& project, St
     if (const auto done = engine.docker(arguments); !done) removed = tl::unexpected(done.error());
   };
   for (const std::string kind : kObjectKinds) {
-    ZQ_TRY(std::vector<std::string> arguments, engine.list(kind, project, kCopyLabel));
-    if (arguments.empty()) continue;
-    if (kind == "container") arguments.insert(arguments.begin(), "-fv");
-    arguments.insert(arguments.begin(), {kind, "rm"});
-    remove(arguments);
+    ZQ_TRY(const std::vector<std::string> ids, engine.list(kind, project, kCopyLabel));
+    // One at a time: Docker can miscount a network's endpoints, and then refuses to remove it (moby issue 42119).
+    for (const std::string& id : ids) {
+      std::vector<std::string> arguments{kind, "rm", id};
+      if (kind == "container") arguments.emplace_back("-fv");
+      remove(arguments);
+    }
   }
   if (engine.docker({"image", "inspect", holder_image(project)})) remove({"image", "rm", holder_image(project)});
   return found;
