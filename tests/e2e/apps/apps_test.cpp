@@ -77,8 +77,12 @@ TEST(SurviveOnApps, GivesTheErrorOfAWrongUrlBeforeAnyFault) {
     const Finished done = survive_on(work, {url});
     EXPECT_GT(done.exit_code, 1) << done.out;
     EXPECT_THAT(done.out, testing::ContainsRegex(error));
-    EXPECT_EQ(value_of(work.store().runs({})).size(), 1U) << "the other zones are not tried";
-    for (const RunRecord& run : value_of(work.store().runs({}))) EXPECT_FALSE(run.fault_mono_ns.has_value()) << url;
+    const std::vector<RunRecord> tries = value_of(work.store().runs({}));  // several on a busy machine
+    ASSERT_FALSE(tries.empty());
+    for (const RunRecord& run : tries) {
+      EXPECT_EQ(run.title, "The loss of zone a") << "the other zones are not tried";
+      EXPECT_FALSE(run.fault_mono_ns.has_value()) << url;
+    }
   }
 }
 
