@@ -102,7 +102,7 @@ void ClusterTarget::set_recovery_times(const std::string& service, const Objecti
 
 Status ClusterTarget::start(const CampaignContext& context) {
   // A container that has restarted needs a new agent.
-  if (configured_.compose() != nullptr && testbed_ && !testbed_->environment_alive()) ZQ_RETURN_IF_ERROR(discard());
+  if (testbed_ && !configured_.has_recipe() && !testbed_->environment_alive()) ZQ_RETURN_IF_ERROR(discard());
   if (is_disposable() && !testbed_) {
     ZQ_TRY(Testbed created, Testbed::up(configured_, options_in(context)));
     testbed_ = std::make_unique<Testbed>(std::move(created));

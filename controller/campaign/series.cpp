@@ -83,8 +83,8 @@ Result<RunSeries> RunSeries::open(Campaign& campaign, const SeriesPlan& plan, st
 }
 
 Status RunSeries::take_recorded(SeriesEntry& entry) {
-  // The setup of a Compose project lacks its sources and mounted folders, so an earlier run may be of other software.
-  if (entry.request.target.cluster().compose() != nullptr) return {};
+  // Only a recipe names all that a testbed runs. Without one, an earlier run may be of other software.
+  if (const Cluster& cluster = entry.request.target.cluster(); cluster.testbed && !cluster.has_recipe()) return {};
   ZQ_TRY(const std::vector<RunRecord> recorded, campaign_.recorded(entry.request));
   for (const RunRecord& record : recorded) {
     ZQ_TRY(const std::vector<EventRecord> events, campaign_.store().events(record.id));

@@ -126,8 +126,8 @@ Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster, const s
   if (!cluster.testbed) return nullptr;
   auto running = Testbed::open(cluster);
   const bool is_missing = !running && running.error().code == ErrorCode::kNotFound;
-  if (running && cluster.compose() != nullptr) ZQ_RETURN_IF_ERROR(running->check_environment(cluster));
-  if (is_missing && cluster.compose() != nullptr && cluster.compose()->is_attached) {
+  if (running && !cluster.has_recipe()) ZQ_RETURN_IF_ERROR(running->check_environment(cluster));
+  if (is_missing && cluster.is_attached()) {
     TestbedOptions options;
     options.agent_binary = default_agent();
     options.stop = interrupt_token();

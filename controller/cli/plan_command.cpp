@@ -157,7 +157,7 @@ Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::
 // Fails if the testbed recipe selects nodes that the cluster lacks. The recipe's requirements on this machine are not
 // checked, because the run may happen on another.
 Status check_nodes_of_recipe(const Cluster& cluster) {
-  if (!cluster.testbed || cluster.compose() != nullptr) return {};
+  if (!cluster.has_recipe()) return {};
   ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
   for (const testbed::ProcessRecipe& process : recipe.processes) {
     if (!process.on_core) ZQ_RETURN_IF_ERROR(process.on.resolve(cluster, {}, nullptr));

@@ -167,7 +167,7 @@ class SurviveCommand {
   Status open_side(Side& side) const {
     ZQ_RETURN_IF_ERROR(plan_steps(side.cluster, nullptr));
     ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
-    if (side.cluster.compose() == nullptr) return {};
+    if (!side.cluster.testbed || side.cluster.has_recipe()) return {};
     // No file shows the zones that zonequake has chosen.
     std::map<std::string, std::vector<std::string>> zones;
     for (const Node& node : side.cluster.nodes) zones[node.zone].push_back(node.name);

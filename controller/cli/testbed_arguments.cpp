@@ -45,8 +45,8 @@ Result<std::unique_ptr<ClusterTarget>> open_target(const TestbedArguments& argum
   TestbedOptions options;
   options.agent_binary = std::filesystem::absolute(arguments.agent).string();
   options.bin_dir = arguments.bin_dir;
-  // A Compose project needs no --testbed.
-  const bool starts_project = cluster.compose() != nullptr && !Testbed::open(cluster);
+  // Without a recipe, a testbed needs no --testbed.
+  const bool starts_project = cluster.testbed && !cluster.has_recipe() && !Testbed::open(cluster);
   if (!arguments.make && !starts_project) {
     ZQ_TRY(std::unique_ptr<Testbed> running, running_testbed(cluster, "add --testbed to create it for this run, or "));
     if (running) ZQ_RETURN_IF_ERROR(running->check_environment(cluster));

@@ -33,9 +33,10 @@ std::string toml_list(std::vector<std::string> texts) {
   return fmt::format("[{}]", fmt::join(texts, ", "));
 }
 
-std::string listed_text(const ComposeSpec& spec, const std::vector<Node>& nodes) {
+std::string listed_text(const ComposeSpec& spec, const std::vector<Node>& nodes,
+                        const std::map<std::string, std::vector<IpPrefix>>& networks = {}) {
   std::string text = fmt::format("{}[compose.listed]\nattached = {}\n", kContainersHeading, spec.is_attached);
-  for (const auto& [network, subnets] : spec.networks) {
+  for (const auto& [network, subnets] : networks) {
     for (const IpPrefix& subnet : subnets)
       text += fmt::format("subnets.\"{}\" = {}\n", subnet.to_string(), toml_string(network));
   }
@@ -172,15 +173,16 @@ Result<ComposeSpec> read_head(const std::string& path, const std::string& text, 
   TomlTable root(document, "the cluster file", report);
   for (const char* const key : {"region", "testbed", "nodes_from"})
     root.refuse(key, "'{}' cannot be combined with [compose]; remove one of them", key);
-  ComposeSpec spec;
-  if (auto table = root.table("compose")) spec = read_compose(*table, path);
+  Cluster head;
+  head.path = path;
+  if (auto table = root.table("compose")) read_compose(*table, head);
   for (TomlTable& service : root.tables("service")) {
     for (const char* const key : {"http", "grpc", "tcp"}) {
       if (const auto target = service.string(key)) urls.push_back(target->value);
     }
   }
   ZQ_RETURN_IF_ERROR(report.status());
-  return spec;
+  return head.compose() != nullptr ? *head.compose() : ComposeSpec();
 }
 
 Result<std::string> interpolate(const Engine& engine, const std::string& text,
@@ -315,7 +317,7 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
     cluster.warnings.push_back(fmt::format(
         "a copy of the project counts as a real cluster, because it can change your {}", fmt::join(spec.shared, ", ")));
   }
-  spec.clients = clients_by_host(cluster, containers);
+  cluster.callers = clients_by_host(cluster, containers);
   cluster.testbed->compose = std::move(spec);
   return cluster;
 }
@@ -327,8 +329,7 @@ Result<Cluster> with_addresses(Cluster cluster, const std::vector<Container>& co
                 "more changes",
                 cluster.name, node, why);
   };
-  ComposeSpec& spec = *cluster.testbed->compose;
-  spec.networks.clear();
+  cluster.networks.clear();
   for (Node& node : cluster.nodes) node.addresses.clear();
   for (const Container& container : containers) {
     if (!container.owns_network || container.has_ended()) continue;
@@ -337,14 +338,14 @@ Result<Cluster> with_addresses(Cluster cluster, const std::vector<Container>& co
     for (const auto& [network, addresses] : container.networks) {
       for (const Container::Address& address : addresses) {
         node->addresses.push_back(IpPrefix::host(address.host));
-        add_once(spec.networks[network], address.subnet);
+        add_once(cluster.networks[network], address.subnet);
       }
     }
   }
   for (const Node& node : cluster.nodes) {
     if (node.addresses.empty()) return refuse(node.name, "is not running");
   }
-  cluster.text = head_of(cluster) + listed_text(spec, cluster.nodes);
+  cluster.text = head_of(cluster) + listed_text(*cluster.compose(), cluster.nodes, cluster.networks);
   return cluster;
 }
 
@@ -355,12 +356,12 @@ Result<Cluster> arranged_like(const Cluster& stored, const Cluster& given) {
   if (given.compose()->files == std::vector{files.front()}) options.more_files.assign(files.begin() + 1, files.end());
   ZQ_TRY(Cluster cluster, read_cluster(given.path, is_compose_file(given.path) ? "" : head_of(given), options));
   cluster.limits = given.limits;
-  const bool is_running = !given.compose()->networks.empty();
+  const bool is_running = !given.networks.empty();
   for (Node& node : cluster.nodes) {
     const Node* const before = stored.find_node(node.name);
     const Node* const now = given.find_node(node.name);
     const bool has_address = before != nullptr && (is_running ? now != nullptr && now->addresses == before->addresses
-                                                              : !stored.compose()->is_attached);
+                                                              : !stored.is_attached());
     if (!has_address) {
       return fail(ErrorCode::kInput,
                   "cannot repeat the run: {} no longer has its address of that run; run `zonequake survive` again",
@@ -368,7 +369,7 @@ Result<Cluster> arranged_like(const Cluster& stored, const Cluster& given) {
     }
     node.addresses = before->addresses;
   }
-  cluster.testbed->compose->networks = stored.compose()->networks;
+  cluster.networks = stored.networks;
   return cluster;
 }
 

@@ -210,8 +210,8 @@ class ModelCopier {
   }
 
   void pin_addresses(const Node& node, const std::string& network, json& endpoint) {
-    const auto known = cluster_.compose()->networks.find(project_ + "_" + network);
-    if (known == cluster_.compose()->networks.end()) return;
+    const auto known = cluster_.networks.find(project_ + "_" + network);
+    if (known == cluster_.networks.end()) return;
     json config = json::array();
     for (const IpPrefix& subnet : known->second) {
       config.push_back(json::object({{"subnet", subnet.to_string()}}));

@@ -16,7 +16,7 @@ Result<Subject> subject_of_services(const Cluster& cluster) {
   Subject subject{.system = cluster.services.size() == 1 ? cluster.services.front().name : cluster.name,
                   .has_services = true};
   for (const Node& node : cluster.nodes) add_once(subject.zones, node.zone);
-  if (cluster.compose() != nullptr) std::erase(subject.zones, kNeverLostZone);
+  std::erase(subject.zones, kNeverLostZone);
   if (subject.zones.size() > 1) return subject;
   return fail(ErrorCode::kInput,
               "cannot search the services of {}: it has only one zone; add the others to the cluster file",

@@ -163,7 +163,7 @@ Result<std::string> Canaries::spread(const AppSpec& app, MonoTime deadline) {
 
 void spread_testbed_canaries(const Cluster& cluster, const Testbed& testbed, const std::stop_token& stop,
                              const std::function<void(const std::string&)>& print) {
-  if (cluster.compose() != nullptr) return;  // it has no recipe
+  if (!cluster.has_recipe()) return;
   for (const AppSpec& app : cluster.apps) {
     const SystemKind* const kind = find_kind(cluster.find_system(app.system)->kind);
     if (!app.is_canary() || kind == nullptr || kind->make_scheduler == nullptr) continue;

@@ -99,7 +99,7 @@ std::vector<GroupId> partition_nodes(const Cluster& cluster, const std::vector<R
 
 std::vector<std::vector<NodeId>> choose_path_targets(const Cluster& cluster,
                                                      const std::vector<std::vector<NodeId>>& groups) {
-  if (cluster.compose() != nullptr) return targets_in_shared_networks(cluster, groups);
+  if (!cluster.networks.empty()) return targets_in_shared_networks(cluster, groups);
   std::vector<std::size_t> family_of;
   for (const Node& node : cluster.nodes) {
     family_of.push_back((node.host(true) ? 1U : 0U) | (node.host(false) ? 2U : 0U));

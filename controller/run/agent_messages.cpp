@@ -78,7 +78,7 @@ ArmRequests arm_requests(const Cluster& cluster, const Plan& plan, const zonequa
         }
       }
     }
-    if (cluster.compose() != nullptr) {  // a container is probed in each of its networks
+    if (!cluster.networks.empty()) {  // the node is probed in each of them
       for (const IpPrefix& host : cluster.nodes[schedule.node].addresses) add_once(own.own, host.address());
     }
     requests.own.push_back(to_wire(own));

@@ -38,7 +38,7 @@ std::string refuse_from_controller(const DistantTestbed& testbed, const IpAddres
 }  // namespace
 
 DistantTestbed distant_testbed(const Cluster& cluster, const Site& site) {
-  if (!site.is_testbed() || cluster.compose() != nullptr) return {};
+  if (!site.is_testbed() || !cluster.has_recipe()) return {};
   DistantTestbed distant{.core_netns = site.netns(testbed::kCoreNode)};
   if (is_own_netns(distant.core_netns)) return {};
   for (const Node& node : cluster.nodes) {

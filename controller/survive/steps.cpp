@@ -55,7 +55,7 @@ Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const Su
   std::vector<std::string> zones, all, chosen;
   for (const Node& node : cluster.nodes) {
     if (node.has_role("agent") || kubernetes::pod_system(cluster) == nullptr) add_once(all, place_of_node(node, spec));
-    if (cluster.compose() != nullptr && node.zone == kNeverLostZone) continue;
+    if (node.zone == kNeverLostZone) continue;
     add_once(zones, node.zone);
     if (spec.zones.empty() || contains(spec.zones, node.zone)) add_once(chosen, place_of_node(node, spec));
   }

@@ -25,7 +25,7 @@ RunSetup disk_setup() {
 bool has_disks(const RunSetup& setup) { return std::ranges::count(setup, SetupKind::kDisk, &SetupPart::kind) > 0; }
 
 Status check_recipe_disks(const Experiment& experiment, const Cluster& cluster) {
-  if (!cluster.testbed || cluster.compose() != nullptr) return {};
+  if (!cluster.has_recipe()) return {};
   for (const Phase& phase : experiment.phases) {
     for (const Fault& fault : phase.faults) {
       if (!facts_of(fault.verb).on_disk) continue;

@@ -28,7 +28,7 @@ namespace {
 constexpr Nanos kCleanTimeout = std::chrono::seconds(5);
 
 std::string project_name(const Cluster& cluster) {
-  if (cluster.compose()->is_attached) return text_at(parse_json(cluster.compose()->model), {"name"});
+  if (cluster.is_attached()) return text_at(parse_json(cluster.compose()->model), {"name"});
   return "zonequake-" + compose::short_name(cluster.testbed_name());
 }
 

@@ -281,7 +281,7 @@ Result<int> lift_halt(const HaltArguments& arguments, const Cluster& cluster, co
 
 // A halt must start no agents for a Compose project, and must work although the project has changed.
 Result<std::unique_ptr<Testbed>> testbed_to_halt(const Cluster& cluster) {
-  if (cluster.compose() == nullptr) return running_testbed(cluster);
+  if (!cluster.testbed || cluster.has_recipe()) return running_testbed(cluster);
   Result<Testbed> running = Testbed::open(cluster);
   if (running) return std::make_unique<Testbed>(std::move(*running));
   return fail(ErrorCode::kInput, "cannot halt {}: it has no agents, and so no fault", cluster.name);

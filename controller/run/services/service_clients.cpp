@@ -57,9 +57,8 @@ void describe_hosts(const Cluster& cluster, zonequake::ServiceClient& service) {
     declare(node.addresses);
     service.add_members(node.name);
     for (const IpPrefix& prefix : node.addresses) service.add_members(prefix.address().to_string());
-    // A container answers to the name of its service.
-    if (cluster.compose() != nullptr) service.mutable_members()->Add(node.roles.begin(), node.roles.end());
   }
+  for (const auto& [name, callers] : cluster.callers) service.add_members(name);
 }
 
 // It redacts first, because a secret is harder to recognise in an excerpt. An error page rarely says why in its first

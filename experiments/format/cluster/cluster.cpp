@@ -56,14 +56,13 @@ std::string SystemSpec::unit_on(const Node& node) const {
 }
 
 bool Cluster::is_real() const {
-  return !testbed || (compose() != nullptr && (compose()->is_attached || !compose()->shared.empty())) ||
+  return !testbed || is_attached() || (compose() != nullptr && !compose()->shared.empty()) ||
          std::ranges::any_of(nodes, [](const Node& node) { return node.has_agent() && !node.agent.empty(); });
 }
 
 std::optional<IpAddress> Cluster::address_between(NodeId from, NodeId to, bool v4) const {
-  if (compose() == nullptr || compose()->networks.empty())
-    return nodes[from].host(v4) ? nodes[to].host(v4) : std::nullopt;
-  for (const auto& [network, subnets] : compose()->networks) {
+  if (networks.empty()) return nodes[from].host(v4) ? nodes[to].host(v4) : std::nullopt;
+  for (const auto& [network, subnets] : networks) {
     for (const IpPrefix& subnet : subnets) {
       const auto is_inside = [&](const IpPrefix& host) {
         return host.is_v4() == v4 && subnet.contains(host.address());
@@ -158,11 +157,8 @@ Status find_recipe(Cluster& cluster, const std::map<std::string, std::string>& r
 }
 
 NodeSet nodes_that_reach(const Cluster& cluster, const ServiceSpec& service) {
-  if (const ComposeSpec* const project = cluster.compose()) {
-    const auto found = project->clients.find(lower_case(parse_url(service.http + service.tcp).host));
-    if (found != project->clients.end()) return found->second;
-  }
-  return nodes_with_agents(cluster);
+  const auto found = cluster.callers.find(lower_case(parse_url(service.http + service.tcp).host));
+  return found != cluster.callers.end() ? found->second : nodes_with_agents(cluster);
 }
 
 }  // namespace

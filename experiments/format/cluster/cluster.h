@@ -313,24 +313,20 @@ struct TestbedLink {
   Position position;
 };
 
-// The zone of a Compose project's entry points and excluded containers. No generated experiment takes it away.
+// No generated experiment takes this zone away. It holds a Compose project's entry points and excluded containers.
 inline constexpr const char* kNeverLostZone = "never-lost";
 
 // The table [compose]: the nodes are the containers of a Compose project. See controller/compose/cluster.h.
 struct ComposeSpec {
   std::vector<std::string> files = {};            // absolute paths
   std::map<std::string, std::string> zones = {};  // by service or node; kNeverLostZone for an excluded one
-  // The subnets of each network. Two nodes reach each other only within one. While this is empty, the project has not
-  // started, and the nodes' addresses are placeholders.
-  std::map<std::string, std::vector<IpPrefix>> networks = {};
-  bool is_attached = false;  // the user has started the project
+  bool is_attached = false;                       // the user has started the project
 
   // The rest is not in the cluster's text.
   std::string engine = {};                   // as in $DOCKER_HOST
   std::string model = {};                    // the JSON of `docker compose config`, which may contain secrets
   std::vector<std::string> unfiltered = {};  // the services that use a foreign network namespace, such as the host's
   std::vector<std::string> shared = {};      // the user's data and networks that a copy can change, which make it real
-  std::map<std::string, NodeSet> clients = {};  // for each host name of a container, where its callers are
 };
 
 struct TestbedSpec {
@@ -378,7 +374,15 @@ struct Cluster {
   ClusterLimits limits = {};               // the file's, and the command's flags where the file is silent
   bool has_file = true;                    // if not, zonequake generated the text, and only flags set limits
   ServiceOptions service_options = {};
+  // The subnets of each network. If there are any, two nodes reach each other only within one.
+  std::map<std::string, std::vector<IpPrefix>> networks = {};
+  // The further host names of nodes, each with the nodes where its callers are. Any node may call another name.
+  std::map<std::string, NodeSet> callers = {};
 
+  // Returns whether it is a testbed whose network, processes and disks zonequake makes from a recipe.
+  [[nodiscard]] bool has_recipe() const { return testbed && !testbed->recipe.empty(); }
+  // Returns whether it is a testbed whose programs the user has started, so that zonequake adds only the agents.
+  [[nodiscard]] bool is_attached() const { return compose() != nullptr && compose()->is_attached; }
   // Returns whether faults can reach machines outside of a testbed, as they can with the address of any agent.
   [[nodiscard]] bool is_real() const;
   // Returns whether it has an app that is no canary. Every run judges those, as it does the services.
@@ -387,7 +391,8 @@ struct Cluster {
   [[nodiscard]] bool has_apps_in_groups() const {
     return std::ranges::any_of(apps, &AppOwner::is_in_group, &AppSpec::owner);
   }
-  // Returns null unless the nodes are the containers of a Compose project.
+  // Returns null unless the nodes are the containers of a Compose project. Until that has started, it has no
+  // `networks`, and the nodes' addresses are placeholders.
   [[nodiscard]] const ComposeSpec* compose() const {
     return testbed && testbed->compose ? &*testbed->compose : nullptr;
   }

@@ -47,8 +47,7 @@ class ClusterReader {
     auto testbed = root.table("testbed");
     has_testbed_ = root.has("testbed") || root.has("compose");
     if (testbed) read_testbed(*testbed);
-    if (auto table = root.table("compose"))
-      cluster_.testbed = TestbedSpec{.recipe = {}, .compose = read_compose(*table, cluster_.path)};
+    if (auto table = root.table("compose")) read_compose(*table, cluster_);
     if (root.has("nodes_from")) root.ignore("pod_cidrs");
     root.ignore("nodes_from");       // controller/discover/current_nodes.h has appended the nodes
     root.strings("system_folders");  // controller/systems/files.h has added them to the kinds

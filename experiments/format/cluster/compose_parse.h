@@ -6,7 +6,8 @@
 
 namespace zq {
 
-// Reports mistakes to the table's report. `path` is that of the cluster file, to which the Compose files are relative.
-ComposeSpec read_compose(TomlTable& table, const std::string& path);
+// Sets the testbed and the networks of the cluster, to whose path the Compose files are relative. Reports mistakes to
+// the table's report.
+void read_compose(TomlTable& table, Cluster& cluster);
 
 }  // namespace zq

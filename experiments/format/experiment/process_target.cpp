@@ -68,7 +68,7 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
     ZQ_RETURN_IF_ERROR(check_hook(cluster, fault.hook));
     return nodes;
   }
-  if (facts_of(fault.verb).on_disk && (!cluster.testbed || cluster.compose() != nullptr)) {
+  if (facts_of(fault.verb).on_disk && !cluster.has_recipe()) {
     return fail(ErrorCode::kInput,
                 "cannot inject {} in cluster '{}': zonequake acts only on disks that its testbed has made; use a "
                 "recipe with disks, or a hook",
@@ -90,7 +90,7 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
       return fail(ErrorCode::kInput, "system '{}' runs on none of the nodes of '{}'", only->name, fault.a.text());
     }
   }
-  if (cluster.compose() != nullptr && cluster.compose()->is_attached && facts_of(fault.verb).ends_processes()) {
+  if (cluster.is_attached() && facts_of(fault.verb).ends_processes()) {
     return fail(ErrorCode::kInput,
                 "cannot end containers of the running project {}: each would come back with a new network, without its "
                 "agent; stop the project, so that zonequake starts a copy",

@@ -13,12 +13,12 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
    public:
     Target(SimulatedCampaign& test, const std::string& name) : test_(test) {
       cluster_.name = name;
-      cluster_.testbed = TestbedSpec{};
+      cluster_.testbed = TestbedSpec{.recipe = "recipe.toml"};
       parts.insert({SetupKind::kParameter, "side", name});
     }
 
     void make_real() { cluster_.testbed.reset(); }
-    void make_compose() { cluster_.testbed->compose = ComposeSpec{}; }
+    void make_compose() { cluster_.testbed = TestbedSpec{.recipe = {}, .compose = ComposeSpec{}}; }
     const Cluster& cluster() const override { return cluster_; }
     RunSetup setup() const override { return parts; }
     Result<Versions> live_versions(const CampaignContext&, const Experiment&) override { return versions; }

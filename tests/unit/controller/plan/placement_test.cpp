@@ -363,7 +363,7 @@ TEST(DiskStall, NeedsATestbedAndCostsAVoterButKillsNoNode) {
   const Experiment stalls = during({fault(ProcessVerb::kDiskStall, "node:a1 | node:b1")});
   cluster.testbed.reset();
   EXPECT_FALSE(plan_of(cluster, stalls));
-  cluster.testbed = TestbedSpec{};
+  cluster.testbed = TestbedSpec{.recipe = "recipe.toml"};
   const auto plan = plan_of(cluster, stalls);
   ASSERT_TRUE(plan) << plan.error().message;
   EXPECT_FALSE(plan->blast.quorum_at_risk.empty());

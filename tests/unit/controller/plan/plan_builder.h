@@ -67,7 +67,7 @@ inline Cluster empty_testbed(const std::string& name) {
   Cluster cluster;
   cluster.name = name;
   cluster.path = "cluster.toml";
-  cluster.testbed = TestbedSpec{};
+  cluster.testbed = TestbedSpec{.recipe = "recipe.toml"};
   return cluster;
 }
 
