@@ -36,7 +36,7 @@ Result<std::unique_ptr<CanaryContext>> open(const CanaryArguments& arguments, bo
   auto opened = std::make_unique<CanaryContext>();
   ZQ_TRY(opened->cluster, find_cluster(arguments.cluster));
   ZQ_TRY(opened->testbed, running_testbed(opened->cluster));
-  if (kubernetes::pod_system(opened->cluster) != nullptr) {
+  if (opened->cluster.workload_traits().hosts_agents) {
     if (to_remove) return opened;
     return fail(ErrorCode::kInput,
                 "on Kubernetes, `zonequake run` deploys the canaries itself and removes them afterwards");

@@ -169,7 +169,7 @@ std::string describe_blast(const CatalogueEntry& entry) {
   if (partitions) text += ", partitions " + where;
   if (!others.empty()) text += fmt::format(", {}", fmt::join(others, ", "));
   if (!partitions && !blast.zones_cut.empty()) text += " in " + where;
-  if (!blast.evicting.empty()) text += blast.has_groups ? ", evicts instances" : ", evicts pods";
+  if (!blast.evicting.empty()) text += fmt::format(", evicts {}s", blast.workloads.unit);
   if (!blast.quorum_at_risk.empty()) {
     text += fmt::format(", quorum of {} lost", fmt::join(blast.quorum_at_risk, " "));
   }

@@ -179,7 +179,7 @@ class SurviveCommand {
     std::optional<LiveReading> reading;
     // The testbeds of variants cannot be up at the same time.
     const bool can_read = sides_.size() == 1 || !side.target->is_disposable();
-    if (can_read && has_placement(side.cluster)) {
+    if (can_read && side.cluster.workload_system() != nullptr) {
       ZQ_TRY(reading, side.target->read({store, interrupt_token(), printing_to(out_)}, steps_.front().experiment));
       if (&side == &sides_.front()) {
         ZQ_TRY(steps_, survive_steps(side.target->cluster(), spec_, reading->control));

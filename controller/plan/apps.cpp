@@ -14,7 +14,8 @@ namespace zq {
 namespace {
 
 // Others wait until the lost pod is gone, which needs its kubelet. An unknown kind gets the stricter test.
-constexpr std::array kReplacedKinds{"Deployment", "ReplicaSet", "ReplicationController", "Rollout", ""};
+constexpr std::array kReplacedKinds{"Deployment", "ReplicaSet",        "ReplicationController", "Rollout",
+                                    "",           AppOwner::kGroupApp, AppOwner::kGroupPod};
 
 // Returns whether an experiment that expects an outage states by itself what becomes of the app after the heal.
 bool states_its_end(const Experiment& experiment, const std::string& app) {
@@ -36,7 +37,7 @@ std::vector<PlannedApp> plan_apps(const Cluster& cluster, const Experiment& expe
     PlannedApp app{.name = spec.name,
                    .kind = spec.owner.kind,
                    .name_space = spec.name_space,
-                   .is_replaced = spec.owner.is_in_group() ? !spec.is_never_replaced : keeps_replica_count(spec.owner),
+                   .is_replaced = keeps_replica_count(spec.owner) && !spec.is_never_replaced,
                    .is_per_node = spec.owner.kind == "DaemonSet",
                    .no_requests = spec.no_requests,
                    .must_return = !states_its_end(experiment, spec.name),

@@ -104,14 +104,13 @@ class CapabilityCheck {
 
   void check_step(const ProcessStep& step) {
     if (!step.hook.empty()) return;
-    const bool runs_pods =
-        std::ranges::any_of(input_.cluster.systems, [](const SystemSpec& system) { return system.traits.pods; });
+    const bool agents_in_pods = input_.cluster.workload_traits().hosts_agents;
     for (const NodeId node : step.nodes) {
       if (step.pods.contains(node)) {
         need(node, capability::kPodProcesses, "a process fault on pods");
         continue;
       }
-      if (runs_pods) need(node, capability::kHost, "a process fault outside pods");
+      if (agents_in_pods) need(node, capability::kHost, "a process fault outside pods");
       if (const char* const piece = facts_of(step.verb).needs) need(node, piece, std::string(step.name()));
       if (step.component != nullptr || uses_unit(step, node)) {
         need(node, capability::kSystemd, "a process fault on a systemd unit");

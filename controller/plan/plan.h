@@ -98,7 +98,7 @@ struct EvictionOutlook {
   std::vector<std::pair<double, std::string>> pods = {};
   std::string incomplete = {};  // these are as in PodPlacement
   bool detection_is_assumed = false;
-  bool has_groups = false;
+  bool has_groups = false;  // the instances are replaced or killed by a scheduler with groups, and not evicted
   std::set<std::string> killed = {};  // the apps whose instances `lost_for` can get killed; see Pod::killed_after
 
   [[nodiscard]] bool evicts() const { return lost_for > safe_for; }
@@ -126,7 +126,7 @@ struct BlastRadius {
   std::optional<EvictionOutlook> eviction = {};  // empty if no fault of any length would evict a pod
   // The number of pods on the harmed nodes in each namespace that has no app. Empty for an offline plan.
   std::map<std::string, std::size_t> other_namespaces = {};
-  bool has_groups = false;  // as in PodPlacement
+  WorkloadTraits workloads = {};  // for their words
 };
 
 // A pair of groups between which a fault cannot be fully enforced for multicast and broadcast packets, because the

@@ -37,7 +37,7 @@ struct ServicePort {
 // Where the pods of a Kubernetes cluster run, or the instances of a scheduler with groups.
 struct PodPlacement {
   struct Pod {
-    std::string name_space, name;
+    std::string name_space, name;           // in a group, "NAME_SPACE/NAME" is the path of its app
     std::optional<double> toleration = {};  // seconds for which it may stay on a lost node; empty = for ever
     bool is_app = false;                    // an instance of an [[app]] other than a DaemonSet, which is everywhere
     bool may_serve_others = false;  // it is no pod of a Job, and not tied to its node as static and DaemonSet pods are
@@ -55,7 +55,6 @@ struct PodPlacement {
   std::vector<Host> hosts = {};
   std::string incomplete = {};        // why only the pods of the apps' namespaces are known
   bool detection_is_assumed = false;  // the bound unreachable_min rests on a default
-  bool has_groups = false;            // "NAME_SPACE/NAME" of a Pod is the path of its app
 
   [[nodiscard]] NodeSet app_nodes() const;  // those with a pod for which `is_app` holds
 };

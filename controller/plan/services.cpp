@@ -46,12 +46,11 @@ unsigned count_sessions(double kept_rate, Nanos timeout, double zones, double cl
   return static_cast<unsigned>(std::min<double>(std::max(for_deadline, for_coverage), kMostSessions));
 }
 
-// Returns a bound of the system that runs pods: 0 without such a system, and nothing if `variables` lacks it.
+// Returns a bound of the system that routes requests: 0 without such a system, and nothing if `variables` lacks it.
 std::optional<Nanos> platform_bound(const Cluster& cluster, const std::map<std::string, double>& variables,
                                     const char* name) {
-  const auto platform =
-      std::ranges::find_if(cluster.systems, [](const SystemSpec& system) { return system.traits.pods; });
-  if (platform == cluster.systems.end()) return Nanos{};
+  if (!cluster.workload_traits().routes_requests) return Nanos{};
+  const SystemSpec* const platform = cluster.workload_system();
   const auto bound = variables.find((cluster.systems.size() > 1 ? platform->name + "." : "") + name);
   return bound == variables.end() ? std::nullopt : std::optional(from_seconds(bound->second));
 }

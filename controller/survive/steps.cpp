@@ -7,7 +7,6 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
-#include "controller/kubernetes/client.h"
 #include "controller/plan/services.h"
 #include "controller/systems/files.h"
 #include "experiments/format/expression/signal_names.h"
@@ -51,10 +50,22 @@ const std::string& place_of_node(const Node& node, const SurviveSpec& spec) {
   return spec.regions ? node.region : node.zone;
 }
 
+// Returns whether the answer rests on a scheduler, because that routes the requests or reports on the workloads.
+bool needs_scheduler(const Cluster& cluster) {
+  return cluster.workload_traits().routes_requests || (cluster.workload_system() != nullptr && cluster.has_own_apps());
+}
+
+// Returns the roles of the nodes that the scheduler needs.
+std::vector<std::string> control_roles(const WorkloadTraits& traits) {
+  std::vector<std::string> roles(traits.voting_roles.begin(), traits.voting_roles.end());
+  if (traits.standby_role != nullptr) roles.emplace_back(traits.standby_role);
+  return roles;
+}
+
 Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const SurviveSpec& spec) {
   std::vector<std::string> zones, all, chosen;
   for (const Node& node : cluster.nodes) {
-    if (node.has_role("agent") || kubernetes::pod_system(cluster) == nullptr) add_once(all, place_of_node(node, spec));
+    if (node.has_role("agent") || !needs_scheduler(cluster)) add_once(all, place_of_node(node, spec));
     if (node.zone == kNeverLostZone) continue;
     add_once(zones, node.zone);
     if (spec.zones.empty() || contains(spec.zones, node.zone)) add_once(chosen, place_of_node(node, spec));
@@ -66,7 +77,7 @@ Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const Su
   }
   if (all.size() > 1) return chosen;
   return fail(ErrorCode::kInput, "cannot lose a {0}: cluster '{1}' has only one{2}; add nodes in another {0}{3}",
-              spec.level(), cluster.name, kubernetes::pod_system(cluster) != nullptr ? " with usable workers" : "",
+              spec.level(), cluster.name, needs_scheduler(cluster) ? " with usable workers" : "",
               cluster.has_file ? " to the cluster file" : "");
 }
 
@@ -77,14 +88,14 @@ std::vector<std::string> roles_to_spare(const Cluster& cluster, const SurviveSpe
   if (spec.fault == SurviveSpec::kSlow) return {};
   if (control.through_api) return {"master"};
   if (cluster.limits.quorum_loss.value_or(false)) return {};
-  std::vector<std::string> roles{"master"};
-  if (cluster.has_apps_in_groups()) roles = {"master", "coordinator", "scheduler"};
+  const WorkloadTraits traits = cluster.workload_traits();
+  std::vector<std::string> roles = control_roles(traits);
   std::erase_if(roles, [&](const std::string& role) {
     std::size_t there = 0, elsewhere = 0;
     for (const Node& node : cluster.nodes) {
       if (node.has_role(role)) ++(place_of_node(node, spec) == place ? there : elsewhere);
     }
-    return elsewhere > (role == "scheduler" ? 0 : there);
+    return elsewhere > (contains(traits.voting_roles, role) ? there : 0);
   });
   return roles;
 }
@@ -94,7 +105,7 @@ std::vector<std::string> roles_to_spare(const Cluster& cluster, const SurviveSpe
 Result<std::string> nodes_to_lose(const Cluster& cluster, const SurviveSpec& spec, const std::string& place,
                                   const ControlPath& control) {
   std::string whole = spec.level() + ":" + place;
-  if (kubernetes::pod_system(cluster) == nullptr && !cluster.has_apps_in_groups()) return whole;
+  if (!needs_scheduler(cluster)) return whole;
   const std::vector<std::string> roles = roles_to_spare(cluster, spec, place, control);
   std::string spared;
   bool loses_any = false, has_workers = false;
@@ -120,12 +131,12 @@ Result<std::string> nodes_to_lose(const Cluster& cluster, const SurviveSpec& spe
 const char* time_to_replace(const Cluster& cluster, const std::string& lost) {
   const Result<NodeSet> nodes = Selector::parse(lost, {}).and_then(
       [&](const Selector& selector) { return selector.resolve(cluster, {}, nullptr); });
-  const auto may_lead = [&](NodeId id) {
-    const Node& node = cluster.nodes[id];
-    return node.has_role("master") || node.has_role("coordinator") || node.has_role("scheduler");
+  const WorkloadTraits traits = cluster.workload_traits();
+  const auto may_lead = [&, roles = control_roles(traits)](NodeId id) {
+    return std::ranges::any_of(roles, [&](const std::string& role) { return cluster.nodes[id].has_role(role); });
   };
-  if (cluster.has_apps_in_groups() && nodes && std::ranges::any_of(*nodes, may_lead))
-    return "scheduler_election_max + max(unreachable_max, unreachable_new_leader_max) + reschedule_new_leader_max";
+  if (traits.replaced_after_election != nullptr && nodes && std::ranges::any_of(*nodes, may_lead))
+    return traits.replaced_after_election;
   return "unreachable_max + reschedule_max";
 }
 
@@ -140,8 +151,7 @@ std::string survive_length(const Cluster& cluster, const SurviveSpec& spec, cons
                        to_seconds(checked) + std::max(during, least));
   }
   std::string keys = fmt::format("lasts = \"recover_max + {:.0f}s\"", during);
-  // A testbed with groups replaces instances within seconds, which leaves no time for a verdict.
-  if (kubernetes::pod_system(cluster) != nullptr || (has_placement(cluster) && cluster.is_real()))
+  if (cluster.workload_system() != nullptr && (cluster.is_real() || !cluster.workload_traits().replaces_at_once))
     keys +=
         fmt::format("\nshorten_to = \"recover_max + {:.0f}s\"  # if pods would be evicted", std::min(during, least));
   return keys;
@@ -173,7 +183,7 @@ std::string survive_steady_table(const Cluster& cluster) {
       require("sum", signals::kCoordinatorLeads);
     } else if (system.traits.masters) {
       require("min", signals::kMemberState);
-    } else if (system.traits.groups) {
+    } else if (system.traits.workloads != nullptr) {
       require("sum", signals::kSchedulerLeads);
     }
   }
@@ -202,11 +212,6 @@ Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& s
 }
 
 }  // namespace
-
-bool has_placement(const Cluster& cluster) {
-  return std::ranges::any_of(cluster.systems,
-                             [](const SystemSpec& system) { return system.traits.pods || system.traits.groups; });
-}
 
 Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec,
                                                const ControlPath& control) {

@@ -13,12 +13,9 @@ struct SurviveStep {
   Experiment experiment;  // its `path` is a file name under which its `text` can be saved
 };
 
-// Returns whether the cluster's scheduler reports where all instances run, so that a live plan knows the harm to them.
-[[nodiscard]] bool has_placement(const Cluster& cluster);
-
 // Returns the steps in the order of the cluster file. They are not yet checked against its limits. Fails with kInput if
-// a zone is unknown, or if a step would leave no service, node or client to judge. On Kubernetes, and with workloads in
-// groups, the steps spare nodes without agents, and the masters that the quorum or `control` needs.
+// a zone is unknown, or if a step would leave no service, node or client to judge. Where the answer rests on a
+// scheduler, the steps spare nodes without agents, and the masters that the quorum or `control` needs.
 Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec,
                                                const ControlPath& control = {});
 

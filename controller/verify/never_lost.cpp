@@ -67,7 +67,7 @@ Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPl
   }
   Findings findings;
   if (!nodes.empty()) findings.add({FindingCode::kNeverLost, "never lost: " + join_first(nodes, kNeverLostShown)});
-  const std::string units = placement.has_groups ? "instances" : "pods";
+  const std::string units = cluster.workload_traits().unit + std::string("s");
   if (!pods.empty())
     findings.add(
         {FindingCode::kPodNeverLost, units + " were not lost with their zone: " + join_first(pods, kNeverLostShown)});

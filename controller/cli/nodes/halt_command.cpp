@@ -198,7 +198,7 @@ HaltRound halt_everywhere(const Cluster& cluster, const Testbed* testbed, const 
                           const Digest& digest) {
   HaltProgress progress(cluster, digest);
   const auto halt_directly = [&] { return halt_nodes(cluster, testbed, {.is_allowed = false}, why, progress); };
-  if (testbed != nullptr || kubernetes::pod_system(cluster) == nullptr) return halt_directly();
+  if (testbed != nullptr || !cluster.workload_traits().hosts_agents) return halt_directly();
   std::stop_source head_start, login;
   auto through_api = std::async(std::launch::async, [&] {
     (void)sleep_unless_stopped(kHaltHeadStart, head_start.get_token());

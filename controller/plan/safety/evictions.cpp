@@ -225,11 +225,11 @@ std::map<std::string, std::size_t> count_other_pods(const PlanInput& input, cons
 void add_harm_to_pods(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
                       const FaultDemands& demands, BlastRadius& blast) {
   const Cluster& cluster = input.cluster;
-  blast.has_groups = input.pods.placement && input.pods.placement->has_groups;
+  blast.workloads = cluster.workload_traits();
   for (const SystemSpec& system : cluster.systems) {
     if (system.traits.pods) {
       blast.eviction = foresee_eviction(input, system, find_node_loss(cluster, system, plan, faults, demands, blast));
-    } else if (system.traits.groups && blast.has_groups) {
+    } else if (system.traits.groups && input.pods.placement && !blast.workloads.has_api) {
       const SystemSpec& masters = *find_system_by(cluster, "master").value_or(&system);
       blast.eviction = foresee_replacement(
           input,
@@ -286,15 +286,14 @@ std::string describe_eviction(const EvictionOutlook& outlook) {
 
 std::vector<std::string> describe_harm_to_pods(const BlastRadius& blast) {
   std::vector<std::string> lines, others;
-  const char* const unit = blast.has_groups ? "instance" : "pod";
+  const char* const unit = blast.workloads.unit;
   others.reserve(blast.other_namespaces.size());
   for (const auto& [name, pods] : blast.other_namespaces)
     others.push_back(fmt::format("{} ({})", name, plural(pods, unit)));
   if (blast.eviction && !blast.eviction->incomplete.empty())
     others = {fmt::format("unknown, as their {}s cannot be listed", unit)};
   if (!others.empty())
-    lines.push_back(
-        fmt::format("other {} affected: {}", blast.has_groups ? "groups" : "namespaces", fmt::join(others, ", ")));
+    lines.push_back(fmt::format("other {}s affected: {}", blast.workloads.scope, fmt::join(others, ", ")));
   if (!blast.evicting.empty())
     lines.push_back("evictions: " +
                     (blast.eviction ? describe_eviction(*blast.eviction) : "all pods of the lost nodes"));

@@ -8,7 +8,7 @@
 
 namespace zq {
 
-// Fills in `eviction`, `evicting`, `other_namespaces` and `has_groups`. Needs `zones_cut`, and the plan's groups,
+// Fills in `eviction`, `evicting`, `other_namespaces` and `workloads`. Needs `zones_cut`, and the plan's groups,
 // faults and processes.
 void add_harm_to_pods(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
                       const FaultDemands& demands, BlastRadius& blast);

@@ -39,11 +39,10 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
   }
   if (!allowed.evictions && !blast.evicting.empty()) {
     // The numbers of an offline plan are only assumed.
-    const bool is_read =
-        blast.eviction && (blast.has_groups || !blast.eviction->pods.empty() || !blast.eviction->incomplete.empty());
+    const bool is_read = blast.eviction && (!blast.eviction->killed.empty() || !blast.eviction->pods.empty() ||
+                                            !blast.eviction->incomplete.empty());
     exceeded.push_back({RefusalCode::kEvictionsForbidden,
-                        fmt::format("last until {} evicts {}{}", fmt::join(blast.evicting, ", "),
-                                    blast.has_groups ? "instances" : "pods",
+                        fmt::format("last until {} evicts {}s{}", fmt::join(blast.evicting, ", "), blast.workloads.unit,
                                     is_read ? " (" + describe_eviction(*blast.eviction) + ")" : ""),
                         "evictions = true", "--evictions", given.evictions.has_value()});
   }

@@ -96,7 +96,7 @@ std::optional<PodPlacement> SystemsView::placement() const {
   for (const System& system : systems_) {
     std::optional<PodPlacement> own = system.adapter->placement();
     if (!own) continue;
-    if (!all) all = PodPlacement{.has_groups = true};
+    if (!all) all = PodPlacement();
     std::ranges::move(own->hosts, std::back_inserter(all->hosts));
     if (!own->incomplete.empty()) all->incomplete = own->incomplete;
   }

@@ -741,6 +741,9 @@ constexpr std::array kOptions = join(
 
 constexpr std::array kPorts{PeerPort{"master", 6443}, PeerPort{"agent", 10250}};
 constexpr std::array<std::string_view, 4> kLivenessQueries{"version", kManager.name, kScheduler.name, "kubelet"};
+constexpr std::array<const char*, 1> kVotingRoles{"master"};
+constexpr WorkloadTraits kWorkloadTraits{
+    .has_api = true, .hosts_agents = true, .routes_requests = true, .voting_roles = kVotingRoles};
 
 }  // namespace
 
@@ -751,7 +754,8 @@ extern const SystemKind kKind{
                .masters = true,
                .voters = Voters::kMasters,
                .pods = true,
-               .components = kubernetes::kComponents},
+               .components = kubernetes::kComponents,
+               .workloads = &kWorkloadTraits},
     .endpoint = "the API server on each master; default: \"https://{ip}:6443\"",
     .notes =
         "Nodes with the role master run the control plane, those with the role agent run apps. If no "

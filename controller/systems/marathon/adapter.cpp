@@ -162,8 +162,7 @@ class MarathonAdapter final : public SystemAdapter {
 
   std::optional<PodPlacement> placement() const override {
     if (has_inventory()) return place_instances(all_, apps_, std::bind_front(&MarathonAdapter::host_of, this));
-    return PodPlacement{.incomplete = "no leader reported Marathon's apps and pods" + inventory_error_,
-                        .has_groups = true};
+    return PodPlacement{.incomplete = "no leader reported Marathon's apps and pods" + inventory_error_};
   }
 
   void add_facts(Facts& facts) const override {
@@ -529,13 +528,22 @@ constexpr std::array kOptions =
 
 constexpr std::array<std::string_view, 3> kMemberQueries{"info", "leader", "apps"};
 constexpr std::array<std::string_view, 1> kLivenessQueries{"leader"};
+constexpr std::array<const char*, 2> kVotingRoles{"master", "coordinator"};
+constexpr WorkloadTraits kWorkloadTraits{
+    .unit = "instance",
+    .scope = "group",
+    .replaces_at_once = true,
+    .voting_roles = kVotingRoles,
+    .standby_role = "scheduler",
+    .replaced_after_election =
+        "scheduler_election_max + max(unreachable_max, unreachable_new_leader_max) + reschedule_new_leader_max"};
 
 }  // namespace
 
 extern const SystemKind kKind{
     .name = "marathon",
     .software = "Marathon 1.8 and 1.11",
-    .traits = {.scheduler = true, .promises = {.exits_by_design = true}, .groups = true},
+    .traits = {.scheduler = true, .promises = {.exits_by_design = true}, .groups = true, .workloads = &kWorkloadTraits},
     .endpoint =
         "its own URL, \"http://{ip}:8080\", on every node that runs one (role scheduler). A proxy that forwards to "
         "the leader, such as the DC/OS Admin Router, does not work",

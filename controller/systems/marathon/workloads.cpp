@@ -76,7 +76,7 @@ std::optional<PodPlacement> place_instances(const std::vector<MarathonApp>& all,
     }
   }
   if (hosts.empty()) return std::nullopt;
-  PodPlacement placement{.has_groups = true};
+  PodPlacement placement;
   for (auto& [name, host] : hosts) placement.hosts.push_back(std::move(host));
   return placement;
 }

@@ -60,6 +60,19 @@ bool Cluster::is_real() const {
          std::ranges::any_of(nodes, [](const Node& node) { return node.has_agent() && !node.agent.empty(); });
 }
 
+const SystemSpec* Cluster::workload_system() const {
+  const SystemSpec* found = nullptr;
+  for (const SystemSpec& system : systems) {
+    if (system.traits.workloads != nullptr && (found == nullptr || system.traits.workloads->has_api)) found = &system;
+  }
+  return found;
+}
+
+WorkloadTraits Cluster::workload_traits() const {
+  const SystemSpec* const system = workload_system();
+  return system != nullptr ? *system->traits.workloads : WorkloadTraits();
+}
+
 std::optional<IpAddress> Cluster::address_between(NodeId from, NodeId to, bool v4) const {
   if (networks.empty()) return nodes[from].host(v4) ? nodes[to].host(v4) : std::nullopt;
   for (const auto& [network, subnets] : networks) {

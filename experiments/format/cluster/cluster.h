@@ -387,10 +387,10 @@ struct Cluster {
   [[nodiscard]] bool is_real() const;
   // Returns whether it has an app that is no canary. Every run judges those, as it does the services.
   [[nodiscard]] bool has_own_apps() const { return !std::ranges::all_of(apps, &AppSpec::is_canary); }
-  // Returns whether one of those is in a group.
-  [[nodiscard]] bool has_apps_in_groups() const {
-    return std::ranges::any_of(apps, &AppOwner::is_in_group, &AppSpec::owner);
-  }
+  // Returns the system that runs those, or null. One with an API goes first.
+  [[nodiscard]] const SystemSpec* workload_system() const;
+  // Returns the traits of that system, or the defaults.
+  [[nodiscard]] WorkloadTraits workload_traits() const;
   // Returns null unless the nodes are the containers of a Compose project. Until that has started, it has no
   // `networks`, and the nodes' addresses are placeholders.
   [[nodiscard]] const ComposeSpec* compose() const {

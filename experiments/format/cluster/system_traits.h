@@ -25,6 +25,22 @@ struct Component {
   std::string_view name_space = {}, labels = {};  // select its pods, if it can run as a pod
 };
 
+// How a platform's scheduler runs the user's workloads. Other code reads this, and never asks which scheduler it is.
+struct WorkloadTraits {
+  const char* unit = "pod";         // what a workload consists of
+  const char* scope = "namespace";  // what holds the workloads of one team
+  bool has_api = false;             // the controller reads its nodes and workloads directly, without any agent
+  bool hosts_agents = false;        // zonequake's agents and canaries are among its workloads
+  bool routes_requests = false;     // it sends requests to the instances of a lost node until it detects the loss
+  bool replaces_at_once = false;    // on a testbed, it replaces lost instances too soon for a verdict before that
+  // It notices a lost node only while a majority of the nodes with each of these roles works.
+  std::span<const char* const> voting_roles = {};
+  const char* standby_role = nullptr;  // likewise, but one node is enough
+  // The time until instances are replaced if one of those nodes is lost too, as an expression of its bounds. It is null
+  // if the usual bounds cover that.
+  const char* replaced_after_election = nullptr;
+};
+
 struct SystemTraits {
   bool scheduler = false;    // runs apps, so an [[app]] may name it
   bool masters = false;      // has masters and master.* signals; may also be a scheduler
@@ -36,7 +52,8 @@ struct SystemTraits {
   bool pods = false;               // runs apps as pods, which have namespaces, labels and addresses
   std::span<const Component> components = {};
   Promises promises = {};
-  bool groups = false;  // names its apps by paths, such as "/shop/web" in the group "/shop"
+  bool groups = false;                        // names its apps by paths, such as "/shop/web" in the group "/shop"
+  const WorkloadTraits* workloads = nullptr;  // null unless zonequake can observe the user's own workloads on it
 };
 
 // Maps the `kind` of a [[system]] to its traits.

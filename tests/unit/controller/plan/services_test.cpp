@@ -92,6 +92,8 @@ TEST_F(PlannedServices, ThatMayWriteSendRarelyUnlessTheUserSetsARate) {
   EXPECT_EQ(planned().clients.at(0).node, "c2");
 }
 
+constexpr WorkloadTraits kRoutesRequests{.routes_requests = true};
+
 TEST_F(PlannedServices, GetTheTimeForANodeToRejoinOnlyByDefault) {
   const auto after_heal = [this] {
     const std::map<std::string, double> variables{{"unreachable_max", 20}, {"reregister_max", 90}};
@@ -99,7 +101,7 @@ TEST_F(PlannedServices, GetTheTimeForANodeToRejoinOnlyByDefault) {
   };
   add_system(cluster_, "platform", "all");
   EXPECT_EQ(after_heal(), 30);
-  cluster_.systems[0].traits.pods = true;
+  cluster_.systems[0].traits.workloads = &kRoutesRequests;
   EXPECT_EQ(after_heal(), 90);
   shop_.recover_within = std::chrono::seconds(7);
   EXPECT_EQ(after_heal(), 7);
@@ -116,7 +118,7 @@ TEST_F(PlannedServices, GetTheDetectionTimeOfKubernetesOnlyByDefault) {
   };
   add_system(cluster_, "platform", "all");
   EXPECT_EQ(longest(), 30);
-  cluster_.systems[0].traits.pods = true;
+  cluster_.systems[0].traits.workloads = &kRoutesRequests;
   EXPECT_EQ(longest(), 80);
   shop_.recover_within = 4_sec;
   EXPECT_EQ(longest(), 4);

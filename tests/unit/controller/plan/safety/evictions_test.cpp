@@ -46,7 +46,6 @@ class InstancesOnLostNodes : public PodsOnLostNodes {
  protected:
   InstancesOnLostNodes() {
     cluster_.systems[0].traits = {.scheduler = true, .voters = Voters::kMasters, .groups = true};
-    placement_.has_groups = true;
     placement_.hosts[0].pods = {{"/shop", "web", 300, true}, {"/shop", "web", 300, true}, {"", "db"}};
   }
 };
