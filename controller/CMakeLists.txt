@@ -7,7 +7,7 @@ zq_library(zq_cluster DIRS check compose fleet kubernetes testbed
            APART fleet/tunnel/port_forward.cpp  # Beast takes long to compile
            LINK zq_query zq_results zq_systems absl::time OpenSSL::SSL PkgConfig::NL yaml-cpp)
 zq_library(zq_run DIRS run LINK zq_cluster)
-zq_library(zq_campaign DIRS campaign confirm discover explore gameday inspect survive web
+zq_library(zq_campaign DIRS campaign confirm discover explore gameday inspect platforms survive web
            LINK zq_run zq_server PkgConfig::ICAL)
 zq_library(zq_cli DIRS cli ../agent/usage LINK zq_campaign)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.

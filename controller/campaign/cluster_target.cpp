@@ -5,15 +5,14 @@
 #include <filesystem>
 #include <ranges>
 
-#include "controller/discover/current_nodes.h"
 #include "controller/inspect/canaries.h"
+#include "controller/platforms/registry.h"
 #include "controller/run/abandoned.h"
 #include "controller/run/live_reading.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
 #include "controller/testbed/files.h"
 #include "controller/testbed/layout.h"
-#include "controller/testbed/project.h"
 #include "controller/testbed/setup.h"
 #include "controller/testbed/spawn.h"
 
@@ -89,7 +88,7 @@ Result<LiveReading> ClusterTarget::read(const CampaignContext& context, const Ex
   // An interrupted run may still hold the agents.
   ZQ_RETURN_IF_ERROR(start(context));
   RunListener silent;
-  return read_live(experiment, current_, testbed_.get(), silent, context.stop);
+  return read_live(experiment, current_, platforms_of(current_), testbed_.get(), silent, context.stop);
 }
 
 void ClusterTarget::set_recovery_times(const std::string& service, const Objective& objective) {
@@ -107,8 +106,7 @@ Status ClusterTarget::start(const CampaignContext& context) {
     ZQ_TRY(Testbed created, Testbed::up(configured_, options_in(context)));
     testbed_ = std::make_unique<Testbed>(std::move(created));
   }
-  ZQ_TRY(current_, refresh_nodes(configured_));
-  ZQ_TRY(current_, testbed::locate_containers(current_));
+  ZQ_TRY(current_, with_updated_nodes(configured_));
   end_abandoned(context.store, current_, testbed_.get(), context.print);
   return {};
 }
@@ -122,7 +120,8 @@ Status ClusterTarget::prepare(const CampaignContext& context) {
 
 Result<RunOutcome> ClusterTarget::run(const CampaignContext& context, const Experiment& experiment,
                                       const RunOptions& options, RunListener& listener) {
-  return run_experiment(experiment, current_, testbed_.get(), context.store, options, listener, context.stop);
+  return run_experiment(experiment, current_, platforms_of(current_), testbed_.get(), context.store, options, listener,
+                        context.stop);
 }
 
 void ClusterTarget::save_logs(const std::string& folder) const {

@@ -8,11 +8,6 @@
 
 namespace zq {
 
-// The part of a run's setup that has SystemSpec::namespaces, separated by spaces.
-inline constexpr const char* kNamespaceOption = "--namespace";
-// Likewise for SystemSpec::groups.
-inline constexpr const char* kGroupOption = "--group";
-
 class ClusterTarget final : public RunTarget {
  public:
   enum class Lifetime {

@@ -10,7 +10,6 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/result_files.h"
-#include "controller/discover/group_apps.h"
 #include "controller/inspect/inspector.h"
 #include "results/diagnosis/dependency_text.h"
 #include "results/records/digest.h"
@@ -195,7 +194,7 @@ nlohmann::json checks_json(const CheckReport& report, const Cluster& cluster, co
 }
 
 struct CheckArguments {
-  ClusterArguments cluster;
+  ClusterChoice cluster;
   std::string topology, page;
   std::vector<std::string> only;
   bool throughput = false, no_paths = false, json = false;
@@ -257,14 +256,18 @@ Result<int> check_cluster(const CheckArguments& arguments) {
   ZQ_TRY(const CheckReport planned, run_chosen_checks(arguments, cluster, Facts()));
 
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
-  ZQ_RETURN_IF_ERROR(add_current_groups(cluster, testbed.get()));
+  const Platforms platforms = platforms_of(cluster);
+  // An API reports the workloads among its other facts.
+  for (const Platform* const platform : cluster.workload_traits().has_api ? Platforms() : platforms)
+    ZQ_RETURN_IF_ERROR(platform->add_workloads(cluster, testbed.get(), AgentUse::kNone));
   InspectOptions options;
   options.throughput = arguments.throughput;
   if (arguments.no_paths || planned.checks.empty()) options.paths = Nanos{0};
   if (!arguments.only.empty()) options.connections = Nanos{0};
   options.stop = interrupt_token();
-  ZQ_TRY(const Facts facts, arguments.workloads_only() ? gather_workload_facts(cluster, testbed.get(), options.stop)
-                                                       : gather_facts(cluster, testbed.get(), options));
+  ZQ_TRY(const Facts facts, arguments.workloads_only()
+                                ? gather_workload_facts(cluster, platforms, testbed.get(), options.stop)
+                                : gather_facts(cluster, platforms, testbed.get(), options));
   ZQ_TRY(const CheckReport report, run_chosen_checks(arguments, cluster, facts));
   ZQ_RETURN_IF_ERROR(print_checks(arguments, report, cluster, facts));
   if (report.checks.empty() && facts.connections.samples.empty())

@@ -4,8 +4,6 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
-#include "controller/discover/current_workloads.h"
-#include "controller/discover/kubernetes.h"
 #include "experiments/format/cluster/cluster_parts.h"
 
 namespace zq {
@@ -19,29 +17,16 @@ Status list_workloads(Cluster& cluster, AgentUse agents) {
   // The apps of a file can be planned as they are, and a recipe may be about to deploy them.
   if (has_all_apps && (agents == AgentUse::kNone || !testbed)) return {};
   if (!testbed) return tl::unexpected(testbed.error());
-  ZQ_RETURN_IF_ERROR(add_current_workloads(cluster, testbed->get()));
-  if (agents == AgentUse::kNone) return {};
-  if (!cluster.has_file) ZQ_RETURN_IF_ERROR(require_chart(cluster));
-  print_warnings(remove_unanswered_probes(cluster, testbed->get()));
-  return {};
-}
-
-Status choose_group(Cluster& cluster, const std::string& text) {
-  const auto group = parse_group_path(text);
-  if (!group) return fail(ErrorCode::kInput, "cannot use --group: '{}' is no path; write it like /shop", text);
-  const auto has_groups = [](const SystemSpec& system) { return system.traits.groups; };
-  if (const auto count = std::ranges::count_if(cluster.systems, has_groups); count != 1) {
-    return fail(ErrorCode::kInput, "cannot use --group: {} has {}", cluster.path,
-                count == 0 ? "no Marathon; choose another cluster with --cluster"
-                           : "several Marathons; set workload_groups in the [[system]] of one");
-  }
-  std::ranges::find_if(cluster.systems, has_groups)->groups = {*group};
+  const std::size_t printed = cluster.warnings.size();
+  for (const Platform* const platform : platforms_of(cluster))
+    ZQ_RETURN_IF_ERROR(platform->add_workloads(cluster, testbed->get(), agents));
+  print_warnings(std::span(cluster.warnings).subspan(printed));
   return {};
 }
 
 }  // namespace
 
-void add_cluster_options(CLI::App& command, ClusterArguments& arguments) {
+void add_cluster_options(CLI::App& command, ClusterChoice& arguments) {
   command.add_option("--cluster,-c", arguments.cluster, kClusterHelp)->required();
   add_context_option(command);
   add_workload_options(command, arguments.name_space, arguments.group);
@@ -74,35 +59,23 @@ void ComposeArguments::add_options(CLI::App& command) {
       ->excludes("--context")
       ->excludes("--namespace")
       ->check([](const std::string& file) -> std::string {
-        return compose::is_compose_file(file) ? "" : "expected a file that ends with .yaml or .yml";
+        return is_compose_file(file) ? "" : "expected a file that ends with .yaml or .yml";
       });
   add("--place", places, "NAME=ZONE", "Put a service, or a container such as app-2, into a zone; may be repeated");
   add("--exclude", excluded, "NAME", "Never lose this service or container; may be repeated");
 }
 
-Result<compose::Options> ComposeArguments::parse(const std::vector<std::string>& urls) const {
-  compose::Options options{.urls = urls};
-  if (!files.empty()) options.more_files.assign(files.begin() + 1, files.end());
-  ZQ_TRY(options.zones, parse_pairs(places, "--place"));
-  for (const std::string& name : excluded) options.zones[name] = kNeverLostZone;
-  return options;
+Status ComposeArguments::add_to(ClusterChoice& choice) const {
+  if (!files.empty()) choice.more_files.assign(files.begin() + 1, files.end());
+  ZQ_TRY(choice.zones, parse_pairs(places, "--place"));
+  for (const std::string& name : excluded) choice.zones[name] = kNeverLostZone;
+  return {};
 }
 
-Result<Cluster> find_cluster(const ClusterArguments& arguments) {
-  ZQ_TRY(Cluster cluster, find_cluster(arguments.cluster, HostNames::kLookUp, arguments.project));
-  if (cluster.compose() == nullptr && !arguments.project.zones.empty())
-    return fail(ErrorCode::kInput, "cannot use --place or --exclude: {} is no Compose project", cluster.path);
-  if (cluster.testbed && !arguments.testbed_name.empty()) cluster.testbed->name = arguments.testbed_name;
-  if (!arguments.group.empty()) ZQ_RETURN_IF_ERROR(choose_group(cluster, arguments.group));
-  const auto system = std::ranges::find_if(cluster.systems, [](const SystemSpec& spec) { return spec.traits.pods; });
-  if (system == cluster.systems.end()) {
-    if (arguments.name_space.empty()) return cluster;
-    return fail(ErrorCode::kInput,
-                "cannot use --namespace: {} has no [[system]] that runs pods; choose the cluster with --context",
-                cluster.path);
-  }
-  if (!arguments.name_space.empty()) system->namespaces = {arguments.name_space};
-  if (!system->namespaces.empty()) ZQ_RETURN_IF_ERROR(kubernetes::require_zones(cluster));
+Result<Cluster> find_cluster(const ClusterChoice& choice) {
+  ZQ_TRY(Cluster cluster, read_cluster(choice));
+  print_warnings(cluster.warnings);
+  ZQ_RETURN_IF_ERROR(apply_choice(choice, cluster));
   return cluster;
 }
 

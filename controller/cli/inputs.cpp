@@ -12,26 +12,16 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
-#include "agent/toml/toml_document.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/interrupt.h"
-#include "controller/discover/current_nodes.h"
-#include "controller/kubernetes/member_pods.h"
 #include "controller/systems/files.h"
-#include "controller/systems/trusted_files.h"
-#include "controller/testbed/project.h"
 #include "experiments/format/experiment/experiment_parse.h"
-#include "experiments/format/inline_secrets.h"
 #include "experiments/format/refusal.h"
 #include "results/report/table.h"
 
 namespace zq {
 
 namespace fs = std::filesystem;
-
-bool names_a_file(const std::string& name) {
-  return name.find('/') != std::string::npos || name.ends_with(".toml") || compose::is_compose_file(name);
-}
 
 Result<std::string> find_experiment(const std::string& name) {
   std::error_code error;
@@ -68,58 +58,10 @@ void print_warnings(std::span<const std::string> warnings) {
     fmt::print(stderr, "{}", fold("zonequake: warning: " + warning + "\n", terminal_width(STDERR_FILENO)));
 }
 
-namespace {
-
-Result<Cluster> find_project(const std::string& path, const std::string& text, const compose::Options& options) {
-  if (::geteuid() == 0) print_warnings(remove_abandoned_testbeds());
-  ZQ_TRY(Cluster cluster, compose::read_cluster(path, text, options));
-  const Result<Testbed> running = Testbed::open(cluster);
-  if (running && running->check_environment(cluster)) return testbed::locate_containers(cluster);
+Result<Cluster> find_cluster(const std::string& name, bool is_urgent) {
+  ZQ_TRY(Cluster cluster, read_cluster({.cluster = name, .is_urgent = is_urgent}));
+  print_warnings(cluster.warnings);
   return cluster;
-}
-
-Result<Cluster> read_named_cluster(const std::string& name, HostNames names, const compose::Options& project) {
-  const auto warn = [](Cluster cluster) {
-    print_warnings(cluster.warnings);
-    return cluster;
-  };
-  const bool is_urgent = names == HostNames::kLeaveOpen;
-  if (name.starts_with(kContextPrefix))
-    return cluster_of_context(name.substr(kContextPrefix.size()), is_urgent).map(warn);
-  if (compose::is_compose_file(name)) return find_project(name, "", project).map(warn);
-  std::error_code error;
-  if (names_a_file(name) && fs::is_regular_file(name, error)) {
-    // A halt runs no command of the file, and must work with that of a colleague.
-    if (!is_urgent) ZQ_RETURN_IF_ERROR(check_trusted(name));
-    ZQ_TRY(std::string text, is_urgent ? read_text_file(name) : read_file_without_secrets(name));
-    if (compose::has_compose_table(text)) return find_project(name, text, project).map(warn);
-    if (has_nodes_from(text))
-      return (is_urgent ? with_last_nodes(text, name) : with_current_nodes(text, name)).map(warn);
-    if (is_urgent) return parse_cluster_offline(std::move(text), name).map(warn);
-  }
-  if (names_a_file(name)) {
-    return load_cluster(name, shipped_files("recipes")).map(warn);
-  }
-  const auto known = shipped_files("clusters");
-  if (const auto shipped = known.find(name); shipped != known.end()) {
-    return load_cluster(shipped->second);
-  }
-  if (fs::is_regular_file(name, error))
-    return fail(ErrorCode::kInput, "there is no built-in cluster '{0}'; for the file of that name, write ./{0}", name);
-  const auto all = std::views::keys(known);
-  return fail(ErrorCode::kInput, "'{}' is neither a cluster file nor the name of one in {}/clusters{}", name,
-              data_dir(), nearest_hint(name, std::vector<std::string>(all.begin(), all.end()), "built-in clusters"));
-}
-
-}  // namespace
-
-Result<Cluster> find_cluster(const std::string& name, HostNames names, const compose::Options& project) {
-  ZQ_TRY(Cluster cluster, read_named_cluster(name, names, project));
-  if (names == HostNames::kLeaveOpen || std::ranges::none_of(cluster.systems, &SystemSpec::is_in_pods)) return cluster;
-  if (!cluster.testbed) return kubernetes::with_member_pods(std::move(cluster), nullptr);
-  // The command may be about to start the testbed. Each run lists the pods again.
-  const auto running = Testbed::open(cluster);
-  return running ? kubernetes::with_member_pods(cluster, &*running).value_or(cluster) : cluster;
 }
 
 Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster, const std::string& advice) {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
-#include "controller/compose/cluster.h"
+#include "controller/platforms/registry.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
@@ -21,9 +21,6 @@
 
 namespace zq {
 
-// Returns whether an argument has a slash or ends with ".toml", ".yaml" or ".yml". Any other is a built-in name,
-// whatever files exist, because another user may be able to create files in the current directory.
-[[nodiscard]] bool names_a_file(const std::string& name);
 // Returns the path of an experiment. `name` is a path, a catalogue name ("t1-c2-agent-zone-partitioned") or a unique
 // substring of one. Fails with kInput and lists the candidates.
 Result<std::string> find_experiment(const std::string& name);
@@ -31,13 +28,8 @@ Result<std::string> find_experiment(const std::string& name);
 Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed);
 inline constexpr const char* kSeedHelp = "Seed of random() in selectors, to select the same nodes again";
 inline constexpr const char* kClusterHelp = "Cluster file, Compose file, or a built-in cluster such as bare-3-zones";
-// Whether host names in node addresses are resolved. Commands that only need the agents skip this, because a fault may
-// have made DNS unreachable. They also accept secrets written in the cluster file, as they do not store it.
-enum class HostNames { kLookUp, kLeaveOpen };
-// Loads a cluster file, a Compose file, a built-in cluster ("swarm-one-zone") or a context of kubectl ("context:prod").
-// A file may refer to a built-in testbed recipe.
-Result<Cluster> find_cluster(const std::string& name, HostNames names = HostNames::kLookUp,
-                             const compose::Options& project = {});
+// Calls read_cluster(), and prints the warnings.
+Result<Cluster> find_cluster(const std::string& name, bool is_urgent = false);
 // Prints warnings about a cluster to stderr.
 void print_warnings(std::span<const std::string> warnings);
 

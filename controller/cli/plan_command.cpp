@@ -31,7 +31,7 @@ namespace {
 
 struct PlanArguments {
   std::string experiment;
-  ClusterArguments cluster;
+  ClusterChoice cluster;
   std::vector<std::string> bounds, leaders;
   ClusterLimits limits;
   std::optional<std::uint32_t> seed;
@@ -189,7 +189,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
   if (arguments.live) {
     ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
     TerminalListener listener(stderr, "");  // stdout is reserved for the plan
-    ZQ_TRY(reading, read_live(experiment, cluster, testbed.get(), listener, interrupt_token()));
+    ZQ_TRY(reading, read_live(experiment, cluster, platforms_of(cluster), testbed.get(), listener, interrupt_token()));
     for (const auto& [name, seconds] : reading.variables) {
       if (name == "replicas") continue;  // counted from the cluster file, as without --live
       if (!given.bounds.emplace(name, seconds).second) reading.derivations[name] = "--bound";

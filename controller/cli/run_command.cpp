@@ -66,7 +66,8 @@ struct Part {
 Result<PlanAssumptions> read_members(const Experiment& experiment, const Cluster& cluster) {
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
   RunListener silent;
-  ZQ_TRY(const LiveReading reading, read_live(experiment, cluster, testbed.get(), silent, interrupt_token()));
+  ZQ_TRY(const LiveReading reading,
+         read_live(experiment, cluster, platforms_of(cluster), testbed.get(), silent, interrupt_token()));
   PlanAssumptions live;
   live.voters = reading.voters;
   for (const auto& [system, node] : reading.leaders) live.leaders[system] = cluster.nodes[node].name;
@@ -161,8 +162,7 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
   for (const Variant& variant : variants) {
     Part& part = parts.emplace_back();
     part.variant = variant;
-    const ClusterArguments chosen_cluster{
-        variant.cluster, arguments.name_space, arguments.testbed_name, {}, arguments.group};
+    const ClusterChoice chosen_cluster{variant.cluster, arguments.name_space, arguments.group, arguments.testbed_name};
     ZQ_TRY(part.cluster, find_limited_cluster(chosen_cluster, arguments.safety.limits));
     const std::size_t unfit_before = unfit.size();
     ZQ_TRY(part.experiments, arguments.from_catalogue() ? load_catalogue(arguments, part.cluster, taken, unfit)

@@ -21,7 +21,7 @@ void add_limit_options(CLI::App& command, ClusterLimits& flags) {
   add_permission("--evictions", flags.evictions, "Allow faults that last until pods are evicted");
 }
 
-Result<Cluster> find_limited_cluster(const ClusterArguments& arguments, const ClusterLimits& flags, AgentUse agents) {
+Result<Cluster> find_limited_cluster(const ClusterChoice& arguments, const ClusterLimits& flags, AgentUse agents) {
   ZQ_TRY(Cluster cluster, find_cluster(arguments));
   ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, flags));
   ZQ_RETURN_IF_ERROR(add_workloads(cluster, agents));

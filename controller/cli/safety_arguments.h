@@ -11,7 +11,7 @@ namespace zq {
 // Adds a flag for each limit. `flags` must outlive the command.
 void add_limit_options(CLI::App& command, ClusterLimits& flags);
 // Works like find_cluster(), add_limit_flags() and add_workloads().
-Result<Cluster> find_limited_cluster(const ClusterArguments& arguments, const ClusterLimits& flags,
+Result<Cluster> find_limited_cluster(const ClusterChoice& arguments, const ClusterLimits& flags,
                                      AgentUse agents = AgentUse::kNeeded);
 
 // The options of a command that injects one fault after another.

@@ -95,9 +95,11 @@ class SurviveCommand {
     ZQ_TRY(const auto variants, parse_variants(arguments_.variants.texts, clusters, arguments_.testbed));
     if (variants.empty()) return fail(ErrorCode::kInput, "cannot choose a cluster: --cluster is empty");
     for (const Variant& variant : variants) {
-      ClusterArguments chosen{
-          .cluster = variant.cluster, .name_space = arguments_.name_space, .group = arguments_.group};
-      ZQ_TRY(chosen.project, arguments_.project.parse(arguments_.urls));
+      ClusterChoice chosen{.cluster = variant.cluster,
+                           .name_space = arguments_.name_space,
+                           .group = arguments_.group,
+                           .urls = arguments_.urls};
+      ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
       ZQ_TRY(Cluster cluster, find_cluster(chosen));
       ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
       if (!arguments_.urls.empty()) {
@@ -208,7 +210,8 @@ class SurviveCommand {
     if (arguments_.spec.fault == SurviveSpec::kSlow || side.target->is_disposable() ||
         std::ranges::all_of(side.cluster.apps, &AppSpec::is_canary))
       return {};
-    ZQ_TRY(const Facts facts, gather_workload_facts(side.cluster, side.target->testbed(), interrupt_token()));
+    ZQ_TRY(const Facts facts,
+           gather_workload_facts(side.cluster, platforms_of(side.cluster), side.target->testbed(), interrupt_token()));
     predicted_ = predict_survival(side.cluster, facts, arguments_.spec.regions);
     return {};
   }

@@ -63,7 +63,7 @@ Result<int> take_down(const TestbedCommandArguments& arguments) {
   } else if (!arguments.name.empty()) {
     names = {arguments.name};
   } else {
-    ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
+    ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, /*is_urgent=*/true));
     names = {cluster.name};
   }
   const std::vector<std::string> known = testbed_names();

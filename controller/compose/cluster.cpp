@@ -251,8 +251,6 @@ void warn_of_gaps(Cluster& cluster, const std::vector<Container>& planned, const
 
 }  // namespace
 
-bool is_compose_file(std::string_view path) { return path.ends_with(".yaml") || path.ends_with(".yml"); }
-
 bool has_compose_table(const std::string& text) {
   const auto document = parse_toml(text, "");
   TomlReport report(text);
@@ -311,7 +309,6 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
   for (const Container& container : containers) {
     if (container.node.empty()) add_once(spec.unfiltered, container.service);
   }
-  cluster.has_file = !is_compose_file(path);
   if (!spec.is_attached) spec.shared = shared_with_copy(parse_json(spec.model));
   if (!spec.shared.empty()) {
     cluster.warnings.push_back(fmt::format(

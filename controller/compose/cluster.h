@@ -14,8 +14,6 @@ struct Options {
   std::vector<std::string> urls = {};             // their hosts are entry points, like those of the file's services
 };
 
-// Returns whether the path ends with ".yaml" or ".yml".
-[[nodiscard]] bool is_compose_file(std::string_view path);
 // Returns whether the text of a cluster file has a [compose] table.
 [[nodiscard]] bool has_compose_table(const std::string& text);
 

@@ -3,8 +3,7 @@
 #include <algorithm>
 
 #include "agent/base/text.h"
-#include "controller/campaign/cluster_target.h"
-#include "controller/compose/cluster.h"
+#include "controller/platforms/registry.h"
 #include "controller/survive/url_services.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/files.h"
@@ -24,28 +23,20 @@ Result<Cluster> cluster_to_repeat(const RunRecord& original, Cluster cluster) {
     return fail(ErrorCode::kInput, "cannot repeat run {} on cluster '{}': it ran on '{}'; pass that with --cluster",
                 original.id, cluster.name, original.cluster_name);
   }
-  if (cluster.compose() != nullptr && compose::has_compose_table(original.cluster_text)) {
-    ZQ_TRY(const Cluster stored, parse_cluster_offline(original.cluster_text, original.cluster_path));
-    ZQ_TRY(cluster, compose::arranged_like(stored, cluster));
-  }
+  for (const Platform* const platform : platforms_of(cluster))
+    ZQ_RETURN_IF_ERROR(platform->choose_like(original, cluster));
   for (const SetupPart& part : original.setup) {
-    if (part.kind != SetupKind::kOption) continue;
-    ZQ_RETURN_IF_ERROR(set_service_option(part.name, part.value, cluster.service_options));
-    std::vector<std::string> values;
-    for (const std::string_view value : split(part.value, ' ')) values.emplace_back(value);
-    if (part.name == kUrlOption) {
-      if (part.value.find(kRedacted) != std::string::npos) {
-        return fail(ErrorCode::kInput,
-                    "cannot repeat run {}: the key in its URL was not stored; write a [[service]], and run it again",
-                    original.id);
-      }
-      ZQ_TRY(cluster.services, services_for_urls(cluster, values));
-    }
-    for (SystemSpec& system : cluster.systems) {
-      if (part.name == kNamespaceOption && system.traits.pods) system.namespaces = values;
-      if (part.name == kGroupOption && system.traits.groups) system.groups = values;
-    }
+    if (part.kind == SetupKind::kOption)
+      ZQ_RETURN_IF_ERROR(set_service_option(part.name, part.value, cluster.service_options));
   }
+  const std::vector<std::string> urls = option_values(original.setup, kUrlOption);
+  if (std::ranges::any_of(urls, [](const std::string& url) { return url.find(kRedacted) != std::string::npos; })) {
+    return fail(ErrorCode::kInput,
+                "cannot repeat run {}: the key in its URL was not stored; write a [[service]], and run it again",
+                original.id);
+  }
+  if (urls.empty()) return cluster;
+  ZQ_TRY(cluster.services, services_for_urls(cluster, urls));
   return cluster;
 }
 
@@ -67,7 +58,7 @@ std::string options_to_repeat(const RunRecord& original, const std::string& clus
     const bool has_recipe = std::ranges::count(original.setup, SetupKind::kRecipe, &SetupPart::kind) > 0;
     return has_recipe ? options + " --testbed" : options;
   }
-  if (!cluster->has_file || compose::is_compose_file(original.cluster_path)) options += " --sparing";
+  if (!cluster->has_file) options += " --sparing";
   const nlohmann::json plan = parse_json(original.plan_json);
   const auto count = [&](const char* harm) { return json_list(plan, {"blast", harm}).size(); };
   if (count("zones_cut") > 1) options += fmt::format(" --max-zones-cut {}", count("zones_cut"));

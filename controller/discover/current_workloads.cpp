@@ -3,7 +3,6 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "controller/discover/group_apps.h"
 #include "controller/discover/kubernetes.h"
 #include "controller/discover/namespace_apps.h"
 #include "controller/inspect/query_once.h"
@@ -49,7 +48,6 @@ std::vector<NodeQuery> trial_requests(const Cluster& cluster) {
 
 std::vector<std::string> workload_namespaces(const Cluster& cluster) {
   const SystemSpec* const system = kubernetes::pod_system(cluster);
-  if (system == nullptr) return {};
   std::vector<std::string> names = system->namespaces;
   for (const AppSpec& app : cluster.apps) {
     if (!app.is_canary() && app.system == system->name) add_once(names, app.name_space);
@@ -60,7 +58,6 @@ std::vector<std::string> workload_namespaces(const Cluster& cluster) {
 }  // namespace
 
 Status add_current_workloads(Cluster& cluster, const Testbed* testbed) {
-  ZQ_RETURN_IF_ERROR(add_current_groups(cluster, testbed));
   if (workload_namespaces(cluster).empty()) return {};
   ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
   for (const std::string& name : workload_namespaces(cluster)) {

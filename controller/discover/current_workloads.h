@@ -1,12 +1,12 @@
-// Reads the workloads of a cluster from its scheduler. A command does that once, so all its runs judge the same ones.
+// Reads the workloads of a cluster from the Kubernetes API.
 #pragma once
 
 #include "controller/testbed/testbed.h"
 
 namespace zq {
 
-// Calls add_current_groups(), and applies kubernetes::add_namespace() to the system's `namespaces` and to those of the
-// user's own apps. `testbed` may be null. Fails like those functions and like kubernetes::Client.
+// Applies kubernetes::add_namespace() to the system's `namespaces` and to those of the
+// user's own apps. `testbed` may be null. Fails like that function and like kubernetes::Client.
 Status add_current_workloads(Cluster& cluster, const Testbed* testbed);
 
 // Fails with kInput if the Helm chart has no agents in the default namespace. The cluster must have a pod_system().

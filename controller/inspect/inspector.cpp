@@ -11,12 +11,10 @@
 #include "controller/check/ports.h"
 #include "controller/check/rules.h"
 #include "controller/fleet/session.h"
-#include "controller/kubernetes/client.h"
 #include "controller/plan/plan.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/causes/connections.h"
 #include "controller/run/signals/names.h"
-#include "controller/systems/kubernetes/cluster_facts.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -38,20 +36,10 @@ Status require_inspection_wanted(const std::stop_token& stop) {
   return fail(ErrorCode::kCancelled, "stopped; nothing was changed");
 }
 
-// Adds what the Kubernetes API reports, if the cluster has one. What cannot be listed is recorded in `facts`.
-Status add_api_facts(const Cluster& cluster, const Testbed* testbed, const std::stop_token& stop, Facts& facts) {
-  const SystemSpec* const system = kubernetes::pod_system(cluster);
-  if (system == nullptr) return {};
-  ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
-  Status usable;  // after one timeout, the other requests need not wait for theirs
-  const auto list = [&](const std::string& path) -> Result<nlohmann::json> {
-    if (usable) usable = require_inspection_wanted(stop);
-    ZQ_RETURN_IF_ERROR(usable);
-    auto items = client.list(path);
-    if (!items && items.error().code == ErrorCode::kUnavailable) usable = tl::unexpected(items.error());
-    return items;
-  };
-  kubernetes::add_cluster_facts(cluster, *system, list, facts);
+Status add_platform_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
+                          const std::stop_token& stop, Facts& facts) {
+  for (const Platform* const platform : platforms)
+    ZQ_RETURN_IF_ERROR(platform->add_facts(cluster, testbed, stop, facts));
   return require_inspection_wanted(stop);
 }
 
@@ -117,8 +105,9 @@ class PortTrials {
 
 class Inspector {
  public:
-  Inspector(const Cluster& cluster, const Testbed* testbed, const InspectOptions& options)
+  Inspector(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed, const InspectOptions& options)
       : cluster_(cluster),
+        platforms_(platforms),
         options_(options),
         testbed_(testbed),
         fleet_(cluster, agent_addresses(cluster, testbed), "check-" + cluster.name) {}
@@ -127,7 +116,7 @@ class Inspector {
     ZQ_TRY(hub_, make_read_only_hub(cluster_, testbed_));
     ZQ_RETURN_IF_ERROR(describe());
     if (facts_.unchecked.size() < cluster_.nodes.size()) ZQ_RETURN_IF_ERROR(query_agents());
-    ZQ_RETURN_IF_ERROR(add_api_facts(cluster_, testbed_, options_.stop, facts_));
+    ZQ_RETURN_IF_ERROR(add_platform_facts(cluster_, platforms_, testbed_, options_.stop, facts_));
     return std::move(facts_);
   }
 
@@ -137,7 +126,7 @@ class Inspector {
     std::vector<std::string> systems = hub_->not_ready();
     const auto is_absent = [&](NodeId id) { return facts_.unchecked.contains(id); };
     if (!hub_->systems().agents_login() || std::ranges::all_of(rules::master_nodes(cluster_), is_absent)) {
-      if (const SystemSpec* const system = kubernetes::pod_system(cluster_)) std::erase(systems, system->name);
+      if (cluster_.workload_traits().has_api) std::erase(systems, cluster_.workload_system()->name);
     }
     return systems;
   }
@@ -176,7 +165,7 @@ class Inspector {
                     node.reply.holder());
       }
     }
-    if (facts_.unchecked.size() == cluster_.nodes.size() && !rules::runs_pods(cluster_)) {
+    if (facts_.unchecked.size() == cluster_.nodes.size() && !cluster_.workload_traits().has_api) {
       return fail(ErrorCode::kUnavailable, "no agent of the cluster answers: {}", facts_.unchecked.begin()->second);
     }
     return {};
@@ -261,7 +250,7 @@ class Inspector {
   }
 
   Status sample_connections() {
-    facts_.connections = watch_connections(cluster_, fleet_, options_.connections, options_.stop);
+    facts_.connections = watch_connections(cluster_, platforms_, fleet_, options_.connections, options_.stop);
     facts_.connections.entries = service_entries(cluster_, fleet_, *hub_);
     return check_stop();
   }
@@ -383,6 +372,7 @@ class Inspector {
   }
 
   const Cluster& cluster_;
+  const Platforms& platforms_;
   const InspectOptions& options_;
   const Testbed* const testbed_;  // may be null
   std::unique_ptr<SignalHub> hub_;
@@ -412,15 +402,18 @@ Plan plan_without_faults(const Cluster& cluster) {
   return plan;
 }
 
-Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed, const InspectOptions& options) {
-  return Inspector(cluster, testbed, options).inspect();
+Result<Facts> gather_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
+                           const InspectOptions& options) {
+  return Inspector(cluster, platforms, testbed, options).inspect();
 }
 
-Result<Facts> gather_workload_facts(const Cluster& cluster, const Testbed* testbed, const std::stop_token& stop) {
-  if (!rules::runs_pods(cluster))
-    return gather_facts(cluster, testbed, {.paths = Nanos{0}, .connections = Nanos{0}, .ports = false, .stop = stop});
+Result<Facts> gather_workload_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
+                                    const std::stop_token& stop) {
+  if (!cluster.workload_traits().has_api)
+    return gather_facts(cluster, platforms, testbed,
+                        {.paths = Nanos{0}, .connections = Nanos{0}, .ports = false, .stop = stop});
   Facts facts;
-  ZQ_RETURN_IF_ERROR(add_api_facts(cluster, testbed, stop, facts));
+  ZQ_RETURN_IF_ERROR(add_platform_facts(cluster, platforms, testbed, stop, facts));
   return facts;
 }
 

@@ -9,6 +9,7 @@
 
 #include "agent/api/protocol.h"
 #include "controller/plan/plan.h"
+#include "controller/platforms/platform.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/facts.h"
 #include "controller/testbed/testbed.h"
@@ -29,10 +30,12 @@ struct InspectOptions {
 
 // Collects the facts that the agents and systems report. Unreachable nodes and systems are listed in the result. Fails
 // with kInput if an adapter rejects its settings, kRefused if a run holds a node, or kCancelled on `stop`.
-Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed, const InspectOptions& options);
+Result<Facts> gather_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
+                           const InspectOptions& options);
 
 // Like gather_facts(), but collects only the input of the table of workloads by zones. On Kubernetes it reads the API
 // and contacts no agent. `testbed` may be null.
-Result<Facts> gather_workload_facts(const Cluster& cluster, const Testbed* testbed, const std::stop_token& stop);
+Result<Facts> gather_workload_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
+                                    const std::stop_token& stop);
 
 }  // namespace zq

@@ -13,7 +13,6 @@
 #include "controller/run/services/service_progress.h"
 #include "controller/run/undeclared.h"
 #include "controller/systems/topology_labels.h"
-#include "controller/testbed/project.h"
 
 namespace zq {
 namespace {
@@ -155,6 +154,15 @@ Status require_same_roles(const RunContext& run) {
       {FindingCode::kRolesChanged, describe_role_change(wanted, found) + "; no fault was injected"});
 }
 
+Result<PlatformWatches> watch_platforms(const RunContext& run) {
+  PlatformWatches watches;
+  for (const Platform* const platform : run.platforms) {
+    ZQ_TRY(std::unique_ptr<PlatformWatch> watch, platform->watch(run));
+    if (watch) watches.push_back(std::move(watch));
+  }
+  return watches;
+}
+
 Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation& preparation, Nanos lead) {
   const PlannedPhase& phase = preparation.plan.phases.front();
   const Nanos length = phase.until - phase.from;
@@ -232,17 +240,13 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation));
   ZQ_RETURN_IF_ERROR(require_declared_services(run, preparation.plan, *watch.addresses()));
-  PodEvidence pods = begin_pod_evidence(run);
+  ZQ_TRY(PlatformWatches platforms, watch_platforms(run));
   FollowedLogs logs = follow_logs(run);
   NodeSet sampled = begin_sampling_connections(run);
-  ZQ_TRY(const auto containers, testbed::project_containers(run.cluster));
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
-  if (run.cluster.compose() != nullptr) {
-    run.log.merge(
-        compose::assess_containers(run.cluster, preparation.plan, testbed::running_containers(run.site, containers)));
-  }
+  for (const auto& platform : platforms) run.log.merge(platform->find_gaps(preparation.plan));
   baseline.flow_seed = flow_seed;
-  baseline.pods = std::move(pods);
+  baseline.platforms = std::move(platforms);
   baseline.logs = std::move(logs);
   baseline.sampled = std::move(sampled);
   ZQ_RETURN_IF_ERROR(require_baseline_objectives(run, watch, preparation, baseline.from));

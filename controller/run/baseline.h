@@ -2,7 +2,6 @@
 #pragma once
 
 #include "controller/run/causes/log_collection.h"
-#include "controller/run/causes/pod_evidence.h"
 #include "controller/run/preparation.h"
 #include "controller/run/watch.h"
 
@@ -15,7 +14,7 @@ struct Baseline {
   std::uint32_t flow_seed = 0;  // random seed that selects the connections a fault drops
   FollowedLogs logs = {};
   NodeSet sampled = {};  // the nodes whose agents sample their connections
-  PodEvidence pods = {};
+  PlatformWatches platforms = {};
 };
 
 // Arms the nodes, measures the paths and looks up the leaders again. If it fails, no fault has been injected.

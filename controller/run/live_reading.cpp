@@ -226,17 +226,8 @@ void read_settings(const RunContext& run, LiveReading& reading) {
 }  // namespace
 
 Status read_placement(const RunContext& run, LiveReading& reading) {
-  const SystemSpec* const system = kubernetes::pod_system(run.cluster);
-  if (system == nullptr) {
-    reading.pods.placement = run.hub.systems().placement();
-    return {};
-  }
-  ZQ_TRY(const auto client, kubernetes::Client::connect(run.cluster, &run.site));
-  ZQ_TRY(PodPlacement placement,
-         kubernetes::read_pod_placement(run.cluster, std::bind_front(&kubernetes::Client::for_each, &client)));
-  placement.detection_is_assumed =
-      !assumptions_by_variable(reading.settings)[system->name + ".unreachable_min"].empty();
-  reading.pods.placement = std::move(placement);
+  reading.pods.placement = run.hub.systems().placement();
+  for (const Platform* const platform : run.platforms) ZQ_RETURN_IF_ERROR(platform->read_placement(run, reading));
   return {};
 }
 
@@ -281,8 +272,8 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   return reading;
 }
 
-Result<LiveReading> read_live(const Experiment& experiment, const Cluster& configured, Testbed* testbed,
-                              RunListener& listener, const std::stop_token& stop) {
+Result<LiveReading> read_live(const Experiment& experiment, const Cluster& configured, const Platforms& platforms,
+                              Testbed* testbed, RunListener& listener, const std::stop_token& stop) {
   ZQ_TRY(const Cluster cluster, kubernetes::with_member_pods(configured, testbed, stop));
   const RunOptions options;
   Recorder recorder;
@@ -290,7 +281,7 @@ Result<LiveReading> read_live(const Experiment& experiment, const Cluster& confi
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), "plan-" + cluster.name);
   ZQ_TRY(hub, make_read_only_hub(cluster, testbed));
   Site real;
-  const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real};
+  const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real, platforms};
   RunLog log(world.clock, recorder, listener, cluster);
   RunRecords records(recorder, {});
   const RunContext run{world, experiment, cluster, options, stop, listener, recorder, *hub, log, records};

@@ -45,12 +45,12 @@ struct LiveReading {
 // the cluster file, or kInput if no system provides a bound that the experiment uses.
 Result<LiveReading> read_live(const RunContext& run, Watch& watch);
 
-// Sets or renews PodReading::placement, if the cluster has pods. Needs `settings`. Fails like kubernetes::Client.
+// Sets or renews PodReading::placement, if the cluster has pods. Needs `settings`. Fails if they cannot be listed.
 Status read_placement(const RunContext& run, LiveReading& reading);
 
 // Reads the cluster outside a run: arms no node, stores nothing and starts no client. It holds the agents meanwhile,
 // so it fails while a run is in progress.
-Result<LiveReading> read_live(const Experiment& experiment, const Cluster& configured, Testbed* testbed,
-                              RunListener& listener, const std::stop_token& stop);
+Result<LiveReading> read_live(const Experiment& experiment, const Cluster& configured, const Platforms& platforms,
+                              Testbed* testbed, RunListener& listener, const std::stop_token& stop);
 
 }  // namespace zq

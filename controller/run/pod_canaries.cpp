@@ -6,6 +6,28 @@
 #include "experiments/format/refusal.h"
 
 namespace zq {
+namespace {
+
+class PodCanaries final : public Deployment {
+ public:
+  PodCanaries(kubernetes::RunObjects claimed, RunListener& listener)
+      : claimed_(std::move(claimed)), listener_(listener) {}
+  PodCanaries(const PodCanaries&) = delete;
+  ~PodCanaries() override {
+    if (const Status removed = claimed_.remove(); !removed) {
+      listener_.trouble(
+          fmt::format("cannot remove the canaries: {}; run `zonequake canary remove`", removed.error().message));
+    }
+  }
+
+  Status deploy() { return claimed_.deploy(); }
+
+ private:
+  kubernetes::RunObjects claimed_;
+  RunListener& listener_;
+};
+
+}  // namespace
 
 Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const Testbed* testbed,
                                                   const std::stop_token& stop) {
@@ -19,19 +41,14 @@ Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const 
   return kubernetes::RunObjects(std::move(client), cluster, stop);
 }
 
-Status PodCanaries::deploy(const Cluster& cluster, const Testbed* testbed, const std::stop_token& stop) {
-  if (kubernetes::pod_system(cluster) == nullptr) return {};
+Result<std::unique_ptr<Deployment>> deploy_pod_canaries(const Cluster& cluster, const Testbed* testbed,
+                                                        RunListener& listener, const std::stop_token& stop) {
   ZQ_TRY(kubernetes::RunObjects objects, unused_run_objects(cluster, testbed, stop));
   ZQ_RETURN_IF_ERROR(objects.claim());
-  if (std::ranges::any_of(cluster.apps, &AppSpec::is_canary)) listener_.step("deploying the canaries");
-  return claimed_.emplace(std::move(objects)).deploy();
-}
-
-PodCanaries::~PodCanaries() {
-  if (const Status removed = claimed_ ? claimed_->remove() : Status(); !removed) {
-    listener_.trouble(
-        fmt::format("cannot remove the canaries: {}; run `zonequake canary remove`", removed.error().message));
-  }
+  if (std::ranges::any_of(cluster.apps, &AppSpec::is_canary)) listener.step("deploying the canaries");
+  auto canaries = std::make_unique<PodCanaries>(std::move(objects), listener);
+  ZQ_RETURN_IF_ERROR(canaries->deploy());
+  return std::unique_ptr<Deployment>(std::move(canaries));
 }
 
 }  // namespace zq

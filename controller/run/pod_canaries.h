@@ -1,7 +1,6 @@
 // Keeps the canaries of a Kubernetes cluster deployed for one run.
 #pragma once
 
-#include <optional>
 #include <stop_token>
 
 #include "controller/kubernetes/run_objects.h"
@@ -14,19 +13,8 @@ namespace zq {
 Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const Testbed* testbed,
                                                   const std::stop_token& stop);
 
-class PodCanaries {
- public:
-  explicit PodCanaries(RunListener& listener) : listener_(listener) {}
-  PodCanaries(const PodCanaries&) = delete;
-  // Removes whatever deploy() has created. Tells the listener if that fails.
-  ~PodCanaries();
-
-  // Does nothing if no system of the cluster runs pods. The cluster must outlive this object.
-  Status deploy(const Cluster& cluster, const Testbed* testbed, const std::stop_token& stop);
-
- private:
-  RunListener& listener_;
-  std::optional<kubernetes::RunObjects> claimed_;
-};
+// Works like Platform::deploy(). The result tells the listener if it cannot remove the canaries.
+Result<std::unique_ptr<Deployment>> deploy_pod_canaries(const Cluster& cluster, const Testbed* testbed,
+                                                        RunListener& listener, const std::stop_token& stop);
 
 }  // namespace zq

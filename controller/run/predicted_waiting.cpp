@@ -5,10 +5,8 @@
 #include <algorithm>
 
 #include "controller/check/placement_model.h"
-#include "controller/kubernetes/client.h"
 #include "controller/plan/evaluate.h"
 #include "controller/systems/kubernetes/canary.h"
-#include "controller/systems/kubernetes/cluster_facts.h"
 
 namespace zq {
 namespace {
@@ -30,11 +28,8 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
   if (!uses_predicted_waiting(run.experiment)) return {};
   Facts facts;
   run.hub.systems().add_facts(facts);
-  if (const SystemSpec* const system = kubernetes::pod_system(run.cluster)) {
-    ZQ_TRY(const auto client, kubernetes::Client::connect(run.cluster, &run.site));
-    kubernetes::add_cluster_facts(
-        run.cluster, *system, [&](const std::string& path) { return client.list(path); }, facts);
-  }
+  for (const Platform* const platform : run.platforms)
+    ZQ_RETURN_IF_ERROR(platform->add_facts(run.cluster, &run.site, run.stop, facts));
   for (const AppSpec& app : run.cluster.apps) {
     const auto is_read = [&](const AppFacts& candidate) { return is_app(candidate.id, app) && !candidate.incomplete; };
     const auto found = std::ranges::find_if(facts.apps, is_read);

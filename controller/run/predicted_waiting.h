@@ -7,7 +7,7 @@ namespace zq {
 
 // Sets the variable `predicted_waiting`, if an expectation uses it, to the number of instances that will find no
 // capacity once the partitioned zones are lost. Fails with kUnavailable if the scheduler's facts are incomplete, or
-// like kubernetes::Client.
+// like Platform::add_facts().
 Status predict_waiting(const RunContext& run, const Plan& plan);
 
 }  // namespace zq

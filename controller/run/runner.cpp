@@ -15,7 +15,6 @@
 #include "controller/run/causes/instance_evidence.h"
 #include "controller/run/judging.h"
 #include "controller/run/notices/fault_notices.h"
-#include "controller/run/pod_canaries.h"
 #include "controller/run/probe_rate.h"
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
@@ -114,7 +113,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     NodeSet sampled = injected->before.sampled;
     std::erase_if(sampled, [&](NodeId node) { return watch.has_lost(run.cluster.nodes[node].name); });
     record_connections(run, preparation->plan, sampled, preparation->inventories);
-    record_instances(run, preparation->plan, injected->before.pods, injected->at, healed.at);
+    record_instances(run, preparation->plan, injected->before.platforms, injected->at, healed.at);
   }
   return {.has_signals = fault.has_value(), .early = std::move(early)};
 }
@@ -265,15 +264,18 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   return conclude(run, conducted, store);
 }
 
-Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& configured, Testbed* testbed,
-                                  Store& store, const RunOptions& options, RunListener& listener,
+Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& configured, const Platforms& platforms,
+                                  Testbed* testbed, Store& store, const RunOptions& options, RunListener& listener,
                                   const std::stop_token& stop) {
   ZQ_TRY(const Cluster cluster, kubernetes::with_member_pods(configured, testbed, stop));
-  PodCanaries canaries(listener);
-  ZQ_RETURN_IF_ERROR(canaries.deploy(cluster, testbed, stop));
+  std::vector<std::unique_ptr<Deployment>> deployed;
+  for (const Platform* const platform : platforms) {
+    ZQ_TRY(std::unique_ptr<Deployment> deployment, platform->deploy(cluster, testbed, listener, stop));
+    deployed.push_back(std::move(deployment));
+  }
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), cluster.name);
   Site real;
-  const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real};
+  const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real, platforms};
   return run_experiment(experiment, cluster, world, store, options, listener, stop);
 }
 

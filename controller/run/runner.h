@@ -15,6 +15,7 @@
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "controller/plan/plan.h"
+#include "controller/platforms/platform.h"
 #include "controller/run/clock.h"
 #include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
@@ -33,6 +34,7 @@ struct RunWorld {
   Clock& clock;
   Fleet& fleet;  // the connections to the agents; must be unused; the run closes them
   Site& site;
+  Platforms platforms = {};  // those of the cluster
 };
 
 inline constexpr double kProbeRate = 50;  // the default for short faults and for measurements
@@ -117,8 +119,8 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
                                   Store& store, const RunOptions& options, RunListener& listener,
                                   const std::stop_token& stop);
 // Runs an experiment on the real cluster. `testbed` may be null if the cluster file has the agents' addresses.
-Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& configured, Testbed* testbed,
-                                  Store& store, const RunOptions& options, RunListener& listener,
+Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& configured, const Platforms& platforms,
+                                  Testbed* testbed, Store& store, const RunOptions& options, RunListener& listener,
                                   const std::stop_token& stop);
 
 }  // namespace zq

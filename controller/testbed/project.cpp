@@ -184,7 +184,6 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
 }
 
 Result<std::vector<compose::Container>> project_containers(const Cluster& cluster) {
-  if (cluster.compose() == nullptr) return {};
   return compose::read_containers({cluster.compose()->engine}, project_name(cluster));
 }
 
@@ -301,12 +300,6 @@ Status ProjectControl::prepare_run() {
     }
   }
   return queued_.valid() ? queued_.get() : Status();
-}
-
-Result<Cluster> locate_containers(const Cluster& cluster) {
-  if (cluster.compose() == nullptr) return cluster;
-  ZQ_TRY(const auto containers, project_containers(cluster));
-  return compose::with_addresses(cluster, containers);
 }
 
 }  // namespace zq::testbed

@@ -22,10 +22,7 @@ Result<State> plan_project(const Cluster& cluster);
 // their resolver files, and adds the containers to `state`.
 Status enter_project(const Cluster& cluster, State& state, const std::stop_token& stop);
 
-// Works like compose::with_addresses() for a cluster whose testbed is up. Returns any but a project unchanged.
-Result<Cluster> locate_containers(const Cluster& cluster);
-
-// Asks Docker for the containers of the cluster's Compose project. Other clusters have none.
+// Asks Docker for the containers of the cluster's Compose project.
 Result<std::vector<compose::Container>> project_containers(const Cluster& cluster);
 // Returns the containers that have a process now, with their mounts from `inspected`. It does not wait for Docker.
 [[nodiscard]] std::vector<compose::RunningContainer> running_containers(

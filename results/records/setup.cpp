@@ -19,6 +19,15 @@ std::string SetupPart::describe() const {
   return is_setting ? fmt::format("{}={}", name, value) : fmt::format("{} {:.8}", name, value);
 }
 
+std::vector<std::string> option_values(const RunSetup& setup, std::string_view name) {
+  std::vector<std::string> values;
+  for (const SetupPart& part : setup) {
+    if (part.kind != SetupKind::kOption || part.name != name) continue;
+    for (const std::string_view value : split(part.value, ' ')) values.emplace_back(value);
+  }
+  return values;
+}
+
 std::string digest_of(std::string_view content) { return fmt::format("{:016x}", short_hash(content)); }
 
 std::string setup_hash(const RunSetup& setup) {

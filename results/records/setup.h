@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace zq {
 
@@ -38,6 +39,9 @@ struct SetupPart {
   [[nodiscard]] std::string describe() const;
 };
 using RunSetup = std::set<SetupPart>;
+
+// Returns the words of an option's value, or none if the setup lacks the option.
+[[nodiscard]] std::vector<std::string> option_values(const RunSetup& setup, std::string_view name);
 
 // Returns the first 16 hexadecimal digits of the SHA-256, as `sha256sum` prints it.
 [[nodiscard]] std::string digest_of(std::string_view content);

@@ -18,7 +18,6 @@
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/terminal.h"
 #include "controller/cli/testbed_arguments.h"
-#include "controller/discover/current_nodes.h"
 #include "controller/fleet/session.h"
 #include "controller/gameday/lock.h"
 #include "controller/gameday/notice.h"
@@ -74,7 +73,7 @@ ClusterUse query_cluster_use(const Cluster& cluster, const Testbed* testbed) {
 ClusterUse current_use(const ClusterTarget& target, const Store& store, const PrintLine& print) {
   const Testbed* const testbed = target.testbed();
   if (target.is_disposable() && testbed == nullptr) return {};
-  const Cluster cluster = refresh_nodes(target.cluster()).value_or(target.cluster());
+  const Cluster cluster = with_updated_nodes(target.cluster()).value_or(target.cluster());
   ClusterUse use = query_cluster_use(cluster, testbed);
   if (!use.holder.empty() && end_abandoned(store, cluster, testbed, print)) use = query_cluster_use(cluster, testbed);
   // Another campaign keeps a testbed reserved between its runs.

@@ -66,7 +66,7 @@ Status put_into_history(const GameDay& day, const std::string& path, const std::
   record.text = day.text;
   record.title = day.title;
   record.timezone = day.timezone;
-  const auto cluster = find_cluster(seen_from(day, day.cluster), HostNames::kLeaveOpen);
+  const auto cluster = find_cluster(seen_from(day, day.cluster), /*is_urgent=*/true);
   record.cluster_name = cluster ? cluster->name : std::filesystem::path(day.cluster).stem().string();
   record.end = GameDayEnd::kBlocked;
   record.reason = why;

@@ -288,7 +288,7 @@ Result<std::unique_ptr<Testbed>> testbed_to_halt(const Cluster& cluster) {
 }
 
 Result<int> halt_or_lift(const HaltArguments& arguments) {
-  ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
+  ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, /*is_urgent=*/true));
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, testbed_to_halt(cluster));
   if (arguments.lift) return lift_halt(arguments, with_listed_nodes(cluster, {}), testbed.get());
   return halt(arguments, cluster, testbed.get());

@@ -1,18 +1,15 @@
 #include "controller/run/causes/connections.h"
 
-#include <ifaddrs.h>
 #include <netinet/in.h>
 
 #include <algorithm>
 #include <map>
-#include <memory>
 
 #include "agent/api/protocol.h"
 #include "agent/base/list.h"
 #include "agent/base/prefix_map.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "controller/compose/containers.h"
 #include "controller/compose/gaps.h"
 #include "controller/run/services/service_clients.h"
 
@@ -115,38 +112,6 @@ ListenerRecord listener_record(const ConnectionSample& sample, const zonequake::
   return record;
 }
 
-std::set<std::string> ipv4_addresses_of_host() {
-  std::set<std::string> addresses;
-  ifaddrs* first = nullptr;
-  if (::getifaddrs(&first) != 0) return addresses;
-  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(first, ::freeifaddrs);
-  for (const ifaddrs* entry = first; entry != nullptr; entry = entry->ifa_next) {
-    if (entry->ifa_addr == nullptr || entry->ifa_addr->sa_family != AF_INET) continue;
-    const auto* const address = reinterpret_cast<const sockaddr_in*>(entry->ifa_addr);
-    addresses.insert(IpAddress::from_v4(ntohl(address->sin_addr.s_addr)).to_string());
-  }
-  return addresses;
-}
-
-// The host translates the ports that a Compose project publishes, where no agent sees it.
-void follow_published_ports(const Cluster& cluster, std::vector<ConnectionGroup>& groups) {
-  const std::set<std::string> of_host = ipv4_addresses_of_host();
-  for (const compose::Container& container : compose::planned_containers(parse_json(cluster.compose()->model))) {
-    const Node* const node = cluster.find_node(container.node);
-    if (node == nullptr || node->addresses.empty()) continue;
-    for (ConnectionGroup& group : groups) {
-      if (group.inbound || !group.peer_node.empty() || !of_host.contains(group.address)) continue;
-      const auto target = container.published.find(std::to_string(group.port));
-      if (target == container.published.end()) continue;
-      group.dialed_address = group.address;
-      group.dialed_port = group.port;
-      group.address = node->addresses.front().address().to_string();
-      group.port = parse_port(target->second).value_or(group.port);
-      group.peer_node = node->name;
-    }
-  }
-}
-
 // Returns the port to which a service's clients connect, or 0 if they run a command.
 std::uint16_t entry_port(const Cluster& cluster, const ServiceSpec& service) {
   const zonequake::Query query = ServiceClients(cluster, service, nullptr).queries().front().query;
@@ -156,8 +121,12 @@ std::uint16_t entry_port(const Cluster& cluster, const ServiceSpec& service) {
 // Calls the agents, and converts their replies to records.
 class ConnectionCollector {
  public:
-  ConnectionCollector(const Cluster& cluster, Fleet& fleet, const Inventories& before = {})
-      : cluster_(cluster), fleet_(fleet), health_(fleet.streams().health()), holders_(cluster, health_, before) {}
+  ConnectionCollector(const Cluster& cluster, const Platforms& platforms, Fleet& fleet, const Inventories& before = {})
+      : cluster_(cluster),
+        platforms_(platforms),
+        fleet_(fleet),
+        health_(fleet.streams().health()),
+        holders_(cluster, health_, before) {}
 
   [[nodiscard]] RecordedConnections call(ConnectionsRequest::Step step, const NodeSet& nodes,
                                          const std::stop_token& stop, Nanos length = {}) const {
@@ -173,7 +142,7 @@ class ConnectionCollector {
       if (!replies[node]) continue;
       for (const zonequake::NodeConnections& sample : replies[node]->samples()) add_sample(node, sample, records);
     }
-    if (cluster_.compose() != nullptr) follow_published_ports(cluster_, records.groups);
+    for (const Platform* const platform : platforms_) platform->complete_connections(cluster_, records);
     return records;
   }
 
@@ -201,22 +170,15 @@ class ConnectionCollector {
                             .interval_ns = reported.interval_ns(),
                             .omitted = reported.omitted()};
     for (const std::string& text : reported.missing()) sample.missing.push_back(to_plain_text(text));
-    // The node's role is its Compose service. Sidecars are told apart by their programs.
-    const auto named = [&](auto record) {
-      const std::vector<std::string>& roles = cluster_.nodes[node].roles;
-      if (cluster_.compose() != nullptr && record.owner.starts_with(kContainerOwner))
-        record.owner = roles.size() == 1 ? roles.front() : record.program;
-      return record;
-    };
     for (const auto& group : reported.groups()) {
-      if (group.address() != kDockerResolver) records.groups.push_back(named(group_record(sample, group, holders_)));
+      if (group.address() != kDockerResolver) records.groups.push_back(group_record(sample, group, holders_));
     }
-    for (const auto& listener : reported.listeners())
-      records.listeners.push_back(named(listener_record(sample, listener)));
+    for (const auto& listener : reported.listeners()) records.listeners.push_back(listener_record(sample, listener));
     records.samples.push_back(std::move(sample));
   }
 
   const Cluster& cluster_;
+  const Platforms platforms_;
   Fleet& fleet_;
   const std::vector<AgentHealth> health_;
   const AddressHolders holders_;
@@ -263,7 +225,7 @@ NodeSet begin_sampling_connections(const RunContext& run) {
   if (run.cluster.services.empty() && run.cluster.signals.empty() && !run.cluster.has_own_apps() &&
       !run.options.samples_connections)
     return {};
-  const ConnectionCollector collector(run.cluster, run.fleet);
+  const ConnectionCollector collector(run.cluster, run.platforms, run.fleet);
   const NodeSet begun = run.cluster.nodes.size() > kMostSampledNodes ? begin_along_requests(run, collector) : NodeSet();
   NodeSet all = fill_sampled_nodes(run.cluster, begun);
   NodeSet others = all;
@@ -274,20 +236,21 @@ NodeSet begin_sampling_connections(const RunContext& run) {
 
 void record_connections(const RunContext& run, const Plan& plan, const NodeSet& nodes, const Inventories& before) {
   if (nodes.empty()) return;
-  const ConnectionCollector collector(run.cluster, run.fleet, before);
+  const ConnectionCollector collector(run.cluster, run.platforms, run.fleet, before);
   RecordedConnections records = collector.call(ConnectionsRequest::END, nodes, run.stop);
   run.log.merge(compose::assess_outside_peers(run.cluster, plan, records.groups));
   records.entries = collector.entries(run.hub);
   run.recorder.add_connections(std::move(records));
 }
 
-RecordedConnections watch_connections(const Cluster& cluster, Fleet& fleet, Nanos length, const std::stop_token& stop) {
-  const ConnectionCollector collector(cluster, fleet);
+RecordedConnections watch_connections(const Cluster& cluster, const Platforms& platforms, Fleet& fleet, Nanos length,
+                                      const std::stop_token& stop) {
+  const ConnectionCollector collector(cluster, platforms, fleet);
   return collector.call(ConnectionsRequest::WATCH, fill_sampled_nodes(cluster, {}), stop, length);
 }
 
 std::vector<ServiceEntry> service_entries(const Cluster& cluster, Fleet& fleet, const SignalHub& hub) {
-  return ConnectionCollector(cluster, fleet).entries(hub);
+  return ConnectionCollector(cluster, {}, fleet).entries(hub);
 }
 
 }  // namespace zq

@@ -25,8 +25,8 @@ void record_connections(const RunContext& run, const Plan& plan, const NodeSet& 
 
 // Returns two samples of each node, without entries. Blocks for the `length` between them, which is at most 30 s. The
 // agents need not be armed. Without heartbeats, the times are the nodes' own, and other nodes' containers are outside.
-[[nodiscard]] RecordedConnections watch_connections(const Cluster& cluster, Fleet& fleet, Nanos length,
-                                                    const std::stop_token& stop);
+[[nodiscard]] RecordedConnections watch_connections(const Cluster& cluster, const Platforms& platforms, Fleet& fleet,
+                                                    Nanos length, const std::stop_token& stop);
 // Returns the addresses to which the clients of the services connect. A service with a command has none.
 [[nodiscard]] std::vector<ServiceEntry> service_entries(const Cluster& cluster, Fleet& fleet, const SignalHub& hub);
 

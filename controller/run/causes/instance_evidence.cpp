@@ -6,14 +6,15 @@
 
 namespace zq {
 
-void record_instances(const RunContext& run, const Plan& plan, const PodEvidence& pods, MonoTime fault_at,
+void record_instances(const RunContext& run, const Plan& plan, const PlatformWatches& platforms, MonoTime fault_at,
                       MonoTime healed_at) {
   FaultTimes times{.start = fault_at, .end = run.clock.now()};
   for (const PlannedFault& fault : plan.faults) {
     const Nanos until = std::min<Nanos>(fault.window.until, healed_at - fault_at);
     times.losses.push_back({fault_at + fault.window.from, fault_at + until, fault.taken});
   }
-  RecordedInstances records = end_pod_evidence(run, pods, fault_at);
+  RecordedInstances records;
+  for (const auto& platform : platforms) platform->add_instances(fault_at, records);
   const std::size_t redacted = records.events.size();
   run.hub.systems().add_instances(times, records);
   for (InstanceEvent& event : std::span(records.events).subspan(redacted)) {

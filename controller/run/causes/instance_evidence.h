@@ -2,12 +2,12 @@
 #pragma once
 
 #include "controller/plan/plan.h"
-#include "controller/run/causes/pod_evidence.h"
+#include "controller/run/context.h"
 
 namespace zq {
 
 // Call it after disarming. The faults of `plan` began at `fault_at`, and none was in force after `healed_at`.
-void record_instances(const RunContext& run, const Plan& plan, const PodEvidence& pods, MonoTime fault_at,
+void record_instances(const RunContext& run, const Plan& plan, const PlatformWatches& platforms, MonoTime fault_at,
                       MonoTime healed_at);
 
 }  // namespace zq

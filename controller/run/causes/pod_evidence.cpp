@@ -1,6 +1,7 @@
 #include "controller/run/causes/pod_evidence.h"
 
 #include <algorithm>
+#include <future>
 #include <set>
 
 #include "controller/kubernetes/client.h"
@@ -10,12 +11,6 @@
 
 namespace zq {
 
-struct PodsInBaseline {
-  kubernetes::Client client;
-  std::vector<std::string> scopes;  // the paths below which the objects are listed
-  PodHistory history;
-};
-
 namespace {
 
 constexpr Nanos kPodEvidenceTimeout = std::chrono::seconds(5);  // of each request
@@ -24,6 +19,12 @@ constexpr Nanos kTimeForPodLogs = std::chrono::seconds(10);
 constexpr double kMostPodsOfCluster = 2000;
 constexpr std::size_t kMostPodLogs = 200;
 constexpr std::size_t kPodLogBytesRead = std::size_t{2} << 20, kPodLogBytesKept = std::size_t{32} << 10;
+
+struct PodsInBaseline {
+  kubernetes::Client client;
+  std::vector<std::string> scopes;  // the paths below which the objects are listed
+  PodHistory history;
+};
 
 std::set<std::string> scopes_of_own_apps(const Cluster& cluster) {
   std::set<std::string> scopes;
@@ -117,10 +118,31 @@ void finish_pod_evidence(const RunContext& run, PodsInBaseline& pods, MonoTime f
   read_pod_logs(run, pods, fault_at, logs);
 }
 
+class PodWatch final : public PlatformWatch {
+ public:
+  using Listed = std::shared_future<Result<std::shared_ptr<PodsInBaseline>>>;
+  PodWatch(const RunContext& run, Listed listed) : run_(run), listed_(std::move(listed)) {}
+
+  void add_instances(MonoTime fault_at, RecordedInstances& records) const override {
+    if (run_.stop.stop_requested()) return;
+    RecordedLogs logs;
+    if (const auto& pods = listed_.get()) {
+      finish_pod_evidence(run_, **pods, fault_at, logs);
+      records = (*pods)->history.records();
+    } else {
+      note_unread_evidence("the pods, to name them in causes", pods.error(), logs);
+    }
+    run_.recorder.add_logs(std::move(logs));
+  }
+
+ private:
+  const RunContext& run_;
+  Listed listed_;
+};
+
 }  // namespace
 
-PodEvidence begin_pod_evidence(const RunContext& run) {
-  if (kubernetes::pod_system(run.cluster) == nullptr) return {};
+std::unique_ptr<PlatformWatch> watch_pods(const RunContext& run) {
   if (run.cluster.services.empty() && scopes_of_own_apps(run.cluster).empty()) return {};
   const MonoTime epoch = mono_from_ns(run.records.run().started_mono_ns - run.records.run().started_wall_ns);
   const auto list = [&run, epoch, since = run.clock.now()]() -> Result<std::shared_ptr<PodsInBaseline>> {
@@ -131,21 +153,7 @@ PodEvidence begin_pod_evidence(const RunContext& run) {
     (void)list_pod_warnings(client, run.cluster, before);  // without them, only the counts are too high
     return std::make_shared<PodsInBaseline>(PodsInBaseline{client, scopes, {run.cluster, before, since, epoch}});
   };
-  return std::async(std::launch::async, [list] { return catch_exceptions(list); }).share();
-}
-
-RecordedInstances end_pod_evidence(const RunContext& run, const PodEvidence& evidence, MonoTime fault_at) {
-  if (!evidence.valid() || run.stop.stop_requested()) return {};
-  RecordedLogs logs;
-  RecordedInstances instances;
-  if (const auto& pods = evidence.get()) {
-    finish_pod_evidence(run, **pods, fault_at, logs);
-    instances = (*pods)->history.records();
-  } else {
-    note_unread_evidence("the pods, to name them in causes", pods.error(), logs);
-  }
-  run.recorder.add_logs(std::move(logs));
-  return instances;
+  return std::make_unique<PodWatch>(run, std::async(std::launch::async, [list] { return catch_exceptions(list); }));
 }
 
 }  // namespace zq

@@ -29,6 +29,10 @@ inline constexpr const char* kNoAgent = "none";
 inline constexpr const char* kDefaultKubeconfig = "default";
 // Begins the name, and the Cluster::path, of a context of kubectl that is used without a cluster file.
 inline constexpr std::string_view kContextPrefix = "context:";
+// Returns whether a Cluster::path is that of a Compose file, which is likewise used without a cluster file.
+[[nodiscard]] inline bool is_compose_file(std::string_view path) {
+  return path.ends_with(".yaml") || path.ends_with(".yml");
+}
 // The default Kubernetes namespace of zonequake's Helm release and canaries.
 inline constexpr const char* kOwnNamespace = "zonequake";
 

@@ -447,7 +447,7 @@ Result<Cluster> parse_cluster(std::string text, const std::string& path, const K
                               const LookUpNames& look_up) {
   Cluster cluster;
   cluster.path = path;
-  cluster.has_file = !path.starts_with(kContextPrefix);
+  cluster.has_file = !path.starts_with(kContextPrefix) && !is_compose_file(path);
   cluster.text = std::move(text);
   ZQ_TRY(const TomlValue document, parse_toml(cluster.text, path));
   TomlReport report(cluster.text);

@@ -1,0 +1,123 @@
+#include "controller/platforms/compose/platform.h"
+
+#include <ifaddrs.h>
+#include <netinet/in.h>
+#include <unistd.h>
+
+#include "agent/base/url.h"
+#include "controller/compose/cluster.h"
+#include "controller/compose/gaps.h"
+#include "controller/run/context.h"
+#include "controller/systems/files.h"
+#include "controller/testbed/project.h"
+
+namespace zq::compose {
+namespace {
+
+std::set<std::string> ipv4_addresses_of_host() {
+  std::set<std::string> addresses;
+  ifaddrs* first = nullptr;
+  if (::getifaddrs(&first) != 0) return addresses;
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(first, ::freeifaddrs);
+  for (const ifaddrs* entry = first; entry != nullptr; entry = entry->ifa_next) {
+    if (entry->ifa_addr == nullptr || entry->ifa_addr->sa_family != AF_INET) continue;
+    const auto* const address = reinterpret_cast<const sockaddr_in*>(entry->ifa_addr);
+    addresses.insert(IpAddress::from_v4(ntohl(address->sin_addr.s_addr)).to_string());
+  }
+  return addresses;
+}
+
+// The host translates the ports that a Compose project publishes, where no agent sees it.
+void follow_published_ports(const Cluster& cluster, std::vector<ConnectionGroup>& groups) {
+  const std::set<std::string> of_host = ipv4_addresses_of_host();
+  for (const Container& container : planned_containers(parse_json(cluster.compose()->model))) {
+    const Node* const node = cluster.find_node(container.node);
+    if (node == nullptr || node->addresses.empty()) continue;
+    for (ConnectionGroup& group : groups) {
+      if (group.inbound || !group.peer_node.empty() || !of_host.contains(group.address)) continue;
+      const auto target = container.published.find(std::to_string(group.port));
+      if (target == container.published.end()) continue;
+      group.dialed_address = group.address;
+      group.dialed_port = group.port;
+      group.address = node->addresses.front().address().to_string();
+      group.port = parse_port(target->second).value_or(group.port);
+      group.peer_node = node->name;
+    }
+  }
+}
+
+// The role of a node is its Compose service. Sidecars are told apart by their programs.
+void name_owners_by_service(const Cluster& cluster, auto& records) {
+  for (auto& record : records) {
+    const std::vector<std::string>& roles = cluster.find_node(record.node)->roles;
+    if (record.owner.starts_with(kContainerOwner)) record.owner = roles.size() == 1 ? roles.front() : record.program;
+  }
+}
+
+class ContainerWatch final : public PlatformWatch {
+ public:
+  ContainerWatch(const RunContext& run, std::vector<Container> inspected)
+      : run_(run), inspected_(std::move(inspected)) {}
+
+  [[nodiscard]] Findings find_gaps(const Plan& plan) const override {
+    return assess_containers(run_.cluster, plan, testbed::running_containers(run_.site, inspected_));
+  }
+
+ private:
+  const RunContext& run_;
+  std::vector<Container> inspected_;
+};
+
+class ComposePlatform final : public Platform {
+ public:
+  Result<std::optional<Cluster>> read(const ClusterChoice& choice, const std::string& text) const override {
+    if (!is_compose_file(choice.cluster) && !has_compose_table(text)) return std::nullopt;
+    const std::vector<std::string> removed =
+        ::geteuid() == 0 ? remove_abandoned_testbeds() : std::vector<std::string>();
+    ZQ_TRY(Cluster cluster, read_cluster(choice.cluster, text, {choice.more_files, choice.zones, choice.urls}));
+    cluster.warnings.insert(cluster.warnings.begin(), removed.begin(), removed.end());
+    const Result<Testbed> running = Testbed::open(cluster);
+    if (running && running->check_environment(cluster)) ZQ_RETURN_IF_ERROR(update_nodes(cluster));
+    return cluster;
+  }
+
+  Status choose(const ClusterChoice& choice, Cluster& cluster) const override {
+    if (has(cluster) || choice.zones.empty()) return {};
+    return fail(ErrorCode::kInput, "cannot use --place or --exclude: {} is no Compose project", cluster.path);
+  }
+
+  [[nodiscard]] bool has(const Cluster& cluster) const override { return cluster.compose() != nullptr; }
+
+  Status choose_like(const RunRecord& original, Cluster& cluster) const override {
+    if (!has_compose_table(original.cluster_text)) return {};
+    ZQ_TRY(const Cluster stored, parse_cluster_offline(original.cluster_text, original.cluster_path));
+    ZQ_TRY(cluster, arranged_like(stored, cluster));
+    return {};
+  }
+
+  Status update_nodes(Cluster& cluster) const override {
+    ZQ_TRY(const std::vector<Container> containers, testbed::project_containers(cluster));
+    ZQ_TRY(cluster, with_addresses(cluster, containers));
+    return {};
+  }
+
+  Result<std::unique_ptr<PlatformWatch>> watch(const RunContext& run) const override {
+    ZQ_TRY(std::vector<Container> inspected, testbed::project_containers(run.cluster));
+    return std::make_unique<ContainerWatch>(run, std::move(inspected));
+  }
+
+  void complete_connections(const Cluster& cluster, RecordedConnections& records) const override {
+    name_owners_by_service(cluster, records.groups);
+    name_owners_by_service(cluster, records.listeners);
+    follow_published_ports(cluster, records.groups);
+  }
+};
+
+}  // namespace
+
+const Platform& platform() {
+  static const ComposePlatform instance;
+  return instance;
+}
+
+}  // namespace zq::compose

@@ -1,0 +1,10 @@
+// The containers of a Compose project, which is running or is started as a copy. A testbed gives them their agents.
+#pragma once
+
+#include "controller/platforms/platform.h"
+
+namespace zq::compose {
+
+[[nodiscard]] const Platform& platform();
+
+}  // namespace zq::compose

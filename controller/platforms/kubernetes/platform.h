@@ -1,0 +1,10 @@
+// The nodes and the workloads that the Kubernetes API lists.
+#pragma once
+
+#include "controller/platforms/platform.h"
+
+namespace zq::kubernetes {
+
+[[nodiscard]] const Platform& platform();
+
+}  // namespace zq::kubernetes

@@ -1,0 +1,22 @@
+// The list of platforms, and the steps that turn a command's choice into a cluster.
+#pragma once
+
+#include "controller/platforms/platform.h"
+
+namespace zq {
+
+// Returns the platforms that the cluster is on.
+[[nodiscard]] Platforms platforms_of(const Cluster& cluster);
+
+// Returns whether an argument has a slash or ends with ".toml", ".yaml" or ".yml". Any other is a built-in name,
+// whatever files exist, because another user may be able to create files in the current directory.
+[[nodiscard]] bool names_a_file(const std::string& name);
+
+// Lists the nodes and the members of the systems, but no workloads. It needs no agents.
+Result<Cluster> read_cluster(const ClusterChoice& choice);
+// Calls Platform::choose() of all platforms.
+Status apply_choice(const ClusterChoice& choice, Cluster& cluster);
+// Calls Platform::update_nodes() of the cluster's platforms.
+Result<Cluster> with_updated_nodes(Cluster cluster);
+
+}  // namespace zq
