@@ -128,7 +128,8 @@ zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controlle
               unit/controller/verify/path_request_test.cpp)  # their seconds() is not that of plan_builder.h
 add_test(NAME run.all_random_members COMMAND run_test --gtest_filter=RandomMembers.*)
 set_tests_properties(run.all_random_members PROPERTIES LABELS crashes TIMEOUT 1800 ENVIRONMENT ZQ_QUORUM_CASES=10000)
-zq_test(discover_test DIRS unit/controller/discover unit/controller/kubernetes LINK zq_campaign LABELS unit)
+zq_test(discover_test DIRS unit/controller/discover unit/controller/kubernetes unit/controller/platforms
+        LINK zq_campaign LABELS unit)
 zq_test(gameday_test DIRS unit/controller/gameday LINK zq_campaign LABELS unit)
 zq_test(cli_test DIRS unit/controller/cli unit/controller/campaign unit/controller/confirm unit/controller/explore
         LINK zq_cli LABELS unit)

@@ -10,7 +10,7 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/inspect/canaries.h"
-#include "controller/run/pod_canaries.h"
+#include "controller/platforms/kubernetes/pod_canaries.h"
 #include "controller/systems/registry.h"
 #include "results/report/table.h"
 

@@ -18,9 +18,9 @@
 namespace zq {
 namespace {
 
-class Joiner {
+class DraftJoiner {
  public:
-  Joiner(const std::vector<AgentNode>& agents, const DraftHints& hints) : agents_(agents), hints_(hints) {
+  DraftJoiner(const std::vector<AgentNode>& agents, const DraftHints& hints) : agents_(agents), hints_(hints) {
     for (const AgentNode& agent : agents) {
       const std::size_t node = draft_.nodes.size();
       DraftNode& added = draft_.nodes.emplace_back();
@@ -245,7 +245,7 @@ AgentNode agent_node(const std::string& name, const std::string& agent, const In
 
 Draft make_draft(const std::vector<AgentNode>& agents, const std::vector<ListedSystem>& systems,
                  const DraftHints& hints) {
-  Joiner joiner(agents, hints);
+  DraftJoiner joiner(agents, hints);
   for (const ListedSystem& system : systems) joiner.add(system);
   return joiner.finish();
 }

@@ -19,9 +19,9 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
-#include "controller/discover/current_nodes.h"
 #include "controller/fleet/session.h"
 #include "controller/kubernetes/client.h"
+#include "controller/platforms/kubernetes/current_nodes.h"
 #include "results/records/digest.h"
 
 namespace zq {

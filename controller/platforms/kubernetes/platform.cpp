@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <functional>
 
-#include "controller/discover/current_nodes.h"
-#include "controller/discover/current_workloads.h"
-#include "controller/discover/kubernetes.h"
 #include "controller/kubernetes/fault_targets.h"
-#include "controller/run/causes/pod_evidence.h"
+#include "controller/platforms/kubernetes/current_nodes.h"
+#include "controller/platforms/kubernetes/current_workloads.h"
+#include "controller/platforms/kubernetes/node_listing.h"
+#include "controller/platforms/kubernetes/pod_canaries.h"
+#include "controller/platforms/kubernetes/pod_evidence.h"
 #include "controller/run/live_reading.h"
-#include "controller/run/pod_canaries.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
 
 namespace zq::kubernetes {

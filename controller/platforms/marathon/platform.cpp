@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "controller/discover/group_apps.h"
+#include "controller/platforms/marathon/group_apps.h"
 #include "experiments/format/cluster/cluster_parts.h"
 #include "results/store/store.h"
 

@@ -49,7 +49,7 @@ class ClusterReader {
     if (testbed) read_testbed(*testbed);
     if (auto table = root.table("compose")) read_compose(*table, cluster_);
     if (root.has("nodes_from")) root.ignore("pod_cidrs");
-    root.ignore("nodes_from");       // controller/discover/current_nodes.h has appended the nodes
+    root.ignore("nodes_from");       // controller/platforms/kubernetes/current_nodes.h has appended the nodes
     root.strings("system_folders");  // controller/systems/files.h has added them to the kinds
     read_regions(root);
     cluster_.externals = externals_.read_externals(root, cluster_);

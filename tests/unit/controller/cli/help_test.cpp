@@ -18,7 +18,7 @@
 #include "agent/os/file.h"
 #include "controller/cli/reference_commands.h"
 #include "controller/compose/cluster.h"
-#include "controller/discover/current_nodes.h"
+#include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/described/evaluator.h"
 #include "controller/systems/registry.h"

@@ -1,6 +1,6 @@
 // Tests the cluster files of `zonequake discover kubernetes`.
 #include "agent/base/list.h"
-#include "controller/discover/current_nodes.h"
+#include "controller/platforms/kubernetes/current_nodes.h"
 #include "tests/unit/controller/kubernetes/recorded.h"
 
 namespace zq::kubernetes {

@@ -1,6 +1,6 @@
 // Tests how the objects of a namespace become workloads, apps and services.
 #include "agent/base/list.h"
-#include "controller/discover/namespace_apps.h"
+#include "controller/platforms/kubernetes/namespace_apps.h"
 #include "controller/run/services/service_clients.h"
 #include "controller/survive/url_services.h"
 #include "tests/unit/controller/kubernetes/recorded.h"

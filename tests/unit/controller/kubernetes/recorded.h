@@ -9,7 +9,7 @@
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "controller/discover/cluster_text.h"
-#include "controller/discover/kubernetes.h"
+#include "controller/platforms/kubernetes/node_listing.h"
 #include "controller/systems/files.h"
 #include "controller/systems/kubernetes/fields.h"
 

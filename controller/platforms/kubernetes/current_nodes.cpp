@@ -1,4 +1,4 @@
-#include "controller/discover/current_nodes.h"
+#include "controller/platforms/kubernetes/current_nodes.h"
 
 #include <fmt/ranges.h>
 
@@ -9,8 +9,8 @@
 #include "agent/base/text.h"
 #include "agent/toml/names.h"
 #include "controller/discover/cluster_text.h"
-#include "controller/discover/kubernetes.h"
 #include "controller/fleet/credentials.h"
+#include "controller/platforms/kubernetes/node_listing.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/files.h"
 #include "experiments/format/cluster/cluster_parts.h"

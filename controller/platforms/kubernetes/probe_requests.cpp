@@ -1,4 +1,4 @@
-#include "controller/discover/probe_requests.h"
+#include "controller/platforms/kubernetes/probe_requests.h"
 
 #include <algorithm>
 #include <set>

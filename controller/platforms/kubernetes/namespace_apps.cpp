@@ -1,4 +1,4 @@
-#include "controller/discover/namespace_apps.h"
+#include "controller/platforms/kubernetes/namespace_apps.h"
 
 #include <algorithm>
 #include <set>
@@ -7,9 +7,9 @@
 #include "agent/base/url.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
-#include "controller/discover/current_nodes.h"
 #include "controller/kubernetes/client.h"
 #include "controller/plan/apps.h"
+#include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
 #include "controller/systems/kubernetes/redundancy.h"

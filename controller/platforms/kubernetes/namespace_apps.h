@@ -1,7 +1,7 @@
 // Turns the workloads of a Kubernetes namespace into the apps and services of a cluster. Does no I/O.
 #pragma once
 
-#include "controller/discover/probe_requests.h"
+#include "controller/platforms/kubernetes/probe_requests.h"
 
 namespace zq::kubernetes {
 

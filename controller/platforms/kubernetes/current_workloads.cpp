@@ -1,11 +1,11 @@
-#include "controller/discover/current_workloads.h"
+#include "controller/platforms/kubernetes/current_workloads.h"
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "controller/discover/kubernetes.h"
-#include "controller/discover/namespace_apps.h"
 #include "controller/inspect/query_once.h"
+#include "controller/platforms/kubernetes/namespace_apps.h"
+#include "controller/platforms/kubernetes/node_listing.h"
 #include "controller/run/services/service_clients.h"
 
 namespace zq {

@@ -1,4 +1,4 @@
-#include "controller/run/causes/pod_history.h"
+#include "controller/platforms/kubernetes/pod_history.h"
 
 #include <absl/time/time.h>
 

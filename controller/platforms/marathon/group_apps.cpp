@@ -1,4 +1,4 @@
-#include "controller/discover/group_apps.h"
+#include "controller/platforms/marathon/group_apps.h"
 
 #include <algorithm>
 
@@ -6,8 +6,8 @@
 #include "agent/base/text.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
-#include "controller/discover/current_nodes.h"
 #include "controller/inspect/query_once.h"
+#include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/common/system_adapter.h"

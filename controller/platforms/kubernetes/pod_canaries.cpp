@@ -1,4 +1,4 @@
-#include "controller/run/pod_canaries.h"
+#include "controller/platforms/kubernetes/pod_canaries.h"
 
 #include <algorithm>
 

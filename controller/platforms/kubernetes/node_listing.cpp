@@ -1,4 +1,4 @@
-#include "controller/discover/kubernetes.h"
+#include "controller/platforms/kubernetes/node_listing.h"
 
 #include <algorithm>
 #include <map>

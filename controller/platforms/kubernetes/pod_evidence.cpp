@@ -1,12 +1,12 @@
-#include "controller/run/causes/pod_evidence.h"
+#include "controller/platforms/kubernetes/pod_evidence.h"
 
 #include <algorithm>
 #include <future>
 #include <set>
 
 #include "controller/kubernetes/client.h"
+#include "controller/platforms/kubernetes/pod_history.h"
 #include "controller/run/causes/log_collection.h"
-#include "controller/run/causes/pod_history.h"
 #include "controller/systems/common/json.h"
 
 namespace zq {

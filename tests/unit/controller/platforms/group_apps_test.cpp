@@ -1,4 +1,4 @@
-#include "controller/discover/group_apps.h"
+#include "controller/platforms/marathon/group_apps.h"
 
 #include <gmock/gmock.h>
 
