@@ -22,11 +22,10 @@
 namespace zq::compose {
 namespace {
 
-constexpr const char* kContainersHeading = "\n# zonequake listed the following for [compose].\n";
 constexpr std::uint32_t kFirstPlaceholder = 0xc6120001;  // 198.18.0.1, which RFC 2544 reserves for tests
 constexpr std::size_t kDefaultZones = 3;
 
-std::string head_of(const Cluster& cluster) { return cluster.text.substr(0, cluster.text.rfind(kContainersHeading)); }
+std::string head_of(const Cluster& cluster) { return cluster.text.substr(0, cluster.text.rfind(kListedHeading)); }
 
 std::string toml_list(std::vector<std::string> texts) {
   for (std::string& text : texts) text = toml_string(text);
@@ -35,7 +34,7 @@ std::string toml_list(std::vector<std::string> texts) {
 
 std::string listed_text(const ComposeSpec& spec, const std::vector<Node>& nodes,
                         const std::map<std::string, std::vector<IpPrefix>>& networks = {}) {
-  std::string text = fmt::format("{}[compose.listed]\nattached = {}\n", kContainersHeading, spec.is_attached);
+  std::string text = fmt::format("{}[compose].\n[compose.listed]\nattached = {}\n", kListedHeading, spec.is_attached);
   for (const auto& [network, subnets] : networks) {
     for (const IpPrefix& subnet : subnets)
       text += fmt::format("subnets.\"{}\" = {}\n", subnet.to_string(), toml_string(network));

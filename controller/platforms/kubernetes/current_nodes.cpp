@@ -20,7 +20,7 @@ namespace zq {
 namespace {
 
 constexpr Nanos kUrgentTimeout = std::chrono::seconds(2);
-constexpr const char* kListedHeading = "\n# zonequake listed the following for `nodes_from`.\n";
+const std::string kNodesHeading = std::string(kListedHeading) + "`nodes_from`.\n";
 
 // What listing the nodes needs from the file. The parser reports the other mistakes once the file has its nodes.
 struct NodeSource {
@@ -71,7 +71,7 @@ Result<Cluster> list_urgently(const std::string& text, const std::string& path, 
   ZQ_TRY(NodeSource source, read_node_source(text, path));
   source.hints.keeps = [](const std::string&) { return true; };  // the nodes to heal are not Ready
   ZQ_TRY(const Draft draft, query_nodes(source, /*is_urgent=*/true, stop));
-  return parse_cluster_offline(text + kListedHeading + topology_text(draft), path);
+  return parse_cluster_offline(text + kNodesHeading + topology_text(draft), path);
 }
 
 std::string default_kubeconfigs() {
@@ -87,7 +87,7 @@ std::string saved_nodes_path(const std::string& path) {
 }
 
 Result<Cluster> with_draft(const std::string& text, const std::string& path, const Draft& draft) {
-  ZQ_TRY(Cluster cluster, parse_cluster(text + kListedHeading + topology_text(draft), path));
+  ZQ_TRY(Cluster cluster, parse_cluster(text + kNodesHeading + topology_text(draft), path));
   ZQ_RETURN_IF_ERROR(refuse_health_checks(cluster));
   cluster.warnings.insert(cluster.warnings.end(), draft.notes.begin(), draft.notes.end());
   if (const Status saved = testbed::write_file(saved_nodes_path(path), cluster.text); !saved) {
@@ -151,10 +151,6 @@ Result<Cluster> cluster_of_context(const std::string& name, bool is_urgent) {
   ZQ_TRY(const Draft listed, query_nodes(source, /*is_urgent=*/false));
   system.endpoint = listed.systems.front().source.endpoint;
   return with_draft(text(), path, listed);
-}
-
-void add_tables(Cluster& cluster, const std::string& tables) {
-  cluster.text.insert(std::min(cluster.text.rfind(kListedHeading), cluster.text.size()), tables);
 }
 
 Result<Cluster> refresh_nodes(const Cluster& cluster) {

@@ -28,9 +28,6 @@ Result<Cluster> relist_nodes(const Cluster& last, const std::stop_token& stop);
 // would write for a context of kubectl, without its canary. An empty name means the current context.
 Result<Cluster> cluster_of_context(const std::string& name, bool is_urgent);
 
-// Adds tables to the cluster's text, so that refresh_nodes() keeps them.
-void add_tables(Cluster& cluster, const std::string& tables);
-
 // Lists the nodes again if the cluster takes them from Kubernetes, and otherwise returns a copy. Reads no cluster file.
 Result<Cluster> refresh_nodes(const Cluster& cluster);
 

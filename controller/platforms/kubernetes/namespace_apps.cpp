@@ -9,7 +9,6 @@
 #include "agent/toml/toml_writer.h"
 #include "controller/kubernetes/client.h"
 #include "controller/plan/apps.h"
-#include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
 #include "controller/systems/kubernetes/redundancy.h"

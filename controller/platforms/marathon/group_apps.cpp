@@ -7,7 +7,6 @@
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
 #include "controller/inspect/query_once.h"
-#include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/common/system_adapter.h"

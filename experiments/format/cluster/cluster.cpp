@@ -111,6 +111,10 @@ std::vector<std::string> Cluster::roles() const {
 
 const std::string& Cluster::testbed_name() const { return testbed && !testbed->name.empty() ? testbed->name : name; }
 
+void add_tables(Cluster& cluster, const std::string& tables) {
+  cluster.text.insert(std::min(cluster.text.rfind(kListedHeading), cluster.text.size()), tables);
+}
+
 Result<const SystemSpec*> find_system_by(const Cluster& cluster, const std::string& name_or_kind) {
   if (const SystemSpec* named = cluster.find_system(name_or_kind)) return named;
   const SystemSpec* only = nullptr;

@@ -410,6 +410,12 @@ struct Cluster {
   [[nodiscard]] const std::string& testbed_name() const;
 };
 
+// Begins what a platform appends to a cluster's text, so that a stored run needs no platform. It is replaced whenever
+// the nodes are listed again.
+inline constexpr const char* kListedHeading = "\n# zonequake listed the following for ";
+// Adds tables to the cluster's text, before that part.
+void add_tables(Cluster& cluster, const std::string& tables);
+
 // Returns the system with that name, or else the only one of that kind or general need ("scheduler", "master",
 // "coordinator"), so that an experiment fits many clusters. The error message has no file position.
 Result<const SystemSpec*> find_system_by(const Cluster& cluster, const std::string& name_or_kind);
