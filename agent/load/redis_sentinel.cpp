@@ -11,6 +11,7 @@
 #include <set>
 #include <vector>
 
+#include "agent/base/list.h"
 #include "agent/base/url.h"
 #include "agent/load/write_target.h"
 #include "agent/os/unique_fd.h"
@@ -76,7 +77,9 @@ class RedisTarget : public WriteTarget {
 
   Result<StoredValues> read_own_copy(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
-    ZQ_TRY(server_, log_in({sentinel_.host, kRedisServerPort}, kServerLogin));
+    Result<RedisConnection> own = log_in({sentinel_.host, kRedisServerPort}, kServerLogin);
+    if (!own && has_only_sentinel()) return read(start);
+    ZQ_TRY(server_, std::move(own));
     Result<StoredValues> found = fetch(start);
     server_.reset();
     return found;
@@ -205,13 +208,13 @@ class RedisTarget : public WriteTarget {
     return redis_refusal(reply->get());
   }
 
-  // Returns the node's own sentinel and the sentinels that it knows.
-  Result<std::vector<HostPort>> all_sentinels() const {
+  // Returns one of the lists of the node's own sentinel: "SENTINELS", which has the others, or "REPLICAS".
+  Result<std::vector<HostPort>> listed(const char* list) const {
     ZQ_TRY(const RedisConnection connection, log_in(sentinel_, kSentinelLogin));
-    ZQ_TRY(const RedisReply reply, call(connection, {"SENTINEL", "SENTINELS", master_}));
+    ZQ_TRY(const RedisReply reply, call(connection, {"SENTINEL", list, master_}));
     if (reply->type != REDIS_REPLY_ARRAY)
       return fail(ErrorCode::kUnavailable, "Redis Sentinel: {}", text_of(reply.get()));
-    std::vector<HostPort> sentinels{sentinel_};
+    std::vector<HostPort> members;
     for (std::size_t i = 0; i < reply->elements; ++i) {
       HostPort other;
       const redisReply* const fields = reply->element[i];
@@ -220,16 +223,30 @@ class RedisTarget : public WriteTarget {
         if (key == "ip") other.host = text_of(fields->element[at + 1]);
         if (key == "port") other.port = parse_port(text_of(fields->element[at + 1])).value_or(0);
       }
-      if (!other.host.empty() && other.port != 0) sentinels.push_back(std::move(other));
+      if (!other.host.empty() && other.port != 0) members.push_back(std::move(other));
     }
-    return sentinels;
+    return members;
+  }
+
+  // Returns whether all servers are known to be at other addresses, so that this node keeps no copy.
+  bool has_only_sentinel() const {
+    Result<std::vector<HostPort>> servers = listed("REPLICAS");
+    const Result<HostPort> master = query_master(sentinel_);
+    if (!servers || !master) return false;
+    servers->push_back(*master);
+    const std::vector<IpAddress> own = options_.names.addresses_of(sentinel_.host);
+    return std::ranges::all_of(*servers, [&](const HostPort& server) {
+      const auto address = IpAddress::parse(server.host);
+      return address && !own.empty() && !contains(own, *address);
+    });
   }
 
   // Connects to the master that a majority of sentinels name, if ROLE confirms it. A partitioned master holds values
   // that will be discarded and must not count as durable.
   Status connect_to_agreed_master() {
     server_.reset();
-    ZQ_TRY(const std::vector<HostPort> sentinels, all_sentinels());
+    ZQ_TRY(std::vector<HostPort> sentinels, listed("SENTINELS"));
+    sentinels.insert(sentinels.begin(), sentinel_);
     std::map<HostPort, std::size_t> votes;
     for (const HostPort& sentinel : sentinels) {
       if (const auto master = query_master(sentinel)) ++votes[*master];

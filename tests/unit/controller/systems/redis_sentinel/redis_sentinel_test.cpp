@@ -96,6 +96,27 @@ TEST_F(RedisSentinelTest, MembersAreAsEachSentinelSeesThem) {
   EXPECT_TRUE(all_unknown(ask(1, "replicas", "[{}]")));
 }
 
+TEST_F(RedisSentinelTest, ANodeWithOnlyASentinelIsHealthyButOneWithADeadServerIsNot) {
+  const auto without_server = [&](NodeId node, const char* signal) {
+    return value_of(adapter_->interpret(silence(node, "redis-sentinel/role", kRefused)), signal, {});
+  };
+  EXPECT_EQ(without_server(2, "process.up"), std::nullopt) << "its sentinel has not listed the servers yet";
+  const std::string master = server("10.66.1.1", "master"), replicas = "[" + server("10.66.2.1", "slave") + "]";
+  for (const NodeId node : {1U, 2U}) opinion(node, master, replicas);
+  EXPECT_EQ(value_of(opinion(0, master, replicas), "member.state", {{"node", "n3"}, {"seen_by", "n1"}}), std::nullopt);
+  for (const char* const signal : {"process.up", "coordinator.serves"}) {
+    EXPECT_EQ(without_server(2, signal), 1) << signal;
+    EXPECT_EQ(without_server(1, signal), 0) << signal;
+  }
+
+  opinion(1, master, "[]");
+  EXPECT_EQ(without_server(1, "process.up"), 0) << "a failover can leave a server out of both lists";
+  opinion(2, server("10.66.1.1", "s_down,master"), replicas);
+  EXPECT_EQ(without_server(2, "coordinator.serves"), 0) << "it has lost the master";
+  adapter_->interpret(silence(2, "redis-sentinel/sentinel", kRefused));
+  EXPECT_EQ(without_server(2, "process.up"), 0);
+}
+
 TEST_F(RedisSentinelTest, ThereIsNoLeaderWhileTwoServersAreMasters) {
   ask(0, "role", R"(["master",1,[]])");
   ask(1, "role", R"(["master",1,[]])");
