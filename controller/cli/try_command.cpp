@@ -6,7 +6,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
-#include "controller/cli/catalogue.h"
+#include "controller/campaign/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"

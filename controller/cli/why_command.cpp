@@ -8,7 +8,7 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "controller/cli/catalogue.h"
+#include "controller/campaign/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/interrupt.h"

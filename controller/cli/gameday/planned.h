@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
-#include "controller/cli/catalogue.h"
+#include "controller/campaign/catalogue.h"
 #include "controller/gameday/windows.h"
 #include "controller/plan/plan.h"
 #include "experiments/format/cluster/cluster.h"

@@ -1,6 +1,6 @@
 // Every experiment of the catalogue fits clusters of the kinds that it is for, and can be planned
 // there.
-#include "controller/cli/catalogue.h"
+#include "controller/campaign/catalogue.h"
 
 #include <gmock/gmock.h>
 

@@ -5,7 +5,7 @@
 #include <fstream>
 
 #include "agent/base/text.h"
-#include "controller/cli/catalogue.h"
+#include "controller/campaign/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/systems/files.h"

@@ -1,4 +1,4 @@
-#include "controller/cli/catalogue.h"
+#include "controller/campaign/catalogue.h"
 
 #include <fmt/ranges.h>
 
