@@ -8,7 +8,6 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "controller/campaign/catalogue.h"
 #include "controller/check/workload_losses.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -19,13 +18,9 @@
 #include "controller/cli/series_screen.h"
 #include "controller/cli/variants.h"
 #include "controller/inspect/inspector.h"
-#include "controller/plan/safety/evictions.h"
 #include "controller/plan/safety/limits.h"
-#include "controller/plan/services.h"
-#include "controller/run/offline_plan.h"
-#include "controller/survive/steps.h"
+#include "controller/survive/survive_plan.h"
 #include "controller/survive/url_services.h"
-#include "controller/verify/never_lost.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/html.h"
 #include "results/report/services/survival.h"
@@ -110,14 +105,14 @@ class SurviveCommand {
       ZQ_RETURN_IF_ERROR(add_workloads(cluster));
       sides_.push_back({variant, std::move(cluster), nullptr});
     }
-    ZQ_TRY(spec_.measure, parse_duration_of("--measure", arguments_.measure));
+    ZQ_TRY(plan_.spec.measure, parse_duration_of("--measure", arguments_.measure));
     // Only runs of the same experiment can be compared.
-    ZQ_TRY(steps_, survive_steps(sides_.front().cluster, spec_));
+    ZQ_TRY(plan_.steps, survive_steps(sides_.front().cluster, plan_.spec));
     return {};
   }
 
   Result<int> save_steps() const {
-    for (const SurviveStep& step : steps_) {
+    for (const SurviveStep& step : plan_.steps) {
       const std::string path = arguments_.save + "/" + step.experiment.path;
       ZQ_RETURN_IF_ERROR(write_results(path, step.experiment.text));
       print_now(out_, fmt::format("wrote {}\n", path));
@@ -127,47 +122,8 @@ class SurviveCommand {
     return kExitPassed;
   }
 
-  // Returns the lines about a step. `reading` may be null.
-  static Result<std::string> plan_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading) {
-    ZQ_TRY(CatalogueEntry entry, plan_entry(step.experiment, cluster));
-    if (reading == nullptr) return fmt::format("  {} ({})\n", step.experiment.title, describe_blast(entry));
-    const PlanAssumptions given{reading->variables, {}, reading->inventories, reading->pods, reading->voters};
-    ZQ_TRY(const OfflinePlan live, plan_offline(step.experiment, cluster, given));
-    ZQ_RETURN_IF_ERROR(check_control_path(cluster, live.plan, reading->control));
-    entry.blast = live.plan.blast;
-    std::string text = fmt::format("  {} for {} ({})\n", step.experiment.title, format_duration(live.plan.fault_end()),
-                                   describe_blast(entry));
-    for (const std::string& line : describe_harm_to_pods(live.plan.blast)) text += "    " + line + "\n";
-    if (!reading->pods.placement) return text;
-    const Findings spared = assess_never_lost(cluster, live.plan, *reading->pods.placement, /*whole_zones=*/true);
-    for (const RunFinding& finding : spared.all()) text += "    " + finding.text + "\n";
-    return text;
-  }
-
-  // Checks every step against the limits, so that none is refused after others have done harm.
-  Result<std::string> plan_steps(const Cluster& cluster, const LiveReading* reading) const {
-    std::string text = fmt::format("{} of each of these on {}:\n", plural(arguments_.repeat, "run"), cluster.name);
-    std::optional<Error> refusal;
-    for (const SurviveStep& step : steps_) {
-      Result<std::string> lines = plan_step(step, cluster, reading);
-      if (lines) {
-        text += *lines;
-        continue;
-      }
-      Error error = std::move(lines).error().with_context(fmt::format("cannot test {} {}", spec_.level(), step.place));
-      if (!refusal) {
-        refusal = std::move(error);
-      } else if (reading != nullptr) {
-        refusal->message += "\n" + error.message;  // each zone has other pods to name
-      }
-    }
-    if (refusal) return tl::unexpected(*std::move(refusal));
-    if (reading != nullptr) return text;
-    return text + fmt::format("Each lasts for the services' time to recover, plus at least {}.\n", arguments_.measure);
-  }
-
   Status open_side(Side& side) const {
-    ZQ_RETURN_IF_ERROR(plan_steps(side.cluster, nullptr));
+    ZQ_RETURN_IF_ERROR(describe_survive_plan(plan_, side.cluster, nullptr));
     ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
     if (!side.cluster.testbed || side.cluster.has_recipe()) return {};
     // No file shows the zones that zonequake has chosen.
@@ -182,25 +138,13 @@ class SurviveCommand {
     // The testbeds of variants cannot be up at the same time.
     const bool can_read = sides_.size() == 1 || !side.target->is_disposable();
     if (can_read && side.cluster.workload_system() != nullptr) {
-      ZQ_TRY(reading, side.target->read({store, interrupt_token(), printing_to(out_)}, steps_.front().experiment));
+      ZQ_TRY(reading, side.target->read({store, interrupt_token(), printing_to(out_)}, plan_.steps.front().experiment));
       if (&side == &sides_.front()) {
-        ZQ_TRY(steps_, survive_steps(side.target->cluster(), spec_, reading->control));
+        ZQ_TRY(plan_.steps, survive_steps(side.target->cluster(), plan_.spec, reading->control));
       }
     }
-    ZQ_TRY(std::string intent, plan_steps(side.target->cluster(), reading ? &*reading : nullptr));
-    if (arguments_.spec.fault != SurviveSpec::kSlow)
-      intent += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
-    const std::vector<PlannedService> services = plan_services(side.cluster, {});
-    double probe_rate = 0;
-    for (std::size_t i = 0; i < services.size(); ++i) {
-      if (side.cluster.services[i].is_probe) {
-        probe_rate += services[i].rate();
-      } else {
-        intent += fmt::format("Clients send {:g} requests a second to {}\n", services[i].rate(), services[i].target);
-      }
-    }
-    if (probe_rate > 0)
-      intent += fmt::format("Clients send {:g} readiness probes a second through the Services.\n", probe_rate);
+    ZQ_TRY(const std::string intent,
+           describe_survive_plan(plan_, side.target->cluster(), reading ? &*reading : nullptr));
     return arguments_.safety.obtain_consent(side.cluster, intent, out_);
   }
 
@@ -228,8 +172,8 @@ class SurviveCommand {
       if (arguments_.variants.given()) options.labels[kVariantLabel] = sides_[i].variant.name;
       // Failed requests can be compared only between faults of the same length.
       options.until_failed = sides_[i].cluster.is_real() && !arguments_.variants.given();
-      for (std::size_t position = 0; position < steps_.size(); ++position)
-        entries.push_back({RunRequest{*sides_[i].target, steps_[position].experiment, options}, i, position});
+      for (std::size_t position = 0; position < plan_.steps.size(); ++position)
+        entries.push_back({RunRequest{*sides_[i].target, plan_.steps[position].experiment, options}, i, position});
     }
     return entries;
   }
@@ -244,22 +188,8 @@ class SurviveCommand {
     return exit_code_of(verdict);
   }
 
-  Result<Survival> read_survival(const RunSeries& series, const Store& store) const {
-    const Cluster& cluster = sides_.front().cluster;
-    Survival survival{.spec = arguments_.spec, .cluster = cluster.name, .services = names_of(cluster.services)};
-    for (const SeriesEntry& entry : series.entries()) {
-      const std::string& place = steps_[entry.position].place;
-      for (const SeriesRun& done : entry.runs) {
-        ZQ_TRY(const RunReport report, RunReport::load(store, done.outcome.id));
-        survival.runs.push_back(SurvivalRun::of(place, report));
-      }
-      if (entry.done < arguments_.repeat) survival.runs.push_back({.place = place});
-    }
-    return survival;
-  }
-
   Result<int> show_answer(const RunSeries& series, const Store& store, const Status& ended) {
-    ZQ_TRY(Survival survival, read_survival(series, store));
+    ZQ_TRY(Survival survival, read_survival(plan_, series, store));
     survival.predicted = predicted_;
     if (!ended) {
       survival.ended = redact_line(ended.error().message);
@@ -307,9 +237,8 @@ class SurviveCommand {
   const SurviveArguments& arguments_;
   ResultFiles& files_;
   std::FILE* const out_ = arguments_.json ? stderr : stdout;
-  SurviveSpec spec_ = arguments_.spec;  // with the parsed --measure
+  SurvivePlan plan_{arguments_.spec, arguments_.repeat};  // with the parsed --measure
   std::vector<Side> sides_;
-  std::vector<SurviveStep> steps_;
   PredictedSurvival predicted_;
 };
 

@@ -1,0 +1,89 @@
+#include "controller/survive/survive_plan.h"
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "controller/campaign/catalogue.h"
+#include "controller/plan/safety/evictions.h"
+#include "controller/plan/services.h"
+#include "controller/run/offline_plan.h"
+#include "controller/verify/never_lost.h"
+
+namespace zq {
+namespace {
+
+Result<std::string> describe_survive_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading) {
+  ZQ_TRY(CatalogueEntry entry, plan_entry(step.experiment, cluster));
+  if (reading == nullptr) return fmt::format("  {} ({})\n", step.experiment.title, describe_blast(entry));
+  const PlanAssumptions given{reading->variables, {}, reading->inventories, reading->pods, reading->voters};
+  ZQ_TRY(const OfflinePlan live, plan_offline(step.experiment, cluster, given));
+  ZQ_RETURN_IF_ERROR(check_control_path(cluster, live.plan, reading->control));
+  entry.blast = live.plan.blast;
+  std::string text = fmt::format("  {} for {} ({})\n", step.experiment.title, format_duration(live.plan.fault_end()),
+                                 describe_blast(entry));
+  for (const std::string& line : describe_harm_to_pods(live.plan.blast)) text += "    " + line + "\n";
+  if (!reading->pods.placement) return text;
+  const Findings spared = assess_never_lost(cluster, live.plan, *reading->pods.placement, /*whole_zones=*/true);
+  for (const RunFinding& finding : spared.all()) text += "    " + finding.text + "\n";
+  return text;
+}
+
+std::string describe_survive_clients(const Cluster& cluster) {
+  std::string text;
+  const std::vector<PlannedService> services = plan_services(cluster, {});
+  double probe_rate = 0;
+  for (std::size_t i = 0; i < services.size(); ++i) {
+    if (cluster.services[i].is_probe) {
+      probe_rate += services[i].rate();
+    } else {
+      text += fmt::format("Clients send {:g} requests a second to {}\n", services[i].rate(), services[i].target);
+    }
+  }
+  if (probe_rate > 0)
+    text += fmt::format("Clients send {:g} readiness probes a second through the Services.\n", probe_rate);
+  return text;
+}
+
+}  // namespace
+
+Result<std::string> describe_survive_plan(const SurvivePlan& plan, const Cluster& cluster, const LiveReading* reading) {
+  std::string text = fmt::format("{} of each of these on {}:\n", plural(plan.repeat, "run"), cluster.name);
+  std::optional<Error> refusal;
+  for (const SurviveStep& step : plan.steps) {
+    Result<std::string> lines = describe_survive_step(step, cluster, reading);
+    if (lines) {
+      text += *lines;
+      continue;
+    }
+    Error error =
+        std::move(lines).error().with_context(fmt::format("cannot test {} {}", plan.spec.level(), step.place));
+    if (!refusal) {
+      refusal = std::move(error);
+    } else if (reading != nullptr) {
+      refusal->message += "\n" + error.message;  // each zone has other pods to name
+    }
+  }
+  if (refusal) return tl::unexpected(*std::move(refusal));
+  if (reading == nullptr) {
+    text += fmt::format("Each lasts for the services' time to recover, plus at least {}.\n",
+                        format_duration(plan.spec.measure));
+  }
+  if (plan.spec.fault != SurviveSpec::kSlow)
+    text += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
+  return text + describe_survive_clients(cluster);
+}
+
+Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store) {
+  const Cluster& cluster = series.entries().front().request.target.cluster();
+  Survival survival{.spec = plan.spec, .cluster = cluster.name, .services = names_of(cluster.services)};
+  for (const SeriesEntry& entry : series.entries()) {
+    const std::string& place = plan.steps[entry.position].place;
+    for (const SeriesRun& done : entry.runs) {
+      ZQ_TRY(const RunReport report, RunReport::load(store, done.outcome.id));
+      survival.runs.push_back(SurvivalRun::of(place, report));
+    }
+    if (entry.done < plan.repeat) survival.runs.push_back({.place = place});
+  }
+  return survival;
+}
+
+}  // namespace zq
