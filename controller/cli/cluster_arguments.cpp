@@ -4,6 +4,7 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
+#include "controller/platforms/declarations.h"
 #include "experiments/format/cluster/cluster_parts.h"
 
 namespace zq {
@@ -52,7 +53,7 @@ void add_workload_options(CLI::App& command, std::string& name_space, std::strin
 
 void ComposeArguments::add_options(CLI::App& command) {
   const auto add = [&](const char* name, std::vector<std::string>& values, const char* value, const char* help) {
-    return command.add_option(name, values, help)->option_text(value)->allow_extra_args(false)->group("Compose");
+    return command.add_option(name, values, help)->option_text(value)->allow_extra_args(false);
   };
   add("--compose", files, "FILE", "Test this Compose project; may be repeated, like `docker compose -f`; requires root")
       ->excludes("--cluster")
@@ -61,14 +62,16 @@ void ComposeArguments::add_options(CLI::App& command) {
       ->check([](const std::string& file) -> std::string {
         return is_compose_file(file) ? "" : "expected a file that ends with .yaml or .yml";
       });
-  add("--place", places, "NAME=ZONE", "Put a service, or a container such as app-2, into a zone; may be repeated");
-  add("--exclude", excluded, "NAME", "Never lose this service or container; may be repeated");
+  add("--place", places, "NAME=ZONE",
+      "Put an address, a DNS name, or a service or container of Compose into a zone; may be repeated");
+  add("--exclude", excluded, "NAME", "Likewise, but it is independent of zones and never lost");
 }
 
 Status ComposeArguments::add_to(ClusterChoice& choice) const {
   if (!files.empty()) choice.more_files.assign(files.begin() + 1, files.end());
-  ZQ_TRY(choice.zones, parse_pairs(places, "--place"));
-  for (const std::string& name : excluded) choice.zones[name] = kNeverLostZone;
+  ZQ_TRY(auto zones, parse_pairs(places, kPlaceOption));
+  for (const std::string& name : excluded) zones[name] = kNeverLostZone;
+  for (const auto& [name, zone] : zones) (names_an_address(name) ? choice.addresses : choice.zones)[name] = zone;
   return {};
 }
 

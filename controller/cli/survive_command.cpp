@@ -19,6 +19,7 @@
 #include "controller/cli/variants.h"
 #include "controller/inspect/inspector.h"
 #include "controller/plan/safety/limits.h"
+#include "controller/platforms/declarations.h"
 #include "controller/survive/survive_plan.h"
 #include "controller/survive/url_services.h"
 #include "results/compare/comparison_json.h"
@@ -167,6 +168,10 @@ class SurviveCommand {
       options.setup.insert({SetupKind::kOption, kUrlOption, fmt::to_string(fmt::join(arguments_.urls, " "))});
     for (const auto& [name, value] : arguments_.service_options)
       options.setup.insert({SetupKind::kOption, name, value});
+    ClusterChoice chosen;
+    ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
+    for (const auto& [address, zone] : chosen.addresses)
+      options.setup.insert({SetupKind::kOption, kPlaceOption, address + "=" + zone});
     std::vector<SeriesEntry> entries;
     for (std::size_t i = 0; i < sides_.size(); ++i) {
       if (arguments_.variants.given()) options.labels[kVariantLabel] = sides_[i].variant.name;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agent/base/text.h"
+#include "controller/platforms/declarations.h"
 #include "controller/platforms/registry.h"
 #include "controller/survive/url_services.h"
 #include "controller/systems/common/json.h"
@@ -29,6 +30,10 @@ Result<Cluster> cluster_to_repeat(const RunRecord& original, Cluster cluster) {
     if (part.kind == SetupKind::kOption)
       ZQ_RETURN_IF_ERROR(set_service_option(part.name, part.value, cluster.service_options));
   }
+  std::map<std::string, std::string> zones;
+  for (const std::string& pair : option_values(original.setup, kPlaceOption))
+    zones[pair.substr(0, pair.find('='))] = pair.substr(pair.find('=') + 1);
+  ZQ_RETURN_IF_ERROR(declare_addresses(zones, cluster));
   const std::vector<std::string> urls = option_values(original.setup, kUrlOption);
   if (std::ranges::any_of(urls, [](const std::string& url) { return url.find(kRedacted) != std::string::npos; })) {
     return fail(ErrorCode::kInput,

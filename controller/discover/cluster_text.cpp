@@ -107,6 +107,7 @@ std::string topology_text(const Draft& draft) {
     for (const IpPrefix& prefix : external.addresses) addresses.push_back(prefix.to_string());
     text += fmt::format("\n[[external]]\nname = {}\naddresses = {}\n", toml_string(external.name), list(addresses));
     if (!external.zone.empty()) text += fmt::format("zone = {}\n", toml_string(external.zone));
+    if (external.backends == NodeSet()) text += fmt::format("backends = {}\n", toml_string(kNoBackends));
   }
   return text;
 }

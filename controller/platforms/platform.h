@@ -33,7 +33,8 @@ struct ClusterChoice {
   std::string testbed_name = {};                  // see TestbedSpec::name
   std::vector<std::string> more_files = {};       // of a Compose project
   std::map<std::string, std::string> zones = {};  // see ComposeSpec::zones
-  std::vector<std::string> urls = {};             // of the services to test
+  std::map<std::string, std::string> addresses = {};  // see declare_addresses()
+  std::vector<std::string> urls = {};                 // of the services to test
   // The command needs only the agents, and must work during a fault, which may have taken DNS or an API away. It does
   // not store the file, which may therefore contain secrets.
   bool is_urgent = false;

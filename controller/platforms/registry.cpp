@@ -5,6 +5,7 @@
 #include "agent/toml/toml_document.h"
 #include "controller/kubernetes/member_pods.h"
 #include "controller/platforms/compose/platform.h"
+#include "controller/platforms/declarations.h"
 #include "controller/platforms/hosts/platform.h"
 #include "controller/platforms/kubernetes/platform.h"
 #include "controller/platforms/marathon/platform.h"
@@ -60,6 +61,7 @@ Result<Cluster> read_cluster(const ClusterChoice& choice) {
     ZQ_TRY(std::optional<Cluster> cluster, platform->read(choice, text));
     if (!cluster) continue;
     if (choice.is_urgent) return *std::move(cluster);
+    ZQ_RETURN_IF_ERROR(follow_declared_names(*cluster));
     return with_listed_members(*std::move(cluster));
   }
   return fail(ErrorCode::kInternal, "no platform can read {}", choice.cluster);
@@ -67,11 +69,12 @@ Result<Cluster> read_cluster(const ClusterChoice& choice) {
 
 Status apply_choice(const ClusterChoice& choice, Cluster& cluster) {
   for (const Platform* const platform : all_platforms()) ZQ_RETURN_IF_ERROR(platform->choose(choice, cluster));
-  return {};
+  return declare_addresses(choice.addresses, cluster);
 }
 
 Result<Cluster> with_updated_nodes(Cluster cluster) {
   for (const Platform* const platform : platforms_of(cluster)) ZQ_RETURN_IF_ERROR(platform->update_nodes(cluster));
+  ZQ_RETURN_IF_ERROR(follow_declared_names(cluster));
   return cluster;
 }
 

@@ -14,9 +14,9 @@ namespace zq {
 
 // Lists the nodes and the members of the systems, but no workloads. It needs no agents.
 Result<Cluster> read_cluster(const ClusterChoice& choice);
-// Calls Platform::choose() of all platforms.
+// Calls Platform::choose() of all platforms, and declares the addresses.
 Status apply_choice(const ClusterChoice& choice, Cluster& cluster);
-// Calls Platform::update_nodes() of the cluster's platforms.
+// Calls Platform::update_nodes() of the cluster's platforms, and resolves the declared DNS names again.
 Result<Cluster> with_updated_nodes(Cluster cluster);
 
 }  // namespace zq

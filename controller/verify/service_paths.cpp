@@ -68,9 +68,9 @@ std::vector<std::string> unfiltered_survivors(const Cluster& cluster, const Plan
       hosts.push_back("node " + cluster.nodes[id].name);
   }
   for (const External& external : cluster.externals) {
-    const bool is_filtered = !external.backends.empty() && std::ranges::all_of(external.backends, has_agent);
+    const bool is_filtered = external.backends && std::ranges::all_of(*external.backends, has_agent);
     if (!is_filtered && !lost.zones.contains(external.zone))
-      hosts.push_back(fmt::format("external '{}' at {}", external.name, external.addresses.front().to_string()));
+      hosts.push_back(fmt::format("external '{}'", external.name));
   }
   return hosts;
 }

@@ -83,7 +83,9 @@ class ComposePlatform final : public Platform {
 
   Status choose(const ClusterChoice& choice, Cluster& cluster) const override {
     if (has(cluster) || choice.zones.empty()) return {};
-    return fail(ErrorCode::kInput, "cannot use --place or --exclude: {} is no Compose project", cluster.path);
+    return fail(ErrorCode::kInput,
+                "cannot place or exclude '{}': it is no address or DNS name, and {} is no Compose project",
+                choice.zones.begin()->first, cluster.path);
   }
 
   [[nodiscard]] bool has(const Cluster& cluster) const override { return cluster.compose() != nullptr; }

@@ -169,6 +169,7 @@ class Drafter {
     const std::string name = plain_name(kind + "-" + zone, NameRule::kPlain);
     auto found = std::ranges::find(draft_.externals, name, &External::name);
     if (found == draft_.externals.end()) found = draft_.externals.insert(found, {.name = name, .zone = zone});
+    if (kind != "nodes") found->backends = NodeSet();  // the API carries no requests of services
     found->addresses.push_back(taken_.emplace_back(IpPrefix::host(address)));
     std::ranges::sort(found->addresses);  // DNS rotates its answers
   }

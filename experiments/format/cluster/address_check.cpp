@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <string_view>
 #include <tuple>
+#include <utility>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/names.h"
 #include "experiments/format/cluster/cluster_parts.h"
 #include "experiments/format/expression/toml_language.h"
@@ -97,10 +100,14 @@ void check_address_usable(const IpPrefix& prefix, const Position& position, Toml
   }
 }
 
-std::vector<IpPrefix> ExternalReader::read_prefixes(TomlTable& table, std::string_view key) {
+std::vector<IpPrefix> ExternalReader::read_prefixes(TomlTable& table, std::string_view key, External* named) {
   std::vector<IpPrefix> prefixes;
   for (const TomlString& text : table.strings(key)) {
     const auto prefix = IpPrefix::parse(text.value);
+    if (!prefix && named != nullptr && is_host_name(text.value)) {
+      named->names.try_emplace(lower_case(text.value));
+      continue;
+    }
     if (!prefix) {
       table.report().add_inside(text, prefix.error());
       continue;
@@ -122,15 +129,17 @@ std::vector<External> ExternalReader::read_externals(TomlTable& root, const Clus
   for (TomlTable& table : root.tables("external")) {
     External& external = externals.emplace_back();
     external.name = read_name(table, "name", NameRule::kPlain, "external", names);
-    external.addresses = read_prefixes(table, "addresses");
+    external.addresses = read_prefixes(table, "addresses", &external);
     if (table.lacks("addresses")) {
-      table.add_missing("addresses", "at least one address or prefix, like [\"10.0.0.1\"]");
+      table.add_missing("addresses", "at least one address, prefix or DNS name, like [\"10.0.0.1\"]");
     }
     if (const auto zone = table.string("zone")) {
       check_choice(*zone, names_of(cluster.zones), "zone", root.report());
       external.zone = zone->value;
     }
-    if (const auto backends = table.string("backends")) {
+    if (const auto backends = table.string("backends"); backends && backends->value == kNoBackends) {
+      external.backends = NodeSet();
+    } else if (backends) {
       const std::string whose = fmt::format("external '{}'", external.name);
       const auto selector = read_fixed_nodes(*backends, cluster, nodes_known, whose, root.report());
       if (selector && nodes_known) external.backends = selector->resolve(cluster, {}, nullptr).value_or(NodeSet{});
@@ -145,6 +154,36 @@ std::vector<External> ExternalReader::read_externals(TomlTable& root, const Clus
     }
   }
   return externals;
+}
+
+Status look_up_externals(Cluster& cluster, const LookUpNames& look_up) {
+  std::vector<std::string> names;
+  std::set<IpPrefix> taken;
+  for (External& external : cluster.externals) {
+    for (auto& [name, addresses] : external.names) {
+      names.push_back(name);
+      for (const IpPrefix& former : std::exchange(addresses, {})) std::erase(external.addresses, former);
+    }
+    taken.insert(external.addresses.begin(), external.addresses.end());
+  }
+  if (names.empty()) return {};
+  for (const Node& node : cluster.nodes) taken.insert(node.addresses.begin(), node.addresses.end());
+  const std::vector<FoundName> all = look_up(names);
+  auto found = all.begin();
+  for (External& external : cluster.externals) {
+    for (auto& [name, addresses] : external.names) {
+      if (found->addresses.empty()) {
+        return fail(ErrorCode::kInput,
+                    "cannot resolve {} of external '{}' on this machine: {}; list its addresses instead", name,
+                    external.name, found->error);
+      }
+      for (const IpAddress& address : (found++)->addresses) {
+        if (taken.insert(IpPrefix::host(address)).second) addresses.push_back(IpPrefix::host(address));
+      }
+      external.addresses.insert(external.addresses.end(), addresses.begin(), addresses.end());
+    }
+  }
+  return {};
 }
 
 }  // namespace zq

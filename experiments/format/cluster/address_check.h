@@ -10,6 +10,7 @@
 #include "agent/os/names.h"
 #include "agent/toml/toml_reader.h"
 #include "experiments/format/cluster/cluster.h"
+#include "experiments/format/cluster/cluster_parse.h"
 
 namespace zq {
 
@@ -33,13 +34,17 @@ void check_address_usable(const IpPrefix& prefix, const Position& position, Toml
 // IP prefixes may nest; the longest match owns an address. The reader reports a prefix that the file lists twice.
 class ExternalReader {
  public:
-  // Reads an optional list of addresses and prefixes.
-  std::vector<IpPrefix> read_prefixes(TomlTable& table, std::string_view key);
+  // Reads an optional list of addresses and prefixes. With `named`, it may also have host names, which go there.
+  std::vector<IpPrefix> read_prefixes(TomlTable& table, std::string_view key, External* named = nullptr);
   // Reads [[external]]. Call it last, when `cluster` has all its zones and nodes.
   std::vector<External> read_externals(TomlTable& root, const Cluster& cluster);
 
  private:
   std::map<IpPrefix, Position> listed_;
 };
+
+// Replaces the addresses of the externals' DNS names with the current ones, except for those that a node or another
+// declaration has. Fails with kInput if a name does not resolve.
+Status look_up_externals(Cluster& cluster, const LookUpNames& look_up);
 
 }  // namespace zq

@@ -25,6 +25,7 @@ namespace zq {
 using NodeId = std::uint32_t;  // index into Cluster::nodes
 
 inline constexpr const char* kNoAgent = "none";
+inline constexpr const char* kNoBackends = "none";
 // Stands for $KUBECONFIG, else ~/.kube/config, else the service account of the pod that zonequake runs in.
 inline constexpr const char* kDefaultKubeconfig = "default";
 // Begins the name, and the Cluster::path, of a context of kubectl that is used without a cluster file.
@@ -73,7 +74,10 @@ struct External {
   std::string name;
   std::vector<IpPrefix> addresses = {};
   std::string zone = {};  // empty: it is in no single zone
-  NodeSet backends = {};  // all that a balancer forwards to; empty: it may connect to any address
+  // The only nodes to or for which it forwards traffic. Without a value, it may connect to any address.
+  std::optional<NodeSet> backends = {};
+  // Its DNS names, each with the `addresses` that it has added; see look_up_externals().
+  std::map<std::string, std::vector<IpPrefix>> names = {};
 };
 
 // Authentication and TLS settings. They only refer to secrets, which resolve_access() reads when a run starts.

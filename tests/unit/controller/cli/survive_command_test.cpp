@@ -166,7 +166,7 @@ TEST_F(SurviveSteps, SuspectABackendInTheSubnetsOfTheLostZone) {
 TEST_F(SurviveSteps, AcceptABalancerOnlyIfAllItsBackendsHaveAgents) {
   declare("database", "10.66.1.9", "a");
   declare("balancer", "10.66.9.9");
-  cluster_.externals.back().backends = {0, 1, 2};
+  cluster_.externals.back().backends = NodeSet{0, 1, 2};
   EXPECT_FALSE(has_bypass("10.66.9.9"));
   cluster_.systems.clear();
   cluster_.nodes[2].agent = kNoAgent;

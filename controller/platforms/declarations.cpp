@@ -1,0 +1,61 @@
+#include "controller/platforms/declarations.h"
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/toml/hint.h"
+#include "agent/toml/names.h"
+#include "agent/toml/toml_writer.h"
+#include "experiments/format/cluster/address_check.h"
+
+namespace zq {
+namespace {
+
+Status check_undeclared(const Cluster& cluster, const IpPrefix& prefix) {
+  const auto has_it = [&](const auto& owner) { return contains(owner.addresses, prefix); };
+  const auto is_subnet = [&](const Zone& zone) { return contains(zone.subnets, prefix); };
+  if (prefix.address().means_this_machine())
+    return fail(ErrorCode::kInput, "cannot place or exclude {}: no fault affects loopback", prefix.to_string());
+  if (std::ranges::none_of(cluster.nodes, has_it) && std::ranges::none_of(cluster.externals, has_it) &&
+      std::ranges::none_of(cluster.zones, is_subnet))
+    return {};
+  return fail(ErrorCode::kInput, "cannot place or exclude {}: {} already declares it; remove the option",
+              prefix.to_string(), cluster.path);
+}
+
+}  // namespace
+
+bool names_an_address(const std::string& text) {
+  return IpPrefix::parse(text) || (is_host_name(text) && text.find('.') != std::string::npos);
+}
+
+Status declare_addresses(const std::map<std::string, std::string>& zones, Cluster& cluster) {
+  if (zones.empty()) return {};
+  for (const auto& [address, zone] : zones) {
+    const bool is_excluded = zone == kNeverLostZone;
+    if (const std::vector<std::string> known = names_of(cluster.zones); !is_excluded && !contains(known, zone)) {
+      return fail(ErrorCode::kInput, "cannot place {}: cluster '{}' has no zone '{}'{}", address, cluster.name, zone,
+                  nearest_hint(zone, known, "it has"));
+    }
+    External external{
+        .name = unused_name(is_excluded ? "excluded" : "placed", NameRule::kPlain, names_of(cluster.externals)),
+        .zone = is_excluded ? "" : zone,
+        .backends = NodeSet()};
+    if (const auto prefix = IpPrefix::parse(address)) {
+      ZQ_RETURN_IF_ERROR(check_undeclared(cluster, *prefix));
+      external.addresses = {*prefix};
+    } else {
+      external.names.try_emplace(lower_case(address));
+    }
+    add_tables(cluster, fmt::format("\n[[external]]\nname = {}\naddresses = [{}]\nbackends = {}\n{}",
+                                    toml_string(external.name), toml_string(address), toml_string(kNoBackends),
+                                    is_excluded ? "" : "zone = " + toml_string(zone) + "\n"));
+    cluster.externals.push_back(std::move(external));
+  }
+  return follow_declared_names(cluster);
+}
+
+Status follow_declared_names(Cluster& cluster) {
+  return look_up_externals(cluster, [](const auto& names) { return look_up_names(names, kLookUpTimeout); });
+}
+
+}  // namespace zq

@@ -1,0 +1,21 @@
+// Declares addresses without an agent from a command line, and follows the DNS names of all declarations.
+#pragma once
+
+#include "experiments/format/cluster/cluster.h"
+
+namespace zq {
+
+// The parts of a run's setup that have the arguments of declare_addresses(), as ADDRESS=ZONE.
+inline constexpr const char* kPlaceOption = "--place";
+
+// Returns whether an argument of --place or --exclude is an address, a prefix or a DNS name, and so no container.
+[[nodiscard]] bool names_an_address(const std::string& text);
+
+// Adds an [[external]] without backends for each address, in its zone, or in none for kNeverLostZone. Fails with kInput
+// for an unknown zone or an address that is already declared, and like follow_declared_names().
+Status declare_addresses(const std::map<std::string, std::string>& zones, Cluster& cluster);
+
+// Calls look_up_externals() with this machine's resolver.
+Status follow_declared_names(Cluster& cluster);
+
+}  // namespace zq
