@@ -13,6 +13,7 @@
 
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
+#include "agent/os/file.h"
 #include "agent/os/socket_address.h"
 #include "agent/os/thread.h"
 
@@ -53,6 +54,27 @@ void search(const std::shared_ptr<NameSearch>& shared) {
 }
 
 }  // namespace
+
+std::vector<IpAddress> parse_name_servers(std::string_view text) {
+  constexpr std::string_view kKeyword = "nameserver";
+  std::vector<IpAddress> servers;
+  for (const std::string_view line : lines_of(text)) {
+    if (!line.starts_with(kKeyword)) continue;
+    const std::string_view rest = trim(line.substr(kKeyword.size()));
+    if (const auto address = IpAddress::parse(rest.substr(0, rest.find_first_of(" \t#;%"))))
+      servers.push_back(*address);
+  }
+  return servers;
+}
+
+std::vector<IpAddress> own_name_servers() {
+  const auto read = [](const char* path) { return parse_name_servers(read_file(path).value_or("")); };
+  std::vector<IpAddress> servers = read("/etc/resolv.conf");
+  if (servers.size() == 1 && servers.front().to_string() == "127.0.0.53")
+    servers = read("/run/systemd/resolve/resolv.conf");
+  if (std::ranges::any_of(servers, &IpAddress::means_this_machine)) servers.clear();
+  return servers;
+}
 
 FoundName look_up_name(const std::string& name) {
   FoundName found{.name = name};

@@ -18,6 +18,12 @@ namespace zq {
 // Returns this machine's host name, or an empty string if it has none.
 [[nodiscard]] std::string own_host_name();
 
+// Returns the name servers in the text of a resolv.conf.
+[[nodiscard]] std::vector<IpAddress> parse_name_servers(std::string_view text);
+// Returns this machine's name servers, or those behind systemd-resolved. Returns none if any other runs on loopback,
+// because it is unknown where that forwards to.
+[[nodiscard]] std::vector<IpAddress> own_name_servers();
+
 struct FoundName {
   std::string name;                       // as requested
   std::vector<IpAddress> addresses = {};  // in the order in which to try them

@@ -18,6 +18,7 @@
 #include "agent/dataplane/gate/uplink.h"
 #include "agent/dataplane/netlink/conntrack.h"
 #include "agent/os/cgroup.h"
+#include "agent/os/names.h"
 #include "agent/os/proc.h"
 #include "agent/processes/listening_service.h"
 #include "agent/processes/pods.h"
@@ -119,6 +120,7 @@ Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& pee
   reply.set_version(ZQ_VERSION);
   reply.set_kernel(fmt::format("{} {}", name.sysname, name.release));
   reply.set_boot_id(current_boot_id().value_or(""));
+  for (const IpAddress& server : own_name_servers()) reply.add_name_servers(server.to_string());
   const Abilities able = abilities(load_program);
   for (const auto& capability : able.capabilities) {
     zonequake::Capability& message = *reply.add_capabilities();

@@ -193,6 +193,9 @@ struct Plan {
 // Returns the group of each declared address.
 [[nodiscard]] PrefixMap<GroupId> groups_by_address(const Plan& plan);
 
+// The resolvers of each node, by NodeId. They are unknown where it is empty.
+using NameServers = std::vector<std::set<IpAddress>>;
+
 // The inputs of make_plan(). The caller collects those that come from the live cluster.
 struct PlanInput {
   const Cluster& cluster;

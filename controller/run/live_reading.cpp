@@ -234,7 +234,13 @@ Status read_placement(const RunContext& run, LiveReading& reading) {
 Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   LiveReading reading;
   ZQ_TRY(const std::vector<NodeDiagnosis> described, describe_nodes(run));
-  for (const NodeDiagnosis& node : described) reading.capabilities.push_back(capability_names(node.reply));
+  for (const NodeDiagnosis& node : described) {
+    reading.capabilities.push_back(capability_names(node.reply));
+    std::set<IpAddress>& servers = reading.name_servers.emplace_back();
+    for (const std::string& text : node.reply.name_servers()) {
+      if (const auto address = IpAddress::parse(text)) servers.insert(*address);
+    }
+  }
   reading.units = boot_units(run.cluster, described);
   ZQ_RETURN_IF_ERROR(run.hub.systems().agents_login());
   ZQ_RETURN_IF_ERROR(pin_host_names(run));

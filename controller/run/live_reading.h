@@ -33,6 +33,7 @@ struct LiveReading {
   ControlPath control = {};
   ClusterSettings settings = {};
   std::vector<BootUnit> units = {};
+  NameServers name_servers = {};
   // For a run, those that can be observed are assumed to be up: they have until the end of the baseline to start.
   SystemVoters voters = {};
   // Set only for `plan --live`: the addresses that each node talks to, and those that queries connect to.

@@ -46,5 +46,12 @@ TEST(Names, ResultsAreInTheOrderOfTheNames) {
   EXPECT_THAT(look_up_names({}, std::chrono::seconds(20)), IsEmpty());
 }
 
+TEST(NameServers, AreReadFromResolvConf) {
+  const auto servers = parse_name_servers(
+      "# nameserver 10.0.0.9\nsearch a\nnameserver\t10.0.0.2 # vpc\nnameserver x\n"
+      "nameserver fe80::1%eth0");
+  EXPECT_EQ(servers, (std::vector{IpAddress::parse("10.0.0.2").value(), IpAddress::parse("fe80::1").value()}));
+}
+
 }  // namespace
 }  // namespace zq
