@@ -5,21 +5,15 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
-#include "agent/base/url.h"
 #include "agent/toml/hint.h"
 
 namespace zq::compose {
 namespace {
 
-constexpr std::size_t kOutsidePeersShown = 8;
+constexpr std::size_t kDetoursShown = 8;
 
-std::vector<std::string> spared_containers(const Cluster& cluster, const Plan& plan, const nlohmann::json& model) {
+std::vector<std::string> spared_containers(const Cluster& cluster, const nlohmann::json& model) {
   std::vector<std::string> names = cluster.compose()->unfiltered;
-  for (const Node& node : cluster.nodes) {
-    const auto loses_it = [&](const PlannedFault& fault) { return fault.lost.contains(node.name); };
-    if (node.zone != kNeverLostZone || std::ranges::any_of(plan.faults, loses_it)) continue;
-    names.push_back(node.roles.size() < 2 ? node.name : fmt::format("{} ({})", node.name, fmt::join(node.roles, ", ")));
-  }
   for (const auto& service : members_at(model, {"services"}).items()) {
     if (text_at(service.value(), {"network_mode"}) == "none") names.push_back(service.key());
   }
@@ -73,10 +67,10 @@ bool avoids_fault_through_host(const Cluster& cluster, const Plan& plan, const C
 
 Findings assess_containers(const Cluster& cluster, const Plan& plan, const std::vector<RunningContainer>& running) {
   Findings findings;
-  if (cluster.compose() == nullptr || plan.faults.empty()) return findings;
+  if (plan.faults.empty()) return findings;
   const nlohmann::json model = parse_json(cluster.compose()->model);
   const std::map<std::string, MountedSource> sources = mounted_sources(running);
-  std::vector<std::string> spared = spared_containers(cluster, plan, model);
+  std::vector<std::string> spared = spared_containers(cluster, model);
   for (const PlannedFault& fault : plan.faults) {
     if (fault.sides.empty() || fault.sides.front().empty()) continue;
     std::set<std::string> side;
@@ -97,33 +91,22 @@ Findings assess_containers(const Cluster& cluster, const Plan& plan, const std::
                                 *source.with_socket.begin(), name, fmt::join(source.nodes, ", "))});
     }
   }
-  if (!spared.empty()) findings.add({FindingCode::kNeverLost, "never lost: " + join_first(spared, spared.size())});
+  for (const std::string& name : spared) findings.add({FindingCode::kNeverLost, name});
   return findings;
 }
 
-Findings assess_outside_peers(const Cluster& cluster, const Plan& plan, const std::vector<ConnectionGroup>& groups) {
-  Findings findings;
-  if (cluster.compose() == nullptr) return findings;
-  std::map<std::string, std::set<std::string>> clients;
+Findings assess_published_ports(const Cluster& cluster, const Plan& plan, const std::vector<ConnectionGroup>& groups) {
   std::vector<std::string> detours;
   for (const ConnectionGroup& group : groups) {
     if (avoids_fault_through_host(cluster, plan, group))
       add_once(detours, fmt::format("{} to {}", group.node, group.peer_node));
-    if (group.inbound || !group.peer_node.empty() || group.kind == SocketKind::kUnix) continue;
-    clients[join_host_port(group.address, group.port)].insert(group.node);
   }
-  if (!detours.empty()) {
-    findings.add({FindingCode::kServiceAroundFault,
-                  "calls through published ports come from the host, so only a network fault that includes `outside` "
-                  "affects them: " +
-                      join_first(detours, kOutsidePeersShown)});
-  }
-  if (clients.empty()) return findings;
-  std::vector<std::string> peers;
-  for (const auto& [peer, nodes] : clients)
-    peers.push_back(fmt::format("{}, used by {}", peer, fmt::join(nodes, ", ")));
-  findings.add(
-      {FindingCode::kNeverLost, "outside the project, so never lost: " + join_first(peers, kOutsidePeersShown)});
+  Findings findings;
+  if (detours.empty()) return findings;
+  findings.add({FindingCode::kServiceAroundFault,
+                "calls through published ports come from the host, so only a network fault that includes `outside` "
+                "affects them: " +
+                    join_first(detours, kDetoursShown)});
   return findings;
 }
 

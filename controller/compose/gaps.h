@@ -1,4 +1,4 @@
-// Finds what the faults of a run on a Compose project leave out. Other clusters have no such findings.
+// Finds what the faults of a run on a Compose project leave out.
 #pragma once
 
 #include "controller/compose/containers.h"
@@ -14,14 +14,13 @@ struct RunningContainer {
   std::vector<ContainerMount> mounts = {};
 };
 
-// Names the containers and the shared volumes that the plan does not take away. A side of a fault on which nothing
+// Names the containers that are no nodes, and the shared volumes, as never lost. A side of a fault on which nothing
 // runs prevents a pass, and so does a Unix socket that leads around a network fault.
 [[nodiscard]] Findings assess_containers(const Cluster& cluster, const Plan& plan,
                                          const std::vector<RunningContainer>& running);
 
-// Names the addresses outside the project to which containers have connected. A call through a published port
-// prevents a pass if it avoids a network fault.
-[[nodiscard]] Findings assess_outside_peers(const Cluster& cluster, const Plan& plan,
-                                            const std::vector<ConnectionGroup>& groups);
+// A call through a published port prevents a pass if it avoids a network fault.
+[[nodiscard]] Findings assess_published_ports(const Cluster& cluster, const Plan& plan,
+                                              const std::vector<ConnectionGroup>& groups);
 
 }  // namespace zq::compose

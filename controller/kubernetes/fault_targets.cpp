@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "agent/api/protocol.h"
 #include "agent/base/list.h"
 #include "agent/base/url.h"
 #include "controller/systems/common/json.h"
@@ -129,6 +130,13 @@ Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& 
   return reading;
 }
 
+// Returns what owner_of_cgroup() makes of the pod's cgroup. That of a static pod has another UID than its mirror.
+std::string socket_owner_of_pod(const nlohmann::json& pod) {
+  constexpr std::size_t kUidDigits = 8;
+  const auto of_static = json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"});
+  return fmt::format("{} {}", kPodOwner, of_static.value_or(text_at(pod, {"metadata", "uid"})).substr(0, kUidDigits));
+}
+
 std::optional<double> toleration_of_node_loss(const nlohmann::json& pod) {
   const bool is_static = json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"}).has_value();
   if (is_static || fields::has_pod_ended(pod)) return std::nullopt;
@@ -162,9 +170,12 @@ Result<PodPlacement> read_pod_placement(const Cluster& cluster, const VisitItems
     const bool is_agent = text_at(pod, {"metadata", "labels", "app.kubernetes.io/name"}) == "zonequake-agent";
     if (host == hosts.end() || is_agent || !is_live(pod)) return;
     const std::string kind = owner_of(pod).kind;
-    host->second.pods.push_back({text_at(pod, {"metadata", "namespace"}), fields::object_name(pod),
-                                 toleration_of_node_loss(pod), is_placed_for_app(cluster, pod),
-                                 kind != "Job" && kind != "Node" && kind != "DaemonSet"});
+    host->second.pods.push_back({.name_space = text_at(pod, {"metadata", "namespace"}),
+                                 .name = fields::object_name(pod),
+                                 .toleration = toleration_of_node_loss(pod),
+                                 .is_app = is_placed_for_app(cluster, pod),
+                                 .may_serve_others = kind != "Job" && kind != "Node" && kind != "DaemonSet",
+                                 .socket_owner = socket_owner_of_pod(pod)});
   };
   ZQ_RETURN_IF_ERROR(visit_items("/api/v1/nodes", add_host));
   PodPlacement placement;

@@ -25,6 +25,8 @@ Result<SelectedPods> list_selected_pods(const Client& client, const Cluster& clu
 // Reads what the planner needs. Sends no request if the faults name no pods, components or ports.
 Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment, const Site* site);
 
+// Returns the name by which the samples of connections know a Pod.
+[[nodiscard]] std::string socket_owner_of_pod(const nlohmann::json& pod);
 // Returns for how many seconds a Pod may stay on a lost node, or nullopt if no eviction would stop it.
 [[nodiscard]] std::optional<double> toleration_of_node_loss(const nlohmann::json& pod);
 

@@ -43,6 +43,7 @@ struct PodPlacement {
     bool may_serve_others = false;  // it is no pod of a Job, and not tied to its node as static and DaemonSet pods are
     // Seconds of a loss after which health checks from the scheduler's leader can have it killed; empty = never.
     std::optional<double> killed_after = {};
+    std::string socket_owner = {};  // see results/records/connections.h; empty = unknown
   };
   // A Node object.
   struct Host {

@@ -60,6 +60,10 @@ class PlatformWatch {
   virtual ~PlatformWatch() = default;
   // Returns what the faults leave out, as far as only the platform knows it. It must not block.
   [[nodiscard]] virtual Findings find_gaps(const Plan& /*plan*/) const { return {}; }
+  // Likewise for the connections that a run has seen.
+  [[nodiscard]] virtual Findings find_detours(const Plan& /*plan*/, const RecordedConnections& /*connections*/) const {
+    return {};
+  }
   // Adds what happened to the instances. It is called after disarming.
   virtual void add_instances(MonoTime /*fault_at*/, RecordedInstances& /*records*/) const {}
 };

@@ -6,13 +6,13 @@
 
 #include "controller/plan/addresses/attribution.h"
 #include "controller/run/agent_messages.h"
-#include "controller/run/causes/connections.h"
 #include "controller/run/judging.h"
 #include "controller/run/monitors/quorum_guard.h"
 #include "controller/run/predicted_waiting.h"
 #include "controller/run/services/service_progress.h"
 #include "controller/run/undeclared.h"
 #include "controller/systems/topology_labels.h"
+#include "controller/verify/never_lost.h"
 
 namespace zq {
 namespace {
@@ -239,10 +239,10 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation));
-  ZQ_RETURN_IF_ERROR(require_declared_services(run, preparation.plan, *watch.addresses()));
+  SampledConnections sampled = begin_sampling_connections(run);
+  ZQ_RETURN_IF_ERROR(require_service_paths(run, preparation, *watch.addresses(), sampled.first));
   ZQ_TRY(PlatformWatches platforms, watch_platforms(run));
   FollowedLogs logs = follow_logs(run);
-  NodeSet sampled = begin_sampling_connections(run);
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   for (const auto& platform : platforms) run.log.merge(platform->find_gaps(preparation.plan));
   baseline.flow_seed = flow_seed;
@@ -259,6 +259,10 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(look_up_leaders(run, preparation, 1));
   ZQ_RETURN_IF_ERROR(look_up_voters(run, preparation));
   ZQ_RETURN_IF_ERROR(look_up_pods(run, preparation));
+  if (!preparation.plan.faults.empty()) {
+    run.log.merge(assess_never_lost(run.cluster, preparation.plan, preparation.pods.placement,
+                                    run.experiment.verify.service_paths));
+  }
   ZQ_RETURN_IF_ERROR(require_quorum(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(require_same_roles(run));
   ZQ_RETURN_IF_ERROR(predict_waiting(run, preparation.plan));

@@ -1,6 +1,7 @@
 // The phase before the fault: arms all nodes, waits for the steady state and checks that all network paths work.
 #pragma once
 
+#include "controller/run/causes/connections.h"
 #include "controller/run/causes/log_collection.h"
 #include "controller/run/preparation.h"
 #include "controller/run/watch.h"
@@ -13,7 +14,7 @@ struct Baseline {
   Nanos lead = {};              // how early fault schedules are sent; RunOptions::lead or more
   std::uint32_t flow_seed = 0;  // random seed that selects the connections a fault drops
   FollowedLogs logs = {};
-  NodeSet sampled = {};  // the nodes whose agents sample their connections
+  SampledConnections sampled = {};
   PlatformWatches platforms = {};
 };
 

@@ -10,7 +10,6 @@
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/voter_reader.h"
-#include "controller/verify/never_lost.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -173,9 +172,6 @@ Status look_up_pods(const RunContext& run, Preparation& preparation) {
     announce_harm_to_pods(run, preparation.plan);
     run.listener.planned(preparation.plan);
   }
-  if (!preparation.pods.placement) return {};  // the last instance has ended meanwhile
-  run.log.merge(assess_never_lost(run.cluster, preparation.plan, *preparation.pods.placement,
-                                  run.experiment.verify.service_paths));
   return {};
 }
 

@@ -18,6 +18,7 @@
 #include "controller/run/probe_rate.h"
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
+#include "controller/run/undeclared.h"
 #include "experiments/format/refusal.h"
 #include "results/store/identity.h"
 #include "results/store/inventory.h"
@@ -52,6 +53,17 @@ FaultUpdate::State state_after(const RunContext& run, const HealResult& healed, 
   if (!healed.everywhere || contains(codes, FindingCode::kHealFailed) || contains(codes, FindingCode::kStepFailed))
     return FaultUpdate::State::kHealFailed;
   return ended_early ? FaultUpdate::State::kAborted : FaultUpdate::State::kEnded;
+}
+
+// Records the connections of a run with faults, and looks for paths around those.
+void review_connections(const RunContext& run, Watch& watch, const Preparation& preparation, const Baseline& baseline,
+                        std::map<NodeId, zonequake::EvidenceReply> counters) {
+  SampledConnections sampled = baseline.sampled;
+  std::erase_if(sampled.nodes, [&](NodeId node) { return watch.has_lost(run.cluster.nodes[node].name); });
+  const RecordedConnections connections = record_connections(run, std::move(sampled), preparation.inventories);
+  run.log.merge(check_service_paths(run, preparation.plan, preparation.name_servers, *watch.addresses(),
+                                    {connections, preparation.pods.placement, std::move(counters)}));
+  for (const auto& platform : baseline.platforms) run.log.merge(platform->find_detours(preparation.plan, connections));
 }
 
 struct RunProgress {
@@ -107,12 +119,10 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   run.hub.catch_up();
   if (injected != nullptr) run.log.merge(run.hub.series().slow_queries(run.cluster, preparation->plan, injected->at));
   if (injected != nullptr) run.log.merge(assess_boot_units(run.cluster, preparation->plan, preparation->units));
-  settle(run, watch, *preparation, injected, !early);
+  auto counters = settle(run, watch, *preparation, injected, !early);
   notify_end();  // only now is it known whether the agents could restart their processes
   if (injected != nullptr) {
-    NodeSet sampled = injected->before.sampled;
-    std::erase_if(sampled, [&](NodeId node) { return watch.has_lost(run.cluster.nodes[node].name); });
-    record_connections(run, preparation->plan, sampled, preparation->inventories);
+    review_connections(run, watch, *preparation, injected->before, std::move(counters));
     record_instances(run, preparation->plan, injected->before.platforms, injected->at, healed.at);
   }
   return {.has_signals = fault.has_value(), .early = std::move(early)};

@@ -63,7 +63,8 @@ void settle_churn(const RunContext& run, Watch& watch, const Plan& plan, const U
   }
 }
 
-void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed) {
+std::map<NodeId, zonequake::EvidenceReply> take_evidence(const RunContext& run, Watch& watch, const Plan& plan,
+                                                         const FaultInForce* fault, bool completed) {
   ExemptedTraffic exempted;
   UnattributedTraffic unattributed;
   std::map<NodeId, zonequake::EvidenceReply> counters;
@@ -96,7 +97,6 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
     run.log.merge(unattributed.findings(plan, run.cluster, addresses->left_out(), run.hub.systems().unlisted()));
     run.log.merge(assess_ungated(plan, addresses->ungated()));
     run.log.merge(find_undeclared(run, plan, *addresses, counters));
-    if (fault != nullptr) run.log.merge(find_service_bypasses(run, plan, *addresses, exempted.used(run.cluster)));
     run.log.merge(assess_shared_addresses(plan, run.cluster, addresses->shared(), counters));
   }
   if (fault != nullptr) run.log.merge(assess_gateways(run.cluster, plan, counters));
@@ -111,6 +111,7 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
     run.log.merge(assess_offload(plan, counted.evidence));
     run.log.merge(assess_shaping(counted.evidence, counted.queues));
   }
+  return counters;
 }
 
 // Collects the results of the process steps (such as kills) from the agents that answer.
@@ -249,10 +250,10 @@ std::vector<std::string> not_back_yet(const std::vector<ProcessRecord>& steps) {
   return targets;
 }
 
-void settle(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce* fault,
-            bool completed) {
+std::map<NodeId, zonequake::EvidenceReply> settle(const RunContext& run, Watch& watch, const Preparation& preparation,
+                                                  const FaultInForce* fault, bool completed) {
   if (fault != nullptr) take_disconnected(run, watch, preparation.plan, *fault);
-  take_evidence(run, watch, preparation.plan, fault, completed);
+  auto counters = take_evidence(run, watch, preparation.plan, fault, completed);
   if (fault != nullptr) {
     auto steps = take_process_steps(run, watch, preparation.steps.agents, fault->at, completed);
     if (completed) take_witnesses(run, preparation.plan, *fault, watch.hook_targets(), std::move(steps));
@@ -262,6 +263,7 @@ void settle(const RunContext& run, Watch& watch, const Preparation& preparation,
   if (fault != nullptr) record_logs(run, watch, fault->before.logs, fault->at);
   watch.hook_targets().report_missing(completed);
   disarm(run, watch);
+  return counters;
 }
 
 }  // namespace zq

@@ -17,9 +17,10 @@ struct PacketCounters {
 };
 
 // Evaluates every node's packet counters, queues and process faults, and disarms the nodes. `fault` is null if no fault
-// started. `completed` means that the run went as planned, so the counters can be compared with the plan.
-void settle(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce* fault,
-            bool completed);
+// started. `completed` means that the run went as planned, so the counters can be compared with the plan. Returns each
+// node's last counters.
+std::map<NodeId, zonequake::EvidenceReply> settle(const RunContext& run, Watch& watch, const Preparation& preparation,
+                                                  const FaultInForce* fault, bool completed);
 
 // Returns the targets, such as "unit web.service", that may still be stopped or paused at `now` if the node's agent
 // last answered at `heard`. Both times are relative to the fault's start.

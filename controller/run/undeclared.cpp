@@ -5,9 +5,9 @@
 #include "agent/api/address_codec.h"
 #include "agent/base/list.h"
 #include "agent/base/prefix_map.h"
+#include "agent/base/text.h"
 #include "agent/os/names.h"
 #include "controller/plan/addresses/address_moves.h"
-#include "controller/verify/service_paths.h"
 
 namespace zq {
 namespace {
@@ -52,19 +52,37 @@ std::vector<ResolvedTarget> resolve_targets(const RunContext& run, const std::ve
   return resolved;
 }
 
-std::vector<ServiceAddress> service_addresses(const RunContext& run, const Plan& plan,
-                                              const AddressFollower& addresses) {
+std::vector<UsedAddress> entry_addresses(const RunContext& run, const Plan& plan) {
   std::vector<SignalHub::Target> targets = run.hub.targets();
   std::erase_if(targets, [](const SignalHub::Target& target) { return target.service.empty(); });
-  std::vector<ServiceAddress> all;
+  std::vector<UsedAddress> all;
   for (const ResolvedTarget& target : resolve_targets(run, targets)) {
-    const bool from_controller = target.node == kController && !plan.controller;
-    // A node replaces a cluster IP by the address of a pod before the packet reaches its gate.
-    const auto has_it = [&](const ServiceSpec& service) { return service.cluster_ip == target.address; };
-    if (!from_controller && std::ranges::any_of(run.cluster.services, has_it)) continue;
-    all.push_back({target.service, target.address, from_controller, addresses.moves().was_on_node(target.address)});
+    all.push_back({.address = target.address,
+                   .user = fmt::format("service '{}'", target.service),
+                   .is_entry = true,
+                   .from_controller = target.node == kController && !plan.controller});
   }
   return all;
+}
+
+// A new address of a name with a zone stays undeclared, because the faults have not applied to it.
+void follow_names_without_zone(const RunContext& run, std::vector<UsedAddress>& used) {
+  for (std::size_t index = 0; index < run.cluster.externals.size(); ++index) {
+    const External& external = run.cluster.externals[index];
+    if (!external.zone.empty() || external.names.empty()) continue;
+    std::vector<SignalHub::Target> targets;
+    for (const std::string& name : names_of(external.names)) {
+      targets.push_back({kController, name, ""});
+      for (const SignalHub::Target& own : run.hub.targets()) {
+        if (lower_case(own.host) == name) targets.push_back(own);
+      }
+    }
+    for (const ResolvedTarget& found : resolve_targets(run, targets)) {
+      for (UsedAddress& use : used) {
+        if (use.address == found.address) use.external = index;
+      }
+    }
+  }
 }
 
 }  // namespace
@@ -86,32 +104,48 @@ Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressF
   const auto is_virtual = [&](const auto& target) { return addresses.moves().was_on_node(target.address); };
   std::erase_if(found, is_virtual);
   std::erase_if(clients, is_virtual);
-  if (found.empty() && clients.empty() && plan.externals.empty()) return {};
+  if (found.empty() && clients.empty()) return {};
   QueryTargets targets = find_query_targets(run);
   std::erase_if(targets, [&](const auto& target) { return addresses.moves().was_on_node(target.first); });
   Findings findings = assess_undeclared(run.cluster, found, targets);
   findings.merge(assess_clients(run.cluster, plan, clients, targets));
-  findings.merge(assess_external_targets(plan, targets));
+  // The rule for services names what matters of the other addresses.
+  if (run.experiment.verify.service_paths) findings.take(FindingEffect::kNote);
   return findings;
 }
 
-Status require_declared_services(const RunContext& run, const Plan& plan, const AddressFollower& addresses) {
+Findings check_service_paths(const RunContext& run, const Plan& plan, const NameServers& name_servers,
+                             const AddressFollower& addresses, const ObservedTraffic& traffic) {
   if (!run.experiment.verify.service_paths) return {};
-  const std::vector<std::string> texts =
-      assess_undeclared_services(plan, service_addresses(run, plan, addresses)).texts(FindingEffect::kInconclusive);
+  ServicePaths paths{entry_addresses(run, plan)};
+  std::ranges::move(used_by_services(run.cluster, plan, traffic), std::back_inserter(paths.used));
+  const PrefixMap<GroupId> groups = groups_by_address(plan);
+  std::erase_if(paths.used, [&](const UsedAddress& use) {
+    if (groups.find(use.address) != nullptr) return false;
+    if (use.address.means_this_machine()) return !use.from_controller;
+    // A node replaces a cluster IP by the address of a pod before the packet reaches its gate.
+    const auto has_it = [&](const ServiceSpec& service) { return service.cluster_ip == use.address; };
+    return addresses.moves().was_on_node(use.address) ||
+           (!use.from_controller && std::ranges::any_of(run.cluster.services, has_it));
+  });
+  follow_names_without_zone(run, paths.used);
+  for (const std::set<IpAddress>& servers : name_servers) paths.name_servers.insert(servers.begin(), servers.end());
+  ExemptedTraffic exempted;
+  for (const auto& [node, reply] : traffic.counters) exempted.add(run.cluster.nodes[node].name, reply);
+  paths.exemptions = exempted.used(run.cluster);
+  PathAssessment assessed = assess_service_paths(run.cluster, plan, paths);
+  for (const IpAddress& address : assessed.undeclared) run.log.event(EventKind::kUndeclared, address.to_string());
+  return std::move(assessed.findings);
+}
+
+Status require_service_paths(const RunContext& run, const Preparation& preparation, const AddressFollower& addresses,
+                             const RecordedConnections& connections) {
+  const std::vector<std::string> texts = check_service_paths(run, preparation.plan, preparation.name_servers, addresses,
+                                                             {connections, preparation.pods.placement})
+                                             .texts(FindingEffect::kInconclusive);
   if (texts.empty()) return {};
   return run.log.end_with(
       {FindingCode::kServiceNotReady, fmt::format("{}; no fault was injected", fmt::join(texts, "; "))});
-}
-
-Findings find_service_bypasses(const RunContext& run, const Plan& plan, const AddressFollower& addresses,
-                               const std::vector<UsedExemption>& used) {
-  if (!run.experiment.verify.service_paths) return {};
-  const std::vector<ServiceAddress> targets = service_addresses(run, plan, addresses);
-  Findings findings = assess_undeclared_services(plan, targets);
-  findings.merge(assess_unfiltered_services(run.cluster, plan, targets));
-  findings.merge(assess_exempt_services(plan, used, targets));
-  return findings;
 }
 
 Result<std::vector<std::vector<IpAddress>>> listen_to_nodes(const RunContext& run) {

@@ -3,7 +3,8 @@
 
 #include "controller/run/context.h"
 #include "controller/run/monitors/address_follower.h"
-#include "controller/verify/exempted.h"
+#include "controller/run/preparation.h"
+#include "controller/run/service_uses.h"
 #include "controller/verify/undeclared.h"
 
 namespace zq {
@@ -16,11 +17,12 @@ namespace zq {
 [[nodiscard]] Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressFollower& addresses,
                                        const std::map<NodeId, zonequake::EvidenceReply>& counters);
 
-// These apply `[verify] service_paths`, if the experiment has it. The first ends a run before faults that could show
-// nothing. The second follows the faults, during which the exemptions `used` have spared packets.
-Status require_declared_services(const RunContext& run, const Plan& plan, const AddressFollower& addresses);
-[[nodiscard]] Findings find_service_bypasses(const RunContext& run, const Plan& plan, const AddressFollower& addresses,
-                                             const std::vector<UsedExemption>& used);
+// Applies `[verify] service_paths`, if the experiment has it, and records the addresses that need a declaration.
+[[nodiscard]] Findings check_service_paths(const RunContext& run, const Plan& plan, const NameServers& name_servers,
+                                           const AddressFollower& addresses, const ObservedTraffic& traffic);
+// Ends the run if that already rules out a pass, so that no fault does harm in vain.
+Status require_service_paths(const RunContext& run, const Preparation& preparation, const AddressFollower& addresses,
+                             const RecordedConnections& connections);
 
 // Returns, for `plan --live`, the addresses that the nodes talk to within the next seconds, by node.
 // kUnavailable: an agent did not answer.

@@ -2,6 +2,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/toml/hint.h"
 #include "controller/campaign/catalogue.h"
 #include "controller/plan/safety/evictions.h"
 #include "controller/plan/services.h"
@@ -10,6 +11,8 @@
 
 namespace zq {
 namespace {
+
+constexpr std::size_t kSparedHostsShown = 5;
 
 Result<std::string> describe_survive_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading) {
   ZQ_TRY(CatalogueEntry entry, plan_entry(step.experiment, cluster));
@@ -21,9 +24,10 @@ Result<std::string> describe_survive_step(const SurviveStep& step, const Cluster
   std::string text = fmt::format("  {} for {} ({})\n", step.experiment.title, format_duration(live.plan.fault_end()),
                                  describe_blast(entry));
   for (const std::string& line : describe_harm_to_pods(live.plan.blast)) text += "    " + line + "\n";
-  if (!reading->pods.placement) return text;
-  const Findings spared = assess_never_lost(cluster, live.plan, *reading->pods.placement, /*whole_zones=*/true);
-  for (const RunFinding& finding : spared.all()) text += "    " + finding.text + "\n";
+  const Findings spared = assess_never_lost(cluster, live.plan, reading->pods.placement, /*whole_zones=*/true);
+  if (const auto hosts = spared.texts(FindingEffect::kNote); !hosts.empty())
+    text += "    never lost: " + join_first(hosts, kSparedHostsShown) + "\n";
+  for (const std::string& line : spared.texts(FindingEffect::kInconclusive)) text += "    " + line + "\n";
   return text;
 }
 

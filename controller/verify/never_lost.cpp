@@ -1,6 +1,6 @@
 #include "controller/verify/never_lost.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -37,9 +37,8 @@ std::vector<PodPlacement::Host> hosts_and_other_nodes(const Cluster& cluster, co
   return all;
 }
 
-}  // namespace
-
-Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPlacement& placement, bool whole_zones) {
+Findings assess_hosts_left_out(const Cluster& cluster, const Plan& plan, const PodPlacement& placement,
+                               bool whole_zones) {
   NodeSet lost;
   for (const PlannedFault& fault : plan.faults) {
     if (whole_zones && !fault.sides.empty()) lost.insert(fault.sides.front().begin(), fault.sides.front().end());
@@ -52,11 +51,14 @@ Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPl
     if (lost.contains(*host.node)) lost_labels.insert(host.zone);
   }
   const bool replaces = std::ranges::any_of(plan.apps, [](const auto& app) { return app.replace_within.has_value(); });
-  std::vector<std::string> nodes, pods;
+  Findings findings;
+  std::vector<std::string> pods;
   for (const PodPlacement::Host& host : hosts_and_other_nodes(cluster, placement)) {
     if (host.node && (lost.contains(*host.node) || !lost_zones.contains(cluster.nodes[*host.node].zone))) continue;
-    nodes.push_back(fmt::format("{}{}{} ({})", host.name, host.zone.empty() ? "" : " in zone ", host.zone,
-                                why_never_lost(cluster, host)));
+    findings.add({FindingCode::kNeverLost,
+                  fmt::format("{}{}{} ({})", host.name, host.zone.empty() ? "" : " in zone ", host.zone,
+                              why_never_lost(cluster, host)),
+                  host.name});
     // Those on unlisted Nodes never count as survivors anyway.
     if (replaces && host.node && cluster.nodes[*host.node].has_role("agent"))
       pods.push_back("any replacement on " + host.name);
@@ -65,12 +67,25 @@ Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const PodPl
     if (may_be_there && !placement.incomplete.empty()) pods.push_back("any of other namespaces on " + host.name);
     if (may_be_there || !labels.contains(host.zone)) add_outliving_pods(host, may_be_there, pods);
   }
+  if (pods.empty()) return findings;
+  findings.add({FindingCode::kServiceAroundFault,
+                fmt::format("{}s were not lost with their zone: {}", cluster.workload_traits().unit,
+                            join_first(pods, kNeverLostShown))});
+  return findings;
+}
+
+}  // namespace
+
+Findings assess_never_lost(const Cluster& cluster, const Plan& plan, const std::optional<PodPlacement>& placement,
+                           bool whole_zones) {
   Findings findings;
-  if (!nodes.empty()) findings.add({FindingCode::kNeverLost, "never lost: " + join_first(nodes, kNeverLostShown)});
-  const std::string units = cluster.workload_traits().unit + std::string("s");
-  if (!pods.empty())
-    findings.add(
-        {FindingCode::kPodNeverLost, units + " were not lost with their zone: " + join_first(pods, kNeverLostShown)});
+  for (const Node& node : cluster.nodes) {
+    const auto loses_it = [&](const PlannedFault& fault) { return fault.lost.contains(node.name); };
+    if (node.zone != kNeverLostZone || std::ranges::any_of(plan.faults, loses_it)) continue;
+    const std::string roles = node.roles.size() < 2 ? "" : fmt::format(" ({})", fmt::join(node.roles, ", "));
+    findings.add({FindingCode::kNeverLost, node.name + roles, node.name});
+  }
+  if (placement) findings.merge(assess_hosts_left_out(cluster, plan, *placement, whole_zones));
   return findings;
 }
 

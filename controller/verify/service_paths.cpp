@@ -4,152 +4,223 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 
 #include "agent/base/list.h"
-#include "controller/plan/addresses/externals.h"
-#include "controller/verify/undeclared.h"
+#include "agent/base/url.h"
+#include "agent/toml/hint.h"
+#include "controller/plan/faults.h"
 
 namespace zq {
 namespace {
 
-// DHCP, NTP and DHCPv6, which carry no requests.
-constexpr std::array<std::uint16_t, 5> kManagementPorts{67, 68, 123, 546, 547};
-constexpr std::uint16_t kSshPort = 22;
+// DHCP, NTP, syslog and DHCPv6, which carry no requests.
+constexpr std::array<std::uint16_t, 6> kManagementPorts{67, 68, 123, 514, 546, 547};
+constexpr std::uint16_t kSshPort = 22, kDnsPort = 53;
+constexpr std::size_t kUsesShown = 5;
 
-std::string describe_service_address(const ServiceAddress& target) {
-  return fmt::format("service '{}' at {}", target.service, target.address.to_string());
+// An address next to a node is as private as those of RFC 1918: an IPv6 network often has no others.
+bool is_public_address(const Cluster& cluster, const IpAddress& address) {
+  for (const char* const range : {"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"}) {
+    if (IpPrefix::parse(range)->contains(address)) return false;
+  }
+  const IpPrefix site = network_around(address, address.is_v4() ? 16 : 48);
+  return std::ranges::none_of(cluster.nodes, [&](const Node& node) {
+    return std::ranges::any_of(node.addresses, [&](const IpPrefix& own) { return own.overlaps(site); });
+  });
 }
 
-Findings bypass_findings(const std::set<std::string>& texts) {
-  Findings findings;
-  for (const std::string& text : texts) findings.add({FindingCode::kServiceAroundFault, text});
-  return findings;
+std::string used_endpoint(const UsedAddress& use) {
+  return use.port == 0 ? use.address.to_string() : join_host_port(use.address.to_string(), use.port);
 }
 
-// What the first side of a fault has besides nodes with agents.
-struct UnfilteredPart {
-  std::set<std::string> zones;
-  std::set<GroupId> groups;
-  std::vector<IpPrefix> hosts;  // in which a backend may run
+// Declared addresses without an agent: a node, an external, or the subnets of a zone. Only their peers enforce faults.
+struct AgentlessPart {
+  std::string name, zone;
+  std::optional<NodeId> node = {};
+  const External* external = nullptr;
+  std::vector<const UsedAddress*> uses = {};
+  bool is_entry = false, is_resolver = false;
+
+  [[nodiscard]] bool is_subnets() const { return !node && external == nullptr; }
+  [[nodiscard]] bool is_used() const { return is_resolver || !uses.empty(); }
 };
 
-UnfilteredPart unfiltered_part(const Cluster& cluster, const Plan& plan, const NodeSet& side,
-                               const std::vector<ServiceAddress>& targets) {
-  UnfilteredPart part;
-  for (const NodeId id : side) {
-    const Node& node = cluster.nodes[id];
-    part.zones.insert(node.zone);
-    if (node.has_agent()) continue;
-    part.groups.insert(plan.schedules[id].group);
-    part.hosts.insert(part.hosts.end(), node.addresses.begin(), node.addresses.end());
+class PathRule {
+ public:
+  PathRule(const Cluster& cluster, const Plan& plan)
+      : cluster_(cluster), plan_(plan), groups_(groups_by_address(plan)) {
+    const auto add = [this](AgentlessPart part, const std::vector<IpPrefix>& prefixes) {
+      for (const IpPrefix& prefix : prefixes) part_at_.set(prefix, parts_.size());
+      parts_.push_back(std::move(part));
+    };
+    for (const External& external : cluster.externals)  // first, so that they keep their indices
+      add({.name = "external '" + external.name + "'", .zone = external.zone, .external = &external},
+          external.addresses);
+    for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+      const Node& node = cluster.nodes[id];
+      if (!node.has_agent()) add({.name = "node " + node.name, .zone = node.zone, .node = id}, node.addresses);
+    }
+    for (const Zone& zone : cluster.zones) {
+      if (!zone.subnets.empty()) add({.name = "the subnets of zone " + zone.name, .zone = zone.name}, zone.subnets);
+    }
   }
-  part.groups.merge(externals_in(plan, part.zones));
-  for (const External& external : cluster.externals) {
-    if (part.zones.contains(external.zone))
-      part.hosts.insert(part.hosts.end(), external.addresses.begin(), external.addresses.end());
-  }
-  // A balancer with an address in each zone is not its own backend.
-  for (const ServiceAddress& target : targets)
-    std::erase_if(part.hosts, [&](const IpPrefix& host) { return host.contains(target.address); });
-  for (const Zone& zone : cluster.zones) {
-    if (part.zones.contains(zone.name)) part.hosts.insert(part.hosts.end(), zone.subnets.begin(), zone.subnets.end());
-  }
-  return part;
-}
 
-// Describes the declared hosts without an agent that survive a fault, and may forward requests to any address. A
-// service's nodes may call any of them.
-std::vector<std::string> unfiltered_survivors(const Cluster& cluster, const Plan& plan, const UnfilteredPart& lost) {
-  std::vector<std::string> hosts;
-  const auto has_agent = [&](NodeId id) { return cluster.nodes[id].has_agent(); };
-  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
-    if (!has_agent(id) && !lost.groups.contains(plan.schedules[id].group))
-      hosts.push_back("node " + cluster.nodes[id].name);
+  PathAssessment assess(const ServicePaths& paths) && {
+    for (const IpAddress& server : paths.name_servers) add_resolver(server);
+    for (const UsedAddress& use : paths.used) add_use(use, paths.name_servers);
+    require_zones();
+    for (const PlannedFault& fault : plan_.faults) {
+      if (fault.packets && !fault.sides.empty()) require_enforcers(fault.sides.front());
+    }
+    require_harmless_exemptions(paths);
+    name_never_lost();
+    return std::move(result_);
   }
-  for (const External& external : cluster.externals) {
-    const bool is_filtered = external.backends && std::ranges::all_of(*external.backends, has_agent);
-    if (!is_filtered && !lost.zones.contains(external.zone))
-      hosts.push_back(fmt::format("external '{}'", external.name));
-  }
-  return hosts;
-}
 
-// Describes the services' programs that run where no agent filters packets. They may connect to any address.
-std::vector<std::string> unfiltered_programs(const Cluster& cluster, const Plan& plan) {
-  std::vector<std::string> programs;
-  for (const ServiceSpec& service : cluster.services) {
-    const bool is_at_controller = service.from_controller || service.from.empty();
-    if (!service.command.empty() && is_at_controller && !plan.controller)
-      programs.push_back(fmt::format("the program of service '{}' at the controller", service.name));
+ private:
+  void add_finding(FindingCode code, const std::string& text) {
+    if (std::ranges::count(result_.findings.all(), text, &RunFinding::text) == 0) result_.findings.add({code, text});
   }
-  return programs;
-}
+  void prevent_pass(const std::string& text) { add_finding(FindingCode::kServiceAroundFault, text); }
+
+  [[nodiscard]] bool has_agent_at(const IpAddress& address) const {
+    const GroupId* const group = groups_.find(address);
+    return group != nullptr && plan_.has_agent(*group);
+  }
+
+  void add_resolver(const IpAddress& address) {
+    if (has_agent_at(address)) return;
+    const std::size_t* const part = part_at_.find(address);
+    if (part != nullptr) parts_[*part].is_resolver = true;
+    if (part == nullptr || parts_[*part].zone.empty()) resolvers_.insert(address);
+  }
+
+  void add_use(const UsedAddress& use, const std::set<IpAddress>& name_servers) {
+    if (has_agent_at(use.address)) return;
+    if (!use.is_entry && (use.address.is_link_local() || contains(kManagementPorts, use.port))) return;
+    if (!use.is_entry && (use.port == kDnsPort || (use.port == 0 && name_servers.contains(use.address))))
+      return add_resolver(use.address);
+    const std::size_t* const listed = part_at_.find(use.address);
+    if (const std::optional<std::size_t> part = listed != nullptr ? *listed : use.external) {
+      parts_[*part].uses.push_back(&use);
+      parts_[*part].is_entry |= use.is_entry;
+    } else if (use.has_answered) {
+      // Even a public entry may lead anywhere, such as to a cache.
+      (use.is_entry || !is_public_address(cluster_, use.address) ? undeclared_ : public_).emplace(use.address, &use);
+    }
+  }
+
+  void require_zones() {
+    std::vector<std::string> texts;
+    for (const auto& [address, use] : undeclared_) {
+      texts.push_back(fmt::format("{}, used by {}", used_endpoint(*use), use->user));
+      // The controller's loopback is often a tunnel, as that of `kubectl port-forward`. No file can declare it.
+      if (!address.means_this_machine()) result_.undeclared.insert(address);
+    }
+    if (!texts.empty())
+      prevent_pass("these addresses are on no node and have no [[external]]: " + join_first(texts, kUsesShown));
+  }
+
+  // Returns whether the services may reach any address through the part.
+  [[nodiscard]] bool may_forward(const AgentlessPart& part) const {
+    if (part.uses.empty()) return false;
+    if (part.is_subnets()) return part.is_entry;
+    if (part.node) return part.is_entry || !cluster_.nodes[*part.node].has_role("master");
+    const auto has_agent = [this](NodeId id) { return cluster_.nodes[id].has_agent(); };
+    return !part.external->backends || !std::ranges::all_of(*part.external->backends, has_agent);
+  }
+
+  void require_enforcers(const NodeSet& side) {
+    const std::set<std::string> zones = zones_of_nodes(cluster_, side);
+    const auto is_lost = [&](const AgentlessPart& part) {
+      return part.node ? side.contains(*part.node) : zones.contains(part.zone);
+    };
+    for (const AgentlessPart& lost : parts_) {
+      if (!is_lost(lost)) continue;
+      if (std::ranges::any_of(lost.uses, &UsedAddress::from_controller))
+        prevent_pass(fmt::format("the controller could still reach {}, as neither has an agent", lost.name));
+      if (lost.is_entry && !lost.is_subnets()) continue;  // a balancer with an address in each zone is not its backend
+      for (const ServiceSpec& service : cluster_.services) {
+        if (service.command.empty() || plan_.controller || (!service.from_controller && !service.from.empty()))
+          continue;
+        prevent_pass(
+            fmt::format("the program of service '{}' at the controller could still reach {}, as neither has an agent",
+                        service.name, lost.name));
+      }
+      for (const AgentlessPart& sender : parts_) {
+        // Servers that the nodes call directly are alternatives, and not behind each other.
+        const bool is_alternative = !sender.is_entry && !lost.is_subnets() && lost.is_used();
+        if (is_lost(sender) || !may_forward(sender) || is_alternative) continue;
+        prevent_pass(fmt::format(
+            "{} could still reach {}, as neither has an agent{}", sender.name, lost.name,
+            sender.external == nullptr ? "" : "; if it forwards only to nodes, or nothing, set its `backends`"));
+      }
+      require_no_gateway(lost, side);
+    }
+  }
+
+  // A cloud's route tables are invisible, and a gate sees only the two ends of a packet.
+  void require_no_gateway(const AgentlessPart& lost, const NodeSet& side) {
+    if (lost.external == nullptr || lost.is_used()) return;
+    if (lost.external->backends && std::ranges::includes(side, *lost.external->backends)) return;
+    std::map<IpAddress, const UsedAddress*> routed = public_;
+    routed.insert(undeclared_.begin(), undeclared_.end());
+    for (const AgentlessPart& part : parts_) {
+      if (part.zone.empty() && !part.uses.empty()) routed.emplace(part.uses.front()->address, part.uses.front());
+    }
+    std::erase_if(routed, [](const auto& entry) { return entry.second->is_entry; });
+    if (routed.empty()) return;
+    prevent_pass(fmt::format(
+        "{} may be the gateway through which other zones reach {}, and no fault reaches it; set its `backends` to the "
+        "nodes that route through it",
+        lost.name, routed.begin()->first.to_string()));
+  }
+
+  void require_harmless_exemptions(const ServicePaths& paths) {
+    // Its source address is not known, so any exemption may be for it.
+    const bool controller_sends = std::ranges::any_of(paths.used, &UsedAddress::from_controller);
+    const auto is_lost = [this](const std::string& node) {
+      return std::ranges::any_of(plan_.faults, [&](const PlannedFault& fault) { return fault.lost.contains(node); });
+    };
+    for (const UsedExemption& use : paths.exemptions) {
+      const Exemption& exemption = use.exemption;
+      if (contains(kManagementPorts, exemption.port)) continue;
+      // An operator's login comes from outside, whereas a tunnel for requests has an end on a surviving node.
+      if (exemption.port == kSshPort && std::ranges::all_of(use.nodes, is_lost)) continue;
+      const auto is_covered = [&](const MappedPrefix& entry) { return exemption.prefix->overlaps(entry.prefix); };
+      if (exemption.prefix && !controller_sends && std::ranges::none_of(plan_.address_map, is_covered)) continue;
+      prevent_pass(fmt::format("requests may have passed through the exemption for {}", exemption.to_string()));
+    }
+  }
+
+  void name_never_lost() {
+    const auto name = [this](const std::string& text) { add_finding(FindingCode::kNeverLost, text); };
+    for (const AgentlessPart& part : parts_) {
+      if (!part.zone.empty() || part.uses.empty()) continue;
+      const UsedAddress& first = **std::ranges::min_element(part.uses, {}, &UsedAddress::address);
+      name(fmt::format("{} ({})", first.address.to_string(), part.external->name));
+    }
+    for (const IpAddress& address : resolvers_) name(address.to_string() + " (resolver)");
+    for (std::size_t count = 0; const auto& [address, use] : public_) {
+      if (++count <= kUsesShown) name(address.to_string() + " (public)");
+    }
+    if (!public_.empty()) name("the route to public addresses");
+  }
+
+  const Cluster& cluster_;
+  const Plan& plan_;
+  const PrefixMap<GroupId> groups_;
+  std::vector<AgentlessPart> parts_;
+  PrefixMap<std::size_t> part_at_;
+  std::set<IpAddress> resolvers_;  // those in no zone
+  std::map<IpAddress, const UsedAddress*> undeclared_, public_;
+  PathAssessment result_;
+};
 
 }  // namespace
 
-Findings assess_undeclared_services(const Plan& plan, const std::vector<ServiceAddress>& addresses) {
-  const PrefixMap<GroupId> groups = groups_by_address(plan);
-  std::set<std::string> texts;
-  for (const ServiceAddress& target : addresses) {
-    // The controller's loopback is often a tunnel, as that of `kubectl port-forward`.
-    const bool is_node = target.address.means_this_machine() ? !target.from_controller : target.was_on_node;
-    if (is_node || groups.find(target.address) != nullptr) continue;
-    texts.insert(describe_service_address(target) +
-                 " is on no node; if that address forwards requests to the nodes, declare it as [[external]] in the "
-                 "cluster file");
-  }
-  return bypass_findings(texts);
-}
-
-Findings assess_unfiltered_services(const Cluster& cluster, const Plan& plan,
-                                    const std::vector<ServiceAddress>& addresses) {
-  const PrefixMap<GroupId> groups = groups_by_address(plan);
-  std::set<std::string> texts;
-  for (const PlannedFault& fault : plan.faults) {
-    if (!fault.packets || fault.sides.empty()) continue;
-    const UnfilteredPart lost = unfiltered_part(cluster, plan, fault.sides.front(), addresses);
-    std::vector<std::string> senders = unfiltered_programs(cluster, plan);
-    std::ranges::move(unfiltered_survivors(cluster, plan, lost), std::back_inserter(senders));
-    for (const ServiceAddress& target : addresses) {
-      const GroupId* const group = groups.find(target.address);
-      if (group == nullptr || plan.has_agent(*group)) continue;
-      const std::string what = describe_service_address(target);
-      if (!lost.groups.contains(*group)) {
-        const bool is_in_subnets =
-            *group >= plan.groups.size() + cluster.externals.size();  // see add_external_groups()
-        if (is_in_subnets) senders.push_back(what);
-      } else if (target.from_controller) {
-        texts.insert(fmt::format("the controller could still reach {}, as neither has an agent", what));
-      }
-    }
-    if (lost.hosts.empty()) continue;
-    for (const std::string& sender : senders) {
-      texts.insert(
-          fmt::format("{} could still reach {}, as neither has an agent", sender, lost.hosts.front().to_string()));
-    }
-  }
-  return bypass_findings(texts);
-}
-
-Findings assess_exempt_services(const Plan& plan, const std::vector<UsedExemption>& used,
-                                const std::vector<ServiceAddress>& addresses) {
-  // Its source address is not known, so any exemption may be for it.
-  const bool controller_sends = std::ranges::any_of(addresses, &ServiceAddress::from_controller);
-  std::set<std::string> texts;
-  const auto is_lost = [&](const std::string& node) {
-    return std::ranges::any_of(plan.faults, [&](const PlannedFault& fault) { return fault.lost.contains(node); });
-  };
-  for (const UsedExemption& use : used) {
-    const Exemption& exemption = use.exemption;
-    if (contains(kManagementPorts, exemption.port)) continue;
-    // An operator's login comes from outside, whereas a tunnel for requests has an end on a surviving node.
-    if (exemption.port == kSshPort && std::ranges::all_of(use.nodes, is_lost)) continue;
-    const auto is_covered = [&](const MappedPrefix& entry) { return exemption.prefix->overlaps(entry.prefix); };
-    if (exemption.prefix && !controller_sends && std::ranges::none_of(plan.address_map, is_covered)) continue;
-    texts.insert(fmt::format("requests may have passed through the exemption for {}", exemption.to_string()));
-  }
-  return bypass_findings(texts);
+PathAssessment assess_service_paths(const Cluster& cluster, const Plan& plan, const ServicePaths& paths) {
+  return PathRule(cluster, plan).assess(paths);
 }
 
 }  // namespace zq

@@ -1,5 +1,6 @@
-// Decides whether the requests of services could avoid a fault, for `[verify] service_paths`. A service that such
-// requests reach has shown nothing by meeting its objective. It does no I/O.
+// The rule of `[verify] service_paths`: all that the services use must have a zone or be declared independent of zones,
+// and every path into the lost zone must have an agent at one end. Otherwise a service that meets its objective has
+// shown nothing. It does no I/O.
 #pragma once
 
 #include "controller/plan/plan.h"
@@ -8,23 +9,29 @@
 
 namespace zq {
 
-// An address that a client of a service connects to.
-struct ServiceAddress {
-  std::string service;
+// An address to which the clients of a service connect, or a program that their requests reach.
+struct UsedAddress {
   IpAddress address;
+  std::uint16_t port = 0;        // 0 = unknown
+  std::string user = {};         // "service 'shop'" or "orders on a1"
+  bool is_entry = false;         // the clients are the user
   bool from_controller = false;  // and that runs on no node
-  bool was_on_node = false;      // also if the plan does not know that, as with a virtual IP
+  bool has_answered = true;
+  std::optional<std::size_t> external = {};  // an index into Cluster::externals, if it has that one's DNS name by now
 };
 
-// Returns a finding for each address that the cluster file does not declare. It may lead anywhere, such as to a cache.
-[[nodiscard]] Findings assess_undeclared_services(const Plan& plan, const std::vector<ServiceAddress>& addresses);
+struct ServicePaths {
+  std::vector<UsedAddress> used;  // without the virtual addresses of nodes
+  std::set<IpAddress> name_servers = {};
+  std::vector<UsedExemption> exemptions = {};  // those that spared packets a fault
+};
 
-// Returns a finding for each way to the first side of a fault that has an agent at neither end.
-[[nodiscard]] Findings assess_unfiltered_services(const Cluster& cluster, const Plan& plan,
-                                                  const std::vector<ServiceAddress>& addresses);
+struct PathAssessment {
+  Findings findings = {};               // what prevents a pass, and what is never lost
+  std::set<IpAddress> undeclared = {};  // the addresses whose zones the user has to give
+};
 
-// Returns a finding for each exemption that may have carried requests. `used` are those that spared packets a fault.
-[[nodiscard]] Findings assess_exempt_services(const Plan& plan, const std::vector<UsedExemption>& used,
-                                              const std::vector<ServiceAddress>& addresses);
+// The first side of each network fault stands for its zones.
+[[nodiscard]] PathAssessment assess_service_paths(const Cluster& cluster, const Plan& plan, const ServicePaths& paths);
 
 }  // namespace zq

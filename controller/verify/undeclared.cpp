@@ -18,8 +18,6 @@ constexpr std::size_t kUndeclaredShown = 8;
 using PayloadNodes = std::map<std::uint64_t, std::map<GroupId, NodeId>>;
 
 bool is_request(std::uint64_t fingerprint) { return (fingerprint & 1U) == 0; }
-// A fingerprint that includes header fields does not tell a client from a server.
-bool is_client_payload(std::uint64_t fingerprint) { return is_request(fingerprint) && fingerprint >> 63U == 0; }
 
 // Returns a node of `from` and one of `to` that a fault separates.
 std::optional<std::pair<NodeId, NodeId>> find_separated(const Plan& plan, const std::map<GroupId, NodeId>& from,
@@ -47,17 +45,10 @@ std::optional<std::pair<NodeId, NodeId>> find_relayed(const Plan& plan, const Pa
   return {};
 }
 
-// Returns whether some node has a fault towards one of the two node groups, and none towards the other.
-bool are_on_different_sides(const Plan& plan, GroupId first, GroupId second) {
-  return std::ranges::any_of(plan.schedules, [&](const NodeSchedule& node) {
-    const auto has_fault = [&](GroupId peer) {
-      return std::ranges::count(node.entries, peer, &ScheduleEntry::peer) > 0;
-    };
-    return has_fault(first) != has_fault(second);
-  });
-}
-
 }  // namespace
+
+// A fingerprint that includes header fields does not tell a client from a server.
+bool is_client_payload(std::uint64_t fingerprint) { return is_request(fingerprint) && fingerprint >> 63U == 0; }
 
 void UndeclaredTraffic::add(NodeId node, const zonequake::EvidenceReply& reply) {
   for (const zonequake::Unattributed& uplink : reply.unattributed()) {
@@ -164,32 +155,6 @@ Findings assess_undeclared(const Cluster& cluster, const std::vector<UndeclaredA
   if (others.empty()) return findings;
   findings.add({FindingCode::kUndeclaredAddress, "undeclared addresses talk to both sides of the fault: " +
                                                      join_first(std::move(others), kUndeclaredShown)});
-  return findings;
-}
-
-Findings assess_external_targets(const Plan& plan, const QueryTargets& targets) {
-  const PrefixMap<GroupId> groups = groups_by_address(plan);
-  std::map<GroupId, std::string> uses;
-  for (const auto& [address, use] : targets) {
-    const GroupId* const group = groups.find(address);
-    if (group != nullptr && plan.is_external(*group)) uses.emplace(*group, use);
-  }
-  const auto external = [&](GroupId id) { return plan.externals[id - plan.external_ids.first]; };
-  Findings findings;
-  for (const auto& [target, use] : uses) {
-    std::vector<std::string> beyond;
-    for (GroupId other = plan.external_ids.first; other < plan.group_count(); ++other) {
-      if (external(other).prefixes.empty() || !are_on_different_sides(plan, target, other)) continue;
-      beyond.push_back(external(other).name);
-    }
-    if (beyond.empty()) continue;
-    findings.add(
-        {FindingCode::kExternalsNotSeparated,
-         fmt::format(
-             "{} is {}, and could still reach {} across the fault: packets cannot be filtered where neither end has "
-             "an agent",
-             external(target).name, use, join_first(std::move(beyond), kUndeclaredShown))});
-  }
   return findings;
 }
 

@@ -26,6 +26,9 @@ struct UndeclaredAddress {
   bool relays = false;           // the address forwarded a payload from `first` to `second`
 };
 
+// Returns whether a fingerprint in zonequake::Unattributed is certainly that of a client's payload.
+[[nodiscard]] bool is_client_payload(std::uint64_t fingerprint);
+
 class UndeclaredTraffic {
  public:
   // Adds the traffic with undeclared addresses that the node's packet filter counted while faults were in force.
@@ -50,10 +53,6 @@ class UndeclaredTraffic {
 // note that lists the other addresses.
 [[nodiscard]] Findings assess_undeclared(const Cluster& cluster, const std::vector<UndeclaredAddress>& addresses,
                                          const QueryTargets& targets);
-
-// Returns a note for each [[external]] that a check or query connects to while a fault puts another external, or a
-// zone's subnets, on a different side. Neither has our packet filter, so the fault does not separate them.
-[[nodiscard]] Findings assess_external_targets(const Plan& plan, const QueryTargets& targets);
 
 // Returns a finding that prevents a pass if a check or query connects to a non-node address while undeclared `clients`
 // reach isolated nodes: a load balancer may connect to its backends from another address than the one it listens on.

@@ -74,18 +74,12 @@ ZQ_FINDING(kUndeclaredRelay, "undeclared-relay", kUnproven, kPackets,
 ZQ_FINDING(kGatewayNotLost, "gateway-not-lost", kInconclusive, kPackets,
   "A node's route leads through a gateway on the other side of a partition, which kept forwarding its packets. A real failure would have stopped them.",
   "Put the destination on the gateway's side of the fault, such as `outside` for all undeclared addresses.")
-ZQ_FINDING(kExternalsNotSeparated, "externals-not-separated", kNote, kRun,
-  "The target of a check and other addresses without an agent were on different sides of a fault. No packet filter sees the packets between them, so the check may have been answered from the other side.",
-  "If the target forwards requests to those addresses, run an agent there and list them as nodes.")
 ZQ_FINDING(kServiceAroundFault, "service-around-fault", kInconclusive, kRun,
-  "The requests of a service could avoid the fault: through an undeclared address, through an exemption, or between two hosts without an agent.",
-  "Declare the address as [[external]] with its `backends`, limit the [[exempt]] to an address outside the cluster, or run an agent on one of the hosts.")
+  "A service may have used something that the loss of the zone would take, but that the fault did not reach: an address without a zone, a path with an agent at neither end, an exemption, or a pod on a node that was left out.",
+  "See the message, and `zonequake help survive`. Declare the address as [[external]] with its `zone` and `backends`, limit the [[exempt]] to an address outside the cluster, or run an agent on that host.")
 ZQ_FINDING(kNeverLost, "never-lost", kNote, kRun,
-  "The faults left out machines that the loss of their zone would take, so the verdict says nothing about losing them.",
-  "List them as nodes with agents. For a control plane, see `zonequake help survive`.")
-ZQ_FINDING(kPodNeverLost, "pod-never-lost", kInconclusive, kRun,
-  "A pod of an app, or one that apps may need, runs on a node that the faults left out, so it may have served although its zone was lost.",
-  "Run an agent on that node, or move the pod to a worker that has one.")
+  "No fault took this away, so the verdict says nothing about losing it.",
+  "If it is in a zone, list it as a node with an agent, or as an [[external]] with that zone. For a control plane, see `zonequake help survive`.")
 ZQ_FINDING(kNothingLost, "nothing-lost", kInconclusive, kRun,
   "All containers that a fault was to take away had exited before it began.",
   "Exclude the services that are jobs, or find out why the containers exit.")
@@ -193,8 +187,8 @@ ZQ_FINDING(kNotSteady, "not-steady", kInvalid, kRun,
   "The cluster did not reach its steady state, or a guard did not hold, so no fault was injected.",
   "Repair the cluster, or correct the condition that the message names.")
 ZQ_FINDING(kServiceNotReady, "service-not-ready", kInvalid, kRun,
-  "A service did not serve its clients, missed its objective or had an undeclared address before the faults, so none was injected.",
-  "See the message. Repair the service, correct the request or the objective in its [[service]], or declare its address as [[external]].")
+  "A service did not serve its clients, missed its objective or had a path around them before the faults, so none was injected.",
+  "See the message. Repair the service, correct the request or the objective in its [[service]], or declare the addresses that it uses as [[external]].")
 ZQ_FINDING(kCheckNeverHealthy, "check-never-healthy", kInvalid, kRun,
   "An expectation uses a health check that was healthy on no node during the baseline, so no fault was injected.",
   "Repair the service or correct the [[signal]]. If 0 is a normal result of it, give it kind = \"measurement\" and use NAME.value.")

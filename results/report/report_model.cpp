@@ -61,7 +61,7 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
                                   record.deviation, display.title));
   }
   for (const RunFinding& finding : Digest(report.nodes).merge(model.findings)) {
-    if (finding.effect() != FindingEffect::kNote) continue;
+    if (finding.effect() != FindingEffect::kNote || finding.code == FindingCode::kNeverLost) continue;
     remarks.push_back(fmt::format("Note: {} [{}]", finding.text, to_string(finding.code)));
   }
   if (std::ranges::any_of(model.expectations, is_about_alerts))
@@ -89,6 +89,7 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
   const auto judged = std::find_if(report.events.rbegin(), report.events.rend(),
                                    [](const auto& event) { return event.kind == EventKind::kJudged; });
   if (judged != report.events.rend()) remarks.push_back("Was " + judged->text);
+  std::ranges::move(model.scope.lines(), std::back_inserter(remarks));
   return remarks;
 }
 
@@ -160,6 +161,7 @@ ReportModel make_report_model(const RunReport& report) {
        count_of(model, VerdictKind::kInconclusive) > 0);
   if (!expectations_decide) model.reason = run.reason;
   model.score = score_of(report, model);
+  model.scope = VerdictScope::of(model.findings, model.services);
   model.remarks = remarks_of(report, model);
   std::vector<std::string> versions;
   for (const auto& [name, version] : run.versions) {

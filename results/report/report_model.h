@@ -12,6 +12,7 @@
 #include "results/report/alerts.h"
 #include "results/report/services/app_summary.h"
 #include "results/report/services/service_summary.h"
+#include "results/report/services/verdict_scope.h"
 #include "results/report/verdict_text.h"
 #include "results/store/store.h"
 #include "results/verdict/invariants/invariants.h"
@@ -31,8 +32,9 @@ struct ReportModel {
   std::string reason;
   std::vector<std::string> codes;
   // Sentences that qualify the verdict and are never left out: expected outages, known deviations, findings that are
-  // notes, changed sysctls, a lack of CPU, an earlier verdict.
+  // notes, changed sysctls, a lack of CPU, an earlier verdict, and the lines of `scope`.
   std::vector<std::string> remarks;
+  VerdictScope scope;
   std::string versions;  // "etcd 3.4.23, agent 0.1.0"
   Findings findings;
   std::vector<FaultProof> proofs;

@@ -37,6 +37,8 @@ void read_stored(std::string_view name, EventKind& kind) {
 }
 
 void read_stored(std::string_view name, FindingCode& code) {
+  if (name == "pod-never-lost") name = "service-around-fault";         // former name
+  if (name == "externals-not-separated") name = "undeclared-address";  // former name
   code = parse_finding_code(name).value_or(FindingCode::kUnknownFinding);
 }
 

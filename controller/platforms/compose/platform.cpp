@@ -62,6 +62,9 @@ class ContainerWatch final : public PlatformWatch {
   [[nodiscard]] Findings find_gaps(const Plan& plan) const override {
     return assess_containers(run_.cluster, plan, testbed::running_containers(run_.site, inspected_));
   }
+  [[nodiscard]] Findings find_detours(const Plan& plan, const RecordedConnections& connections) const override {
+    return assess_published_ports(run_.cluster, plan, connections.groups);
+  }
 
  private:
   const RunContext& run_;

@@ -16,13 +16,6 @@ namespace {
 
 std::string uid_of_object(const nlohmann::json& object) { return text_at(object, {"metadata", "uid"}); }
 
-// Returns what owner_of_cgroup() makes of the pod's cgroup. That of a static pod has another UID than its mirror.
-std::string socket_owner_of_pod(const nlohmann::json& pod) {
-  constexpr std::size_t kUidDigits = 8;
-  const auto of_static = json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"});
-  return fmt::format("{} {}", kPodOwner, of_static.value_or(uid_of_object(pod)).substr(0, kUidDigits));
-}
-
 // Sidecars are among the init containers.
 std::vector<nlohmann::json> statuses_of_containers(const nlohmann::json& pod) {
   std::vector<nlohmann::json> all;
@@ -88,7 +81,7 @@ std::uint32_t PodHistory::add_pod(const nlohmann::json& pod, const nlohmann::jso
     const kubernetes::LabelMap labels = fields::object_labels(pod);
     InstanceRecord added{.name = fields::object_name(pod),
                          .scope = fields::object_namespace(pod),
-                         .owner = socket_owner_of_pod(pod),
+                         .owner = kubernetes::socket_owner_of_pod(pod),
                          .was_ready = !is_new && fields::condition_of(pod, "Ready") == "True",
                          .is_new = is_new};
     for (const AppSpec& app : cluster_.apps) {

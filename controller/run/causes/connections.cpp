@@ -10,7 +10,6 @@
 #include "agent/base/prefix_map.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "controller/compose/gaps.h"
 #include "controller/run/services/service_clients.h"
 
 namespace zq {
@@ -184,25 +183,31 @@ class ConnectionCollector {
   const AddressHolders holders_;
 };
 
-// Begins with the services' entries and clients, and follows their connections. Returns the nodes that sample now.
-NodeSet begin_along_requests(const RunContext& run, const ConnectionCollector& collector) {
+void append_samples(const RecordedConnections& more, RecordedConnections& all) {
+  all.samples.insert(all.samples.end(), more.samples.begin(), more.samples.end());
+  all.groups.insert(all.groups.end(), more.groups.begin(), more.groups.end());
+  all.listeners.insert(all.listeners.end(), more.listeners.begin(), more.listeners.end());
+}
+
+// Begins with the services' entries and clients, and follows their connections.
+SampledConnections begin_along_requests(const RunContext& run, const ConnectionCollector& collector) {
   std::set<std::string> reached;
   for (const ServiceEntry& entry : collector.entries(run.hub)) reached.insert(entry.node);
   for (const SignalHub::Target& target : run.hub.targets()) {
     if (!target.service.empty() && target.node != kController) reached.insert(run.cluster.nodes[target.node].name);
   }
-  NodeSet begun;
+  SampledConnections begun;
   for (int hop = 0; hop < kMostServiceHops; ++hop) {
     NodeSet next;
-    for (NodeId node = 0; node < run.cluster.nodes.size() && begun.size() < kMostSampledNodes; ++node) {
-      if (reached.contains(run.cluster.nodes[node].name) && begun.insert(node).second) next.insert(node);
+    for (NodeId node = 0; node < run.cluster.nodes.size() && begun.nodes.size() < kMostSampledNodes; ++node) {
+      if (reached.contains(run.cluster.nodes[node].name) && begun.nodes.insert(node).second) next.insert(node);
     }
     if (next.empty()) break;
-    RecordedConnections first = collector.call(ConnectionsRequest::BEGIN, next, run.stop);
+    const RecordedConnections first = collector.call(ConnectionsRequest::BEGIN, next, run.stop);
     for (const ConnectionGroup& group : first.groups) {
       if (!group.inbound) reached.insert(group.peer_node);
     }
-    run.recorder.add_connections(std::move(first));
+    append_samples(first, begun.first);
   }
   return begun;
 }
@@ -221,26 +226,30 @@ NodeSet fill_sampled_nodes(const Cluster& cluster, NodeSet chosen) {
   return chosen;
 }
 
-NodeSet begin_sampling_connections(const RunContext& run) {
+SampledConnections begin_sampling_connections(const RunContext& run) {
   if (run.cluster.services.empty() && run.cluster.signals.empty() && !run.cluster.has_own_apps() &&
       !run.options.samples_connections)
     return {};
   const ConnectionCollector collector(run.cluster, run.platforms, run.fleet);
-  const NodeSet begun = run.cluster.nodes.size() > kMostSampledNodes ? begin_along_requests(run, collector) : NodeSet();
-  NodeSet all = fill_sampled_nodes(run.cluster, begun);
-  NodeSet others = all;
-  for (const NodeId node : begun) others.erase(node);
-  run.recorder.add_connections(collector.call(ConnectionsRequest::BEGIN, others, run.stop));
-  return all;
+  SampledConnections begun;
+  if (run.cluster.nodes.size() > kMostSampledNodes) begun = begin_along_requests(run, collector);
+  NodeSet others = fill_sampled_nodes(run.cluster, begun.nodes);
+  for (const NodeId node : begun.nodes) others.erase(node);
+  append_samples(collector.call(ConnectionsRequest::BEGIN, others, run.stop), begun.first);
+  begun.nodes.merge(others);
+  run.recorder.add_connections(begun.first);
+  begun.first.entries = collector.entries(run.hub);
+  return begun;
 }
 
-void record_connections(const RunContext& run, const Plan& plan, const NodeSet& nodes, const Inventories& before) {
-  if (nodes.empty()) return;
+RecordedConnections record_connections(const RunContext& run, SampledConnections begun, const Inventories& before) {
+  if (begun.nodes.empty()) return std::move(begun.first);
   const ConnectionCollector collector(run.cluster, run.platforms, run.fleet, before);
-  RecordedConnections records = collector.call(ConnectionsRequest::END, nodes, run.stop);
-  run.log.merge(compose::assess_outside_peers(run.cluster, plan, records.groups));
-  records.entries = collector.entries(run.hub);
-  run.recorder.add_connections(std::move(records));
+  RecordedConnections later = collector.call(ConnectionsRequest::END, begun.nodes, run.stop);
+  begun.first.entries = later.entries = collector.entries(run.hub);
+  append_samples(later, begun.first);
+  run.recorder.add_connections(std::move(later));
+  return std::move(begun.first);
 }
 
 RecordedConnections watch_connections(const Cluster& cluster, const Platforms& platforms, Fleet& fleet, Nanos length,

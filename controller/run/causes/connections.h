@@ -16,12 +16,18 @@ inline constexpr std::size_t kMostSampledNodes = 200;
 // Adds nodes with an agent to `chosen`, from each zone in turn, until there are kMostSampledNodes or no others.
 [[nodiscard]] NodeSet fill_sampled_nodes(const Cluster& cluster, NodeSet chosen);
 
-// Records a first sample, and makes the armed agents continue by themselves. Returns their nodes, or none if the
-// cluster has no service, signal or own app. A large cluster prefers the nodes that the services' requests reach.
-[[nodiscard]] NodeSet begin_sampling_connections(const RunContext& run);
-// Records the later samples of `nodes`, and the services' entries. Call it after disarming, so that it cannot delay a
-// heal. `before` has the addresses at the start of the run.
-void record_connections(const RunContext& run, const Plan& plan, const NodeSet& nodes, const Inventories& before);
+struct SampledConnections {
+  NodeSet nodes = {};              // whose agents take samples
+  RecordedConnections first = {};  // with the services' entries
+};
+
+// Records a first sample, and makes the armed agents continue by themselves. It takes none if the cluster has no
+// service, signal or own app. A large cluster prefers the nodes that the services' requests reach.
+[[nodiscard]] SampledConnections begin_sampling_connections(const RunContext& run);
+// Records the later samples and the services' entries, and returns them after the first. Call it after disarming, so
+// that it cannot delay a heal. `before` has the addresses at the start of the run.
+[[nodiscard]] RecordedConnections record_connections(const RunContext& run, SampledConnections begun,
+                                                     const Inventories& before);
 
 // Returns two samples of each node, without entries. Blocks for the `length` between them, which is at most 30 s. The
 // agents need not be armed. Without heartbeats, the times are the nodes' own, and other nodes' containers are outside.

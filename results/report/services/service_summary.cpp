@@ -10,7 +10,6 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
-#include "experiments/format/cluster/cluster.h"
 #include "results/records/rounded.h"
 #include "results/report/run_report.h"
 #include "results/verdict/services/service_text.h"
@@ -56,12 +55,6 @@ double tested_rate(const ServiceResult& of) {
   }
   const bool fell_short = sent + 1 < kLeastShare * of.service.rate() * seconds;
   return fell_short ? std::round(10 * sent / seconds) / 10 : of.service.rate();
-}
-
-// Returns whether no request noticed the loss, although the clients had only one source address each.
-bool may_have_missed_the_zone(const PlannedService& service, const StageResult& result) {
-  return result.outcome == ObjectiveOutcome::kMet && result.failed == 0 && !result.stage.lost.empty() &&
-         std::ranges::count(service.clients, kNeverLostZone, &PlannedClient::zone) == 0;
 }
 
 nlohmann::json stage_row_json(const StageRow& row) {
@@ -118,16 +111,14 @@ std::vector<ServiceSummary> summarize_services(const RunReport& report) {
 }
 
 std::vector<std::string> service_remarks(const RunReport& report, std::span<const ServiceSummary> services) {
-  std::vector<std::string> remarks, hung, uncounted, unaffected;
+  std::vector<std::string> remarks, hung;
   Nanos longest_hang{};
   for (const ServiceSummary& summary : services) {
-    RequestCount expected, elsewhere;
+    RequestCount expected;
     for (const StageRow& row : summary.rows) {
       if (row.is_expected) expected += {row.result.requests, row.result.failed};
-      elsewhere += row.result.uncounted;
       if (report.run.verdict == RunVerdict::kPassed && !row.is_expected && row.result.is_doubtful())
         remarks.push_back(fmt::format("Note: an earlier try showed that {} served {}", summary.service.name, row.when));
-      if (may_have_missed_the_zone(summary.service, row.result)) add_once(unaffected, summary.service.name);
       // A failure says more than this warning, and a response that is a little late is no hang.
       if (row.result.outcome != ObjectiveOutcome::kMet ||
           row.result.hanging < kHangInTimeouts * summary.service.objective.timeout)
@@ -135,9 +126,6 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
       add_once(hung, summary.service.name);
       longest_hang = std::max(longest_hang, row.result.hanging);
     }
-    if (elsewhere.requests > 0)
-      uncounted.push_back(
-          fmt::format("{} {:.0f}%", summary.service.name, std::floor(100 * (1 - elsewhere.failed_share()))));
     if (expected.failed > 0) {
       remarks.push_back(fmt::format("EXPECTED OUTAGE: {} failed {} requests during the fault", summary.service.name,
                                     describe_failed(expected)));
@@ -156,11 +144,6 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
         "Warning: {} left connections hanging for {} or more; if your callers have no timeout, set `wait_forever`",
         some_names(std::move(hung)), rounded(longest_hang)));
   }
-  if (!unaffected.empty())
-    remarks.push_back("Not tested: other source addresses, if a balancer of " + some_names(unaffected) +
-                      " chooses by them");
-  if (!uncounted.empty())
-    remarks.push_back("Not counted: availability inside the affected zone: " + some_names(std::move(uncounted)));
   return remarks;
 }
 

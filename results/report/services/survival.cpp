@@ -225,7 +225,8 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
                   .proof = model.fault_summary(),
                   .diagnoses = model.diagnoses,
                   .apps = model.apps,
-                  .spared_nodes = contains(model.findings.codes(), FindingCode::kNeverLost)};
+                  .spared_nodes = std::ranges::any_of(model.findings.nodes(FindingCode::kNeverLost),
+                                                      [](const std::string& node) { return !node.empty(); })};
   // What an aborted run could not measure would only hide why it ended.
   if (run.verdict != RunVerdict::kAborted) run.notes = model.findings.texts(FindingEffect::kInconclusive);
   std::erase_if(run.notes, [&](const std::string& note) { return model.reason.find(note) != std::string::npos; });

@@ -29,14 +29,17 @@ class SurviveSteps : public testing::Test {
     cluster_.externals.push_back({name, {*IpPrefix::parse(address)}, zone});
   }
   bool has_bypass(const char* address, bool from_controller = false, const std::vector<UsedExemption>& used = {}) {
-    const Plan plan = plan_without_a();
-    const std::vector<ServiceAddress> targets{{"shop", *IpAddress::parse(address), from_controller}};
-    Findings all = assess_undeclared_services(plan, targets);
-    all.merge(assess_unfiltered_services(cluster_, plan, targets));
-    all.merge(assess_exempt_services(plan, used, targets));
-    return all.has(FindingEffect::kInconclusive);
+    ServicePaths paths{.used = used_, .exemptions = used};
+    paths.used.push_back({.address = *IpAddress::parse(address), .is_entry = true, .from_controller = from_controller});
+    assessed_ = assess_service_paths(cluster_, plan_without_a(), paths);
+    return assessed_.findings.has(FindingEffect::kInconclusive);
+  }
+  UsedAddress& use(const char* address, std::uint16_t port = 5432) {
+    return used_.emplace_back(UsedAddress{*IpAddress::parse(address), port});
   }
 
+  std::vector<UsedAddress> used_;
+  PathAssessment assessed_;
   Cluster cluster_ = find_cluster("shop").value();
 };
 
@@ -139,7 +142,6 @@ TEST_F(SurviveSteps, NameAUrlAfterItsHostUnlessItHasAService) {
 
 TEST_F(SurviveSteps, NeedADeclaredAddressAndAnAgentOnEveryPath) {
   EXPECT_FALSE(has_bypass("10.66.1.1", /*from_controller=*/true));
-  EXPECT_FALSE(has_bypass("127.0.0.1"));
   EXPECT_TRUE(has_bypass("127.0.0.1", /*from_controller=*/true));
   EXPECT_TRUE(has_bypass("10.66.9.9"));
   declare("balancer", "10.66.9.9");
@@ -147,9 +149,43 @@ TEST_F(SurviveSteps, NeedADeclaredAddressAndAnAgentOnEveryPath) {
   EXPECT_FALSE(has_bypass("10.66.9.9"));
   declare("lost", "10.66.1.9", "a");
   EXPECT_TRUE(has_bypass("10.66.9.9"));
-  EXPECT_TRUE(has_bypass("10.66.2.1")) << "a node may call a surviving external, which calls the lost one";
+  EXPECT_FALSE(has_bypass("10.66.2.1")) << "the service uses neither";
   EXPECT_FALSE(has_bypass("10.66.1.9"));
   EXPECT_TRUE(has_bypass("10.66.1.9", /*from_controller=*/true));
+  use("10.66.2.9");
+  EXPECT_TRUE(has_bypass("10.66.2.1")) << "a node calls a surviving external, which may call the lost one";
+  use("10.66.1.9").has_answered = false;
+  EXPECT_FALSE(has_bypass("10.66.2.1")) << "the nodes choose between the two";
+}
+
+TEST_F(SurviveSteps, NeedAZoneForEveryPrivateAddressThatAnswers) {
+  use("10.77.0.1", 53);
+  use("10.77.0.2", 123);
+  use("169.254.169.254", 80);
+  use("10.77.0.3").has_answered = false;
+  use("203.0.113.5", 443);
+  EXPECT_FALSE(has_bypass("10.66.2.1"));
+  EXPECT_THAT(assessed_.findings.texts(FindingEffect::kNote),
+              ElementsAre("10.77.0.1 (resolver)", "203.0.113.5 (public)", "the route to public addresses"));
+  EXPECT_TRUE(has_bypass("203.0.113.5")) << "an entry always needs a declaration";
+  use("10.77.0.4");
+  EXPECT_TRUE(has_bypass("10.66.2.1"));
+  EXPECT_THAT(assessed_.undeclared, ElementsAre(*IpAddress::parse("10.77.0.4")));
+  declare("database", "10.77.0.9");
+  used_.back().external = 0;
+  EXPECT_FALSE(has_bypass("10.66.2.1")) << "the declared name has moved there";
+  EXPECT_THAT(assessed_.findings.texts(FindingEffect::kNote), testing::Contains("10.77.0.4 (database)"));
+}
+
+TEST_F(SurviveSteps, SuspectAGatewayInTheLostZoneUnlessItServesOnlyThatZone) {
+  declare("nat", "10.66.1.4", "a");
+  EXPECT_FALSE(has_bypass("10.66.2.1")) << "nothing outside the zones is used";
+  use("203.0.113.5", 443);
+  EXPECT_TRUE(has_bypass("10.66.2.1"));
+  cluster_.externals[0].backends = NodeSet{0, 1};
+  EXPECT_TRUE(has_bypass("10.66.2.1"));
+  cluster_.externals[0].backends = NodeSet{0};
+  EXPECT_FALSE(has_bypass("10.66.2.1"));
 }
 
 TEST_F(SurviveSteps, SuspectABackendInTheSubnetsOfTheLostZone) {

@@ -199,10 +199,9 @@ TEST_F(ComposeProject, ACopyCanHaveTheAddressesOfAStoredRun) {
   EXPECT_EQ(copy["services"]["db-1-holder"]["networks"]["back"]["ipv4_address"], "10.89.2.4");
 }
 
-TEST_F(ComposeProject, NamesEveryServiceThatIsNeverLost) {
-  model_["services"]["exporter"]["network_mode"] = "service:proxy";
+TEST_F(ComposeProject, NamesAServiceWithoutANetworkAsNeverLost) {
   model_["services"]["signer"]["network_mode"] = "none";
-  EXPECT_THAT(without_db({}).texts(FindingEffect::kNote), ElementsAre("never lost: proxy-1 (exporter, proxy); signer"));
+  EXPECT_THAT(without_db({}).texts(FindingEffect::kNote), ElementsAre("signer"));
 }
 
 TEST_F(ComposeProject, TheLossOfAFinishedJobIsNoPass) {
@@ -233,15 +232,6 @@ TEST_F(ComposeProject, DockerReportsTheMounts) {
               ElementsAre(testing::FieldsAre("4f2a", "/a", true), testing::FieldsAre("/srv", "/b", false)));
 }
 
-TEST_F(ComposeProject, NamesDependenciesOutsideTheProject) {
-  std::vector<ConnectionGroup> groups{{.node = "app-1", .address = "10.89.2.4", .port = 5432, .peer_node = "db-1"},
-                                      {.node = "proxy-1", .inbound = true, .address = "10.89.1.1", .port = 8080}};
-  EXPECT_TRUE(assess_outside_peers(read().value(), {}, groups).all().empty());
-  groups.front().peer_node.clear();
-  EXPECT_THAT(assess_outside_peers(read().value(), {}, groups).texts(FindingEffect::kNote),
-              ElementsAre(HasSubstr("10.89.2.4:5432, used by app-1")));
-}
-
 TEST_F(ComposeProject, ACallThroughAPublishedPortAvoidsAFaultThatSparesTheHost) {
   const Cluster cluster = read().value();
   ConnectionGroup call{.node = "app-1", .address = "10.89.2.4", .port = 5432, .peer_node = "db-1"};
@@ -249,7 +239,7 @@ TEST_F(ComposeProject, ACallThroughAPublishedPortAvoidsAFaultThatSparesTheHost) 
   plan.faults.emplace_back().packets = true;
   const auto avoids = [&](const char* lost) {
     plan.faults.front().sides = {NodeSet{id_of(cluster, lost)}};
-    return assess_outside_peers(cluster, plan, {call}).has(FindingEffect::kInconclusive);
+    return assess_published_ports(cluster, plan, {call}).has(FindingEffect::kInconclusive);
   };
   EXPECT_FALSE(avoids("db-1"));
   call.dialed_port = 15432;
@@ -257,7 +247,7 @@ TEST_F(ComposeProject, ACallThroughAPublishedPortAvoidsAFaultThatSparesTheHost) 
   EXPECT_TRUE(avoids("app-1"));
   EXPECT_FALSE(avoids("app-2"));
   for (const char* const node : {"app-1", "db-1"}) plan.faults.front().sides.push_back(NodeSet{id_of(cluster, node)});
-  EXPECT_TRUE(assess_outside_peers(cluster, plan, {call}).has(FindingEffect::kInconclusive)) << "between later sides";
+  EXPECT_TRUE(assess_published_ports(cluster, plan, {call}).has(FindingEffect::kInconclusive)) << "between later sides";
   plan.external_ids.outside = 2;
   EXPECT_FALSE(avoids("db-1"));
 }

@@ -21,7 +21,7 @@ TEST(NeverLost, APodThatOutlivesItsZonePreventsAPass) {
     for (const RunFinding& finding : findings.all()) found.insert(finding.code);
     return found;
   };
-  const std::set named{FindingCode::kNeverLost}, undecided{FindingCode::kNeverLost, FindingCode::kPodNeverLost};
+  const std::set named{FindingCode::kNeverLost}, undecided{FindingCode::kNeverLost, FindingCode::kServiceAroundFault};
   EXPECT_EQ(codes({"b1", "1b", 2U, true, app}), named) << "a1 has no Node object";
   EXPECT_EQ(codes({"a1", "1a", 0U}), named);
   EXPECT_EQ(codes({"a1", "1a", 0U, true, app}), undecided);
@@ -45,6 +45,14 @@ TEST(NeverLost, APodThatOutlivesItsZonePreventsAPass) {
   EXPECT_EQ(codes({"a1", "1a", 0U}), undecided);
   plan.faults[0].sides[0].insert(0);
   EXPECT_THAT(codes({"b1", "1b", 2U, true, app}), testing::IsEmpty());
+}
+
+TEST(NeverLost, NamesTheNodesOfItsZone) {
+  Cluster cluster = test::three_zones();
+  cluster.nodes[0].zone = kNeverLostZone;
+  cluster.nodes[0].roles = {"exporter", "proxy"};
+  EXPECT_THAT(assess_never_lost(cluster, {}, std::nullopt, true).texts(FindingEffect::kNote),
+              testing::ElementsAre("a1 (exporter, proxy)"));
 }
 
 }  // namespace

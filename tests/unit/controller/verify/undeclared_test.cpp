@@ -50,23 +50,6 @@ TEST_F(UndeclaredTrafficTest, ATargetPreventsAPassOnlyIfItTalksToBothSides) {
   EXPECT_THAT(assess(true).codes(), testing::IsEmpty()) << "the fault treats the outside";
 }
 
-TEST_F(UndeclaredTrafficTest, ATargetThatIsAnExternalMayReachTheOtherSideUnseen) {
-  plan_.groups = {{0, 1}, {2}};
-  plan_.external_ids.first = 2;
-  for (const auto& [name, address] : {std::pair("lb", "10.66.0.99"), std::pair("db", "10.66.0.98")}) {
-    const IpPrefix prefix = *IpPrefix::parse(address);
-    plan_.address_map.push_back({prefix, plan_.group_count()});
-    plan_.externals.push_back({name, {prefix}});
-  }
-  const QueryTargets targets{{address_, "the target of check 'shop'"}};
-  plan_.schedules[2].entries.emplace_back().peer = 2;
-  EXPECT_THAT(assess_external_targets(plan_, targets).texts(FindingEffect::kNote),
-              testing::ElementsAre(testing::HasSubstr("could still reach db")));
-  EXPECT_THAT(assess_external_targets(plan_, {}).codes(), testing::IsEmpty());
-  plan_.schedules[2].entries.emplace_back().peer = 3;
-  EXPECT_THAT(assess_external_targets(plan_, targets).codes(), testing::IsEmpty());
-}
-
 TEST_F(UndeclaredTrafficTest, ATargetThatIsNoNodeMayConnectFromAnotherAddress) {
   plan_.groups = {{0, 1}, {2}};
   plan_.faults.push_back({.kind = "partition", .phase = "off", .packets = true, .hit = {2}});

@@ -309,7 +309,7 @@ TEST_F(WorkloadsInReports, TheHeadlineSaysWhatAPassLeavesOpen) {
   EXPECT_THAT(answer().headline(), testing::EndsWith("readiness was tested for cart"));
   run_.plan.apps.pop_back();
   EXPECT_THAT(answer().headline(), testing::EndsWith("for 1m00s"));
-  run_.events.push_back(finding_event(kFault, {FindingCode::kNeverLost, "m1"}));
+  run_.events.push_back(finding_event(kFault, {FindingCode::kNeverLost, "m1 (control plane)", "m1"}));
   EXPECT_THAT(answer().headline(), testing::EndsWith("never lost"));
 }
 

@@ -728,13 +728,29 @@ TEST(SurviveInARun, InjectsNoFaultForAnUndeclaredAddress) {
   EXPECT_FALSE(s.fleet->fault_at());
 }
 
-TEST(SurviveInARun, DoesNotPassIfABalancerStillReachesTheLostZone) {
+TEST(SurviveInARun, InjectsNoFaultIfABalancerWouldStillReachTheLostZone) {
   Scenario s;
   s.cluster_text += "[[external]]\nname = 'balancer'\naddresses = ['10.66.9.9']\n";
   s.cluster_text += "[[external]]\nname = 'backend'\naddresses = ['10.66.2.9']\nzone = 'b'\n";
   ASSERT_NO_FATAL_FAILURE(run_survive_step(s, "10.66.9.9"));
-  EXPECT_EQ(s.outcome.verdict, RunVerdict::kInconclusive) << s.outcome.reason;
-  EXPECT_THAT(s.findings, Contains(kServiceAroundFault));
+  EXPECT_THAT(s.outcome.reason, testing::HasSubstr("external 'balancer' could still reach external 'backend'"));
+  EXPECT_FALSE(s.fleet->fault_at());
+}
+
+TEST(SurviveInARun, DoesNotPassIfOnlyTheGatesHaveSeenAnUndeclaredDependency) {
+  for (const std::uint64_t packets : {40U, 40'000U}) {
+    Scenario s;
+    s.does.edit_evidence = [packets](zonequake::EvidenceReply& reply) {
+      auto& peer = *reply.add_unattributed()->add_undeclared_peers();
+      const auto bytes = IpAddress::parse("10.66.2.200").value().bytes();
+      peer.set_address(std::string(bytes.begin(), bytes.end()));
+      peer.set_packets(packets);
+      peer.add_sent(2);
+    };
+    ASSERT_NO_FATAL_FAILURE(run_survive_step(s, "10.66.1.1"));
+    EXPECT_EQ(s.outcome.verdict, packets == 40 ? RunVerdict::kPassed : RunVerdict::kInconclusive) << s.outcome.reason;
+    EXPECT_EQ(has_event(s.store.events(s.outcome.id).value(), EventKind::kUndeclared), packets > 40);
+  }
 }
 
 // Repeats a run in which the service has failed, with b1:5432 spared.

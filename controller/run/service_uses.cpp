@@ -1,0 +1,187 @@
+#include "controller/run/service_uses.h"
+
+#include <algorithm>
+
+#include "agent/api/address_codec.h"
+#include "controller/verify/undeclared.h"
+#include "results/diagnosis/links.h"
+
+namespace zq {
+namespace {
+
+constexpr std::uint16_t kLoginPort = 22;
+// Traffic belongs to the requests if it has this many packets for each. A short connection takes about ten.
+constexpr double kPacketsOfRequest = 2;
+// Likewise for the connections and data segments that a server receives.
+constexpr double kArrivalsOfRequest = 0.25;
+
+class UseFinder {
+ public:
+  UseFinder(const Cluster& cluster, const Plan& plan, const ObservedTraffic& traffic)
+      : cluster_(cluster),
+        plan_(plan),
+        traffic_(traffic),
+        groups_(groups_by_address(plan)),
+        links_(party_links(traffic.connections)) {}
+
+  std::vector<UsedAddress> find() {
+    const std::set<Party> tested = tested_parties();
+    // Our queries lead to all systems, whether or not the services need them.
+    std::erase_if(links_, [](const PartyLink& link) { return link.party.owner == kOwnPrograms; });
+    const std::map<Party, PartyReach> reached = reached_parties(links_, tested);
+    std::vector<UsedAddress> used;
+    for (const PartyLink& link : links_) {
+      const auto address = IpAddress::parse(link.to.address);
+      if (link.inbound || link.groups.empty() || link.party.owner.empty() || !reached.contains(link.party)) continue;
+      if (link.to.kind == SocketKind::kUnix || !address || has_agent(link.peer.node)) continue;
+      used.push_back({.address = *address,
+                      .port = link.to.port,
+                      .user = user_of(link),
+                      .has_answered = std::ranges::any_of(link.groups, [](const ConnectionGroup* group) {
+                        return group->established > 0 || group->closed > 0 || group->received > 0;
+                      })});
+    }
+    std::set<std::string> nodes;
+    for (const auto& [party, reach] : reached) nodes.insert(party.node);
+    add_busy_without_owner(nodes, used);
+    return used;
+  }
+
+ private:
+  [[nodiscard]] bool has_agent(const std::string& name) const {
+    const Node* const node = cluster_.find_node(name);
+    return node != nullptr && node->has_agent();
+  }
+
+  static std::string user_of(const PartyLink& link) {
+    const std::string& program = link.groups.front()->program;
+    const bool is_unnamed = link.party.is_pod() || link.party.owner.starts_with(kContainerOwner);
+    return fmt::format("{} on {}", is_unnamed && !program.empty() ? program : link.party.owner, link.party.node);
+  }
+
+  // Returns the number of requests that the least busy service gets during the faults.
+  [[nodiscard]] double fewest_requests() const {
+    const auto least = std::ranges::min_element(plan_.services, {}, &PlannedService::rate);
+    return least == plan_.services.end() ? 0 : least->rate() * to_seconds(plan_.fault_end());
+  }
+
+  [[nodiscard]] std::set<Party> tested_parties() const {
+    std::set<Party> parties;
+    for (const ServiceSpec& service : cluster_.services) {
+      std::set<Party> servers =
+          service.command.empty() ? entry_parties(traffic_.connections, service.name) : called_by_us();
+      std::erase_if(servers, [this](const Party& server) { return !has_agent(server.node); });
+      if (servers.empty() && service.apps.empty()) servers = behind_balancer(service.name);
+      parties.merge(servers);
+    }
+    if (!traffic_.placement) return parties;
+    for (const PodPlacement::Host& host : traffic_.placement->hosts) {
+      for (const PodPlacement::Pod& pod : host.pods) {
+        if (pod.is_app && host.node && !pod.socket_owner.empty())
+          parties.insert(Party{cluster_.nodes[*host.node].name, pod.socket_owner});
+      }
+    }
+    return parties;
+  }
+
+  [[nodiscard]] std::set<Party> called_by_us() const {
+    std::set<Party> servers;
+    for (const PartyLink& link : links_) {
+      if (!link.inbound && link.party.owner == kOwnPrograms && link.peer.owner != kOwnPrograms)
+        servers.insert(link.peer);
+    }
+    return servers;
+  }
+
+  // Returns whether the address is an entry of the service, or is declared together with one.
+  [[nodiscard]] bool is_of_entry(const std::string& service, const std::string& text) const {
+    const auto group_of = [this](const std::string& of) -> const GroupId* {
+      const auto address = IpAddress::parse(of);
+      return address ? groups_.find(*address) : nullptr;
+    };
+    const GroupId* const group = group_of(text);
+    return std::ranges::any_of(traffic_.connections.entries, [&](const ServiceEntry& entry) {
+      const GroupId* const own = group_of(entry.address);
+      return entry.service == service &&
+             (entry.address == text || (group != nullptr && own != nullptr && *group == *own));
+    });
+  }
+
+  // Returns the servers that the balancer calls. One that keeps its clients' addresses shows only in the amount of
+  // traffic. If a whole run has seen neither, any server may be behind it.
+  [[nodiscard]] std::set<Party> behind_balancer(const std::string& service) const {
+    std::set<Party> called, busy, all;
+    std::map<std::uint16_t, double> arrivals;  // by port
+    const auto may_serve = [](SocketKind kind, std::uint16_t port, const std::string& owner) {
+      return kind == SocketKind::kTcp && port != kLoginPort && owner != kOwnPrograms;
+    };
+    for (const PartyLink& link : links_) {
+      if (!link.inbound || !may_serve(link.to.kind, link.to.port, link.party.owner)) continue;
+      if (is_of_entry(service, link.to.address)) called.insert(link.party);
+      for (const ConnectionGroup* const group : link.groups)
+        arrivals[link.to.port] += group->opened + static_cast<double>(group->received);
+    }
+    if (!called.empty() || traffic_.counters.empty()) return called;
+    for (const ListenerRecord& listener : traffic_.connections.listeners) {
+      if (!may_serve(listener.kind, listener.port, listener.owner)) continue;
+      const Party server{listener.node, listener.owner};
+      all.insert(server);
+      if (arrivals[listener.port] > kArrivalsOfRequest * fewest_requests()) busy.insert(server);
+    }
+    return busy.empty() ? all : busy;
+  }
+
+  // A brief connection that its server closes leaves no socket for a sample to see, but the gates count its packets.
+  void add_busy_without_owner(const std::set<std::string>& nodes, std::vector<UsedAddress>& used) const {
+    std::map<IpAddress, std::pair<double, std::string>> busy;  // the packets, and a node
+    for (const auto& [node, reply] : traffic_.counters) {
+      const std::string& name = cluster_.nodes[node].name;
+      if (!nodes.contains(name)) continue;
+      const auto add = [&](const IpAddress& address, std::uint64_t packets) {
+        busy.try_emplace(address, 0.0, name).first->second.first += static_cast<double>(packets);
+      };
+      for (const zonequake::Unattributed& uplink : reply.unattributed()) {
+        for (const zonequake::Unattributed::UndeclaredPeer& peer : uplink.undeclared_peers()) {
+          const auto address = read_address(peer.address(), "undeclared address");
+          if (address && std::ranges::any_of(peer.sent(), is_client_payload)) add(*address, peer.packets());
+        }
+      }
+      for (const zonequake::GateCounter& counter : reply.counters()) {
+        if (const auto address = first_of_agentless(counter.group())) add(*address, counter.passed_packets());
+      }
+    }
+    for (const ConnectionGroup& group : traffic_.connections.groups) {
+      const auto address = IpAddress::parse(group.address);
+      if (group.owner.empty() || !address) continue;
+      const GroupId* const declared = groups_.find(*address);
+      busy.erase(declared == nullptr ? *address : first_of_agentless(*declared).value_or(*address));
+    }
+    for (const auto& [address, seen] : busy) {
+      if (fewest_requests() > 0 && seen.first >= kPacketsOfRequest * fewest_requests())
+        used.push_back({.address = address, .user = "a program on " + seen.second});
+    }
+  }
+
+  // Returns the address that stands for an [[external]] or for nodes without agents.
+  [[nodiscard]] std::optional<IpAddress> first_of_agentless(GroupId group) const {
+    if (group >= plan_.groups.size() + cluster_.externals.size() || plan_.has_agent(group)) return std::nullopt;
+    const std::vector<IpPrefix>& prefixes = plan_.is_external(group)
+                                                ? plan_.external_group(group).prefixes
+                                                : cluster_.nodes[plan_.groups[group].front()].addresses;
+    return prefixes.empty() ? std::nullopt : std::optional(prefixes.front().address());
+  }
+
+  const Cluster& cluster_;
+  const Plan& plan_;
+  const ObservedTraffic& traffic_;
+  const PrefixMap<GroupId> groups_;
+  std::vector<PartyLink> links_;
+};
+
+}  // namespace
+
+std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& plan, const ObservedTraffic& traffic) {
+  return UseFinder(cluster, plan, traffic).find();
+}
+
+}  // namespace zq

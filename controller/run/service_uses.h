@@ -1,0 +1,22 @@
+// Finds the addresses that the tested services use, by following their requests through the sampled connections. It
+// does no I/O.
+#pragma once
+
+#include "controller/verify/service_paths.h"
+#include "results/records/connections.h"
+
+namespace zq {
+
+// What a run has seen so far.
+struct ObservedTraffic {
+  const RecordedConnections& connections;  // with the services' entries
+  const std::optional<PodPlacement>& placement;
+  std::map<NodeId, zonequake::EvidenceReply> counters = {};  // empty before the faults
+};
+
+// Returns the destinations of the programs that the requests reach, and of the tested workloads' instances. It leaves
+// out the entries, incoming callers, and what only other programs use.
+[[nodiscard]] std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& plan,
+                                                        const ObservedTraffic& traffic);
+
+}  // namespace zq

@@ -1,0 +1,66 @@
+#include "results/report/services/verdict_scope.h"
+
+#include <absl/strings/strip.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "agent/base/list.h"
+#include "agent/toml/hint.h"
+#include "experiments/format/cluster/cluster.h"
+
+namespace zq {
+namespace {
+
+constexpr std::size_t kScopeItemsShown = 12;
+
+// Returns whether no request noticed the loss, although the clients had only one source address each.
+bool may_have_missed_the_zone(const PlannedService& service, const StageResult& result) {
+  return result.outcome == ObjectiveOutcome::kMet && result.failed == 0 && !result.stage.lost.empty() &&
+         std::ranges::count(service.clients, kNeverLostZone, &PlannedClient::zone) == 0;
+}
+
+}  // namespace
+
+VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceSummary> services) {
+  VerdictScope scope;
+  for (const RunFinding& finding : findings.all()) {
+    // Version 0.3 stored a whole sentence.
+    if (finding.code == FindingCode::kNeverLost)
+      add_once(scope.never_lost, std::string(absl::StripPrefix(finding.text, "never lost: ")));
+  }
+  for (const ServiceSummary& summary : services) {
+    RequestCount inside;
+    for (const StageRow& row : summary.rows) {
+      inside += row.result.uncounted;
+      if (may_have_missed_the_zone(summary.service, row.result))
+        add_once(scope.not_checked, std::string("other source addresses, if a balancer chooses by them"));
+    }
+    if (inside.requests > 0) scope.served_inside[summary.service.name] = 1 - inside.failed_share();
+  }
+  return scope;
+}
+
+void VerdictScope::merge(const VerdictScope& other) {
+  for (const std::string& item : other.never_lost) add_once(never_lost, item);
+  for (const std::string& item : other.not_checked) add_once(not_checked, item);
+  for (const auto& [service, share] : other.served_inside) {
+    double& worst = served_inside.try_emplace(service, share).first->second;
+    worst = std::min(worst, share);
+  }
+}
+
+std::vector<std::string> VerdictScope::lines() const {
+  std::vector<std::string> all, shares;
+  if (!tested.empty()) all.push_back("Tested: " + tested);
+  if (!never_lost.empty()) all.push_back("Never lost: " + join_first(never_lost, kScopeItemsShown));
+  if (!not_checked.empty()) all.push_back("Not checked: " + join_first(not_checked, kScopeItemsShown));
+  for (const auto& [service, share] : served_inside)
+    shares.push_back(fmt::format("{} {:.0f}%", service, std::floor(100 * share)));
+  if (!shares.empty())
+    all.push_back("Not counted: availability inside the affected zone: " + some_names(std::move(shares)));
+  return all;
+}
+
+}  // namespace zq

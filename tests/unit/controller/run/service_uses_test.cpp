@@ -1,0 +1,90 @@
+#include "controller/run/service_uses.h"
+
+#include <gmock/gmock.h>
+
+#include "controller/run/offline_plan.h"
+#include "controller/survive/steps.h"
+#include "controller/systems/files.h"
+
+namespace zq {
+namespace {
+
+// On b1, `app` calls `pool` on c1, which calls a database. Beside them, a log shipper serves its metrics.
+class ServiceUses : public testing::Test {
+ protected:
+  ServiceUses() {
+    cluster_.externals.push_back({"balancer", {*IpPrefix::parse("10.77.0.5"), *IpPrefix::parse("10.77.0.6")}});
+    seen_.listeners = {{.node = "b1", .owner = "app", .port = 8080},
+                       {.node = "b1", .owner = "shipper", .port = 2020},
+                       {.node = "c1", .owner = "pool", .port = 6432}};
+    call("b1", "app", "10.66.3.1", 6432).peer_node = "c1";
+    call("c1", "pool", "10.77.0.200", 5432);
+    call("b1", "shipper", "10.77.0.100", 9200);
+    call("b1", "shipper", "10.77.0.101", 2020).inbound = true;
+  }
+  ConnectionGroup& call(const char* node, const char* owner, const char* address, std::uint16_t port) {
+    return seen_.groups.emplace_back(
+        ConnectionGroup{.node = node, .owner = owner, .address = address, .port = port, .established = 1});
+  }
+  void count_packets(const char* address, std::uint64_t packets, std::uint64_t fingerprint = 2) {
+    auto& peer = *counters_[1].add_unattributed()->add_undeclared_peers();
+    const auto bytes = IpAddress::parse(address).value().bytes();
+    peer.set_address(std::string(bytes.begin(), bytes.end()));
+    peer.set_packets(packets);
+    peer.add_sent(fingerprint);
+  }
+  std::set<std::string> used_behind(const char* entry, const char* node = "") {
+    seen_.entries = {{cluster_.services.at(0).name, entry, 8080, node}};
+    const Plan plan = plan_offline(survive_steps(cluster_, {}).value().at(0).experiment, cluster_, {}).value().plan;
+    std::set<std::string> addresses;
+    for (const UsedAddress& use : used_by_services(cluster_, plan, {seen_, placement_, counters_}))
+      addresses.insert(use.address.to_string());
+    return addresses;
+  }
+
+  Cluster cluster_ = load_cluster(shipped_files("clusters").at("shop")).value();
+  RecordedConnections seen_;
+  std::optional<PodPlacement> placement_;
+  std::map<NodeId, zonequake::EvidenceReply> counters_;
+  const std::set<std::string> database_{"10.77.0.200"};
+};
+
+TEST_F(ServiceUses, FollowTheRequestsButNotOtherPrograms) { EXPECT_EQ(used_behind("10.66.2.1", "b1"), database_); }
+
+TEST_F(ServiceUses, BeginAtTheServersThatABalancerCalls) {
+  EXPECT_TRUE(used_behind("10.77.0.5").empty()) << "the first sample is no reason to suspect all";
+  call("b1", "app", "10.77.0.6", 8080).inbound = true;
+  EXPECT_EQ(used_behind("10.77.0.5"), database_);
+}
+
+TEST_F(ServiceUses, BeginAtTheBusyServersOrElseAtAllIfTheBalancerIsInvisible) {
+  counters_[1];
+  EXPECT_THAT(used_behind("10.77.0.5"), testing::ElementsAre("10.77.0.100", "10.77.0.200"));
+  ConnectionGroup& customers = call("b1", "app", "10.88.0.1", 8080);
+  customers.inbound = true;
+  customers.received = 5000;
+  EXPECT_EQ(used_behind("10.77.0.5"), database_);
+}
+
+TEST_F(ServiceUses, IncludeThoseOfTheTestedPods) {
+  call("b1", "pod 1", "10.77.0.1", 443);
+  call("b1", "pod 2", "10.77.0.2", 443);
+  placement_.emplace().hosts = {{"b1",
+                                 "b",
+                                 1U,
+                                 true,
+                                 {{.name_space = "shop", .name = "worker", .is_app = true, .socket_owner = "pod 1"},
+                                  {.name_space = "other", .name = "worker", .socket_owner = "pod 2"}}}};
+  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
+}
+
+TEST_F(ServiceUses, IncludeABusyServerThatNoSocketShowed) {
+  count_packets("10.77.0.100", 90'000);
+  count_packets("10.77.0.1", 90'000);
+  count_packets("10.77.0.2", 90);
+  count_packets("10.77.0.3", 90'000, /*fingerprint=*/3);  // a caller
+  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
+}
+
+}  // namespace
+}  // namespace zq
