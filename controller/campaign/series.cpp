@@ -131,12 +131,23 @@ std::vector<RunSeries::Turn> RunSeries::turns() {
   return turns;
 }
 
+Status RunSeries::run_turn(const Turn& turn, SeriesListener& listener) {
+  SeriesEntry& entry = *turn.entry;
+  for (std::size_t tries = 1; entry.done <= turn.round && !entry.is_skipped; ++tries) {
+    ZQ_RETURN_IF_ERROR(run_once(entry, listener, plan_.retries_if_busy && tries < kMostTries));
+    if (entry.done <= turn.round && tries == kMostTries) abandon(entry);
+  }
+  return {};
+}
+
 Status RunSeries::run(SeriesListener& listener) {
-  for (const auto& [entry, round] : turns()) {
-    for (std::size_t tries = 1; entry->done <= round && !entry->is_skipped; ++tries) {
-      ZQ_RETURN_IF_ERROR(run_once(*entry, listener, plan_.retries_if_busy && tries < kMostTries));
-      if (entry->done <= round && tries == kMostTries) abandon(*entry);
-    }
+  for (const Turn& turn : turns()) ZQ_RETURN_IF_ERROR(run_turn(turn, listener));
+  while (plan_.extra_run) {
+    ZQ_TRY(const std::optional<std::size_t> index, plan_.extra_run(*this));
+    if (!index) break;
+    SeriesEntry& entry = entries_[*index];
+    ++entry.extra;
+    ZQ_RETURN_IF_ERROR(run_turn({&entry, entry.done}, listener));
   }
   ZQ_RETURN_IF_ERROR(record_if_finished());
   ZQ_RETURN_IF_ERROR(campaign_.release());
@@ -227,7 +238,7 @@ Result<ComparedVariants> RunSeries::compare() const {
 
 std::size_t RunSeries::planned() const {
   std::size_t runs = 0;
-  for (const SeriesEntry& entry : entries_) runs += entry.is_skipped ? entry.done : plan_.repeat;
+  for (const SeriesEntry& entry : entries_) runs += entry.is_skipped ? entry.done : plan_.repeat + entry.extra;
   return runs;
 }
 
@@ -244,7 +255,7 @@ std::optional<Nanos> RunSeries::time_left() const {
   for (const SeriesEntry& entry : entries_) spent += entry.took();
   for (const SeriesEntry& entry : entries_) {
     const Nanos each = entry.done > 0 ? entry.took() / static_cast<Nanos::rep>(entry.done) : spent / all_done;
-    if (!entry.is_skipped) left += each * static_cast<Nanos::rep>(plan_.repeat - entry.done);
+    if (!entry.is_skipped) left += each * static_cast<Nanos::rep>(plan_.repeat + entry.extra - entry.done);
   }
   return left;
 }

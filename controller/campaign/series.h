@@ -9,6 +9,8 @@ namespace zq {
 // The label with the name of a run's variant.
 inline constexpr const char* kVariantLabel = "variant";
 
+class RunSeries;
+
 struct SeriesPlan {
   std::size_t repeat = 1;
   bool resume = false;       // the runs of an unfinished series count towards `repeat`, if `compare` would use them
@@ -19,6 +21,9 @@ struct SeriesPlan {
   bool compares = false;
   bool needs_faults = false;     // it ends after a run that was invalid before its faults, as the others would be too
   bool retries_if_busy = false;  // a run that a busy machine left undecided is repeated, only on a new testbed
+  // Is called after the planned runs, until it returns nothing. Each index into the entries gets one more run.
+  using ChooseRun = std::function<Result<std::optional<std::size_t>>(const RunSeries&)>;
+  ChooseRun extra_run = {};
 };
 
 struct SeriesRun {
@@ -36,6 +41,7 @@ struct SeriesEntry {
   std::vector<SeriesRun> runs = {};    // oldest first, including resumed and replaced ones
   std::size_t done = 0;                // the runs that count towards `repeat`
   bool is_skipped = false;             // it gets no further run
+  std::size_t extra = 0;               // see SeriesPlan::extra_run
 
   [[nodiscard]] Nanos took() const;  // all its runs
 };
@@ -91,6 +97,7 @@ class RunSeries {
   Status record_if_finished();
   [[nodiscard]] std::vector<Turn> turns();
   Status share_recovery_times(RunTarget& target) const;
+  Status run_turn(const Turn& turn, SeriesListener& listener);
   Status run_once(SeriesEntry& entry, SeriesListener& listener, bool may_retry);
   void abandon(const SeriesEntry& entry);
 

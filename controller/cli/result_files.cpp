@@ -166,6 +166,11 @@ void ResultFiles::add(const Error& error) {
   sections_.push_back({render_markdown(published)});
 }
 
+void ResultFiles::add(const Survival& survival) {
+  suites_.push_back(junit_suite(survival));
+  head_ = render_markdown(survival);
+}
+
 void ResultFiles::add_comparison(RunVerdict verdict, const std::string& text) {
   suites_.push_back(junit_comparison(verdict, text));
   // Unlike a fenced code block, an indented one cannot be ended by its content.

@@ -32,8 +32,8 @@ class ResultFiles {
   void add(const Error& error);
   // Adds a comparison of runs; `text` is its terminal output.
   void add_comparison(RunVerdict verdict, const std::string& text);
-  // Sets the text with which the Markdown begins. Call it after the last write_so_far().
-  void set_markdown_head(std::string text) { head_ = std::move(text); }
+  // Adds the answer of `survive`, with which the Markdown begins. Call it after the last write_so_far().
+  void add(const Survival& survival);
   // Writes the results so far plus an error that marks them incomplete, in case the command is killed. Writes only to
   // regular files, where the next write can replace them. Errors are ignored; write() reports them.
   void write_so_far();

@@ -62,11 +62,12 @@ class SurviveCommand {
     ZQ_TRY(const auto live, WebServer::open_live(arguments_.listen, arguments_.db, out_));
     Campaign campaign(store, interrupt_token(), printing_to(out_), arguments_.safety.keep_going);
     const bool compares = arguments_.variants.given();
-    const SeriesPlan plan{.repeat = arguments_.repeat,
-                          .resume = arguments_.resume,
-                          .compares = compares,
-                          .needs_faults = !compares,
-                          .retries_if_busy = !compares};
+    SeriesPlan plan{.repeat = arguments_.repeat,
+                    .resume = arguments_.resume,
+                    .compares = compares,
+                    .needs_faults = !compares,
+                    .retries_if_busy = !compares};
+    if (!compares) plan.extra_run = steps_for_leaders(plan_, store);
     ZQ_TRY(RunSeries series, RunSeries::open(campaign, plan, std::move(entries)));
     SeriesScreen screen(
         series, store,
@@ -200,11 +201,9 @@ class SurviveCommand {
       survival.ended = redact_line(ended.error().message);
       files_.add(ended.error());
     }
-    files_.set_markdown_head(render_markdown(survival));
+    files_.add(survival);
     const int fd = ::fileno(out_);
     print_now(out_, "\n" + survival.text(terminal_width(fd), wants_color(fd)) + "\n");
-    if (survival.verdict() == RunVerdict::kPassed)
-      print_now(out_, "To outlast your caches and retry timers, raise --measure.\n");
     nlohmann::json document = survival.json();
     if (arguments_.json) fmt::print("{}\n", json_indented(document));
 
@@ -242,7 +241,7 @@ class SurviveCommand {
   const SurviveArguments& arguments_;
   ResultFiles& files_;
   std::FILE* const out_ = arguments_.json ? stderr : stdout;
-  SurvivePlan plan_{arguments_.spec, arguments_.repeat};  // with the parsed --measure
+  SurvivePlan plan_{arguments_.spec, arguments_.repeat, arguments_.variants.given()};  // with the parsed --measure
   std::vector<Side> sides_;
   PredictedSurvival predicted_;
 };

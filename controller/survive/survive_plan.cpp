@@ -71,21 +71,47 @@ Result<std::string> describe_survive_plan(const SurvivePlan& plan, const Cluster
     text += fmt::format("Each lasts for the services' time to recover, plus at least {}.\n",
                         format_duration(plan.spec.measure));
   }
+  if (!plan.compares && !cluster.systems.empty())
+    text += "If none hits the leader of a system, the one that then has it is repeated.\n";
   if (plan.spec.fault != SurviveSpec::kSlow)
     text += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
   return text + describe_survive_clients(cluster);
 }
 
+SeriesPlan::ChooseRun steps_for_leaders(const SurvivePlan& plan, const Store& store) {
+  return [&plan, &store,
+          tried = std::set<std::string>()](const RunSeries& series) mutable -> Result<std::optional<std::size_t>> {
+    ZQ_TRY(const Survival survival, read_survival(plan, series, store));
+    if (survival.verdict() != RunVerdict::kPassed) return std::nullopt;
+    const std::set<std::string> systems = survival.leaders_never_lost();
+    for (const auto& [system, node] : std::ranges::max_element(survival.runs, {}, &SurvivalRun::id)->last_leaders) {
+      for (const SurvivalRun& run : survival.runs) {
+        if (!systems.contains(system) || !run.nodes.contains(node) || !tried.insert(system).second) continue;
+        return static_cast<std::size_t>(std::ranges::find(plan.steps, run.place, &SurviveStep::place) -
+                                        plan.steps.begin());
+      }
+    }
+    return std::nullopt;
+  };
+}
+
 Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store) {
   const Cluster& cluster = series.entries().front().request.target.cluster();
   Survival survival{.spec = plan.spec, .cluster = cluster.name, .services = names_of(cluster.services)};
+  if (cluster.has_file) survival.cluster_file = cluster.path;
+  for (const Zone& zone : cluster.zones) {
+    if (zone.name == kNeverLostZone) continue;
+    survival.zones.push_back(zone.name);
+    const std::string& place = plan.spec.regions ? zone.region : zone.name;
+    if (std::ranges::count(plan.steps, place, &SurviveStep::place) == 0) add_once(survival.skipped, place);
+  }
   for (const SeriesEntry& entry : series.entries()) {
     const std::string& place = plan.steps[entry.position].place;
     for (const SeriesRun& done : entry.runs) {
       ZQ_TRY(const RunReport report, RunReport::load(store, done.outcome.id));
       survival.runs.push_back(SurvivalRun::of(place, report));
     }
-    if (entry.done < plan.repeat) survival.runs.push_back({.place = place});
+    if (entry.done < plan.repeat + entry.extra) survival.runs.push_back({.place = place});
   }
   return survival;
 }

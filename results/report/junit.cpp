@@ -10,6 +10,7 @@
 #include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
+#include "results/report/services/survival.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -149,6 +150,12 @@ std::string junit_suite(const Error& error, std::set<std::string>* classes) {
   return suite(name, {.tests = 1, .errors = 1}, {}, wall_now_ns(), "",
                test_case(name, "all requested experiments ran",
                          fmt::format(R"(<error type="{}" message="{}"/>)", type, escape_markup(error.message))));
+}
+
+std::string junit_suite(const Survival& survival) {
+  const std::string text = fmt::format("{}\n{}", survival.headline(), fmt::join(survival.scope().lines(), "\n"));
+  return suite("scope", {.tests = 1}, {}, wall_now_ns(), "",
+               test_case("scope", "what the answer covers", "<system-out>" + escape_markup(text) + "</system-out>"));
 }
 
 std::string junit_comparison(RunVerdict verdict, const std::string& text) {

@@ -9,6 +9,8 @@
 
 namespace zq {
 
+struct Survival;  // results/report/services/survival.h
+
 // Returns a <testsuite> with a <testcase> for the run itself and one for each reported expectation. An invalid or
 // aborted run is an <error>. A refuted expectation is a <failure>; an inconclusive one is an <error>, or <skipped> if
 // the run failed anyway. The `type` attribute is the code. CI servers keep one test case per class and name, so a class
@@ -17,6 +19,8 @@ namespace zq {
 [[nodiscard]] std::string junit_suite(const RunReport& report, std::set<std::string>* classes = nullptr);
 // Returns a <testsuite> with an <error> for an error that ended a command.
 [[nodiscard]] std::string junit_suite(const Error& error, std::set<std::string>* classes = nullptr);
+// Returns a <testsuite> whose only test case prints the headline and the scope. The suites of the runs decide.
+[[nodiscard]] std::string junit_suite(const Survival& survival);
 // Returns a <testsuite> for a comparison. Unless it passed, `text` is in a <failure> or, if inconclusive, an <error>.
 [[nodiscard]] std::string junit_comparison(RunVerdict verdict, const std::string& text);
 // Wraps the suites in an XML document.

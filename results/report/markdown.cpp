@@ -1,6 +1,6 @@
 #include "results/report/markdown.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "agent/base/text.h"
 #include "experiments/format/refusal.h"
@@ -115,7 +115,11 @@ std::string render_markdown(const Survival& survival) {
     for (const std::string& note : table.notes) text += plain(note) + "\n\n";
   }
   for (const SurvivalRun& run : survival.runs) text += markdown_of_diagnoses(run.diagnoses);
-  return text;
+  if (const std::string missing = survival.declarations(); !missing.empty())
+    text += fmt::format("    {}\n\n", fmt::join(lines_of(missing), "\n    "));
+  text += "**Scope**\n\n";
+  for (const std::string& sentence : survival.scope().lines()) text += fmt::format("- {}\n", plain(sentence));
+  return text + "\n";
 }
 
 std::string render_markdown(const Error& error) {

@@ -12,7 +12,7 @@ struct Survival;  // results/report/services/survival.h
 // Returns a heading with the verdict, the fault summary, and tables of the expectations. Those that did not hold are
 // shown with their evidence; the others are collapsed.
 [[nodiscard]] std::string render_markdown(const RunReport& report);
-// Renders the headline and the tables, which the sections of the runs should follow.
+// Renders the headline, the tables and the scope, which the sections of the runs should follow.
 [[nodiscard]] std::string render_markdown(const Survival& survival);
 // Renders an error that ended a command.
 [[nodiscard]] std::string render_markdown(const Error& error);

@@ -104,7 +104,8 @@ std::vector<ServiceSummary> summarize_services(const RunReport& report) {
     all.push_back({service,
                    fmt::format("At {:g} requests a second, {} must {}", tested_rate(result), service.name,
                                describe_objective(service)),
-                   {}});
+                   {},
+                   tested_rate(result)});
     for (const StageResult& stage : result.stages) all.back().rows.push_back(row_of_stage(report, result, stage));
   }
   return all;

@@ -28,6 +28,7 @@ struct ServiceSummary {
   PlannedService service;
   std::string heading;  // the name and the objective
   std::vector<StageRow> rows;
+  double rate = 0;  // the requests a second that were sent and counted during the faults
 };
 
 // Returns "a, b and c", or "a, b, c, d and 7 more".

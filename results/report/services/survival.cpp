@@ -10,6 +10,8 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
+#include "agent/toml/names.h"
+#include "results/diagnosis/roles.h"
 #include "results/records/rounded.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
@@ -73,8 +75,13 @@ std::string who_survives(const Survival& survival) {
 
 // Many read only the headline, so it must say what a pass leaves open.
 std::string limits_of_pass(const Survival& survival) {
-  std::string text;
-  if (std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes)) text += ", but some nodes were never lost";
+  std::vector<std::string> spared;
+  for (const std::string& system : survival.leaders_never_lost()) spared.push_back("the leader of " + system);
+  const bool has_nodes = std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes);
+  if (has_nodes) spared.emplace_back("some nodes");
+  const std::string text = spared.empty() ? ""
+                                          : fmt::format(", but {} {} never lost", join_and(spared),
+                                                        has_nodes || spared.size() > 1 ? "were" : "was");
   const std::span<const AppSummary> apps = apps_in(survival);
   std::vector<std::string> shallow;
   for (const AppSummary& summary : apps) {
@@ -84,6 +91,75 @@ std::string limits_of_pass(const Survival& survival) {
   if (shallow.size() == apps.size() && services_without_app(survival).empty())
     return text + "; only readiness was tested, not real requests";
   return text + "; only readiness was tested for " + some_names(std::move(shallow));
+}
+
+bool has_leaders(const Survival& survival) {
+  return std::ranges::any_of(survival.runs, [](const SurvivalRun& run) { return !run.leaders.empty(); });
+}
+
+std::string leaders_cell(const std::vector<std::string>& systems) {
+  return systems.empty() ? "-" : fmt::to_string(fmt::join(systems, ", "));
+}
+
+std::vector<Table::Cell> row_of_leaders(const Survival& survival, const std::vector<std::string>& places) {
+  std::vector<Table::Cell> row{{"workload", "(leader hit)"}};
+  for (const std::string& place : places) {
+    std::vector<std::string> systems;
+    for (const SurvivalRun& run : survival.runs) {
+      for (const std::string& system : run.place == place ? run.leaders_hit() : std::vector<std::string>())
+        add_once(systems, system);
+    }
+    row.emplace_back(survival.spec.level() + " " + place, leaders_cell(systems));
+  }
+  row.emplace_back("judged by", "");
+  return row;
+}
+
+std::multimap<std::string, std::string> leaders_at(const RunReport& report, std::int64_t mono_ns) {
+  std::multimap<std::string, std::string> leaders;
+  for (const HeldRole& role : roles_at(report.series, mono_from_ns(mono_ns))) {
+    if (role.instances == 0) leaders.emplace(role.subject, role.place);
+  }
+  return leaders;
+}
+
+void add_run_scope(const RunReport& report, const ReportModel& model, SurvivalRun& run) {
+  run.scope = model.scope;
+  for (const std::string& line : model.scope.lines()) std::erase(run.notes, line);
+  for (const EventRecord& event : report.events) {
+    if (event.kind == EventKind::kUndeclared) run.undeclared.insert(event.text);
+  }
+  if (!report.run.fault_mono_ns) return;
+  for (const RecordedFault& fault : report.plan.faults) {
+    run.nodes.insert(fault.lost.begin(), fault.lost.end());
+    run.nodes.insert(fault.degraded.begin(), fault.degraded.end());
+  }
+  run.leaders = leaders_at(report, *report.run.fault_mono_ns);
+  run.last_leaders = leaders_at(report, report.end_of_phases_mono_ns());
+}
+
+// Returns "the loss of zone a and b, one at a time, for 1m15s, at 30 requests a second".
+std::string describe_tested(const Survival& survival) {
+  std::vector<std::string> places;
+  std::set<Nanos> times;
+  std::set<double> rates;
+  for (const SurvivalRun& run : survival.runs) {
+    if (run.fault_lasted == Nanos{}) continue;
+    add_once(places, run.place);
+    times.insert(run.fault_lasted);
+    for (const ServiceSummary& summary : run.services) rates.insert(summary.rate);
+  }
+  if (places.empty()) return "nothing, as no fault was injected";
+  const auto range = [](const std::string& least, const std::string& most) {
+    return least == most ? least : least + " to " + most;
+  };
+  std::string text =
+      fmt::format("the {} of {} {}{}, for {}", survival.spec.event(), survival.spec.level(), join_and(places),
+                  places.size() > 1 ? ", one at a time" : "", range(rounded(*times.begin()), rounded(*times.rbegin())));
+  if (rates.empty()) return text + ", without requests";
+  return fmt::format("{}, at {} requests a second{}", text,
+                     range(fmt::format("{:g}", *rates.begin()), fmt::format("{:g}", *rates.rbegin())),
+                     survival.services.size() > 1 ? " to each service" : "");
 }
 
 // Returns the worst of the workload's results without the place, or null if there is none.
@@ -128,6 +204,7 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
     }
     row.emplace_back("judged by", deciding->judged_by());
   }
+  if (has_leaders(survival)) table.rows.push_back(row_of_leaders(survival, places));
   table.heading =
       fmt::format("Each workload must recover {}{}",
                   times.size() == 1 ? fmt::format("within {:.0f} s", to_seconds(*times.begin())) : "in its time",
@@ -254,7 +331,66 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
     if (type_of(violation.code).of != InvariantClass::kNote) run.notes.push_back(violation.full_text());
   }
   run.notes.insert(run.notes.end(), model.remarks.begin(), model.remarks.end());
+  add_run_scope(report, model, run);
   return run;
+}
+
+std::vector<std::string> SurvivalRun::leaders_hit() const {
+  std::vector<std::string> systems;
+  for (const auto& [system, node] : leaders) {
+    if (nodes.contains(node)) add_once(systems, system);
+  }
+  return systems;
+}
+
+std::set<std::string> Survival::leaders_never_lost() const {
+  std::set<std::string> systems;
+  for (const SurvivalRun& run : runs) {
+    for (const auto& [system, node] : run.leaders) systems.insert(system);
+  }
+  for (const SurvivalRun& run : runs) {
+    for (const std::string& system : run.leaders_hit()) systems.erase(system);
+  }
+  return systems;
+}
+
+VerdictScope Survival::scope() const {
+  VerdictScope all{.tested = describe_tested(*this)};
+  if (std::ranges::all_of(runs, [](const SurvivalRun& run) { return run.fault_lasted == Nanos{}; })) return all;
+  std::vector<std::string> places = skipped;
+  for (const SurvivalRun& run : runs) add_once(places, run.place);
+  for (const SurvivalRun& run : runs) {
+    if (run.fault_lasted > Nanos{}) std::erase(places, run.place);
+  }
+  if (!places.empty()) all.never_lost.push_back(spec.level() + " " + join_and(places));
+  for (const std::string& system : leaders_never_lost()) all.never_lost.push_back("the leader of " + system);
+  for (const SurvivalRun& run : runs) all.merge(run.scope);
+  if (verdict() == RunVerdict::kFailed) return all;  // it stands, whatever else a test could show
+  std::vector<std::string> open{"a longer outage, in which caches expire (--measure)",
+                                "what these requests did not use"};
+  if (!has_leaders(*this)) open.emplace_back("whether a leader was hit, as no [[system]] showed one");
+  all.not_checked.insert(all.not_checked.begin(), open.begin(), open.end());
+  return all;
+}
+
+std::string Survival::declarations() const {
+  std::set<std::string> addresses;
+  for (const SurvivalRun& run : runs) addresses.insert(run.undeclared.begin(), run.undeclared.end());
+  if (addresses.empty()) return "";
+  std::string lines;
+  for (const std::string& address : addresses) {
+    if (cluster_file.empty()) {
+      lines += fmt::format("  --place {}={}\n", address, kToFillIn);
+      continue;
+    }
+    lines += fmt::format(
+        "\n[[external]]\nname      = \"{}\"\naddresses = [\"{}\"]\nzone      = \"{}\"\n"
+        "backends  = \"none\"    # or the nodes to or for which it forwards traffic\n",
+        plain_name("host-" + address, NameRule::kPlain), address, kToFillIn);
+  }
+  return fmt::format("Add this to {}, with the zone of each address ({}). If one is independent of zones, {}:\n{}",
+                     cluster_file.empty() ? "the command" : cluster_file, join_or(zones),
+                     cluster_file.empty() ? "write --exclude ADDRESS instead" : "remove its `zone`", lines);
 }
 
 RunVerdict Survival::verdict() const {
@@ -290,7 +426,8 @@ std::vector<SurvivalTable> Survival::tables() const {
         table.heading = summary.heading;
         stages = summary.rows;
       }
-      table.rows.push_back(survival_row(spec, run, stages));
+      std::vector<Table::Cell>& row = table.rows.emplace_back(survival_row(spec, run, stages));
+      if (has_leaders(*this)) row.emplace(row.begin() + 1, "leader", leaders_cell(run.leaders_hit()));
     }
     if (!table.heading.empty()) all.push_back(std::move(table));
   }
@@ -317,7 +454,14 @@ std::string Survival::text(std::size_t width, bool color) const {
     }
     lines += render_first_suspects(run.diagnoses, width);
   }
-  return ended.empty() ? lines : lines + "\n" + hanging("Ended early: ", ended, width);
+  if (!ended.empty()) lines += "\n" + hanging("Ended early: ", ended, width);
+  if (const std::string missing = declarations(); !missing.empty()) {
+    const std::size_t end = missing.find('\n');  // the rest is for pasting
+    lines += "\n" + hanging("", missing.substr(0, end), width) + missing.substr(end + 1);
+  }
+  lines += "\nScope:\n";
+  for (const std::string& line : scope().lines()) lines += hanging("  - ", line, width);
+  return lines;
 }
 
 nlohmann::json Survival::json() const {
@@ -328,11 +472,14 @@ nlohmann::json Survival::json() const {
                       {"verdict", run.id == 0 ? nlohmann::json() : nlohmann::json(to_string(run.verdict))},
                       {"services", service_summaries_json(run.services)},
                       {"workloads", app_summaries_json(run.apps)},
+                      {"leaders_hit", run.leaders_hit()},
+                      {"undeclared", run.undeclared},
                       {"notes", run.notes},
                       {"diagnoses", diagnoses_json(run.diagnoses)},
                       {"proof", run.proof}});
   }
   for (const SurvivalTable& table : tables()) shown.push_back(survival_table_json(table));
+  const VerdictScope covered = scope();
   return {{"format", "zonequake-survival"},
           {"verdict", to_string(verdict())},
           {"headline", headline()},
@@ -341,7 +488,13 @@ nlohmann::json Survival::json() const {
           {"level", spec.level()},
           {"runs", std::move(listed)},
           {"tables", std::move(shown)},
-          {"ended", ended}};
+          {"ended", ended},
+          {"declarations", declarations()},
+          {"scope",
+           {{"tested", covered.tested},
+            {"never_lost", covered.never_lost},
+            {"not_checked", covered.not_checked},
+            {"lines", covered.lines()}}}};
 }
 
 }  // namespace zq

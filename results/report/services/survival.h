@@ -7,6 +7,7 @@
 #include "results/report/services/app_summary.h"
 #include "results/report/services/predicted_survival.h"
 #include "results/report/services/service_summary.h"
+#include "results/report/services/verdict_scope.h"
 
 namespace zq {
 
@@ -21,8 +22,15 @@ struct SurvivalRun {
   Nanos fault_lasted = {};
   std::vector<ExplainedFailure> diagnoses = {};
   std::vector<AppSummary> apps = {};
-  bool spared_nodes = false;  // `notes` names them
+  bool spared_nodes = false;  // `scope` names them
+  VerdictScope scope = {};
+  std::set<std::string> undeclared = {};  // the addresses that need a declaration
+  std::set<std::string> nodes = {};       // those that the fault took away or slowed down
+  // The nodes that led each system when the fault began, and at the end of the run.
+  std::multimap<std::string, std::string> leaders = {}, last_leaders = {};
 
+  // Returns the systems whose leader the fault hit.
+  [[nodiscard]] std::vector<std::string> leaders_hit() const;
   [[nodiscard]] static SurvivalRun of(const std::string& lost, const RunReport& report);
 };
 
@@ -40,6 +48,9 @@ struct Survival {
   std::vector<SurvivalRun> runs = {};
   std::string ended = {};  // the error that ended the command early
   PredictedSurvival predicted = {};
+  std::string cluster_file = {};          // empty if the cluster has none
+  std::vector<std::string> zones = {};    // those in which an address can be placed
+  std::vector<std::string> skipped = {};  // the places that have no step
 
   // One failure answers the question. A pass needs every planned run.
   [[nodiscard]] RunVerdict verdict() const;
@@ -47,7 +58,13 @@ struct Survival {
   [[nodiscard]] std::string headline() const;
   // Leaves out a service that no run has measured during a fault, and those of workloads.
   [[nodiscard]] std::vector<SurvivalTable> tables() const;
+  // Returns the systems that had a leader, but whose leader no fault hit.
+  [[nodiscard]] std::set<std::string> leaders_never_lost() const;
+  [[nodiscard]] VerdictScope scope() const;
+  // Returns a sentence and the lines or options that would declare the undeclared addresses, or nothing.
+  [[nodiscard]] std::string declarations() const;
 
+  // It ends with the scope.
   [[nodiscard]] std::string text(std::size_t width, bool color) const;
   // Returns `Survival` of web/src/survival.ts, without the pages of the runs.
   [[nodiscard]] nlohmann::json json() const;

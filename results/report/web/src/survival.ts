@@ -16,6 +16,8 @@ export interface Survival {
   cluster: string;
   level: string;
   ended: string;
+  declarations?: string;
+  scope?: { lines: string[] };
   tables: { heading: string; rows: Cell[][]; notes?: string[] }[];
   runs: { place: string; run: number | null; verdict: string | null; notes: string[]; proof: string }[];
   pages: Record<string, Document>; // by run
@@ -116,6 +118,8 @@ export function showSurvival(data: Survival, into: HTMLElement) {
     into,
     { verdict, failed: verdict === 'failed', title: headline, meta: [cluster], ended },
     ...data.tables.map(table),
+    !!data.declarations && h('pre', {}, data.declarations),
+    !!data.scope && h('section', {}, h('h2', {}, 'Scope'), h('ul', {}, ...data.scope.lines.map(line => listItem(line)))),
     ...data.runs.map(run => runSection(data, run)),
   );
 }

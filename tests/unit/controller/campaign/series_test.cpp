@@ -32,6 +32,15 @@ TEST_F(SeriesOfRuns, KeepsATestbedForAllRunsOfAClusterButNotOfAVariant) {
   EXPECT_EQ(turns_of({.repeat = 2, .compares = true}, 2, 1), "(A)(B)(B)(A)");
 }
 
+TEST_F(SeriesOfRuns, AddsExtraRunsOnTheSameTestbed) {
+  targets_[0].disposable = true;
+  const auto first_again = [](const RunSeries& series) -> Result<std::optional<std::size_t>> {
+    EXPECT_EQ(series.done(), series.planned());
+    return series.done() < 3 ? std::optional<std::size_t>(0) : std::nullopt;
+  };
+  EXPECT_EQ(turns_of({.extra_run = first_again}, 1, 2), "(AaA)");
+}
+
 TEST_F(SeriesOfRuns, ResumesOnlyWhatAComparisonWouldUse) {
   special_[2].verdict = RunVerdict::kFailed;
   special_[3].verdict = RunVerdict::kInvalid;

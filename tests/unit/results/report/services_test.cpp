@@ -313,6 +313,45 @@ TEST_F(WorkloadsInReports, TheHeadlineSaysWhatAPassLeavesOpen) {
   EXPECT_THAT(answer().headline(), testing::EndsWith("never lost"));
 }
 
+TEST_F(WorkloadsInReports, EveryFormatOfTheAnswerHasItsScope) {
+  send(shop_down(0, 3));
+  place_cart("a1");
+  run_.events.push_back(finding_event(kFault, {FindingCode::kNeverLost, "10.0.0.2 (resolver)"}));
+  Survival survival = answer();
+  survival.skipped = {"a", "c"};
+  for (const std::string& shown :
+       {survival.text(200, false), render_markdown(survival), junit_suite(survival), survival.json().dump()}) {
+    EXPECT_THAT(shown, HasSubstr("Tested: the loss of zone b, for 1m00s, at "));
+    EXPECT_THAT(shown, HasSubstr("Never lost: zone a and c; 10.0.0.2 (resolver)"));
+    EXPECT_THAT(shown, HasSubstr("Not checked: a longer outage"));
+  }
+  EXPECT_THAT(survival.text(200, false), testing::EndsWith(survival.scope().lines().back() + "\n"));
+  EXPECT_THAT(survival.headline(), testing::Not(HasSubstr("never lost"))) << "no node was spared";
+}
+
+TEST_F(WorkloadsInReports, APassSaysWhetherItHitTheLeader) {
+  send(shop_down(0, 3));
+  place_cart("a1");
+  const Segment leads{test::shop_time(-9), test::shop_time(120), 1.0};
+  run_.series.push_back({"coordinator.leads", {{"node", "a1"}, {"system", "etcd"}}, std::chrono::seconds(2), {leads}});
+  EXPECT_THAT(answer().headline(), HasSubstr("but the leader of etcd was never lost"));
+  EXPECT_EQ(answer().tables().at(0).rows.back().at(1).text, "-");
+  run_.series.back().labels["node"] = "b1";
+  EXPECT_THAT(answer().headline(), testing::Not(HasSubstr("never lost")));
+  EXPECT_EQ(answer().tables().at(0).rows.back().at(1).text, "etcd");
+}
+
+TEST_F(WorkloadsInReports, AnUndeclaredAddressGetsTheLinesOrTheOptionToAdd) {
+  send(shop_down(0, 3));
+  place_cart("a1");
+  EXPECT_EQ(answer().declarations(), "");
+  run_.events.push_back({.kind = EventKind::kUndeclared, .node = "", .text = "10.2.0.200"});
+  Survival survival = answer();
+  EXPECT_THAT(survival.text(80, false), HasSubstr("\n  --place 10.2.0.200=?\n"));
+  survival.cluster_file = "prod.toml";
+  EXPECT_THAT(survival.text(80, false), HasSubstr("\naddresses = [\"10.2.0.200\"]\nzone      = \"?\"\n"));
+}
+
 TEST_F(WorkloadsInReports, AFailureInTheBaselineLeavesOnlyItsWorkloadUntested) {
   place_cart("a1");
   run_.plan.services.clear();
