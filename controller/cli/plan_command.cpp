@@ -211,7 +211,12 @@ Result<int> print_plan(const PlanArguments& arguments) {
     fmt::print("{}\n", json_indented(document));
     return 0;
   }
-  const std::string text = describe_plan(offline.plan, cluster, experiment) + describe_expectations(experiment) +
+  std::string choices;
+  for (const Platform* const platform : platforms_of(cluster)) {
+    for (const std::string& line : platform->describe_choices(cluster)) choices += line + "\n";
+  }
+  const std::string text = (choices.empty() ? "" : choices + "\n") + describe_plan(offline.plan, cluster, experiment) +
+                           describe_expectations(experiment) +
                            describe_bounds(experiment, given.bounds, reading.derivations) +
                            describe_doubts(offline, experiment, cluster, given) + describe_side_effects(cluster) +
                            describe_undeclared(assess_undeclared(cluster, undeclared, reading.targets));

@@ -105,6 +105,8 @@ class SurviveCommand {
       for (const auto& [name, value] : arguments_.service_options)
         ZQ_RETURN_IF_ERROR(set_service_option(name, value, cluster.service_options));
       ZQ_RETURN_IF_ERROR(add_workloads(cluster));
+      for (const Platform* const platform : platforms_of(cluster))
+        std::ranges::for_each(platform->describe_choices(cluster), printing_to(out_));
       sides_.push_back({variant, std::move(cluster), nullptr});
     }
     ZQ_TRY(plan_.spec.measure, parse_duration_of("--measure", arguments_.measure));
@@ -127,11 +129,6 @@ class SurviveCommand {
   Status open_side(Side& side) const {
     ZQ_RETURN_IF_ERROR(describe_survive_plan(plan_, side.cluster, nullptr));
     ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
-    if (!side.cluster.testbed || side.cluster.has_recipe()) return {};
-    // No file shows the zones that zonequake has chosen.
-    std::map<std::string, std::vector<std::string>> zones;
-    for (const Node& node : side.cluster.nodes) zones[node.zone].push_back(node.name);
-    for (const auto& [zone, nodes] : zones) printing_to(out_)(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
     return {};
   }
 

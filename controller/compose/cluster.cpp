@@ -100,12 +100,11 @@ Result<std::map<std::string, std::string>> chosen_zones(const ComposeSpec& spec,
   return zones;
 }
 
-// Gives the remaining nodes a zone in turn, but keeps those of a family apart: "app-1" and "app-2", or "db1-1" and
-// "db2-1".
+// Returns what replicas have in common: "app-1" and "app-2", or "db1-1" and "db2-1".
+std::string family_of(const Node& node) { return node.name.substr(0, node.name.find_last_not_of("0123456789-") + 1); }
+
+// Gives the remaining nodes a zone in turn, but keeps those of a family apart.
 void spread_over_zones(std::vector<Node>& nodes) {
-  const auto family_of = [](const Node& node) {
-    return node.name.substr(0, node.name.find_last_not_of("0123456789-") + 1);
-  };
   std::set<std::string> names;
   for (const Node& node : nodes) {
     if (!node.zone.empty() && node.zone != kNeverLostZone) names.insert(node.zone);
@@ -254,6 +253,15 @@ bool has_compose_table(const std::string& text) {
   const auto document = parse_toml(text, "");
   TomlReport report(text);
   return document && TomlTable(*document, "", report).has("compose");
+}
+
+std::vector<std::string> single_containers(const Cluster& cluster) {
+  std::vector<std::string> names;
+  for (const Node& node : cluster.nodes) {
+    if (node.zone != kNeverLostZone && std::ranges::count(cluster.nodes, family_of(node), family_of) == 1)
+      names.push_back(node.name);
+  }
+  return names;
 }
 
 Result<Cluster> read_cluster(const std::string& path, const std::string& text, const Options& options) {

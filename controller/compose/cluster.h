@@ -17,6 +17,9 @@ struct Options {
 // Returns whether the text of a cluster file has a [compose] table.
 [[nodiscard]] bool has_compose_table(const std::string& text);
 
+// Returns the containers that can be lost and have no replica.
+[[nodiscard]] std::vector<std::string> single_containers(const Cluster& cluster);
+
 // Reads the project of a Compose file, or of a cluster file with the `text`, and changes nothing. Fails with kInput for
 // a mistake in either, and like Engine::connect().
 Result<Cluster> read_cluster(const std::string& path, const std::string& text, const Options& options);

@@ -82,6 +82,8 @@ class Platform {
   // Returns whether the cluster is on this platform. Only then are the remaining functions called.
   [[nodiscard]] virtual bool has(const Cluster& cluster) const = 0;
 
+  // Returns lines about what it has chosen for the user, which no file shows.
+  [[nodiscard]] virtual std::vector<std::string> describe_choices(const Cluster& /*cluster*/) const { return {}; }
   // Makes the same choices as in a recorded run, in order to repeat it.
   virtual Status choose_like(const RunRecord& /*original*/, Cluster& /*cluster*/) const { return {}; }
   // Adds the user's workloads as apps, with their services and warnings. A command does that once, so that all its runs

@@ -34,6 +34,7 @@ class SampledTime {
 
   [[nodiscard]] bool empty() const { return nodes_.empty(); }
   [[nodiscard]] bool has(const std::string& node) const { return nodes_.contains(node); }
+  [[nodiscard]] bool has_counts(const std::string& node) const { return has(node) && !nodes_.at(node).counted.empty(); }
 
   // Returns the weight of a sample in the mean of its node, which is 0 for one of another time.
   [[nodiscard]] double share(const std::string& node, std::int64_t at_mono_ns) const {
@@ -244,7 +245,8 @@ void add_sampled_links(FailureScene& scene, const RecordedRun& recorded) {
                            .before = before.load(link),
                            .between = between.load(link),
                            .now = now.load(link),
-                           .is_sampled = now.has(link.party.node)});
+                           .is_sampled = now.has(link.party.node),
+                           .is_counted = now.has_counts(link.party.node)});
   }
   name_instances_of_links(scene);
   resolve_empty_services(scene);
@@ -299,6 +301,16 @@ FailureScene FailureScene::of(const RecordedRun& recorded, const PlannedApp& pla
       .lacks_instances = missed.outcome == AppOutcome::kNotReplaced || missed.outcome == AppOutcome::kNotRestored};
   scene.backends = scene.index.of_apps(scene.apps);
   narrow_backends(scene, {missed.empty_balancer, planned.name_space, ""});
+  add_sampled_links(scene, recorded);
+  return scene;
+}
+
+FailureScene FailureScene::at_end_of(const RecordedRun& recorded, const ServiceStage& stage) {
+  FailureScene scene{.index = InstanceIndex(recorded.instances),
+                     .service = "",
+                     .stage = stage,
+                     .from = stage.until - (stage.until - stage.from) / 3,
+                     .until = stage.until};
   add_sampled_links(scene, recorded);
   return scene;
 }

@@ -23,6 +23,7 @@ struct LinkFacts {
   std::string program = {};                      // of its party
   LinkLoad before = {}, between = {}, now = {};  // in the baseline, in earlier stages, and while the service failed
   bool is_sampled = false;                       // `now` is known
+  bool is_counted = false;                       // so are its rates
   bool is_entry = false;                         // see entry_links()
   bool crosses_fault = false;                    // while the service failed
   bool crossed_fault = false;                    // then or earlier
@@ -44,6 +45,8 @@ struct FailureScene {
   [[nodiscard]] static FailureScene of(const RecordedRun& recorded, const PlannedService& planned,
                                        const StageResult& missed);
   [[nodiscard]] static FailureScene of(const RecordedRun& recorded, const PlannedApp& planned, const AppStage& missed);
+  // For the last third of a stage in which nothing failed. It has no service, and so no entries.
+  [[nodiscard]] static FailureScene at_end_of(const RecordedRun& recorded, const ServiceStage& stage);
 
   InstanceIndex index;
   std::string service;

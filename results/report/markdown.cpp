@@ -115,6 +115,7 @@ std::string render_markdown(const Survival& survival) {
     for (const std::string& note : table.notes) text += plain(note) + "\n\n";
   }
   for (const SurvivalRun& run : survival.runs) text += markdown_of_diagnoses(run.diagnoses);
+  for (const std::string& risk : survival.risks()) text += fmt::format("⚠️ {}\n\n", plain(risk));
   if (const std::string missing = survival.declarations(); !missing.empty())
     text += fmt::format("    {}\n\n", fmt::join(lines_of(missing), "\n    "));
   text += "**Scope**\n\n";

@@ -89,6 +89,7 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
   const auto judged = std::find_if(report.events.rbegin(), report.events.rend(),
                                    [](const auto& event) { return event.kind == EventKind::kJudged; });
   if (judged != report.events.rend()) remarks.push_back("Was " + judged->text);
+  std::ranges::transform(model.risks, std::back_inserter(remarks), risk_remark);
   std::ranges::move(model.scope.lines(), std::back_inserter(remarks));
   return remarks;
 }
@@ -161,6 +162,7 @@ ReportModel make_report_model(const RunReport& report) {
        count_of(model, VerdictKind::kInconclusive) > 0);
   if (!expectations_decide) model.reason = run.reason;
   model.score = score_of(report, model);
+  model.risks = find_risks(report);
   model.scope = VerdictScope::of(model.findings, model.services);
   model.remarks = remarks_of(report, model);
   std::vector<std::string> versions;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "results/diagnosis/diagnosis_text.h"
+#include "results/diagnosis/risks.h"
 #include "results/records/findings.h"
 #include "results/report/alerts.h"
 #include "results/report/services/app_summary.h"
@@ -32,8 +33,9 @@ struct ReportModel {
   std::string reason;
   std::vector<std::string> codes;
   // Sentences that qualify the verdict and are never left out: expected outages, known deviations, findings that are
-  // notes, changed sysctls, a lack of CPU, an earlier verdict, and the lines of `scope`.
+  // notes, changed sysctls, a lack of CPU, an earlier verdict, and the lines of `risks` and `scope`.
   std::vector<std::string> remarks;
+  std::vector<Risk> risks;
   VerdictScope scope;
   std::string versions;  // "etcd 3.4.23, agent 0.1.0"
   Findings findings;
@@ -55,6 +57,9 @@ struct ReportModel {
   // Returns `injected` and `cleanup` as one paragraph.
   [[nodiscard]] std::string fault_summary() const;
 };
+
+// Returns the remark about a risk.
+[[nodiscard]] inline std::string risk_remark(const Risk& risk) { return "Risk: " + risk.text(); }
 
 // Builds the model of a recorded run. It has no side effects.
 [[nodiscard]] ReportModel make_report_model(const RunReport& report);

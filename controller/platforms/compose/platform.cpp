@@ -1,5 +1,6 @@
 #include "controller/platforms/compose/platform.h"
 
+#include <fmt/ranges.h>
 #include <ifaddrs.h>
 #include <netinet/in.h>
 #include <unistd.h>
@@ -92,6 +93,17 @@ class ComposePlatform final : public Platform {
   }
 
   [[nodiscard]] bool has(const Cluster& cluster) const override { return cluster.compose() != nullptr; }
+
+  [[nodiscard]] std::vector<std::string> describe_choices(const Cluster& cluster) const override {
+    std::map<std::string, std::vector<std::string>> zones;
+    for (const Node& node : cluster.nodes) zones[node.zone].push_back(node.name);
+    std::vector<std::string> lines;
+    for (const auto& [zone, nodes] : zones) lines.push_back(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
+    if (const std::vector<std::string> singles = single_containers(cluster); !singles.empty())
+      lines.push_back(fmt::format("without a replica: {}; use --exclude for what is managed in production",
+                                  fmt::join(singles, ", ")));
+    return lines;
+  }
 
   Status choose_like(const RunRecord& original, Cluster& cluster) const override {
     if (!has_compose_table(original.cluster_text)) return {};

@@ -124,6 +124,8 @@ std::multimap<std::string, std::string> leaders_at(const RunReport& report, std:
 }
 
 void add_run_scope(const RunReport& report, const ReportModel& model, SurvivalRun& run) {
+  run.risks = model.risks;
+  for (const Risk& risk : model.risks) std::erase(run.notes, risk_remark(risk));
   run.scope = model.scope;
   for (const std::string& line : model.scope.lines()) std::erase(run.notes, line);
   for (const EventRecord& event : report.events) {
@@ -354,6 +356,18 @@ std::set<std::string> Survival::leaders_never_lost() const {
   return systems;
 }
 
+std::vector<std::string> Survival::risks() const {
+  std::map<Risk, std::string> places;
+  for (const SurvivalRun& run : runs) {
+    for (const Risk& risk : run.risks) places.try_emplace(risk, run.place);
+  }
+  std::vector<std::string> texts;
+  for (const auto& [risk, place] : places) {
+    if (texts.size() < kMaxRisks) texts.push_back(fmt::format("Without {} {}, {}", spec.level(), place, risk.text()));
+  }
+  return texts;
+}
+
 VerdictScope Survival::scope() const {
   VerdictScope all{.tested = describe_tested(*this)};
   if (std::ranges::all_of(runs, [](const SurvivalRun& run) { return run.fault_lasted == Nanos{}; })) return all;
@@ -444,6 +458,10 @@ std::string Survival::text(std::size_t width, bool color) const {
     lines += "\n" + hanging("", service.heading + ":", width) + table.render(width, color);
     for (const std::string& note : service.notes) lines += hanging("  - ", note, width);
   }
+  const std::vector<std::string> warnings = risks();
+  if (!warnings.empty())
+    lines += "\n" + styled("Risks that these requests did not notice:", Style::kWarning, color) + "\n";
+  for (const std::string& risk : warnings) lines += hanging("  - ", risk, width);
   const std::vector<std::string> common = notes_of_all(runs);
   if (!common.empty()) lines += "\nAll runs:\n";
   for (const std::string& note : common) lines += hanging("  - ", note, width);
@@ -489,6 +507,7 @@ nlohmann::json Survival::json() const {
           {"runs", std::move(listed)},
           {"tables", std::move(shown)},
           {"ended", ended},
+          {"risks", risks()},
           {"declarations", declarations()},
           {"scope",
            {{"tested", covered.tested},

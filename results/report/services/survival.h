@@ -3,6 +3,7 @@
 #pragma once
 
 #include "experiments/format/experiment/survive_spec.h"
+#include "results/diagnosis/risks.h"
 #include "results/report/run_report.h"
 #include "results/report/services/app_summary.h"
 #include "results/report/services/predicted_survival.h"
@@ -23,6 +24,7 @@ struct SurvivalRun {
   std::vector<ExplainedFailure> diagnoses = {};
   std::vector<AppSummary> apps = {};
   bool spared_nodes = false;  // `scope` names them
+  std::vector<Risk> risks = {};
   VerdictScope scope = {};
   std::set<std::string> undeclared = {};  // the addresses that need a declaration
   std::set<std::string> nodes = {};       // those that the fault took away or slowed down
@@ -60,6 +62,8 @@ struct Survival {
   [[nodiscard]] std::vector<SurvivalTable> tables() const;
   // Returns the systems that had a leader, but whose leader no fault hit.
   [[nodiscard]] std::set<std::string> leaders_never_lost() const;
+  // Returns the weightiest kMaxRisks of all runs, as sentences.
+  [[nodiscard]] std::vector<std::string> risks() const;
   [[nodiscard]] VerdictScope scope() const;
   // Returns a sentence and the lines or options that would declare the undeclared addresses, or nothing.
   [[nodiscard]] std::string declarations() const;

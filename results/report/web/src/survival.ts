@@ -2,7 +2,7 @@
 import type { Document, Service } from './data';
 import { marksSuspect, runDependencies } from './dependencies';
 import { diagnoses } from './diagnosis';
-import { h, headedTable, hintLine, listItem, paragraph, s, scrollRegion, showPage, tableRow, useZones } from './dom';
+import { h, headedTable, hintLine, listItem, paragraph, s, scrollRegion, showPage, tableRow, useZones, warningLine } from './dom';
 import { Run } from './model';
 import { showRun } from './page';
 import { span, upper } from './words';
@@ -16,6 +16,7 @@ export interface Survival {
   cluster: string;
   level: string;
   ended: string;
+  risks?: string[];
   declarations?: string;
   scope?: { lines: string[] };
   tables: { heading: string; rows: Cell[][]; notes?: string[] }[];
@@ -118,6 +119,7 @@ export function showSurvival(data: Survival, into: HTMLElement) {
     into,
     { verdict, failed: verdict === 'failed', title: headline, meta: [cluster], ended },
     ...data.tables.map(table),
+    ...(data.risks ?? []).map(risk => warningLine(risk)),
     !!data.declarations && h('pre', {}, data.declarations),
     !!data.scope && h('section', {}, h('h2', {}, 'Scope'), h('ul', {}, ...data.scope.lines.map(line => listItem(line)))),
     ...data.runs.map(run => runSection(data, run)),

@@ -204,6 +204,12 @@ TEST_F(ComposeProject, NamesAServiceWithoutANetworkAsNeverLost) {
   EXPECT_THAT(without_db({}).texts(FindingEffect::kNote), ElementsAre("signer"));
 }
 
+TEST_F(ComposeProject, ListsTheContainersWithoutAReplica) {
+  EXPECT_THAT(single_containers(read().value()), testing::Contains("db-1"));
+  EXPECT_THAT(single_containers(read().value()), testing::Each(testing::Not(testing::AnyOf("app-1", "proxy-1"))));
+  EXPECT_THAT(single_containers(read({{"db", kNeverLostZone}}).value()), testing::Not(testing::Contains("db-1")));
+}
+
 TEST_F(ComposeProject, TheLossOfAFinishedJobIsNoPass) {
   const RunningContainer app{"app-1", "app"}, db{"db-1", "db"};
   EXPECT_FALSE(without_db({app, db}).has(FindingEffect::kInconclusive));

@@ -6,6 +6,7 @@
 #include "results/diagnosis/diagnosis_text.h"
 #include "results/diagnosis/failure_scene.h"
 #include "results/diagnosis/instance_rules.h"
+#include "results/diagnosis/risks.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/workloads/app_verdict.h"
 #include "tests/unit/results/evaluated.h"
@@ -528,6 +529,49 @@ TEST_F(DiagnosedCanary, AWorkloadWithSurvivorsMustBridgeTheTimeUntilAReplacement
   EXPECT_THAT(suspects(), ElementsAre("lost-pods web.1 :0", "no-replacement web.1 :0"));
   EXPECT_THAT(explain_failures(test::evaluated(run_)).at(0).suspects.at(0).finding,
               testing::Not(testing::HasSubstr("pod")));
+}
+
+class PassedShop : public DiagnosedShop {
+ protected:
+  void SetUp() override {
+    DiagnosedShop::SetUp();
+    fails(0, 3);
+    run_.run.verdict = RunVerdict::kPassed;
+  }
+  [[nodiscard]] std::vector<std::string> risks() const {
+    std::vector<std::string> texts;
+    for (const Risk& risk : find_risks(test::evaluated(run_))) texts.push_back(risk.text());
+    return texts;
+  }
+};
+
+TEST_F(PassedShop, WarnsOfAWorkerThatStillWaitsUnlessItHasMoved) {
+  EXPECT_THAT(risks(), IsEmpty());
+  talks(link("worker", "a1", 6379), kBusy, kDead, kDead);
+  EXPECT_THAT(risks(), ElementsAre(testing::StartsWith("worker on b1 still waited for a1:6379")));
+  run_.run.verdict = RunVerdict::kFailed;
+  EXPECT_THAT(risks(), IsEmpty()) << "a failure has its suspects";
+  run_.run.verdict = RunVerdict::kPassed;
+  talks(link("worker", "c1", 6379), {}, kBusy, kBusy);
+  EXPECT_THAT(risks(), IsEmpty());
+}
+
+TEST_F(PassedShop, WarnsOfAServerWithoutASurvivingInstance) {
+  listens({"a1", "c1"}, "cache", 6379);
+  listens({"a1"}, "admin", 7000);
+  listens({"a1"}, "collector", 2003);
+  listens({"a1"}, "keys", 9000);
+  talks(link("shop", "a1", 9000), {.opened = 1}, {}, {.opened = 1});
+  EXPECT_THAT(risks(),
+              ElementsAre(testing::StartsWith("all instances of keys (a1:9000) were lost, and survivors use it"),
+                          "all instances of admin (a1:7000) were lost"));
+}
+
+TEST_F(PassedShop, WarnsOfABusyConnectionThatNeverCameBack) {
+  talks(link("relay", "a1", 5672), kBusy, {}, kBusy);
+  talks(link("worker", "a1", 5672), kBusy, {}, {});
+  talks(link("worker", "c1", 5432), kBusy, {.established = 1}, {.established = 1});
+  EXPECT_THAT(risks(), ElementsAre(testing::StartsWith("worker on b1 was busy with a1:5672")));
 }
 
 }  // namespace

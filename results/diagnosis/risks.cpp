@@ -1,0 +1,157 @@
+#include "results/diagnosis/risks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "agent/base/ip.h"
+#include "agent/base/url.h"
+#include "results/diagnosis/failure_scene.h"
+#include "results/store/recorded_run.h"
+
+namespace zq {
+namespace {
+
+constexpr double kSocketInMostSamples = 0.5;  // a mean number of sockets
+constexpr double kBusyReplies = 0.5;          // a second, as of a worker that polls its queue
+
+bool is_program_of_user(const Party& party) { return !party.owner.empty() && party.owner != kOwnPrograms; }
+bool has_traffic(const LinkLoad& load) { return load.received > 0 || load.answered() > 0; }
+// Data that flows one way is mostly metrics or logs.
+bool carries_reports(const LinkFacts& facts) { return facts.before.sent > 0 && facts.before.received == 0; }
+
+Risk risk_of_link(RiskKind kind, const FailureScene& scene, const PartyLink& link) {
+  const InstanceRecord* const instance = scene.index.find(link.party);
+  return {kind, fmt::format("{} on {}", instance != nullptr ? instance->name : link.party.owner, link.party.node),
+          join_host_port(link.peer.node.empty() ? link.to.address : link.peer.node, link.to.port)};
+}
+
+// Returns whether a program has had no reply from the link's server, nor from any like it.
+bool has_lost_its_server(const FailureScene& scene, const LinkFacts& facts) {
+  const PartyLink& link = facts.link;
+  if (link.inbound || link.to.kind != SocketKind::kTcp || !is_program_of_user(link.party) || !facts.is_counted)
+    return false;
+  const auto is_used = [](const LinkFacts* other) { return has_traffic(other->now); };
+  return !has_traffic(facts.now) && std::ranges::none_of(scene.siblings(facts), is_used);
+}
+
+bool is_still_waiting(const FailureScene& scene, const LinkFacts& facts) {
+  if (!facts.crosses_fault || facts.now.established < kSocketInMostSamples) return false;
+  if (carries_reports(facts)) return false;
+  const bool waits =
+      facts.now.stalled + facts.now.awaiting >= kSocketInMostSamples || facts.before.received >= kBusyReplies;
+  return waits && has_lost_its_server(scene, facts);
+}
+
+bool has_never_returned(const FailureScene& scene, const LinkFacts& facts) {
+  const PartyLink& link = facts.link;
+  if (!facts.crossed_fault || facts.before.answered() < kBusyReplies || !has_lost_its_server(scene, facts))
+    return false;
+  // The members of a system call each other according to their roles, which the fault has changed.
+  const auto on_port = scene.servers.find({link.to.kind, link.to.port});
+  if (on_port != scene.servers.end() && on_port->second.contains(link.party)) return false;
+  bool exists = false, was_called = false, is_called = false;
+  for (const LinkFacts& own : scene.links) {
+    if (own.link.party != link.party) continue;
+    exists |= own.now.established > 0;
+    was_called |= own.link.inbound && has_traffic(own.before);
+    is_called |= own.link.inbound && has_traffic(own.now);
+  }
+  return exists && (is_called || !was_called);  // without requests, a server needs nothing
+}
+
+bool listens_to_other_hosts(const ListenerRecord& listener) {
+  const auto is_loopback = [](const std::string& text) {
+    const auto address = IpAddress::parse(text);
+    return address && address->means_this_machine();
+  };
+  return listener.kind == SocketKind::kTcp && is_program_of_user({listener.node, listener.owner}) &&
+         (listener.addresses.empty() || !std::ranges::all_of(listener.addresses, is_loopback));
+}
+
+void add_lost_servers(const RecordedRun& recorded, const FailureScene& scene, std::set<Risk>& risks) {
+  std::set<std::string> sampled, surviving_owners;
+  for (const ConnectionSample& sample : recorded.connections.samples) sampled.insert(sample.node);
+  const auto is_known = [&](const NodeRecord& node) { return node.agentless() || sampled.contains(node.name); };
+  if (!std::ranges::all_of(recorded.nodes, is_known)) return;
+  std::set<std::pair<std::uint16_t, std::string>> surviving_ports;  // with their programs
+  std::map<Party, std::set<std::pair<std::uint16_t, std::string>>> lost;
+  for (const ListenerRecord& listener : recorded.connections.listeners) {
+    if (!listens_to_other_hosts(listener)) continue;
+    if (scene.stage.lost.contains(listener.node)) {
+      lost[{listener.node, listener.owner}].emplace(listener.port, listener.program);
+    } else {
+      surviving_owners.insert(listener.owner);
+      surviving_ports.emplace(listener.port, listener.program);
+    }
+  }
+  const auto is_same_server = [](const auto& port, const auto& other) {
+    return port.first == other.first && may_be_same_program(port.second, other.second);
+  };
+  for (const auto& [server, ports] : lost) {
+    bool is_used = false, gets_reports = false;
+    for (const LinkFacts& facts : scene.links) {
+      if (!facts.link.inbound && facts.link.peer == server && facts.link.party.owner != kOwnPrograms)
+        (carries_reports(facts) ? gets_reports : is_used) = true;
+    }
+    if (gets_reports && !is_used) continue;
+    const InstanceRecord* const instance = scene.index.find(server);
+    // A shared cluster has many single instances, which the prompt has listed.
+    if (instance != nullptr ? !is_used || !scene.are_all_lost(scene.index.replicas_of(*instance))
+                            : server.is_pod() || surviving_owners.contains(server.owner) ||
+                                  std::ranges::find_first_of(ports, surviving_ports, is_same_server) != ports.end())
+      continue;
+    const std::string name = instance != nullptr ? workload_name_of(*instance) : server.owner;
+    if (std::ranges::count(risks, name, &Risk::program) > 0) continue;
+    risks.insert({is_used ? RiskKind::kUsedServerLost : RiskKind::kServerLost, name,
+                  join_host_port(server.node, ports.begin()->first)});
+  }
+}
+
+// All services and workloads of a run have the same stages.
+std::vector<ServiceStage> stages_of_run(const RunResult& result) {
+  std::vector<ServiceStage> stages;
+  if (!result.services.empty()) {
+    for (const StageResult& judged : result.services.front().stages) stages.push_back(judged.stage);
+  } else if (!result.apps.empty()) {
+    for (const AppStage& judged : result.apps.front().stages) stages.push_back(judged.stage);
+  }
+  return stages;
+}
+
+}  // namespace
+
+std::string Risk::text() const {
+  if (kind == RiskKind::kStillWaiting)
+    return fmt::format("{} still waited for {} when the fault ended, and used no other server", program, server);
+  if (kind == RiskKind::kNeverReturned)
+    return fmt::format("{} was busy with {} before the fault, but used no such server after the heal", program, server);
+  return fmt::format("all instances of {} ({}) were lost{}", program, server,
+                     kind == RiskKind::kUsedServerLost ? ", and survivors use it; a cache may have hidden that" : "");
+}
+
+std::vector<Risk> find_risks(const RecordedRun& recorded) {
+  if (recorded.run.verdict != RunVerdict::kPassed || recorded.connections.samples.empty()) return {};
+  std::set<Risk> risks;
+  const std::vector<ServiceStage> stages = stages_of_run(recorded.result);
+  for (const ServiceStage& stage : stages) {
+    const bool is_heal = !stage.has_fault && !stage.is_undisturbed && &stage == &stages.back();
+    if (stage.lost.empty() && !is_heal) continue;
+    const FailureScene scene = FailureScene::at_end_of(recorded, stage);
+    for (const LinkFacts& facts : scene.links) {
+      if (is_heal ? has_never_returned(scene, facts) : is_still_waiting(scene, facts))
+        risks.insert(risk_of_link(is_heal ? RiskKind::kNeverReturned : RiskKind::kStillWaiting, scene, facts.link));
+    }
+    if (!is_heal) add_lost_servers(recorded, scene, risks);
+  }
+  std::vector<Risk> first;
+  for (const Risk& risk : risks) {
+    const auto is_same = [&](const Risk& other) {
+      return other.program == risk.program && other.server == risk.server;
+    };
+    if (first.size() < kMaxRisks && std::ranges::none_of(first, is_same)) first.push_back(risk);
+  }
+  return first;
+}
+
+}  // namespace zq

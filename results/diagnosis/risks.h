@@ -1,0 +1,34 @@
+// What the connections of a passed run show that its requests did not notice. No verdict depends on it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace zq {
+
+struct RecordedRun;  // results/store/recorded_run.h
+
+inline constexpr std::size_t kMaxRisks = 3;
+
+// The weightiest comes first.
+enum class RiskKind {
+  kStillWaiting,    // at the end of a fault, a program waited for a lost server and used no other
+  kUsedServerLost,  // all instances of a server were lost, and a survivor had used it
+  kNeverReturned,   // a busy connection across the fault had no successor after the heal
+  kServerLost,      // all instances of a server were lost
+};
+
+struct Risk {
+  RiskKind kind = RiskKind::kStillWaiting;
+  std::string program;  // "worker on b1"; for a lost server, its name
+  std::string server;   // "a1:6379"
+
+  // Returns a sentence without a final period.
+  [[nodiscard]] std::string text() const;
+  auto operator<=>(const Risk&) const = default;
+};
+
+// Returns up to kMaxRisks, in order. A run has none unless it passed and measured a service or a workload.
+[[nodiscard]] std::vector<Risk> find_risks(const RecordedRun& recorded);
+
+}  // namespace zq
