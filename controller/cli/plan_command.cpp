@@ -200,6 +200,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
     given.inventories = reading.inventories;
     given.pods = reading.pods;
     given.voters = reading.voters;
+    given.name_servers = reading.name_servers;
   }
   ZQ_TRY(const OfflinePlan offline, plan_offline(experiment, cluster, given));
   ZQ_RETURN_IF_ERROR(check_control_path(cluster, offline.plan, reading.control));

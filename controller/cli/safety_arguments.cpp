@@ -19,6 +19,17 @@ void add_limit_options(CLI::App& command, ClusterLimits& flags) {
   add_permission("--quorum-loss", flags.quorum_loss, "Allow faults that leave no working majority");
   add_permission("--node-kills", flags.node_kills, "Allow faults that take whole nodes down");
   add_permission("--evictions", flags.evictions, "Allow faults that last until pods are evicted");
+  add_permission("--bystanders", flags.bystanders, "Allow faults that take down other replicated workloads, or DNS");
+  command
+      .add_option_function<std::string>(
+          "--max-fault-length",
+          [&flags](const std::string& text) { flags.max_fault_length = parse_duration(text).value(); },
+          "Longest time for the faults of a run (default on a real cluster: 1h)")
+      ->option_text("TIME")
+      ->check([](const std::string& text) -> std::string {
+        return parse_duration(text) ? "" : "expected a duration like 2h";
+      })
+      ->group(kGroup);
 }
 
 Result<Cluster> find_limited_cluster(const ClusterChoice& arguments, const ClusterLimits& flags, AgentUse agents) {

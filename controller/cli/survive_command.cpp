@@ -136,7 +136,7 @@ class SurviveCommand {
     std::optional<LiveReading> reading;
     // The testbeds of variants cannot be up at the same time.
     const bool can_read = sides_.size() == 1 || !side.target->is_disposable();
-    if (can_read && side.cluster.workload_system() != nullptr) {
+    if (can_read && (side.cluster.workload_system() != nullptr || !side.cluster.testbed)) {
       ZQ_TRY(reading, side.target->read({store, interrupt_token(), printing_to(out_)}, plan_.steps.front().experiment));
       if (&side == &sides_.front()) {
         ZQ_TRY(plan_.steps, survive_steps(side.target->cluster(), plan_.spec, reading->control));

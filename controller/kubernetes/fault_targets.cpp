@@ -8,6 +8,7 @@
 #include "agent/api/protocol.h"
 #include "agent/base/list.h"
 #include "agent/base/url.h"
+#include "controller/plan/apps.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/fields.h"
@@ -46,6 +47,31 @@ bool is_placed_for_app(const Cluster& cluster, const nlohmann::json& pod) {
            return app.is_canary() ? text_at(pod, {"metadata", "labels", kAppLabel}) == app.name
                                   : is_instance_of(app, owner, fields::object_labels(pod));
          });
+}
+
+PodPlacement::Pod placed_pod(const Cluster& cluster, const nlohmann::json& pod) {
+  const AppOwner owner = owner_of(pod);
+  const std::string name_space = text_at(pod, {"metadata", "namespace"});
+  const bool may_serve_others = owner.kind != "Job" && owner.kind != "Node" && owner.kind != "DaemonSet";
+  return {.name_space = name_space,
+          .name = fields::object_name(pod),
+          .toleration = toleration_of_node_loss(pod),
+          .is_app = is_placed_for_app(cluster, pod),
+          .may_serve_others = may_serve_others,
+          .socket_owner = socket_owner_of_pod(pod),
+          .workload = may_serve_others ? name_space + "/" + owner.name : "",
+          .is_ready = fields::is_pod_ready(&pod)};
+}
+
+// A member that is being deleted comes back under its name, whereas a replica already has its successor.
+void count_in_workload(const nlohmann::json& pod, bool is_tested, const std::string& name, PodPlacement& placement) {
+  const bool has_members = !keeps_replica_count(owner_of(pod));
+  if (name.empty() || (has_members ? fields::has_pod_ended(pod) : !is_live(pod))) return;
+  PodPlacement::Workload& workload = placement.workloads[name];
+  // Nothing tells a quorum from independent members, and two gain nothing by voting.
+  workload.needs_majority = ++workload.instances > 2 && has_members;
+  workload.is_tested = is_tested;
+  workload.is_name_server = text_at(pod, {"metadata", "labels", "k8s-app"}) == "kube-dns";
 }
 
 }  // namespace
@@ -165,24 +191,21 @@ Result<PodPlacement> read_pod_placement(const Cluster& cluster, const VisitItems
       if (!host.node && listed.contains(name)) host.node = listed.at(name);
     }
   };
+  PodPlacement placement;
+  const std::vector<std::string> tested = app_namespaces(cluster);
   const auto add_pod = [&](const nlohmann::json& pod) {
+    if (text_at(pod, {"metadata", "labels", "app.kubernetes.io/name"}) == "zonequake-agent") return;
+    PodPlacement::Pod placed = placed_pod(cluster, pod);
+    count_in_workload(pod, contains(tested, placed.name_space), placed.workload, placement);
     const auto host = hosts.find(text_at(pod, {"spec", "nodeName"}));
-    const bool is_agent = text_at(pod, {"metadata", "labels", "app.kubernetes.io/name"}) == "zonequake-agent";
-    if (host == hosts.end() || is_agent || !is_live(pod)) return;
-    const std::string kind = owner_of(pod).kind;
-    host->second.pods.push_back({.name_space = text_at(pod, {"metadata", "namespace"}),
-                                 .name = fields::object_name(pod),
-                                 .toleration = toleration_of_node_loss(pod),
-                                 .is_app = is_placed_for_app(cluster, pod),
-                                 .may_serve_others = kind != "Job" && kind != "Node" && kind != "DaemonSet",
-                                 .socket_owner = socket_owner_of_pod(pod)});
+    if (host != hosts.end() && is_live(pod)) host->second.pods.push_back(std::move(placed));
   };
   ZQ_RETURN_IF_ERROR(visit_items("/api/v1/nodes", add_host));
-  PodPlacement placement;
   if (const Status all = visit_items("/api/v1/pods", add_pod); !all) {
     placement.incomplete = all.error().message;
+    placement.workloads.clear();
     for (auto& [name, host] : hosts) host.pods.clear();
-    for (const std::string& name_space : app_namespaces(cluster))
+    for (const std::string& name_space : tested)
       ZQ_RETURN_IF_ERROR(visit_items("/api/v1" + namespace_path(name_space) + "/pods", add_pod));
   }
   for (auto& [name, host] : hosts) placement.hosts.push_back(std::move(host));

@@ -228,6 +228,15 @@ std::vector<const FaultSegment*> Plan::segments() const {
   return segments;
 }
 
+std::vector<std::string> BlastRadius::bystanders() const {
+  std::vector<std::string> names;
+  for (const DownWorkload& workload : down) {
+    if (workload.is_bystander) names.push_back(workload.name);
+  }
+  for (const IpAddress& server : name_servers) names.push_back("the name server " + server.to_string());
+  return names;
+}
+
 Nanos Plan::fault_end() const {
   Nanos end{0};
   for (const FaultSegment* segment : segments()) end = std::max(end, segment->window.until);

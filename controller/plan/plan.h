@@ -104,6 +104,15 @@ struct EvictionOutlook {
   [[nodiscard]] bool evicts() const { return lost_for > safe_for; }
 };
 
+// A workload that has no instance left, or no majority.
+struct DownWorkload {
+  std::string name;
+  std::size_t instances = 0, missing = 0;
+  bool is_bystander = false;  // it is not tested, and is replicated or a name server
+
+  bool operator==(const DownWorkload&) const = default;
+};
+
 // An impairment that reaches Plan::threshold counts as a partition here.
 struct BlastRadius {
   // The zones that are cut off or have process faults, in the cluster's order. A partition counts the zones of all its
@@ -126,7 +135,16 @@ struct BlastRadius {
   std::optional<EvictionOutlook> eviction = {};  // empty if no fault of any length would evict a pod
   // The number of pods on the harmed nodes in each namespace that has no app. Empty for an offline plan.
   std::map<std::string, std::size_t> other_namespaces = {};
-  WorkloadTraits workloads = {};  // for their words
+  WorkloadTraits workloads = {};
+  // These are known only to a live plan. The first has the workloads that go down even if all their instances are
+  // ready.
+  std::vector<DownWorkload> down = {};
+  std::set<IpAddress> name_servers = {};  // lost by surviving nodes that have no other
+  Nanos lasts{};                          // from the start of the first fault to the end of the last
+  bool takes_nodes = false;               // see PlannedFault::taken
+
+  // Returns the names of what the faults take down although it is not tested.
+  [[nodiscard]] std::vector<std::string> bystanders() const;
 };
 
 // A pair of groups between which a fault cannot be fully enforced for multicast and broadcast packets, because the
@@ -212,6 +230,7 @@ struct PlanInput {
   PodReading pods = {};
   std::map<std::string, Nanos> lengths = {};  // of the phases that end before their `lasts`, by name
   SystemVoters voters = {};                   // for a system that is missing here, voters_of() is assumed
+  NameServers name_servers = {};
 };
 
 // Computes the plan. Fails with kInput for an empty selection, an unknown variable, overlapping sides or addresses,

@@ -44,6 +44,14 @@ struct PodPlacement {
     // Seconds of a loss after which health checks from the scheduler's leader can have it killed; empty = never.
     std::optional<double> killed_after = {};
     std::string socket_owner = {};  // see results/records/connections.h; empty = unknown
+    std::string workload = {};      // a key of `workloads`; empty if it belongs to none, like the pod of a Job
+    bool is_ready = true;
+  };
+  struct Workload {
+    std::size_t instances = 0;    // also the members that are on no host just now
+    bool needs_majority = false;  // it may be a quorum
+    bool is_tested = false;
+    bool is_name_server = false;
   };
   // A Node object.
   struct Host {
@@ -54,8 +62,9 @@ struct PodPlacement {
     std::vector<Pod> pods = {};  // without the agents, and those that have ended or are being deleted
   };
   std::vector<Host> hosts = {};
-  std::string incomplete = {};        // why only the pods of the apps' namespaces are known
-  bool detection_is_assumed = false;  // the bound unreachable_min rests on a default
+  std::string incomplete = {};                     // why only the pods of the apps' namespaces are known
+  bool detection_is_assumed = false;               // the bound unreachable_min rests on a default
+  std::map<std::string, Workload> workloads = {};  // by "NAME_SPACE/NAME"
 
   [[nodiscard]] NodeSet app_nodes() const;  // those with a pod for which `is_app` holds
 };

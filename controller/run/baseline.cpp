@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "controller/plan/addresses/attribution.h"
+#include "controller/plan/safety/bystanders.h"
+#include "controller/plan/safety/limits.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/judging.h"
 #include "controller/run/monitors/quorum_guard.h"
@@ -26,6 +28,10 @@ constexpr Nanos kAbortConditionGrace = std::chrono::seconds(5);
 constexpr Nanos kObserversTimeout = std::chrono::seconds(15);  // several attempts to connect or write
 constexpr Nanos kResultsTimeout = std::chrono::seconds(30);
 constexpr Nanos kLongestFirstLead = std::chrono::seconds(6);
+
+// Kubernetes restarts a failing container after at most five minutes.
+constexpr Nanos kBystandersTimeout = std::chrono::minutes(6);
+constexpr Nanos kBystandersEach = std::chrono::seconds(5);
 
 // Attaches the packet filter on all nodes. Returns the random seed that selects the connections a fault drops.
 Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const ControlPath& control) {
@@ -139,6 +145,30 @@ Status require_working_observers(const RunContext& run, Watch& watch) {
   }
 }
 
+// Only the present counts, so this also protects against the last fault of another command.
+Status wait_for_bystanders(const RunContext& run, Watch& watch, Preparation& preparation) {
+  const MonoTime deadline = run.clock.now() + kBystandersTimeout;
+  std::string announced;
+  while (run.cluster.is_real() && preparation.pods.placement) {
+    const std::vector<DownWorkload> recovering = recovering_bystanders(preparation.plan, *preparation.pods.placement);
+    if (recovering.empty()) break;
+    const std::string names = describe_down_workloads(recovering, preparation.plan.blast.workloads.unit);
+    if (std::exchange(announced, names) != names)
+      run.log.announce(EventKind::kNote, "waiting for what is not ready: " + names);
+    if (run.clock.now() > deadline) {
+      if (limits_of(run.cluster).bystanders) break;
+      return run.log.end_with(
+          {FindingCode::kNotSteady,
+           fmt::format("the faults would take down what is still not ready after {}: {}; repair that, or "
+                       "allow it with --bystanders; no fault was injected",
+                       format_duration(kBystandersTimeout), names)});
+    }
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kBystandersEach, {}));
+    ZQ_RETURN_IF_ERROR(read_placement(run, preparation));
+  }
+  return {};
+}
+
 Status require_healthy_checks(const RunContext& run, MonoTime since) {
   auto finding = find_unhealthy_checks(run.experiment, run.hub.series().recent(), {"baseline", since, MonoTime::max()});
   if (!finding) return {};
@@ -237,6 +267,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   watch.follow_addresses(preparation.plan, preparation.inventories, preparation.pods.pods);
   ZQ_RETURN_IF_ERROR(watch.churn().begin(preparation.plan));
   ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
+  ZQ_RETURN_IF_ERROR(wait_for_bystanders(run, watch, preparation));
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation));
   SampledConnections sampled = begin_sampling_connections(run);

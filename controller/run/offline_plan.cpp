@@ -46,7 +46,8 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
                                  .inventories = given.inventories,
                                  .controller = own_node(given.inventories),
                                  .pods = given.pods,
-                                 .voters = given.voters}));
+                                 .voters = given.voters,
+                                 .name_servers = given.name_servers}));
   return result;
 }
 

@@ -21,6 +21,7 @@ struct PlanAssumptions {
   Inventories inventories = {};
   PodReading pods = {};
   SystemVoters voters = {};
+  NameServers name_servers = {};
 };
 
 struct OfflinePlan {

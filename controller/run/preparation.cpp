@@ -44,7 +44,8 @@ PlanInput plan_input(const RunContext& run, const Preparation& preparation, cons
                   .controller = own_node(preparation.inventories),
                   .pods = preparation.pods,
                   .lengths = preparation.lengths,
-                  .voters = preparation.voters};
+                  .voters = preparation.voters,
+                  .name_servers = preparation.name_servers};
   for (std::size_t i = 0; i < phase; ++i) {
     input.leaders.push_back(preparation.plan.phases[i].leaders);
   }

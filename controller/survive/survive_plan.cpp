@@ -17,7 +17,8 @@ constexpr std::size_t kSparedHostsShown = 5;
 Result<std::string> describe_survive_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading) {
   ZQ_TRY(CatalogueEntry entry, plan_entry(step.experiment, cluster));
   if (reading == nullptr) return fmt::format("  {} ({})\n", step.experiment.title, describe_blast(entry));
-  const PlanAssumptions given{reading->variables, {}, reading->inventories, reading->pods, reading->voters};
+  const PlanAssumptions given{reading->variables,   {}, reading->inventories, reading->pods, reading->voters,
+                              reading->name_servers};
   ZQ_TRY(const OfflinePlan live, plan_offline(step.experiment, cluster, given));
   ZQ_RETURN_IF_ERROR(check_control_path(cluster, live.plan, reading->control));
   entry.blast = live.plan.blast;

@@ -13,11 +13,17 @@ ZQ_REFUSAL(kQuorumAtRisk, "quorum-at-risk", kRefused,
   "The faults leave no majority of a system's voters alive and connected.",
   "Affect fewer voters, or set quorum_loss = true in [limits] of both the experiment and the cluster file.")
 ZQ_REFUSAL(kNodeKillsForbidden, "node-kills-forbidden", kRefused,
-  "A fault takes whole nodes down, which the cluster's limits do not allow.",
-  "Limit the fault to one `system`, or set node_kills = true in [limits] of the cluster file.")
+  "A fault takes whole nodes down, or lasts long enough for node repair to do so, which the cluster's limits do not allow.",
+  "Limit the fault to one `system`, shorten it, or set node_kills = true in [limits] of the cluster file.")
 ZQ_REFUSAL(kEvictionsForbidden, "evictions-forbidden", kRefused,
   "The faults last long enough for pods to be evicted, which the cluster's limits do not allow.",
   "Shorten the faults, or set evictions = true in [limits] of the cluster file.")
+ZQ_REFUSAL(kBystandersForbidden, "bystanders-forbidden", kRefused,
+  "The faults would take down a replicated workload that is not being tested, or the only name server of surviving nodes.",
+  "Spread that workload over the zones, declare a regional name server as an [[external]] without a zone, or set bystanders = true in [limits] of the cluster file.")
+ZQ_REFUSAL(kFaultTooLong, "fault-too-long", kRefused,
+  "The faults last longer than the cluster's limits allow.",
+  "Shorten the faults, or raise max_fault_length in [limits] of the cluster file.")
 ZQ_REFUSAL(kSparingForbidden, "sparing-forbidden", kRefused,
   "A fault would spare the traffic of a suspect, which the cluster's limits do not allow.",
   "Use a testbed, or set sparing = true in [limits] of the cluster file if losing writes is acceptable.")

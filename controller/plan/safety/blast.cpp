@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "controller/plan/safety/bystanders.h"
 #include "controller/plan/safety/evictions.h"
 #include "controller/plan/safety/quorum.h"
 
@@ -84,6 +85,7 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, cons
   blast.zones_cut = zones_cut(input.cluster, faults, demands);
   blast.nodes_killed = killed_nodes(plan);
   add_harm_to_pods(input, plan, faults, demands, blast);
+  add_harm_to_bystanders(input, plan, blast);
 
   std::vector<bool> impaired(plan.group_count(), false);
   for (const auto& [pair, list] : demands) {

@@ -9,6 +9,7 @@
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "controller/plan/evaluate.h"
+#include "controller/plan/safety/bystanders.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -294,6 +295,9 @@ std::vector<std::string> describe_harm_to_pods(const BlastRadius& blast) {
     others = {fmt::format("unknown, as their {}s cannot be listed", unit)};
   if (!others.empty())
     lines.push_back(fmt::format("other {}s affected: {}", blast.workloads.scope, fmt::join(others, ", ")));
+  if (!blast.down.empty()) lines.push_back("will be down: " + describe_down_workloads(blast.down, unit));
+  for (const IpAddress& server : blast.name_servers)
+    lines.push_back("survivors lose their name server " + server.to_string());
   if (!blast.evicting.empty())
     lines.push_back("evictions: " +
                     (blast.eviction ? describe_eviction(*blast.eviction) : "all pods of the lost nodes"));

@@ -20,7 +20,8 @@ Result<std::map<std::string, Nanos>> shorten_before_evictions(const PlanInput& i
 
 // Returns "a loss of more than 42s can evict shop/web-0 (tolerates 60s)", and what that assumes.
 [[nodiscard]] std::string describe_eviction(const EvictionOutlook& outlook);
-// Returns a line for the other namespaces and one for evictions, where they apply. They have no newline.
+// Returns lines for the other namespaces, the workloads that go down, and evictions, where they apply. They have no
+// newline.
 [[nodiscard]] std::vector<std::string> describe_harm_to_pods(const BlastRadius& blast);
 
 }  // namespace zq

@@ -3,12 +3,16 @@
 #include <fmt/ranges.h>
 
 #include "agent/base/text.h"
+#include "agent/toml/hint.h"
 #include "controller/plan/faults.h"
 #include "controller/plan/safety/evictions.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
+
+constexpr Nanos kLongestRealFault = std::chrono::hours(1);
+constexpr std::size_t kBystandersShown = 5;
 
 struct ExceededLimit {
   RefusalCode code;
@@ -46,8 +50,31 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
                                     is_read ? " (" + describe_eviction(*blast.eviction) + ")" : ""),
                         "evictions = true", "--evictions", given.evictions.has_value()});
   }
+  if (!allowed.node_kills && blast.nodes_killed.empty() && blast.takes_nodes &&
+      blast.lasts >= blast.workloads.repairs_nodes_after) {
+    exceeded.push_back({RefusalCode::kNodeKillsForbidden,
+                        fmt::format("last {}, and node repair may reboot or replace a node after {}",
+                                    format_duration(blast.lasts), format_duration(blast.workloads.repairs_nodes_after)),
+                        "node_kills = true", "--node-kills", given.node_kills.has_value()});
+  }
+  if (const std::vector<std::string> names = blast.bystanders(); !allowed.bystanders && !names.empty()) {
+    const char* const advice =
+        blast.name_servers.empty() ? "" : " (declare a regional one as an [[external]] without a zone)";
+    exceeded.push_back({RefusalCode::kBystandersForbidden,
+                        "also take down " + join_and(names, kBystandersShown) + advice, "bystanders = true",
+                        "--bystanders", given.bystanders.has_value()});
+  }
+  if (blast.lasts > allowed.max_fault_length) {
+    const std::string length = format_duration(std::chrono::ceil<std::chrono::minutes>(blast.lasts));
+    exceeded.push_back({RefusalCode::kFaultTooLong, "last " + format_duration(blast.lasts),
+                        "max_fault_length = \"" + length + "\"", "--max-fault-length " + length,
+                        given.max_fault_length.has_value()});
+  }
   return exceeded;
 }
+
+std::string limit_text(Nanos limit) { return "\"" + format_duration(limit) + "\""; }
+std::string limit_text(const auto& limit) { return fmt::to_string(limit); }
 
 }  // namespace
 
@@ -57,14 +84,19 @@ EffectiveLimits limits_of(const Cluster& cluster) {
   return {.max_zones_cut = given.max_zones_cut.value_or(is_testbed ? static_cast<unsigned>(cluster.zones.size()) : 1U),
           .quorum_loss = given.quorum_loss.value_or(is_testbed),
           .node_kills = given.node_kills.value_or(is_testbed),
-          .evictions = given.evictions.value_or(is_testbed)};
+          .evictions = given.evictions.value_or(is_testbed),
+          .bystanders = given.bystanders.value_or(is_testbed),
+          .max_fault_length = given.max_fault_length.value_or(is_testbed ? Nanos::max() : kLongestRealFault)};
 }
 
 std::string describe_limits(const Cluster& cluster) {
   const EffectiveLimits allowed = limits_of(cluster);
   const auto no_unless = [](bool is_allowed) { return is_allowed ? "" : "no "; };
-  return fmt::format("at most {}, {}quorum loss, {}node kills, {}evictions", plural(allowed.max_zones_cut, "zone"),
-                     no_unless(allowed.quorum_loss), no_unless(allowed.node_kills), no_unless(allowed.evictions));
+  return fmt::format(
+      "at most {}, {}quorum loss, {}node kills, {}evictions, {}harm to bystanders{}",
+      plural(allowed.max_zones_cut, "zone"), no_unless(allowed.quorum_loss), no_unless(allowed.node_kills),
+      no_unless(allowed.evictions), no_unless(allowed.bystanders),
+      allowed.max_fault_length == Nanos::max() ? "" : ", faults of up to " + format_duration(allowed.max_fault_length));
 }
 
 bool permits_quorum_loss(const Cluster& cluster, const Experiment& experiment) {
@@ -77,7 +109,7 @@ Status add_limit_flags(Cluster& cluster, const ClusterLimits& flags) {
       return fail(ErrorCode::kRefused,
                   "cannot raise {0} with a flag: {1} sets {0} = {2}; remove the flag, or have the cluster's owner "
                   "change the file",
-                  key, cluster.path, *limit);
+                  key, cluster.path, limit_text(*limit));
     }
     if (flag) limit = flag;
     return {};
@@ -87,6 +119,8 @@ Status add_limit_flags(Cluster& cluster, const ClusterLimits& flags) {
   ZQ_RETURN_IF_ERROR(add("max_zones_cut", cluster.limits.max_zones_cut, flags.max_zones_cut));
   ZQ_RETURN_IF_ERROR(add("quorum_loss", cluster.limits.quorum_loss, flags.quorum_loss));
   ZQ_RETURN_IF_ERROR(add("node_kills", cluster.limits.node_kills, flags.node_kills));
+  ZQ_RETURN_IF_ERROR(add("bystanders", cluster.limits.bystanders, flags.bystanders));
+  ZQ_RETURN_IF_ERROR(add("max_fault_length", cluster.limits.max_fault_length, flags.max_fault_length));
   return add("evictions", cluster.limits.evictions, flags.evictions);
 }
 

@@ -5,13 +5,16 @@
 
 namespace zq {
 
-// The cluster's limits with their defaults: one zone and nothing else on a real cluster, and everything on a testbed.
+// The cluster's limits with their defaults: one zone for an hour and nothing else on a real cluster, and everything on
+// a testbed.
 struct EffectiveLimits {
   std::size_t max_zones_cut = 0;
-  bool quorum_loss = false, node_kills = false, evictions = false;
+  bool quorum_loss = false, node_kills = false, evictions = false, bystanders = false;
+  Nanos max_fault_length{};
 };
 [[nodiscard]] EffectiveLimits limits_of(const Cluster& cluster);
-// Returns a text such as "at most 1 zone, no quorum loss, node kills, no evictions".
+// Returns a text such as "at most 1 zone, no quorum loss, node kills, no evictions, no harm to bystanders, faults
+// of up to 1h".
 [[nodiscard]] std::string describe_limits(const Cluster& cluster);
 
 // Returns whether both the cluster and the experiment allow a run to take a system's quorum.

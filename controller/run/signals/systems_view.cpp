@@ -98,6 +98,7 @@ std::optional<PodPlacement> SystemsView::placement() const {
     if (!own) continue;
     if (!all) all = PodPlacement();
     std::ranges::move(own->hosts, std::back_inserter(all->hosts));
+    all->workloads.merge(own->workloads);
     if (!own->incomplete.empty()) all->incomplete = own->incomplete;
   }
   return all;

@@ -743,7 +743,11 @@ constexpr std::array kPorts{PeerPort{"master", 6443}, PeerPort{"agent", 10250}};
 constexpr std::array<std::string_view, 4> kLivenessQueries{"version", kManager.name, kScheduler.name, "kubelet"};
 constexpr std::array<const char*, 1> kVotingRoles{"master"};
 constexpr WorkloadTraits kWorkloadTraits{
-    .has_api = true, .hosts_agents = true, .routes_requests = true, .voting_roles = kVotingRoles};
+    .has_api = true,
+    .hosts_agents = true,
+    .routes_requests = true,
+    .voting_roles = kVotingRoles,
+    .repairs_nodes_after = std::chrono::minutes(5)};  // as in AKS, and in the health checks of Cluster API
 
 }  // namespace
 

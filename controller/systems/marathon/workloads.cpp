@@ -56,6 +56,7 @@ Result<std::vector<AppSpec>> list_group(const Cluster& cluster, const SystemSpec
 std::optional<PodPlacement> place_instances(const std::vector<MarathonApp>& all, const AppNames& watched,
                                             const HostOf& host_of) {
   const AppNames canaries = watched.canaries();
+  PodPlacement placement;
   std::map<std::string, PodPlacement::Host> hosts;
   for (const MarathonApp& app : all) {
     if (canaries.app_of_path(app.path)) continue;
@@ -64,7 +65,9 @@ std::optional<PodPlacement> place_instances(const std::vector<MarathonApp>& all,
                                .name = app.path.substr(slash + 1),
                                .is_app = watched.app_of_path(app.path).has_value(),
                                .may_serve_others = true,
-                               .killed_after = earliest_health_kill(app)};
+                               .killed_after = earliest_health_kill(app),
+                               .workload = app.path};
+    placement.workloads[app.path] = {app.instances, workload_spec_of(app).needs_majority, instance.is_app};
     if (app.unreachable) instance.toleration = app.unreachable->inactive_after;
     for (const MarathonTask& task : app.tasks) {
       if (task.state == "unreachable") continue;
@@ -72,11 +75,11 @@ std::optional<PodPlacement> place_instances(const std::vector<MarathonApp>& all,
       const std::string name = node != nullptr ? node->name : task.host.empty() ? "a host of " + app.path : task.host;
       PodPlacement::Host& host = hosts.try_emplace(name, PodPlacement::Host{name, task.zone}).first->second;
       if (node != nullptr) host.node = node->id;
+      instance.is_ready = task.state == "running" && app.ready(task);
       host.pods.push_back(instance);
     }
   }
   if (hosts.empty()) return std::nullopt;
-  PodPlacement placement;
   for (auto& [name, host] : hosts) placement.hosts.push_back(std::move(host));
   return placement;
 }

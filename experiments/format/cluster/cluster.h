@@ -354,6 +354,8 @@ struct ClusterLimits {
   std::optional<bool> node_kills = {};  // see BlastRadius::nodes_killed
   std::optional<bool> evictions = {};   // see BlastRadius::evicting
   std::optional<bool> sparing = {};     // see RepeatOptions::spared
+  std::optional<bool> bystanders = {};  // see BlastRadius::bystanders
+  std::optional<Nanos> max_fault_length = {};
 };
 
 // The options of a command that replace the keys of every service. The rate is not that of readiness probes.

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "agent/base/time.h"
 #include "experiments/format/cluster/promises.h"
 
 namespace zq {
@@ -39,6 +40,7 @@ struct WorkloadTraits {
   // The time until instances are replaced if one of those nodes is lost too, as an expression of its bounds. It is null
   // if the usual bounds cover that.
   const char* replaced_after_election = nullptr;
+  Nanos repairs_nodes_after = Nanos::max();  // the shortest loss after which a node may be rebooted or replaced
 };
 
 struct SystemTraits {

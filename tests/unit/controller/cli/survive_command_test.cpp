@@ -5,11 +5,13 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/plan/safety/limits.h"
 #include "controller/run/offline_plan.h"
 #include "controller/survive/steps.h"
 #include "controller/survive/url_services.h"
 #include "controller/verify/service_paths.h"
 #include "experiments/format/experiment/experiment_check.h"
+#include "experiments/format/refusal.h"
 #include "tests/unit/controller/cli/command_call.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -232,6 +234,46 @@ TEST_F(SurviveSteps, AcceptOnlyExemptionsThatCannotCarryRequests) {
   used.exemption.prefix = *IpPrefix::parse("10.77.0.1");
   EXPECT_FALSE(has_bypass("10.66.2.1", false, {used}));
   EXPECT_TRUE(has_bypass("10.66.2.1", /*from_controller=*/true, {used}));
+}
+
+TEST_F(SurviveSteps, NeedPermissionToTakeTheOnlyNameServerOfASurvivor) {
+  cluster_.testbed.reset();
+  cluster_.zones[0].subnets = {*IpPrefix::parse("10.66.1.0/24")};
+  PlanAssumptions live{};
+  live.name_servers.assign(3, {*IpAddress::parse("10.66.1.2")});
+  const auto refusal = [&](const char* zone) {
+    const auto planned =
+        plan_offline(survive_steps(cluster_, {.zones = {zone}}).value().at(0).experiment, cluster_, live);
+    return planned ? std::nullopt : planned.error().refusal;
+  };
+  EXPECT_EQ(refusal("a"), RefusalCode::kBystandersForbidden);
+  EXPECT_EQ(refusal("b"), std::nullopt);
+  for (const NodeId node : {1U, 2U}) live.name_servers[node].insert(*IpAddress::parse("10.66.2.2"));
+  EXPECT_EQ(refusal("a"), std::nullopt) << "they have a second one";
+  live.name_servers.assign(3, {*IpAddress::parse("10.66.1.2")});
+  declare("resolver", "10.66.1.2");
+  EXPECT_EQ(refusal("a"), std::nullopt);
+}
+
+TEST_F(SurviveSteps, AreLimitedInLengthOnARealCluster) {
+  const auto refusal = [&](Nanos measure) {
+    const auto planned =
+        plan_offline(survive_steps(cluster_, {.measure = measure}).value().at(1).experiment, cluster_, {});
+    return planned ? std::nullopt : planned.error().refusal;
+  };
+  EXPECT_EQ(refusal(45h), std::nullopt);
+  cluster_.testbed.reset();
+  EXPECT_EQ(refusal(45h), RefusalCode::kFaultTooLong);
+  EXPECT_EQ(refusal(45min), std::nullopt);
+  cluster_.limits.max_fault_length = 10min;
+  EXPECT_FALSE(add_limit_flags(cluster_, {.max_fault_length = 1h})) << "no flag raises a limit of the file";
+
+  cluster_ = find_cluster("kubernetes-small").value();
+  cluster_.apps[0].selector = "app=web";
+  cluster_.testbed.reset();
+  cluster_.limits.evictions = true;
+  EXPECT_EQ(refusal(2min), std::nullopt);
+  EXPECT_EQ(refusal(6min), RefusalCode::kNodeKillsForbidden) << "node repair";
 }
 
 TEST_F(SurviveSteps, AreSavedOnlyForValidArguments) {
