@@ -5,6 +5,7 @@
 #include <random>
 
 #include "experiments/format/experiment/survive_spec.h"
+#include "tests/support/sanitizers.h"
 #include "tests/unit/results/verdict/services/shop_traffic.h"
 
 namespace zq {
@@ -12,7 +13,7 @@ namespace {
 
 class ObjectiveProperty : public testing::Test {
  protected:
-  static constexpr int kRuns = 10'000;
+  static constexpr int kRuns = test::case_count(10'000);
   static constexpr unsigned kSessions = 9;
   using Outcomes = std::map<ObjectiveOutcome, int>;
 
