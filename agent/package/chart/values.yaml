@@ -21,13 +21,11 @@ agent:
   port: 7667
   # Allows killing, stopping and pausing pods. This makes the agents privileged, with the host's PIDs and cgroups.
   processFaults: false
-  # Allows [[client]] tables and the `commands` of queries. This adds the capabilities to run them as another user.
-  clients: false
   # The agents' configuration file; see `zonequake help agent`.
   config: |
     [limits]
     longest_fault = "1h"
-    # The programs of the shipped systems. They can run only with `clients`.
+    # The programs of the shipped systems.
     commands = [
       "/usr/bin/redis-cli",
       "/usr/share/zonequake/systems/clients/mongodb",

@@ -1,6 +1,3 @@
-{{- if hasKey .Values.agent "workloads" }}
-{{- fail "cannot use agent.workloads: it has been renamed; write agent.clients" }}
-{{- end }}
 {{- $trusted := .Values.operatorCertificate }}
 {{- if not $trusted }}
 {{- $data := (lookup "v1" "Secret" .Release.Namespace "zonequake-operator").data }}
@@ -70,10 +67,7 @@ spec:
           privileged: true
           readOnlyRootFilesystem: true
           {{- else }}
-          {{- $needed := list "NET_ADMIN" "NET_RAW" "SYS_ADMIN" "SYS_NICE" }}
-          {{- if .Values.agent.clients }}
-          {{- $needed = concat $needed (list "CHOWN" "KILL" "SETGID" "SETPCAP" "SETUID") }}
-          {{- end }}
+          {{- $needed := list "NET_ADMIN" "NET_RAW" "SYS_ADMIN" "SYS_NICE" "CHOWN" "KILL" "SETGID" "SETPCAP" "SETUID" }}
           {{- include "zonequake.unprivileged" $needed | nindent 10 }}
           {{- end }}
         volumeMounts:
