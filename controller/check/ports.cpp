@@ -1,26 +1,12 @@
 #include "controller/check/ports.h"
 
-#include <charconv>
 #include <set>
-#include <string_view>
 
 #include "controller/check/rules.h"
 #include "controller/systems/registry.h"
 
 namespace zq {
 namespace {
-
-// Returns the port of an endpoint such as "{ip}:2181" or "http://{ip}:8080/path", or 0 if it has no "{ip}:PORT".
-std::uint16_t endpoint_port(std::string_view endpoint) {
-  const auto host = endpoint.find("{ip}");
-  if (host == std::string_view::npos) return 0;
-  endpoint.remove_prefix(host + 4);
-  if (!endpoint.starts_with(':')) return 0;
-  endpoint.remove_prefix(1);
-  std::uint16_t port = 0;
-  std::from_chars(endpoint.data(), endpoint.data() + endpoint.size(), port);
-  return port;
-}
 
 std::map<NodeId, std::set<std::uint16_t>> ports_by_node(const Cluster& cluster) {
   std::map<NodeId, std::set<std::uint16_t>> ports;
@@ -30,7 +16,7 @@ std::map<NodeId, std::set<std::uint16_t>> ports_by_node(const Cluster& cluster) 
     if (!nodes || kind == nullptr || system.is_in_pods()) continue;
     for (const NodeId id : *nodes) {
       const Node& node = cluster.nodes[id];
-      if (const auto port = endpoint_port(system.endpoint); port != 0 && kind->all_answer_endpoint) {
+      if (const auto port = system.endpoint_port(); port != 0 && kind->all_answer_endpoint) {
         ports[id].insert(port);
       }
       for (const PeerPort& port : kind->ports) {

@@ -220,6 +220,7 @@ json systems_json(const Plan& plan, const Cluster& cluster, const ClusterSetting
     const std::size_t total = voters.empty() ? 0 : std::max(voters.size(), 2 * voters_needed(voters) - 1);
     std::erase_if(voters, [](const Voter& voter) { return voter.state == Voter::State::kUnobserved; });
     list.push_back({{"name", system.name},
+                    {"ports", system.ports()},
                     {"voters", names(cluster, nodes_of_voters(voters))},
                     {"unobserved_voters", total - voters.size()},
                     {"consistency", kConsistencyNames[static_cast<std::size_t>(promises.consistency)]},

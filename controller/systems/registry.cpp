@@ -105,6 +105,7 @@ KnownKinds known_kinds() {
     traits.writes = (*kind)->write_clients != nullptr;
     traits.launches = (*kind)->make_launches != nullptr;
     traits.endpoint = (*kind)->endpoint;
+    traits.ports = (*kind)->ports;
   }
   return known;
 }

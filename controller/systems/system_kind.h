@@ -20,12 +20,6 @@ namespace described {
 struct SystemFile;
 }
 
-// A TCP port that a system's nodes use to communicate with each other.
-struct PeerPort {
-  std::string_view role;  // role of the listening nodes; empty means all nodes
-  std::uint16_t port;
-};
-
 // Creates the adapter. Fails with kInput if the [[system]] is invalid.
 using MakeAdapter = Result<std::unique_ptr<Adapter>>(const Cluster& cluster, const SystemSpec& system,
                                                      const Options& options);

@@ -107,6 +107,7 @@ DocumentedWeakness read_weakness(const PlanObject& stored) {
 RecordedSystem read_system(const PlanObject& stored) {
   RecordedSystem system{.name = stored.get("name")};
   stored.read("voters", system.voters);
+  stored.read_optional("ports", system.ports);
   // Runs that took their voters from the cluster file lack this key.
   stored.read_optional("unobserved_voters", system.unobserved_voters);
   stored.read_enum("consistency", system.promises.consistency, kConsistencyNames);

@@ -43,6 +43,7 @@ struct RecordedSystem {
   std::size_t unobserved_voters = 0;
   Promises promises = {};                           // without `documented`
   std::vector<DocumentedWeakness> documented = {};  // those that apply to its known modes
+  std::set<std::uint16_t> ports = {};               // see SystemSpec::ports(); older versions did not record them
 };
 
 struct RecordedPlan {

@@ -55,6 +55,21 @@ std::string SystemSpec::unit_on(const Node& node) const {
   return traits.pods && cgroup.empty() ? "kubelet.service" : "";
 }
 
+std::uint16_t SystemSpec::endpoint_port() const {
+  constexpr std::string_view kHost = "{ip}:";
+  const std::size_t host = endpoint.find(kHost);
+  if (host == std::string::npos) return 0;
+  const std::string rest = endpoint.substr(host + kHost.size());
+  return parse_integer<std::uint16_t>(rest.substr(0, rest.find('/'))).value_or(0);
+}
+
+std::set<std::uint16_t> SystemSpec::ports() const {
+  std::set<std::uint16_t> all{endpoint_port()};
+  for (const PeerPort& peer : traits.ports) all.insert(peer.port);
+  all.erase(0);
+  return all;
+}
+
 bool Cluster::is_real() const {
   return !testbed || is_attached() || (compose() != nullptr && !compose()->shared.empty()) ||
          std::ranges::any_of(nodes, [](const Node& node) { return node.has_agent() && !node.agent.empty(); });

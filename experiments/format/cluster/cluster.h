@@ -130,6 +130,10 @@ struct SystemSpec {
   [[nodiscard]] bool is_in_pods() const { return !selector.empty(); }
   // Returns the systemd unit that runs the system on that node; empty if none is configured.
   [[nodiscard]] std::string unit_on(const Node& node) const;
+  // Returns the port of an endpoint such as "{ip}:2181" or "http://{ip}:8080/path", or 0 if it has no "{ip}:PORT".
+  [[nodiscard]] std::uint16_t endpoint_port() const;
+  // Returns that port and those of its kind. A program that listens on one of them is a member of the system.
+  [[nodiscard]] std::set<std::uint16_t> ports() const;
 };
 
 // A user-defined command for a fault that no agent can inject, such as powering off a machine.

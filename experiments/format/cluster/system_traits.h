@@ -3,6 +3,7 @@
 // with them.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <span>
@@ -43,6 +44,12 @@ struct WorkloadTraits {
   Nanos repairs_nodes_after = Nanos::max();  // the shortest loss after which a node may be rebooted or replaced
 };
 
+// A TCP port that a system's nodes use to communicate with each other.
+struct PeerPort {
+  std::string_view role;  // role of the listening nodes; empty means all nodes
+  std::uint16_t port;
+};
+
 struct SystemTraits {
   bool scheduler = false;    // runs apps, so an [[app]] may name it
   bool masters = false;      // has masters and master.* signals; may also be a scheduler
@@ -56,6 +63,7 @@ struct SystemTraits {
   Promises promises = {};
   bool groups = false;                        // names its apps by paths, such as "/shop/web" in the group "/shop"
   const WorkloadTraits* workloads = nullptr;  // null unless zonequake can observe the user's own workloads on it
+  std::span<const PeerPort> ports = {};
 };
 
 // Maps the `kind` of a [[system]] to its traits.
