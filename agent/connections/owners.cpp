@@ -6,9 +6,11 @@
 #include <algorithm>
 
 #include "agent/api/protocol.h"
+#include "agent/api/task_owner.h"
 #include "agent/base/capability.h"
 #include "agent/base/text.h"
 #include "agent/os/cgroup.h"
+#include "agent/os/file.h"
 #include "agent/os/proc.h"
 
 namespace zq {
@@ -23,12 +25,21 @@ bool descends_from(int process, int ancestor) {
   return process == ancestor;
 }
 
+std::string task_or_owner_of_cgroup(int process, const std::string& cgroup) {
+  std::string owner = owner_of_cgroup(cgroup);
+  // Reading an environment waits for the process's memory, which a stalled disk can lock. So only likely tasks are
+  // read.
+  if (cgroup.find("mesos") == std::string::npos && !owner.starts_with(kContainerOwner)) return owner;
+  const std::string task = owner_of_environment(read_file(fmt::format("/proc/{}/environ", process)).value_or(""));
+  return task.empty() ? owner : task;
+}
+
 ConnectionOwner owner_of_process(int process, const std::string& name, const std::string& cgroup,
                                  const OwnerContext& context) {
   ConnectionOwner owner{.program = to_plain_text(name), .is_agent = process == context.agent};
   // The agent's cgroup has other programs only if all were started by hand, and then it says nothing about them.
   if (cgroup != context.agent_cgroup) {
-    owner.name = to_plain_text(owner_of_cgroup(cgroup));
+    owner.name = to_plain_text(task_or_owner_of_cgroup(process, cgroup));
   } else if (descends_from(process, context.agent)) {
     owner.name = kOwnPrograms;
     owner.is_agent |= name == capability::kLoadProgram;
@@ -66,6 +77,14 @@ std::string owner_of_cgroup(std::string_view path) {
   const auto unit = std::ranges::find_if(
       parts, [](std::string_view part) { return part.ends_with(".service") && !part.starts_with("user@"); });
   return unit == parts.end() ? "" : std::string(*unit);
+}
+
+std::string owner_of_environment(std::string_view environment) {
+  constexpr std::string_view kVariable = "MARATHON_APP_ID=";
+  for (const std::string_view entry : split(environment, '\0')) {
+    if (entry.starts_with(kVariable)) return owner_of_task(entry.substr(kVariable.size()));
+  }
+  return "";
 }
 
 OwnerContext OwnerContext::read() {

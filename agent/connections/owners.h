@@ -1,4 +1,4 @@
-// Finds the owners of sockets: their pods, containers, units or programs.
+// Finds the owners of sockets: their pods, tasks, containers, units or programs.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,9 @@ struct ConnectionOwner {
 // Returns what a cgroup v2 path stands for: "pod 1f0c2a9e", "container 4be1a07c55d2", "orders.service" or the name of a
 // testbed's process. Returns "" for others, such as a login session.
 [[nodiscard]] std::string owner_of_cgroup(std::string_view path);
+
+// Returns "task /shop/web" if /proc/PID/environ is that of a Marathon task, and otherwise "".
+[[nodiscard]] std::string owner_of_environment(std::string_view environment);
 
 // What the owners of all namespaces depend on.
 struct OwnerContext {

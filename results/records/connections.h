@@ -1,8 +1,8 @@
 // Who talked to whom, as the agents sampled it a few times in each phase. Times are on the controller's monotonic
 // clock, and addresses are those of IpAddress::to_string().
 //
-// An owner is the name of what has a socket: its pod, container or unit, or else its program. It is the same for all
-// worker processes, and after a restart. It is empty if unknown, as for a closed socket or a forwarded connection.
+// An owner is the name of what has a socket: its pod, task, container or unit, or else its program. It is the same for
+// all worker processes, and after a restart. It is empty if unknown, as for a closed socket or a forwarded connection.
 #pragma once
 
 #include <cstdint>

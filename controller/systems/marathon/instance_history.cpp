@@ -6,6 +6,7 @@
 #include <array>
 #include <tuple>
 
+#include "agent/api/task_owner.h"
 #include "agent/base/list.h"
 
 namespace zq::marathon {
@@ -91,7 +92,8 @@ class AppEvidence {
       : times_(times), scale_interval_(scale_interval), records_(records) {}
 
   void add(const std::string& name, const InstanceHistory::OfApp& app) {
-    const InstanceRecord common{.name = "", .workload_kind = app.kind, .workload = app.path, .apps = {name}};
+    const InstanceRecord common{
+        .name = "", .workload_kind = app.kind, .workload = app.path, .apps = {name}, .owner = owner_of_task(app.path)};
     if (const ReportedApp* const before = last_before_faults(app)) add_listed(*before, common, /*is_new=*/false);
     if (positions_.empty()) return;
     for (const auto& [id, timeline] : app.timelines) {
@@ -125,7 +127,7 @@ class AppEvidence {
     for (const ReportedInstance& instance : report.instances) {
       if (!positions_.try_emplace(instance.id, static_cast<std::uint32_t>(records_.all.size())).second) continue;
       InstanceRecord& record = records_.all.emplace_back(common);
-      record.name = record.owner = instance.id;
+      record.name = instance.id;
       if (instance.node != nullptr) record.node = instance.node->name;
       record.was_ready = !is_new && instance.is_ready;
       record.is_new = is_new;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agent/api/task_owner.h"
 #include "controller/systems/marathon/app_facts.h"
 #include "controller/systems/marathon/requests.h"
 
@@ -66,8 +67,9 @@ std::optional<PodPlacement> place_instances(const std::vector<MarathonApp>& all,
                                .is_app = watched.app_of_path(app.path).has_value(),
                                .may_serve_others = true,
                                .killed_after = earliest_health_kill(app),
+                               .socket_owner = owner_of_task(app.path),
                                .workload = app.path};
-    placement.workloads[app.path] = {app.instances, workload_spec_of(app).needs_majority, instance.is_app};
+    placement.workloads[app.path] = {app.instances, app.may_be_quorum(), instance.is_app};
     if (app.unreachable) instance.toleration = app.unreachable->inactive_after;
     for (const MarathonTask& task : app.tasks) {
       if (task.state == "unreachable") continue;

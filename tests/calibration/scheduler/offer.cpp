@@ -72,6 +72,7 @@ json take(Offer& offer, const App& app, Instance& instance, std::size_t entropy)
     variables.push_back({{"name", name}, {"value", value}});
   };
   set("MESOS_TASK_ID", instance.task_id());
+  set("MARATHON_APP_ID", app.id);
   set("HOST", offer.place.at("hostname"));
   instance.ports = app.ports;
   for (const int fixed : app.ports) offer.left.ports.erase(fixed);

@@ -117,7 +117,7 @@ TEST(Death, OfAZoneIsNotReportedByItsMesosAgents) {
   lose_power(work, [](const Workspace& bed) {
     std::string reported;
     for (const std::string node : {"b1", "b2"}) {
-      std::ifstream log(bed.node_dir(node) + "/calibration-agent.log");
+      std::ifstream log(bed.node_dir(node) + "/calibration-mesos-agent.log");
       EXPECT_TRUE(log) << node;
       constexpr const char* kKilled = "has ended: 9";  // by SIGKILL
       for (std::string line; std::getline(log, line);) {

@@ -5,6 +5,12 @@
 namespace zq {
 namespace {
 
+TEST(OwnerOfEnvironment, IsTheAppOfATask) {
+  using namespace std::string_view_literals;
+  EXPECT_EQ(owner_of_environment("HOST=a1\0MARATHON_APP_ID=/shop/web\0PORT0=80\0"sv), "task /shop/web");
+  EXPECT_EQ(owner_of_environment("OLD_MARATHON_APP_ID=/shop/web\0"sv), "");
+}
+
 TEST(OwnerOfCgroup, IsThePodContainerOrUnit) {
   const std::string id(64, 'c');
   EXPECT_EQ(owner_of_cgroup("/kubepods/burstable/pod1f0c2a9e-77aa/" + id), "pod 1f0c2a9e");
