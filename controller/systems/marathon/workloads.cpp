@@ -97,11 +97,11 @@ SeriesValues WorkloadSeries::take(const Labels& labels, const MarathonApp* app, 
   for (const MarathonTask& task : app->tasks) {
     if (task.state != "running") continue;
     const bool is_ready = app->ready(task);
-    // A new leader has no results of health checks at first.
-    const bool is_unknown =
-        !is_ready && !task.healthy.has_value() && previous.contains(task.id) && previous.at(task.id).was_ready;
+    // A new leader has no results of health checks at first. Those of its predecessor may show only a partition.
+    const bool was_ready = previous.contains(task.id) && previous.at(task.id).was_ever_ready;
+    const bool is_unknown = !is_ready && !task.healthy.has_value() && was_ready;
     const SystemNode* const node = host_of(task);
-    running_[task.id] = {node, is_ready || is_unknown};
+    running_[task.id] = {node, is_ready || was_ready};
     add_count(values, series_on_host(signals::kAppReady, labels, node),
               is_unknown ? std::nullopt : std::optional<double>(is_ready));
   }

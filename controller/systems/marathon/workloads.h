@@ -33,7 +33,7 @@ class WorkloadSeries {
  private:
   struct Running {
     const SystemNode* node = nullptr;
-    bool was_ready = false;
+    bool was_ever_ready = false;
   };
   void count_ends(const Labels& labels, const MarathonApp& app);
 

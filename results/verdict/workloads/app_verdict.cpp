@@ -192,7 +192,10 @@ std::string explain_app_stage(const PlannedApp& app, const AppStage& result) {
     text += result.lost == 1 ? fmt::format("; its only ready {} was on a lost node", app.unit())
                              : fmt::format("; all {} ready {}s were on lost nodes", result.lost, app.unit());
   }
-  if (result.waiting > 0) text += fmt::format("; {} cannot be placed", plural(result.waiting, app.unit()));
+  // A group's scheduler queues every launch, however soon it succeeds.
+  if (result.waiting > 0)
+    text += fmt::format("; {} {}", plural(result.waiting, app.unit()),
+                        app.is_in_group() ? "waited for a launch" : "cannot be placed");
   if (result.is_blocked) text += "; the creation of new pods is rejected";
   if (result.restarts > 0) text += fmt::format("; {}s restarted {}", app.unit(), plural(result.restarts, "time"));
   if (result.outcome != AppOutcome::kNotObserved && result.unobserved >= std::chrono::seconds(1))

@@ -63,6 +63,14 @@ TEST_F(MarathonWorkload, KeepsItsInstancesThroughAnElection) {
   EXPECT_EQ(on_first_agent(signals::kAppRestarts), 1);
 }
 
+TEST_F(MarathonWorkload, IsNotDownBecauseAPartitionedLeaderLostSightOfIt) {
+  task_["healthCheckResults"][0] = {{"alive", false}, {"lastFailure", "2026-12-28T06:46:56.599Z"}};
+  report();
+  task_.erase("healthCheckResults");
+  report(kM2);
+  EXPECT_EQ(on_first_agent(signals::kAppReady), std::nullopt);
+}
+
 TEST_F(MarathonWorkload, DoesNotRestartWhenASurplusInstanceEnds) {
   app_["instances"] = 1;
   task_["state"] = "TASK_KILLING";
