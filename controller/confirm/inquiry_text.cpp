@@ -59,8 +59,8 @@ std::string suspect_paragraph(const Inquiry& inquiry, std::size_t suspect, std::
   const std::string obstacle = inquiry.why_not_testable(suspect);
   const std::string tested = obstacle.empty() ? describe_sparing(inquiry, state_of_suspect(inquiry, suspect))
                                               : "Not testable: " + obstacle + ".";
-  const std::string help =
-      fmt::format("See: zonequake help {}", to_string(inquiry.failure().diagnosis.suspects[suspect].kind));
+  const Suspect& found = inquiry.failure().diagnosis.suspects[suspect];
+  const std::string help = found.is_weak ? "" : fmt::format("See: zonequake help {}", to_string(found.kind));
   std::string text = hanging(fmt::format("  {}. ", suspect + 1), words.finding, width);
   for (const std::string& line : {words.log, tested, words.remedy, help}) {
     if (!line.empty()) text += hanging("     ", line, width);

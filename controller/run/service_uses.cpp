@@ -9,7 +9,6 @@
 namespace zq {
 namespace {
 
-constexpr std::uint16_t kLoginPort = 22;
 // Traffic belongs to the requests if it has this many packets for each. A short connection takes about ten.
 constexpr double kPacketsOfRequest = 2;
 // Likewise for the connections and data segments that a server receives.
@@ -110,20 +109,17 @@ class UseFinder {
   // Returns the servers that the balancer calls. One that keeps its clients' addresses shows only in the amount of
   // traffic. If a whole run has seen neither, any server may be behind it.
   [[nodiscard]] std::set<Party> behind_balancer(const std::string& service) const {
-    std::set<Party> called, busy, all;
-    std::map<std::uint16_t, double> arrivals;  // by port
-    const auto may_serve = [](SocketKind kind, std::uint16_t port, const std::string& owner) {
-      return kind == SocketKind::kTcp && port != kLoginPort && owner != kOwnPrograms;
-    };
-    for (const PartyLink& link : links_) {
-      if (!link.inbound || !may_serve(link.to.kind, link.to.port, link.party.owner)) continue;
-      if (is_of_entry(service, link.to.address)) called.insert(link.party);
-      for (const ConnectionGroup* const group : link.groups)
-        arrivals[link.to.port] += group->opened + static_cast<double>(group->received);
-    }
+    std::set<Party> called =
+        servers_called_from(links_, [&](const PartyLink& link) { return is_of_entry(service, link.to.address); });
     if (!called.empty() || traffic_.counters.empty()) return called;
+    std::map<std::uint16_t, double> arrivals;  // by port
+    for (const ConnectionGroup& group : traffic_.connections.groups) {
+      if (group.inbound && may_bring_requests(group.kind, group.port, group.owner))
+        arrivals[group.port] += group.opened + static_cast<double>(group.received);
+    }
+    std::set<Party> busy, all;
     for (const ListenerRecord& listener : traffic_.connections.listeners) {
-      if (!may_serve(listener.kind, listener.port, listener.owner)) continue;
+      if (!may_bring_requests(listener.kind, listener.port, listener.owner)) continue;
       const Party server{listener.node, listener.owner};
       all.insert(server);
       if (arrivals[listener.port] > kArrivalsOfRequest * fewest_requests()) busy.insert(server);

@@ -206,7 +206,7 @@ class MapBuilder {
     for (const Diagnosis& diagnosis : sources_.diagnoses) {
       for (std::size_t i = 0; i < diagnosis.suspects.size(); ++i) {
         const Suspect& suspect = diagnosis.suspects[i];
-        if (!suspect.has_peer()) continue;
+        if (!suspect.has_peer() || suspect.is_weak) continue;
         const bool has_same_end = suspect.inbound == link.inbound && suspect.to == link.to;
         if (has_same_end && contains(suspect.parties, link.party)) keep_least(rank, i + 1);
       }

@@ -99,6 +99,7 @@ std::vector<Suspect> likeliest_suspects(const FailureScene& scene, std::span<con
   std::set<std::pair<std::string, ServerPort>> destinations;
   for (const auto& [suspect, weight, bonus] : ranked) {
     if (chosen.size() == kMaxSuspects || weight <= kLeastExplainedShare * scene.failure_rate) break;
+    if (suspect.is_weak || !suspect.is_reached) continue;
     if (suspect.kind == CauseKind::kOverload && is_queue_explained(scene, suspect.peer, ranked)) continue;
     if (destinations.emplace(suspect.peer.node, suspect.to).second) chosen.push_back(suspect);
   }
@@ -166,8 +167,10 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
     weight = factor * saturated_weight(weight, scene.failure_rate);
     bonus *= factor;
   }
-  diagnosis.suspects =
-      with_instance_suspects(scene, recorded, likeliest_suspects(scene, merge_instances(std::move(all))));
+  const std::vector<WeighedSuspect> ranked = merge_instances(std::move(all));
+  diagnosis.suspects = with_instance_suspects(scene, recorded, likeliest_suspects(scene, ranked));
+  if (diagnosis.suspects.empty() && !ranked.empty() && ranked.front().weight > 0)
+    diagnosis.suspects.emplace_back(ranked.front().suspect).is_weak = true;
   std::set<std::string> quoted;
   for (Suspect& suspect : diagnosis.suspects) {
     suspect.log = clues.quote_for(suspect);

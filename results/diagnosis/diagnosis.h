@@ -25,6 +25,7 @@ enum class CauseKind {
   kDemotedLeader,
   kOverload,
   kStaleEndpoint,
+  kNoReconnect,
   // These are about the instances of a workload, and have no peer.
   kLostPods,
   kFailingPods,
@@ -44,6 +45,7 @@ enum class Symptom {
 struct QuotedLog {
   std::string node, source, example;
   std::uint64_t count = 0;
+  bool is_from_loss = false;  // the lines are instead those that the node wrote while it was lost
 };
 
 // A server that took over from a suspect's peer.
@@ -62,6 +64,7 @@ struct Suspect {
   ServerPort to = {};
   bool crosses_fault = false;  // a fault was between the parties and the peer while the service failed
   bool is_reached = false;     // observed connections lead from the service's clients to the first party
+  bool is_weak = false;  // it is not reached, or has too little traffic to explain the failure; it is then the only one
 
   // The evidence, for all parties together.
   Symptom symptom = Symptom::kWaits;
@@ -86,12 +89,14 @@ struct Suspect {
 struct Diagnosis {
   std::string service;                 // or the workload, without `has_requests`
   ServiceStage stage;                  // the first in which it missed its objective
-  std::vector<Suspect> suspects = {};  // the likeliest first; empty = no cause was found
+  std::vector<Suspect> suspects = {};  // the likeliest first
   std::vector<QuotedLog> logs = {};    // the most frequent new patterns that no suspect quotes
   bool has_samples = false;            // connections were sampled while the service failed
   bool has_requests = true;
   std::vector<std::string> apps = {};          // the workloads that it explains
   std::vector<std::string> expectations = {};  // the refuted ones that it explains, if `service` is a canary
+
+  [[nodiscard]] bool has_cause() const { return !suspects.empty() && !suspects.front().is_weak; }
 };
 
 // Returns a diagnosis for each service whose recorded verdict is a failure, and for each failed workload that has no

@@ -28,7 +28,7 @@ struct CauseWords {
   std::string_view code, remedy;
 };
 // In the order of CauseKind.
-constexpr std::array<CauseWords, 10> kCauseWords{{
+constexpr std::array<CauseWords, 11> kCauseWords{{
     {"dead-connection", "a socket timeout or keepalive"},
     {"lost-address", "health checks, or more addresses"},
     {"single-zone", "an instance in another zone"},
@@ -36,6 +36,7 @@ constexpr std::array<CauseWords, 10> kCauseWords{{
     {"demoted-leader", "a check of the server's role"},
     {"overload", "fewer retries, or more capacity"},
     {"stale-endpoint", "no publishNotReadyAddresses"},
+    {"no-reconnect", "retries without a limit, or an exit and a restart"},
     {"lost-pods", "replicas in several zones"},
     {"failing-pods", "probes that test no dependency"},
     {"no-replacement", "looser constraints, or more room"},
@@ -71,14 +72,14 @@ std::string suspect_subject(const Suspect& suspect) {
 std::string suspect_destination(const Suspect& suspect) {
   if (suspect.to.kind == SocketKind::kUnix) return suspect.to.address;
   std::string host = suspect.peer.node.empty() ? suspect.to.address : suspect.peer.node;
-  if (suspect.server) host = suspect.server->name;
+  if (suspect.server && !suspect.peer.is_task()) host = suspect.server->name;
   if (suspect.inbound) return fmt::format("port {} from {}", suspect.to.port, host);
   return join_host_port(host, suspect.to.port);
 }
 
 std::string suspect_behaviour(const Suspect& suspect) {
   std::string server = suspect_destination(suspect);
-  if (suspect.server) {
+  if (suspect.server && !suspect.peer.is_task()) {
     server += fmt::format(" on {} ({})", suspect.server->node,
                           suspect.via.empty() ? workload_words(*suspect.server) : "Service " + suspect.via);
   } else if (!suspect.peer.owner.empty()) {
@@ -87,6 +88,8 @@ std::string suspect_behaviour(const Suspect& suspect) {
   const std::string connections = plural(suspect.connections, "connection");
   if (suspect.kind == CauseKind::kOverload)
     return fmt::format("waited for {}, where {} queued up", server, connections);
+  if (suspect.kind == CauseKind::kNoReconnect)
+    return fmt::format("was busy with {} before the fault, but never connected again", server);
   if (suspect.kind == CauseKind::kLostNameServer) server.insert(0, "the name server ");
   switch (suspect.symptom) {
     case Symptom::kWaits:
@@ -108,12 +111,13 @@ std::string suspect_behaviour(const Suspect& suspect) {
 
 // Returns the end of the sentence: what the parties could have used instead.
 std::string suspect_contrast(const Suspect& suspect) {
-  if (suspect.kind == CauseKind::kOverload) return "";
+  if (suspect.kind == CauseKind::kOverload || suspect.kind == CauseKind::kNoReconnect) return "";
+  const char* const unit = suspect.peer.is_task() ? "instance" : "pod";
   if (suspect.server && suspect.alternatives.empty() && !suspect.inbound) {
     const std::string workload = workload_words(*suspect.server);
-    if (suspect.lost_replicas == 1) return ", the only ready pod of " + workload;
+    if (suspect.lost_replicas == 1) return fmt::format(", the only ready {} of {}", unit, workload);
     if (suspect.lost_replicas > 1)
-      return fmt::format("; all {} ready pods of {} were lost", suspect.lost_replicas, workload);
+      return fmt::format("; all {} ready {}s of {} were lost", suspect.lost_replicas, unit, workload);
   }
   if (suspect.kind == CauseKind::kSingleZone) return "; no such server was seen on the remaining nodes";
   if (const std::optional<NewLeader>& leader = suspect.new_leader)
@@ -121,14 +125,14 @@ std::string suspect_contrast(const Suspect& suspect) {
   if (suspect.alternatives.empty()) return "";
   const std::string others = some_node_names(suspect.alternatives);
   if (suspect.kind == CauseKind::kDemotedLeader) return ", which may not be the leader; it also runs on " + others;
-  if (suspect.server) return ", although there were other pods on " + others;
+  if (suspect.server) return fmt::format(", although there were other {}s on {}", unit, others);
   return ", although that port was also open on " + others;
 }
 
 std::string quoted_log_text(const QuotedLog& log) {
-  return fmt::format("{} on {}, {}: \"{}\"", split(log.source, '/').back(), log.node,
+  return fmt::format("{} on {}, {}{}: \"{}\"", split(log.source, '/').back(), log.node,
                      log.count == 1 ? "once" : grouped(log.count) + " times",
-                     short_log_quote(log.example, kLongestLogQuote));
+                     log.is_from_loss ? " while it was lost" : "", short_log_quote(log.example, kLongestLogQuote));
 }
 
 // The instances of other schedulers have long IDs for names, so texts give their nodes instead.
@@ -159,6 +163,10 @@ std::string trouble_of_pods(const Suspect& suspect, const InstanceEvent& event) 
     case InstanceTrouble::kLiveness:
       return fmt::format("{} failed the liveness probe, with {}", pods, plural(suspect.restarts, "restart"));
     case InstanceTrouble::kRestart:
+      if (event.reason.empty()) {
+        return fmt::format("The surviving instances of {} on {} had {}", workload, nodes_of_suspect(suspect),
+                           plural(suspect.restarts, "restart"));
+      }
       return fmt::format("{} had {} ({})", pods, plural(suspect.restarts, "restart"), event.reason);
     case InstanceTrouble::kWarning:
       return fmt::format("{} had the warning {}", pods, event.reason);
@@ -184,8 +192,28 @@ std::string finding_of_state(const Suspect& suspect, const InstanceEvent& state)
 }
 
 std::string_view remedy_of_suspect(const Suspect& suspect) {
-  if (suspect.event && !suspect.event->remedy.empty()) return suspect.event->remedy;
+  if (const std::optional<InstanceEvent>& event = suspect.event) {
+    if (!event->remedy.empty()) return event->remedy;
+    if (event->trouble == InstanceTrouble::kNotCreated) return "webhooks in several zones, or a higher quota";
+    if (event->reason == "OOMKilled") return "a higher memory limit";
+    if (event->trouble == InstanceTrouble::kRestart)
+      return "retries instead of an exit, and probes that test no dependency";
+    if (event->trouble == InstanceTrouble::kWarning) return "";
+  }
+  // No timeout helps a server that sends to its client and needs the acknowledgement.
+  if (suspect.inbound && suspect.symptom == Symptom::kWaits)
+    return "replication that waits for any of several replicas";
+  if (suspect.inbound) return "a timeout for idle clients that hold a lock";
   return kCauseWords[static_cast<std::size_t>(suspect.kind)].remedy;
+}
+
+std::string finding_about_link(const Suspect& suspect) {
+  const std::string finding =
+      fmt::format("{} {}{}.", suspect_subject(suspect), suspect_behaviour(suspect), suspect_contrast(suspect));
+  if (!suspect.is_weak) return finding;
+  return fmt::format("A weak suspect: {} {}", finding,
+                     suspect.is_reached ? "That is too little traffic to explain the failures."
+                                        : "No observed connection leads there from the service.");
 }
 
 std::string finding_about_pods(const Suspect& suspect) {
@@ -198,15 +226,11 @@ std::string finding_about_pods(const Suspect& suspect) {
 }
 
 SuspectText text_of_suspect(const Suspect& suspect) {
-  return {
-      .destination = suspect.has_peer() ? suspect_destination(suspect) : "",
-      .finding = !suspect.has_peer()
-                     ? finding_about_pods(suspect)
-                     : fmt::format("{} {}{}.{}", suspect_subject(suspect), suspect_behaviour(suspect),
-                                   suspect_contrast(suspect),
-                                   suspect.is_reached ? "" : " No observed connection leads there from the service."),
-      .log = suspect.log ? quoted_log_text(*suspect.log) : "",
-      .remedy = fmt::format("Usual remedy: {}.", remedy_of_suspect(suspect))};
+  const std::string_view remedy = suspect.is_weak ? "" : remedy_of_suspect(suspect);
+  return {.destination = suspect.has_peer() ? suspect_destination(suspect) : "",
+          .finding = suspect.has_peer() ? finding_about_link(suspect) : finding_about_pods(suspect),
+          .log = suspect.log ? quoted_log_text(*suspect.log) : "",
+          .remedy = remedy.empty() ? "" : fmt::format("Usual remedy: {}.", remedy)};
 }
 
 // Returns which nodes' samples were incomplete, with one of the reasons, or nothing.
@@ -236,16 +260,17 @@ std::string name_of_failed(const Diagnosis& diagnosis) {
 
 // Returns the workload to which a failure goes back, or nothing.
 std::string root_of_failure(const ExplainedFailure& failure) {
-  if (failure.suspects.empty()) return "";
+  if (!failure.diagnosis.has_cause()) return "";
   const Suspect& first = failure.diagnosis.suspects.front();
   if (!first.has_peer()) return workload_words(first.instances.front());
   return first.server ? workload_words(*first.server) : "";
 }
 
 FailureBrief brief_of_group(std::vector<const ExplainedFailure*> group) {
-  if (const ExplainedFailure& only = *group.front(); only.suspects.empty()) {
+  if (const ExplainedFailure& only = *group.front(); !only.diagnosis.has_cause()) {
     FailureBrief unexplained{only.title, only.notes};
     unexplained.lines.resize(std::min<std::size_t>(only.notes.size(), 2));
+    if (!only.suspects.empty()) unexplained.lines.push_back(only.suspects.front().finding);
     return unexplained;
   }
   std::ranges::stable_partition(group,
@@ -264,7 +289,8 @@ FailureBrief brief_of_group(std::vector<const ExplainedFailure*> group) {
       std::ranges::find_if(group, [](const auto* failure) { return !failure->suspects.front().log.empty(); });
   if (quoting != group.end()) lines.push_back((*quoting)->suspects.front().log);
   const ExplainedFailure& root = *group.front();
-  lines.push_back(fmt::format("{} zonequake help {}", root.suspects.front().remedy,
+  const std::string& remedy = root.suspects.front().remedy;
+  lines.push_back(fmt::format("{} zonequake help {}", remedy.empty() ? "See:" : remedy,
                               to_string(root.diagnosis.suspects.front().kind)));
   return {names.size() == 1 ? root.title : fmt::format("Why {} failed {}", some_node_names(names), root.when), lines};
 }
@@ -289,6 +315,7 @@ nlohmann::json suspect_json(const Suspect& suspect, const SuspectText& text) {
           {"port", suspect.to.port},
           {"crosses_fault", suspect.crosses_fault},
           {"reached", suspect.is_reached},
+          {"weak", suspect.is_weak},
           {"connections", suspect.connections},
           {"attempts_per_second", suspect.attempts_per_second},
           {"alternatives", suspect.alternatives},
@@ -331,7 +358,7 @@ std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded) {
                                                   diagnosis.expectations.empty() ? "failed" : "lacked instances", when),
                              .when = when};
     for (const Suspect& suspect : diagnosis.suspects) failure.suspects.push_back(text_of_suspect(suspect));
-    if (diagnosis.suspects.empty()) {
+    if (!diagnosis.has_cause()) {
       failure.notes.emplace_back(diagnosis.has_samples ? "No cause was found in the sampled connections."
                                                        : "No cause was found: no connections were sampled then.");
     }

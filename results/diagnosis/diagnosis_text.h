@@ -17,7 +17,7 @@ struct SuspectText {
   std::string destination;  // "a1:5432" or "db-0:5432"; empty without a peer
   std::string finding;      // "orders on b1 kept waiting on 4 connections to a1:5432 (postgres) ..."
   std::string log;          // "orders.log on b1, 212 times: ..."; may be empty
-  std::string remedy;       // "Usual remedy: a socket timeout or keepalive."
+  std::string remedy;       // "Usual remedy: a socket timeout or keepalive."; empty if the evidence fits none
 };
 
 struct ExplainedFailure {

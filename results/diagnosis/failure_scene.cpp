@@ -14,6 +14,8 @@ constexpr double kBulkOfFailures = 0.95;
 constexpr Nanos kShortestFailure = std::chrono::seconds(3);
 // Stands in for the failed requests a second of a workload that gets none.
 constexpr double kProbesOfWorkload = 1;
+// The consumers of a broker get at least this share of the rate of failures each.
+constexpr double kShareOfConsumer = 0.1;
 
 // The samples that describe one time.
 class SampledTime {
@@ -103,7 +105,7 @@ void find_failing_time(FailureScene& scene, std::span<const RequestInterval> req
   scene.failure_rate = failures_since(scene.from).rbegin()->first / to_seconds(length);
 }
 
-void mark_crossing_links(FailureScene& scene, std::span<const RecordedFault> faults, MonoTime start) {
+void mark_crossing_links(FailureScene& scene, std::span<const RecordedFault> faults) {
   for (LinkFacts& facts : scene.links) {
     const std::string& peer = facts.link.peer.node;
     const bool is_lost = !peer.empty() && scene.stage.lost.contains(peer);
@@ -111,8 +113,9 @@ void mark_crossing_links(FailureScene& scene, std::span<const RecordedFault> fau
     facts.crossed_fault = facts.crosses_fault || facts.between.dropped > 0;
   }
   for (const RecordedFault& fault : faults) {
-    if (start + Nanos{fault.from_ns} >= scene.until) continue;
-    const bool is_in_force = scene.stage.has_fault && Nanos{fault.until_ns} > scene.stage.from - start;
+    if (scene.start + Nanos{fault.from_ns} >= scene.until) continue;
+    const bool is_in_force = scene.stage.has_fault && Nanos{fault.until_ns} > scene.stage.from - scene.start;
+    if (!is_in_force) scene.returned.insert(fault.lost.begin(), fault.lost.end());
     if (is_in_force && !fault.requests.empty()) scene.is_impaired = true;
     const FaultDivide divide(fault);
     for (LinkFacts& facts : scene.links) {
@@ -137,39 +140,89 @@ void measure_server_queues(FailureScene& scene, std::span<const ListenerRecord> 
   }
 }
 
+// Returns where the requests of a service without known instances reach the nodes: at its address, or else behind its
+// balancer, or else wherever a client program or any other caller from outside arrives.
+std::set<Party> first_servers(const FailureScene& scene, const RecordedConnections& connections,
+                              std::span<const PartyLink> links) {
+  std::set<Party> servers = entry_parties(connections, scene.service);
+  if (!servers.empty() || !scene.apps.empty()) return servers;
+  std::set<std::string> balancer;
+  for (const PartyLink& entry : entry_links(connections, scene.service)) balancer.insert(entry.to.address);
+  servers = servers_called_from(links, [&](const PartyLink& link) { return balancer.contains(link.to.address); });
+  if (!servers.empty()) return servers;
+  servers = servers_called_from(links, [](const PartyLink& link) { return link.peer.node.empty(); });
+  for (const PartyLink& link : links) {
+    if (balancer.empty() && link.party.owner == kOwnPrograms) servers.insert(link.party);
+  }
+  return servers;
+}
+
+// A consumer calls its broker, just as the producer does. So any busy client of a server on the path may be behind it.
+std::set<Party> possible_consumers(const FailureScene& scene) {
+  const auto is_call = [](const PartyLink& link) {
+    return !link.inbound && link.to.kind == SocketKind::kTcp && link.party.is_of_user();
+  };
+  std::set<ServerPort> brokers;
+  for (const LinkFacts& facts : scene.links) {
+    if (is_call(facts.link) && scene.reached.contains(facts.link.party)) brokers.insert(facts.link.to);
+  }
+  std::set<Party> consumers;
+  for (const LinkFacts& facts : scene.links) {
+    const bool is_busy = facts.before.received >= std::max(kBusyReplies, kShareOfConsumer * scene.failure_rate);
+    if (is_call(facts.link) && brokers.contains(facts.link.to) && is_busy) consumers.insert(facts.link.party);
+  }
+  return consumers;
+}
+
 void find_reached_parties(FailureScene& scene, const RecordedConnections& connections,
                           std::span<const PartyLink> links) {
-  std::set<Party> entries = entry_parties(connections, scene.service);
-  for (const InstanceRecord* const backend : scene.backends) entries.insert(Party{backend->node, backend->owner});
-  // A command has no address, so its own sockets are the start.
-  if (scene.apps.empty() && std::ranges::none_of(scene.links, &LinkFacts::is_entry)) {
-    for (const PartyLink& link : links) {
-      if (link.party.owner == kOwnPrograms) entries.insert(link.party);
-    }
+  std::set<Party> entries = first_servers(scene, connections, links);
+  for (const InstanceRecord* const backend : scene.backends) {
+    // If no socket has the name of a task, the samples do not show where it connects.
+    const Party party{backend->node, backend->owner};
+    if (party.is_pod() || party.is_task()) entries.insert(party);
   }
   std::erase_if(entries, [&](const Party& entry) { return scene.stage.lost.contains(entry.node); });
   scene.reached = reached_parties(links, entries, scene.stage.lost);
+  for (const auto& [party, reach] : reached_parties(links, possible_consumers(scene), scene.stage.lost))
+    scene.reached.try_emplace(party, PartyReach{reach.guesses + 1, reach.hops + 1});
 }
 
-void find_successors(FailureScene& scene, std::span<const Series> all, MonoTime start) {
+// A run without the system's ports takes any server for a member.
+bool is_member_of_system(const FailureScene& scene, const PartyLink& link, const RecordedPlan& plan,
+                         const std::string& name) {
+  const auto system = std::ranges::find(plan.systems, name, &RecordedSystem::name);
+  if (system == plan.systems.end() || system->ports.empty()) return true;
+  return std::ranges::any_of(system->ports, [&](std::uint16_t port) {
+    const auto on_port = scene.servers.find({SocketKind::kTcp, port});
+    return port == link.to.port ||
+           (link.peer.is_of_user() && on_port != scene.servers.end() && on_port->second.contains(link.peer));
+  });
+}
+
+void find_successors(FailureScene& scene, const RecordedRun& recorded) {
   using Role = std::pair<std::string, std::string>;  // the signal and the system
-  std::multimap<Role, std::string> former;
+  std::multimap<std::string, Role> former;           // by node
   std::map<Role, NewLeader> elected;
-  for (const Series& series : all) {
+  for (const Series& series : recorded.series) {
     if (!signals::is_leadership(series.signal)) continue;
     Labels labels = series.labels;
     const Role role{series.signal, labels["system"]};
     const bool leads = series.at(scene.until) == 1.0 && !scene.stage.lost.contains(labels["node"]);
-    if (series.at(start) == 1.0) {
-      if (!leads) former.emplace(role, labels["node"]);
+    if (series.at(scene.start) == 1.0) {
+      if (!leads) former.emplace(labels["node"], role);
       continue;
     }
     const auto first = std::ranges::find_if(
-        series.segments, [&](const Segment& segment) { return segment.from > start && segment.value == 1.0; });
-    if (leads && first != series.segments.end()) elected[role] = {labels["node"], first->from - start};
+        series.segments, [&](const Segment& segment) { return segment.from > scene.start && segment.value == 1.0; });
+    if (leads && first != series.segments.end()) elected[role] = {labels["node"], first->from - scene.start};
   }
-  for (const auto& [role, node] : former) {
-    if (elected.contains(role)) scene.successors.emplace(node, elected.at(role));
+  for (LinkFacts& facts : scene.links) {
+    for (const auto& [node, role] : former) {
+      if (node == facts.link.peer.node && elected.contains(role) &&
+          is_member_of_system(scene, facts.link, recorded.plan, role.second))
+        facts.successors.push_back(elected.at(role));
+    }
   }
 }
 
@@ -231,7 +284,7 @@ void resolve_empty_services(FailureScene& scene) {
 // The scene must have its times, its backends and the links of its entries.
 void add_sampled_links(FailureScene& scene, const RecordedRun& recorded) {
   const RecordedConnections& connections = recorded.connections;
-  const MonoTime start = mono_from_ns(recorded.run.fault_mono_ns.value_or(0));
+  const MonoTime start = scene.start = mono_from_ns(recorded.run.fault_mono_ns.value_or(0));
   const SampledTime before(connections.samples, MonoTime::min(), MonoTime::min(), start);
   const SampledTime between(connections.samples, start, start, scene.stage.from);
   const SampledTime now(connections.samples, scene.stage.from, scene.from, scene.until);
@@ -250,10 +303,10 @@ void add_sampled_links(FailureScene& scene, const RecordedRun& recorded) {
   }
   name_instances_of_links(scene);
   resolve_empty_services(scene);
-  mark_crossing_links(scene, recorded.plan.faults, start);
+  mark_crossing_links(scene, recorded.plan.faults);
   measure_server_queues(scene, connections.listeners, before, now);
   find_reached_parties(scene, connections, all);
-  find_successors(scene, recorded.series, start);
+  find_successors(scene, recorded);
 }
 
 // Pods of all kinds use the same few ports.
@@ -272,6 +325,8 @@ double LinkLoad::answered() const {
   const bool connects = attempts == 0 && connecting < 1;
   return std::max(std::min(sent, received), connects ? opened : 0);
 }
+
+double LinkLoad::delivered() const { return std::max(received, answered()); }
 
 FailureScene FailureScene::of(const RecordedRun& recorded, const PlannedService& planned, const StageResult& missed) {
   FailureScene scene{.index = InstanceIndex(recorded.instances), .service = planned.name, .stage = missed.stage};
@@ -298,7 +353,8 @@ FailureScene FailureScene::of(const RecordedRun& recorded, const PlannedApp& pla
       .until = time.until,
       .failure_rate = kProbesOfWorkload,
       .apps = {planned.name},
-      .lacks_instances = missed.outcome == AppOutcome::kNotReplaced || missed.outcome == AppOutcome::kNotRestored};
+      .lacks_instances = missed.outcome == AppOutcome::kNotReplaced || missed.outcome == AppOutcome::kNotRestored,
+      .restarts = missed.restarts};
   scene.backends = scene.index.of_apps(scene.apps);
   narrow_backends(scene, {missed.empty_balancer, planned.name_space, ""});
   add_sampled_links(scene, recorded);
@@ -359,6 +415,28 @@ std::vector<std::string> FailureScene::alternatives(const LinkFacts& facts) cons
     return node.empty() || node == link.peer.node || stage.lost.contains(node);
   });
   return {nodes.begin(), nodes.end()};
+}
+
+bool FailureScene::has_lost_its_server(const LinkFacts& facts) const {
+  const PartyLink& link = facts.link;
+  if (link.inbound || link.to.kind != SocketKind::kTcp || !link.party.is_of_user() || !facts.is_counted) return false;
+  const auto is_used = [](const LinkFacts* other) { return other->now.delivered() > 0; };
+  return !is_used(&facts) && std::ranges::none_of(siblings(facts), is_used);
+}
+
+bool FailureScene::has_never_returned(const LinkFacts& facts) const {
+  const PartyLink& link = facts.link;
+  if (!facts.crossed_fault || facts.before.delivered() < kBusyReplies || !has_lost_its_server(facts)) return false;
+  // The members of a system call each other according to their roles, which the fault has changed.
+  const auto on_port = servers.find({link.to.kind, link.to.port});
+  if (on_port != servers.end() && on_port->second.contains(link.party)) return false;
+  bool exists = false, was_called = false, is_called = false;
+  for (const LinkFacts& own : std::ranges::equal_range(links, link.party, {}, party_of_facts)) {
+    exists |= own.now.established > 0 || own.now.opened > 0;
+    was_called |= own.link.inbound && own.before.delivered() > 0;
+    is_called |= own.link.inbound && own.now.delivered() > 0;
+  }
+  return exists && (is_called || !was_called);  // without requests, a server needs nothing
 }
 
 ServerQueue FailureScene::queue_of(const PartyLink& link) const {

@@ -16,7 +16,12 @@ struct LinkLoad {
   // These estimate the requests a second that the client made, and those that got a reply.
   [[nodiscard]] double offered() const;
   [[nodiscard]] double answered() const;
+  // Like answered(), but also counts what a subscriber gets without a request.
+  [[nodiscard]] double delivered() const;
 };
+
+// A link is busy with this many replies a second, as that of a worker that polls its queue.
+inline constexpr double kBusyReplies = 0.5;
 
 struct LinkFacts {
   PartyLink link;
@@ -30,6 +35,7 @@ struct LinkFacts {
   const InstanceRecord* server = nullptr;        // that of the peer
   const VirtualAddress* via = nullptr;           // the Service that the party dialed
   bool is_of_clients = false;                    // of the service, whose entry is `via`
+  std::vector<NewLeader> successors = {};        // of the peer, if it led a system before the faults
 };
 
 // The mean number of connections that waited for a server to accept or read them.
@@ -51,18 +57,20 @@ struct FailureScene {
   InstanceIndex index;
   std::string service;
   ServiceStage stage;
-  MonoTime from = {}, until = {};  // when the service failed although it should have recovered
-  double failure_rate = 0;         // failed requests a second in that time
-  bool is_impaired = false;        // a fault delays or loses packets, so a link that answers may be affected
+  MonoTime from = {}, until = {};       // when the service failed although it should have recovered
+  MonoTime start = {};                  // of the faults
+  std::set<std::string> returned = {};  // the nodes that were lost before, and are back
+  double failure_rate = 0;              // failed requests a second in that time
+  bool is_impaired = false;             // a fault delays or loses packets, so a link that answers may be affected
   bool has_samples = false;
   std::vector<LinkFacts> links = {};         // ordered by party, without those of lost nodes
   std::map<Party, PartyReach> reached = {};  // empty if it is unknown where requests enter the surviving nodes
   std::map<std::pair<SocketKind, std::uint16_t>, std::map<Party, ServerQueue>> servers = {};  // by port
-  std::multimap<std::string, NewLeader> successors = {};  // by the node that led before the faults
-  std::vector<std::string> apps = {};                     // the workloads of the service, or the one that failed
-  InstanceList backends = {};                             // the instances that served it in the baseline
-  std::string backends_via = {};                          // the Service that selects exactly those
-  bool lacks_instances = false;                           // a workload served, but with too few
+  std::vector<std::string> apps = {};  // the workloads of the service, or the one that failed
+  InstanceList backends = {};          // the instances that served it in the baseline
+  std::string backends_via = {};       // the Service that selects exactly those
+  bool lacks_instances = false;        // a workload served, but with too few
+  unsigned restarts = 0;               // of that workload's surviving instances, in the whole stage
 
   // Returns whether the list has instances, and all are on lost nodes.
   [[nodiscard]] bool are_all_lost(const InstanceList& instances) const;
@@ -73,6 +81,10 @@ struct FailureScene {
   // Returns the surviving nodes on which the peer's workload runs, or else its program listens on the same port, or to
   // which a sibling leads.
   [[nodiscard]] std::vector<std::string> alternatives(const LinkFacts& facts) const;
+  // Returns whether a program of the user has had no reply from the link's server, nor from any like it.
+  [[nodiscard]] bool has_lost_its_server(const LinkFacts& facts) const;
+  // Returns whether that is so for a link that was busy before a fault crossed it, although its party is still at work.
+  [[nodiscard]] bool has_never_returned(const LinkFacts& facts) const;
   // Returns the queue of the link's server, which is empty if that was not seen.
   [[nodiscard]] ServerQueue queue_of(const PartyLink& link) const;
 };

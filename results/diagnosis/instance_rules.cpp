@@ -138,7 +138,17 @@ std::optional<Suspect> failing_instances(const FailureScene& scene, const Record
     };
     return std::ranges::any_of(records.events, shows_effect);
   };
-  return suspect_of_events(scene, records, CauseKind::kFailingPods, counts);
+  if (auto suspect = suspect_of_events(scene, records, CauseKind::kFailingPods, counts)) return suspect;
+  // A scheduler that replaces an instance instead of restarting it has no event for that.
+  Suspect suspect{.kind = CauseKind::kFailingPods,
+                  .is_reached = true,
+                  .event = InstanceEvent{.trouble = InstanceTrouble::kRestart, .count = scene.restarts},
+                  .restarts = scene.restarts};
+  for (const InstanceRecord* const instance : scene.backends) {
+    if (!scene.stage.lost.contains(instance->node)) add_suspected_instance(*instance, suspect);
+  }
+  if (scene.restarts == 0 || suspect.instances.empty()) return std::nullopt;
+  return suspect;
 }
 
 std::vector<Suspect> missing_replacements(const FailureScene& scene, const RecordedRun& recorded) {

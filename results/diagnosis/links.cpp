@@ -156,6 +156,21 @@ std::set<Party> entry_parties(const RecordedConnections& connections, const std:
   return parties;
 }
 
+bool may_bring_requests(SocketKind kind, std::uint16_t port, const std::string& owner) {
+  constexpr std::uint16_t kLoginPort = 22;
+  return kind == SocketKind::kTcp && port != kLoginPort && owner != kOwnPrograms;
+}
+
+std::set<Party> servers_called_from(std::span<const PartyLink> links,
+                                    const std::function<bool(const PartyLink&)>& is_caller) {
+  std::set<Party> servers;
+  for (const PartyLink& link : links) {
+    if (link.inbound && may_bring_requests(link.to.kind, link.to.port, link.party.owner) && is_caller(link))
+      servers.insert(link.party);
+  }
+  return servers;
+}
+
 std::map<Party, PartyReach> reached_parties(std::span<const PartyLink> links, const std::set<Party>& entries,
                                             const std::set<std::string>& lost) {
   std::map<Party, std::set<Party>> servers;
@@ -171,7 +186,8 @@ std::map<Party, PartyReach> reached_parties(std::span<const PartyLink> links, co
     if (!reached.try_emplace(party, reach).second) continue;
     for (const Party& server : servers[party]) nearest.emplace(PartyReach{reach.guesses, reach.hops + 1}, server);
     const Party unknown{party.node, ""};
-    if (servers.contains(unknown) && !party.is_pod())
+    // On a task's node, those are mostly what our queries and the scheduler's health checks have left.
+    if (servers.contains(unknown) && !party.is_pod() && !party.is_task())
       nearest.emplace(PartyReach{reach.guesses + 1, reach.hops}, unknown);
   }
   return reached;

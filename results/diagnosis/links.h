@@ -3,12 +3,14 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "agent/api/task_owner.h"
 #include "results/records/connections.h"
 #include "results/records/recorded_plan.h"
 
@@ -20,6 +22,8 @@ struct Party {
 
   // A pod has a network namespace of its own, so even its closed sockets have their owner.
   [[nodiscard]] bool is_pod() const { return owner.starts_with(std::string(kPodOwner) + " "); }
+  [[nodiscard]] bool is_task() const { return owner.starts_with(std::string(kTaskOwner) + " "); }
+  [[nodiscard]] bool is_of_user() const { return !owner.empty() && owner != kOwnPrograms; }
   auto operator<=>(const Party&) const = default;
 };
 
@@ -53,9 +57,15 @@ struct PartyLink {
 // Returns the parties in the cluster to which the service's clients connect, also through NAT.
 [[nodiscard]] std::set<Party> entry_parties(const RecordedConnections& connections, const std::string& service);
 
+// Returns whether `owner` may get the requests of a service on that port.
+[[nodiscard]] bool may_bring_requests(SocketKind kind, std::uint16_t port, const std::string& owner);
+// Returns the servers that get such connections over an inbound link that `is_caller` accepts.
+[[nodiscard]] std::set<Party> servers_called_from(std::span<const PartyLink> links,
+                                                  const std::function<bool(const PartyLink&)>& is_caller);
+
 // How a party is reached from an entry.
 struct PartyReach {
-  unsigned guesses = 0;  // links on the way whose owner is unknown, so that they may be those of another program
+  unsigned guesses = 0;  // steps on the way that requests need not take, such as to a socket without an owner
   unsigned hops = 0;
   auto operator<=>(const PartyReach&) const = default;
 };

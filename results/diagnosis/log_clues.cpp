@@ -67,19 +67,20 @@ bool LogClues::Clue::is_about(const Suspect& suspect) const {
 
 LogClues::LogClues(std::span<const LogPattern> patterns, const FailureScene& scene) : service_(scene.service) {
   for (const LogPattern& pattern : patterns) {
-    const std::uint64_t count = pattern.count(scene.from, scene.until);
+    const bool is_error = tells_of_demotion(pattern.example) || log_severity(pattern.example) != LogSeverity::kOther;
+    std::uint64_t count = pattern.count(scene.from, scene.until);
+    const bool is_from_loss = count == 0 && is_error && scene.returned.contains(pattern.node);
+    if (is_from_loss) count = pattern.count(scene.start, scene.from);
     if (count == 0 || std::ranges::count_if(pattern.pattern, is_letter) < kFewestLetters ||
         scene.stage.lost.contains(pattern.node))
       continue;
     // The logs of all workloads are read, whether or not they have to do with this one.
     const Party writer{pattern.node, pattern.owner};
     if (writer.is_pod() && !scene.backends.empty() && !scene.reached.contains(writer)) continue;
-    const bool is_demotion = tells_of_demotion(pattern.example);
-    clues_.push_back(
-        {&pattern, count, is_demotion || log_severity(pattern.example) != LogSeverity::kOther, is_demotion});
+    clues_.push_back({&pattern, count, is_error, !is_from_loss && tells_of_demotion(pattern.example), is_from_loss});
   }
   std::ranges::stable_sort(clues_, std::greater{}, [](const Clue& clue) {
-    return clue.is_error ? clue.count * kWeightOfErrorLine : clue.count;
+    return clue.is_error && !clue.is_from_loss ? clue.count * kWeightOfErrorLine : clue.count;
   });
 }
 
@@ -89,7 +90,9 @@ bool LogClues::has_demotion() const {
 
 bool LogClues::supports(const Suspect& suspect) const {
   return std::ranges::any_of(clues_, [&](const Clue& clue) {
-    return clue.count >= kRepeatedLines && is_log_of_suspect(*clue.pattern, suspect) && clue.is_about(suspect);
+    // Every program of a lost node logs the servers that it could not reach.
+    return !clue.is_from_loss && clue.count >= kRepeatedLines && is_log_of_suspect(*clue.pattern, suspect) &&
+           clue.is_about(suspect);
   });
 }
 
@@ -98,7 +101,8 @@ std::optional<QuotedLog> LogClues::quote_for(const Suspect& suspect) const {
     const LogPattern& pattern = *clue.pattern;
     const bool may_be_its =
         pattern.node == suspect.parties.front().node && pattern.owner.empty() && pattern.subject == service_;
-    return std::array{clue.count >= kRepeatedLines && clue.is_about(suspect), is_log_of_suspect(pattern, suspect),
+    return std::array{clue.count >= kRepeatedLines && clue.is_about(suspect),
+                      clue.is_error && is_log_of_suspect(pattern, suspect),
                       may_be_its && clue.is_error && clue.count >= kRepeatedLines};
   };
   const auto best = std::ranges::max_element(clues_, {}, relevance);

@@ -17,7 +17,8 @@ enum class LogSeverity { kOther, kError, kFatal };
 
 class LogClues {
  public:
-  // Keeps pointers to the patterns that surviving nodes wrote while the service failed.
+  // Keeps pointers to the patterns that surviving nodes wrote while the service failed, and to the
+  // errors of nodes that have returned, from their time away.
   LogClues(std::span<const LogPattern> patterns, const FailureScene& scene);
 
   [[nodiscard]] bool has_demotion() const;
@@ -32,9 +33,11 @@ class LogClues {
   struct Clue {
     const LogPattern* pattern;
     std::uint64_t count;
-    bool is_error, is_demotion;
+    bool is_error, is_demotion, is_from_loss;
 
-    [[nodiscard]] QuotedLog quote() const { return {pattern->node, pattern->source, pattern->example, count}; }
+    [[nodiscard]] QuotedLog quote() const {
+      return {pattern->node, pattern->source, pattern->example, count, is_from_loss};
+    }
     [[nodiscard]] bool is_about(const Suspect& suspect) const;
   };
 

@@ -13,26 +13,14 @@ namespace zq {
 namespace {
 
 constexpr double kSocketInMostSamples = 0.5;  // a mean number of sockets
-constexpr double kBusyReplies = 0.5;          // a second, as of a worker that polls its queue
 
-bool is_program_of_user(const Party& party) { return !party.owner.empty() && party.owner != kOwnPrograms; }
-bool has_traffic(const LinkLoad& load) { return load.received > 0 || load.answered() > 0; }
 // Data that flows one way is mostly metrics or logs.
 bool carries_reports(const LinkFacts& facts) { return facts.before.sent > 0 && facts.before.received == 0; }
 
 Risk risk_of_link(RiskKind kind, const FailureScene& scene, const PartyLink& link) {
-  const InstanceRecord* const instance = scene.index.find(link.party);
+  const InstanceRecord* const instance = link.party.is_task() ? nullptr : scene.index.find(link.party);
   return {kind, fmt::format("{} on {}", instance != nullptr ? instance->name : link.party.owner, link.party.node),
           join_host_port(link.peer.node.empty() ? link.to.address : link.peer.node, link.to.port)};
-}
-
-// Returns whether a program has had no reply from the link's server, nor from any like it.
-bool has_lost_its_server(const FailureScene& scene, const LinkFacts& facts) {
-  const PartyLink& link = facts.link;
-  if (link.inbound || link.to.kind != SocketKind::kTcp || !is_program_of_user(link.party) || !facts.is_counted)
-    return false;
-  const auto is_used = [](const LinkFacts* other) { return has_traffic(other->now); };
-  return !has_traffic(facts.now) && std::ranges::none_of(scene.siblings(facts), is_used);
 }
 
 bool is_still_waiting(const FailureScene& scene, const LinkFacts& facts) {
@@ -40,24 +28,7 @@ bool is_still_waiting(const FailureScene& scene, const LinkFacts& facts) {
   if (carries_reports(facts)) return false;
   const bool waits =
       facts.now.stalled + facts.now.awaiting >= kSocketInMostSamples || facts.before.received >= kBusyReplies;
-  return waits && has_lost_its_server(scene, facts);
-}
-
-bool has_never_returned(const FailureScene& scene, const LinkFacts& facts) {
-  const PartyLink& link = facts.link;
-  if (!facts.crossed_fault || facts.before.answered() < kBusyReplies || !has_lost_its_server(scene, facts))
-    return false;
-  // The members of a system call each other according to their roles, which the fault has changed.
-  const auto on_port = scene.servers.find({link.to.kind, link.to.port});
-  if (on_port != scene.servers.end() && on_port->second.contains(link.party)) return false;
-  bool exists = false, was_called = false, is_called = false;
-  for (const LinkFacts& own : scene.links) {
-    if (own.link.party != link.party) continue;
-    exists |= own.now.established > 0;
-    was_called |= own.link.inbound && has_traffic(own.before);
-    is_called |= own.link.inbound && has_traffic(own.now);
-  }
-  return exists && (is_called || !was_called);  // without requests, a server needs nothing
+  return waits && scene.has_lost_its_server(facts);
 }
 
 bool listens_to_other_hosts(const ListenerRecord& listener) {
@@ -65,7 +36,7 @@ bool listens_to_other_hosts(const ListenerRecord& listener) {
     const auto address = IpAddress::parse(text);
     return address && address->means_this_machine();
   };
-  return listener.kind == SocketKind::kTcp && is_program_of_user({listener.node, listener.owner}) &&
+  return listener.kind == SocketKind::kTcp && Party{listener.node, listener.owner}.is_of_user() &&
          (listener.addresses.empty() || !std::ranges::all_of(listener.addresses, is_loopback));
 }
 
@@ -139,7 +110,7 @@ std::vector<Risk> find_risks(const RecordedRun& recorded) {
     if (stage.lost.empty() && !is_heal) continue;
     const FailureScene scene = FailureScene::at_end_of(recorded, stage);
     for (const LinkFacts& facts : scene.links) {
-      if (is_heal ? has_never_returned(scene, facts) : is_still_waiting(scene, facts))
+      if (is_heal ? scene.has_never_returned(facts) : is_still_waiting(scene, facts))
         risks.insert(risk_of_link(is_heal ? RiskKind::kNeverReturned : RiskKind::kStillWaiting, scene, facts.link));
     }
     if (!is_heal) add_lost_servers(recorded, scene, risks);

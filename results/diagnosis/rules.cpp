@@ -88,13 +88,22 @@ class LinkRules {
               kSlightDoubt * doubt * scene_.failure_rate};
     // A Service turns to its other endpoints by itself.
     if (weight <= 0 || (facts.via != nullptr && symptom == Symptom::kStopped)) return {};
-    return {lost_suspect(facts, symptom), weight * doubt, is_blocked && doubt == 1 ? bonus_of_blocked_link(facts) : 0};
+    Suspect suspect = lost_suspect(facts, symptom);
+    suspect.is_weak = symptom == Symptom::kConnects && only_checks_health(facts);
+    return {suspect, weight * doubt, is_blocked && doubt == 1 ? bonus_of_blocked_link(facts) : 0};
+  }
+
+  // The fault is over, but the party no longer calls a server that it needed in the baseline.
+  [[nodiscard]] WeighedSuspect abandoned_peer(const LinkFacts& facts) const {
+    if (scene_.stage.has_fault || facts.now.established + facts.now.connecting >= kMostlyOneSocket) return {};
+    if (!scene_.has_never_returned(facts)) return {};
+    return {suspect_of(facts, CauseKind::kNoReconnect, Symptom::kStopped), facts.before.delivered()};
   }
 
   // The party talks to a server that answers, but has lost its role.
   [[nodiscard]] WeighedSuspect demoted_peer(const LinkFacts& facts) const {
     if (facts.link.inbound || facts.now.answered() == 0 || leads_to_name_server(facts.link)) return {};
-    if (!facts.crossed_fault && !saw_demotion_ && !scene_.successors.contains(facts.link.peer.node)) return {};
+    if (!facts.crossed_fault && !saw_demotion_ && facts.successors.empty()) return {};
     const Suspect suspect = suspect_of(facts, CauseKind::kDemotedLeader, Symptom::kUses);
     if (suspect.alternatives.empty()) return {};
     // A client of a leader prefers one server, whereas a balancer uses all.
@@ -142,6 +151,12 @@ class LinkRules {
     double offered = 0;
     for (const LinkFacts* const sibling : scene_.siblings(facts)) offered += (sibling->*time).offered();
     return offered > kBackgroundShare * facts.before.offered();
+  }
+
+  // Returns whether the party has turned to other servers, and tries this one far less often than it used it.
+  [[nodiscard]] bool only_checks_health(const LinkFacts& facts) const {
+    return !leads_to_name_server(facts.link) && uses_siblings(facts, &LinkFacts::now) &&
+           std::max(facts.now.attempts, facts.now.opened) < kBackgroundShare * facts.before.offered();
   }
 
   // TCP backs off, so a dead connection is nearly silent. Its weight is therefore what it carried in the baseline.
@@ -229,8 +244,8 @@ class LinkRules {
       const InstanceList replicas = scene_.index.replicas_of(*facts.server);
       if (scene_.are_all_lost(replicas)) suspect.lost_replicas = replicas.size();
     }
-    for (const auto& [former, successor] : scene_.successors) {
-      if (former != link.peer.node || !contains(suspect.alternatives, successor.node)) continue;
+    for (const NewLeader& successor : facts.successors) {
+      if (!contains(suspect.alternatives, successor.node)) continue;
       // A balancer's servers may only share their nodes with the system that had the election.
       if (!facts.is_entry && !uses_siblings(facts, &LinkFacts::before)) suspect.new_leader = successor;
     }
@@ -251,8 +266,8 @@ std::vector<WeighedSuspect> suspects_of_links(const FailureScene& scene, bool sa
   const LinkRules rules(scene, saw_demotion);
   std::vector<WeighedSuspect> suspects;
   for (const LinkFacts& facts : scene.links) {
-    for (const WeighedSuspect& found :
-         {rules.lost_entry(facts), rules.lost_peer(facts), rules.demoted_peer(facts), rules.overloaded_peer(facts)}) {
+    for (const WeighedSuspect& found : {rules.lost_entry(facts), rules.lost_peer(facts), rules.abandoned_peer(facts),
+                                        rules.demoted_peer(facts), rules.overloaded_peer(facts)}) {
       if (found.weight > 0) suspects.push_back(found);
     }
   }

@@ -108,6 +108,7 @@ export interface Traffic {
 
 export interface Suspect {
   kind: string;
+  weak: boolean;
   text: { finding: string; log: string; remedy: string };
 }
 

@@ -4,19 +4,21 @@ import { disclosure, h, hintLine, listItem, paragraph } from './dom';
 import type { Run } from './model';
 import { count } from './words';
 
-const sentences = ({ kind, text }: Suspect) => [
+const sentences = ({ kind, weak, text }: Suspect) => [
   paragraph(text.finding),
   text.log && h('blockquote', { class: 'logged' }, text.log),
-  hintLine(text.remedy, ' ', h('code', {}, `zonequake help ${kind}`)),
+  !weak && hintLine(text.remedy, ' ', h('code', {}, `zonequake help ${kind}`)),
 ];
 
 function diagnosisBox({ title, suspects: [first, ...others], notes }: Diagnosis): HTMLElement {
   const rest = h('ol', { start: 2 }, ...others.map(suspect => listItem(...sentences(suspect))));
+  const hasCause = first !== undefined && !first.weak;
   return h(
     'div',
-    { class: `look some why ${first ? '' : 'mild'}` },
+    { class: `look some why ${hasCause ? '' : 'mild'}` },
     h('h2', {}, title),
-    ...(first ? sentences(first) : notes.map(note => paragraph(note))),
+    ...(hasCause ? [] : notes.map(note => paragraph(note))),
+    ...(first ? sentences(first) : []),
     others.length > 0 && disclosure(h('span', { class: 'hint' }, count(others.length, 'more suspect')), rest),
   );
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include "agent/base/list.h"
 #include "results/diagnosis/diagnosis_text.h"
 #include "results/diagnosis/failure_scene.h"
 #include "results/diagnosis/instance_rules.h"
@@ -126,11 +127,14 @@ class DiagnosedShop : public testing::Test {
   [[nodiscard]] std::vector<std::string> suspects() const {
     const Diagnosis diagnosis = explain_failures(test::evaluated(run_)).at(0).diagnosis;
     std::vector<std::string> names;
+    if (!diagnosis.has_cause()) return names;
     for (const Suspect& suspect : diagnosis.suspects)
       names.push_back(fmt::format("{} {} {}:{}", to_string(suspect.kind), suspect.parties[0].owner, suspect.peer.node,
                                   suspect.to.port));
     return names;
   }
+
+  [[nodiscard]] SuspectText first_text() const { return explain_failures(test::evaluated(run_)).at(0).suspects.at(0); }
 
   RecordedRun run_;
 };
@@ -224,12 +228,78 @@ TEST_F(DiagnosedShop, AProxyThatMovedOnIsNotBlamedForItsBackends) {
   EXPECT_EQ(first().connections, 8U);
 }
 
-TEST_F(DiagnosedShop, BusyUnrelatedProgramsComeLaterAndOnlyThreeAreNamed) {
-  for (std::uint16_t port = 1; port < 5; ++port)
-    talks(link("batch", "a1", port), {.sent = 9000, .received = 9000}, kDead);
-  talks(link("shop", "a1", 5432), kBusy, kDead);
-  EXPECT_EQ(first().to.port, 5432);
+TEST_F(DiagnosedShop, OnlyThreeSuspectsAreNamed) {
+  for (std::uint16_t port = 1; port < 5; ++port) talks(link("shop", "a1", port), kBusy, kDead);
   EXPECT_EQ(suspects().size(), kMaxSuspects);
+}
+
+TEST_F(DiagnosedShop, AProgramWithoutAPathIsAWeakSuspectOnlyIfThereIsNoOther) {
+  talks(link("batch", "a1", 1), {.sent = 9000, .received = 9000}, kDead);
+  EXPECT_THAT(suspects(), IsEmpty());
+  EXPECT_THAT(first_text().finding, testing::StartsWith("A weak suspect: batch on b1"));
+  EXPECT_EQ(first_text().remedy, "");
+  talks(link("shop", "a1", 5432), kBusy, kDead);
+  EXPECT_THAT(suspects(), ElementsAre("single-zone shop a1:5432"));
+}
+
+TEST_F(DiagnosedShop, HealthChecksAreNoReasonToAddSome) {
+  listens({"a1", "c1"}, "app", 8000);
+  talks(link("shop", "c1", 8000), kBusy, kBusy);
+  talks(link("shop", "a1", 8000), kBusy, {.connecting = 1, .attempts = 4});
+  EXPECT_THAT(suspects(), IsEmpty());
+  talks(link("shop", "a1", 8000), {}, {.attempts = 10});
+  EXPECT_THAT(suspects(), ElementsAre("lost-address shop a1:8000"));
+}
+
+TEST_F(DiagnosedShop, ThePathBeginsBehindABalancerOrWhereAClientProgramArrives) {
+  const auto is_called = [this](const std::string& owner, const std::string& caller) {
+    talks({.node = "b1", .owner = owner, .inbound = true, .address = caller, .port = 8080}, kBusy, kBusy);
+  };
+  talks(link("shop", "a1", 5432), kBusy, kDead);
+  talks(link("admin", "a1", 3306), kBusy, kDead);
+  run_.connections.entries = {{"shop", "fd66::5", 80}};
+  EXPECT_THAT(suspects(), IsEmpty());
+  is_called("shop", "fd66::5");
+  run_.connections.entries.clear();
+  EXPECT_THAT(suspects(), ElementsAre("single-zone shop a1:5432"));
+  is_called("admin", "fd66::6");
+  run_.connections.entries = {{"shop", "fd66::5", 80}};
+  EXPECT_THAT(suspects(), ElementsAre("single-zone shop a1:5432"));
+}
+
+TEST_F(DiagnosedShop, ThePathLeadsFromABrokerToItsConsumers) {
+  listens({"a1", "c1"}, "broker", 6379);
+  talks(link("worker", "a1", 6379), kBusy, {.established = 2});
+  EXPECT_THAT(suspects(), IsEmpty());
+  talks(link("shop", "a1", 6379), kBusy, {});
+  talks(link("shop", "c1", 6379), {}, kBusy);
+  EXPECT_THAT(suspects(), ElementsAre("dead-connection worker a1:6379"));
+}
+
+TEST_F(DiagnosedShop, AReturnedProgramNeverSubscribesAgain) {
+  fails(62, 120);
+  run_.connections.entries.push_back({"shop", "fd66::a1", 8080, "a1"});
+  listens({"a1"}, "shop", 8080);
+  talks({.node = "a1", .owner = "shop", .inbound = true, .address = "fd66::5", .port = 8080}, kBusy, {}, kBusy);
+  ConnectionGroup subscription = link("shop", "c1", 6379);
+  subscription.node = "a1";
+  talks(subscription, {.established = 1, .received = 5}, {}, {});
+  logs("redis: connection timeout", 5, 1);
+  run_.logs.patterns[0].node = "a1";
+  EXPECT_THAT(suspects(), ElementsAre("no-reconnect shop c1:6379"));
+  EXPECT_THAT(first_text().log, testing::HasSubstr("20 times while it was lost"));
+  talks(subscription, {}, {}, {.established = 1, .received = 5});
+  EXPECT_THAT(suspects(), IsEmpty());
+}
+
+TEST_F(DiagnosedShop, AnElectionConcernsOnlyTheMembersOfItsSystem) {
+  listens({"a1", "c1"}, "db", 5432);
+  talks(link("shop", "a1", 5432), kBusy, kDead);
+  elects_c1();
+  run_.plan.systems = {{.name = "db", .ports = {8008}}};
+  EXPECT_FALSE(first().new_leader.has_value());
+  listens({"a1", "c1"}, "db", 8008);
+  EXPECT_TRUE(first().new_leader.has_value());
 }
 
 TEST_F(DiagnosedShop, ALogThatNamesTheDestinationDecidesBetweenEquals) {
@@ -266,6 +336,7 @@ TEST_F(DiagnosedShop, AServerWaitsForALostReplica) {
   talks(inbound("db", 5432), kBusy, {.established = 1, .stalled = 1});
   EXPECT_THAT(suspects(), ElementsAre("dead-connection db a1:5432"));
   EXPECT_TRUE(first().inbound);
+  EXPECT_THAT(first_text().remedy, testing::HasSubstr("any of several replicas"));
 }
 
 TEST_F(DiagnosedShop, ADemotionNeedsALogLineAnElectionOrAReturn) {
@@ -529,6 +600,17 @@ TEST_F(DiagnosedCanary, AWorkloadWithSurvivorsMustBridgeTheTimeUntilAReplacement
   EXPECT_THAT(suspects(), ElementsAre("lost-pods web.1 :0", "no-replacement web.1 :0"));
   EXPECT_THAT(explain_failures(test::evaluated(run_)).at(0).suspects.at(0).finding,
               testing::Not(testing::HasSubstr("pod")));
+}
+
+TEST_F(DiagnosedCanary, TheRestartsOfATaskNeedNoEvent) {
+  const PlannedApp web{.name = "web"};
+  AppStage missed{.stage = {.from = test::shop_time(0), .until = test::shop_time(60), .has_fault = true}};
+  missed.stage.lost = {"a1"};
+  EXPECT_FALSE(failing_instances(FailureScene::of(run_, web, missed), run_.instances).has_value());
+  missed.restarts = 10;
+  const Suspect suspect = failing_instances(FailureScene::of(run_, web, missed), run_.instances).value();
+  EXPECT_EQ(suspect.restarts, 10U);
+  EXPECT_THAT(names_of(suspect.instances), ElementsAre("web.2"));
 }
 
 class PassedShop : public DiagnosedShop {
