@@ -31,8 +31,9 @@ class UseFinder {
     std::vector<UsedAddress> used;
     for (const PartyLink& link : links_) {
       const auto address = IpAddress::parse(link.to.address);
-      if (link.inbound || link.groups.empty() || link.party.owner.empty() || !reached.contains(link.party)) continue;
+      if (link.inbound || link.groups.empty() || !reached.contains(link.party)) continue;
       if (link.to.kind == SocketKind::kUnix || !address || has_agent(link.peer.node)) continue;
+      if (link.party.owner.empty() && (groups_.find(*address) != nullptr || !could_break_objective(link))) continue;
       used.push_back({.address = *address,
                       .port = link.to.port,
                       .user = user_of(link),
@@ -54,6 +55,7 @@ class UseFinder {
 
   static std::string user_of(const PartyLink& link) {
     const std::string& program = link.groups.front()->program;
+    if (link.party.owner.empty()) return "a program on " + link.party.node;
     const bool is_unnamed = link.party.is_pod() || link.party.owner.starts_with(kContainerOwner);
     return fmt::format("{} on {}", is_unnamed && !program.empty() ? program : link.party.owner, link.party.node);
   }
@@ -62,6 +64,18 @@ class UseFinder {
   [[nodiscard]] double fewest_requests() const {
     const auto least = std::ranges::min_element(plan_.services, {}, &PlannedService::rate);
     return least == plan_.services.end() ? 0 : least->rate() * to_seconds(plan_.fault_end());
+  }
+
+  // Closed sockets have no owner. They count for the services once there are more than an objective allows to fail.
+  [[nodiscard]] bool could_break_objective(const PartyLink& link) const {
+    double calls = 0;
+    for (const PartyLink& other : links_) {
+      if (other.inbound || !other.party.owner.empty() || other.to != link.to) continue;
+      for (const ConnectionGroup* const group : other.groups) calls += group->opened;
+    }
+    return std::ranges::any_of(plan_.services, [&](const PlannedService& service) {
+      return calls > (1 - service.objective.success) * service.rate() * to_seconds(plan_.fault_end());
+    });
   }
 
   [[nodiscard]] std::set<Party> tested_parties() const {

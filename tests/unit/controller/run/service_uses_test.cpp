@@ -78,6 +78,13 @@ TEST_F(ServiceUses, IncludeThoseOfTheTestedPods) {
   EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
 }
 
+TEST_F(ServiceUses, IncludeBriefCallsWithoutAnOwnerThatCouldBreakTheObjective) {
+  seen_.groups.push_back({.node = "b1", .address = "10.77.0.9", .port = 7000, .closed = 5, .opened = 5});
+  EXPECT_EQ(used_behind("10.66.2.1", "b1"), database_);
+  seen_.groups.back().opened = 100;
+  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.200", "10.77.0.9"));
+}
+
 TEST_F(ServiceUses, IncludeABusyServerThatNoSocketShowed) {
   count_packets("10.77.0.100", 90'000);
   count_packets("10.77.0.1", 90'000);
