@@ -82,6 +82,7 @@ nlohmann::json prediction_json(const ZonePrediction& loss) {
 DependencyMap map_of_facts(const Cluster& cluster, const Facts& facts) {
   MapSources sources{.connections = facts.connections, .zones = {}};
   for (const Node& node : cluster.nodes) sources.zones[node.name] = node.zone;
+  for (const SystemSpec& system : cluster.systems) sources.system_ports.merge(system.ports());
   return DependencyMap::of(sources);
 }
 

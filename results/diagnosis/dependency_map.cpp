@@ -223,9 +223,14 @@ class MapBuilder {
   std::map<std::tuple<std::size_t, std::size_t, SocketKind, std::uint16_t>, MapDependency> dependencies_;
 };
 
-// Replicas that follow their leader and zonequake's own programs have none, as no application waits for them.
-std::string only_zone_of(const MapDependency& dependency, const MapComponent& client) {
+// Replicas and systems that follow a leader and zonequake's own programs have none, as no application waits for them.
+std::string only_zone_of(const MapDependency& dependency, const DependencyMap& map, const MapSources& sources) {
+  const MapComponent& client = map.components[dependency.client];
+  const auto is_system = [&](const MapComponent& component) {
+    return std::ranges::find_first_of(component.ports, sources.system_ports) != component.ports.end();
+  };
   if (dependency.client == dependency.server || client.name == kOwnPrograms) return "";
+  if (is_system(client) && is_system(map.components[dependency.server])) return "";
   // Sockets without an owner may be left over from queries.
   if (client.kind == MapComponent::Kind::kUnknown && !dependency.hops) return "";
   std::set<std::string> of_clients, of_servers;
@@ -245,8 +250,7 @@ auto order_on_map(const MapDependency& dependency) {
 
 DependencyMap DependencyMap::of(const MapSources& sources) {
   DependencyMap map = MapBuilder(sources).build();
-  for (MapDependency& dependency : map.dependencies)
-    dependency.only_zone = only_zone_of(dependency, map.components[dependency.client]);
+  for (MapDependency& dependency : map.dependencies) dependency.only_zone = only_zone_of(dependency, map, sources);
   std::ranges::stable_sort(map.dependencies, {}, order_on_map);
   map.nodes = sources.zones.size();
   for (const auto& [node, zone] : sources.zones) map.zones.insert(zone);
@@ -263,6 +267,8 @@ DependencyMap DependencyMap::of_run(const RecordedRun& recorded, std::vector<Dia
                      .diagnoses = std::move(diagnoses),
                      .instances = recorded.instances};
   for (const NodeRecord& node : recorded.nodes) sources.zones[node.name] = node.zone;
+  for (const RecordedSystem& system : recorded.plan.systems)
+    sources.system_ports.insert(system.ports.begin(), system.ports.end());
   const std::optional<std::int64_t> start = recorded.run.fault_mono_ns;
   for (const RecordedFault& fault : recorded.plan.faults) {
     if (start && *start + fault.from_ns < recorded.healed_mono_ns()) sources.faults.push_back(fault);

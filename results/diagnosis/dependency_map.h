@@ -52,6 +52,7 @@ struct MapSources {
   std::vector<RecordedFault> faults = {};    // those that were injected
   std::vector<Diagnosis> diagnoses = {};
   RecordedInstances instances = {};
+  std::set<std::uint16_t> system_ports = {};  // of all [[system]]s
 };
 
 struct DependencyMap {

@@ -85,6 +85,14 @@ TEST_F(DependencyMapTest, NamesTheZonesOfIdleReplicas) {
   EXPECT_EQ(only.at("also_listens_in"), nlohmann::json::array({"c"}));
 }
 
+TEST_F(DependencyMapTest, SystemsThatFollowALeaderDependOnNoZone) {
+  add_shop();
+  sources_.system_ports = {5432};
+  EXPECT_TRUE(pairs(/*in_one_zone=*/true).contains("app>db"));
+  sources_.system_ports.insert(80);
+  EXPECT_EQ(pairs(/*in_one_zone=*/true), Pairs{"app>prices"});
+}
+
 TEST_F(DependencyMapTest, MergesReplicasButNotServersOfOtherPorts) {
   const auto serve = [this](const Party& server, std::uint16_t port, const std::string& program) {
     listens(server, port);
