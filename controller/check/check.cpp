@@ -355,6 +355,7 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
     if (!matching && only.empty()) continue;
     ZQ_RETURN_IF_ERROR(matching);
     CheckResult result = run_check(input, entry);
+    std::ranges::move(result.table.warnings(), std::back_inserter(report.warnings));
     if (entry.rule == rules::workloads) warn_of_app_risks(input.facts, report);
     const char* const why = omits && result.status == CheckStatus::kUnknown ? why_unanswerable(input, entry) : nullptr;
     if (why != nullptr) {

@@ -57,6 +57,7 @@ struct CheckInput {
   Topology topology = Topology::kT1;
   bool throughput_requested = false;
   bool workloads_only = false;  // leaves out the checks of the DC/OS guide and of the nodes
+  bool replacements = false;    // see PredictedSurvival
 };
 
 struct CheckReport {

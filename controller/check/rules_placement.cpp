@@ -356,7 +356,7 @@ void workloads(const CheckInput& input, CheckResult& result) {
   }
   if (input.facts.apps.empty() && !result.unknown.empty()) return;
   if (!runs_apps_here(input, result)) return;
-  result.table = predict_survival(input.cluster, input.facts);
+  result.table = predict_survival(input.cluster, input.facts, {.replacements = input.replacements});
   for (const std::string& line : result.table.findings()) blame(result, line);
   if (std::ranges::any_of(result.table.workloads, &PredictedWorkload::uses_offers)) {
     result.seen.emplace_back(

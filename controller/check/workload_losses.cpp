@@ -7,6 +7,7 @@
 #include "agent/base/list.h"
 #include "controller/check/placement_model.h"
 #include "controller/check/rules.h"
+#include "controller/plan/services.h"
 
 namespace zq {
 namespace {
@@ -40,17 +41,16 @@ bool has_known_zone(const Cluster& cluster, const MemberFacts& member) {
   return std::ranges::count(cluster.zones, zone_of_member(cluster, member), &Zone::name) > 0;
 }
 
-// Returns why no scheduler that depends on offers can replace an instance after the loss of `zones`, or an empty
-// string.
-std::string why_scheduling_stops(const Cluster& cluster, const std::set<std::string>& zones) {
+// Returns what the loss of `zones` takes from a scheduler that depends on offers, or an empty string if it keeps
+// working.
+std::string lost_control_plane(const Cluster& cluster, const std::set<std::string>& zones) {
   for (const auto& [role, votes] :
        {std::pair("master", true), std::pair("coordinator", true), std::pair("scheduler", false)}) {
     unsigned lost = 0, left = 0;
     for (const Node& node : cluster.nodes) {
       if (contains(node.roles, role)) ++(zones.contains(node.zone) ? lost : left);
     }
-    if (lost > 0 && left <= (votes ? lost : 0))
-      return fmt::format("the cluster loses {} {}s too", votes ? "its quorum of" : "all its", role);
+    if (lost > 0 && left <= (votes ? lost : 0)) return fmt::format("{} {}s", votes ? "its quorum of" : "all its", role);
   }
   return "";
 }
@@ -59,14 +59,22 @@ std::string why_scheduling_stops(const Cluster& cluster, const std::set<std::str
 class PlaceLoss {
  public:
   // `cluster` and `facts` must outlive it.
-  PlaceLoss(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones)
-      : cluster_(cluster), facts_(facts), zones_(zones), placement_(predict_loss(cluster, facts, zones)) {
+  PlaceLoss(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones, bool replacements)
+      : cluster_(cluster),
+        facts_(facts),
+        zones_(zones),
+        replacements_(replacements),
+        placement_(predict_loss(cluster, facts, zones)) {
     for (const MemberFacts& member : facts.members) {
       if (has_known_zone(cluster, member)) is_lost_[member.id] = zones.contains(zone_of_member(cluster, member));
     }
-    if (std::ranges::any_of(facts.apps, [](const AppFacts& app) { return app.offers.has_value(); }))
+    if (std::ranges::any_of(facts.apps, [](const AppFacts& app) { return app.offers.has_value(); })) {
       may_wait_ = waiting_in_other_orders(cluster, facts, zones);
+      control_plane_ = lost_control_plane(cluster, zones);
+    }
   }
+
+  [[nodiscard]] const std::string& control_plane() const { return control_plane_; }
 
   [[nodiscard]] PredictedLoss of(const AppFacts& app, const ServingGroup& group) const {
     const Count ready = count(group.ready_on);
@@ -92,7 +100,11 @@ class PlaceLoss {
       if (!loss.balancers.empty()) loss.hazards.insert(LossHazard::kEndpointsStay);
     }
     // One app for each zone is meant to stay there.
-    if (app.peers.empty() || at_best == 0) add_replacements(app, loss);
+    if (!control_plane_.empty() || (!app.peers.empty() && at_best > 0)) return loss;
+    const std::size_t unknown = loss.unknown.size();
+    add_replacements(app, loss);
+    if (is_replaced_soon(app, loss)) loss.hazards = {LossHazard::kReplacedSoon};
+    if (!replacements_ && !loss.fails_requests()) loss.unknown.resize(unknown);  // they decide nothing
     return loss;
   }
 
@@ -110,10 +122,14 @@ class PlaceLoss {
     return counted;
   }
 
+  static bool is_replaced_soon(const AppFacts& app, const PredictedLoss& loss) {
+    return loss.hazards == std::set{LossHazard::kNoneLeft} && loss.unknown.empty() && loss.stays_because.empty() &&
+           app.replaced_after && from_seconds(*app.replaced_after) < kDefaultRecovery;
+  }
+
   // Finds what blocks the replacements by applying one more restriction at a time.
   void add_replacements(const AppFacts& app, PredictedLoss& loss) const {
     const AppPrediction& placed = placement_.apps.at({app.system, app.id});
-    if (app.offers && loss.stays_because.empty()) loss.stays_because = stops_because_;
     // The DC/OS guide wants every app to fail over, whereas Kubernetes has kinds that are meant to stay.
     if (app.offers && !loss.stays_because.empty()) {
       if (placed.lost == 0 || loss.fails_requests()) return;
@@ -149,7 +165,8 @@ class PlaceLoss {
   const Cluster& cluster_;
   const Facts& facts_;
   std::set<std::string> zones_;
-  std::string stops_because_ = why_scheduling_stops(cluster_, zones_);
+  bool replacements_;
+  std::string control_plane_;
   Prediction placement_;
   std::set<const AppFacts*> may_wait_;
   std::map<std::string, bool> is_lost_;  // by MemberFacts::id, for the members with a zone
@@ -157,19 +174,21 @@ class PlaceLoss {
 
 }  // namespace
 
-PredictedSurvival predict_survival(const Cluster& cluster, const Facts& facts, bool regions) {
+PredictedSurvival predict_survival(const Cluster& cluster, const Facts& facts, PredictionOptions options) {
   std::map<std::string, std::set<std::string>> zones;  // by place
   std::set<std::string> inactive;
   for (const MemberFacts& member : facts.members) {
     if (!member.active) inactive.insert(member.id);
     const std::string zone = zone_of_member(cluster, member);
-    const std::string place = regions ? region_of_member(cluster, member) : zone;
+    const std::string place = options.regions ? region_of_member(cluster, member) : zone;
     if (has_known_zone(cluster, member) && !place.empty()) zones[place].insert(zone);
   }
+  PredictedSurvival survival{.level = options.regions ? "region" : "zone", .replacements = options.replacements};
   std::map<std::string, PlaceLoss> losses;
-  for (const auto& [place, lost] : zones) losses.try_emplace(place, cluster, facts, lost);
-
-  PredictedSurvival survival{.level = regions ? "region" : "zone"};
+  for (const auto& [place, lost] : zones) {
+    const PlaceLoss& loss = losses.try_emplace(place, cluster, facts, lost, options.replacements).first->second;
+    if (!loss.control_plane().empty()) survival.control_plane[place] = loss.control_plane();
+  }
   for (const AppFacts& app : facts.apps) {
     if (app.table_name.empty()) continue;
     const ServingGroup group = serving_group(facts, app, inactive);

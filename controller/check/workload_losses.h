@@ -6,8 +6,13 @@
 
 namespace zq {
 
-// Returns a row for each app that has a `table_name`, and a column for each zone that is known to have a member, or
-// with `regions` for each region. All apps compete for the free resources.
-[[nodiscard]] PredictedSurvival predict_survival(const Cluster& cluster, const Facts& facts, bool regions = false);
+// The options of `survive` that a prediction depends on.
+struct PredictionOptions {
+  bool regions = false, replacements = false;
+};
+
+// Returns a row for each app that has a `table_name`, and a column for each zone or region that is known to have a
+// member. All apps compete for the free resources.
+[[nodiscard]] PredictedSurvival predict_survival(const Cluster& cluster, const Facts& facts, PredictionOptions options);
 
 }  // namespace zq

@@ -198,7 +198,7 @@ struct CheckArguments {
   ClusterChoice cluster;
   std::string topology, page;
   std::vector<std::string> only;
-  bool throughput = false, no_paths = false, json = false;
+  bool throughput = false, replacements = false, no_paths = false, json = false;
 
   [[nodiscard]] bool workloads_only() const {
     return (!cluster.name_space.empty() || !cluster.group.empty()) && only.empty() && !throughput;
@@ -247,7 +247,8 @@ Result<CheckReport> run_chosen_checks(const CheckArguments& arguments, const Clu
                      .facts = facts,
                      .topology = topology,
                      .throughput_requested = arguments.throughput,
-                     .workloads_only = arguments.workloads_only()},
+                     .workloads_only = arguments.workloads_only(),
+                     .replacements = arguments.replacements},
                     only);
 }
 
@@ -294,6 +295,8 @@ void add_check_command(CLI::App& app, int& exit_code) {
   check->add_option("--topology", arguments->topology,
                     "Topology of the DC/OS guide, T1 to T4; default: derived from where the masters are");
   check->add_option("--only", arguments->only, "Only these checks, like P-04, and no dependencies");
+  check->add_flag("--replacements", arguments->replacements,
+                  "Also fail if lost pods or instances cannot be replaced, as survive then does");
   check->add_flag("--throughput", arguments->throughput,
                   "Also measure the throughput between zones: 3 s at full speed for each pair");
   check->add_flag("--no-paths", arguments->no_paths,

@@ -155,7 +155,7 @@ class SurviveCommand {
       return {};
     ZQ_TRY(const Facts facts,
            gather_workload_facts(side.cluster, platforms_of(side.cluster), side.target->testbed(), interrupt_token()));
-    predicted_ = predict_survival(side.cluster, facts, arguments_.spec.regions);
+    predicted_ = predict_survival(side.cluster, facts, {arguments_.spec.regions, arguments_.spec.replacements});
     return {};
   }
 

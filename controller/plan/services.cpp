@@ -21,7 +21,6 @@ constexpr double kDefaultServiceRate = 30;
 constexpr Nanos kCautiousSpacing = std::chrono::milliseconds(500);
 // The requests of a degraded zone still arrive, on top of the whole rate. This many a second keep its signals known.
 constexpr double kDegradedRate = 1;
-constexpr Nanos kDefaultRecovery = std::chrono::seconds(30);
 // A balancer may choose backends at random. So many sessions miss a zone that has a fifth of them with a probability of
 // (4/5)^24 < 1 %. Up to four clients share that number; each may have a balancer of its own.
 constexpr double kSessionsForCoverage = 24, kMostSharing = 4;

@@ -12,6 +12,9 @@
 
 namespace zq {
 
+// The time to recover of a service or workload that states none. It begins once its platform has detected the loss.
+inline constexpr Nanos kDefaultRecovery = std::chrono::seconds(30);
+
 // Returns at least one client. Every zone gets the same share of a total rate, and so does the controller.
 [[nodiscard]] std::vector<PlannedClient> place_clients(const Cluster& cluster, const ServiceSpec& service);
 // Returns the mean time between two requests on one kind of connection. No gap is more than twice as long.

@@ -125,14 +125,15 @@ struct AppFacts {
   // Whether the scheduler waits for the local volumes of a lost instance. If false, the replacement starts elsewhere
   // without the data.
   bool bound_to_volumes = true;
-  bool reschedules = true;              // its scheduler replaces lost instances on other nodes
-  bool home_region_only = false;        // its scheduler keeps it in the region of the masters
-  bool io_intensive = false;            // has the label ZONEQUAKE_IO_INTENSIVE=true
-  std::string framework;                // framework name, if the app is itself a scheduler
-  std::vector<std::string> running_on;  // MemberFacts::id, one entry per instance
-  std::vector<IpAddress> addresses;     // instance IPs, unless they use their node's IP
-  std::uint16_t port = 0;               // listening port at the instance IPs; 0 if unknown
-  std::set<std::string> excluded = {};  // the MemberFacts::id of those that may not run it
+  bool reschedules = true;                    // its scheduler replaces lost instances on other nodes
+  std::optional<double> replaced_after = {};  // seconds from marking a member unreachable until then; empty = unknown
+  bool home_region_only = false;              // its scheduler keeps it in the region of the masters
+  bool io_intensive = false;                  // has the label ZONEQUAKE_IO_INTENSIVE=true
+  std::string framework;                      // framework name, if the app is itself a scheduler
+  std::vector<std::string> running_on;        // MemberFacts::id, one entry per instance
+  std::vector<IpAddress> addresses;           // instance IPs, unless they use their node's IP
+  std::uint16_t port = 0;                     // listening port at the instance IPs; 0 if unknown
+  std::set<std::string> excluded = {};        // the MemberFacts::id of those that may not run it
   std::vector<SpreadLimit> spread = {};
   std::string stays_because = {};         // for the user: why `reschedules` is false; may be empty
   std::vector<std::string> unknown = {};  // what else may restrict its placement, for the user

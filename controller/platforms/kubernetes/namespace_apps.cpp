@@ -34,13 +34,6 @@ const char* describe_obstacle(NoRequests obstacle) {
   return "is closed by a NetworkPolicy to the nodes, where the clients run; allow their addresses with an ipBlock";
 }
 
-// Without a budget, nothing tells a quorum from independent replicas. That is too little for `check` to predict a
-// failure, but enough to doubt a pass. Two members gain nothing by voting, and a single ready one has standbys.
-bool may_be_quorum(const PodWorkload& workload, const PodList& members) {
-  if (keeps_replica_count(workload.owner) || workload.owner.kind == "DaemonSet") return false;
-  return workload.budgets.empty() && members.size() > 2 && std::ranges::count_if(members, is_pod_ready) > 1;
-}
-
 class NamespaceReader {
  public:
   NamespaceReader(Cluster& cluster, const NamespaceListing& listing)
@@ -119,19 +112,15 @@ class NamespaceReader {
   void find_redundancy(AppSpec& app) const {
     const auto workload = std::ranges::find(workloads_, app.owner, &PodWorkload::owner);
     if (workload == workloads_.end()) return;
-    PodList neighbours;
-    PodList members = workload->pods;
     for (const PodWorkload& other : workloads_) {
-      neighbours.insert(neighbours.end(), other.pods.begin(), other.pods.end());
       if (!stands_in_for(other, *workload)) continue;
-      members.insert(members.end(), other.pods.begin(), other.pods.end());
       const auto is_other = [&](const AppSpec& spec) { return is_here(spec) && spec.owner == other.owner; };
       if (const auto found = std::ranges::find_if(cluster_.apps, is_other); found != cluster_.apps.end())
         app.stand_ins.push_back(found->name);
     }
     AppFacts facts;
-    read_redundancy(*workload, neighbours, facts);
-    app.needs_majority = facts.needs_majority || may_be_quorum(*workload, members);
+    read_redundancy(*workload, workloads_, facts);
+    app.needs_majority = facts.needs_majority;
     for (const json* service : workload->services) {
       if (ServiceState::parse(*service).is_pinned) continue;  // its ready endpoints show whether it moves
       // With affinity, each of our few clients may stay with a surviving pod.

@@ -78,7 +78,7 @@ class FactReader {
     }
     for (const PodWorkload& workload : workloads_) {
       AppFacts app = read_app(workload, by_namespace[workload.name_space]);
-      if (is_in_scope(workload)) add_table_facts(workload, by_namespace[workload.name_space], app);
+      if (is_in_scope(workload)) add_table_facts(workload, app);
       facts_.apps.push_back(std::move(app));
     }
     return {};
@@ -192,12 +192,12 @@ class FactReader {
     return app;
   }
 
-  void add_table_facts(const PodWorkload& workload, const PodList& neighbours, AppFacts& app) const {
+  void add_table_facts(const PodWorkload& workload, AppFacts& app) const {
     app.table_name = system_.namespaces.size() == 1 ? workload.name : workload.name_space + "/" + workload.name;
     for (const AppSpec& spec : cluster_.apps) {
       if (spec.name_space == workload.name_space && spec.owner == workload.owner) app.spec_name = spec.name;
     }
-    read_redundancy(workload, neighbours, app);
+    read_redundancy(workload, workloads_, app);
     std::set<std::string> zones;
     for (const json* pod : workload.pods) {
       const auto member = std::ranges::find(facts_.members, text_at(*pod, {"spec", "nodeName"}), &MemberFacts::id);

@@ -38,6 +38,18 @@ bool budget_asks_for_majority(const json& budget, const PodWorkload& workload, c
   return 2 * budget_amount(budget, "minAvailable", all).value_or(all - spare) > all;
 }
 
+// Without a budget, nothing tells a quorum from independent replicas. Two members gain nothing by voting, and a single
+// ready one has standbys.
+bool may_be_quorum(const PodWorkload& workload, std::span<const PodWorkload> all, const PodList& neighbours) {
+  const auto asks = [&](const json* budget) { return budget_asks_for_majority(*budget, workload, neighbours); };
+  if (!workload.budgets.empty()) return std::ranges::any_of(workload.budgets, asks);
+  PodList members = workload.pods;
+  for (const PodWorkload& other : all) {
+    if (stands_in_for(other, workload)) members.insert(members.end(), other.pods.begin(), other.pods.end());
+  }
+  return members.size() > 2 && std::ranges::count_if(members, is_pod_ready) > 1;
+}
+
 std::vector<json> container_programs(const PodWorkload& workload) {
   std::vector<json> programs;
   for (const json& container : json_list(workload.sample(), {"spec", "containers"})) {
@@ -49,12 +61,16 @@ std::vector<json> container_programs(const PodWorkload& workload) {
 
 }  // namespace
 
-void read_redundancy(const PodWorkload& workload, const PodList& neighbours, AppFacts& app) {
+void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> all, AppFacts& app) {
+  PodList neighbours;
+  for (const PodWorkload& other : all) {
+    if (other.name_space == workload.name_space)
+      neighbours.insert(neighbours.end(), other.pods.begin(), other.pods.end());
+  }
   if (workload.owner.kind == "DaemonSet") {
     app.serves_own_node = std::ranges::none_of(workload.services, balances_over_nodes);
   } else if (!keeps_replica_count(workload.owner)) {
-    app.needs_majority = std::ranges::any_of(
-        workload.budgets, [&](const json* budget) { return budget_asks_for_majority(*budget, workload, neighbours); });
+    app.needs_majority = may_be_quorum(workload, all, neighbours);
   }
   for (const json* service : workload.services) {
     const auto is_endpoint = [&](const json* pod) { return service_selects(*service, object_labels(*pod)); };

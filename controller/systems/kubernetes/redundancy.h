@@ -7,8 +7,8 @@
 
 namespace zq::kubernetes {
 
-// Sets `needs_majority`, `serves_own_node` and `kept_endpoints` of the app. `neighbours` are all pods of its namespace.
-void read_redundancy(const PodWorkload& workload, const PodList& neighbours, AppFacts& app);
+// Sets `needs_majority`, `serves_own_node` and `kept_endpoints` of the app. `workload` is one of `all`.
+void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> all, AppFacts& app);
 
 // Returns whether `other` can serve in place of `workload`: it runs the same commands of the same images, behind all of
 // its Services. Headless Services count only if there are no others, and the two also share a disruption budget.

@@ -112,8 +112,8 @@ void read_placement(const PodList& pods, const PodList& neighbours, const json& 
   for (const json& node : nodes) {
     if (!selects_node(pod, node) || !tolerates_node(pod, node)) app.excluded.insert(object_name(node));
   }
-  if (!seconds_until_eviction(pod, kUnreachableTaint))
-    app.stays_because = "its pods tolerate unreachable nodes forever";
+  app.replaced_after = seconds_until_eviction(pod, kUnreachableTaint);
+  if (!app.replaced_after) app.stays_because = "its pods tolerate unreachable nodes forever";
   const auto counts_own_pods = [&](const json& rule, const char* what) {
     const auto is_selected = [&](const json* other) {
       return selects(json_at(rule, {"labelSelector"}), object_labels(*other));

@@ -93,6 +93,8 @@ struct MarathonApp {
   [[nodiscard]] bool ready(const MarathonTask& task) const {
     return task.state == "running" && task.healthy.value_or(health_checks.empty());
   }
+  // Nothing tells a quorum from independent replicas with data of their own, and two gain nothing by voting.
+  [[nodiscard]] bool may_be_quorum() const { return resident && instances > 2; }
 };
 // Parses the response to GET /v2/apps/{id}?embed=app.tasks.
 std::optional<MarathonApp> parse_marathon_app(const std::string& body);

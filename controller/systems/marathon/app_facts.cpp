@@ -129,6 +129,8 @@ AppFacts placement_facts_of(const MarathonApp& app, const MarathonInfo& info) {
     reported.stays_because = "its unreachableStrategy is disabled";
   }
   reported.reschedules = reported.stays_because.empty();
+  if (app.unreachable) reported.replaced_after = app.unreachable->inactive_after;
+  reported.needs_majority = app.may_be_quorum();
   if (app.external_volumes) reported.unknown.emplace_back("its external volume may be bound to its zone");
   reported.port = app.port;
   reported.io_intensive = app_label_text(app, "ZONEQUAKE_IO_INTENSIVE") == "true";

@@ -13,8 +13,7 @@ AppSpec workload_spec_of(const MarathonApp& app) {
   AppSpec spec;
   spec.owner = {app.pod ? AppOwner::kGroupPod : AppOwner::kGroupApp, app.path};
   spec.is_never_replaced = !app.unreachable || app.resident;
-  // Nothing tells a quorum from independent replicas with data of their own, and two gain nothing by voting.
-  spec.needs_majority = app.resident && app.instances > 2;
+  spec.needs_majority = app.may_be_quorum();
   for (const MarathonHealthCheck& check : app.health_checks)
     spec.health_delay = std::max(spec.health_delay, from_seconds(check.interval + check.timeout));
   return spec;

@@ -23,13 +23,14 @@ struct LossHazardText {
 };
 
 const LossHazardText& loss_hazard_text(LossHazard hazard) {
-  static constexpr std::array<LossHazardText, 9> kTexts{{
+  static constexpr std::array<LossHazardText, 10> kTexts{{
       {"not-ready", "not ready", "repair it, and check again"},
       {"none-left", "DOWN", "run it in at least two zones, with a topology spread constraint",
        "run it in at least two zones, with a MAX_PER constraint on the zone"},
       {"no-quorum", "NO QUORUM", "spread three or more members evenly over three zones"},
       {"endpoints-stay", "ERRORS",
        "give its clients a Service without publishNotReadyAddresses that selects no pod by name"},
+      {"replaced-soon", "down briefly", "run it in at least two zones"},
       {"constraints", "pending", "loosen these rules, or add nodes that meet them"},
       {"spread", "pending", "set nodeTaintsPolicy: Honor without minDomains, or whenUnsatisfiable: ScheduleAnyway"},
       {"lost-count", "pending", "lower expungeAfterSeconds to inactiveAfterSeconds, or loosen these rules"},
@@ -54,7 +55,8 @@ std::string loss_hazard_cause(const PredictedWorkload& workload, const Predicted
   switch (hazard) {
     case LossHazard::kNotReady:
       return fmt::format("it has no ready {} even now", unit);
-    case LossHazard::kNoneLeft: {
+    case LossHazard::kNoneLeft:
+    case LossHazard::kReplacedSoon: {
       const char* const ready = workload.ready < workload.desired ? "ready " : "";
       const std::string lost = workload.ready == 1
                                    ? fmt::format("its only {}{} is there", ready, unit)
@@ -63,8 +65,8 @@ std::string loss_hazard_cause(const PredictedWorkload& workload, const Predicted
       return loss.waiting > 0 ? lost : lost + ", so it is down until a replacement is ready";
     }
     case LossHazard::kNoQuorum:
-      return fmt::format("it keeps {}, but its disruption budget suggests a quorum of {}",
-                         plural(loss.left, "ready pod"), workload.quorum);
+      return fmt::format("it keeps {}, but may need a quorum of {}", plural(loss.left, std::string("ready ") + unit),
+                         workload.quorum);
     case LossHazard::kEndpointsStay:
       return fmt::format("the lost pods remain the targets of Service {}", fmt::join(loss.balancers, " and "));
     case LossHazard::kConstraints:
@@ -82,9 +84,40 @@ std::string loss_hazard_cause(const PredictedWorkload& workload, const Predicted
   return "";
 }
 
-Style predicted_loss_style(const PredictedLoss& loss) {
-  if (!loss.hazards.empty()) return Style::kBad;
-  return loss.unknown.empty() ? Style::kGood : Style::kWarning;
+Style predicted_loss_style(const PredictedLoss& loss, bool replacements) {
+  if (loss.fails(replacements)) return Style::kBad;
+  return loss.hazards.empty() && loss.unknown.empty() ? Style::kGood : Style::kWarning;
+}
+
+std::string hazards_of_workload(const PredictedWorkload& workload, const std::string& level) {
+  std::map<std::pair<LossHazard, std::string>, std::vector<std::string>> places;
+  for (const auto& [place, loss] : workload.losses) {
+    for (const LossHazard hazard : loss.hazards)
+      places[{hazard, loss_hazard_cause(workload, loss, hazard)}].push_back(place);
+  }
+  std::string line, previous;
+  for (const auto& [cause, where] : places) {
+    const bool is_any = where.size() > 1 && where.size() == workload.losses.size();
+    const std::string lost = is_any ? "any " + level : level + " " + join_or(where);
+    if (line.empty()) {
+      line = fmt::format("{}, loss of {}: ", workload.name, lost);
+    } else {
+      line += lost == previous ? ". Also, " : fmt::format(". Loss of {}: ", lost);
+    }
+    line += fmt::format("{}; {}", cause.second, loss_hazard_remedy(workload, cause.first));
+    previous = lost;
+  }
+  return line;
+}
+
+std::vector<std::string> hazards_of_workloads(const PredictedSurvival& survival, bool failing) {
+  const auto fails = [&](const auto& entry) { return entry.second.fails(survival.replacements); };
+  std::vector<std::string> lines;
+  for (const PredictedWorkload& workload : survival.workloads) {
+    std::string line = hazards_of_workload(workload, survival.level);
+    if (!line.empty() && std::ranges::any_of(workload.losses, fails) == failing) lines.push_back(std::move(line));
+  }
+  return lines;
 }
 
 }  // namespace
@@ -93,36 +126,31 @@ bool PredictedLoss::fails_requests() const {
   return !hazards.empty() && *hazards.begin() <= LossHazard::kEndpointsStay;
 }
 
+bool PredictedLoss::fails(bool replacements) const {
+  const auto blocks = [](LossHazard hazard) {
+    return hazard != LossHazard::kReplacedSoon && hazard != LossHazard::kNotReplaced;
+  };
+  return fails_requests() || (replacements && std::ranges::any_of(hazards, blocks));
+}
+
 std::string PredictedLoss::cell() const {
   if (hazards.empty()) return unknown.empty() ? "ok" : "unknown";
   const std::string worst = loss_hazard_text(*hazards.begin()).cell;
-  return fails_requests() ? worst : fmt::format("{} {}", waiting, worst);
+  return *hazards.begin() <= LossHazard::kReplacedSoon ? worst : fmt::format("{} {}", waiting, worst);
 }
 
 std::vector<std::string> PredictedSurvival::findings() const {
   std::vector<std::string> lines;
-  for (const PredictedWorkload& workload : workloads) {
-    std::map<std::pair<LossHazard, std::string>, std::vector<std::string>> places;
-    for (const auto& [place, loss] : workload.losses) {
-      for (const LossHazard hazard : loss.hazards)
-        places[{hazard, loss_hazard_cause(workload, loss, hazard)}].push_back(place);
-    }
-    std::string line, previous;
-    for (const auto& [cause, where] : places) {
-      const bool is_any = where.size() > 1 && where.size() == workload.losses.size();
-      const std::string lost = is_any ? "any " + level : level + " " + join_or(where);
-      if (line.empty()) {
-        line = fmt::format("{}, loss of {}: ", workload.name, lost);
-      } else {
-        line += lost == previous ? ". Also, " : fmt::format(". Loss of {}: ", lost);
-      }
-      line += fmt::format("{}; {}", cause.second, loss_hazard_remedy(workload, cause.first));
-      previous = lost;
-    }
-    if (!line.empty()) lines.push_back(std::move(line));
+  for (const auto& [place, lost] : control_plane) {
+    lines.push_back(fmt::format(
+        "loss of {0} {1}: the cluster loses {2}, so no workload is replaced or observed; spread them over three {0}s",
+        level, place, lost));
   }
+  std::ranges::move(hazards_of_workloads(*this, /*failing=*/true), std::back_inserter(lines));
   return lines;
 }
+
+std::vector<std::string> PredictedSurvival::warnings() const { return hazards_of_workloads(*this, /*failing=*/false); }
 
 std::vector<std::string> PredictedSurvival::unknown() const {
   constexpr std::size_t kNamed = 3;
@@ -137,14 +165,12 @@ std::vector<std::string> PredictedSurvival::unknown() const {
   return lines;
 }
 
-std::string PredictedSurvival::difference(const std::string& app, const std::string& place, bool survived,
-                                          bool replacements) const {
+std::string PredictedSurvival::difference(const std::string& app, const std::string& place, bool survived) const {
   const auto workload = std::ranges::find(workloads, app, &PredictedWorkload::app);
   if (workload == workloads.end() || !workload->losses.contains(place)) return "";
   const PredictedLoss& loss = workload->losses.at(place);
-  const bool should_fail = replacements ? !loss.hazards.empty() : loss.fails_requests();
-  // A run does not wait for replacements that the scheduler never starts.
-  if (survived && should_fail && *loss.hazards.begin() != LossHazard::kNotReplaced) {
+  const bool should_fail = loss.fails(replacements);
+  if (survived && should_fail) {
     return fmt::format("{} survived the loss of {} {}, but check predicted a failure: {}", app, level, place,
                        loss_hazard_cause(*workload, loss, *loss.hazards.begin()));
   }
@@ -162,7 +188,7 @@ std::string PredictedSurvival::table(std::size_t width, bool color) const {
     row.emplace_back("ready", fmt::format("{}/{}", workload.ready, workload.desired));
     bool is_sound = true;
     for (const auto& [place, loss] : workload.losses) {
-      row.emplace_back(level + " " + place, loss.cell(), predicted_loss_style(loss));
+      row.emplace_back(level + " " + place, loss.cell(), predicted_loss_style(loss, replacements));
       is_sound = is_sound && row.back().style == Style::kGood;
     }
     if (is_sound && workloads.size() > kWholeTable) {

@@ -10,12 +10,14 @@
 
 namespace zq {
 
-// Ordered from the worst. Those up to kEndpointsStay fail requests, and the others only block replacements.
+// Ordered from the worst. Those up to kEndpointsStay fail the workload. kReplacedSoon and kNotReplaced never do, and
+// the others only if replacements are expected.
 enum class LossHazard {
   kNotReady,       // no instance is ready even now
   kNoneLeft,       // all ready instances are lost
   kNoQuorum,       // too few members of a likely quorum are left
   kEndpointsStay,  // a load balancer keeps sending requests to the lost instances
+  kReplacedSoon,   // all ready instances are lost, but their replacements are due within the time to recover
   kConstraints,    // the placement rules, other than those on the spread, exclude the remaining nodes
   kSpread,         // a spread constraint excludes the remaining nodes
   kLostCount,      // the constraints exclude the remaining nodes for as long as they count the lost instances
@@ -35,6 +37,8 @@ struct PredictedLoss {
   std::set<std::string> rules = {}, lacks = {};
 
   [[nodiscard]] bool fails_requests() const;
+  // Returns whether `survive` would not pass it, with or without --replacements.
+  [[nodiscard]] bool fails(bool replacements) const;
   // Returns the text of its cell in the table, such as "ok", "DOWN" or "2 pending".
   [[nodiscard]] std::string cell() const;
 };
@@ -52,15 +56,20 @@ struct PredictedWorkload {
 struct PredictedSurvival {
   std::string level = "zone";  // what the places are: "zone" or "region"
   std::vector<PredictedWorkload> workloads = {};
+  bool replacements = false;  // lost instances must be replaced
+  // By place: what its loss takes from the scheduler, such as "its quorum of masters". It then replaces nothing.
+  std::map<std::string, std::string> control_plane = {};
 
-  // Returns one line for each workload with hazards. It states each hazard with its places and its remedy.
+  // Returns the lines about the control plane, and one for each workload that `survive` would not pass. It states each
+  // hazard with its places and its remedy.
   [[nodiscard]] std::vector<std::string> findings() const;
+  // Returns such a line for each other workload with hazards.
+  [[nodiscard]] std::vector<std::string> warnings() const;
   // Returns one line for each piece of missing data.
   [[nodiscard]] std::vector<std::string> unknown() const;
   // Returns a sentence if the measured result of the [[app]] `app` contradicts what was predicted for `place`. It is
-  // empty if they agree or nothing was predicted. `replacements` is whether the run waited for replacements.
-  [[nodiscard]] std::string difference(const std::string& app, const std::string& place, bool survived,
-                                       bool replacements) const;
+  // empty if they agree or nothing was predicted.
+  [[nodiscard]] std::string difference(const std::string& app, const std::string& place, bool survived) const;
 
   // Renders the table of workloads by places. A long one leaves out the sound workloads, and counts them.
   [[nodiscard]] std::string table(std::size_t width, bool color) const;

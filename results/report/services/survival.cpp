@@ -195,8 +195,8 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
                        worst != nullptr ? worst->style() : Style::kWarning);
       if (worst == nullptr || worst->standing == AppSummary::Standing::kUndecided) continue;
       if (worst->standing > deciding->standing) deciding = worst;
-      std::string difference = survival.predicted.difference(
-          app.name, place, worst->standing == AppSummary::Standing::kSurvived, survival.spec.replacements);
+      std::string difference =
+          survival.predicted.difference(app.name, place, worst->standing == AppSummary::Standing::kSurvived);
       if (difference.empty()) continue;
       if (worst->standing == AppSummary::Standing::kFailed) {
         unforeseen[place].push_back(app.name);

@@ -167,7 +167,7 @@ TEST(PredictedRows, HaveTheOrderOfTheClustersApps) {
   cluster.apps.resize(2);
   cluster.apps[0].name = facts.apps[1].id = facts.apps[1].table_name = facts.apps[1].spec_name = "cart";
   cluster.apps[1].name = facts.apps[0].id = facts.apps[0].table_name = facts.apps[0].spec_name = "web";
-  EXPECT_EQ(predict_survival(cluster, facts).workloads.at(0).name, "cart");
+  EXPECT_EQ(predict_survival(cluster, facts, {}).workloads.at(0).name, "cart");
 }
 
 TEST(Packing, WhatIsKeptInItsRegionStaysThere) {

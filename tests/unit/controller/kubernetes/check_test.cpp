@@ -36,7 +36,10 @@ class KubernetesCheck : public RecordedCluster {
   }
   CheckStatus status(const std::string& id, const std::string& forbidden = "") {
     const auto [cluster, facts] = read(forbidden);
-    return run_checks({cluster, facts, detect_topology(cluster).value()}, {id}).value().checks.at(0).status;
+    return run_checks({cluster, facts, detect_topology(cluster).value(), false, false, replacements_}, {id})
+        .value()
+        .checks.at(0)
+        .status;
   }
   // Returns the checks that run by default, as "P-01 passed; ".
   std::string statuses(const std::string& forbidden = "") {
@@ -51,7 +54,7 @@ class KubernetesCheck : public RecordedCluster {
   std::string row(const std::string& name, const std::string& forbidden = "") {
     const auto [cluster, facts] = read(forbidden);
     std::string text;
-    for (const json& workload : predict_survival(cluster, facts).json()) {
+    for (const json& workload : predict_survival(cluster, facts, {.replacements = replacements_}).json()) {
       if (!text_at(workload, {"id"}).ends_with("/" + name)) continue;
       for (const json& loss : workload.at("losses")) {
         std::string codes;
@@ -87,6 +90,8 @@ class KubernetesCheck : public RecordedCluster {
     }
   }
   void choose_namespace(const std::string& name) { scope_ = {name}; }
+
+  bool replacements_ = true;
 
  private:
   std::vector<std::string> scope_;
@@ -126,7 +131,7 @@ TEST_F(KubernetesCheck, ARegionalVolumeCanMove) {
   keep("pods", "zonal");
   const auto loss = [&](const std::string& forbidden) {
     const auto [cluster, facts] = read(forbidden);
-    return predict_survival(cluster, facts).workloads.at(0).losses.at("b");
+    return predict_survival(cluster, facts, {.replacements = replacements_}).workloads.at(0).losses.at("b");
   };
   EXPECT_NE(loss("").stays_because, "");
   set("persistentvolumes", "", "/spec/nodeAffinity/required/nodeSelectorTerms/0/matchExpressions/0/values/-", "c");
@@ -162,6 +167,29 @@ TEST_F(KubernetesCheck, ABudgetThatAsksForAMajoritySuggestsAQuorum) {
   EXPECT_EQ(row("set"), "ok ok ok") << "the budget is only for the primary";
 }
 
+TEST_F(KubernetesCheck, ThreeMembersWithoutABudgetMayBeAQuorum) {
+  place("StatefulSet", "bcc");
+  EXPECT_EQ(row("set"), "ok ok no-quorum");
+  place("ReplicaSet", "bcc");
+  EXPECT_EQ(row("set"), "ok ok ok");
+}
+
+TEST_F(KubernetesCheck, WhatSurviveWouldPassIsOnlyAWarning) {
+  replacements_ = false;
+  keep("pods", "ignore");
+  const auto [cluster, facts] = read();
+  const CheckReport report = run_checks({cluster, facts, Topology::kT1, false, true}, {"P-13"}).value();
+  EXPECT_EQ(report.checks.at(0).status, kPassed);
+  ASSERT_EQ(report.warnings.size(), 1U);
+  EXPECT_NE(report.warnings[0].find("spread constraint"), std::string::npos);
+  place("ReplicaSet", "a");
+  set_pods("tolerations", R"([{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 300}])");
+  EXPECT_EQ(status("P-13"), kFailed);
+  set_pods("tolerations/0/tolerationSeconds", "5");
+  EXPECT_EQ(row("set"), "replaced-soon ok ok");
+  EXPECT_EQ(status("P-13"), kPassed);
+}
+
 TEST_F(KubernetesCheck, OnlyReadyPodsOnReadyNodesAreLeft) {
   place("StatefulSet", "abc");
   write("poddisruptionbudgets", R"({"selector": {}, "minAvailable": 2})");
@@ -169,7 +197,7 @@ TEST_F(KubernetesCheck, OnlyReadyPodsOnReadyNodesAreLeft) {
   EXPECT_EQ(row("set"), "no-quorum no-quorum ok");
   place("ReplicaSet", "ab");
   set("nodes", "b1", "/status/conditions", json::array());
-  EXPECT_EQ(row("set"), "none-left ok ok");
+  EXPECT_EQ(row("set"), "replaced-soon ok ok");
   write("deployments", R"({"replicas": 2})");
   EXPECT_EQ(row("default"), "not-ready not-ready not-ready");
 }
@@ -249,7 +277,7 @@ TEST_F(KubernetesCheck, RowsKnowTheirAppAndColumnsCanBeRegions) {
   label("", "topology.kubernetes.io/region", "near");
   label("c1", "topology.kubernetes.io/region", "far");
   const auto [cluster, facts] = read();
-  const PredictedWorkload db = predict_survival(cluster, facts, /*regions=*/true).workloads.at(0);
+  const PredictedWorkload db = predict_survival(cluster, facts, {.regions = true}).workloads.at(0);
   EXPECT_EQ(db.app, "store");
   EXPECT_TRUE(db.losses.at("near").fails_requests());
   EXPECT_FALSE(db.losses.at("far").fails_requests());

@@ -19,9 +19,11 @@ PredictedSurvival predicted_cart() {
 
 TEST(PredictedSurvivalTable, DiffersOnlyWhereTheMeasurementContradictsIt) {
   const auto differing = [](bool survived, bool replacements) {
+    PredictedSurvival predicted = predicted_cart();
+    predicted.replacements = replacements;
     std::string places;
     for (const std::string place : {"down", "full", "hidden", "sound", "absent"}) {
-      if (!predicted_cart().difference("cart", place, survived, replacements).empty()) places += place + " ";
+      if (!predicted.difference("cart", place, survived).empty()) places += place + " ";
     }
     return places;
   };
@@ -29,7 +31,7 @@ TEST(PredictedSurvivalTable, DiffersOnlyWhereTheMeasurementContradictsIt) {
   EXPECT_EQ(differing(true, true), "down full ");
   EXPECT_EQ(differing(false, false), "full sound ");
   EXPECT_EQ(differing(false, true), "sound ");
-  EXPECT_EQ(predicted_cart().difference("other", "sound", false, false), "");
+  EXPECT_EQ(predicted_cart().difference("other", "sound", false), "");
 }
 
 TEST(PredictedSurvivalTable, ListsEachWorkloadOnce) {

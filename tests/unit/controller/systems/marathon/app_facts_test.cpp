@@ -63,7 +63,7 @@ class MarathonTable : public ::testing::Test {
     marathon::add_app_facts("marathon", info, all, deploying_, AppNames::of_all_schedulers(cluster_), facts);
     master->add_facts(facts);
     facts.bounds[{"mesos", "unreachable_max"}] = 300;
-    return run_checks({.cluster = cluster_, .facts = facts}, only).value();
+    return run_checks({.cluster = cluster_, .facts = facts, .replacements = replacements_}, only).value();
   }
 
   CheckResult table_check() { return report().checks.at(0); }
@@ -96,8 +96,10 @@ class MarathonTable : public ::testing::Test {
   }
 
   static constexpr const char* kBlocked = "1 pending constraints";
+  static constexpr const char* kBrief = "down briefly replaced-soon";
   static constexpr const char* kFull = "1 pending no-room";
   Cluster cluster_ = mesos_cluster({});
+  bool replacements_ = true;
   std::set<std::string> deploying_;
   std::string registry_ = R"({"master": {}})";
   json agents_, apps_ = json::array(), pods_ = json::array(), info_ = {{"version", "1.8.244"}};
@@ -125,14 +127,15 @@ TEST_F(MarathonTable, AgreesWithWhatRealMarathonDid) {
                                                  testing::Not(testing::HasSubstr("/like-b")),
                                                  testing::HasSubstr("--scale_apps_interval"))));
     info_["marathon_config"]["scale_apps_interval"] = 20000;
-    EXPECT_THAT(report().warnings, testing::Each(testing::StartsWith("/http-check:")));
+    EXPECT_THAT(report().warnings,
+                testing::ElementsAre(testing::StartsWith("/disabled,"), testing::StartsWith("/http-check:")));
   }
 }
 
 TEST_F(MarathonTable, ListsAnAppOnceWithTheRuleThatBlocksIt) {
   load_run(6);
-  std::vector<std::string> lines;
   const CheckReport all = report({});
+  std::vector<std::string> lines = all.warnings;
   for (const CheckResult& result : all.checks) lines.insert(lines.end(), result.seen.begin(), result.seen.end());
   for (const char* const app : {"/unique-5", "/like-b", "/disabled"})
     EXPECT_THAT(lines, testing::Contains(testing::HasSubstr(app)).Times(1));
@@ -151,7 +154,7 @@ TEST_F(MarathonTable, KnowsEveryOperator) {
       {R"("absent", "UNLIKE", ".*")", R"("zone", "UNLIKE", "a|c")"},
       {R"("@zone", "CLUSTER")", R"("absent", "MAX_PER", "9")"}};
   for (const auto& [moving, pinned] : moving_and_pinned) {
-    EXPECT_EQ(constrained(moving, {"b1"}), "DOWN none-left") << moving;
+    EXPECT_EQ(constrained(moving, {"b1"}), kBrief) << moving;
     EXPECT_EQ(constrained(pinned, {"b1"}), "DOWN none-left constraints") << pinned;
   }
 }
@@ -249,7 +252,7 @@ TEST_F(MarathonTable, WarnsOnlyOfHealthChecksThatKillBeforeMesosNotices) {
 
 TEST_F(MarathonTable, AnInstanceOnADisconnectedAgentIsNotLeft) {
   agents_["a1"]["active"] = false;
-  EXPECT_EQ(alone("", {"a1", "b1"}), "DOWN none-left");
+  EXPECT_EQ(alone("", {"a1", "b1"}), kBrief);
 }
 
 TEST_F(MarathonTable, AppsOutsideTheGroupHaveNoRowButTakeRoom) {
@@ -260,7 +263,7 @@ TEST_F(MarathonTable, AppsOutsideTheGroupHaveNoRowButTakeRoom) {
   EXPECT_EQ(table_check().status, CheckStatus::kPassed);
   deploy("/batch", R"("cpus": 4)", {"a2", "b2"});
   EXPECT_THAT(without_b(), testing::ElementsAre(testing::Pair("web", kFull)));
-  EXPECT_NE(table_check().table.difference("web", "b", /*survived=*/true, /*replacements=*/true), "");
+  EXPECT_NE(table_check().table.difference("web", "b", /*survived=*/true), "");
 }
 
 TEST_F(MarathonTable, MountDisksAndDeactivatedAgentsAreNoRoom) {
@@ -298,17 +301,31 @@ TEST_F(MarathonTable, AFitThatDependsOnTheOrderOfOffersIsUnknown) {
   EXPECT_EQ(without_b().at("/large"), "unknown");
 }
 
-TEST_F(MarathonTable, NothingIsReplacedWithoutTheMastersZooKeeperOrMarathon) {
+TEST_F(MarathonTable, TheLossOfTheMastersZooKeeperOrMarathonIsReportedOnce) {
+  for (const char* const app : {"/one", "/two"}) deploy(app, "", {"a1", "b1", "c1"});
+  const auto of_b = [this] {
+    std::vector<std::string> wrong = table_check().wrong;
+    std::erase_if(wrong, [](const std::string& line) { return line.find("zone b") == std::string::npos; });
+    return wrong;
+  };
+  const auto is_one_line = testing::ElementsAre(testing::StartsWith("loss of zone b: the cluster loses"));
   for (const NodeId voter : {kM1, kZ1}) {
     cluster_.nodes[voter].zone = "b";
-    EXPECT_EQ(alone(""), "1 not replaced not-replaced");
-    EXPECT_EQ(alone("", {"a1", "c1"}), "ok");
+    EXPECT_THAT(of_b(), is_one_line);
     cluster_.nodes[voter].zone = "a";
   }
   cluster_.nodes[kM1].roles = {"master"};
-  EXPECT_EQ(alone(""), "ok");
+  EXPECT_THAT(of_b(), testing::IsEmpty());
   cluster_.nodes[kM3].roles = {"master"};
-  EXPECT_EQ(alone(""), "1 not replaced not-replaced");
+  EXPECT_THAT(of_b(), is_one_line);
+}
+
+TEST_F(MarathonTable, AgreesWithSurviveOnReplacementsAndQuorums) {
+  replacements_ = false;
+  EXPECT_EQ(constrained(R"("@zone", "MAX_PER", "1")"), kBlocked);
+  EXPECT_EQ(table_check().status, CheckStatus::kPassed);
+  EXPECT_EQ(alone(R"("container": {"volumes": [{"persistent": {}}]})", {"a1", "b1", "b2"}), "NO QUORUM no-quorum");
+  EXPECT_EQ(table_check().status, CheckStatus::kFailed);
 }
 
 TEST_F(MarathonTable, PlacesAsManyAsAreDesired) {
@@ -322,7 +339,7 @@ TEST_F(MarathonTable, PlacesAsManyAsAreDesired) {
 TEST_F(MarathonTable, DoesNotTrustTheInstancesOfADeployment) {
   deploying_ = {"/app"};
   EXPECT_EQ(alone(""), "unknown");
-  EXPECT_EQ(alone("", {"b1"}), "DOWN none-left");
+  EXPECT_EQ(alone("", {"b1"}), kBrief);
 }
 
 TEST_F(MarathonTable, WarnsOfLateReplacements) {
