@@ -78,7 +78,7 @@ set(CPACK_COMPONENT_CONTROLLER_DESCRIPTION "chaos testing for multi-zone cluster
 Partitions a real cluster between its zones, observes masters, schedulers
 and apps on both sides of the partition, and reports with evidence whether
 they behaved as expected.")
-set(CPACK_DEBIAN_CONTROLLER_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/prerm)
+set(CPACK_DEBIAN_CONTROLLER_PACKAGE_CONTROL_EXTRA "${CMAKE_CURRENT_LIST_DIR}/prerm;${CMAKE_CURRENT_LIST_DIR}/postrm")
 set(CPACK_DEBIAN_CONTROLLER_PACKAGE_RECOMMENDS openssh-client)
 # Needed for testbeds, which are clusters on the controller's machine.
 set(CPACK_DEBIAN_CONTROLLER_PACKAGE_SUGGESTS "zonequake-agent, iproute2, e2fsprogs")
