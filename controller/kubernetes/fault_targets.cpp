@@ -60,7 +60,8 @@ PodPlacement::Pod placed_pod(const Cluster& cluster, const nlohmann::json& pod) 
           .may_serve_others = may_serve_others,
           .socket_owner = socket_owner_of_pod(pod),
           .workload = may_serve_others ? name_space + "/" + owner.name : "",
-          .is_ready = fields::is_pod_ready(&pod)};
+          .is_ready = fields::is_pod_ready(&pod),
+          .addresses = fields::own_ips_of_pod(pod)};
 }
 
 // A member that is being deleted comes back under its name, whereas a replica already has its successor.
@@ -101,7 +102,7 @@ std::vector<SelectedPod> parse_selected_pods(const Cluster& cluster, const nlohm
                    .node = node,
                    .runs = phase == "Running",
                    .ends = fields::has_pod_ended(item) || !metadata("deletionTimestamp").empty(),
-                   .host_network = json_bool(item, {"spec", "hostNetwork"}).value_or(false),
+                   .host_network = fields::uses_host_network(item),
                    .control_plane = static_uid && labels["tier"] == "control-plane",
                    .is_ours = labels["app.kubernetes.io/name"].starts_with("zonequake") ||
                               (own_name != nullptr && metadata("name") == own_name)});

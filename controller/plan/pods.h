@@ -46,6 +46,7 @@ struct PodPlacement {
     std::string socket_owner = {};  // see results/records/connections.h; empty = unknown
     std::string workload = {};      // a key of `workloads`; empty if it belongs to none, like the pod of a Job
     bool is_ready = true;
+    std::vector<IpAddress> addresses = {};  // its own, so none if it uses its host's network
   };
   struct Workload {
     std::size_t instances = 0;    // also the members that are on no host just now

@@ -5,14 +5,35 @@
 #include "agent/api/address_codec.h"
 #include "controller/verify/undeclared.h"
 #include "results/diagnosis/links.h"
+#include "results/store/connections.h"
 
 namespace zq {
 namespace {
 
-// Traffic belongs to the requests if it has this many packets for each. A short connection takes about ten.
-constexpr double kPacketsOfRequest = 2;
-// Likewise for the connections and data segments that a server receives.
+// A brief connection takes about this many packets: three to open it, four to close it, a request and a reply.
+constexpr double kPacketsOfCall = 10;
+// A server gets the requests if it receives this many connections or data segments for each.
 constexpr double kArrivalsOfRequest = 0.25;
+
+// Calls `visit(node, pod)` for each pod whose sockets can be told from others.
+void for_each_pod(const std::optional<PodPlacement>& placement, const auto& visit) {
+  if (!placement) return;
+  for (const PodPlacement::Host& host : placement->hosts) {
+    for (const PodPlacement::Pod& pod : host.pods) {
+      if (host.node && !pod.socket_owner.empty()) visit(*host.node, pod);
+    }
+  }
+}
+
+RecordedConnections with_pods_named(const ObservedTraffic& traffic) {
+  std::map<std::string, std::string> owners;
+  for_each_pod(traffic.placement, [&](NodeId, const PodPlacement::Pod& pod) {
+    for (const IpAddress& address : pod.addresses) owners.try_emplace(address.to_string(), pod.socket_owner);
+  });
+  RecordedConnections connections = traffic.connections;
+  name_containers(owners, connections);
+  return connections;
+}
 
 class UseFinder {
  public:
@@ -21,7 +42,8 @@ class UseFinder {
         plan_(plan),
         traffic_(traffic),
         groups_(groups_by_address(plan)),
-        links_(party_links(traffic.connections)) {}
+        connections_(with_pods_named(traffic)),
+        links_(party_links(connections_)) {}
 
   std::vector<UsedAddress> find() {
     const std::set<Party> tested = tested_parties();
@@ -33,7 +55,9 @@ class UseFinder {
       const auto address = IpAddress::parse(link.to.address);
       if (link.inbound || link.groups.empty() || !reached.contains(link.party)) continue;
       if (link.to.kind == SocketKind::kUnix || !address || has_agent(link.peer.node)) continue;
-      if (link.party.owner.empty() && (groups_.find(*address) != nullptr || !could_break_objective(link))) continue;
+      if (link.party.owner.empty() &&
+          (groups_.find(*address) != nullptr || !could_break_objective(brief_calls(link.to))))
+        continue;
       used.push_back({.address = *address,
                       .port = link.to.port,
                       .user = user_of(link),
@@ -53,11 +77,14 @@ class UseFinder {
     return node != nullptr && node->has_agent();
   }
 
-  static std::string user_of(const PartyLink& link) {
+  [[nodiscard]] std::string user_of(const PartyLink& link) const {
+    std::string user = link.party.owner.empty() ? "a program" : link.party.owner;
     const std::string& program = link.groups.front()->program;
-    if (link.party.owner.empty()) return "a program on " + link.party.node;
-    const bool is_unnamed = link.party.is_pod() || link.party.owner.starts_with(kContainerOwner);
-    return fmt::format("{} on {}", is_unnamed && !program.empty() ? program : link.party.owner, link.party.node);
+    if (!program.empty() && (link.party.is_pod() || user.starts_with(kContainerOwner))) user = program;
+    for_each_pod(traffic_.placement, [&](NodeId, const PodPlacement::Pod& pod) {
+      if (link.party.is_pod() && pod.socket_owner == link.party.owner) user = "pod " + pod.name_space + "/" + pod.name;
+    });
+    return user + " on " + link.party.node;
   }
 
   // Returns the number of requests that the least busy service gets during the faults.
@@ -66,34 +93,33 @@ class UseFinder {
     return least == plan_.services.end() ? 0 : least->rate() * to_seconds(plan_.fault_end());
   }
 
-  // Closed sockets have no owner. They count for the services once there are more than an objective allows to fail.
-  [[nodiscard]] bool could_break_objective(const PartyLink& link) const {
-    double calls = 0;
-    for (const PartyLink& other : links_) {
-      if (other.inbound || !other.party.owner.empty() || other.to != link.to) continue;
-      for (const ConnectionGroup* const group : other.groups) calls += group->opened;
-    }
+  // Brief calls have no owner. They count for the services once there are more than an objective allows to fail.
+  [[nodiscard]] bool could_break_objective(double calls) const {
     return std::ranges::any_of(plan_.services, [&](const PlannedService& service) {
       return calls > (1 - service.objective.success) * service.rate() * to_seconds(plan_.fault_end());
     });
   }
 
+  [[nodiscard]] double brief_calls(const ServerPort& to) const {
+    double calls = 0;
+    for (const PartyLink& link : links_) {
+      if (link.inbound || !link.party.owner.empty() || link.to != to) continue;
+      for (const ConnectionGroup* const group : link.groups) calls += group->opened;
+    }
+    return calls;
+  }
+
   [[nodiscard]] std::set<Party> tested_parties() const {
     std::set<Party> parties;
     for (const ServiceSpec& service : cluster_.services) {
-      std::set<Party> servers =
-          service.command.empty() ? entry_parties(traffic_.connections, service.name) : called_by_us();
+      std::set<Party> servers = service.command.empty() ? entry_parties(connections_, service.name) : called_by_us();
       std::erase_if(servers, [this](const Party& server) { return !has_agent(server.node); });
       if (servers.empty() && service.apps.empty()) servers = behind_balancer(service.name);
       parties.merge(servers);
     }
-    if (!traffic_.placement) return parties;
-    for (const PodPlacement::Host& host : traffic_.placement->hosts) {
-      for (const PodPlacement::Pod& pod : host.pods) {
-        if (pod.is_app && host.node && !pod.socket_owner.empty())
-          parties.insert(Party{cluster_.nodes[*host.node].name, pod.socket_owner});
-      }
-    }
+    for_each_pod(traffic_.placement, [&](NodeId node, const PodPlacement::Pod& pod) {
+      if (pod.is_app) parties.insert(Party{cluster_.nodes[node].name, pod.socket_owner});
+    });
     return parties;
   }
 
@@ -113,7 +139,7 @@ class UseFinder {
       return address ? groups_.find(*address) : nullptr;
     };
     const GroupId* const group = group_of(text);
-    return std::ranges::any_of(traffic_.connections.entries, [&](const ServiceEntry& entry) {
+    return std::ranges::any_of(connections_.entries, [&](const ServiceEntry& entry) {
       const GroupId* const own = group_of(entry.address);
       return entry.service == service &&
              (entry.address == text || (group != nullptr && own != nullptr && *group == *own));
@@ -127,12 +153,12 @@ class UseFinder {
         servers_called_from(links_, [&](const PartyLink& link) { return is_of_entry(service, link.to.address); });
     if (!called.empty() || traffic_.counters.empty()) return called;
     std::map<std::uint16_t, double> arrivals;  // by port
-    for (const ConnectionGroup& group : traffic_.connections.groups) {
+    for (const ConnectionGroup& group : connections_.groups) {
       if (group.inbound && may_bring_requests(group.kind, group.port, group.owner))
         arrivals[group.port] += group.opened + static_cast<double>(group.received);
     }
     std::set<Party> busy, all;
-    for (const ListenerRecord& listener : traffic_.connections.listeners) {
+    for (const ListenerRecord& listener : connections_.listeners) {
       if (!may_bring_requests(listener.kind, listener.port, listener.owner)) continue;
       const Party server{listener.node, listener.owner};
       all.insert(server);
@@ -153,21 +179,25 @@ class UseFinder {
       for (const zonequake::Unattributed& uplink : reply.unattributed()) {
         for (const zonequake::Unattributed::UndeclaredPeer& peer : uplink.undeclared_peers()) {
           const auto address = read_address(peer.address(), "undeclared address");
-          if (address && std::ranges::any_of(peer.sent(), is_client_payload)) add(*address, peer.packets());
+          // What gets no replies, like metrics over UDP, cannot hold up a request.
+          const bool is_server = std::ranges::any_of(peer.sent(), is_client_payload) && !peer.received().empty();
+          if (address && is_server) add(*address, peer.packets());
         }
       }
       for (const zonequake::GateCounter& counter : reply.counters()) {
         if (const auto address = first_of_agentless(counter.group())) add(*address, counter.passed_packets());
       }
     }
-    for (const ConnectionGroup& group : traffic_.connections.groups) {
+    for (const ConnectionGroup& group : connections_.groups) {
       const auto address = IpAddress::parse(group.address);
-      if (group.owner.empty() || !address) continue;
+      if (!address) continue;
       const GroupId* const declared = groups_.find(*address);
+      // Sockets explain the packets if they have an owner. The counter of a declared address includes its own calls.
+      if (group.inbound ? declared == nullptr : group.owner.empty()) continue;
       busy.erase(declared == nullptr ? *address : first_of_agentless(*declared).value_or(*address));
     }
     for (const auto& [address, seen] : busy) {
-      if (fewest_requests() > 0 && seen.first >= kPacketsOfRequest * fewest_requests())
+      if (could_break_objective(seen.first / kPacketsOfCall))
         used.push_back({.address = address, .user = "a program on " + seen.second});
     }
   }
@@ -185,6 +215,7 @@ class UseFinder {
   const Plan& plan_;
   const ObservedTraffic& traffic_;
   const PrefixMap<GroupId> groups_;
+  const RecordedConnections connections_;
   std::vector<PartyLink> links_;
 };
 

@@ -20,4 +20,14 @@ Result<RecordedConnections> recorded_connections(const Store& store, RunId run) 
   });
 }
 
+void name_containers(const std::map<std::string, std::string>& owners, RecordedConnections& connections) {
+  const std::string prefix = std::string(kContainerOwner) + " ";
+  const auto name = [&](std::string& owner) {
+    const auto found = owner.starts_with(prefix) ? owners.find(owner.substr(prefix.size())) : owners.end();
+    if (found != owners.end()) owner = found->second;
+  };
+  for (ConnectionGroup& group : connections.groups) name(group.owner);
+  for (ListenerRecord& listener : connections.listeners) name(listener.owner);
+}
+
 }  // namespace zq

@@ -26,18 +26,12 @@ void end_phases(RecordedRun& recorded) {
   }
 }
 
-// An agent that cannot see a pod's processes, as with the chart's defaults, names it after its address.
-void unify_owners_of_instances(RecordedRun& recorded) {
+std::map<std::string, std::string> owners_by_address(const RecordedInstances& instances) {
   std::map<std::string, std::string> owners;
-  for (const InstanceRecord& instance : recorded.instances.all) {
-    for (const std::string& address : instance.addresses)
-      owners.try_emplace(std::string(kContainerOwner) + " " + address, instance.owner);
+  for (const InstanceRecord& instance : instances.all) {
+    for (const std::string& address : instance.addresses) owners.try_emplace(address, instance.owner);
   }
-  const auto unify = [&owners](std::string& owner) {
-    if (const auto found = owners.find(owner); found != owners.end()) owner = found->second;
-  };
-  for (ConnectionGroup& group : recorded.connections.groups) unify(group.owner);
-  for (ListenerRecord& listener : recorded.connections.listeners) unify(listener.owner);
+  return owners;
 }
 
 }  // namespace
@@ -69,7 +63,7 @@ Result<RecordedRun> RecordedRun::load_without_result(const Store& store, RunId r
   ZQ_TRY(recorded.failed_requests, recorded_failed_requests(store, run));
   ZQ_TRY(recorded.connections, recorded_connections(store, run));
   ZQ_TRY(recorded.instances, recorded_instances(store, run));
-  unify_owners_of_instances(recorded);
+  name_containers(owners_by_address(recorded.instances), recorded.connections);
   ZQ_TRY(recorded.logs, recorded_logs(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
   std::erase_if(signals, [&](const std::string& signal) { return !is_needed(signal) && !is_used_by_result(signal); });

@@ -102,10 +102,7 @@ std::uint32_t PodHistory::add_pod(const nlohmann::json& pod, const nlohmann::jso
   }
   InstanceRecord& record = records_.all[entry->second];
   record.node = kubernetes::node_name_of_pod(cluster_, pod);
-  for (const nlohmann::json& assigned : json_list(pod, {"status", "podIPs"})) {
-    const auto address = IpAddress::parse(text_at(assigned, {"ip"}));
-    if (address && json_bool(pod, {"spec", "hostNetwork"}) != true) add_once(record.addresses, address->to_string());
-  }
+  for (const IpAddress& address : fields::own_ips_of_pod(pod)) add_once(record.addresses, address.to_string());
   return entry->second;
 }
 

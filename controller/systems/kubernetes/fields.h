@@ -58,6 +58,13 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
   }
   return addresses;
 }
+[[nodiscard]] inline bool uses_host_network(const nlohmann::json& pod) {
+  return json_bool(pod, {"spec", "hostNetwork"}).value_or(false);
+}
+// Returns the addresses that a pod does not share with its node.
+[[nodiscard]] inline std::vector<IpAddress> own_ips_of_pod(const nlohmann::json& pod) {
+  return uses_host_network(pod) ? std::vector<IpAddress>{} : ips_of_pod(pod);
+}
 // Returns a Node's zone and region, from the current labels or else the deprecated ones.
 [[nodiscard]] inline TopologyLabels node_topology(const nlohmann::json& node) {
   const auto label = [&](const std::string& level) {

@@ -26,12 +26,14 @@ class ServiceUses : public testing::Test {
     return seen_.groups.emplace_back(
         ConnectionGroup{.node = node, .owner = owner, .address = address, .port = port, .established = 1});
   }
-  void count_packets(const char* address, std::uint64_t packets, std::uint64_t fingerprint = 2) {
+  auto& count_packets(const char* address, std::uint64_t packets, std::uint64_t fingerprint = 2) {
     auto& peer = *counters_[1].add_unattributed()->add_undeclared_peers();
     const auto bytes = IpAddress::parse(address).value().bytes();
     peer.set_address(std::string(bytes.begin(), bytes.end()));
     peer.set_packets(packets);
     peer.add_sent(fingerprint);
+    peer.add_received(fingerprint ^ 1U);
+    return peer;
   }
   std::set<std::string> used_behind(const char* entry, const char* node = "") {
     seen_.entries = {{cluster_.services.at(0).name, entry, 8080, node}};
@@ -66,16 +68,17 @@ TEST_F(ServiceUses, BeginAtTheBusyServersOrElseAtAllIfTheBalancerIsInvisible) {
   EXPECT_EQ(used_behind("10.77.0.5"), database_);
 }
 
-TEST_F(ServiceUses, IncludeThoseOfTheTestedPods) {
+TEST_F(ServiceUses, IncludeThoseOfTheTestedPodsHoweverTheAgentNamesThem) {
+  std::vector<PodPlacement::Pod>& pods = placement_.emplace().hosts.emplace_back("b1", "b", 1U).pods;
+  pods = {{.name_space = "shop", .name = "worker", .is_app = true, .socket_owner = "pod 1"},
+          {.name_space = "other", .name = "worker", .socket_owner = "pod 2"},
+          {.name_space = "shop", .name = "mailer", .is_app = true, .socket_owner = "pod 3"}};
+  pods[2].addresses = {*IpAddress::parse("10.98.2.4")};
   call("b1", "pod 1", "10.77.0.1", 443);
   call("b1", "pod 2", "10.77.0.2", 443);
-  placement_.emplace().hosts = {{"b1",
-                                 "b",
-                                 1U,
-                                 true,
-                                 {{.name_space = "shop", .name = "worker", .is_app = true, .socket_owner = "pod 1"},
-                                  {.name_space = "other", .name = "worker", .socket_owner = "pod 2"}}}};
-  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
+  call("b1", "container 10.98.2.4", "10.77.0.3", 443);
+  call("b1", "container 10.98.2.5", "10.77.0.4", 443);
+  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200", "10.77.0.3"));
 }
 
 TEST_F(ServiceUses, IncludeBriefCallsWithoutAnOwnerThatCouldBreakTheObjective) {
@@ -87,8 +90,9 @@ TEST_F(ServiceUses, IncludeBriefCallsWithoutAnOwnerThatCouldBreakTheObjective) {
 
 TEST_F(ServiceUses, IncludeABusyServerThatNoSocketShowed) {
   count_packets("10.77.0.100", 90'000);
-  count_packets("10.77.0.1", 90'000);
-  count_packets("10.77.0.2", 90);
+  count_packets("10.77.0.1", 1000);
+  count_packets("10.77.0.2", 50);
+  count_packets("10.77.0.4", 90'000).clear_received();
   count_packets("10.77.0.3", 90'000, /*fingerprint=*/3);  // a caller
   EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
 }
