@@ -46,10 +46,11 @@ class UseFinder {
         links_(party_links(connections_)) {}
 
   std::vector<UsedAddress> find() {
-    const std::set<Party> tested = tested_parties();
+    std::set<Party> tested = tested_parties();
     // Our queries lead to all systems, whether or not the services need them.
     std::erase_if(links_, [](const PartyLink& link) { return link.party.owner == kOwnPrograms; });
-    const std::map<Party, PartyReach> reached = reached_parties(links_, tested);
+    std::map<Party, PartyReach> reached = reached_parties(links_, tested);
+    while (add_consumers(reached, tested)) reached = reached_parties(links_, tested);
     std::vector<UsedAddress> used;
     for (const PartyLink& link : links_) {
       const auto address = IpAddress::parse(link.to.address);
@@ -121,6 +122,33 @@ class UseFinder {
       if (pod.is_app) parties.insert(Party{cluster_.nodes[node].name, pod.socket_owner});
     });
     return parties;
+  }
+
+  // A consumer calls its broker, just as the producer does. So requests may need any busy client of a server that they
+  // reach, other than the callers of the service itself. Returns whether it found new ones.
+  bool add_consumers(const std::map<Party, PartyReach>& reached, std::set<Party>& tested) const {
+    std::set<ServerPort> called;
+    for (const PartyLink& link : links_) {
+      if (!link.inbound && link.party.is_of_user() && reached.contains(link.party)) called.insert(link.to);
+    }
+    // The instances of a consumer share the work.
+    std::map<std::string, std::pair<double, std::set<Party>>> by_program;  // their messages, and themselves
+    for (const PartyLink& link : links_) {
+      if (link.inbound || link.to.kind != SocketKind::kTcp || !link.party.is_of_user() || reached.contains(link.party))
+        continue;
+      const bool is_behind_entry = link.peer.is_of_user() && reached.contains(link.peer) && !tested.contains(link.peer);
+      if (!is_behind_entry && !called.contains(link.to)) continue;
+      for (const ConnectionGroup* const group : link.groups) {
+        auto& [messages, parties] = by_program[group->program];
+        messages += static_cast<double>(group->received);
+        parties.insert(link.party);
+      }
+    }
+    const std::size_t before = tested.size();
+    for (auto& [program, seen] : by_program) {
+      if (seen.first > kShareOfConsumer * fewest_requests()) tested.merge(seen.second);
+    }
+    return tested.size() > before;
   }
 
   [[nodiscard]] std::set<Party> called_by_us() const {

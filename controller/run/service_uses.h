@@ -14,8 +14,8 @@ struct ObservedTraffic {
   std::map<NodeId, zonequake::EvidenceReply> counters = {};  // empty before the faults
 };
 
-// Returns the destinations of the programs that the requests reach, and of the tested workloads' instances. It leaves
-// out the entries, incoming callers, and what only other programs use.
+// Returns the destinations of the programs that the requests reach, also through a broker, and of the tested workloads'
+// instances. It leaves out the entries, incoming callers, and what only other programs use.
 [[nodiscard]] std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& plan,
                                                         const ObservedTraffic& traffic);
 

@@ -14,8 +14,6 @@ constexpr double kBulkOfFailures = 0.95;
 constexpr Nanos kShortestFailure = std::chrono::seconds(3);
 // Stands in for the failed requests a second of a workload that gets none.
 constexpr double kProbesOfWorkload = 1;
-// The consumers of a broker get at least this share of the rate of failures each.
-constexpr double kShareOfConsumer = 0.1;
 
 // The samples that describe one time.
 class SampledTime {

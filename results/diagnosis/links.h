@@ -63,6 +63,9 @@ struct PartyLink {
 [[nodiscard]] std::set<Party> servers_called_from(std::span<const PartyLink> links,
                                                   const std::function<bool(const PartyLink&)>& is_caller);
 
+// The consumers of a broker get at least this many messages for each request that needs them.
+inline constexpr double kShareOfConsumer = 0.1;
+
 // How a party is reached from an entry.
 struct PartyReach {
   unsigned guesses = 0;  // steps on the way that requests need not take, such as to a socket without an owner

@@ -81,6 +81,24 @@ TEST_F(ServiceUses, IncludeThoseOfTheTestedPodsHoweverTheAgentNamesThem) {
   EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200", "10.77.0.3"));
 }
 
+TEST_F(ServiceUses, FollowTheBusyConsumersOfABroker) {
+  for (const char* const program : {"worker", "exporter"}) {
+    for (const char* const node : {"a1", "c1"}) {
+      ConnectionGroup& queue = call(node, program, "10.66.3.1", 6432);
+      queue.peer_node = "c1";
+      queue.program = program;
+      queue.received = program == std::string("worker") ? 100 : 20;
+    }
+  }
+  call("c1", "worker", "10.77.0.1", 5432);
+  call("c1", "exporter", "10.77.0.2", 8086);
+  ConnectionGroup& customer = call("a1", "frontend", "10.66.2.1", 8080);
+  customer.peer_node = "b1";
+  customer.received = 5000;
+  call("a1", "frontend", "10.77.0.3", 5432);
+  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
+}
+
 TEST_F(ServiceUses, IncludeBriefCallsWithoutAnOwnerThatCouldBreakTheObjective) {
   seen_.groups.push_back({.node = "b1", .address = "10.77.0.9", .port = 7000, .closed = 5, .opened = 5});
   EXPECT_EQ(used_behind("10.66.2.1", "b1"), database_);
