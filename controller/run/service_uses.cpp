@@ -54,21 +54,27 @@ class UseFinder {
     std::vector<UsedAddress> used;
     for (const PartyLink& link : links_) {
       const auto address = IpAddress::parse(link.to.address);
-      if (link.inbound || link.groups.empty() || !reached.contains(link.party)) continue;
-      if (link.to.kind == SocketKind::kUnix || !address || has_agent(link.peer.node)) continue;
-      if (link.party.owner.empty() &&
-          (groups_.find(*address) != nullptr || !could_break_objective(brief_calls(link.to))))
+      if (link.groups.empty() || link.to.kind == SocketKind::kUnix || !address || has_agent(link.peer.node)) continue;
+      const bool is_reached = reached.contains(link.party);
+      // Leave out the customers, the callers of other programs, and the rest of a shared cluster.
+      if (link.inbound ? !is_reached || tested.contains(link.party) || !link.party.is_of_user()
+                       : !is_reached && link.party.is_pod())
         continue;
+      const bool is_known = !link.party.owner.empty() ||
+                            (groups_.find(*address) == nullptr && could_break_objective(brief_calls(link.to)));
       used.push_back({.address = *address,
-                      .port = link.to.port,
+                      .port = link.inbound ? std::uint16_t{0} : link.to.port,
                       .user = user_of(link),
-                      .has_answered = std::ranges::any_of(link.groups, [](const ConnectionGroup* group) {
-                        return group->established > 0 || group->closed > 0 || group->received > 0;
-                      })});
+                      .has_answered = std::ranges::any_of(link.groups,
+                                                          [](const ConnectionGroup* group) {
+                                                            return group->established > 0 || group->closed > 0 ||
+                                                                   group->received > 0;
+                                                          }),
+                      .is_needed = is_reached && !link.inbound && is_known});
     }
     std::set<std::string> nodes;
     for (const auto& [party, reach] : reached) nodes.insert(party.node);
-    add_busy_without_owner(nodes, used);
+    add_seen_only_by_gates(nodes, used);
     return used;
   }
 
@@ -79,7 +85,7 @@ class UseFinder {
   }
 
   [[nodiscard]] std::string user_of(const PartyLink& link) const {
-    std::string user = link.party.owner.empty() ? "a program" : link.party.owner;
+    std::string user = link.party.owner.empty() ? "an unknown program" : link.party.owner;
     const std::string& program = link.groups.front()->program;
     if (!program.empty() && (link.party.is_pod() || user.starts_with(kContainerOwner))) user = program;
     for_each_pod(traffic_.placement, [&](NodeId, const PodPlacement::Pod& pod) {
@@ -196,7 +202,7 @@ class UseFinder {
   }
 
   // A brief connection that its server closes leaves no socket for a sample to see, but the gates count its packets.
-  void add_busy_without_owner(const std::set<std::string>& nodes, std::vector<UsedAddress>& used) const {
+  void add_seen_only_by_gates(const std::set<std::string>& nodes, std::vector<UsedAddress>& used) const {
     std::map<IpAddress, std::pair<double, std::string>> busy;  // the packets, and a node
     for (const auto& [node, reply] : traffic_.counters) {
       const std::string& name = cluster_.nodes[node].name;
@@ -208,8 +214,12 @@ class UseFinder {
         for (const zonequake::Unattributed::UndeclaredPeer& peer : uplink.undeclared_peers()) {
           const auto address = read_address(peer.address(), "undeclared address");
           // What gets no replies, like metrics over UDP, cannot hold up a request.
-          const bool is_server = std::ranges::any_of(peer.sent(), is_client_payload) && !peer.received().empty();
-          if (address && is_server) add(*address, peer.packets());
+          if (!address || peer.sent().empty() || peer.received().empty()) continue;
+          if (std::ranges::any_of(peer.sent(), is_client_payload)) {
+            add(*address, peer.packets());
+          } else if (std::ranges::none_of(peer.received(), is_client_payload)) {
+            add(*address, 0);  // short messages, as those of DNS, do not tell a server from a caller
+          }
         }
       }
       for (const zonequake::GateCounter& counter : reply.counters()) {
@@ -225,8 +235,9 @@ class UseFinder {
       busy.erase(declared == nullptr ? *address : first_of_agentless(*declared).value_or(*address));
     }
     for (const auto& [address, seen] : busy) {
-      if (could_break_objective(seen.first / kPacketsOfCall))
-        used.push_back({.address = address, .user = "a program on " + seen.second});
+      used.push_back({.address = address,
+                      .user = "an unknown program on " + seen.second,
+                      .is_needed = could_break_objective(seen.first / kPacketsOfCall)});
     }
   }
 

@@ -15,7 +15,8 @@ struct ObservedTraffic {
 };
 
 // Returns the destinations of the programs that the requests reach, also through a broker, and of the tested workloads'
-// instances. It leaves out the entries, incoming callers, and what only other programs use.
+// instances, without the entries. What only other programs use is not `is_needed`, and nor are the callers of servers
+// behind the entry.
 [[nodiscard]] std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& plan,
                                                         const ObservedTraffic& traffic);
 

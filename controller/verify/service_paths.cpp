@@ -102,8 +102,11 @@ class PathRule {
       return add_resolver(use.address);
     const std::size_t* const listed = part_at_.find(use.address);
     if (const std::optional<std::size_t> part = listed != nullptr ? *listed : use.external) {
+      if (!use.is_needed) return;
       parts_[*part].uses.push_back(&use);
       parts_[*part].is_entry |= use.is_entry;
+    } else if (use.has_answered && !use.is_needed) {
+      if (!is_public_address(cluster_, use.address)) others_.emplace(use.address, &use);
     } else if (use.has_answered) {
       // Even a public entry may lead anywhere, such as to a cache.
       (use.is_entry || !is_public_address(cluster_, use.address) ? undeclared_ : public_).emplace(use.address, &use);
@@ -200,6 +203,14 @@ class PathRule {
       const UsedAddress& first = **std::ranges::min_element(part.uses, {}, &UsedAddress::address);
       name(fmt::format("{} ({})", first.address.to_string(), part.external->name));
     }
+    // The requests may need these in a way that no socket shows, as through a cache or a file.
+    std::erase_if(others_, [this](const auto& other) {
+      return undeclared_.contains(other.first) || resolvers_.contains(other.first);
+    });
+    for (std::size_t count = 0; const auto& [address, use] : others_) {
+      if (++count <= kUsesShown) name(fmt::format("{} (undeclared, talks to {})", used_endpoint(*use), use->user));
+    }
+    if (others_.size() > kUsesShown) name("other undeclared addresses");
     for (const IpAddress& address : resolvers_) name(address.to_string() + " (resolver)");
     for (std::size_t count = 0; const auto& [address, use] : public_) {
       if (++count <= kUsesShown) name(address.to_string() + " (public)");
@@ -213,7 +224,7 @@ class PathRule {
   std::vector<AgentlessPart> parts_;
   PrefixMap<std::size_t> part_at_;
   std::set<IpAddress> resolvers_;  // those in no zone
-  std::map<IpAddress, const UsedAddress*> undeclared_, public_;
+  std::map<IpAddress, const UsedAddress*> undeclared_, public_, others_;
   PathAssessment result_;
 };
 

@@ -9,7 +9,7 @@
 
 namespace zq {
 
-// An address to which the clients of a service connect, or a program that their requests reach.
+// An address to which the clients of a service connect, or a program that their requests may reach.
 struct UsedAddress {
   IpAddress address;
   std::uint16_t port = 0;        // 0 = unknown
@@ -17,6 +17,7 @@ struct UsedAddress {
   bool is_entry = false;         // the clients are the user
   bool from_controller = false;  // and that runs on no node
   bool has_answered = true;
+  bool is_needed = true;                     // false if nothing shows that the requests depend on it
   std::optional<std::size_t> external = {};  // an index into Cluster::externals, if it has that one's DNS name by now
 };
 

@@ -236,6 +236,15 @@ TEST_F(SurviveSteps, AcceptOnlyExemptionsThatCannotCarryRequests) {
   EXPECT_TRUE(has_bypass("10.66.2.1", /*from_controller=*/true, {used}));
 }
 
+TEST_F(SurviveSteps, NameThePrivateAddressesOfOtherProgramsWithoutPreventingAPass) {
+  declare("backups", "10.77.0.2");
+  for (const char* const address : {"10.77.0.1", "10.77.0.2", "198.51.100.1"}) use(address, 8200).is_needed = false;
+  used_.front().user = "vault on b1";
+  EXPECT_FALSE(has_bypass("10.66.2.1"));
+  EXPECT_THAT(assessed_.findings.texts(FindingEffect::kNote),
+              ElementsAre("10.77.0.1:8200 (undeclared, talks to vault on b1)"));
+}
+
 TEST_F(SurviveSteps, NeedPermissionToTakeTheOnlyNameServerOfASurvivor) {
   cluster_.testbed.reset();
   cluster_.zones[0].subnets = {*IpPrefix::parse("10.66.1.0/24")};

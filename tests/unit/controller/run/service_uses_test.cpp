@@ -39,8 +39,9 @@ class ServiceUses : public testing::Test {
     seen_.entries = {{cluster_.services.at(0).name, entry, 8080, node}};
     const Plan plan = plan_offline(survive_steps(cluster_, {}).value().at(0).experiment, cluster_, {}).value().plan;
     std::set<std::string> addresses;
+    others_.clear();
     for (const UsedAddress& use : used_by_services(cluster_, plan, {seen_, placement_, counters_}))
-      addresses.insert(use.address.to_string());
+      (use.is_needed ? addresses : others_).insert(use.address.to_string());
     return addresses;
   }
 
@@ -48,10 +49,23 @@ class ServiceUses : public testing::Test {
   RecordedConnections seen_;
   std::optional<PodPlacement> placement_;
   std::map<NodeId, zonequake::EvidenceReply> counters_;
+  std::set<std::string> others_;
   const std::set<std::string> database_{"10.77.0.200"};
 };
 
 TEST_F(ServiceUses, FollowTheRequestsButNotOtherPrograms) { EXPECT_EQ(used_behind("10.66.2.1", "b1"), database_); }
+
+TEST_F(ServiceUses, NameWhatTheRequestsMayNeedUnseen) {
+  call("b1", "app", "10.77.0.1", 8080).inbound = true;  // a customer
+  call("c1", "pool", "10.77.0.2", 6432).inbound = true;
+  call("c1", "pod 7", "10.77.0.3", 5432);
+  seen_.groups.push_back({.node = "b1", .address = "10.77.0.4", .port = 443, .closed = 1, .opened = 1});
+  count_packets("10.77.0.5", 10);
+  count_packets("10.77.0.6", 90'000, /*fingerprint=*/1ULL << 63U);  // of short messages
+  count_packets("10.77.0.7", 10, /*fingerprint=*/3);                // a caller
+  EXPECT_EQ(used_behind("10.66.2.1", "b1"), database_);
+  EXPECT_THAT(others_, testing::ElementsAre("10.77.0.100", "10.77.0.2", "10.77.0.4", "10.77.0.5", "10.77.0.6"));
+}
 
 TEST_F(ServiceUses, BeginAtTheServersThatABalancerCalls) {
   EXPECT_TRUE(used_behind("10.77.0.5").empty()) << "the first sample is no reason to suspect all";
