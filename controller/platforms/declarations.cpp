@@ -30,24 +30,29 @@ bool names_an_address(const std::string& text) {
 
 Status declare_addresses(const std::map<std::string, std::string>& zones, Cluster& cluster) {
   if (zones.empty()) return {};
+  std::set<std::string> places;
+  for (const auto& [address, zone] : zones) places.insert(zone);
+  places.erase(kNeverLostZone);
   for (const auto& [address, zone] : zones) {
     const bool is_excluded = zone == kNeverLostZone;
     if (const std::vector<std::string> known = names_of(cluster.zones); !is_excluded && !contains(known, zone)) {
       return fail(ErrorCode::kInput, "cannot place {}: cluster '{}' has no zone '{}'{}", address, cluster.name, zone,
                   nearest_hint(zone, known, "it has"));
     }
-    External external{
-        .name = unused_name(is_excluded ? "excluded" : "placed", NameRule::kPlain, names_of(cluster.externals)),
-        .zone = is_excluded ? "" : zone,
-        .backends = NodeSet()};
+    const std::string name = is_excluded ? "excluded" : plain_name(address, NameRule::kPlain);
+    External external{.name = unused_name(name, NameRule::kPlain, names_of(cluster.externals)),
+                      .zone = is_excluded ? "" : zone};
+    // Hosts in different zones may call each other, which no agent would see.
+    if (is_excluded || places.size() == 1) external.backends = NodeSet();
     if (const auto prefix = IpPrefix::parse(address)) {
       ZQ_RETURN_IF_ERROR(check_undeclared(cluster, *prefix));
       external.addresses = {*prefix};
     } else {
       external.names.try_emplace(lower_case(address));
     }
-    add_tables(cluster, fmt::format("\n[[external]]\nname = {}\naddresses = [{}]\nbackends = {}\n{}",
-                                    toml_string(external.name), toml_string(address), toml_string(kNoBackends),
+    add_tables(cluster, fmt::format("\n[[external]]\nname = {}\naddresses = [{}]\n{}{}", toml_string(external.name),
+                                    toml_string(address),
+                                    external.backends ? "backends = " + toml_string(kNoBackends) + "\n" : "",
                                     is_excluded ? "" : "zone = " + toml_string(zone) + "\n"));
     cluster.externals.push_back(std::move(external));
   }

@@ -154,9 +154,10 @@ class PathRule {
         // Servers that the nodes call directly are alternatives, and not behind each other.
         const bool is_alternative = !sender.is_entry && !lost.is_subnets() && lost.is_used();
         if (is_lost(sender) || !may_forward(sender) || is_alternative) continue;
-        prevent_pass(fmt::format(
-            "{} could still reach {}, as neither has an agent{}", sender.name, lost.name,
-            sender.external == nullptr ? "" : "; if it forwards only to nodes, or nothing, set its `backends`"));
+        prevent_pass(fmt::format("{} could still reach {}, as neither has an agent{}", sender.name, lost.name,
+                                 sender.external == nullptr
+                                     ? ""
+                                     : "; if it calls only nodes, or nothing, set its `backends` in a cluster file"));
       }
       require_no_gateway(lost, side);
     }

@@ -399,7 +399,7 @@ std::string Survival::declarations() const {
     }
     lines += fmt::format(
         "\n[[external]]\nname      = \"{}\"\naddresses = [\"{}\"]\nzone      = \"{}\"\n"
-        "backends  = \"none\"    # or the nodes to or for which it forwards traffic\n",
+        "backends  = \"none\"    # only if it calls no other host; or list its nodes\n",
         plain_name("host-" + address, NameRule::kPlain), address, kToFillIn);
   }
   return fmt::format("Add this to {}, with the zone of each address ({}). If one is independent of zones, {}:\n{}",

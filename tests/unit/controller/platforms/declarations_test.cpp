@@ -46,6 +46,12 @@ TEST_F(Declarations, OfACommandLineAreStoredInTheText) {
     EXPECT_FALSE(declare_addresses({{address, zone}}, cluster_)) << address;
 }
 
+TEST_F(Declarations, OfHostsInSeveralZonesLeaveOpenWhetherTheyCallEachOther) {
+  ASSERT_TRUE(declare_addresses({{"10.66.9.1", "b"}, {"10.66.9.2", "a"}}, cluster_));
+  for (const Cluster& cluster : {cluster_, parse_cluster_offline(cluster_.text, cluster_.path).value()})
+    EXPECT_EQ(cluster.externals.at(0).backends, std::nullopt);
+}
+
 TEST(NamesAnAddress, UnlessItCanBeAContainer) {
   for (const char* const text : {"10.0.0.1", "fd66::/16", "db.internal"}) EXPECT_TRUE(names_an_address(text)) << text;
   for (const char* const text : {"db", "app-2"}) EXPECT_FALSE(names_an_address(text)) << text;
