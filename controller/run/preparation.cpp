@@ -9,6 +9,7 @@
 #include "controller/plan/shortening.h"
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
+#include "controller/run/service_uses.h"
 #include "controller/run/signals/voter_reader.h"
 #include "experiments/format/refusal.h"
 
@@ -92,12 +93,11 @@ Status replace_plan(const RunContext& run, Preparation& preparation, Plan plan) 
 }
 
 // Replaces the plan before the first fault. The nodes are armed by then, so their groups must stay.
-Status plan_again(const RunContext& run, Preparation& preparation, std::string_view changed) {
+Status plan_again(const RunContext& run, Preparation& preparation, std::string_view news) {
   const LiveCluster live = run.live_cluster();
   auto plan = make_plan(plan_input(run, preparation, live, 1));
   if (!plan || plan->groups != preparation.plan.groups) {
-    return fail(ErrorCode::kUnavailable, "cannot plan for the {}, which have changed since the run started: {}",
-                changed,
+    return fail(ErrorCode::kUnavailable, "cannot plan for the {}: {}", news,
                 plan ? std::string("the faults would hit other nodes; start the run again") : plan.error().message);
   }
   return replace_plan(run, preparation, std::move(*plan));
@@ -159,16 +159,21 @@ Status look_up_voters(const RunContext& run, Preparation& preparation) {
     same = false;
   }
   if (same) return {};
-  ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "voters"));
+  ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "voters, which have changed since the run started"));
   run.listener.planned(preparation.plan);
   return {};
+}
+
+Status look_up_name_servers(const RunContext& run, Preparation& preparation, const RecordedConnections& connections) {
+  if (!assume_name_servers(run.cluster, connections.listeners, preparation.name_servers)) return {};
+  return plan_again(run, preparation, "name servers that the nodes run");
 }
 
 Status look_up_pods(const RunContext& run, Preparation& preparation) {
   if (!preparation.pods.placement || preparation.plan.faults.empty()) return {};
   const std::vector<std::string> announced = describe_harm_to_pods(preparation.plan.blast);
   ZQ_RETURN_IF_ERROR(read_placement(run, preparation));
-  ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "pods"));
+  ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "pods, which have changed since the run started"));
   if (describe_harm_to_pods(preparation.plan.blast) != announced) {
     announce_harm_to_pods(run, preparation.plan);
     run.listener.planned(preparation.plan);

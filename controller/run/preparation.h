@@ -42,6 +42,9 @@ Status plan_without_service(const RunContext& run, Preparation& preparation, con
 // them. Call it before the first fault. Fails if the new plan is refused, or does not fit the armed nodes.
 Status look_up_voters(const RunContext& run, Preparation& preparation);
 
+// Plans again if assume_name_servers() finds any in the first sample, and fails like look_up_voters().
+Status look_up_name_servers(const RunContext& run, Preparation& preparation, const RecordedConnections& connections);
+
 // Lists the pods again, as one that has started since may be evicted sooner.
 // Call it before the first fault. It shortens the faults if necessary, and fails like look_up_voters().
 Status look_up_pods(const RunContext& run, Preparation& preparation);

@@ -264,4 +264,15 @@ std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& pl
   return UseFinder(cluster, plan, traffic).find();
 }
 
+bool assume_name_servers(const Cluster& cluster, std::span<const ListenerRecord> listeners, NameServers& servers) {
+  std::set<IpAddress> running;
+  for (const ListenerRecord& listener : listeners) {
+    if (listener.port != kDnsPort || !listens_to_other_hosts(listener)) continue;
+    for (const IpPrefix& own : cluster.find_node(listener.node)->addresses) running.insert(own.address());
+  }
+  const NameServers known = servers;
+  std::ranges::replace(servers, std::set<IpAddress>(), running);
+  return servers != known;
+}
+
 }  // namespace zq

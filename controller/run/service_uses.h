@@ -2,6 +2,8 @@
 // does no I/O.
 #pragma once
 
+#include <span>
+
 #include "controller/verify/service_paths.h"
 #include "results/records/connections.h"
 
@@ -19,5 +21,9 @@ struct ObservedTraffic {
 // behind the entry.
 [[nodiscard]] std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& plan,
                                                         const ObservedTraffic& traffic);
+
+// No agent can tell where a DNS cache on loopback forwards to, such as dnsmasq or Docker's. So nodes without known
+// `servers` get those that the cluster's nodes run. Returns whether that has added any.
+bool assume_name_servers(const Cluster& cluster, std::span<const ListenerRecord> listeners, NameServers& servers);
 
 }  // namespace zq

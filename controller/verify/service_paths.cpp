@@ -15,7 +15,7 @@ namespace {
 
 // DHCP, NTP, syslog and DHCPv6, which carry no requests.
 constexpr std::array<std::uint16_t, 6> kManagementPorts{67, 68, 123, 514, 546, 547};
-constexpr std::uint16_t kSshPort = 22, kDnsPort = 53;
+constexpr std::uint16_t kSshPort = 22;
 constexpr std::size_t kUsesShown = 5;
 
 // An address next to a node is as private as those of RFC 1918: an IPv6 network often has no others.

@@ -1,8 +1,10 @@
 #include "results/diagnosis/links.h"
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 
+#include "agent/base/ip.h"
 #include "agent/base/list.h"
 
 namespace zq {
@@ -154,6 +156,15 @@ std::set<Party> entry_parties(const RecordedConnections& connections, const std:
     }
   }
   return parties;
+}
+
+bool listens_to_other_hosts(const ListenerRecord& listener) {
+  const auto is_loopback = [](const std::string& text) {
+    const auto address = IpAddress::parse(text);
+    return address && address->means_this_machine();
+  };
+  return listener.kind == SocketKind::kTcp && Party{listener.node, listener.owner}.is_of_user() &&
+         (listener.addresses.empty() || !std::ranges::all_of(listener.addresses, is_loopback));
 }
 
 bool may_bring_requests(SocketKind kind, std::uint16_t port, const std::string& owner) {

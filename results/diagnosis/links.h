@@ -57,6 +57,8 @@ struct PartyLink {
 // Returns the parties in the cluster to which the service's clients connect, also through NAT.
 [[nodiscard]] std::set<Party> entry_parties(const RecordedConnections& connections, const std::string& service);
 
+// Returns whether a program of the user accepts TCP connections there, and not only on loopback.
+[[nodiscard]] bool listens_to_other_hosts(const ListenerRecord& listener);
 // Returns whether `owner` may get the requests of a service on that port.
 [[nodiscard]] bool may_bring_requests(SocketKind kind, std::uint16_t port, const std::string& owner);
 // Returns the servers that get such connections over an inbound link that `is_caller` accepts.

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "agent/base/ip.h"
 #include "agent/base/url.h"
 #include "results/diagnosis/failure_scene.h"
 #include "results/store/recorded_run.h"
@@ -29,15 +28,6 @@ bool is_still_waiting(const FailureScene& scene, const LinkFacts& facts) {
   const bool waits =
       facts.now.stalled + facts.now.awaiting >= kSocketInMostSamples || facts.before.received >= kBusyReplies;
   return waits && scene.has_lost_its_server(facts);
-}
-
-bool listens_to_other_hosts(const ListenerRecord& listener) {
-  const auto is_loopback = [](const std::string& text) {
-    const auto address = IpAddress::parse(text);
-    return address && address->means_this_machine();
-  };
-  return listener.kind == SocketKind::kTcp && Party{listener.node, listener.owner}.is_of_user() &&
-         (listener.addresses.empty() || !std::ranges::all_of(listener.addresses, is_loopback));
 }
 
 void add_lost_servers(const RecordedRun& recorded, const FailureScene& scene, std::set<Risk>& risks) {

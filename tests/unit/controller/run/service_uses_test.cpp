@@ -67,6 +67,17 @@ TEST_F(ServiceUses, NameWhatTheRequestsMayNeedUnseen) {
   EXPECT_THAT(others_, testing::ElementsAre("10.77.0.100", "10.77.0.2", "10.77.0.4", "10.77.0.5", "10.77.0.6"));
 }
 
+TEST_F(ServiceUses, TakeTheNameServersOfTheNodesForThoseBehindALocalCache) {
+  const std::set<IpAddress> known{*IpAddress::parse("10.77.0.53")};
+  NameServers servers{{}, {}, known};
+  seen_.listeners.push_back({.node = "b1", .owner = "cache", .addresses = {"127.0.0.1"}, .port = 53});
+  EXPECT_FALSE(assume_name_servers(cluster_, seen_.listeners, servers));
+  seen_.listeners.push_back({.node = "a1", .owner = "named", .port = 53});
+  EXPECT_TRUE(assume_name_servers(cluster_, seen_.listeners, servers));
+  EXPECT_THAT(servers[1], testing::Contains(*IpAddress::parse("10.66.1.1")));
+  EXPECT_EQ(servers[2], known);
+}
+
 TEST_F(ServiceUses, BeginAtTheServersThatABalancerCalls) {
   EXPECT_TRUE(used_behind("10.77.0.5").empty()) << "the first sample is no reason to suspect all";
   call("b1", "app", "10.77.0.6", 8080).inbound = true;
