@@ -18,7 +18,6 @@
 namespace zq {
 namespace {
 
-constexpr int kHangInTimeouts = 3;
 constexpr std::int64_t kMostTrafficSteps = 2000;  // about one for each pixel of the page
 
 std::set<std::string> zones_without_clients(const PlannedService& service, const ServiceStage& stage) {
@@ -120,9 +119,10 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
       if (row.is_expected) expected += {row.result.requests, row.result.failed};
       if (report.run.verdict == RunVerdict::kPassed && !row.is_expected && row.result.is_doubtful())
         remarks.push_back(fmt::format("Note: an earlier try showed that {} served {}", summary.service.name, row.when));
-      // A failure says more than this warning, and a response that is a little late is no hang.
+      // A failure says more than this warning. After a shorter hang, even a caller without a timeout recovers in time.
+      const auto& objective = summary.service.objective;
       if (row.result.outcome != ObjectiveOutcome::kMet ||
-          row.result.hanging < kHangInTimeouts * summary.service.objective.timeout)
+          row.result.hanging <= objective.recover_within + objective.timeout)
         continue;
       add_once(hung, summary.service.name);
       longest_hang = std::max(longest_hang, row.result.hanging);

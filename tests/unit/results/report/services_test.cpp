@@ -180,13 +180,15 @@ TEST_F(ServicesInReports, AnExpectedOutageIsShownAndMustEnd) {
 }
 
 TEST_F(ServicesInReports, APassWarnsOfTheHangingConnectionsOfClientsThatCount) {
-  for (const std::string node : {"a1", "b1"}) {
+  using std::chrono::seconds;
+  for (const auto& [node, lasts, warns] :
+       {std::tuple("a1", seconds(999), true), {"a1", seconds(4), false}, {"b1", seconds(999), false}}) {
     send(shop_down(0, 10));
     for (RequestInterval& interval : run_.requests) {
-      if (interval.node == node) interval.hanging_ns = to_ns(interval.until()) - kFault;
+      if (interval.node == node) interval.hanging_ns = std::min(to_ns(interval.until()) - kFault, Nanos(lasts).count());
     }
     EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
-    for (const std::string& text : formats()) EXPECT_EQ(text.find("hanging") != text.npos, node == "a1") << text;
+    for (const std::string& text : formats()) EXPECT_EQ(text.find("hanging") != text.npos, warns) << text;
   }
 }
 
