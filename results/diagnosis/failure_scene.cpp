@@ -106,7 +106,13 @@ void find_failing_time(FailureScene& scene, std::span<const RequestInterval> req
 void mark_crossing_links(FailureScene& scene, std::span<const RecordedFault> faults) {
   for (LinkFacts& facts : scene.links) {
     const std::string& peer = facts.link.peer.node;
-    const bool is_lost = !peer.empty() && scene.stage.lost.contains(peer);
+    // Only drops show the zone of a host outside the cluster, and TCP retransmits ever more rarely.
+    const auto has_drops = [&](const ConnectionGroup* group) {
+      const MonoTime at = mono_from_ns(group->at_mono_ns);
+      return group->dropped > 0 && at > scene.stage.from && at <= scene.until;
+    };
+    const bool is_lost =
+        peer.empty() ? std::ranges::any_of(facts.link.groups, has_drops) : scene.stage.lost.contains(peer);
     facts.crosses_fault = scene.stage.has_fault && (is_lost || facts.now.dropped > 0);
     facts.crossed_fault = facts.crosses_fault || facts.between.dropped > 0;
   }

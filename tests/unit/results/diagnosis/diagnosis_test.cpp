@@ -161,6 +161,18 @@ TEST_F(DiagnosedShop, AServerInUseSurvivesAlsoIfNoListenerWasSeen) {
   EXPECT_EQ(first().kind, CauseKind::kDeadConnection);
 }
 
+TEST_F(DiagnosedShop, AHostWithoutAnAgentIsBehindTheFaultAlsoBetweenRetransmissions) {
+  ConnectionGroup database = link("shop", "200", 5432);
+  database.peer_node = "";
+  talks(database, kBusy, kDead);
+  for (ConnectionGroup& group : run_.connections.groups) group.dropped = 0;
+  EXPECT_FALSE(first().crosses_fault);
+  std::ranges::find_if(run_.connections.groups, [](const ConnectionGroup& group) {
+    return group.address == "fd66::200" && group.at_mono_ns > at(0);
+  })->dropped = 3;
+  EXPECT_TRUE(first().crosses_fault);
+}
+
 TEST_F(DiagnosedShop, OnlyAMeasuredFailureIsExplained) {
   talks(link("shop", "a1", 5432), kBusy, kDead);
   run_.run.verdict = RunVerdict::kInvalid;
