@@ -35,6 +35,10 @@ RecordedConnections with_pods_named(const ObservedTraffic& traffic) {
   return connections;
 }
 
+bool has_answered(const ConnectionGroup* group) {
+  return group->established > 0 || group->closed > 0 || group->received > 0;
+}
+
 class UseFinder {
  public:
   UseFinder(const Cluster& cluster, const Plan& plan, const ObservedTraffic& traffic)
@@ -60,17 +64,13 @@ class UseFinder {
       if (link.inbound ? !is_reached || tested.contains(link.party) || !link.party.is_of_user()
                        : !is_reached && link.party.is_pod())
         continue;
-      const bool is_known = !link.party.owner.empty() ||
-                            (groups_.find(*address) == nullptr && could_break_objective(brief_calls(link.to)));
+      const bool counts = !link.party.owner.empty() ||
+                          (groups_.find(*address) == nullptr && could_break_objective(calls_without_owner(link.to)));
       used.push_back({.address = *address,
                       .port = link.inbound ? std::uint16_t{0} : link.to.port,
                       .user = user_of(link),
-                      .has_answered = std::ranges::any_of(link.groups,
-                                                          [](const ConnectionGroup* group) {
-                                                            return group->established > 0 || group->closed > 0 ||
-                                                                   group->received > 0;
-                                                          }),
-                      .is_needed = is_reached && !link.inbound && is_known});
+                      .has_answered = std::ranges::any_of(link.groups, has_answered),
+                      .is_needed = is_reached && !link.inbound && counts});
     }
     std::set<std::string> nodes;
     for (const auto& [party, reach] : reached) nodes.insert(party.node);
@@ -107,11 +107,12 @@ class UseFinder {
     });
   }
 
-  [[nodiscard]] double brief_calls(const ServerPort& to) const {
+  [[nodiscard]] double calls_without_owner(const ServerPort& to) const {
     double calls = 0;
     for (const PartyLink& link : links_) {
       if (link.inbound || !link.party.owner.empty() || link.to != to) continue;
-      for (const ConnectionGroup* const group : link.groups) calls += group->opened;
+      for (const ConnectionGroup* const group : link.groups)
+        calls += group->opened + static_cast<double>(group->received);
     }
     return calls;
   }
@@ -230,8 +231,9 @@ class UseFinder {
       const auto address = IpAddress::parse(group.address);
       if (!address) continue;
       const GroupId* const declared = groups_.find(*address);
-      // Sockets explain the packets if they have an owner. The counter of a declared address includes its own calls.
-      if (group.inbound ? declared == nullptr : group.owner.empty()) continue;
+      // Sockets explain the packets, unless they are brief. The counter of a declared address includes its own calls.
+      const bool may_be_brief = group.owner.empty() && (group.opened > 0 || group.received == 0);
+      if (group.inbound ? declared == nullptr : may_be_brief) continue;
       busy.erase(declared == nullptr ? *address : first_of_agentless(*declared).value_or(*address));
     }
     for (const auto& [address, seen] : busy) {

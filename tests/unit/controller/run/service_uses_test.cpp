@@ -131,6 +131,14 @@ TEST_F(ServiceUses, IncludeBriefCallsWithoutAnOwnerThatCouldBreakTheObjective) {
   EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.200", "10.77.0.9"));
 }
 
+TEST_F(ServiceUses, IncludeABusyConnectionWithoutAnOwnerUnlessOnlyPodsServeOnItsNode) {
+  call("b1", "", "10.77.0.9", 443).received = 100;
+  count_packets("10.77.0.9", 1000);
+  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::Contains("10.77.0.9"));
+  seen_.listeners[0].owner = "pod 1";
+  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::IsEmpty());
+}
+
 TEST_F(ServiceUses, IncludeABusyServerThatNoSocketShowed) {
   count_packets("10.77.0.100", 90'000);
   count_packets("10.77.0.1", 1000);
