@@ -208,7 +208,7 @@ std::string_view remedy_of_suspect(const Suspect& suspect) {
 }
 
 std::string finding_about_link(const Suspect& suspect) {
-  const std::string finding =
+  std::string finding =
       fmt::format("{} {}{}.", suspect_subject(suspect), suspect_behaviour(suspect), suspect_contrast(suspect));
   if (!suspect.is_weak) return finding;
   return fmt::format("A weak suspect: {} {}", finding,

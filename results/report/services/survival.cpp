@@ -79,9 +79,9 @@ std::string limits_of_pass(const Survival& survival) {
   for (const std::string& system : survival.leaders_never_lost()) spared.push_back("the leader of " + system);
   const bool has_nodes = std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes);
   if (has_nodes) spared.emplace_back("some nodes");
-  const std::string text = spared.empty() ? ""
-                                          : fmt::format(", but {} {} never lost", join_and(spared),
-                                                        has_nodes || spared.size() > 1 ? "were" : "was");
+  std::string text = spared.empty() ? ""
+                                    : fmt::format(", but {} {} never lost", join_and(spared),
+                                                  has_nodes || spared.size() > 1 ? "were" : "was");
   const std::span<const AppSummary> apps = apps_in(survival);
   std::vector<std::string> shallow;
   for (const AppSummary& summary : apps) {
