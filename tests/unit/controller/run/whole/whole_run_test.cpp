@@ -746,6 +746,7 @@ TEST(SurviveInARun, DoesNotPassIfOnlyTheGatesHaveSeenAnUndeclaredDependency) {
       peer.set_address(std::string(bytes.begin(), bytes.end()));
       peer.set_packets(packets);
       peer.add_sent(2);
+      peer.add_received(3);
     };
     ASSERT_NO_FATAL_FAILURE(run_survive_step(s, "10.66.1.1"));
     EXPECT_EQ(s.outcome.verdict, packets == 40 ? RunVerdict::kPassed : RunVerdict::kInconclusive) << s.outcome.reason;
