@@ -254,7 +254,7 @@ class ConnectionGrouping {
   }
 
   void add_drops(const NodeTraffic::Dropped& dropped) {
-    const DroppedFlow& drops = dropped.drops;
+    const OutgoingFlow& drops = dropped.drops;
     const Flow flow = mapped_or(before_nat_, drops.flow, drops.flow);
     if (!is_tcp_or_udp(flow)) return;
     WireGroup* group = mapped_or(groups_of_sockets_, flow, nullptr);

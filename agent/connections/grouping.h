@@ -6,7 +6,7 @@
 
 #include "agent.pb.h"
 #include "agent/connections/owners.h"
-#include "agent/dataplane/gate/dropped_flows.h"
+#include "agent/dataplane/gate/outgoing_flows.h"
 #include "agent/dataplane/netlink/conntrack.h"
 #include "agent/dataplane/netlink/sockets.h"
 
@@ -31,7 +31,7 @@ struct NodeTraffic {
     bool is_new = false;
   };
   struct Dropped {
-    DroppedFlow drops;
+    OutgoingFlow drops;
     ConnectionOwner owner = {};  // by its cgroup
   };
   std::vector<NamespaceSockets> namespaces = {};

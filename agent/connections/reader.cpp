@@ -61,7 +61,7 @@ struct ConnectionReader::Reading {
   }
 };
 
-ConnectionReader::ConnectionReader(std::size_t most_rows, std::optional<DroppedFlows> drops)
+ConnectionReader::ConnectionReader(std::size_t most_rows, std::optional<OutgoingFlows> drops)
     : most_rows_(std::min(most_rows, kMostRows)), drops_(std::move(drops)) {}
 
 zonequake::NodeConnections ConnectionReader::read(const Inventory& inventory) {
@@ -149,7 +149,7 @@ Status ConnectionReader::add_translated(Reading& reading) {
 Status ConnectionReader::add_dropped(Reading& reading) const {
   if (!drops_) return {};
   ZQ_TRY(const auto flows, drops_->take());
-  for (const DroppedFlow& flow : flows)
+  for (const OutgoingFlow& flow : flows)
     reading.traffic.dropped.push_back({flow, reading.of_host->of_cgroup(flow.cgroup)});
   return {};
 }

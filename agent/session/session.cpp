@@ -466,7 +466,7 @@ Result<zonequake::ConnectionsReply> Session::begin_sampling(const zonequake::Con
   {
     const MutexLock lock(mutex_);
     ZQ_TRY(const HeldRun* const run, held_by(request.run()));
-    ZQ_TRY(DroppedFlows drops, run->gate.dropped_flows());
+    ZQ_TRY(OutgoingFlows drops, run->gate.outgoing_flows());
     reader = std::make_shared<ConnectionReader>(request.most_rows(), std::move(drops));
   }
   zonequake::ConnectionsReply reply;

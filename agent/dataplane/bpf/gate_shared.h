@@ -12,7 +12,7 @@
 #define ZQ_MAX_UPLINKS 16
 #define ZQ_REJECTED_BYTES 128
 #define ZQ_MAX_SIGHTINGS 1024
-#define ZQ_MAX_DROPPED_FLOWS 8192
+#define ZQ_MAX_OUTGOING_FLOWS 8192
 #define ZQ_JITTER_VALUES 1024
 #define ZQ_FLOWS 65536
 #define ZQ_MAX_PODS 65536
@@ -299,14 +299,14 @@ struct zq_sighting {
   __u32 reserved;
 };
 
-/* An outgoing flow, and its packets that the gate has dropped; see DroppedFlow in gate/dropped_flows.h. */
-struct zq_dropped_flow {
+/* An outgoing flow, and its packets that the gate has dropped; see OutgoingFlow in gate/outgoing_flows.h. */
+struct zq_outgoing_flow {
   struct zq_address source;
   struct zq_address destination;
   __u16 port[2]; /* source and destination, in network byte order */
   __u32 protocol;
 };
-struct zq_drops {
+struct zq_flow_facts {
   __u64 cgroup;
   __u32 packets;
   __u32 opens;

@@ -247,7 +247,7 @@ Result<std::vector<UnattributedPackets>> Gate::unattributed() const {
 }
 Result<std::vector<IpAddress>> Gate::late_pods() const { return impl_->object.late_pods(); }
 Result<std::vector<Sighting>> Gate::sightings() const { return impl_->object.sightings(); }
-Result<DroppedFlows> Gate::dropped_flows() const { return impl_->object.dropped_flows(); }
+Result<OutgoingFlows> Gate::outgoing_flows() const { return impl_->object.outgoing_flows(); }
 Result<std::vector<zq_exempted>> Gate::exempted() const { return impl_->object.exempted(); }
 Result<std::vector<QueueState>> Gate::queues() const { return impl_->queues.state(); }
 Nanos Gate::longest_drain() const { return impl_->queues.longest_drain(); }

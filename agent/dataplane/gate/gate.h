@@ -20,7 +20,7 @@
 #include "agent/base/schedule.h"
 #include "agent/base/time.h"
 #include "agent/dataplane/bpf/gate_shared.h"
-#include "agent/dataplane/gate/dropped_flows.h"
+#include "agent/dataplane/gate/outgoing_flows.h"
 #include "agent/dataplane/gate/probe_balance.h"
 #include "agent/dataplane/gate/uplink.h"
 #include "agent/dataplane/queues/shaper.h"
@@ -137,7 +137,7 @@ class Gate {
   // Returns about the last 1000 source addresses of outgoing packets that are not in this node's group, since attach().
   [[nodiscard]] Result<std::vector<Sighting>> sightings() const;
   // Returns a reader of the outgoing flows whose packets the gate drops or rejects.
-  [[nodiscard]] Result<DroppedFlows> dropped_flows() const;
+  [[nodiscard]] Result<OutgoingFlows> outgoing_flows() const;
   // Returns the traffic that each exemption let through during faults, in the order of the configuration.
   [[nodiscard]] Result<std::vector<zq_exempted>> exempted() const;
   // Starts counting path probes (UDP from and to `port`) per device; port 0 stops. Must not be called during faults.

@@ -413,8 +413,8 @@ Result<std::vector<Sighting>> GateObject::sightings() const {
   return sightings;
 }
 
-Result<DroppedFlows> GateObject::dropped_flows() const {
-  return DroppedFlows::open(bpf_map__fd(skeleton_->maps.zq_dropped));
+Result<OutgoingFlows> GateObject::outgoing_flows() const {
+  return OutgoingFlows::open(bpf_map__fd(skeleton_->maps.zq_outgoing));
 }
 
 Result<std::vector<zq_exempted>> GateObject::exempted() const {

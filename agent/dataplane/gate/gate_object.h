@@ -48,7 +48,7 @@ class GateObject {
   // Returns, for each of `uplinks`, the packets that the gate could attribute to no node. All must be registered here.
   [[nodiscard]] Result<std::vector<UnattributedPackets>> unattributed(const std::vector<Uplink>& uplinks) const;
   [[nodiscard]] Result<std::vector<Sighting>> sightings() const;
-  [[nodiscard]] Result<DroppedFlows> dropped_flows() const;
+  [[nodiscard]] Result<OutgoingFlows> outgoing_flows() const;
   // Returns the packet counters of each configured exemption (a rule for traffic that faults do not affect).
   [[nodiscard]] Result<std::vector<zq_exempted>> exempted() const;
   void count_probes(std::uint16_t port) const;

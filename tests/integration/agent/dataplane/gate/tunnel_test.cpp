@@ -40,7 +40,7 @@ struct Overlay : TwoNodes {
 TEST(Tunnels, DroppedFlowsAreThoseInside) {
   const Overlay nodes;
   Gate gate = nodes.attach();
-  const DroppedFlows drops = value_of(gate.dropped_flows());
+  const OutgoingFlows drops = value_of(gate.outgoing_flows());
   const UdpSocket client(nodes.a, kInnerA, 7000), server(nodes.b, kInnerB, 53);
   ASSERT_EQ(client.send(kInnerB, 53), 0);
   ASSERT_TRUE(server.receive());
@@ -49,7 +49,7 @@ TEST(Tunnels, DroppedFlowsAreThoseInside) {
   ASSERT_TRUE(value_of(gate.renew_lease(60s)));
   check(gate.load(cut(1)));
   for (int i = 0; i < 3; ++i) ASSERT_EQ(client.send(kInnerB, 53), 0);
-  const std::vector<DroppedFlow> flows = value_of(drops.take());
+  const std::vector<OutgoingFlow> flows = value_of(drops.take());
   ASSERT_EQ(flows.size(), 1U);
   EXPECT_EQ(flows[0].flow.second.address.to_string(), kInnerB);
   EXPECT_EQ(flows[0].flow.second.port, 53);

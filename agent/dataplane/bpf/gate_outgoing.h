@@ -9,10 +9,10 @@
 // The agent empties the map whenever it reads it.
 struct {
   __uint(type, BPF_MAP_TYPE_LRU_HASH);
-  __uint(max_entries, ZQ_MAX_DROPPED_FLOWS);
-  __type(key, struct zq_dropped_flow);
-  __type(value, struct zq_drops);
-} zq_dropped SEC(".maps");
+  __uint(max_entries, ZQ_MAX_OUTGOING_FLOWS);
+  __type(key, struct zq_outgoing_flow);
+  __type(value, struct zq_flow_facts);
+} zq_outgoing SEC(".maps");
 
 static __always_inline bool opens_connection(struct __sk_buff* skb, const struct packet* packet) {
   __u8 flags = 0;
@@ -28,17 +28,17 @@ __attribute__((noinline)) int count_dropped_flow(struct __sk_buff* skb, packet_r
   // Older kernels do not let one instruction read from both an argument and a map.
   packet = has_inside ? bpf_map_lookup_elem(&zq_packets, &(__u32){INSIDE}) : keep_packet(packet, INSIDE);
   if (!packet || !packet->has_ports || packet->later_fragment) return 0;
-  const struct zq_dropped_flow flow = {.source = packet->source,
-                                       .destination = packet->destination,
-                                       .port = {packet->port[0], packet->port[1]},
-                                       .protocol = packet->protocol};
-  struct zq_drops* known = bpf_map_lookup_elem(&zq_dropped, &flow);
+  const struct zq_outgoing_flow flow = {.source = packet->source,
+                                        .destination = packet->destination,
+                                        .port = {packet->port[0], packet->port[1]},
+                                        .protocol = packet->protocol};
+  struct zq_flow_facts* known = bpf_map_lookup_elem(&zq_outgoing, &flow);
   if (known) {
     __sync_fetch_and_add(&known->packets, 1);
     return 0;
   }
-  struct zq_drops first = {.packets = 1, .opens = opens_connection(skb, packet)};
+  struct zq_flow_facts first = {.packets = 1, .opens = opens_connection(skb, packet)};
   if (knows_cgroups && !has_inside) first.cgroup = bpf_skb_cgroup_id(skb);
-  bpf_map_update_elem(&zq_dropped, &flow, &first, BPF_NOEXIST);
+  bpf_map_update_elem(&zq_outgoing, &flow, &first, BPF_NOEXIST);
   return 0;
 }

@@ -1,4 +1,4 @@
-// Reads the outgoing flows whose packets the gate has dropped or rejected; see bpf/gate_drops.h.
+// Reads the outgoing flows whose packets the gate has dropped or rejected; see bpf/gate_outgoing.h.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace zq {
 
-struct DroppedFlow {
+struct OutgoingFlow {
   Flow flow;  // source first; after NAT, and inside any tunnel
   std::uint32_t packets = 0;
   bool opens = false;        // the first packet was a SYN
@@ -18,15 +18,15 @@ struct DroppedFlow {
 };
 
 // It has its own descriptor of the BPF map, so it needs no lock and may outlive the gate.
-class DroppedFlows {
+class OutgoingFlows {
  public:
-  static Result<DroppedFlows> open(int map);
+  static Result<OutgoingFlows> open(int map);
 
-  // Returns the flows since the previous call. The gate keeps about the last ZQ_MAX_DROPPED_FLOWS.
-  [[nodiscard]] Result<std::vector<DroppedFlow>> take() const;
+  // Returns the flows since the previous call. The gate keeps about the last ZQ_MAX_OUTGOING_FLOWS.
+  [[nodiscard]] Result<std::vector<OutgoingFlow>> take() const;
 
  private:
-  explicit DroppedFlows(UniqueFd map) : map_(std::move(map)) {}
+  explicit OutgoingFlows(UniqueFd map) : map_(std::move(map)) {}
 
   UniqueFd map_;
 };
