@@ -79,11 +79,12 @@ class ConnectionGrouping {
   explicit ConnectionGrouping(const NodeTraffic& traffic) : ephemeral_(traffic.ephemeral) {
     for (const NodeTraffic::Translated& translated : traffic.translated) index_translation(translated.connection);
     for (const NamespaceSockets& netns : traffic.namespaces) index_namespace(netns);
+    for (const NodeTraffic::Outgoing& outgoing : traffic.outgoing) senders_[before_nat(outgoing)] = outgoing.owner;
     for (const NamespaceSockets& netns : traffic.namespaces) {
       for (const OwnedSocket& owned : netns.sockets) add_connection(owned, netns);
     }
     for (const NodeTraffic::Translated& translated : traffic.translated) add_forwarded(translated);
-    for (const NodeTraffic::Dropped& dropped : traffic.dropped) add_drops(dropped);
+    for (const NodeTraffic::Outgoing& outgoing : traffic.outgoing) add_outgoing(outgoing);
     remove_own_groups();
   }
 
@@ -180,11 +181,15 @@ class ConnectionGrouping {
     return flow.protocol == IPPROTO_TCP || (is_server(*bound) && flow.first.port < flow.second.port);
   }
 
+  [[nodiscard]] Flow before_nat(const NodeTraffic::Outgoing& outgoing) const {
+    return mapped_or(before_nat_, outgoing.seen.flow, outgoing.seen.flow);
+  }
+
   [[nodiscard]] ConnectionOwner owner_without_socket(const Flow& flow) const {
     const NamespaceSockets* const netns = mapped_or(namespaces_, flow.first.address, nullptr);
     if (netns == nullptr && !flow.first.address.means_this_machine()) return {};  // forwarded
     if (const OwnedSocket* bound = find_bound(flow)) return bound->owner;
-    return netns != nullptr ? netns->owner : ConnectionOwner{};
+    return netns != nullptr && netns->is_container ? netns->owner : mapped_or(senders_, flow, {});
   }
 
   WireGroup& group_row(const GroupKey& key, const std::string& program) {
@@ -250,20 +255,24 @@ class ConnectionGrouping {
   void add_forwarded(const NodeTraffic::Translated& translated) {
     const Flow flow = translated.connection.flow_of(translated.connection.client);
     if (!is_tcp_or_udp(flow) || groups_of_sockets_.contains(flow)) return;
-    count_socket({.socket = {}, .is_new = translated.is_new}, group_of_flow(flow, /*inbound=*/false, {}));
+    add_closed(flow, translated.is_new);
   }
 
-  void add_drops(const NodeTraffic::Dropped& dropped) {
-    const OutgoingFlow& drops = dropped.drops;
-    const Flow flow = mapped_or(before_nat_, drops.flow, drops.flow);
-    if (!is_tcp_or_udp(flow)) return;
+  void add_closed(const Flow& flow, bool is_new) {
+    groups_of_sockets_[flow] = &group_of_flow(flow, /*inbound=*/false, {});
+    count_socket({.socket = {}, .is_new = is_new}, *groups_of_sockets_[flow]);
+  }
+
+  void add_outgoing(const NodeTraffic::Outgoing& outgoing) {
+    const OutgoingFlow& seen = outgoing.seen;
+    const Flow flow = before_nat(outgoing);
+    // A connection that its server closes first leaves no socket on the client's side.
+    if (seen.connected && !groups_of_sockets_.contains(flow)) add_closed(flow, /*is_new=*/true);
+    if (seen.dropped == 0 || !is_tcp_or_udp(flow)) return;
     WireGroup* group = mapped_or(groups_of_sockets_, flow, nullptr);
-    if (group == nullptr) {
-      const ConnectionOwner owner = owner_without_socket(flow);
-      group = &group_of_flow(flow, !drops.opens && is_inbound(flow), owner.name.empty() ? dropped.owner : owner);
-    }
-    group->set_dropped(group->dropped() + drops.packets);
-    if (drops.opens || flow.protocol == IPPROTO_UDP) group->set_attempts(group->attempts() + drops.packets);
+    if (group == nullptr) group = &group_of_flow(flow, !seen.opens && is_inbound(flow), {});
+    group->set_dropped(group->dropped() + seen.dropped);
+    if (seen.opens || flow.protocol == IPPROTO_UDP) group->set_attempts(group->attempts() + seen.dropped);
   }
 
   static bool is_tcp_or_udp(const Flow& flow) { return flow.protocol == IPPROTO_TCP || flow.protocol == IPPROTO_UDP; }
@@ -278,8 +287,9 @@ class ConnectionGrouping {
   std::map<IpAddress, const NamespaceSockets*> namespaces_;
   std::map<Flow, const OwnedSocket*> bound_;  // the keys have no remote end
   std::map<std::string, const OwnedSocket*> unix_listeners_;
-  std::map<Flow, Flow::End> true_peers_;  // the remote end without this node's NAT
-  std::map<Flow, Flow> before_nat_;       // by the flow as the gate sees it
+  std::map<Flow, Flow::End> true_peers_;     // the remote end without this node's NAT
+  std::map<Flow, Flow> before_nat_;          // by the flow as the gate sees it
+  std::map<Flow, ConnectionOwner> senders_;  // as the gate saw them
   std::map<Flow, WireGroup*> groups_of_sockets_;
   std::map<GroupKey, WireGroup> groups_;
   // By owner, protocol, port, whether the address is a wildcard, and path.

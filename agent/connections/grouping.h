@@ -1,4 +1,4 @@
-// Joins a node's sockets with its NAT table and the gate's dropped flows, and adds them up by owner and destination.
+// Joins a node's sockets with its NAT table and the gate's outgoing flows, and adds them up by owner and destination.
 // Does no I/O.
 #pragma once
 
@@ -30,13 +30,13 @@ struct NodeTraffic {
     TranslatedConnection connection;
     bool is_new = false;
   };
-  struct Dropped {
-    OutgoingFlow drops;
+  struct Outgoing {
+    OutgoingFlow seen;
     ConnectionOwner owner = {};  // by its cgroup
   };
   std::vector<NamespaceSockets> namespaces = {};
   std::vector<Translated> translated = {};
-  std::vector<Dropped> dropped = {};
+  std::vector<Outgoing> outgoing = {};
   PortRange ephemeral = {};
 };
 

@@ -88,10 +88,16 @@ std::string owner_of_environment(std::string_view environment) {
 }
 
 OwnerContext OwnerContext::read() {
-  return {.agent = ::getpid(), .agent_cgroup = cgroup_of(::getpid()), .cgroup_mount = cgroup2_mount().value_or("")};
+  constexpr ino_t kInitialPidNamespace = 0xEFFFFFFC;  // PROC_PID_INIT_INO in the kernel's linux/proc_ns.h
+  struct stat own{};
+  return {.agent = ::getpid(),
+          .agent_cgroup = cgroup_of(::getpid()),
+          .cgroup_mount = cgroup2_mount().value_or(""),
+          .sees_all = ::stat("/proc/self/ns/pid", &own) == 0 && own.st_ino == kInitialPidNamespace};
 }
 
-NamespaceOwners::NamespaceOwners(const std::vector<int>& processes, const OwnerContext& context) {
+NamespaceOwners::NamespaceOwners(const std::vector<int>& processes, const OwnerContext& context)
+    : knows_all_cgroups_(context.sees_all && !context.cgroup_mount.empty()) {
   for (const int process : processes) {
     const auto status = read_process_stat(process);
     if (!status) continue;
@@ -101,8 +107,12 @@ NamespaceOwners::NamespaceOwners(const std::vector<int>& processes, const OwnerC
     narrow_owner(of_all_, owner);
     // The ID of a cgroup is the inode of its directory. The root, with ID 1, has sockets of all kinds.
     struct stat directory{};
-    if (context.cgroup_mount.empty() || ::stat((context.cgroup_mount + cgroup).c_str(), &directory) != 0) continue;
-    if (directory.st_ino > 1) narrow_owner(cgroups_[directory.st_ino], owner);
+    if (context.cgroup_mount.empty() || ::stat((context.cgroup_mount + cgroup).c_str(), &directory) != 0) {
+      // Unless the process has just ended, its cgroup is outside the agent's cgroup namespace.
+      knows_all_cgroups_ = knows_all_cgroups_ && !read_process_stat(process);
+    } else if (directory.st_ino > 1) {
+      narrow_owner(cgroups_[directory.st_ino], owner);
+    }
   }
   // PID 1 comes last, because systemd also keeps the sockets that it has passed to services.
   std::ranges::sort(processes_, {}, [](const auto& entry) { return std::pair(entry.first == 1, entry.first); });
@@ -125,6 +135,11 @@ std::unordered_map<std::uint32_t, ConnectionOwner> NamespaceOwners::find(
 ConnectionOwner NamespaceOwners::of_cgroup(std::uint64_t id) const {
   const auto found = cgroups_.find(id);
   return found == cgroups_.end() ? ConnectionOwner{} : *found->second;
+}
+
+ConnectionOwner NamespaceOwners::of_sender(std::uint64_t id) const {
+  return knows_all_cgroups_ && id > 1 && !cgroups_.contains(id) ? ConnectionOwner{.name = "an ended job"}
+                                                                : of_cgroup(id);
 }
 
 }  // namespace zq

@@ -30,6 +30,7 @@ struct OwnerContext {
   int agent = 0;  // its PID
   std::string agent_cgroup;
   std::string cgroup_mount;  // empty = none
+  bool sees_all = false;     // it is in the machine's PID namespace
 
   [[nodiscard]] static OwnerContext read();
 };
@@ -43,6 +44,8 @@ class NamespaceOwners {
   [[nodiscard]] std::unordered_map<std::uint32_t, ConnectionOwner> find(std::unordered_set<std::uint32_t> inodes) const;
   // Returns the owner that all processes in the cgroup with this ID have in common, or else an unknown one.
   [[nodiscard]] ConnectionOwner of_cgroup(std::uint64_t id) const;
+  // Does the same for the sender of an earlier packet, whose cgroup may be gone, as that of a systemd timer's job is.
+  [[nodiscard]] ConnectionOwner of_sender(std::uint64_t id) const;
   // Does the same for all processes. Returns nullopt if there are none.
   [[nodiscard]] const std::optional<ConnectionOwner>& of_all() const { return of_all_; }
 
@@ -50,6 +53,7 @@ class NamespaceOwners {
   std::vector<std::pair<int, ConnectionOwner>> processes_;
   std::map<std::uint64_t, std::optional<ConnectionOwner>> cgroups_;
   std::optional<ConnectionOwner> of_all_;
+  bool knows_all_cgroups_;
 };
 
 }  // namespace zq

@@ -61,8 +61,8 @@ struct ConnectionReader::Reading {
   }
 };
 
-ConnectionReader::ConnectionReader(std::size_t most_rows, std::optional<OutgoingFlows> drops)
-    : most_rows_(std::min(most_rows, kMostRows)), drops_(std::move(drops)) {}
+ConnectionReader::ConnectionReader(std::size_t most_rows, std::optional<OutgoingFlows> outgoing)
+    : most_rows_(std::min(most_rows, kMostRows)), outgoing_(std::move(outgoing)) {}
 
 zonequake::NodeConnections ConnectionReader::read(const Inventory& inventory) {
   const MonoTime now = mono_now();
@@ -74,7 +74,7 @@ zonequake::NodeConnections ConnectionReader::read(const Inventory& inventory) {
     if (container.addresses.empty()) continue;
     reading.note(add_namespace(container.netns, namespace_with(container.addresses, /*is_container=*/true), reading));
   }
-  reading.note(add_dropped(reading));
+  reading.note(add_outgoing(reading));
   reading.note(add_translated(reading));
   needs_nat_ = needs_nat_ || may_need_nat(reading.traffic);
 
@@ -146,11 +146,11 @@ Status ConnectionReader::add_translated(Reading& reading) {
   return {};
 }
 
-Status ConnectionReader::add_dropped(Reading& reading) const {
-  if (!drops_) return {};
-  ZQ_TRY(const auto flows, drops_->take());
+Status ConnectionReader::add_outgoing(Reading& reading) const {
+  if (!outgoing_) return {};
+  ZQ_TRY(const auto flows, outgoing_->take());
   for (const OutgoingFlow& flow : flows)
-    reading.traffic.dropped.push_back({flow, reading.of_host->of_cgroup(flow.cgroup)});
+    reading.traffic.outgoing.push_back({flow, reading.of_host->of_sender(flow.cgroup)});
   return {};
 }
 

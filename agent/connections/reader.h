@@ -17,7 +17,7 @@ namespace zq {
 class ConnectionReader {
  public:
   // A sample has at most `most_rows` groups and as many listeners, and never more than kMostRows.
-  explicit ConnectionReader(std::size_t most_rows, std::optional<OutgoingFlows> drops = std::nullopt);
+  explicit ConnectionReader(std::size_t most_rows, std::optional<OutgoingFlows> outgoing = std::nullopt);
   static constexpr std::size_t kMostRows = 1000;
   // Limits the memory of a sample to about 100 MB. It applies to sockets and to translated connections.
   static constexpr std::size_t kMostSockets = 100'000;
@@ -36,10 +36,10 @@ class ConnectionReader {
 
   Status add_namespace(std::uint64_t number, NamespaceSockets netns, Reading& reading);
   Status add_translated(Reading& reading);
-  Status add_dropped(Reading& reading) const;
+  Status add_outgoing(Reading& reading) const;
 
   std::size_t most_rows_;
-  std::optional<OutgoingFlows> drops_;
+  std::optional<OutgoingFlows> outgoing_;
   std::optional<MonoTime> previous_at_;
   std::map<std::uint64_t, KnownSockets> sockets_;  // by Container::netns
   std::set<Flow> translated_;

@@ -466,8 +466,8 @@ Result<zonequake::ConnectionsReply> Session::begin_sampling(const zonequake::Con
   {
     const MutexLock lock(mutex_);
     ZQ_TRY(const HeldRun* const run, held_by(request.run()));
-    ZQ_TRY(OutgoingFlows drops, run->gate.outgoing_flows());
-    reader = std::make_shared<ConnectionReader>(request.most_rows(), std::move(drops));
+    ZQ_TRY(OutgoingFlows flows, run->gate.outgoing_flows());
+    reader = std::make_shared<ConnectionReader>(request.most_rows(), std::move(flows));
   }
   zonequake::ConnectionsReply reply;
   *reply.add_samples() = sample_connections(*reader);

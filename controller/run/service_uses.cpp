@@ -39,6 +39,11 @@ bool has_answered(const ConnectionGroup* group) {
   return group->established > 0 || group->closed > 0 || group->received > 0;
 }
 
+// Sockets that were closed before the run are not.
+bool is_active_tcp(const ConnectionGroup* group) {
+  return group->kind == SocketKind::kTcp && (group->opened > 0 || group->received > 0);
+}
+
 class UseFinder {
  public:
   UseFinder(const Cluster& cluster, const Plan& plan, const ObservedTraffic& traffic)
@@ -64,8 +69,9 @@ class UseFinder {
       if (link.inbound ? !is_reached || tested.contains(link.party) || !link.party.is_of_user()
                        : !is_reached && link.party.is_pod())
         continue;
+      // A call whose program is unknown may be the services', however rare: it may fetch a token.
       const bool counts = !link.party.owner.empty() ||
-                          (groups_.find(*address) == nullptr && could_break_objective(calls_without_owner(link.to)));
+                          (groups_.find(*address) == nullptr && std::ranges::any_of(link.groups, is_active_tcp));
       used.push_back({.address = *address,
                       .port = link.inbound ? std::uint16_t{0} : link.to.port,
                       .user = user_of(link),
@@ -100,21 +106,11 @@ class UseFinder {
     return least == plan_.services.end() ? 0 : least->rate() * to_seconds(plan_.fault_end());
   }
 
-  // Brief calls have no owner. They count for the services once there are more than an objective allows to fail.
+  // Returns whether that is more calls than an objective allows to fail.
   [[nodiscard]] bool could_break_objective(double calls) const {
     return std::ranges::any_of(plan_.services, [&](const PlannedService& service) {
       return calls > (1 - service.objective.success) * service.rate() * to_seconds(plan_.fault_end());
     });
-  }
-
-  [[nodiscard]] double calls_without_owner(const ServerPort& to) const {
-    double calls = 0;
-    for (const PartyLink& link : links_) {
-      if (link.inbound || !link.party.owner.empty() || link.to != to) continue;
-      for (const ConnectionGroup* const group : link.groups)
-        calls += group->opened + static_cast<double>(group->received);
-    }
-    return calls;
   }
 
   [[nodiscard]] std::set<Party> tested_parties() const {
@@ -202,7 +198,8 @@ class UseFinder {
     return busy.empty() ? all : busy;
   }
 
-  // A brief connection that its server closes leaves no socket for a sample to see, but the gates count its packets.
+  // The samples miss most exchanges over UDP, and brief connections to declared addresses. The gates count their
+  // packets.
   void add_seen_only_by_gates(const std::set<std::string>& nodes, std::vector<UsedAddress>& used) const {
     std::map<IpAddress, std::pair<double, std::string>> busy;  // the packets, and a node
     for (const auto& [node, reply] : traffic_.counters) {

@@ -299,7 +299,7 @@ struct zq_sighting {
   __u32 reserved;
 };
 
-/* An outgoing flow, and its packets that the gate has dropped; see OutgoingFlow in gate/outgoing_flows.h. */
+/* See OutgoingFlow in gate/outgoing_flows.h. */
 struct zq_outgoing_flow {
   struct zq_address source;
   struct zq_address destination;
@@ -308,8 +308,8 @@ struct zq_outgoing_flow {
 };
 struct zq_flow_facts {
   __u64 cgroup;
-  __u32 packets;
-  __u32 opens;
+  __u32 dropped;
+  __u16 opens, connected;
 };
 
 /* A rule that exempts packets from faults. It matches if either address is in the prefix and the server end uses the

@@ -7,6 +7,7 @@
 #include "bpf/gate_claim.h"
 #include "bpf/gate_many.h"
 #include "bpf/gate_maps.h"
+#include "bpf/gate_outgoing.h"
 #include "bpf/gate_packet.h"
 
 // To limit contention on an address's counter, each CPU counts its first packets exactly and then samples one in N.
@@ -212,6 +213,8 @@ static __always_inline bool is_sent_to_node(const struct packet* packet) {
 __attribute__((noinline)) int count_undeclared_peer(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet) return 0;
+  read_transport(skb, ref_of(packet));
+  note_handshake(skb, ref_of(packet), direction);
   struct zq_unattributed* counts = find_unattributed(skb);
   if (!counts) return 0;
   const int audience = find_audience(skb, ref_of(packet), direction);

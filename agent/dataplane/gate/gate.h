@@ -136,7 +136,6 @@ class Gate {
   [[nodiscard]] Result<std::vector<UnattributedPackets>> unattributed() const;
   // Returns about the last 1000 source addresses of outgoing packets that are not in this node's group, since attach().
   [[nodiscard]] Result<std::vector<Sighting>> sightings() const;
-  // Returns a reader of the outgoing flows whose packets the gate drops or rejects.
   [[nodiscard]] Result<OutgoingFlows> outgoing_flows() const;
   // Returns the traffic that each exemption let through during faults, in the order of the configuration.
   [[nodiscard]] Result<std::vector<zq_exempted>> exempted() const;

@@ -13,7 +13,7 @@ namespace zq {
 
 Result<OutgoingFlows> OutgoingFlows::open(int map) {
   UniqueFd own(::fcntl(map, F_DUPFD_CLOEXEC, 0));
-  if (!own) return fail_errno(errno, "cannot open the gate's dropped flows");
+  if (!own) return fail_errno(errno, "cannot open the gate's outgoing flows");
   return OutgoingFlows(std::move(own));
 }
 
@@ -25,7 +25,7 @@ Result<std::vector<OutgoingFlow>> OutgoingFlows::take() const {
   // ENOENT means that the batch reached the end of the map.
   if (bpf_map_lookup_and_delete_batch(map_.get(), nullptr, &next, keys.data(), values.data(), &count, nullptr) != 0 &&
       errno != ENOENT) {
-    return fail_errno(errno, "cannot read the gate's dropped flows");
+    return fail_errno(errno, "cannot read the gate's outgoing flows");
   }
   std::vector<OutgoingFlow> flows;
   for (std::size_t i = 0; i < count; ++i) {
@@ -33,7 +33,7 @@ Result<std::vector<OutgoingFlow>> OutgoingFlows::take() const {
     const Flow flow{.first = {from_kernel(key.source), ntohs(key.port[0])},
                     .second = {from_kernel(key.destination), ntohs(key.port[1])},
                     .protocol = static_cast<std::uint8_t>(key.protocol)};
-    flows.push_back({flow, values[i].packets, values[i].opens != 0, values[i].cgroup});
+    flows.push_back({flow, values[i].dropped, values[i].opens != 0, values[i].connected != 0, values[i].cgroup});
   }
   return flows;
 }

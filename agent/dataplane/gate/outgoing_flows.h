@@ -1,4 +1,5 @@
-// Reads the outgoing flows whose packets the gate has dropped or rejected; see bpf/gate_outgoing.h.
+// Reads the outgoing flows whose packets the gate has dropped or rejected, and those that opened a TCP connection to an
+// undeclared address; see bpf/gate_outgoing.h.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +12,11 @@
 namespace zq {
 
 struct OutgoingFlow {
-  Flow flow;  // source first; after NAT, and inside any tunnel
-  std::uint32_t packets = 0;
-  bool opens = false;        // the first packet was a SYN
-  std::uint64_t cgroup = 0;  // the ID of the sending socket's cgroup; 0 = unknown
+  Flow flow;                  // source first; after NAT, and inside any tunnel
+  std::uint32_t dropped = 0;  // packets
+  bool opens = false;         // the first of those was a SYN
+  bool connected = false;     // an undeclared server has accepted it
+  std::uint64_t cgroup = 0;   // the ID of the sending socket's cgroup; 0 = unknown
 };
 
 // It has its own descriptor of the BPF map, so it needs no lock and may outlive the gate.

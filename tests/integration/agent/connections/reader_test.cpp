@@ -1,4 +1,5 @@
 // Real agents report the connections of real sockets.
+#include "agent/connections/owners.h"
 #include "tests/integration/agent/session/agent_fixture.h"
 #include "tests/support/cgroup.h"
 #include "tests/support/sockets.h"
@@ -114,6 +115,34 @@ TEST(SampledConnections, ShowWhatAPartitionStopsButNotTheAgentsOwnProbes) {
   ASSERT_EQ(node.disarm(fleet.run()).code(), kOk);
   EXPECT_EQ(call_connections(node, ConnectionsRequest::END).code(), kPrecondition) << "another run";
   EXPECT_EQ(call_connections(node, ConnectionsRequest::END, fleet.run()).code(), kOk);
+}
+
+TEST(SampledConnections, NameTheUnitOfABriefCallToAnUndeclaredAddress) {
+  Fleet fleet(2);
+  Node& node = fleet[0];
+  fleet[1].netns().ip("address add 10.77.0.1/32 dev lo");
+  node.netns().ip("route add 10.77.0.1 via " + fleet[1].v4());
+  const UniqueFd tokens = listening_socket(fleet[1].netns(), "10.77.0.1", 8200);
+  const UniqueFd metrics = listening_socket(fleet[1].netns(), "10.77.0.1", 9091);
+  const TestCgroup cgroup;
+  const auto app = hold_sockets(node.netns(), {});
+  cgroup.add(app->pid(), "orders.service");
+  const auto call = [&](const std::string& unit, int port) {
+    std::filesystem::create_directories(cgroup.directory(unit));
+    node.netns().run([&] {
+      shell(fmt::format("bash -c 'echo $$ >{}/cgroup.procs; (: </dev/tcp/10.77.0.1/{}) 2>/dev/null; true'",
+                        cgroup.directory(unit), port));
+    });
+  };
+  fleet.arm({.lease = 3s, .orphan = 60s});
+  call("orders.service", 8200);
+  call("orders.service", 8201);
+  call("timer.service", 9091);
+
+  const NodeConnections sample = last_sample(call_connections(node, ConnectionsRequest::BEGIN, fleet.run()));
+  EXPECT_EQ(outbound_to(sample, 8200).owner(), "orders.service");
+  EXPECT_EQ(outbound_to(sample, 9091).owner(), OwnerContext::read().sees_all ? "an ended job" : "");
+  EXPECT_THROW(outbound_to(sample, 8201), std::runtime_error) << "nothing listens there";
 }
 
 }  // namespace

@@ -58,12 +58,28 @@ TEST_F(GroupedConnections, DropsAfterMasqueradingCountForTheContainersSocket) {
   const Flow dialed = tcp("10.90.0.2", 40'000, "10.96.0.1", 80);
   add(kInContainer, "web", dialed, State::kConnecting);
   translate(dialed, tcp("10.66.0.2", 8080, "10.66.0.1", 1234));
-  traffic_.dropped.push_back(
-      {.drops = {.flow = tcp("10.66.0.1", 1234, "10.66.0.2", 8080), .packets = 3, .opens = true}});
+  traffic_.outgoing.push_back(
+      {.seen = {.flow = tcp("10.66.0.1", 1234, "10.66.0.2", 8080), .dropped = 3, .opens = true}});
   ASSERT_THAT(groups(), testing::ElementsAre("web>10.66.0.2:8080"));
   EXPECT_EQ(sample_.groups(0).dialed_address(), "10.96.0.1");
   EXPECT_EQ(sample_.groups(0).connecting(), 1U);
   EXPECT_EQ(sample_.groups(0).attempts(), 3U);
+}
+
+TEST_F(GroupedConnections, BriefOnesCountOnceForTheirSenderIfTheyWereAccepted) {
+  const auto send = [&](const char* owner, const Flow& flow, bool connected = true) {
+    traffic_.outgoing.push_back({.seen = {.flow = flow, .connected = connected}, .owner = {.name = owner}});
+  };
+  add(kOnHost, "", tcp("10.66.0.1", 40'000, "10.77.0.1", 443), State::kClosed).is_new = true;
+  send("shop.service", tcp("10.66.0.1", 40'000, "10.77.0.1", 443));
+  send("cron.service", tcp("10.66.0.1", 40'001, "10.77.0.2", 443));
+  send("cron.service", tcp("10.66.0.1", 40'002, "10.77.0.3", 443), /*connected=*/false);
+  translate(tcp("10.90.0.2", 40'000, "10.77.0.4", 443), tcp("10.77.0.4", 443, "10.66.0.1", 1234));
+  traffic_.translated.back().is_new = true;
+  send("an ended job", tcp("10.66.0.1", 1234, "10.77.0.4", 443));
+  EXPECT_THAT(groups(), testing::UnorderedElementsAre("shop.service>10.77.0.1:443", "cron.service>10.77.0.2:443",
+                                                      "web>10.77.0.4:443"));
+  for (const auto& group : sample_.groups()) EXPECT_EQ(std::pair(group.opened(), group.closed()), std::pair(1U, 1U));
 }
 
 TEST_F(GroupedConnections, APublishedPortLeadsToItsContainer) {

@@ -59,7 +59,7 @@ TEST_F(ServiceUses, NameWhatTheRequestsMayNeedUnseen) {
   call("b1", "app", "10.77.0.1", 8080).inbound = true;  // a customer
   call("c1", "pool", "10.77.0.2", 6432).inbound = true;
   call("c1", "pod 7", "10.77.0.3", 5432);
-  seen_.groups.push_back({.node = "b1", .address = "10.77.0.4", .port = 443, .closed = 1, .opened = 1});
+  seen_.groups.push_back({.node = "b1", .address = "10.77.0.4", .port = 443, .closed = 1});  // before the run
   count_packets("10.77.0.5", 10);
   count_packets("10.77.0.6", 90'000, /*fingerprint=*/1ULL << 63U);  // of short messages
   count_packets("10.77.0.7", 10, /*fingerprint=*/3);                // a caller
@@ -124,11 +124,16 @@ TEST_F(ServiceUses, FollowTheBusyConsumersOfABroker) {
   EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
 }
 
-TEST_F(ServiceUses, IncludeBriefCallsWithoutAnOwnerThatCouldBreakTheObjective) {
-  seen_.groups.push_back({.node = "b1", .address = "10.77.0.9", .port = 7000, .closed = 5, .opened = 5});
+TEST_F(ServiceUses, IncludeASingleCallUnlessItIsKnownToBeOfAnotherProgram) {
+  seen_.groups.push_back({.node = "b1", .address = "10.77.0.9", .port = 7000, .closed = 1, .opened = 1});
+  for (const char* const owner : {"app", ""}) {
+    seen_.groups.back().owner = owner;
+    EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.200", "10.77.0.9")) << owner;
+  }
+  seen_.groups.back().owner = "cron.service";
+  seen_.groups.back().opened = 1000;
+  count_packets("10.77.0.9", 10'000);
   EXPECT_EQ(used_behind("10.66.2.1", "b1"), database_);
-  seen_.groups.back().opened = 100;
-  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.200", "10.77.0.9"));
 }
 
 TEST_F(ServiceUses, IncludeABusyConnectionWithoutAnOwnerUnlessOnlyPodsServeOnItsNode) {

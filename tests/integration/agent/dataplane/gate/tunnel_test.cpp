@@ -53,7 +53,7 @@ TEST(Tunnels, DroppedFlowsAreThoseInside) {
   ASSERT_EQ(flows.size(), 1U);
   EXPECT_EQ(flows[0].flow.second.address.to_string(), kInnerB);
   EXPECT_EQ(flows[0].flow.second.port, 53);
-  EXPECT_EQ(flows[0].packets, 3U);
+  EXPECT_EQ(flows[0].dropped, 3U);
   EXPECT_TRUE(value_of(drops.take()).empty());
 }
 
