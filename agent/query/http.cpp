@@ -12,6 +12,7 @@
 #include <cstring>
 #include <stdexcept>
 
+#include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/socket_address.h"
 #include "agent/query/unanswered_ports.h"
@@ -22,6 +23,7 @@ namespace {
 using zonequake::Observation;
 
 constexpr Nanos kConnectPollInterval = std::chrono::milliseconds(50);
+constexpr Nanos kResumeInterval = std::chrono::milliseconds(100);
 constexpr std::size_t kMaxUnixPath = sizeof(sockaddr_un::sun_path) - 1;
 
 // libcurl must be initialised once before any thread uses it.
@@ -79,6 +81,10 @@ HttpTransfer::~HttpTransfer() {
 std::size_t HttpTransfer::take_body(char* data, std::size_t size, std::size_t count, void* self) {
   auto& transfer = *static_cast<HttpTransfer*>(self);
   const std::size_t length = size * count;
+  if (transfer.is_streaming()) {
+    transfer.transport_.stream->received.append(data, length);
+    return length;
+  }
   if (transfer.on_body_ && transfer.status() == 200) return transfer.on_body_({data, length}) ? length : 0;
   if (transfer.body_.size() + length > (transfer.transport_.max_body_mib << 20)) {
     transfer.too_large_ = true;
@@ -86,6 +92,29 @@ std::size_t HttpTransfer::take_body(char* data, std::size_t size, std::size_t co
   }
   transfer.body_.append(data, length);
   return length;
+}
+
+std::size_t HttpTransfer::give_unsent(char* data, std::size_t size, std::size_t count, void* self) {
+  std::string& unsent = static_cast<HttpTransfer*>(self)->transport_.stream->unsent;
+  const std::size_t length = unsent.copy(data, size * count);
+  unsent.erase(0, length);
+  return length == 0 ? CURL_READFUNC_PAUSE : length;
+}
+
+bool HttpTransfer::is_streaming() const {
+  return transport_.stream != nullptr && status() == (transport_.stream->is_upgrade ? 101 : 200);
+}
+
+std::optional<QueryResult> HttpTransfer::advance() {
+  HttpStream* const stream = transport_.stream;
+  if (result_ || stream == nullptr) return std::move(result_);
+  stream->is_open = is_streaming();
+  // libcurl does not end a transfer whose upload is paused, even if the server has closed it.
+  if (stream->is_upgrade && was_sent_ && (!stream->unsent.empty() || mono_now() >= resume_at_)) {
+    resume_at_ = mono_now() + kResumeInterval;
+    curl_easy_pause(easy_.get(), CURLPAUSE_CONT);
+  }
+  return std::nullopt;
 }
 
 curl_socket_t HttpTransfer::open_socket(void* self, curlsocktype, curl_sockaddr* address) {
@@ -132,6 +161,7 @@ Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
   if (with_body && !has_header(request_, "content-type"))
     ZQ_RETURN_IF_ERROR(add_header("Content-Type", "application/json"));
   for (const auto& [name, value] : request_.headers()) ZQ_RETURN_IF_ERROR(add_header(name, value));
+  if (transport_.stream != nullptr && transport_.stream->is_upgrade) ZQ_RETURN_IF_ERROR(set_upgrade());
   ZQ_RETURN_IF_ERROR(set_options(with_body));
   ZQ_RETURN_IF_ERROR(set_transport());
   return pin_host(names, time_limit);
@@ -240,15 +270,34 @@ Status HttpTransfer::set_tls_options() {
   return {};
 }
 
+// After the status 101, libcurl passes on all bytes as the response's body. An upload without a length or an encoding
+// does the same in the other direction.
+Status HttpTransfer::set_upgrade() {
+  bool ok = true;
+  for (const char* const omitted : {"Expect:", "Transfer-Encoding:"}) {
+    curl_slist* const longer = curl_slist_append(headers_.get(), omitted);
+    ok = ok && longer != nullptr;
+    if (!headers_) headers_.reset(longer);
+  }
+  const auto set = [&](CURLoption option, auto value) {
+    return curl_easy_setopt(easy_.get(), option, value) == CURLE_OK;
+  };
+  if (ok && set(CURLOPT_UPLOAD, 1L) && set(CURLOPT_READFUNCTION, &HttpTransfer::give_unsent) &&
+      set(CURLOPT_READDATA, static_cast<void*>(this)))
+    return {};
+  return fail(ErrorCode::kInternal, "libcurl rejected the options of the stream");
+}
+
 Status HttpTransfer::set_transport() {
   const auto set = [&](CURLoption option, long value) {
     return curl_easy_setopt(easy_.get(), option, value) == CURLE_OK;
   };
   // With "prior knowledge", libcurl 7.88 starts HTTP/2 again on an open connection, which breaks it.
   const auto http2 = transport_.only_reuses ? CURL_HTTP_VERSION_2TLS : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
-  const bool connects = transport_.kept == nullptr || (transport_.http2 && !transport_.only_reuses);
-  const bool ok = (transport_.kept != nullptr ? transport_.kept->attach(easy_.get()) : set(CURLOPT_FORBID_REUSE, 1)) &&
-                  set(CURLOPT_FRESH_CONNECT, connects ? 1 : 0);
+  const bool is_apart = transport_.kept == nullptr || transport_.stream != nullptr;
+  const bool connects = is_apart || (transport_.http2 && !transport_.only_reuses);
+  const bool ok = (transport_.kept == nullptr || transport_.kept->attach(easy_.get())) &&
+                  set(CURLOPT_FORBID_REUSE, is_apart ? 1 : 0) && set(CURLOPT_FRESH_CONNECT, connects ? 1 : 0);
   if (ok && set(CURLOPT_HTTP_VERSION, transport_.http2 ? http2 : CURL_HTTP_VERSION_1_1)) return {};
   return fail(ErrorCode::kInternal, "libcurl rejected the options of the connection");
 }
@@ -275,6 +324,7 @@ std::string HttpTransfer::peer() const {
 
 // Polls while connecting, because libcurl 7.88 does not wake up when an address other than the first connects.
 MonoTime HttpTransfer::wake_at() const {
+  if (resume_at_ != MonoTime{} && !result_) return resume_at_;
   curl_off_t connected_us = 0;
   if (has_several_addresses_) {
     curl_easy_getinfo(easy_.get(), CURLINFO_CONNECT_TIME_T, &connected_us);
@@ -297,15 +347,13 @@ std::string HttpTransfer::content_type() const {
 
 std::map<std::string, std::string> HttpTransfer::headers() const {
   std::map<std::string, std::string> found;
-  if (!easy_) return found;
-  for (const std::string& name : request_.want_headers()) {
-    std::size_t amount = 1;
-    for (std::size_t i = 0; i < amount; ++i) {
-      curl_header* header = nullptr;
-      if (curl_easy_header(easy_.get(), name.c_str(), i, CURLH_HEADER | CURLH_TRAILER, -1, &header) != CURLHE_OK) break;
-      amount = header->amount;
-      std::string& value = found[name];
-      value += (i == 0 ? "" : ", ") + std::string(header->value);
+  if (!easy_ || request_.want_headers().empty()) return found;
+  constexpr unsigned kOrigins = CURLH_HEADER | CURLH_TRAILER;
+  for (curl_header* header = nullptr; (header = curl_easy_nextheader(easy_.get(), kOrigins, -1, header)) != nullptr;) {
+    for (const std::string& name : request_.want_headers()) {
+      if (name != "*" && strcasecmp(name.c_str(), header->name) != 0) continue;
+      const auto [entry, is_new] = found.try_emplace(name == "*" ? lower_case(header->name) : name);
+      entry->second += (is_new ? "" : ", ") + std::string(header->value);
     }
   }
   return found;

@@ -33,6 +33,13 @@ using ConnectRule = std::function<std::string(const IpAddress&)>;
 // Returns whether the request has the header; `name` is case-insensitive.
 [[nodiscard]] bool has_header(const zonequake::HttpQuery& request, const char* name);
 
+// The two directions of a response that stays open. The transfer and its owner share them.
+struct HttpStream {
+  bool is_upgrade = false;  // it needs the status 101 instead of 200, and can then send
+  bool is_open = false;
+  std::string received = {}, unsent = {};
+};
+
 // How a request reaches its server.
 struct HttpTransport {
   bool http2 = false;  // a response in another version is an error
@@ -44,6 +51,7 @@ struct HttpTransport {
   std::size_t max_body_mib = 8;  // a larger response is an error
   // The loopback address from which to connect, if the server has an IPv4 address of this network namespace.
   std::optional<IpAddress> local_source = {};
+  HttpStream* stream = nullptr;  // it gets a connection of its own, and only the cookies of `kept`
 };
 
 // A running request. The destructor cancels it.
@@ -51,7 +59,7 @@ class HttpTransfer : public Attempt {
  public:
   ~HttpTransfer() override;
 
-  std::optional<QueryResult> advance() override { return std::move(result_); }
+  std::optional<QueryResult> advance() override;
   [[nodiscard]] MonoTime wake_at() const override;
   // Returns the result once the request has ended. Redirects are not followed.
   [[nodiscard]] std::optional<QueryResult>& result() { return result_; }
@@ -78,6 +86,8 @@ class HttpTransfer : public Attempt {
   Status set_options(bool with_body);
   Status set_tls_options();
   Status set_transport();
+  Status set_upgrade();
+  [[nodiscard]] bool is_streaming() const;
   [[nodiscard]] bool must_not_send() const { return was_sent_ && transport_.sends_once; }
   [[nodiscard]] std::string peer() const;
   [[nodiscard]] QueryResult answer();
@@ -86,6 +96,7 @@ class HttpTransfer : public Attempt {
   static curl_socket_t open_socket(void* self, curlsocktype purpose, curl_sockaddr* address);
   static int before_sending(void* self, char* peer, char* local, int peer_port, int local_port);
   static std::size_t take_body(char* data, std::size_t size, std::size_t count, void* self);
+  static std::size_t give_unsent(char* data, std::size_t size, std::size_t count, void* self);
 
   CURLM* multi_ = nullptr;  // the multi handle that runs this transfer
   std::unique_ptr<curl_slist, FreedBy<curl_slist_free_all>> headers_, resolved_, connect_to_;
@@ -101,6 +112,7 @@ class HttpTransfer : public Attempt {
   bool dialled_ = false;                            // an allowed address was tried
   std::array<char, CURL_ERROR_SIZE> error_text_{};  // libcurl's detailed error message
   std::string body_;
+  MonoTime resume_at_{};  // of an upgraded connection's upload
   bool needs_connection_ = false;
   bool was_sent_ = false;
   bool too_large_ = false;
