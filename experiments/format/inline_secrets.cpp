@@ -179,6 +179,16 @@ class SecretFinder {
   std::vector<InlineSecret> found_;
 };
 
+// Returns whether a step of a service gets the value from a response, or by a name that the file defines.
+bool is_value_of_step(std::string_view value, std::string_view file) {
+  if (file.find("service.step") == file.npos) return false;
+  if (value.starts_with(".body") || value.starts_with(".headers") || value.starts_with(".url")) return true;
+  if (!value.starts_with('{') && !value.starts_with('$')) return false;
+  const std::string name(value.begin() + 1, std::find_if_not(value.begin() + 1, value.end(), is_in_name));
+  return name == "unique" ||
+         (!name.empty() && (file.find(name + " =") != file.npos || file.find(name + "=") != file.npos));
+}
+
 }  // namespace
 
 std::vector<InlineSecret> find_inline_secrets(std::string_view text) {
@@ -202,6 +212,7 @@ Result<std::string> read_file_without_secrets(const std::string& path) {
   Position position{.file = path, .line = 1};
   const char* counted = text.data();
   for (const InlineSecret& secret : find_inline_secrets(text)) {
+    if (is_value_of_step(secret.value, text)) continue;
     position.line += static_cast<std::uint32_t>(std::count(counted, secret.value.data(), '\n'));
     counted = secret.value.data();
     const std::string_view start(std::as_const(text).data(), counted);

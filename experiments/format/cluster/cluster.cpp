@@ -188,12 +188,37 @@ Status find_recipe(Cluster& cluster, const std::map<std::string, std::string>& r
               nearest_hint(name, names_of(recipes), "built-in recipes"));
 }
 
+template <class Step>
+std::vector<Step*> with_their_parts(auto& steps) {
+  std::vector<Step*> all;
+  for (Step& step : steps) {
+    all.push_back(&step);
+    for (Step& part : step.read_back) all.push_back(&part);
+    for (Step& part : step.remove) all.push_back(&part);
+  }
+  return all;
+}
+
 NodeSet nodes_that_reach(const Cluster& cluster, const ServiceSpec& service) {
   const auto found = cluster.callers.find(lower_case(parse_url(service.http + service.tcp).host));
   return found != cluster.callers.end() ? found->second : nodes_with_agents(cluster);
 }
 
 }  // namespace
+
+bool ServiceSpec::checks_writes() const {
+  const auto is_checked = [](const StepSpec& step) { return !step.read_back.empty() || !step.unique.empty(); };
+  return !store.empty() || !operations.empty() || std::ranges::any_of(steps, is_checked);
+}
+
+Nanos ServiceSpec::deadline() const {
+  Nanos all{};
+  for (const StepSpec& step : steps) all += step.within > Nanos{} ? step.within : step.timeout;
+  return steps.empty() ? timeout : all;
+}
+
+std::vector<const StepSpec*> ServiceSpec::all_steps() const { return with_their_parts<const StepSpec>(steps); }
+std::vector<StepSpec*> ServiceSpec::all_steps() { return with_their_parts<StepSpec>(steps); }
 
 NodeSet nodes_with_agents(const Cluster& cluster) {
   NodeSet nodes;

@@ -242,8 +242,28 @@ struct RequestSpec : HttpSpec {
   [[nodiscard]] bool may_write() const { return !method.empty() && method != "GET" && method != "HEAD"; }
 };
 
-// A service of the user, which clients measure in every run. Exactly one of `http`, `tcp` and `command` is set. Apart
-// from that and the name, the defaults are valid; controller/plan/services.h resolves those that are empty.
+// A step of a service; zonequake::Journey has the meaning of the members. Its expressions are whole jq programs, which
+// bind the values to variables.
+struct StepSpec : HttpSpec {
+  enum class Kind { kHttp, kWebSocket, kEvents, kMessage };  // `http` is an HTTP URL for both kinds of stream
+  Kind kind = Kind::kHttp;
+  std::string name = {};
+  bool once = false;
+  std::map<std::string, std::string> form = {}, keep = {};
+  std::string send = {}, contains = {}, expect = {};
+  unsigned status = 0;
+  Nanos timeout{}, within{};
+  std::optional<IpAddress> cluster_ip = {};  // as in ServiceSpec
+
+  std::vector<std::string> unique = {}, identity = {};
+  std::string refused = {}, found = {};
+  bool needs_response = false;
+  std::vector<StepSpec> read_back = {}, remove = {};  // at most one each
+};
+
+// A service of the user, which clients measure in every run. Exactly one of `http`, `tcp` and `command` is set; with
+// `steps` or a `store`, that is only the server of the first request. Apart from that and the name, the defaults are
+// valid; controller/plan/services.h resolves those that are empty.
 struct ServiceSpec : RequestSpec {
   enum class Protocol {
     kPlain,
@@ -265,6 +285,25 @@ struct ServiceSpec : RequestSpec {
   // The address of the Kubernetes Service that its host names. Clients connect to it instead of resolving the name.
   std::optional<IpAddress> cluster_ip = {};
   std::optional<Nanos> rejoin_within = {};  // see Objective; no key sets it, only a comparison of variants
+
+  std::vector<StepSpec> steps = {};
+  std::map<std::string, Position> expressions = {};  // all of theirs
+  std::string store = {};                            // a URL of PostgreSQL or Redis
+  std::vector<std::string> operations = {};          // of a program, besides "request": "read_back" and "remove"
+  std::map<std::string, std::string> secrets = {};   // references, by their placeholders
+  bool new_login = false;
+  Nanos settle = std::chrono::seconds(10);
+  std::optional<Nanos> allowed_loss = {};
+
+  // Returns whether it has writes that are read back or must get unique values.
+  [[nodiscard]] bool checks_writes() const;
+  // Returns whether its requests may change data or start a program.
+  [[nodiscard]] bool may_act() const { return may_write() || !command.empty() || !steps.empty() || !store.empty(); }
+  // Returns the deadline of one request, which for a journey is the sum of its steps' times.
+  [[nodiscard]] Nanos deadline() const;
+  // Returns the steps with their read-backs and removals.
+  [[nodiscard]] std::vector<const StepSpec*> all_steps() const;
+  [[nodiscard]] std::vector<StepSpec*> all_steps();
 };
 
 // A periodic query of a number or of alerts. Exactly one of `http`, `tcp`, `prometheus` and `command` is set.
@@ -392,6 +431,7 @@ struct Cluster {
   std::map<std::string, std::vector<IpPrefix>> networks = {};
   // The further host names of nodes, each with the nodes where its callers are. Any node may call another name.
   std::map<std::string, NodeSet> callers = {};
+  std::map<std::string, NodeSet> servers = {};  // the nodes that have those names
 
   // Returns whether it is a testbed whose network, processes and disks zonequake makes from a recipe.
   [[nodiscard]] bool has_recipe() const { return testbed && !testbed->recipe.empty(); }

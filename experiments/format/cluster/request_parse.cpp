@@ -14,8 +14,9 @@ namespace zq {
 namespace {
 
 constexpr Nanos kShortestPause = std::chrono::milliseconds(100);
-constexpr Nanos kShortestTimeout = std::chrono::milliseconds(10);
 constexpr Nanos kLongest = std::chrono::hours(1);
+
+}  // namespace
 
 // Error messages never quote a header's value, which may be a secret.
 void read_headers(TomlTable& table, const std::vector<std::string>* known, HttpSpec& request) {
@@ -33,7 +34,14 @@ void read_headers(TomlTable& table, const std::vector<std::string>* known, HttpS
   }
 }
 
-}  // namespace
+std::optional<Nanos> read_bounded_time(TomlTable& table, std::string_view key, Nanos shortest) {
+  const auto time = table.duration(key);
+  if (time && (*time < shortest || *time > kLongest)) {
+    table.report().add(table.value_position(key), "'{}' is {}; expected {} to {}", key, format_duration(*time),
+                       format_duration(shortest), format_duration(kLongest));
+  }
+  return time;
+}
 
 bool is_http_url(std::string_view text) {
   const Url url = parse_http_url(text);
@@ -68,7 +76,7 @@ RequestReader::RequestReader(TomlTable& table, RequestContext& context, std::str
     report().add(table_.value_position("name"), "'{}' is the prefix of built-in signals; choose another name",
                  spec_.name);
   }
-  spec_.timeout = read_time("timeout", kShortestTimeout).value_or(spec_.timeout);
+  spec_.timeout = read_bounded_time(table_, "timeout", kShortestTimeout).value_or(spec_.timeout);
 }
 
 std::string RequestReader::choose(const std::vector<std::string>& keys) {
@@ -97,7 +105,7 @@ void RequestReader::read_request(const std::string& chosen, bool on_nodes) {
     return read_access(table_, spec_.access);
   }
   for (const char* const key : {"status", "contains", "method", "body"}) refuse(key, chosen);
-  if (chosen == "grpc" || chosen == "prometheus") return read_headers_and_access();
+  if (chosen == "grpc" || chosen == "prometheus" || chosen == "step") return read_headers_and_access();
   for (const char* const key : {"credentials", "auth", "ca", "tls_verify", "cert", "key", "headers"})
     refuse(key, chosen);
 }
@@ -153,15 +161,6 @@ NodeSet RequestReader::read_from() {
   return nodes;
 }
 
-std::optional<Nanos> RequestReader::read_every() { return read_time("every", kShortestPause); }
-
-std::optional<Nanos> RequestReader::read_time(std::string_view key, Nanos shortest) {
-  const auto time = table_.duration(key);
-  if (time && (*time < shortest || *time > kLongest)) {
-    report().add(table_.value_position(key), "'{}' is {}; expected {} to {}", key, format_duration(*time),
-                 format_duration(shortest), format_duration(kLongest));
-  }
-  return time;
-}
+std::optional<Nanos> RequestReader::read_every() { return read_bounded_time(table_, "every", kShortestPause); }
 
 }  // namespace zq

@@ -20,6 +20,13 @@ namespace zq {
 // Unless `known` is null, the texts may have only those placeholders, and headers also {user} and {password}.
 void read_http_request(TomlTable& table, const std::vector<std::string>* known, HttpSpec& request);
 
+// Does the same for the key `headers` alone.
+void read_headers(TomlTable& table, const std::vector<std::string>* known, HttpSpec& request);
+
+inline constexpr Nanos kShortestTimeout = std::chrono::milliseconds(10);
+// Reads a duration from `shortest` to an hour.
+std::optional<Nanos> read_bounded_time(TomlTable& table, std::string_view key, Nanos shortest);
+
 // What the tables of both kinds need from the rest of the cluster file.
 struct RequestContext {
   const Cluster& cluster;
@@ -44,8 +51,6 @@ class RequestReader {
   // Returns the nodes of the key `from` that have agents; none if it is missing.
   NodeSet read_from();
   std::optional<Nanos> read_every();
-  // Reads a duration from `shortest` to an hour.
-  std::optional<Nanos> read_time(std::string_view key, Nanos shortest);
   void refuse(std::string_view key, std::string_view chosen);
 
  private:

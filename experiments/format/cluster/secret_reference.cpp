@@ -64,6 +64,15 @@ std::vector<std::string> secret_settings(const RequestSpec& request) {
   return settings;
 }
 
+std::vector<std::string> secret_settings(const ServiceSpec& service) {
+  std::vector<std::string> settings = secret_settings(static_cast<const RequestSpec&>(service));
+  for (const auto& [name, reference] : service.secrets) settings.push_back(reference);
+  for (const StepSpec* const step : service.all_steps()) {
+    for (const auto& [name, value] : step->headers) settings.push_back(value);
+  }
+  return settings;
+}
+
 std::vector<std::string> secret_settings(const NoticeSpec& notice) {
   std::vector<std::string> settings = secret_settings(notice.access);
   settings.insert(settings.end(), notice.command.begin(), notice.command.end());

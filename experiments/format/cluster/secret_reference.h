@@ -29,6 +29,7 @@ struct SecretKey {
 // with a secret belongs here.
 [[nodiscard]] std::vector<std::string> secret_settings(const SystemSpec& system);
 [[nodiscard]] std::vector<std::string> secret_settings(const RequestSpec& request);
+[[nodiscard]] std::vector<std::string> secret_settings(const ServiceSpec& service);
 [[nodiscard]] std::vector<std::string> secret_settings(const NoticeSpec& notice);
 
 // Maps each environment variable that the cluster or `more_notices` refers to, to the position of a table that does.

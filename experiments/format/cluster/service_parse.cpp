@@ -1,12 +1,16 @@
 #include "experiments/format/cluster/service_parse.h"
 
+#include <set>
 #include <string>
 #include <utility>
 
 #include "agent/api/protocol.h"
 #include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "agent/toml/value_reader.h"
 #include "experiments/format/cluster/cluster_parts.h"
+#include "experiments/format/cluster/secret_reference.h"
+#include "experiments/format/cluster/step_parse.h"
 #include "experiments/format/expression/signal.h"
 #include "experiments/format/expression/signal_names.h"
 
@@ -21,7 +25,9 @@ class ServiceReader {
   ServiceSpec read() {
     spec_.from = request_.read_from();
     spec_.from_controller = table_.boolean("from_controller").value_or(false);
+    read_secrets();
     read_request();
+    read_checks_of_writes();
     read_rate();
     read_objective();
     spec_.logs = read_log_names(table_);
@@ -33,8 +39,13 @@ class ServiceReader {
 
  private:
   void read_request() {
-    const std::string chosen = request_.choose({"http", "grpc", "tcp", "command", "client"});
+    const std::string chosen = request_.choose({"http", "grpc", "tcp", "command", "client", "store", "step"});
     request_.read_request(chosen, !spec_.from_controller);
+    if (table_.has("step")) read_steps(table_, spec_);
+    if (const auto url = table_.string("store")) {
+      if (const Status used = use_store(url->value, spec_); !used)
+        table_.report().add(url->position, "{}", used.error().message);
+    }
     if (std::string url = request_.read_url("grpc", !spec_.from_controller); !url.empty()) {
       spec_.protocol = ServiceSpec::Protocol::kGrpcHealth;
       spec_.http = std::move(url);
@@ -43,16 +54,49 @@ class ServiceReader {
       spec_.protocol = ServiceSpec::Protocol::kProgram;
       spec_.command = std::move(program);
     }
-    if (chosen == "tcp" || !spec_.command.empty()) {
+    if (!spec_.tcp.empty() || !spec_.command.empty()) {
       request_.refuse("wait_forever", chosen);
     } else {
       spec_.waits_forever = table_.boolean("wait_forever").value_or(false);
     }
-    if (!chosen.empty() && chosen != "http") {
+    if (!chosen.empty() && chosen != "http" && chosen != "step") {
       request_.refuse("http2", chosen);
     } else if (table_.boolean("http2").value_or(false)) {
       spec_.protocol = ServiceSpec::Protocol::kHttp2;
     }
+  }
+
+  void read_secrets() {
+    if (!table_.has("step") && !table_.has("store"))
+      return table_.refuse("secrets", "'secrets' are for steps and stores");
+    std::optional<TomlTable> secrets = table_.table("secrets");
+    if (!secrets) return;
+    for (const auto& [name, reference] : secrets->named_strings()) {
+      check_name(name, NameRule::kSignal, "secret", table_.report());
+      if (!is_secret_reference(reference.value))
+        table_.report().add(reference.position, R"(expected "env:NAME" or "file:/PATH" as the secret '{}')",
+                            name.value);
+      spec_.secrets[name.value] = reference.value;
+    }
+  }
+
+  void read_checks_of_writes() {
+    if (!spec_.steps.empty()) spec_.new_login = table_.boolean("new_login").value_or(false);
+    if (!spec_.command.empty()) {
+      for (const TomlString& name : table_.strings("operations")) spec_.operations.push_back(name.value);
+      const std::set<std::string> given(spec_.operations.begin(), spec_.operations.end());
+      if (!given.empty() && given != std::set<std::string>{"read_back"} &&
+          given != std::set<std::string>{"read_back", "remove"})
+        table_.report().add(table_.value_position("operations"),
+                            R"(expected ["read_back"] or ["read_back", "remove"])");
+    }
+    if (!spec_.checks_writes()) {
+      for (const char* const key : {"settle", "allowed_loss"})
+        table_.refuse(key, "'{}' needs writes that are read back", key);
+      return;
+    }
+    spec_.settle = read_bounded_time(table_, "settle", std::chrono::seconds(1)).value_or(spec_.settle);
+    spec_.allowed_loss = read_bounded_time(table_, "allowed_loss", kShortestTimeout);
   }
 
   void read_rate() {
@@ -68,7 +112,7 @@ class ServiceReader {
   }
 
   void read_objective() {
-    spec_.recover_within = request_.read_time("recover_within", Nanos{});
+    spec_.recover_within = read_bounded_time(table_, "recover_within", Nanos{});
     const TomlValue* const success = table_.raw("success");
     if (success == nullptr || !read_value(*success, "success", table_.report(), spec_.success)) return;
     if (spec_.success > 0 && spec_.success < 1) return;
@@ -88,6 +132,60 @@ std::vector<ServiceSpec> read_services(TomlTable& root, RequestContext& context)
   std::vector<ServiceSpec> services;
   for (TomlTable& table : root.tables("service")) services.push_back(ServiceReader(table, context).read());
   return services;
+}
+
+Result<std::vector<ServiceSpec>> parse_service_file(const std::string& text, const std::string& path,
+                                                    const Cluster& cluster) {
+  ZQ_TRY(const TomlValue document, parse_toml(text, path));
+  TomlReport report(text);
+  TomlTable root(document, "a file of services", report);
+  RequestContext context{.cluster = cluster, .folder = std::filesystem::path(path).parent_path(), .nodes_known = true};
+  for (const SignalSpec& signal : cluster.signals) context.names.add({signal.name, signal.position}, report);
+  std::vector<ServiceSpec> services = read_services(root, context);
+  if (services.empty()) root.add_missing("service", "a [[service]]");
+  root.finish();
+  ZQ_RETURN_IF_ERROR(report.status());
+  return services;
+}
+
+std::vector<std::string> targets_of_services(TomlTable& root) {
+  std::vector<std::string> targets;
+  const auto add = [&](TomlTable& table) {
+    for (const char* const key : {"http", "grpc", "tcp", "store", "stream"}) {
+      if (const auto target = table.string(key)) targets.push_back(target->value);
+    }
+  };
+  for (TomlTable& service : root.tables("service")) {
+    add(service);
+    for (TomlTable& step : service.tables("step")) {
+      add(step);
+      for (const char* const key : {"read_back", "remove"}) {
+        if (std::optional<TomlTable> part = step.table(key)) add(*part);
+      }
+    }
+  }
+  return targets;
+}
+
+bool names_service_file(std::string_view argument) {
+  return argument.ends_with(".toml") && argument.find("://") == argument.npos;
+}
+
+Status use_store(const std::string& text, ServiceSpec& service) {
+  constexpr std::uint16_t kPostgresPort = 5432, kRedisPort = 6379;
+  const Url url = parse_url(text);
+  const bool is_redis = text.starts_with("redis://");
+  if ((!is_redis && !text.starts_with("postgres://") && !text.starts_with("postgresql://")) || url.host.empty())
+    return fail(ErrorCode::kInput,
+                "'{}' is not the URL of a store; expected one like postgres://USER@HOST/DATABASE or redis://HOST",
+                text);
+  if (is_redis && url.path != "/" && url.path != "/0")
+    return fail(ErrorCode::kInput, "cannot choose a database of Redis; remove {} from the URL", url.path);
+  service.tcp = join_host_port(url.host, url.port != 0 ? url.port : is_redis ? kRedisPort : kPostgresPort);
+  service.store = text;
+  if (url.port == 0 && is_redis)
+    service.store.insert(std::min(text.find('/', sizeof("redis://")), text.size()), fmt::format(":{}", kRedisPort));
+  return {};
 }
 
 std::string service_name_for(std::string_view host, const std::vector<std::string>& taken) {

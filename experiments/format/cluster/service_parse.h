@@ -12,6 +12,17 @@ inline constexpr double kLowestServiceRate = 0.1;
 
 std::vector<ServiceSpec> read_services(TomlTable& root, RequestContext& context);
 
+// Returns whether an argument that stands where a URL does is the path of a file of services.
+[[nodiscard]] bool names_service_file(std::string_view argument);
+// Parses such a file, which has nothing but [[service]] tables for the cluster. Fails with kInput and each position.
+Result<std::vector<ServiceSpec>> parse_service_file(const std::string& text, const std::string& path,
+                                                    const Cluster& cluster);
+// Returns the URLs and addresses in a file's [[service]] tables, for a platform that needs them to list its nodes.
+[[nodiscard]] std::vector<std::string> targets_of_services(TomlTable& root);
+
+// Sets the service's `store` and `tcp`. Fails with kInput if the text is not the URL of a supported store.
+Status use_store(const std::string& text, ServiceSpec& service);
+
 // Returns a valid name that is not taken: "shop" for the host www.shop.example.
 [[nodiscard]] std::string service_name_for(std::string_view host, const std::vector<std::string>& taken);
 
