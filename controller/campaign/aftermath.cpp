@@ -25,8 +25,12 @@ std::string find_unhealed(const Findings& findings, const std::vector<ProcessRec
                                   FindingCode::kStoreFailed});
 }
 
-std::string find_safety_violation(const Invariants& invariants) {
-  for (const InvariantViolation& violation : invariants.violations) {
+std::string find_safety_violation(const RunResult& result) {
+  for (const ServiceResult& of : result.services) {
+    if (fails_by_writes(of.service, of.writes))
+      return of.service.name + ": " + describe_writes(of.service, of.writes).front();
+  }
+  for (const InvariantViolation& violation : result.invariants.violations) {
     if (type_of(violation.code).of == InvariantClass::kSafety) return violation.text;
   }
   return "";
@@ -61,7 +65,7 @@ Aftermath read_aftermath(const Store& store, RunId run) {
   const std::string damage = find_damage(findings, invariants);
   return {.unhealed = find_unhealed(findings, report->processes),
           .damage = damage.empty() ? find_app_not_back(*report) : damage,
-          .violation = find_safety_violation(invariants)};
+          .violation = find_safety_violation(report->result)};
 }
 
 }  // namespace zq

@@ -142,7 +142,10 @@ json planned_services_json(const Plan& plan) {
                     {"rejoin_within_ns", service.objective.rejoin_within.count()},
                     {"success", service.objective.success},
                     {"timeout_ns", service.objective.timeout.count()},
+                    {"has_steps", service.has_steps},
+                    {"checks_writes", service.checks_writes},
                     {"clients", std::move(clients)}});
+    if (service.allowed_loss) list.back()["allowed_loss_ns"] = service.allowed_loss->count();
   }
   return list;
 }

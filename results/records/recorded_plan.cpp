@@ -124,6 +124,10 @@ PlannedService read_planned_service(const PlanObject& stored) {
                        .timeout = Nanos{stored.get<std::int64_t>("timeout_ns")}};
   if (stored.object.contains("rejoin_within_ns"))  // older versions did not record it
     service.objective.rejoin_within = Nanos{stored.get<std::int64_t>("rejoin_within_ns")};
+  stored.read_optional("has_steps", service.has_steps);
+  stored.read_optional("checks_writes", service.checks_writes);
+  if (stored.object.contains("allowed_loss_ns"))
+    service.allowed_loss = Nanos{stored.get<std::int64_t>("allowed_loss_ns")};
   for (const PlanObject& client : stored.list("clients")) {
     service.clients.push_back({.node = client.get("node"),
                                .zone = client.get("zone"),

@@ -11,9 +11,10 @@ double PlannedService::rate() const {
 }
 
 std::string FailedRequest::text() const {
+  const std::string where = step.empty() ? "" : fmt::format("step {}: ", step);
   if (cause == FailureCause::kResponse)
-    return fmt::format("status {}{}", status, status / 100 == 2 ? ", but not the expected response" : "");
-  return detail.empty() ? std::string(to_string(cause)) : detail;
+    return fmt::format("{}status {}{}", where, status, status / 100 == 2 ? ", but not the expected response" : "");
+  return where + (detail.empty() ? std::string(to_string(cause)) : detail);
 }
 
 }  // namespace zq

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,6 +41,9 @@ struct PlannedService {
   std::string target = {};  // the URL, address or program, for messages
   Objective objective = {};
   std::vector<PlannedClient> clients = {};
+  bool has_steps = false;      // a request is a journey, and the objective's timeout is the sum of its steps' times
+  bool checks_writes = false;  // see ServiceSpec
+  std::optional<Nanos> allowed_loss = {};  // the longest window of lost writes that passes
 
   [[nodiscard]] double rate() const;  // of all clients; during a fault, of those that count
 };
@@ -91,10 +95,36 @@ struct FailedRequest {
   std::int32_t status = 0;  // kResponse: the HTTP status or exit code
   std::string peer = {};    // "ADDRESS:PORT", if known
   std::string detail = {};  // the start of the body, or the error: one short line, redacted
+  std::string step = {};    // of a journey
 
   // Returns a description such as "status 503". It quotes no response, as verdicts and findings get published.
   [[nodiscard]] std::string text() const;
   bool operator==(const FailedRequest&) const = default;
+};
+
+// The values are those of zonequake::ServiceReport::Write::Outcome.
+enum class WriteOutcome {
+  kAcknowledged,
+  kRefused,     // by a response that the file says has had no effect
+  kUnanswered,  // or with any other failure, so it may have either result
+  kWrongData,   // no write: the user's program has reported wrong data
+};
+[[nodiscard]] inline std::string_view to_string(WriteOutcome outcome) { return enum_name(outcome); }
+
+// One write of a journey. A later record with the same service, unique value and step replaces it.
+struct ServiceWrite {
+  std::string service, node;
+  std::string unique = {}, step = {};
+  WriteOutcome outcome = WriteOutcome::kAcknowledged;
+  std::int64_t from_mono_ns = 0, until_mono_ns = 0;  // of its request
+  std::string peer = {};                             // as in FailedRequest
+  bool must_be_read = false;
+  std::optional<std::uint32_t> copies = {};  // how often the read-back has found it
+  // Only of a wrong write, and redacted: the kept values that identify it, or what the program has reported.
+  std::string detail = {};
+  std::string repeats = {};  // a value that had to be unique, and that an earlier write also got: "number 17"
+
+  bool operator==(const ServiceWrite&) const = default;
 };
 
 }  // namespace zq

@@ -151,7 +151,8 @@ Result<std::vector<CsvFile>> render_csv(const Store& store, RunId run) {
                               {"events.csv", table_csv(all.run, all.events)},
                               {"connections.csv", table_csv(all.run, all.connections.groups)},
                               {"requests.csv", table_csv(all.run, all.requests)},
-                              {"failed_requests.csv", table_csv(all.run, all.failed_requests)}};
+                              {"failed_requests.csv", table_csv(all.run, all.failed_requests)},
+                              {"service_writes.csv", table_csv(all.run, all.service_writes)}};
 }
 
 }  // namespace zq

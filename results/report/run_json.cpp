@@ -197,6 +197,7 @@ Result<std::string> export_json(const Store& store, RunId run) {
   document["operations"] = list(all.operations, record_json<Operation>);
   document["requests"] = list(all.requests, record_json<RequestInterval>);
   document["failed_requests"] = list(all.failed_requests, record_json<FailedRequest>);
+  document["service_writes"] = list(all.service_writes, record_json<ServiceWrite>);
   return dump_json(document);
 }
 

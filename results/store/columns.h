@@ -63,7 +63,11 @@ ZQ_TABLE(RequestInterval, "requests", "from_mono_ns, service, node, kept",
                     failed_by_session, hanging_ns));
 
 ZQ_TABLE(FailedRequest, "failed_requests", "position",
-         ZQ_COLUMNS(service, node, kept, at_mono_ns, cause, status, peer, detail));
+         ZQ_COLUMNS(service, node, kept, at_mono_ns, cause, status, peer, detail, step));
+
+ZQ_TABLE(ServiceWrite, "service_writes", "from_mono_ns, service, unique_value, step",
+         ZQ_COLUMNS(service, node, (Column("unique_value", &R::unique)), step, outcome, from_mono_ns, until_mono_ns,
+                    peer, must_be_read, copies, detail, repeats));
 
 ZQ_TABLE(ConnectionSample, "connection_samples", "position",
          ZQ_COLUMNS(node, at_mono_ns, interval_ns, omitted, missing));

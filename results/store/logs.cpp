@@ -38,6 +38,7 @@ Status hide_logs(Store& store) {
     // These quote a program's output or a server's response.
     hide_column(store.database(), "instance_events", "message");
     hide_column(store.database(), RecordTable<FailedRequest>::kName, "detail");
+    hide_column(store.database(), RecordTable<ServiceWrite>::kName, "detail");
     hide_column(store.database(), RecordTable<Operation>::kName, "error");
     return Status();
   });

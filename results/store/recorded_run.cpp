@@ -61,6 +61,7 @@ Result<RecordedRun> RecordedRun::load_without_result(const Store& store, RunId r
   ZQ_TRY(recorded.operations, recorded_operations(store, run));
   ZQ_TRY(recorded.requests, recorded_requests(store, run));
   ZQ_TRY(recorded.failed_requests, recorded_failed_requests(store, run));
+  ZQ_TRY(recorded.service_writes, recorded_service_writes(store, run));
   ZQ_TRY(recorded.connections, recorded_connections(store, run));
   ZQ_TRY(recorded.instances, recorded_instances(store, run));
   name_containers(owners_by_address(recorded.instances), recorded.connections);

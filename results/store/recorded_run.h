@@ -37,6 +37,7 @@ struct RecordedRun {
   std::vector<Operation> operations;
   std::vector<RequestInterval> requests;  // of all services, ordered by time
   std::vector<FailedRequest> failed_requests;
+  std::vector<ServiceWrite> service_writes;  // of all services, ordered by time
   RecordedConnections connections;
   RecordedLogs logs;
   RecordedInstances instances;

@@ -26,8 +26,10 @@ ZQ_MEMBERS(ViolationCause, operations, role, side, stage, symptom)
 ZQ_MEMBERS(Operation, system, node, sequence, kind, key, value, old, outcome, error, start_mono_ns, end_mono_ns, client,
            session, revision, lease_ns, uncertainty_ns)
 
-ZQ_MEMBERS(ServiceResult, service, stages)
-ZQ_MEMBERS(PlannedService, name, target, objective, clients)
+ZQ_MEMBERS(ServiceResult, service, stages, writes)
+ZQ_MEMBERS(WriteResult, acknowledged, unread, wrong, lost_by_lost_clients, window_of_loss)
+ZQ_MEMBERS(PlannedService, name, target, objective, clients, has_steps, checks_writes, allowed_loss)
+ZQ_MEMBERS(WrongWrite, flaw, unique, step)
 ZQ_MEMBERS(Objective, recover_within, success, timeout, rejoin_within)
 ZQ_MEMBERS(PlannedClient, node, zone, fresh_rate, kept_rate, sessions)
 ZQ_MEMBERS(StageResult, stage, outcome, requests, failed, unknown, recovered_after, p99, miss, judged_from, judged,

@@ -189,15 +189,15 @@ class RunJudge {
       verdict.kind = VerdictKind::kConfirmed;
       verdict.evidence = "an earlier try of this step showed that; in this one, " + verdict.evidence;
     }
-    add_expectation({}, verdict);
+    add_expectation({}, verdict, service.is_of_safety);
     VerdictRecord& record = records_.back();
     record.title = service.title;
     record.temporal = key;
     record.definition = service.definition;
   }
 
-  void add_expectation(const Expectation& expectation, Verdict verdict) {
-    if (verdict.kind == VerdictKind::kRefuted && !unproven_.empty()) {
+  void add_expectation(const Expectation& expectation, Verdict verdict, bool is_of_safety = false) {
+    if (verdict.kind == VerdictKind::kRefuted && !unproven_.empty() && !is_of_safety) {
       verdict.kind = VerdictKind::kInconclusive;
       verdict.code = VerdictCode::kFaultUnproven;
       verdict.evidence += "; but the run cannot attribute that to the fault";

@@ -12,6 +12,7 @@
 
 #include "results/records/recorded_plan.h"
 #include "results/records/requests.h"
+#include "results/verdict/services/writes.h"
 
 namespace zq {
 
@@ -88,6 +89,7 @@ struct StageResult {
 struct ServiceResult {
   PlannedService service;
   std::vector<StageResult> stages;  // in order; the last is the one after the heal, if the run got there
+  WriteResult writes = {};
 };
 
 // Returns how many requests must follow a recovery: 50, and more for an objective above 99 %.

@@ -72,6 +72,9 @@ std::string describe_objective(const PlannedService& service) {
   std::string time = format_duration(objective.recover_within);
   if (objective.rejoin_within > objective.recover_within)
     time += fmt::format(" ({} after the heal)", format_duration(objective.rejoin_within));
+  if (service.has_steps)
+    return fmt::format("recover within {}, then {} of journeys succeed, each step in its time", time,
+                       format_share(objective.success));
   return fmt::format("recover within {}, then {} of requests succeed within {}", time, format_share(objective.success),
                      format_duration(objective.timeout));
 }
@@ -110,7 +113,8 @@ std::string explain_stage(const PlannedService& service, const StageResult& resu
   if (result.judged.failed > 0) text += example;
   if (!result.failing.empty()) text += ", mostly from " + describe_client_groups(result.failing);
   if (result.failing_sessions > 0 && result.failing_sessions < result.sessions)
-    text += fmt::format("; {} of {} sessions kept failing", result.failing_sessions, result.sessions);
+    text += fmt::format("; {} of {} sessions kept failing{}", result.failing_sessions, result.sessions,
+                        service.has_steps ? " (`new_login` lets them log in again)" : "");
   text += "; observed for " + rounded(result.stage.until - result.stage.from);
   if (result.outcome == ObjectiveOutcome::kStillFailing) text += ", which ended before a recovery";
   if (result.outcome == ObjectiveOutcome::kTooFewRequests) text += ", which is too short to decide";

@@ -1,10 +1,12 @@
 #include "results/verdict/services/service_verdict.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "agent/base/list.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/services/service_text.h"
 
@@ -131,6 +133,22 @@ Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& serv
   return verdict;
 }
 
+ServiceVerdict verdict_of_writes(const RecordedRun& recorded, const ServiceResult& result) {
+  const WriteResult& writes = result.writes;
+  Verdict verdict;
+  verdict.expectation = result.service.name + std::string(kWritesSuffix);
+  verdict.evidence = fmt::to_string(fmt::join(describe_writes(result.service, writes), "; "));
+  // A deposed leader still shows the writes that it is going to discard.
+  const bool was_steady = !contains(findings_in(recorded.events).codes(), FindingCode::kWritersStoppedEarly);
+  if (!was_steady) verdict.evidence += "; but the cluster was not steady when they were read";
+  const bool is_known = was_steady && writes.unread == 0 && writes.acknowledged > 0;
+  verdict.code = fails_by_writes(result.service, writes) ? VerdictCode::kViolated
+                 : is_known                              ? VerdictCode::kHeld
+                                                         : VerdictCode::kNoData;
+  verdict.kind = info_of(verdict.code).kind;
+  return {verdict, result.service.name + " kept its writes", "each acknowledged write took effect once", true};
+}
+
 }  // namespace
 
 std::set<MonoTime> times_of_starvation(const RecordedRun& recorded) {
@@ -156,6 +174,9 @@ std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
         recorded.plan.faults, start, mono_from_ns(recorded.healed_mono_ns()), mono_from_ns(end) - unreported);
     excuse_departed_clients(recorded, service, stages);
     results.push_back(judge_service(service, stages, recorded.requests));
+    std::set<std::string> lost_clients;
+    for (const ServiceStage& stage : stages) lost_clients.insert(stage.lost.begin(), stage.lost.end());
+    results.back().writes = judge_writes(service, recorded.service_writes, lost_clients);
     for (StageResult& result : results.back().stages) {
       doubt_similar_pages(recorded, service, result);
       doubt_starved_miss(recorded, service, result);
@@ -192,6 +213,7 @@ std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded, std::s
     const StageResult* const healed = saw_heal ? deciding_stage(recorded, result, false) : nullptr;
     add(healed, ".after-heal",
         healed != nullptr && healed->stage.is_undisturbed ? "without a fault" : "after the heal");
+    if (service.checks_writes || !result.writes.wrong.empty()) verdicts.push_back(verdict_of_writes(recorded, result));
   }
   return verdicts;
 }

@@ -17,13 +17,17 @@ struct RecordedRun;  // results/store/recorded_run.h
 // VerdictRecord::temporal of a service's verdict.
 inline constexpr std::string_view kServiceKey = "service";
 
+inline constexpr std::string_view kWritesSuffix = ".writes";
+
 struct ServiceVerdict {
   Verdict verdict;  // `measured` is the recovery time in seconds
   std::string title, definition;
+  bool is_of_safety = false;  // a refutation is a fact, whatever has caused it
 };
 
 // Returns the verdicts "NAME.during-fault" and "NAME.after-heal" of each service, each from its worst stage. The first
-// is left out if the run has no fault, or expects an outage.
+// is left out if the run has no fault, or expects an outage. A service that checks its writes, or whose
+// program has seen wrong data, also gets "NAME.writes".
 [[nodiscard]] std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded,
                                                            std::span<const ServiceResult> results);
 // Returns the NAME of such a verdict.

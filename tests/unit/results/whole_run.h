@@ -69,7 +69,9 @@ class WholeRun : public ResultsTest {
     expect(put_operations(store(), run, {&write, 1}));
     const RequestInterval sent{.service = "shop", .node = "a1", .ok = 2, .wrong = 1, .latencies = {40, 2}};
     const FailedRequest failed{"shop", "a1", false, 0, FailureCause::kResponse, 503};
-    expect(put_requests(store(), run, {&sent, 1}, {&failed, 1}));
+    const ServiceWrite order{
+        .service = "shop", .node = "a1", .unique = "zonequake1", .must_be_read = true, .copies = 1};
+    expect(put_requests(store(), run, {&sent, 1}, {&failed, 1}, {&order, 1}));
     expect(put_connections(store(), run, some_connections()));
     expect(put_instances(store(), run,
                          {.all = {{.name = "db-0", .addresses = {"10.67.0.1"}}},
