@@ -258,7 +258,7 @@ VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& ve
   display.title = verdict.title.empty() ? verdict.expectation : verdict.title;
   if (display.mark == "->") {
     display.measured = found(verdict);
-  } else if (verdict.temporal == kInvariantKey) {
+  } else if (verdict.temporal == kInvariantKey || verdict.expectation.ends_with(kWritesSuffix)) {
     display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "violated";
   } else if (verdict.temporal == kServiceKey || verdict.temporal == kAppKey) {
     describe_service_result(verdict, display);

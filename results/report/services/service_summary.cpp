@@ -80,6 +80,14 @@ nlohmann::json stage_row_json(const StageRow& row) {
           {"evidence", row.evidence}};
 }
 
+nlohmann::json write_counts_json(const WriteResult& writes) {
+  return {{"acknowledged", writes.acknowledged},
+          {"unread", writes.unread},
+          {"lost", writes.count(WriteFlaw::kLost)},
+          {"wrong", writes.wrong.size()},
+          {"window_of_loss_ns", writes.window_of_loss.count()}};
+}
+
 }  // namespace
 
 std::string some_names(std::vector<std::string> names) {
@@ -101,13 +109,19 @@ std::vector<ServiceSummary> summarize_services(const RunReport& report) {
   for (const ServiceResult& result : report.result.services) {
     const PlannedService& service = result.service;
     all.push_back({service,
-                   fmt::format("At {:g} requests a second, {} must {}", tested_rate(result), service.name,
-                               describe_objective(service)),
+                   fmt::format("At {:g} {} a second, {} must {}", tested_rate(result),
+                               service.has_steps ? "journeys" : "requests", service.name, describe_objective(service)),
                    {},
-                   tested_rate(result)});
+                   tested_rate(result),
+                   summarize_writes(report, result),
+                   result.writes});
     for (const StageResult& stage : result.stages) all.back().rows.push_back(row_of_stage(report, result, stage));
   }
   return all;
+}
+
+std::string write_remark(const ServiceSummary& summary) {
+  return fmt::format("{}: {}.", summary.service.name, fmt::join(summary.writes.sentences, ". "));
 }
 
 std::vector<std::string> service_remarks(const RunReport& report, std::span<const ServiceSummary> services) {
@@ -132,6 +146,7 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
                                     describe_failed(expected)));
     }
     const PlannedService& service = summary.service;
+    if (!summary.writes.sentences.empty()) remarks.push_back(write_remark(summary));
     if (service.target.find('{') != std::string::npos && service.clients.size() < report.nodes.size()) {
       remarks.push_back(fmt::format("Note: {} was measured on {} of {} nodes; its `from` chooses them", service.name,
                                     service.clients.size(), report.nodes.size()));
@@ -181,6 +196,7 @@ nlohmann::json service_summaries_json(std::span<const ServiceSummary> services) 
                    {"success", service.objective.success},
                    {"timeout_ns", service.objective.timeout.count()},
                    {"stages", std::move(stages)}});
+    if (!summary.writes.cell.empty()) all.back()["writes"] = write_counts_json(summary.write_counts);
   }
   return all;
 }

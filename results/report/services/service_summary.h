@@ -4,6 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "results/diagnosis/diagnosis_text.h"
+#include "results/report/services/write_summary.h"
 #include "results/report/table.h"
 #include "results/verdict/services/objective.h"
 
@@ -29,13 +30,17 @@ struct ServiceSummary {
   std::string heading;  // the name and the objective
   std::vector<StageRow> rows;
   double rate = 0;  // the requests a second that were sent and counted during the faults
+  WriteSummary writes = {};
+  WriteResult write_counts = {};
 };
 
 // Returns "a, b and c", or "a, b, c, d and 7 more".
 [[nodiscard]] std::string some_names(std::vector<std::string> names);
 
 [[nodiscard]] std::vector<ServiceSummary> summarize_services(const RunReport& report);
-// Returns sentences on expected outages, and on connections that the clients closed because their peer was dead.
+// Returns the sentences on its wrong writes as one remark.
+[[nodiscard]] std::string write_remark(const ServiceSummary& summary);
+// Returns sentences on wrong writes, on expected outages, and on connections that hung.
 [[nodiscard]] std::vector<std::string> service_remarks(const RunReport& report,
                                                        std::span<const ServiceSummary> services);
 

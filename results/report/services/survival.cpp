@@ -50,10 +50,15 @@ std::string headline_of_failure(const Survival& survival) {
   std::vector<std::string> names = services_without_app(survival), parts;
   for (const AppSummary& summary : apps_in(survival)) add_once(names, summary.result.app.name);
   std::map<std::string, std::vector<std::string>> by_losses;
+  for (const std::string& name : survival.services) {
+    const auto losses =
+        losses_in(survival, [&](const SurvivalRun& run) { return run.with_wrong_writes.contains(name); });
+    if (!losses.empty()) parts.push_back(fmt::format("{} does not keep its writes through {}", name, losses));
+  }
   for (const std::string& name : names)
     by_losses[losses_in(survival, [&](const SurvivalRun& run) { return run.failed.contains(name); })].push_back(name);
   const auto failed_otherwise = [](const SurvivalRun& run) {
-    return run.verdict == RunVerdict::kFailed && run.failed.empty();
+    return run.verdict == RunVerdict::kFailed && run.failed.empty() && run.with_wrong_writes.empty();
   };
   by_losses[losses_in(survival, failed_otherwise)].push_back("cluster " + survival.cluster);
   by_losses.erase("");
@@ -95,6 +100,14 @@ std::string limits_of_pass(const Survival& survival) {
 
 bool has_leaders(const Survival& survival) {
   return std::ranges::any_of(survival.runs, [](const SurvivalRun& run) { return !run.leaders.empty(); });
+}
+
+bool has_writes(const Survival& survival, const std::string& service) {
+  return std::ranges::any_of(survival.runs, [&](const SurvivalRun& run) {
+    return std::ranges::any_of(run.services, [&](const ServiceSummary& summary) {
+      return summary.service.name == service && !summary.writes.cell.empty();
+    });
+  });
 }
 
 std::string leaders_cell(const std::vector<std::string>& systems) {
@@ -145,11 +158,15 @@ std::string describe_tested(const Survival& survival) {
   std::vector<std::string> places;
   std::set<Nanos> times;
   std::set<double> rates;
+  bool are_journeys = true;
   for (const SurvivalRun& run : survival.runs) {
     if (run.fault_lasted == Nanos{}) continue;
     add_once(places, run.place);
     times.insert(run.fault_lasted);
-    for (const ServiceSummary& summary : run.services) rates.insert(summary.rate);
+    for (const ServiceSummary& summary : run.services) {
+      rates.insert(summary.rate);
+      are_journeys = are_journeys && summary.service.has_steps;
+    }
   }
   if (places.empty()) return "nothing, as no fault was injected";
   const auto range = [](const std::string& least, const std::string& most) {
@@ -159,9 +176,9 @@ std::string describe_tested(const Survival& survival) {
       fmt::format("the {} of {} {}{}, for {}", survival.spec.event(), survival.spec.level(), join_and(places),
                   places.size() > 1 ? ", one at a time" : "", range(rounded(*times.begin()), rounded(*times.rbegin())));
   if (rates.empty()) return text + ", without requests";
-  return fmt::format("{}, at {} requests a second{}", text,
+  return fmt::format("{}, at {} {} a second{}", text,
                      range(fmt::format("{:g}", *rates.begin()), fmt::format("{:g}", *rates.rbegin())),
-                     survival.services.size() > 1 ? " to each service" : "");
+                     are_journeys ? "journeys" : "requests", survival.services.size() > 1 ? " to each service" : "");
 }
 
 // Returns the worst of the workload's results without the place, or null if there is none.
@@ -313,6 +330,10 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
     run.notes.push_back(model.codes.empty() ? model.reason : fmt::format("{} [{}]", model.reason, model.codes.front()));
   for (const auto& [record, display] : model.expectations) {
     const std::string& verdict_id = record.expectation;
+    if (record.verdict == to_string(VerdictKind::kRefuted) && verdict_id.ends_with(kWritesSuffix)) {
+      run.with_wrong_writes.insert(service_of_verdict(verdict_id));
+      continue;
+    }
     if (std::ranges::any_of(run.apps, [&](const AppSummary& app) { return app.owns(verdict_id); })) continue;
     // Any other refuted verdict is among the violations.
     if (record.verdict == to_string(VerdictKind::kRefuted) && record.temporal == kServiceKey)
@@ -382,6 +403,8 @@ VerdictScope Survival::scope() const {
   if (verdict() == RunVerdict::kFailed) return all;  // it stands, whatever else a test could show
   std::vector<std::string> open{"a longer outage, in which caches expire (--measure)",
                                 "what these requests did not use"};
+  if (std::ranges::none_of(services, [this](const std::string& name) { return has_writes(*this, name); }))
+    open.emplace_back("whether writes are kept (zonequake help steps)");
   if (!has_leaders(*this)) open.emplace_back("whether a leader was hit, as no [[system]] showed one");
   all.not_checked.insert(all.not_checked.begin(), open.begin(), open.end());
   return all;
@@ -435,13 +458,18 @@ std::vector<SurvivalTable> Survival::tables() const {
     SurvivalTable table;
     for (const SurvivalRun& run : runs) {
       std::span<const StageRow> stages;
+      WriteSummary writes;
       for (const ServiceSummary& summary : run.services) {
         if (summary.service.name != service || summary.rows.empty()) continue;
         table.heading = summary.heading;
         stages = summary.rows;
+        writes = summary.writes;
       }
       std::vector<Table::Cell>& row = table.rows.emplace_back(survival_row(spec, run, stages));
       if (has_leaders(*this)) row.emplace(row.begin() + 1, "leader", leaders_cell(run.leaders_hit()));
+      if (!has_writes(*this, service)) continue;
+      row.erase(row.end() - 2);  // the latency makes room
+      row.emplace_back("writes kept", writes.cell.empty() ? "-" : writes.cell, writes.style);
     }
     if (!table.heading.empty()) all.push_back(std::move(table));
   }
@@ -452,6 +480,17 @@ std::string Survival::text(std::size_t width, bool color) const {
   const std::string word = absl::AsciiStrToUpper(std::string(to_string(verdict())));
   std::string lines = hanging(word + "  ", headline(), width);
   lines.replace(0, word.size(), styled(word, style_of(verdict()), color));
+  std::set<std::string> said;  // the notes that follow the headline
+  for (const SurvivalRun& run : runs) {
+    for (const ServiceSummary& summary : run.services) {
+      if (summary.writes.sentences.empty()) continue;
+      said.insert(write_remark(summary));
+      lines += "\n";
+      if (runs.size() > 1 || services.size() > 1)
+        lines += fmt::format("{}, {} {}:\n", summary.service.name, spec.level(), run.place);
+      for (const std::string& sentence : summary.writes.sentences) lines += hanging("  - ", sentence, width);
+    }
+  }
   for (const SurvivalTable& service : tables()) {
     Table table;
     for (const std::vector<Table::Cell>& row : service.rows) table.add(row);
@@ -466,10 +505,10 @@ std::string Survival::text(std::size_t width, bool color) const {
   if (!common.empty()) lines += "\nAll runs:\n";
   for (const std::string& note : common) lines += hanging("  - ", note, width);
   for (const SurvivalRun& run : runs) {
-    if (run.notes.size() > common.size()) lines += fmt::format("\nRun {}, {} {}:\n", run.id, spec.level(), run.place);
-    for (const std::string& note : run.notes) {
-      if (!contains(common, note)) lines += hanging("  - ", note, width);
-    }
+    std::vector<std::string> own = run.notes;
+    std::erase_if(own, [&](const std::string& note) { return contains(common, note) || said.contains(note); });
+    if (!own.empty()) lines += fmt::format("\nRun {}, {} {}:\n", run.id, spec.level(), run.place);
+    for (const std::string& note : own) lines += hanging("  - ", note, width);
     lines += render_first_suspects(run.diagnoses, width);
   }
   if (!ended.empty()) lines += "\n" + hanging("Ended early: ", ended, width);

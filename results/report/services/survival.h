@@ -30,6 +30,7 @@ struct SurvivalRun {
   std::set<std::string> nodes = {};       // those that the fault took away or slowed down
   // The nodes that led each system when the fault began, and at the end of the run.
   std::multimap<std::string, std::string> leaders = {}, last_leaders = {};
+  std::set<std::string> with_wrong_writes = {};  // the services whose writes failed the run
 
   // Returns the systems whose leader the fault hit.
   [[nodiscard]] std::vector<std::string> leaders_hit() const;

@@ -69,6 +69,74 @@ TEST_F(ServicesInReports, AnOutageWithinTheObjectivePassesAndIsShown) {
   EXPECT_EQ(steps.at(11).dump() + steps.at(12).dump(), "[4,4][0,2]");
 }
 
+// The shop serves every request, and reads back one write of each second.
+class WritesInReports : public ServicesInReports {
+ protected:
+  void SetUp() override {
+    ServicesInReports::SetUp();
+    run_.plan.services[0].checks_writes = true;
+    send(shop_down(0, 0));
+    for (std::int64_t at = kFault; at < kFault + 100 * kSecond; at += kSecond) {
+      writes().push_back({.service = "shop",
+                          .node = "a1",
+                          .unique = std::to_string(at),
+                          .from_mono_ns = at,
+                          .until_mono_ns = at + kSecond / 10,
+                          .must_be_read = true,
+                          .copies = 1});
+    }
+  }
+  std::vector<ServiceWrite>& writes() { return run_.service_writes; }
+};
+
+TEST_F(WritesInReports, OneWrongWriteFailsTheRun) {
+  const std::vector<ServiceWrite> right = writes();
+  const std::map<std::string, std::function<void(ServiceWrite&)>> flaws{
+      {"1 of 100 acknowledged writes was gone", [](ServiceWrite& write) { write.copies = 0; }},
+      {"more than once", [](ServiceWrite& write) { write.outcome = WriteOutcome::kUnanswered, write.copies = 2; }},
+      {"1 refused write took effect", [](ServiceWrite& write) { write.outcome = WriteOutcome::kRefused; }},
+      {"another one already had", [](ServiceWrite& write) { write.repeats = "number 17"; }},
+      {"wrong data", [](ServiceWrite& write) { write.outcome = WriteOutcome::kWrongData; }}};
+  for (const auto& [text, spoil] : flaws) {
+    writes() = right;
+    spoil(writes()[70]);
+    EXPECT_THAT(judged(), ElementsAre("failed", "held", "held", "violated")) << text;
+    const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+    EXPECT_EQ(survival.headline(), "shop does not keep its writes through the loss of zone b");
+    EXPECT_THAT(survival.text(200, false), testing::AllOf(HasSubstr(text), HasSubstr("10 s after the heal")));
+    EXPECT_THAT(junit_suite(run_, nullptr), HasSubstr(text));
+  }
+}
+
+TEST_F(WritesInReports, APassNeedsEveryAcknowledgedWriteReadBackInASteadyCluster) {
+  writes()[1] = {.service = "shop", .node = "a1", .unique = "unanswered", .outcome = WriteOutcome::kUnanswered};
+  writes()[2].outcome = WriteOutcome::kUnanswered;
+  writes()[2].copies = 0;
+  EXPECT_EQ(judged().front(), "passed");
+  writes()[3].copies.reset();
+  EXPECT_EQ(judged().front(), "inconclusive");
+  writes()[3].copies = 1;
+  run_.events.push_back(finding_event(kFault, {FindingCode::kWritersStoppedEarly, "not steady"}));
+  EXPECT_EQ(judged().front(), "inconclusive");
+  run_.events.clear();
+  writes().clear();
+  EXPECT_EQ(judged().front(), "inconclusive");
+}
+
+TEST_F(WritesInReports, AnAllowedLossIsMeasuredAndIncludesTheLostZone) {
+  run_.plan.services[0].allowed_loss = std::chrono::seconds(5);
+  writes()[0].copies = writes()[4].copies = 0;
+  writes()[4].node = "b1";
+  EXPECT_EQ(judged().front(), "passed");
+  EXPECT_THAT(junit_suite(run_, nullptr),
+              testing::AllOf(HasSubstr("window of 4.1 s"), HasSubstr("1 of them came from clients in the lost zone")));
+  writes()[2].copies = 2;
+  EXPECT_EQ(judged().front(), "failed");
+  writes()[2].copies = 1;
+  writes()[5].copies = 0;
+  EXPECT_EQ(judged().front(), "failed");
+}
+
 TEST_F(ServicesInReports, APassThatNoticedNothingNamesTheSourceAddressesAsItsLimit) {
   for (const double outage : {0.0, 3.0}) {
     send(shop_down(0, outage));
