@@ -29,6 +29,7 @@ struct QueryResult {
   zonequake::ServiceReport::Cause cause = zonequake::ServiceReport::CONNECTION;
   bool needs_connection = false;  // see HttpTransport::only_reuses
   std::string final_url{};        // where redirects led; empty if there was none
+  std::string step{};             // the name of the journey's step that failed
 };
 
 // A file descriptor that an attempt waits for.
@@ -60,6 +61,8 @@ class Attempt {
   [[nodiscard]] virtual MonoTime wake_at() const { return MonoTime::max(); }
   // Makes progress without blocking. Returns the result once there is one. Spurious calls are harmless.
   virtual std::optional<QueryResult> advance() = 0;
+  // Returns whether a part of it has missed a deadline of its own, which counts as the timeout of the whole.
+  [[nodiscard]] virtual bool is_overdue() const { return false; }
   // Returns the result to report when the timeout expires before advance() has returned one.
   virtual QueryResult time_out() = 0;
   // Gives the attempt up after time_out(), as a caller with a deadline does.

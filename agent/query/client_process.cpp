@@ -60,8 +60,13 @@ Result<std::string> settings_of(const zonequake::Query& wanted) {
 
 }  // namespace
 
+void copy_progress(const zonequake::Query& from, zonequake::Query& to) {
+  *to.mutable_service()->mutable_stages() = from.service().stages();
+  to.mutable_service()->set_reads_back(from.service().reads_back());
+}
+
 Result<std::unique_ptr<ClientProcess>> ClientProcess::start(const std::string& program, const zonequake::Query& wanted,
-                                                            const PinnedNames& names, const std::string& netns) {
+                                                            const PinnedNames& names, const ClientPlace& place) {
   const zonequake::LoadClient& load = wanted.load();
   UniqueFd binary(::open(program.c_str(), O_RDONLY | O_CLOEXEC));
   if (!binary) {
@@ -75,8 +80,9 @@ Result<std::unique_ptr<ClientProcess>> ClientProcess::start(const std::string& p
   if (wanted.has_exec() && !wanted.exec().unprivileged()) options = {.argv = options.argv, .group = options.group};
   if (::geteuid() != 0) options.unprivileged = false;  // a controller need not be root
   options.program = binary.get();
-  ZQ_TRY(const UniqueFd place, netns.empty() ? UniqueFd() : open_netns(netns));
-  options.netns = place.get();
+  ZQ_TRY(const UniqueFd netns, place.netns.empty() ? UniqueFd() : open_netns(place.netns));
+  options.netns = netns.get();
+  options.etc = place.etc;
   options.death_signal = SIGTERM;  // lets the client clean up if the agent dies
   for (const std::string& pin : names.texts()) options.argv.push_back("--pin=" + pin);
   options.argv.insert(options.argv.end(), load.arguments().begin(), load.arguments().end());
@@ -128,7 +134,7 @@ void ClientProcess::collect(std::vector<DescriptorWait>& waits) const {
 void ClientProcess::follow(const zonequake::Query& wanted, const PinnedNames& names) {
   if (wanted.has_service()) {
     zonequake::Query update;
-    *update.mutable_service()->mutable_stages() = wanted.service().stages();
+    copy_progress(wanted, update);
     settings_ += line_of(update);
     return;
   }

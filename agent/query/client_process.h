@@ -20,6 +20,15 @@ inline constexpr const char* kClientVariable = "ZONEQUAKE_CLIENT";
 // Begins a line of standard input that replaces the client's pins. Each of PinnedNames::texts() follows a space.
 inline constexpr const char* kPinsLine = "pins";
 
+// Copies the fields of a service's client that can change without its restart.
+void copy_progress(const zonequake::Query& from, zonequake::Query& to);
+
+// Where a client runs. By default that is where the thread does that starts it.
+struct ClientPlace {
+  std::string netns = {};  // the name of a network namespace
+  std::string etc = {};    // see SubprocessOptions
+};
+
 struct ClientReport {
   MonoTime at;  // when the program produced the report
   std::string body;
@@ -29,9 +38,9 @@ class ClientProcess {
  public:
   // Starts zonequake-load from the path `program` for a query with a `load` or a `service`, with the pinned
   // `names`. It gets SIGTERM when the calling thread ends. Only for an `exec` that is not `unprivileged`, it keeps the
-  // caller's user, folder and environment. Without `netns`, it runs in the network namespace of that thread.
+  // caller's user, folder and environment.
   static Result<std::unique_ptr<ClientProcess>> start(const std::string& program, const zonequake::Query& wanted,
-                                                      const PinnedNames& names, const std::string& netns = {});
+                                                      const PinnedNames& names, const ClientPlace& place = {});
   // Sends SIGTERM, gives the program 5 s to clean up, and then kills it.
   ~ClientProcess();
   ClientProcess(const ClientProcess&) = delete;
@@ -45,7 +54,7 @@ class ClientProcess {
   [[nodiscard]] const std::optional<std::string>& end() const { return end_; }
 
   // Passes changed `names` and the query's new `input_lines` to zonequake-load, and then closes its standard input if
-  // `read_back` is set. Of a service's client, it passes the stages.
+  // `read_back` is set. Of a service's client, it passes those of copy_progress().
   void follow(const zonequake::Query& wanted, const PinnedNames& names);
 
   void request_stop();

@@ -44,7 +44,7 @@ bool runs_load_program(const zonequake::Query& query) { return query.has_load() 
 
 // Returns whether a running query can continue: its new definition is the same, apart from zonequake-load's input.
 bool is_same_work(zonequake::Query old, const zonequake::Query& wanted) {
-  if (old.has_service()) *old.mutable_service()->mutable_stages() = wanted.service().stages();
+  if (old.has_service()) copy_progress(wanted, old);
   if (needs_running_client(wanted.load())) {
     old.mutable_load()->set_read_back(wanted.load().read_back());
     *old.mutable_load()->mutable_input_lines() = wanted.load().input_lines();
@@ -67,10 +67,10 @@ PinnedNames names_of(const zonequake::QuerySet& set) {
 
 class QueryEngine::Impl {
  public:
-  Impl(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_clients, std::string client_netns)
+  Impl(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_clients, ClientPlace place)
       : sink_(std::move(sink)),
         load_program_(std::move(load_program)),
-        client_netns_(std::move(client_netns)),
+        place_(std::move(place)),
         http_(std::move(rule)),
         no_clients_(std::move(no_clients)),
         end_of_clients_(no_clients_, [this] { http_.wake(); }),
@@ -259,7 +259,7 @@ class QueryEngine::Impl {
       // A new client process does not know which writes were acknowledged, so it would wrongly report no loss.
       slot.attempt =
           start_known(failed_result("cannot read writes back: the write client is not running on this agent"));
-    } else if (auto started = ClientProcess::start(load_program_, slot.query, http_.names(), client_netns_)) {
+    } else if (auto started = ClientProcess::start(load_program_, slot.query, http_.names(), place_)) {
       slot.client = std::move(*started);
     } else {
       slot.attempt = start_known(failed_result(started.error().message));
@@ -338,7 +338,8 @@ class QueryEngine::Impl {
   }
 
   const Sink sink_;
-  const std::string load_program_, client_netns_;
+  const std::string load_program_;
+  const ClientPlace place_;
   HttpClient http_;
 
   const std::stop_token no_clients_;
@@ -356,9 +357,9 @@ class QueryEngine::Impl {
 };
 
 QueryEngine::QueryEngine(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_clients,
-                         std::string client_netns)
+                         ClientPlace place)
     : impl_(std::make_unique<Impl>(std::move(sink), std::move(load_program), std::move(rule), std::move(no_clients),
-                                   std::move(client_netns))) {}
+                                   std::move(place))) {}
 QueryEngine::~QueryEngine() = default;
 void QueryEngine::set_queries(const zonequake::QuerySet& set) { impl_->set_queries(set); }
 void QueryEngine::stop() { impl_->stop(); }

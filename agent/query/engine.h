@@ -8,6 +8,7 @@
 #include <string>
 
 #include "agent.pb.h"
+#include "agent/query/client_process.h"
 #include "agent/query/http.h"
 
 namespace zq {
@@ -32,9 +33,8 @@ class QueryEngine {
   // a query), and never after stop(). `sink` must not block for long or call the engine. `load_program` is the path of
   // zonequake-load. `rule` restricts the addresses of all queries except clients. A stop request on `no_clients`
   // ends all clients, regardless of set_queries(), and they are FAILED from then on.
-  // With `client_netns`, clients run in the network namespace of that name.
   explicit QueryEngine(Sink sink, std::string load_program = {}, ConnectRule rule = {}, std::stop_token no_clients = {},
-                       std::string client_netns = {});
+                       ClientPlace place = {});
   ~QueryEngine();  // calls stop()
   QueryEngine(const QueryEngine&) = delete;
   QueryEngine& operator=(const QueryEngine&) = delete;

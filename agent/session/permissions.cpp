@@ -116,6 +116,10 @@ std::vector<NeededEntry> entries_needed_by(const zonequake::Query& query, Role r
     default:
       break;
   }
+  for (const auto& step : query.service().journey().steps()) {
+    for (const auto* const part : {&step, &step.read_back(), &step.remove()})
+      needed.push_back({command_of(part->http(), role)});
+  }
   std::erase_if(needed, [](const NeededEntry& entry) { return entry.name.empty(); });
   return needed;
 }
@@ -194,6 +198,11 @@ std::vector<std::string> audit_entries_of(const zonequake::QuerySet& queries) {
     if (query.has_service()) {
       const double rate = query.service().fresh_rate() + query.service().kept_rate();
       add_once(entries, fmt::format("{:g} requests a second for {}", rate, query.id()));
+    }
+    for (const auto& step : query.service().journey().steps()) {
+      for (const auto* const sent : {&step.http(), &step.remove().http()}) {
+        if (!is_reading(*sent)) add_once(entries, describe_request(*sent, PinnedNames()));
+      }
     }
     if (!is_reading(request)) add_once(entries, describe_request(request, query.as_client() ? PinnedNames() : names));
     if (!request.unix_socket().empty()) add_once(entries, request.unix_socket());

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <ranges>
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
@@ -16,6 +17,7 @@
 #include "controller/systems/common/json.h"
 #include "controller/systems/files.h"
 #include "experiments/format/cluster/compose_parse.h"
+#include "experiments/format/cluster/service_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
 #include "results/store/redact.h"
 
@@ -146,8 +148,8 @@ std::vector<Node> nodes_of(const std::vector<Container>& containers, std::map<st
 
 // The callers of an entry point are outside the zones, so its clients run beside it. A name of a container that can be
 // lost is an internal one, which all containers on its networks may call.
-std::map<std::string, NodeSet> clients_by_host(const Cluster& cluster, const std::vector<Container>& containers) {
-  std::map<std::string, NodeSet> clients, servers;
+void add_host_names(Cluster& cluster, const std::vector<Container>& containers) {
+  std::map<std::string, NodeSet>&clients = cluster.callers, &servers = cluster.servers;
   for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
     const Container& client = *std::ranges::find(containers, cluster.nodes[id].name, &Container::name);
     for (const std::string& name : client.host_names) servers[name].insert(id);
@@ -161,7 +163,6 @@ std::map<std::string, NodeSet> clients_by_host(const Cluster& cluster, const std
     if (std::ranges::all_of(nodes, [&](NodeId id) { return cluster.nodes[id].zone == kNeverLostZone; }))
       clients[name] = nodes;
   }
-  return clients;
 }
 
 // Reads what listing the containers needs. The parser reports the other mistakes once the file has its nodes.
@@ -174,13 +175,22 @@ Result<ComposeSpec> read_head(const std::string& path, const std::string& text, 
   Cluster head;
   head.path = path;
   if (auto table = root.table("compose")) read_compose(*table, head);
-  for (TomlTable& service : root.tables("service")) {
-    for (const char* const key : {"http", "grpc", "tcp"}) {
-      if (const auto target = service.string(key)) urls.push_back(target->value);
-    }
-  }
+  std::ranges::move(targets_of_services(root), std::back_inserter(urls));
   ZQ_RETURN_IF_ERROR(report.status());
   return head.compose() != nullptr ? *head.compose() : ComposeSpec();
+}
+
+Result<std::vector<std::string>> targets_of_arguments(const std::vector<std::string>& arguments) {
+  std::vector<std::string> targets = arguments;
+  std::erase_if(targets, names_service_file);
+  for (const std::string& path : arguments | std::views::filter(names_service_file)) {
+    ZQ_TRY(const std::string text, read_text_file(path));
+    ZQ_TRY(const TomlValue document, parse_toml(text, path));
+    TomlReport report(text);  // parsing the services reports their mistakes
+    TomlTable root(document, "", report);
+    std::ranges::move(targets_of_services(root), std::back_inserter(targets));
+  }
+  return targets;
 }
 
 Result<std::string> interpolate(const Engine& engine, const std::string& text,
@@ -266,7 +276,7 @@ std::vector<std::string> single_containers(const Cluster& cluster) {
 
 Result<Cluster> read_cluster(const std::string& path, const std::string& text, const Options& options) {
   ComposeSpec spec{.files = {path}};
-  std::vector<std::string> urls = options.urls;
+  ZQ_TRY(std::vector<std::string> urls, targets_of_arguments(options.urls));
   if (!text.empty()) {
     ZQ_TRY(spec, read_head(path, text, urls));
   }
@@ -321,7 +331,7 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
     cluster.warnings.push_back(fmt::format(
         "a copy of the project counts as a real cluster, because it can change your {}", fmt::join(spec.shared, ", ")));
   }
-  cluster.callers = clients_by_host(cluster, containers);
+  add_host_names(cluster, containers);
   cluster.testbed->compose = std::move(spec);
   return cluster;
 }

@@ -6,11 +6,13 @@
 #include <utility>
 
 #include "agent/base/list.h"
+#include "agent/os/file.h"
 #include "agent/os/names.h"
 #include "agent/os/netns.h"
 #include "agent/query/cloud_secrets.h"
 #include "controller/run/signals/names.h"
 #include "controller/systems/adapter.h"
+#include "controller/testbed/files.h"
 #include "controller/testbed/layout.h"
 
 namespace zq {
@@ -35,12 +37,28 @@ std::string refuse_from_controller(const DistantTestbed& testbed, const IpAddres
   return address.to_string() + " exists only inside the testbed; set `from` to send the request from a node";
 }
 
+// Returns the folder of the file, or nothing if there is none. Clients then report the names that they cannot resolve.
+std::string write_hosts_of_nodes(const Cluster& cluster, const Site& site) {
+  std::string text;
+  for (const auto& [name, nodes] : cluster.servers) {
+    for (const NodeId node : nodes) {
+      for (const IpPrefix& own : cluster.nodes[node].addresses) text += own.address().to_string() + " " + name + "\n";
+    }
+  }
+  if (text.empty()) return "";
+  const std::string folder = site.node_dir(testbed::kCoreNode) + "/etc";
+  std::error_code error;
+  std::filesystem::create_directories(folder, error);
+  return testbed::write_file(folder + "/hosts", text + read_file("/etc/hosts").value_or("")) ? folder : "";
+}
+
 }  // namespace
 
 DistantTestbed distant_testbed(const Cluster& cluster, const Site& site) {
-  if (!site.is_testbed() || !cluster.has_recipe()) return {};
-  DistantTestbed distant{.core_netns = site.netns(testbed::kCoreNode)};
-  if (is_own_netns(distant.core_netns)) return {};
+  if (!site.is_testbed()) return {};
+  if (!cluster.has_recipe()) return {.of_clients = {.etc = write_hosts_of_nodes(cluster, site)}};
+  DistantTestbed distant{.of_clients = {.netns = site.netns(testbed::kCoreNode)}};
+  if (is_own_netns(distant.of_clients.netns)) return {};
   for (const Node& node : cluster.nodes) {
     if (is_own_netns(site.netns(node.name))) return {};
     distant.addresses.insert(distant.addresses.end(), node.addresses.begin(), node.addresses.end());
@@ -70,7 +88,7 @@ OwnMachine::OwnMachine(const std::vector<zonequake::Query>& queries, Take take, 
             take(batch);
             return true;
           },
-          own_load_program(), std::bind_front(refuse_from_controller, testbed), {}, testbed.core_netns) {
+          own_load_program(), std::bind_front(refuse_from_controller, testbed), {}, testbed.of_clients) {
   std::vector<std::string> names;
   for (const zonequake::Query& query : queries) {
     for (const std::string& name : names_used({.node = kController, .query = query})) add_once(names, name);

@@ -18,10 +18,11 @@ namespace zq {
 // A testbed that this process is outside of. A request for one of its addresses would follow the machine's own routes,
 // perhaps to a real host. Clients therefore run inside it, and other requests for its nodes fail.
 struct DistantTestbed {
-  std::string core_netns = {};
+  ClientPlace of_clients = {};
   std::vector<IpPrefix> addresses = {};
 };
-// Returns an empty one on a real cluster, on Compose, or inside the testbed.
+// Returns an empty one on a real cluster, or inside the testbed. This machine reaches the containers of a Compose
+// project, so for those it only writes a hosts file with their names.
 [[nodiscard]] DistantTestbed distant_testbed(const Cluster& cluster, const Site& site);
 
 class OwnMachine {
