@@ -22,12 +22,6 @@ using PostgresConnection = std::unique_ptr<PGconn, FreedBy<PQfinish>>;
 using Rows = std::unique_ptr<PGresult, FreedBy<PQclear>>;
 using Settings = std::vector<std::pair<std::string, std::string>>;
 
-// PostgreSQL reports in_hot_standby since version 14.
-bool takes_writes(const PostgresConnection& connection) {
-  const char* const standby = PQparameterStatus(connection.get(), "in_hot_standby");
-  return standby != nullptr && std::string_view(standby) == "off";
-}
-
 class PostgresTarget : public WriteTarget {
  public:
   PostgresTarget(WriteTargetOptions options, Settings settings, std::vector<std::string> hosts)
@@ -104,6 +98,12 @@ class PostgresTarget : public WriteTarget {
   }
 
  private:
+  // PostgreSQL reports in_hot_standby since version 14, and not every pooler passes it on.
+  [[nodiscard]] bool takes_writes(const PostgresConnection& connection) const {
+    const char* const standby = PQparameterStatus(connection.get(), "in_hot_standby");
+    return standby == nullptr ? hosts_.size() == 1 : std::string_view(standby) == "off";
+  }
+
   Status wait(std::vector<pollfd>& sockets) const { return wait_for(sockets, deadline_, options_.stop, "PostgreSQL"); }
 
   PostgresConnection dial(const std::string& host) const {
@@ -168,9 +168,10 @@ class PostgresTarget : public WriteTarget {
   Status choose(bool all) {
     ZQ_TRY(std::vector<PostgresConnection> servers, connect(hosts_, all));
     primary_.reset();
-    if (std::ranges::count_if(servers, takes_writes) != 1)
+    std::erase_if(servers, [this](const PostgresConnection& server) { return !takes_writes(server); });
+    if (servers.size() != 1)
       return fail(ErrorCode::kUnavailable, "expected exactly one PostgreSQL server that accepts writes");
-    primary_ = std::move(*std::ranges::find_if(servers, takes_writes));
+    primary_ = std::move(servers.front());
     PQsetnonblocking(primary_.get(), 1);
     PQsetNoticeProcessor(primary_.get(), [](void*, const char*) {}, nullptr);
     return {};

@@ -56,14 +56,17 @@ Result<ClientReply> parse_client_reply(const std::string& line, std::uint64_t id
   json object = parse_json(line);
   if (!object.is_object() || object["id"] != id) return expected(fmt::format("a JSON object with \"id\": {}", id));
   ClientReply reply;
+  reply.saw_wrong_data = object["outcome"] == "wrong";
   try {
-    read_stored(object["outcome"], reply.outcome);
+    if (!reply.saw_wrong_data) read_stored(object["outcome"], reply.outcome);
   } catch (const std::exception&) {
     return expected(R"(the "outcome" "ok", "fail" or "unknown")");
   }
   if (object["error"].is_string()) object["error"].get_to(reply.error);
-  for (const auto& [key, number] :
-       {std::pair{"revision", &reply.revision}, {"session", &reply.session}, {"lease_ms", &reply.lease_ms}}) {
+  for (const auto& [key, number] : {std::pair{"revision", &reply.revision},
+                                    {"session", &reply.session},
+                                    {"lease_ms", &reply.lease_ms},
+                                    {"found", &reply.found}}) {
     if (object[key].is_null()) continue;
     if (!object[key].is_number_unsigned() || object[key].get_to(number->emplace()) < 0)
       return expected(fmt::format("a whole number as \"{}\"", key));

@@ -17,6 +17,8 @@ struct ClientReply {
   std::optional<std::string> value = {};  // of a read; unset if the key does not exist
   std::string error = {};
   std::optional<std::int64_t> revision = {}, session = {}, lease_ms = {};
+  std::optional<std::int64_t> found = {};  // of a service's read-back
+  bool saw_wrong_data = false;             // a service's outcome "wrong"; `outcome` is then kUnknown
 };
 
 // Returns whether a successful reply to this "op" has a "value".

@@ -192,7 +192,7 @@ class RedisTarget : public WriteTarget {
   // Unless there is a connection, opens one to the master that the node's own sentinel names.
   Status keep_connected() {
     if (server_) return {};
-    ZQ_TRY(const HostPort address, query_master(sentinel_));
+    ZQ_TRY(const HostPort address, master_.empty() ? sentinel_ : query_master(sentinel_));
     ZQ_TRY(server_, log_in(address, kServerLogin));
     return {};
   }
@@ -320,8 +320,8 @@ class RedisTarget : public WriteTarget {
 
   const WriteTargetOptions options_;
   const HostPort sentinel_;
-  const std::string master_;
-  MonoTime deadline_;  // of the current operation
+  const std::string master_;  // empty if `sentinel_` is the server itself, which supports only perform()
+  MonoTime deadline_;         // of the current operation
   RedisConnection server_;
 };
 
@@ -335,8 +335,14 @@ Result<std::unique_ptr<WriteTarget>> open_redis_sentinel(WriteTargetOptions opti
   return std::make_unique<RedisTarget>(std::move(options), std::move(*sentinel), std::move(master));
 }
 
+Result<std::unique_ptr<WriteTarget>> open_redis_server(WriteTargetOptions options) {
+  const Url url = parse_url(options.endpoint);
+  return std::make_unique<RedisTarget>(std::move(options), HostPort{url.host, url.port}, "");
+}
+
 }  // namespace
 
+const WriteStore kRedisServerStore = {"redis", "redis://HOST:PORT", open_redis_server};
 const WriteStore kRedisSentinelStore = {"redis-sentinel", "HOST:PORT/MASTER of a sentinel", open_redis_sentinel};
 
 }  // namespace zq

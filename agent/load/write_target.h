@@ -88,5 +88,7 @@ struct WriteStore {
   Result<std::unique_ptr<WriteTarget>> (*open)(WriteTargetOptions options);
 };
 extern const WriteStore kEtcdStore, kPatroniStore, kRedisSentinelStore, kZooKeeperStore;
+// A Redis server or proxy without sentinels, for services. Its clients support only perform().
+extern const WriteStore kRedisServerStore;
 
 }  // namespace zq
