@@ -179,6 +179,7 @@ class Postgres : public OwnClientStore {
   [[nodiscard]] std::string endpoint() const override {
     return fmt::format("host={} user=postgres dbname=postgres", host_);
   }
+  [[nodiscard]] std::string url() const override { return fmt::format("postgres://postgres@{}/postgres", host_); }
 
  protected:
   // Every connection has a process of its own.
@@ -218,6 +219,7 @@ class Redis : public Store {
  public:
   [[nodiscard]] std::string kind() const override { return "redis-sentinel"; }
   [[nodiscard]] std::string endpoint() const override { return fmt::format("{}:26379/main", host_); }
+  [[nodiscard]] std::string url() const override { return "redis://" + host_; }
   bool remove(const std::string& prefix, const std::string& name) override {
     return run(client({"DEL", prefix + name})) == "1\n";
   }

@@ -20,6 +20,8 @@ class Store {
 
   [[nodiscard]] virtual std::string kind() const = 0;
   [[nodiscard]] virtual std::string endpoint() const = 0;
+  // Returns the URL that a service's `store` would have, or nothing if it has none.
+  [[nodiscard]] virtual std::string url() const { return ""; }
   // Access that bypasses the client. Names are relative to the prefix.
   virtual bool remove(const std::string& prefix, const std::string& name) = 0;
   virtual bool overwrite(const std::string& prefix, const std::string& name) = 0;

@@ -8,6 +8,8 @@
 #include "agent/base/base64.h"
 #include "agent/load/running_client.h"
 #include "agent/load/service/drivers.h"
+#include "agent/load/service/journey/journey_driver.h"
+#include "agent/query/client_process.h"
 #include "agent/query/cloud_secrets.h"
 
 namespace zq {
@@ -33,6 +35,11 @@ Status run_service_client() {
   ZQ_RETURN_IF_ERROR(OpenLoop::check(query));
   ZQ_TRY(const UniqueFd stop, catch_stop_signals());
   HttpClient http(refuse_cloud_secrets);
+  if (query.service().is_trial()) {
+    ZQ_RETURN_IF_ERROR(print_report(to_base64(try_journey(query, http).SerializeAsString())));
+    while (!has_input(stop.get())) http.wait({{.fd = stop.get()}}, MonoTime::max());  // an exit would count as an error
+    return {};
+  }
   const std::unique_ptr<RequestDriver> driver = make_driver(query, http);
   OpenLoop loop(query, *driver, mono_now, std::random_device()());
   while (true) {
@@ -44,7 +51,7 @@ Status run_service_client() {
     if (has_input(stop.get())) return {};
     if (!has_input(STDIN_FILENO)) continue;
     ZQ_TRY(const zonequake::Query update, read_query_line());
-    *query.mutable_service()->mutable_stages() = update.service().stages();
+    copy_progress(update, query);
     ZQ_RETURN_IF_ERROR(OpenLoop::check(query));
   }
 }

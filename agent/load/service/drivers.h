@@ -1,4 +1,4 @@
-// The kinds of a service's request: HTTP and gRPC, a TCP connection, a command, and a client program.
+// The kinds of a service's request: HTTP and gRPC, a TCP connection, and a journey.
 #pragma once
 
 #include <memory>

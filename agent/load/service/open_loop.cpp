@@ -26,9 +26,11 @@ Status check_rates(const zonequake::Query& query, const auto& rates) {
   const zonequake::ServiceClient& service = query.service();
   const bool is_program = service.protocol() == zonequake::ServiceClient::PROGRAM;
   const bool has_request = query.has_http() || query.has_tcp() || !query.exec().argv().empty();
-  const bool has_sessions = service.sessions() > 0 && (query.has_http() || is_program);
+  const bool has_sessions =
+      service.sessions() > 0 && (query.has_http() || is_program || (query.has_tcp() && service.has_journey()));
   if (!has_request || query.timeout_ms() == 0 || service.sessions() > kMostSessions ||
-      (rates.kept_rate() > 0 && !has_sessions) || (rates.fresh_rate() > 0 && is_program))
+      (query.has_exec() && !service.has_journey()) || (rates.kept_rate() > 0 && !has_sessions) ||
+      (rates.fresh_rate() > 0 && is_program))
     return fail(ErrorCode::kInput, "this agent does not support this kind of client");
   const double timeout = to_seconds(std::chrono::milliseconds(query.timeout_ms()));
   const double most_fresh = std::min(kMostFreshRate, static_cast<double>(kMostInFlight) / timeout);
@@ -48,11 +50,6 @@ RequestFlaw flaw_of_error(const QueryResult& result) {
 }
 
 }  // namespace
-
-std::optional<RequestFlaw> RequestDriver::flaw_of(const QueryResult& answer, bool /*is_baseline*/) {
-  if (answer.status == 0) return std::nullopt;
-  return RequestFlaw{answer.error.empty() ? answer.body : answer.error};
-}
 
 Status OpenLoop::check(const zonequake::Query& query) {
   for (const auto& stage : query.service().stages()) ZQ_RETURN_IF_ERROR(check_rates(query, stage));
@@ -75,12 +72,13 @@ std::optional<Observation> OpenLoop::advance() {
   // Sessions take strict turns. Preferring idle ones would hide those that the service leaves hanging.
   for (; kept_times_.next() <= now; kept_times_.advance()) send(kept_times_.next(), turn_++ % service_.sessions());
   const auto* const stage = stage_at(now);
-  fresh_times_.set_rate(now, stage != nullptr ? stage->fresh_rate() : service_.fresh_rate());
-  kept_times_.set_rate(now, stage != nullptr ? stage->kept_rate() : service_.kept_rate());
+  const double share = service_.reads_back() ? 0 : 1;
+  fresh_times_.set_rate(now, share * (stage != nullptr ? stage->fresh_rate() : service_.fresh_rate()));
+  kept_times_.set_rate(now, share * (stage != nullptr ? stage->kept_rate() : service_.kept_rate()));
 
   // Read before the responses are, so that no request expires while its response lies unread.
   const Nanos running = clock_.read(now_());
-  driver_.perform();
+  driver_.perform({.running = running, .is_baseline = stage == nullptr});
   for (auto request = requests_.begin(); request != requests_.end();)
     request = is_over(*request, running) ? requests_.erase(request) : std::next(request);
 
@@ -96,7 +94,7 @@ std::optional<Observation> OpenLoop::advance() {
 MonoTime OpenLoop::prepare_wait(std::vector<DescriptorWait>& waits) {
   const MonoTime now = now_();
   const Nanos running = clock_.read(now);
-  MonoTime until = std::min({fresh_times_.next(), kept_times_.next(), report_at_});
+  MonoTime until = std::min({fresh_times_.next(), kept_times_.next(), report_at_, driver_.prepare_wait(waits)});
   for (const Request& request : requests_) {
     request.attempt->collect(waits);
     until = std::min(until, request.attempt->wake_at());
@@ -137,7 +135,7 @@ bool OpenLoop::is_over(Request& request, Nanos running) {
     if (request.remainder == Remainder::kConnection) tally_.add_hanging(now_(), running - request.started);
     return result.has_value();
   }
-  if (!result && running - request.started < timeout_) return false;
+  if (!result && running - request.started < timeout_ && !request.attempt->is_overdue()) return false;
   addresses_.merge(request.attempt->addresses());
   if (result) {
     count_result(request, *result);
@@ -163,7 +161,7 @@ Remainder OpenLoop::give_up(Request& request) {
 void OpenLoop::count_result(const Request& request, const QueryResult& result) {
   const MonoTime now = now_();
   const std::optional<RequestFlaw> flaw =
-      result.outcome == Observation::ANSWER ? driver_.flaw_of(result, stage_at(now) == nullptr) : flaw_of_error(result);
+      result.outcome == Observation::ANSWER ? driver_.flaw_of(result) : flaw_of_error(result);
   if (flaw) return count_failure(request, *flaw, result);
   const Nanos latency = now - request.scheduled;
   if (latency <= timeout_) return tally_.add_success(request.scheduled, request.session, latency);
@@ -177,6 +175,7 @@ void OpenLoop::count_failure(const Request& request, const RequestFlaw& flaw, co
   failure.set_cause(flaw.cause);
   failure.set_status(result.status);
   failure.set_peer(result.peer);
+  failure.set_step(result.step);
   failure.set_detail(flaw.detail.substr(0, kLongestDetail));
   tally_.add_failure(request.scheduled, request.session, std::move(failure));
 }

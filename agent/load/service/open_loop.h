@@ -25,6 +25,11 @@ struct RequestFlaw {
   zonequake::ServiceReport::Cause cause = zonequake::ServiceReport::RESPONSE;
 };
 
+struct LoopState {
+  Nanos running{};  // the time on the loop's RunningClock
+  bool is_baseline = true;
+};
+
 // One kind of request: how it is sent, and what counts as its success. It must outlive its attempts.
 class RequestDriver {
  public:
@@ -32,10 +37,12 @@ class RequestDriver {
 
   // Sends a request. An earlier one of the same session may still be under way.
   [[nodiscard]] virtual std::unique_ptr<Attempt> send(SessionNumber session) = 0;
-  // Lets all attempts make progress, without blocking.
-  virtual void perform() {}
-  // Returns why an ANSWER is no success. By default its status must be 0, and otherwise the program's output says why.
-  [[nodiscard]] virtual std::optional<RequestFlaw> flaw_of(const QueryResult& answer, bool is_baseline);
+  // Lets all attempts make progress, without blocking. The loop calls it before it advances them.
+  virtual void perform(const LoopState& state) = 0;
+  // Appends the descriptors of what it does besides the attempts, and returns when perform() is due.
+  [[nodiscard]] virtual MonoTime prepare_wait(std::vector<DescriptorWait>& /*waits*/) { return MonoTime::max(); }
+  // Returns why an ANSWER is no success.
+  [[nodiscard]] virtual std::optional<RequestFlaw> flaw_of(const QueryResult& answer) = 0;
   // Adds what the driver has noticed besides the outcomes of requests.
   virtual void complete(zonequake::ServiceReport& /*report*/) {}
 };
@@ -46,7 +53,7 @@ class OpenLoop {
   // Returns kInput if the query's streams do not fit its kind of request, or exceed the limits of a client.
   static Status check(const zonequake::Query& query);
 
-  // The query must have passed check(), and only its stages may change. It and `driver` must outlive the loop.
+  // The query must have passed check(), and only copy_progress() may change it. It and `driver` must outlive the loop.
   OpenLoop(const zonequake::Query& query, RequestDriver& driver, std::function<MonoTime()> now, std::uint32_t seed);
 
   // Sends the requests that are due and collects responses. Returns a report if that completed an interval.

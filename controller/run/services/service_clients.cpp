@@ -6,6 +6,7 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "controller/plan/services.h"
+#include "controller/run/services/journey_query.h"
 #include "controller/systems/common/request_query.h"
 #include "results/store/redact.h"
 
@@ -30,20 +31,6 @@ zonequake::ServiceClient::Protocol wire_protocol(ServiceSpec::Protocol protocol)
       break;
   }
   return zonequake::ServiceClient::PLAIN;
-}
-
-// Nodes do not use the cluster's DNS. The server still sees the name, as it does from a pod.
-void aim_at_cluster_ip(const IpAddress& address, zonequake::Query& query) {
-  if (query.has_tcp()) return query.mutable_tcp()->set_host(address.to_string());
-  zonequake::HttpQuery& request = *query.mutable_http();
-  std::string text = request.url();
-  const Url url = parse_http_url(text);
-  const std::size_t from = text.find("//") + 2, length = text.substr(from).find_first_of("/?#");
-  bool has_host = false;
-  for (const auto& header : request.headers()) has_host |= lower_case(header.first) == "host";
-  if (!has_host) (*request.mutable_headers())["Host"] = text.substr(from, length);
-  if (url.scheme == "https" && !IpAddress::parse(url.host)) request.set_server_name(url.host);
-  request.set_url(text.replace(from, length, join_host_port(address.to_string(), url.port)));
 }
 
 // Says where redirects may lead.
@@ -106,8 +93,8 @@ ServiceClients::ServiceClients(const Cluster& cluster, ServiceSpec spec, ClientL
   for (const PlannedClient& planned : planned_) {
     const Node* const node = cluster.find_node(planned.node);
     const NodeId id = node == nullptr ? kController : static_cast<NodeId>(node - cluster.nodes.data());
-    clients_.emplace(id,
-                     Client{planned, RequestWindow(spec_.name, request_labels(cluster, id), planned, spec_.timeout)});
+    clients_.emplace(
+        id, Client{planned, RequestWindow(spec_.name, request_labels(cluster, id), planned, spec_.deadline())});
   }
 }
 
@@ -120,10 +107,17 @@ std::vector<NodeQuery> ServiceClients::queries() const {
     zonequake::Query& query = all.back().query;
     query.set_id("[[service]]/" + spec_.name);  // no system's query ids have this prefix
     if (query.has_exec()) query.mutable_exec()->set_unprivileged(node != kController);
-    if (spec_.cluster_ip) aim_at_cluster_ip(*spec_.cluster_ip, query);
+    if (spec_.cluster_ip && query.has_tcp()) query.mutable_tcp()->set_host(spec_.cluster_ip->to_string());
+    if (spec_.cluster_ip && query.has_http()) aim_at_cluster_ip(*spec_.cluster_ip, *query.mutable_http());
     if (spec_.is_probe && query.has_http()) query.mutable_http()->set_follow_redirects(false);
     if (log_ == nullptr) continue;
     describe_client(client, *query.mutable_service());
+    if (auto journey =
+            journey_of(spec_, node == kController ? PlaceholderValues{} : cluster_.nodes[node].placeholders())) {
+      *query.mutable_service()->mutable_journey() = std::move(*journey);
+      query.set_timeout_ms(
+          static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(spec_.deadline()).count()));
+    }
     if (query.http().follow_redirects()) describe_hosts(cluster_, *query.mutable_service());
   }
   return all;
@@ -136,6 +130,7 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
   service.set_sessions(client.planned.sessions);
   service.set_status(spec_.status);
   service.set_waits_forever(spec_.waits_forever);
+  service.set_reads_back(reads_back_);
   service.set_names_member(spec_.http.find("//{") != std::string::npos);
   service.set_varies_source(client.planned.zone == kNeverLostZone && spec_.from.empty());
   for (const ServiceStage& stage : stages_) {
@@ -154,6 +149,11 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
 void ServiceClients::expect_stages(std::vector<ServiceStage> stages) {
   stages_ = std::move(stages);
   has_changed_ = true;
+}
+
+std::vector<NodeQuery> ServiceClients::take_changed_queries() {
+  if (!reads_back_ && log_ != nullptr && log_->reads_back() && spec_.checks_writes()) reads_back_ = has_changed_ = true;
+  return std::exchange(has_changed_, false) ? queries() : std::vector<NodeQuery>();
 }
 
 std::vector<Sample> ServiceClients::interpret(const Answer& answer) {
@@ -182,6 +182,7 @@ std::vector<Sample> ServiceClients::interpret(const Answer& answer) {
   }
   if (!samples.empty()) client.is_sending = true;
   for (const auto& failure : report.failures()) add_failure(client, failure, shift, batch);
+  add_writes(client, report, shift, batch);
   log_->add(std::move(batch));
   if (seen.outcome() == zonequake::Observation::FAILED) return client.window.unknown(answer.at);
   return samples;
@@ -198,13 +199,50 @@ void ServiceClients::add_failure(Client& client, const zonequake::ServiceReport:
                         .cause = static_cast<FailureCause>(reported.cause()),
                         .status = reported.status(),
                         .peer = printable_excerpt(reported.peer()),
-                        .detail = redacted_excerpt(reported.detail())};
+                        .detail = redacted_excerpt(reported.detail()),
+                        .step = printable_excerpt(reported.step())};
   if (failure.cause == FailureCause::kNotSent) client.is_sending = false;
   client.last_failure = failure.text();
   MonoTime& next = client.next_example[{failure.cause, failure.status}];
   if (at < next) return;
   next = at + kBetweenExamples;
   batch.failures.push_back(std::move(failure));
+}
+
+void ServiceClients::add_writes(const Client& client, const zonequake::ServiceReport& report, Nanos shift,
+                                RequestBatch& batch) {
+  for (const zonequake::ServiceReport::Write& reported : report.writes()) {
+    if (!zonequake::ServiceReport::Write::Outcome_IsValid(reported.outcome())) continue;
+    ServiceWrite write{.service = spec_.name,
+                       .node = client.planned.node,
+                       .unique = printable_excerpt(reported.unique()),
+                       .step = printable_excerpt(reported.step()),
+                       .outcome = static_cast<WriteOutcome>(reported.outcome()),
+                       .from_mono_ns = reported.from_mono_ns() + shift.count(),
+                       .until_mono_ns = reported.until_mono_ns() + shift.count(),
+                       .peer = printable_excerpt(reported.peer()),
+                       .must_be_read = reported.must_be_read(),
+                       .copies = reported.has_copies() ? std::optional(reported.copies()) : std::nullopt,
+                       .detail = redacted_excerpt(reported.detail())};
+    for (const std::string& value : reported.unique_values()) {
+      if (unique_values_.insert(write.step + " " + value).second) continue;
+      repeats_[{write.unique, write.step}] = redacted_excerpt(value);
+      if (stages_.empty()) repeat_in_baseline_ = redacted_excerpt(value);
+    }
+    if (const auto repeat = repeats_.find({write.unique, write.step}); repeat != repeats_.end())
+      write.repeats = repeat->second;
+    batch.writes.push_back(std::move(write));
+  }
+  if (!spec_.checks_writes() || report.intervals().empty()) return;
+  const zonequake::ServiceReport::ReadBack& reported = report.read_back();
+  ReadBackState state{.is_proven = !report.has_read_back() || reported.is_proven(),
+                      .problem = redacted_excerpt(reported.problem()),
+                      .pending = reported.pending(),
+                      .has_begun = !report.has_read_back() || reported.has_pending(),
+                      .not_removed = reported.not_removed()};
+  if (!repeat_in_baseline_.empty())
+    state = {.problem = fmt::format("got {} for two writes, although that must be unique", repeat_in_baseline_)};
+  batch.read_backs[{spec_.name, client.planned.node}] = std::move(state);
 }
 
 std::string ServiceClients::trouble(NodeId node) const {

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -27,9 +28,7 @@ class ServiceClients final : public QuerySource {
   [[nodiscard]] std::vector<NodeQuery> queries() const override;
   // Gives the clients their rates for these stages, and the end of the baseline.
   void expect_stages(std::vector<ServiceStage> stages);
-  [[nodiscard]] std::vector<NodeQuery> take_changed_queries() override {
-    return std::exchange(has_changed_, false) ? queries() : std::vector<NodeQuery>();
-  }
+  [[nodiscard]] std::vector<NodeQuery> take_changed_queries() override;
   // Adds a report's records to the log, and returns the samples of the service's signals.
   std::vector<Sample> interpret(const Answer& answer) override;
   [[nodiscard]] std::string trouble(NodeId node) const override;
@@ -46,6 +45,7 @@ class ServiceClients final : public QuerySource {
   void describe_client(const Client& client, zonequake::ServiceClient& service) const;
   void add_failure(Client& client, const zonequake::ServiceReport::Failure& reported, Nanos shift,
                    RequestBatch& batch) const;
+  void add_writes(const Client& client, const zonequake::ServiceReport& report, Nanos shift, RequestBatch& batch);
 
   const Cluster& cluster_;
   const ServiceSpec spec_;
@@ -53,7 +53,11 @@ class ServiceClients final : public QuerySource {
   const std::vector<PlannedClient> planned_;
   std::map<NodeId, Client> clients_;
   std::vector<ServiceStage> stages_;
-  bool has_changed_ = false;
+  bool has_changed_ = false, reads_back_ = false;
+  // They stay in memory, and only one that two writes have got is stored.
+  std::unordered_set<std::string> unique_values_;
+  std::map<std::pair<std::string, std::string>, std::string> repeats_;  // by ServiceWrite::unique and step
+  std::string repeat_in_baseline_;
 };
 
 }  // namespace zq

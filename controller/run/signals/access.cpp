@@ -204,6 +204,15 @@ void Access::attach(zonequake::Login& login) const {
   login.set_cert_pem(cert_pem_ + key_pem_);
 }
 
+void Access::attach(zonequake::Journey& journey) const {
+  for (auto& [name, secret] : *journey.mutable_secrets()) secret = fill_in(secret);
+  for (zonequake::Journey::Step& step : *journey.mutable_steps()) {
+    attach(*step.mutable_http());
+    if (step.has_read_back()) attach(*step.mutable_read_back()->mutable_http());
+    if (step.has_remove()) attach(*step.mutable_remove()->mutable_http());
+  }
+}
+
 void Access::attach(zonequake::Query& query) const {
   if (query.has_http()) attach(*query.mutable_http());
   if (query.has_stream()) attach(*query.mutable_stream()->mutable_request());
@@ -211,6 +220,7 @@ void Access::attach(zonequake::Query& query) const {
     for (std::string& word : *query.mutable_exec()->mutable_argv()) word = fill_in(word);
     if (query.exec().has_login() && !login_.empty()) attach(*query.mutable_exec()->mutable_login());
   }
+  if (query.service().has_journey()) attach(*query.mutable_service()->mutable_journey());
   if (!query.has_load()) return;
   if (!login_.empty()) attach(*query.mutable_load()->mutable_login());
   for (zonequake::HttpQuery& request : *query.mutable_load()->mutable_requests()) attach(request);
@@ -256,7 +266,10 @@ Result<Access> resolve_access(const Cluster& cluster, const SystemSpec& system, 
 
 Result<Access> resolve_access(const ServiceSpec& service) {
   return AccessReader(service.access, service.position, fmt::format("service '{}'", service.name), call_http)
-      .read(service.command.empty() ? "headers" : "command", secret_settings(service));
+      .read(!service.secrets.empty()  ? "secrets"
+            : service.command.empty() ? "headers"
+                                      : "command",
+            secret_settings(service));
 }
 
 Result<Access> resolve_access(const SignalSpec& signal) {

@@ -34,6 +34,7 @@ class Access {
  private:
   friend class AccessReader;
   void attach(zonequake::Login& login) const;
+  void attach(zonequake::Journey& journey) const;
   // Replaces a reference to a secret, or else {user} and {password}.
   [[nodiscard]] std::string fill_in(const std::string& text) const;
 

@@ -63,6 +63,8 @@ void ClientLog::take_in() {
   for (RequestBatch& batch : batches) {
     for (const RequestInterval& interval : batch.intervals) remember_interval(interval, recent_[interval.service]);
     for (const FailedRequest& failure : batch.failures) recent_[failure.service].last_failure = failure;
+    for (auto& [client, state] : batch.read_backs) recent_[client.first].read_backs[client.second] = std::move(state);
+    std::ranges::move(batch.writes, std::back_inserter(unstored_.writes));
     std::ranges::move(batch.intervals, std::back_inserter(unstored_.intervals));
     std::ranges::move(batch.failures, std::back_inserter(unstored_.failures));
   }

@@ -2,6 +2,7 @@
 // Threading: any thread may call the functions that add. Call everything else from one thread.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,7 +21,8 @@ class ClientLog {
   struct Recent {
     std::vector<RequestInterval> requests;  // without latencies; a long run drops the oldest
     std::optional<FailedRequest> last_failure;
-    std::map<std::string, MonoTime> reported_until;  // by PlannedClient::node
+    std::map<std::string, MonoTime> reported_until;   // by PlannedClient::node
+    std::map<std::string, ReadBackState> read_backs;  // likewise
   };
 
   void add(std::vector<Operation> operations);
@@ -29,6 +31,10 @@ class ClientLog {
   void add_other_page(const std::string& service, std::string url, MonoTime at);
   // Returns the latest of those pages, or an empty string if there was none since then.
   [[nodiscard]] std::string other_page(const std::string& service, MonoTime since);
+
+  // Asks the clients of services to stop and read their writes back. Any thread may call these two.
+  void begin_read_back() { reads_back_ = true; }
+  [[nodiscard]] bool reads_back() const { return reads_back_; }
 
   // Each moves out what was added since its last call, for the store.
   [[nodiscard]] std::vector<Operation> take_operations();
@@ -39,6 +45,7 @@ class ClientLog {
  private:
   void take_in();
 
+  std::atomic<bool> reads_back_{false};
   Mutex mutex_;
   std::vector<Operation> operations_ ZQ_GUARDED_BY(mutex_);
   std::vector<RequestBatch> arrived_ ZQ_GUARDED_BY(mutex_);

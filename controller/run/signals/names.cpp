@@ -36,6 +36,9 @@ std::vector<std::string> hosts_of(const NodeQuery& node_query) {
   if (query.has_http()) add_request(query.http());
   if (query.has_stream()) add_request(query.stream().request());
   for (const zonequake::HttpQuery& request : query.load().requests()) add_request(request);
+  for (const auto& step : query.service().journey().steps()) {
+    for (const auto* const part : {&step, &step.read_back(), &step.remove()}) add_request(part->http());
+  }
   hosts.insert(hosts.end(),
                {query.tcp().host(), query.four_letter().host(), query.exec().host(), query.canary().host()});
   return hosts;

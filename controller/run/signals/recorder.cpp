@@ -82,9 +82,10 @@ void Recorder::add_logs(RecordedLogs logs) {
 }
 
 void Recorder::add_requests(RequestBatch batch) {
-  if (batch.intervals.empty() && batch.failures.empty()) return;
-  put({"requests",
-       [this, kept = std::move(batch)] { return put_requests(*store_, run_, kept.intervals, kept.failures); }});
+  if (batch.intervals.empty() && batch.failures.empty() && batch.writes.empty()) return;
+  put({"requests", [this, kept = std::move(batch)] {
+         return put_requests(*store_, run_, kept.intervals, kept.failures, kept.writes);
+       }});
 }
 
 bool Recorder::wait_written(Nanos time_limit) {

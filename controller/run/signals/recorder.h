@@ -46,9 +46,20 @@ struct SampleBatch {
   std::vector<SeriesPoint> points;
 };
 
+// How far one client of a service is with its writes; see zonequake::ServiceReport::ReadBack. It is not stored.
+struct ReadBackState {
+  bool is_proven = false;
+  std::string problem = {};
+  std::uint32_t pending = 0;
+  bool has_begun = false;
+  std::uint32_t not_removed = 0;
+};
+
 struct RequestBatch {
   std::vector<RequestInterval> intervals;
   std::vector<FailedRequest> failures;
+  std::vector<ServiceWrite> writes = {};
+  std::map<std::pair<std::string, std::string>, ReadBackState> read_backs = {};  // by service and node
 };
 
 // Writes to the store from its own thread. No other thread may use the store until finish().

@@ -112,7 +112,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
     hub->services_.push_back(producer);
     const std::string use = "the target of service '" + service.name + "'";
     Source& source = hub->add_source({producer, access, user_of(service), use, service.name});
-    if (!may_write && (service.may_write() || !service.command.empty())) continue;
+    if (!may_write && service.may_act()) continue;
     hub->start_source(source);
   }
   for (const SignalSpec& signal : cluster.signals) {

@@ -17,7 +17,7 @@
 
 #include "agent.grpc.pb.h"
 #include "agent/api/protocol.h"
-#include "agent/load/service/drivers.h"
+#include "tests/support/driven_client.h"
 #include "tests/support/netns_fixture.h"
 #include "tests/support/tls.h"
 
@@ -26,7 +26,6 @@ namespace {
 
 using testing::HasSubstr;
 using zonequake::ServiceClient;
-using zonequake::ServiceReport;
 
 constexpr std::uint32_t kAmpleMs = 20'000, kBriefMs = 300;  // timeouts
 constexpr unsigned kPool = 2;
@@ -48,9 +47,17 @@ zonequake::Query http_service(const std::string& url, double fresh_rate, double 
   return query;
 }
 
+void add_program_step(zonequake::Query& query) {
+  zonequake::Journey::Step& step = *query.mutable_service()->mutable_journey()->add_steps();
+  step.set_kind(zonequake::Journey::Step::PROGRAM);
+  step.set_operation("request");
+  step.set_timeout_ms(query.timeout_ms());
+}
+
 zonequake::Query program_service(const std::string& on_request, std::uint32_t timeout_ms = kAmpleMs) {
   zonequake::Query query = service_client(0, 20, timeout_ms);
   query.mutable_service()->set_protocol(ServiceClient::PROGRAM);
+  add_program_step(query);
   query.mutable_exec()->add_argv("sh");
   query.mutable_exec()->add_argv("-c");
   query.mutable_exec()->add_argv(R"(reply() { printf '{"id":%s,"outcome":"%s","error":"sold out"}\n' $id $1; }; )"
@@ -67,54 +74,6 @@ Server::Handler keep_answering(Nanos delay = {}) {
     }
   };
 }
-
-// Runs a loop on the test's thread, and adds up its reports.
-struct DrivenClient {
-  explicit DrivenClient(zonequake::Query wanted, ConnectRule rule = {})
-      : query(std::move(wanted)), http(std::move(rule)) {
-    ::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL
-  }
-
-  void step() {
-    const Observation seen = loop.advance().value_or(Observation());
-    for (const ServiceReport::Interval& interval : seen.service().intervals()) {
-      ok += interval.ok();
-      failed += interval.wrong() + interval.timed_out() + interval.errors();
-      unknown += interval.unknown();
-      hanging = std::max(hanging, Nanos{interval.hanging_ns()});
-    }
-    addresses.insert(seen.addresses().begin(), seen.addresses().end());
-    for (const RequestFailure& failure : seen.service().failures()) examples[failure.cause()] = failure;
-  }
-  bool run_until(const std::function<bool()>& condition) {
-    for (const MonoTime deadline = mono_now() + 40s; mono_now() < deadline;) {
-      step();
-      if (condition()) return true;
-      std::vector<DescriptorWait> waits;
-      const MonoTime until = loop.prepare_wait(waits);
-      http.wait(waits, until);
-    }
-    return false;
-  }
-  // Returns whether ten more requests succeed, and no earlier one has failed.
-  bool is_served() {
-    const unsigned wanted = ok + 10;
-    return run_until([&] { return ok >= wanted || failed > 0; }) && failed == 0;
-  }
-  RequestFailure await(ServiceReport::Cause cause) {
-    EXPECT_TRUE(run_until([&] { return examples.contains(cause); })) << ServiceReport::Cause_Name(cause);
-    return examples[cause];
-  }
-
-  zonequake::Query query;
-  HttpClient http;
-  std::unique_ptr<RequestDriver> driver = make_driver(query, http);
-  OpenLoop loop{query, *driver, mono_now, 1};
-  Nanos hanging{};
-  std::set<std::string> addresses;
-  unsigned ok = 0, failed = 0, unknown = 0;
-  std::map<ServiceReport::Cause, RequestFailure> examples;
-};
 
 // A session that is still busy opens another connection, so the numbers are exact only without stalls.
 TEST(TimedOpenLoop, KeepsOneConnectionForEachSession) {
@@ -478,6 +437,7 @@ TEST(OpenLoop, ConnectsAndRunsCommands) {
   query.mutable_tcp()->set_port(closed_port());
   DrivenClient(query).await(ServiceReport::CONNECTION);
   query.mutable_exec()->add_argv("true");
+  add_program_step(query);
   EXPECT_TRUE(DrivenClient(query).is_served());
   query.mutable_exec()->set_argv(0, "false");
   EXPECT_EQ(DrivenClient(query).await(ServiceReport::RESPONSE).status(), 1);
@@ -526,6 +486,7 @@ TEST(ServiceClient, ReportsEveryIntervalUntilTheNodeIsHalted) {
 TEST(ServiceClient, RunsWithoutPrivilegesAndTakesNewRatesWithoutARestart) {
   zonequake::Query query = service_client(4, 0, kAmpleMs);
   query.mutable_exec()->set_unprivileged(true);
+  add_program_step(query);
   for (const char* const word : {"sh", "-c", "grep -E '^(Pid|Uid)' /proc/$PPID/status; exit 1"})
     query.mutable_exec()->add_argv(word);
   Collector collector;

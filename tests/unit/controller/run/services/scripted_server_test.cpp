@@ -79,6 +79,10 @@ struct ScriptedDriver : RequestDriver {
     log.push_back({now, due, {node, session}, reply == Reply::kOk});
     return std::make_unique<ScriptedResponse>(now, due, reply, script.remainder);
   }
+  void perform(const LoopState& /*state*/) override {}
+  std::optional<RequestFlaw> flaw_of(const QueryResult& answer) override {
+    return answer.status == 0 ? std::nullopt : std::optional(RequestFlaw{});
+  }
 
   const Script& script;
   NodeId node;

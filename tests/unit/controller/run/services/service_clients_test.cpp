@@ -65,6 +65,21 @@ TEST_F(ServiceReports, ComeFromQueriesThatCauseLoadOnlyInARun) {
   EXPECT_FALSE(ServiceClients(cluster_, shop(), nullptr).queries().at(2).query.has_service());
 }
 
+TEST_F(ServiceReports, StoreAUniqueValueOnlyOnceTwoWritesHaveIt) {
+  const auto report = [&](const char* unique, const char* value) {
+    zonequake::ServiceReport::Write& write = *next_.mutable_service()->add_writes();
+    write.set_unique(unique);
+    value != nullptr ? write.add_unique_values(value) : write.set_copies(1);
+    deliver();
+    return log_.take_requests().writes.at(0).repeats;
+  };
+  EXPECT_EQ(report("first", "number 17"), "");
+  EXPECT_EQ(report("second", "number 18"), "");
+  EXPECT_EQ(report("third", "number 17"), "number 17");
+  EXPECT_EQ(report("third", nullptr), "number 17") << "its read-back replaces the record";
+  EXPECT_EQ(report("first", nullptr), "");
+}
+
 TEST_F(ServiceReports, AreHealthyOnlyIfBothKindsOfConnectionAre) {
   add(false, 1, 0);
   EXPECT_EQ(deliver().at("shop.ok"), std::nullopt);

@@ -1,0 +1,283 @@
+#include "agent/load/service/journey/journey_driver.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <random>
+
+#include "agent/base/json.h"
+#include "agent/load/service/journey/running_journey.h"
+#include "agent/load/service/journey/write_ledger.h"
+
+namespace zq {
+namespace {
+
+using nlohmann::json;
+using zonequake::Observation;
+using zonequake::ServiceReport;
+using Task = WriteLedger::Task;
+
+// A client reads back and removes at most this much faster than it wrote, with so many requests at a time.
+constexpr double kSpeedOfReading = 10;
+constexpr std::size_t kReaders = 4;
+// A service may show an expired login an empty page, which would look like a loss.
+constexpr Nanos kLongestLoginOfReader = std::chrono::seconds(5);
+constexpr Nanos kIdleReaders = std::chrono::milliseconds(100);
+constexpr std::size_t kLongestExchange = 4096;
+
+// Begins once more if a response may mean that the session has expired. Its writes then have another unique value.
+class JourneyWithNewLogin : public Attempt {
+ public:
+  explicit JourneyWithNewLogin(std::function<std::unique_ptr<Attempt>()> begin)
+      : begin_(std::move(begin)), journey_(begin_()) {}
+
+  [[nodiscard]] std::set<std::string> addresses() const override { return journey_->addresses(); }
+  void collect(std::vector<DescriptorWait>& waits) const override { journey_->collect(waits); }
+  [[nodiscard]] MonoTime wake_at() const override { return journey_->wake_at(); }
+  [[nodiscard]] bool is_overdue() const override { return journey_->is_overdue(); }
+  [[nodiscard]] Remainder give_up() override { return journey_->give_up(); }
+  QueryResult time_out() override {
+    begin_ = nullptr;
+    return journey_->time_out();
+  }
+  std::optional<QueryResult> advance() override {
+    std::optional<QueryResult> result = journey_->advance();
+    const bool is_rejection =
+        result && result->outcome == Observation::CLIENT_ERROR && result->status >= 200 && result->status < 500;
+    if (!is_rejection || !begin_) return result;
+    journey_ = std::exchange(begin_, nullptr)();
+    return journey_->advance();
+  }
+
+ private:
+  std::function<std::unique_ptr<Attempt>()> begin_;  // null once it has had its chance
+  std::unique_ptr<Attempt> journey_;
+};
+
+std::string keys_of_object(const std::string& text) {
+  std::string keys;
+  if (const json body = parse_exact_json(text); body.is_object()) {
+    for (const auto& [key, value] : body.items()) keys += value.is_null() ? "" : key + " ";
+  }
+  return keys;
+}
+
+class JourneyDriver : public RequestDriver {
+ public:
+  JourneyDriver(const zonequake::Query& query, HttpClient& http)
+      : service_(query.service()), sender_(query, http), ledger_(service_.journey()), sessions_(service_.sessions()) {
+    for (const JourneyStep& step : service_.journey().steps())
+      (step.once() ? route_.once : route_.each).push_back(&step);
+  }
+
+  std::unique_ptr<Attempt> send(SessionNumber number) override {
+    const bool may_have_expired = number && sessions_.at(*number) && service_.journey().new_login();
+    if (!may_have_expired) return begin_journey(number);
+    return std::make_unique<JourneyWithNewLogin>([this, number] { return begin_journey(number); });
+  }
+
+  void perform(const LoopState& state) override {
+    sender_.perform(state);
+    if (service_.reads_back()) ledger_.read_back(mono_now());
+    for (Reader& reader : readers_) {
+      if (reader.journey) advance_task(reader);
+      if (!reader.journey && mono_now() >= next_task_at_) begin_task(reader);
+    }
+  }
+
+  MonoTime prepare_wait(std::vector<DescriptorWait>& waits) override {
+    MonoTime until = sender_.prepare_wait(waits);
+    for (const Reader& reader : readers_) {
+      if (reader.journey) reader.journey->collect(waits);
+      until = std::min(until, reader.journey ? reader.journey->wake_at() : next_task_at_);
+    }
+    return until;
+  }
+
+  // A journey has checked each of its steps.
+  std::optional<RequestFlaw> flaw_of(const QueryResult& /*answer*/) override { return std::nullopt; }
+
+  void complete(ServiceReport& report) override {
+    report.set_other_page(sender_.other_page());
+    ledger_.report(report);
+    report.MergeFrom(std::exchange(exchanges_, {}));
+  }
+
+  void read_back_at_once() { ledger_.read_back(MonoTime{}); }
+
+ private:
+  // A session of its own for reads and removals, which runs one task at a time.
+  struct Reader {
+    std::shared_ptr<UserSession> session = {};
+    MonoTime logged_in = {};
+    std::optional<Task> task = {};
+    std::unique_ptr<RunningJourney> journey = {};
+  };
+
+  std::unique_ptr<Attempt> begin_journey(SessionNumber number) {
+    if (number && !sessions_.at(*number)) sessions_[*number] = sender_.new_session(*number);
+    std::shared_ptr<UserSession> session = number ? sessions_[*number] : sender_.new_session(++last_caller_);
+    // The length is fixed, so that no value contains another.
+    const json values{{kUniqueValue, fmt::format("zonequake{:08x}{:07x}", client_id_, ++journeys_)}};
+    const auto on_step = [this, number, user = session.get()](const StepEnd& end) {
+      note_write(end, *user);
+      note_exchange(end.step.name(), end);
+      const bool is_final =
+          end.failure != nullptr && end.failure->outcome != Observation::FAILED && end.step.within_ms() == 0;
+      if (is_final && number && service_.journey().new_login() && sessions_[*number].get() == user)
+        sessions_[*number].reset();
+    };
+    return std::make_unique<RunningJourney>(sender_, route_, std::move(session), values, on_step);
+  }
+
+  void note_write(const StepEnd& end, const UserSession& session) {
+    const JourneyStep& step = end.step;
+    const bool saw_wrong_data = step.kind() == JourneyStep::PROGRAM && end.response.status == kWrongDataStatus;
+    if (!step.has_read_back() && step.unique().empty() && !saw_wrong_data) return;
+    WriteLedger::Write write{&step, ServiceReport::Write::ACKNOWLEDGED, end.from, mono_now(), end.response.peer};
+    if (end.failure != nullptr) write.outcome = ServiceReport::Write::UNANSWERED;
+    if (end.failure != nullptr && sender_.is_refusal(step, end.response, end.values))
+      write.outcome = ServiceReport::Write::REFUSED;
+    if (saw_wrong_data) write.outcome = ServiceReport::Write::WRONG_DATA;
+    json values = end.values;
+    for (const auto& [name, value] : session.values.items()) values.erase(name);
+    ledger_.add(std::move(write), values, saw_wrong_data ? end.failure->error.substr(0, kLongestExchange) : "");
+  }
+
+  void note_exchange(const std::string& name, const StepEnd& end) {
+    if (!service_.is_trial()) return;
+    const auto shown = [this](const std::string& text) {
+      return sender_.masked(text, json::object()).substr(0, kLongestExchange);
+    };
+    ServiceReport::Exchange& exchange = *exchanges_.add_exchanges();
+    exchange.set_step(name);
+    exchange.set_request(shown(sender_.describe(end.step, end.values)));
+    const QueryResult& response = end.response;
+    if (response.outcome == Observation::ANSWER) {
+      const std::string status = end.step.kind() != JourneyStep::HTTP
+                                     ? ""
+                                     : fmt::format("status {}{}{}\n", response.status,
+                                                   response.final_url.empty() ? "" : " from ", response.final_url);
+      exchange.set_response(shown(status + response.body));
+    }
+    if (end.failure != nullptr) {
+      const bool is_refusal =
+          end.failure->status != 0 && (response.outcome != Observation::ANSWER || end.failure->error == response.body);
+      exchange.set_failure(is_refusal ? fmt::format("status {}", end.failure->status) : shown(end.failure->error));
+      return;
+    }
+    for (const auto& [value, expression] : end.step.keep())
+      (*exchange.mutable_kept())[value] = shown(text_of_value(end.values.at(value)));
+  }
+
+  void begin_task(Reader& reader) {
+    const MonoTime now = mono_now();
+    reader.task = ledger_.take(now);
+    const Nanos pause =
+        from_seconds(1 / (kSpeedOfReading * std::max(service_.fresh_rate() + service_.kept_rate(), 1.0)));
+    // The loop wakes up only every millisecond, so it may catch up by as many tasks as there are readers.
+    next_task_at_ =
+        reader.task ? std::max(next_task_at_, now - pause * std::ssize(readers_)) + pause : now + kIdleReaders;
+    if (!reader.task) return;
+    const bool removes = reader.task->kind == Task::Kind::kRemove;
+    RunningJourney::Route route{.once = {},
+                                .each = {removes ? &reader.task->step->remove() : &reader.task->step->read_back()},
+                                .checks_last = removes};
+    for (const JourneyStep* const step : route_.once) {
+      if (step->kind() != JourneyStep::HTTP) break;  // it needs no stream
+      route.once.push_back(step);
+    }
+    if (!reader.session || (!route.once.empty() && now - reader.logged_in > kLongestLoginOfReader)) {
+      reader.session = sender_.new_session(++last_caller_);
+      reader.logged_in = now;
+    }
+    const char* const name = removes ? "remove"
+                             : reader.task->kind == Task::Kind::kFindUnwritten
+                                 ? "read_back of a write that was never made"
+                                 : "read_back";
+    const auto on_step = [this, name, is_repeat = reader.task->kind == Task::Kind::kRead](const StepEnd& end) {
+      if ((!end.step.once() && !is_repeat) || end.failure != nullptr) note_exchange(name, end);
+    };
+    reader.journey =
+        std::make_unique<RunningJourney>(sender_, std::move(route), reader.session, reader.task->values, on_step);
+    advance_task(reader);
+  }
+
+  void advance_task(Reader& reader) {
+    std::optional<QueryResult> result = reader.journey->advance();
+    if (!result && reader.journey->is_overdue()) result = reader.journey->time_out();
+    if (!result) return;
+    const Result<WriteLedger::Reading> reading = reading_of(reader, *result);
+    reader.journey.reset();
+    const bool is_of_proof =
+        reader.task->kind == Task::Kind::kFindKnown || reader.task->kind == Task::Kind::kFindUnwritten;
+    if (reading && is_of_proof && !exchanges_.exchanges().empty())
+      (*exchanges_.mutable_exchanges()->rbegin()->mutable_kept())["found"] = std::to_string(reading->copies);
+    if (!reading) reader.session.reset();
+    ledger_.finish(*reader.task, reading, mono_now());
+  }
+
+  Result<WriteLedger::Reading> reading_of(const Reader& reader, const QueryResult& result) {
+    if (result.outcome != Observation::ANSWER) {
+      const bool is_response = result.cause == ServiceReport::RESPONSE && result.status != 0;
+      return fail(ErrorCode::kUnavailable, "{}{}{}", result.step, result.step.empty() ? "" : ": ",
+                  is_response ? fmt::format("status {}", result.status) : result.error);
+    }
+    if (reader.task->kind == Task::Kind::kRemove) return WriteLedger::Reading{};
+    const json& values = reader.journey->values();
+    const Result<std::uint32_t> copies = sender_.count_copies(*reader.task->step, result, values);
+    if (!copies) return fail(ErrorCode::kUnavailable, "{}", sender_.masked(copies.error().message, values));
+    return WriteLedger::Reading{*copies, result.status, !result.final_url.empty(), keys_of_object(result.body)};
+  }
+
+  const zonequake::ServiceClient& service_;
+  StepSender sender_;
+  WriteLedger ledger_;
+  RunningJourney::Route route_;
+  const std::uint32_t client_id_ = std::random_device()();
+  std::uint32_t journeys_ = 0;
+  std::vector<std::shared_ptr<UserSession>> sessions_;  // null until their next turn
+  std::size_t last_caller_ = service_.sessions();
+  std::array<Reader, kReaders> readers_;
+  MonoTime next_task_at_{};
+  ServiceReport exchanges_;
+};
+
+}  // namespace
+
+std::unique_ptr<RequestDriver> make_journey_driver(const zonequake::Query& query, HttpClient& http) {
+  return std::make_unique<JourneyDriver>(query, http);
+}
+
+Observation try_journey(const zonequake::Query& query, HttpClient& http) {
+  JourneyDriver driver(query, http);
+  const MonoTime start = mono_now();
+  const std::unique_ptr<Attempt> journey = driver.send(std::nullopt);
+  Observation seen;
+  ServiceReport& report = *seen.mutable_service();
+  for (std::optional<QueryResult> result;;) {
+    driver.perform({.running = mono_now() - start});
+    if (!result) result = journey->advance();
+    if (!result && journey->is_overdue()) result = journey->time_out();
+    ServiceReport news;
+    driver.complete(news);
+    if (news.has_read_back()) *report.mutable_read_back() = news.read_back();
+    report.mutable_exchanges()->MergeFrom(news.exchanges());
+    if (result && result->outcome != Observation::ANSWER) {
+      report.add_failures()->set_step(result->step);
+      report.mutable_failures(0)->set_status(result->status);
+      return seen;
+    }
+    const ServiceReport::ReadBack& state = news.read_back();
+    if (result && (!news.has_read_back() || !state.problem().empty() || (state.has_pending() && state.pending() == 0)))
+      return seen;
+    if (result && state.is_proven()) driver.read_back_at_once();
+    std::vector<DescriptorWait> waits;
+    if (!result) journey->collect(waits);
+    const MonoTime until = driver.prepare_wait(waits);
+    http.wait(waits, std::min({until, result ? MonoTime::max() : journey->wake_at(), mono_now() + kIdleReaders}));
+  }
+}
+
+}  // namespace zq

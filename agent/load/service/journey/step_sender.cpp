@@ -1,0 +1,319 @@
+#include "agent/load/service/journey/step_sender.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <functional>
+
+#include "agent/base/json.h"
+#include "agent/base/template.h"
+#include "agent/base/text.h"
+
+namespace zq {
+namespace {
+
+using nlohmann::json;
+using zonequake::Observation;
+using zonequake::ServiceReport;
+
+// Masking shorter values would damage every message.
+constexpr std::size_t kShortestMaskedValue = 4;
+
+// jq has only doubles, which would round the IDs of many databases.
+void quote_large_integers(json& value) {
+  constexpr std::uint64_t kLargestExact = std::uint64_t{1} << 53;
+  if (value.is_number_unsigned() && value.get<std::uint64_t>() > kLargestExact) value = value.dump();
+  if (!value.is_structured()) return;
+  for (json& item : value) quote_large_integers(item);
+}
+
+// A text like 1e5 may be an ID, so only objects and arrays count as JSON.
+json body_for_jq(const std::string& text) {
+  json body = parse_exact_json(text);
+  if (!body.is_structured()) return text;
+  quote_large_integers(body);
+  return body;
+}
+
+bool is_true(const json& value) { return !value.is_null() && value != false; }
+
+// Leaves the characters that give a path its structure, so that a step can follow a Location.
+std::string encoded_for_path(const std::string& text) {
+  std::string encoded;
+  for (const char letter : text)
+    encoded +=
+        std::string_view("/?&=%:@+,").find(letter) != text.npos ? std::string(1, letter) : percent_encoded({letter});
+  return encoded;
+}
+
+QueryResult failure_of(const Error& error, const QueryResult& answer) {
+  if (error.code == ErrorCode::kRefused) return failed_result(error.message);
+  return {.outcome = Observation::CLIENT_ERROR,
+          .status = answer.status,
+          .error = error.message,
+          .peer = answer.peer,
+          .cause = ServiceReport::RESPONSE};
+}
+
+// Waits until the stream is open, sends a text, and waits for a message. The last two are optional.
+class MessageStep : public Attempt {
+ public:
+  // Returns whether it is the awaited message, or fails if that cannot be known.
+  using Accept = std::function<Result<bool>(const QueryResult&)>;
+  MessageStep(std::shared_ptr<MessageStream> stream, std::string text, Accept accept, std::uint64_t& next)
+      : stream_(std::move(stream)), text_(std::move(text)), accept_(std::move(accept)), next_(next) {}
+
+  [[nodiscard]] std::set<std::string> addresses() const override { return stream_->transfer().addresses(); }
+
+  std::optional<QueryResult> advance() override {
+    if (!text_.empty() && stream_->is_open()) stream_->send(std::exchange(text_, {}));
+    if (!accept_ && stream_->is_open()) return QueryResult{.outcome = Observation::ANSWER, .status = 200};
+    for (const std::string* text = nullptr; accept_ && text_.empty() && (text = stream_->read(next_)) != nullptr;) {
+      const QueryResult message{.outcome = Observation::ANSWER, .status = 200, .body = *text};
+      const Result<bool> is_awaited = accept_(message);
+      if (!is_awaited) return failed_result(is_awaited.error().message);
+      if (*is_awaited) return message;
+    }
+    const std::optional<QueryResult>& end = stream_->end();
+    if (end && end->outcome == Observation::ANSWER) return failure_of({ErrorCode::kInput, end->body}, *end);
+    return end;
+  }
+
+  QueryResult time_out() override {
+    if (!stream_->is_open() && !stream_->end()) return stream_->transfer().time_out();
+    return {.outcome = Observation::TIMED_OUT, .error = "the stream is open, but the message did not come in time"};
+  }
+
+ private:
+  const std::shared_ptr<MessageStream> stream_;
+  std::string text_;
+  const Accept accept_;
+  std::uint64_t& next_;
+};
+
+}  // namespace
+
+std::string text_of_value(const json& value) { return value.is_string() ? value.get<std::string>() : json_line(value); }
+
+StepSender::StepSender(const zonequake::Query& query, HttpClient& http)
+    : query_(query),
+      http_(http),
+      callers_(query.service()),
+      store_(query.service().journey()),
+      jq_("", {query.service().journey().expressions().begin(), query.service().journey().expressions().end()}) {
+  const zonequake::Journey& journey = query.service().journey();
+  for (const auto& [name, secret] : journey.secrets()) secrets_[name] = secret;
+  if (!journey.expressions().empty()) (void)jq_.check();  // compiling them later would stall a request
+  for (const JourneyStep& step : journey.steps()) {
+    if (step.kind() != JourneyStep::HTTP || !step.contains().empty() || !step.expect().empty()) continue;
+    zonequake::Query single = query;
+    *single.mutable_http() = step.http();
+    if (step.once()) single.mutable_service()->clear_kept_rate();
+    pages_.try_emplace(&step, single);
+  }
+}
+
+std::shared_ptr<UserSession> StepSender::new_session(std::size_t caller) {
+  return std::make_shared<UserSession>(caller, callers_.detect_dead_peer());
+}
+
+void StepSender::perform(const LoopState& state) {
+  state_ = state;
+  http_.perform();
+  std::erase_if(streams_, [](const auto& stream) { return stream.expired(); });
+  for (const auto& stream : streams_) stream.lock()->advance();
+}
+
+MonoTime StepSender::prepare_wait(std::vector<DescriptorWait>& waits) const {
+  MonoTime until = MonoTime::max();
+  for (const auto& held : streams_) {
+    const std::shared_ptr<MessageStream> stream = held.lock();
+    if (!stream || stream->end()) continue;
+    stream->transfer().collect(waits);
+    until = std::min(until, stream->transfer().wake_at());
+  }
+  return until;
+}
+
+std::string StepSender::fill(const std::string& text, const json& values, bool is_url) const {
+  return expand_template(text, [&](const Placeholder& placeholder) -> std::optional<std::string> {
+    const std::string name(placeholder.name);
+    const json& source = secrets_.contains(name) ? secrets_ : values;
+    if (!source.contains(name)) return std::nullopt;
+    const std::string value = text_of_value(source.at(name));
+    if (!is_url) return value;
+    return placeholder.offset > text.find('?') ? percent_encoded(value) : encoded_for_path(value);
+  });
+}
+
+Result<zonequake::Query> StepSender::query_of(const JourneyStep& step, const json& values) {
+  zonequake::Query query;
+  query.set_timeout_ms(step.timeout_ms());
+  zonequake::HttpQuery& request = *query.mutable_http() = step.http();
+  request.set_url(fill(request.url(), values, /*is_url=*/true));
+  request.set_body(fill(request.body(), values));
+  for (auto& [name, value] : *request.mutable_headers()) value = fill(value, values);
+  request.add_want_headers("*");
+  if (!step.json().empty()) {
+    ZQ_TRY(const json body, evaluate(step.json(), {}, values));
+    request.set_body(json_line(body));
+  }
+  if (step.form().empty()) return query;
+  std::set<std::string> fields;
+  for (const auto& [name, value] : step.form())
+    fields.insert(percent_encoded(name) + "=" + percent_encoded(fill(value, values)));
+  request.set_body(fmt::to_string(fmt::join(fields, "&")));
+  if (!has_header(request, "content-type"))
+    (*request.mutable_headers())["Content-Type"] = "application/x-www-form-urlencoded";
+  return query;
+}
+
+std::unique_ptr<Attempt> StepSender::start(const JourneyStep& step, UserSession& session, const json& values,
+                                           std::uint64_t& next_message) {
+  if (step.kind() == JourneyStep::PROGRAM) return start_program_step(query_, step, session, values.at(kUniqueValue));
+  if (step.kind() == JourneyStep::STORE) return store_.start(step, session, values.at(kUniqueValue));
+  if (step.kind() != JourneyStep::MESSAGE) {
+    const Result<zonequake::Query> query = query_of(step, values);
+    if (!query) return start_known(failed_result(query.error().message));
+    ClientOptions options = callers_.options(session.caller, &session.connection);
+    options.transport.sends_once = may_write(query->http());
+    if (step.kind() == JourneyStep::HTTP) return start_as_client(*query, http_, options);
+    session.stream = std::make_shared<MessageStream>(*query, step.kind() == JourneyStep::WEBSOCKET, http_, options);
+    streams_.push_back(session.stream);
+    next_message = 0;
+  }
+  if (!session.stream) return start_known(failed_result("no earlier step opens a stream"));
+  MessageStep::Accept accept;
+  if (!step.contains().empty() || !step.expect().empty()) {
+    accept = [this, &step, &values](const QueryResult& message) -> Result<bool> {
+      const bool is_awaited = check_content(step, message, values).has_value();
+      if (jq_failure_) return tl::unexpected(*jq_failure_);
+      return is_awaited;
+    };
+  }
+  return std::make_unique<MessageStep>(session.stream, fill(step.send(), values), std::move(accept), next_message);
+}
+
+Result<json> StepSender::evaluate(const std::string& expression, const QueryResult& answer, const json& values) {
+  if (jq_failure_) return tl::unexpected(*jq_failure_);
+  json input{{"status", answer.status},
+             {"headers", answer.headers},
+             {"body", body_for_jq(answer.body)},
+             {"url", answer.final_url},
+             {"values", values}};
+  input["values"].update(secrets_);
+  Result<json> result = jq_.evaluate(expression, json_line(input));
+  if (!result && result.error().code == ErrorCode::kRefused) jq_failure_ = result.error();
+  return result;
+}
+
+Status StepSender::check_content(const JourneyStep& step, const QueryResult& answer, const json& values) {
+  const std::string wanted = fill(step.contains(), values);
+  if (answer.body.find(wanted) == std::string::npos)
+    return fail(ErrorCode::kInput, "the body lacks '{}': {}", wanted, answer.body);
+  if (step.expect().empty()) return {};
+  Result<json> holds = evaluate(step.expect(), answer, values);
+  if (!holds) return tl::unexpected(std::move(holds).error().with_context("`expect`"));
+  if (is_true(*holds)) return {};
+  return fail(ErrorCode::kInput, "`expect` does not hold: {}", answer.body);
+}
+
+Status StepSender::keep(const JourneyStep& step, const QueryResult& answer, json& values) {
+  json kept = json::object();
+  for (const auto& [name, expression] : step.keep()) {
+    Result<json> value = evaluate(expression, answer, values);
+    if (!value) return tl::unexpected(std::move(value).error().with_context(fmt::format("cannot keep '{}'", name)));
+    if (value->is_null()) return fail(ErrorCode::kInput, "cannot keep '{}': the response has no such value", name);
+    kept[name] = std::move(*value);
+  }
+  values.update(kept);
+  return {};
+}
+
+std::optional<QueryResult> StepSender::check(const JourneyStep& step, const QueryResult& answer, json& values) {
+  const auto refuse = [&](const std::string& why) { return failure_of({ErrorCode::kInput, why}, answer); };
+  if (step.kind() == JourneyStep::PROGRAM || step.kind() == JourneyStep::STORE) {
+    if (answer.status == 0) return std::nullopt;
+    return refuse(answer.error.empty() ? answer.body : answer.error);
+  }
+  if (step.kind() == JourneyStep::HTTP) {
+    if (!has_wanted_status(step.http(), step.status(), answer)) return refuse(answer.body);
+    if (const Status content = check_content(step, answer, values); !content) {
+      // The response may have the very token that the step was going to keep.
+      const bool hides = !step.keep().empty() && !jq_failure_;
+      return hides ? refuse("`contains` or `expect` does not hold") : failure_of(content.error(), answer);
+    }
+  }
+  if (const auto page = pages_.find(&step); page != pages_.end()) {
+    if (const auto flaw = flaw_of_page(page->second, step.http(), answer.final_url, state_.is_baseline)) {
+      QueryResult failure = refuse(flaw->detail);
+      failure.cause = flaw->cause;
+      return failure;
+    }
+  }
+  const Status kept = keep(step, answer, values);
+  return kept ? std::nullopt : std::optional(failure_of(kept.error(), answer));
+}
+
+bool StepSender::is_refusal(const JourneyStep& step, const QueryResult& answer, const json& values) {
+  return answer.outcome == Observation::ANSWER && !step.refused().empty() &&
+         is_true(evaluate(step.refused(), answer, values).value_or(json()));
+}
+
+Result<std::uint32_t> StepSender::count_copies(const JourneyStep& write, const QueryResult& answer,
+                                               const json& values) {
+  const JourneyStep& read = write.read_back();
+  if (read.kind() != JourneyStep::HTTP) {
+    if (answer.status != 0) return fail(ErrorCode::kInput, "status {}: {}", answer.status, answer.error);
+    if (const auto copies = parse_integer<std::uint32_t>(trim(answer.body))) return *copies;
+    return fail(ErrorCode::kInput, "the program did not say how often it found the write");
+  }
+  if (answer.status == 404 || answer.status == 410) return 0U;
+  if (answer.status / 100 != 2) return fail(ErrorCode::kInput, "status {}", answer.status);
+  if (answer.body.find(fill(read.contains(), values)) == std::string::npos) return 0U;
+  if (write.found().empty()) return 1U;
+  Result<json> found = evaluate(write.found(), answer, values);
+  if (!found) return tl::unexpected(std::move(found).error().with_context("`found`"));
+  if (found->is_number_unsigned()) return found->get<std::uint32_t>();
+  if (found->is_boolean() || found->is_null()) return is_true(*found) ? 1U : 0U;
+  return fail(ErrorCode::kInput, "`found` is neither true, false nor a count");
+}
+
+std::string StepSender::describe(const JourneyStep& step, const json& values) {
+  if (step.kind() == JourneyStep::PROGRAM || step.kind() == JourneyStep::STORE)
+    return step.operation() + " " + text_of_value(values.at(kUniqueValue));
+  std::vector<std::string> lines;
+  if (const auto query = query_of(step, values); query && step.kind() != JourneyStep::MESSAGE) {
+    const zonequake::HttpQuery& request = query->http();
+    for (const auto& [name, value] : request.headers()) lines.push_back(fmt::format("{}: {}", name, value));
+    std::ranges::sort(lines);
+    lines.insert(lines.begin(),
+                 fmt::format("{} {}", request.method().empty() ? "GET" : request.method(), request.url()));
+    lines.push_back(request.body());
+  }
+  lines.push_back(fill(step.send(), values));
+  std::erase(lines, "");
+  return fmt::to_string(fmt::join(lines, "\n"));
+}
+
+std::string StepSender::masked(std::string text, const json& values) const {
+  for (const json* const source : {&secrets_, &values}) {
+    for (const auto& [name, value] : source->items()) {
+      const std::string plain = text_of_value(value);
+      if (name == kUniqueValue || plain.size() < kShortestMaskedValue) continue;
+      for (const std::string& form : {plain, percent_encoded(plain)}) replace_all(text, form, "{" + name + "}");
+    }
+  }
+  return text;
+}
+
+std::string StepSender::other_page() const {
+  for (const JourneyStep& step : query_.service().journey().steps()) {
+    const auto page = pages_.find(&step);
+    if (page == pages_.end() || step.once() || may_write(step.http()) || !step.http().follow_redirects()) continue;
+    if (std::string other = page->second.other_page(); !other.empty()) return other;
+  }
+  return "";
+}
+
+}  // namespace zq

@@ -1,0 +1,72 @@
+// Turns the steps of a service into requests, and judges their responses.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "agent/jq/expressions.h"
+#include "agent/load/service/http_rules.h"
+#include "agent/load/service/journey/program_steps.h"
+#include "agent/load/service/journey/session.h"
+
+namespace zq {
+
+// Returns a string as it is, and any other value as JSON.
+[[nodiscard]] std::string text_of_value(const nlohmann::json& value);
+
+// `values` is always an object with what a journey knows so far. This must outlive its attempts and sessions.
+class StepSender {
+ public:
+  // Both arguments must outlive it.
+  StepSender(const zonequake::Query& query, HttpClient& http);
+
+  [[nodiscard]] std::shared_ptr<UserSession> new_session(std::size_t caller);
+  // Lets the transfers and the open streams make progress.
+  void perform(const LoopState& state);
+  // Appends the descriptors of those streams, and returns when perform() is due.
+  [[nodiscard]] MonoTime prepare_wait(std::vector<DescriptorWait>& waits) const;
+  [[nodiscard]] Nanos running() const { return state_.running; }
+
+  // Sends the step's request once. `next_message` is the first of the session's stream that it may accept, and moves
+  // past those that it reads. All arguments must outlive the attempt.
+  [[nodiscard]] std::unique_ptr<Attempt> start(const JourneyStep& step, UserSession& session,
+                                               const nlohmann::json& values, std::uint64_t& next_message);
+  // Returns the failure that an ANSWER is, which is never an ANSWER itself. Otherwise it adds what the step keeps.
+  [[nodiscard]] std::optional<QueryResult> check(const JourneyStep& step, const QueryResult& answer,
+                                                 nlohmann::json& values);
+  // Returns whether the step's `refused` holds for the response.
+  [[nodiscard]] bool is_refusal(const JourneyStep& step, const QueryResult& answer, const nlohmann::json& values);
+  // Returns how often an ANSWER to the `read_back` of `write` has that write. Fails if it does not say.
+  [[nodiscard]] Result<std::uint32_t> count_copies(const JourneyStep& write, const QueryResult& answer,
+                                                   const nlohmann::json& values);
+
+  // Returns the request for people to read, with its headers and body.
+  [[nodiscard]] std::string describe(const JourneyStep& step, const nlohmann::json& values);
+  // Returns the text without the secrets, and without `values` other than the unique one.
+  [[nodiscard]] std::string masked(std::string text, const nlohmann::json& values) const;
+  // See ExpectedPage::other_page(); only steps that read are expected to stay on their page.
+  [[nodiscard]] std::string other_page() const;
+
+ private:
+  [[nodiscard]] std::string fill(const std::string& text, const nlohmann::json& values, bool is_url = false) const;
+  [[nodiscard]] Result<zonequake::Query> query_of(const JourneyStep& step, const nlohmann::json& values);
+  [[nodiscard]] Result<nlohmann::json> evaluate(const std::string& expression, const QueryResult& answer,
+                                                const nlohmann::json& values);
+  // Fails with kRefused if jq has stopped, and with kInput if the response is not the expected one.
+  [[nodiscard]] Status check_content(const JourneyStep& step, const QueryResult& answer, const nlohmann::json& values);
+  [[nodiscard]] Status keep(const JourneyStep& step, const QueryResult& answer, nlohmann::json& values);
+
+  const zonequake::Query& query_;
+  HttpClient& http_;
+  Callers callers_;
+  StoreSteps store_;
+  nlohmann::json secrets_ = nlohmann::json::object();
+  Jq jq_;
+  std::optional<Error> jq_failure_;  // it has exceeded a limit
+  std::map<const JourneyStep*, ExpectedPage> pages_;
+  std::vector<std::weak_ptr<MessageStream>> streams_;
+  LoopState state_;
+};
+
+}  // namespace zq

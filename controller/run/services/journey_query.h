@@ -1,0 +1,21 @@
+// Converts the steps, the program or the store of a service to what its client runs.
+#pragma once
+
+#include "agent.pb.h"
+#include "experiments/format/cluster/cluster.h"
+
+namespace zq {
+
+// Returns nothing for a service with a single request over the network. `of_node` has "{ip}" and "{name}". Its secrets
+// are still references; see Access::attach().
+[[nodiscard]] std::optional<zonequake::Journey> journey_of(const ServiceSpec& service,
+                                                           const PlaceholderValues& of_node);
+
+// Compiles the expressions of the service's steps. Fails with kInput and the position of the first mistake.
+Status check_expressions(const ServiceSpec& service);
+
+// Sends the request to the address of a Kubernetes Service, because nodes do not use the cluster's DNS. The server
+// still sees the name, as it does from a pod.
+void aim_at_cluster_ip(const IpAddress& address, zonequake::HttpQuery& request);
+
+}  // namespace zq

@@ -1,0 +1,157 @@
+#include "agent/load/service/journey/write_ledger.h"
+
+#include <gmock/gmock.h>
+
+#include <random>
+
+namespace zq {
+namespace {
+
+using namespace std::chrono_literals;
+using LedgerWrite = zonequake::ServiceReport::Write;
+
+// A scripted server on a fake clock, which answers each task of the ledger at once.
+class WriteLedgerTest : public testing::Test {
+ protected:
+  struct Stored {
+    std::uint32_t copies = 1;
+    MonoTime visible_from = {};
+  };
+  static zonequake::Journey journey() {
+    zonequake::Journey one;
+    one.set_settle_ms(10'000);
+    one.add_steps()->add_identity("unique");
+    one.mutable_steps(0)->mutable_read_back();
+    return one;
+  }
+  std::string write(Stored stored, LedgerWrite::Outcome outcome = LedgerWrite::ACKNOWLEDGED) {
+    std::string id = fmt::format("w{:09}", server_.size());
+    server_[id] = stored;
+    ledger_.add({&journey_.steps(0), outcome, now_, now_}, {{"unique", id}});
+    return id;
+  }
+  void run_for(Nanos time) {
+    for (const MonoTime end = now_ + time; now_ < end; now_ += 100ms) {
+      while (const auto task = ledger_.take(now_)) ledger_.finish(*task, answer_(task->values.at("unique")), now_);
+    }
+    zonequake::ServiceReport report;
+    ledger_.report(report);
+    for (const LedgerWrite& each : report.writes()) {
+      if (each.has_copies()) copies_[each.unique()] = each.copies();
+    }
+    state_ = report.read_back();
+  }
+  void prove() {
+    write({});
+    run_for(1s);
+    ASSERT_TRUE(state_.is_proven());
+  }
+  WriteLedger::Reading truth(const std::string& id) {
+    const std::uint32_t copies = server_.contains(id) && now_ >= server_[id].visible_from ? server_[id].copies : 0;
+    return {copies, copies > 0 ? 200 : 404};
+  }
+
+  const zonequake::Journey journey_ = journey();
+  WriteLedger ledger_{journey_};
+  MonoTime now_ = MonoTime{} + 1h;
+  std::map<std::string, Stored> server_;
+  std::function<Result<WriteLedger::Reading>(const std::string&)> answer_ = [this](const std::string& id) {
+    return truth(id);
+  };
+  std::map<std::string, std::uint32_t> copies_;
+  zonequake::ServiceReport::ReadBack state_;
+};
+
+TEST_F(WriteLedgerTest, FindsEachRareLossAndDoubleButNoLagTimeoutOrLateCommit) {
+  prove();
+  std::mt19937 random(1);
+  std::map<std::string, std::uint32_t> wrong;
+  for (int i = 0; i < 50'000; ++i) {
+    const auto dice = random() % 10'000;
+    const MonoTime late = now_ + std::chrono::milliseconds(random() % 9'900);
+    if (dice < 2) {
+      wrong[write({.copies = dice == 0 ? 0U : 2U})] = dice == 0 ? 0 : 2;
+    } else if (dice < 100) {
+      write({.copies = dice % 2 == 0 ? 0U : 1U, .visible_from = late}, LedgerWrite::UNANSWERED);
+    } else {
+      write({.visible_from = dice < 1000 ? late : now_});
+    }
+  }
+  answer_ = [&](const std::string& id) -> Result<WriteLedger::Reading> {
+    if (random() % 20 == 0) return fail(ErrorCode::kUnavailable, "timeout");
+    return truth(id);
+  };
+  ledger_.read_back(now_);
+  run_for(30s);
+  ASSERT_GE(wrong.size(), 5U);
+  EXPECT_EQ(state_.pending(), 0U);
+  for (const auto& [id, copies] : wrong) EXPECT_EQ(copies_.at(id), copies);
+  std::erase_if(copies_, [&](const auto& entry) { return entry.second == 1 || wrong.contains(entry.first); });
+  EXPECT_LT(copies_.size(), 600U) << "only unanswered writes may be missing";
+}
+
+TEST_F(WriteLedgerTest, ReadsOnlyAfterTheTimeToSettle) {
+  prove();
+  const std::string lagging = write({.visible_from = now_ + 69s}), lost = write({.visible_from = now_ + 75s});
+  const std::string cached = write({}), redelivered = write({});
+  run_for(1min);
+  ledger_.read_back(now_);
+  run_for(9s);
+  server_[cached].copies = 0;
+  server_[redelivered].copies = 2;
+  run_for(3s);
+  EXPECT_EQ(copies_.at(lagging), 1U);
+  EXPECT_EQ(copies_.at(lost), 0U);
+  EXPECT_EQ(copies_.at(cached), 0U);
+  EXPECT_EQ(copies_.at(redelivered), 2U);
+}
+
+TEST_F(WriteLedgerTest, AWriteThatOnlySomeReadsFindIsUndecided) {
+  prove();
+  const std::string id = write({.visible_from = now_ + 10'500ms});
+  ledger_.read_back(now_);
+  run_for(1min);
+  EXPECT_EQ(state_.pending(), 0U);
+  EXPECT_FALSE(copies_.contains(id));
+  EXPECT_THAT(state_.problem(), testing::HasSubstr("replicas may differ"));
+}
+
+TEST_F(WriteLedgerTest, ErrorsAndUnknownResponsesLeaveAWriteUndecided) {
+  prove();
+  ledger_.read_back(now_);
+  using Reading = Result<WriteLedger::Reading>;
+  for (const Reading& reading : {Reading(fail(ErrorCode::kUnavailable, "status 401")), Reading({0, 204}),
+                                 Reading({0, 200, true}), Reading({0, 200, false, "errors"})}) {
+    answer_ = [&](const std::string&) { return reading; };
+    run_for(1min);
+    EXPECT_EQ(state_.pending(), 1U);
+    EXPECT_THAT(copies_, testing::IsEmpty());
+  }
+}
+
+TEST_F(WriteLedgerTest, ACheckThatCannotTellIsNotProven) {
+  using Reading = WriteLedger::Reading;
+  std::set<std::string> consumed;
+  const std::map<std::string, decltype(answer_)> checks{
+      {"does not find a write", [](const std::string&) { return Reading{0}; }},
+      {"never made", [](const std::string&) { return Reading{1}; }},
+      {"2 times", [](const std::string&) { return Reading{2}; }},
+      {"not again", [&](const std::string& id) { return Reading{consumed.insert(id).second ? 1U : 0U}; }}};
+  for (const auto& [problem, answer] : checks) {
+    answer_ = answer;
+    write({});
+    state_.clear_problem();
+    for (int i = 0; i < 300 && state_.problem().find(problem) == std::string::npos; ++i) run_for(100ms);
+    EXPECT_THAT(state_.problem(), testing::HasSubstr(problem));
+    EXPECT_FALSE(state_.is_proven());
+  }
+}
+
+TEST(NeverWritten, KeepsTheFormOfAValue) {
+  EXPECT_EQ(never_written_like("17"), "999999917");
+  EXPECT_EQ(never_written_like("orders/17/"), "orders/999999917/");
+  EXPECT_EQ(never_written_like("3f2b8c1e-9d4a-4e6f-a1b2-0123456789af"), "3f2b8c1e-9d4a-4e6f-a1b2-0123901234dc");
+}
+
+}  // namespace
+}  // namespace zq
