@@ -22,6 +22,7 @@
 #include "controller/plan/services.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/trusted_files.h"
+#include "results/report/services/write_summary.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -86,7 +87,12 @@ class WhyCommand {
       if (arguments_.suspect > 0) inquiry.restrict_to(arguments_.suspect - 1);
       for (const RunRecord& repeat : repeats) ZQ_RETURN_IF_ERROR(inquiry.take(store, repeat.id));
     }
-    if (!inquiries_.empty() || (arguments_.service.empty() && arguments_.suspect == 0)) return {};
+    for (const ServiceResult& result : original_.result.services) {
+      if (!result.writes.wrong.empty() && (arguments_.service.empty() || arguments_.service == result.service.name))
+        with_wrong_writes_.push_back(&result);
+    }
+    if (!inquiries_.empty() || !with_wrong_writes_.empty() || (arguments_.service.empty() && arguments_.suspect == 0))
+      return {};
     return fail(ErrorCode::kInput,
                 "cannot find that failed service or suspect in run {0}; `zonequake why {0}` lists them", id);
   }
@@ -116,8 +122,10 @@ class WhyCommand {
     intent += ".\n";
     const HeldRoles& roles = request.options.repeat->roles;
     if (!roles.empty()) intent += fmt::format("Each run needs these roles: {}\n", describe_roles(roles));
-    for (const PlannedService& service : plan_services(cluster, {}))
-      intent += fmt::format("Clients send {:g} requests a second to {}\n", service.rate(), service.target);
+    const std::vector<PlannedService> services = plan_services(cluster, {});
+    const Nanos length = entry.lasts * std::ssize(suspect_subsets(candidates));
+    for (std::size_t i = 0; i < services.size(); ++i)
+      intent += describe_clients(cluster.services[i], services[i], length);
     return arguments_.safety.obtain_consent(cluster, intent, out_);
   }
 
@@ -170,10 +178,17 @@ class WhyCommand {
       nlohmann::json document{
           {"run", record.id}, {"verdict", to_string(record.verdict)}, {"diagnoses", nlohmann::json::array()}};
       for (const Inquiry& inquiry : inquiries_) document["diagnoses"].push_back(inquiry_json(inquiry));
+      document["wrong_writes"] = nlohmann::json::array();
+      for (const ServiceResult* const result : with_wrong_writes_) {
+        for (nlohmann::json& write : wrong_writes_json(original_, *result))
+          document["wrong_writes"].push_back(std::move(write));
+      }
       fmt::print("{}\n", json_indented(document));
       return;
     }
-    if (inquiries_.empty()) {
+    for (const ServiceResult* const result : with_wrong_writes_)
+      fmt::print("{}\n", render_wrong_writes(original_, *result, terminal_width(), wants_color(STDOUT_FILENO)));
+    if (inquiries_.empty() && with_wrong_writes_.empty()) {
       print_paragraph(
           fmt::format("Run {} ({}) has no failed service or workload to explain, and no evidence of why an expectation "
                       "missed instances.",
@@ -223,6 +238,7 @@ class WhyCommand {
   std::FILE* const out_ = arguments_.json ? stderr : stdout;
   RecordedRun original_;
   std::vector<Inquiry> inquiries_;  // into `original_`
+  std::vector<const ServiceResult*> with_wrong_writes_;
 };
 
 Result<int> run_why(const WhyArguments& arguments) { return WhyCommand(arguments).run(); }

@@ -17,6 +17,8 @@ namespace {
 
 // Requests a second. That fills the usual connection pool of a service that hangs.
 constexpr double kDefaultServiceRate = 30;
+// Journeys a second, each of several requests. That gives every zone enough sessions.
+constexpr double kDefaultJourneyRate = 10;
 // For each client whose requests may change data or start a process.
 constexpr Nanos kCautiousSpacing = std::chrono::milliseconds(500);
 // The requests of a degraded zone still arrive, on top of the whole rate. This many a second keep its signals known.
@@ -29,7 +31,9 @@ constexpr Nanos kLongestPoolTurn = std::chrono::seconds(6);
 
 void set_client_rate(const ServiceSpec& service, double rate, PlannedClient& client) {
   const bool is_program = service.protocol == ServiceSpec::Protocol::kProgram;
-  client.fresh_rate = is_program ? 0 : service.http.empty() ? rate : std::min(rate / 2, kMostFreshRate);
+  client.fresh_rate = is_program                                      ? 0
+                      : service.http.empty() && service.store.empty() ? rate
+                                                                      : std::min(rate / 2, kMostFreshRate);
   client.kept_rate = rate - client.fresh_rate;
 }
 
@@ -87,6 +91,30 @@ std::optional<std::size_t> surviving_side(const Cluster& cluster, const Resolved
   return zones[0] == zones[1] && fault.sides[0].size() > fault.sides[1].size() ? 0U : 1U;
 }
 
+std::string describe_target(const ServiceSpec& service) {
+  if (!service.command.empty()) return service.command.front();
+  return redact_inline(service.store.empty() ? service.http + service.tcp : service.store, /*only_urls=*/true);
+}
+
+// Returns one line after `indent`, or nothing if the service makes no writes.
+std::string describe_planned_writes(const ServiceSpec& spec, const PlannedService& service, Nanos length,
+                                    std::string_view indent) {
+  const auto writes = [](const StepSpec& step) {
+    return !step.read_back.empty() ||
+           (!step.once && !step.method.empty() && step.method != "GET" && step.method != "HEAD");
+  };
+  const std::ptrdiff_t each =
+      spec.steps.empty() ? spec.checks_writes() || spec.may_write() : std::ranges::count_if(spec.steps, writes);
+  if (each == 0) return "";
+  const bool removes = !spec.store.empty() || contains(spec.operations, "remove") ||
+                       std::ranges::any_of(spec.steps, [](const StepSpec& step) { return !step.remove.empty(); });
+  constexpr double kRounding = 100;
+  const double count =
+      std::ceil(static_cast<double>(each) * service.rate() * to_seconds(length) / kRounding) * kRounding;
+  return fmt::format("{}They make about {:.0f} writes, {}.\n", indent, count,
+                     removes ? "and remove those that they find again" : "which stay");
+}
+
 std::string list_clients(const std::set<std::string>& clients) {
   std::vector<std::string> shown;
   for (const std::string& node : clients) shown.push_back(node.empty() ? "the controller" : node);
@@ -105,7 +133,7 @@ std::vector<PlannedClient> place_clients(const Cluster& cluster, const ServiceSp
 
   std::optional<Nanos> every = service.every;
   if (!every && !service.rate && (service.may_write() || !service.command.empty())) every = kCautiousSpacing;
-  double rate = service.rate.value_or(kDefaultServiceRate);
+  double rate = service.rate.value_or(service.may_act() ? kDefaultJourneyRate : kDefaultServiceRate);
   if (cluster.service_options.rate && !service.is_probe) {
     rate = *cluster.service_options.rate;
     every.reset();
@@ -114,7 +142,7 @@ std::vector<PlannedClient> place_clients(const Cluster& cluster, const ServiceSp
   for (PlannedClient& client : clients) {
     set_client_rate(service, every ? 1 / to_seconds(*every) : zone_rate / in_zone[client.zone], client);
     client.sessions =
-        count_sessions(client.kept_rate, service.timeout, static_cast<double>(in_zone.size()), in_zone[client.zone]);
+        count_sessions(client.kept_rate, service.deadline(), static_cast<double>(in_zone.size()), in_zone[client.zone]);
   }
   return clients;
 }
@@ -141,13 +169,15 @@ std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map
   for (const ServiceSpec& spec : cluster.services) {
     services.push_back(
         {.name = spec.name,
-         .target =
-             spec.command.empty() ? redact_inline(spec.http, /*only_urls=*/true) + spec.tcp : spec.command.front(),
+         .target = describe_target(spec),
          .objective = {.recover_within = recovery_time(cluster, spec, variables).value_or(kDefaultRecovery),
                        .success = spec.success,
-                       .timeout = spec.timeout,
+                       .timeout = spec.deadline(),
                        .rejoin_within = rejoin_time(cluster, spec, variables)},
-         .clients = place_clients(cluster, spec)});
+         .clients = place_clients(cluster, spec),
+         .has_steps = !spec.steps.empty(),
+         .checks_writes = spec.checks_writes(),
+         .allowed_loss = spec.allowed_loss});
   }
   return services;
 }
@@ -214,6 +244,12 @@ std::set<std::string> client_names(const PlanInput& input, const NodeSet& nodes)
   return found;
 }
 
+std::string describe_clients(const ServiceSpec& spec, const PlannedService& service, Nanos length) {
+  return fmt::format("Clients send {:g} {} a second to {}\n{}", service.rate(),
+                     service.has_steps ? "journeys" : "requests", service.target,
+                     describe_planned_writes(spec, service, length, "  "));
+}
+
 std::string describe_planned_services(const Plan& plan, const Cluster& cluster) {
   std::string text;
   std::set<std::string> all_clients;
@@ -222,14 +258,16 @@ std::string describe_planned_services(const Plan& plan, const Cluster& cluster) 
     std::set<std::string> clients;
     for (const PlannedClient& client : service.clients) clients.insert(client.node);
     all_clients.insert(clients.begin(), clients.end());
-    text += fmt::format("  {}: {:g} requests a second to {}\n    from {}\n", service.name, service.rate(),
-                        service.target, list_clients(clients));
+    text += fmt::format("  {}: {:g} {} a second to {}\n    from {}\n", service.name, service.rate(),
+                        service.has_steps ? "journeys" : "requests", service.target, list_clients(clients));
     const Objective& objective = service.objective;
     const bool lacks_bound =
         objective.recover_within == kDefaultRecovery && !recovery_time(cluster, cluster.services[i], {});
     text += fmt::format("    must recover within {}{}; then {:g}% must succeed within {}\n",
                         lacks_bound ? "unreachable_max + " : "", format_duration(objective.recover_within),
                         100 * objective.success, format_duration(objective.timeout));
+    text += describe_planned_writes(cluster.services[i], service, plan.phases.back().until - plan.phases.front().from,
+                                    "    ");
   }
   for (const PlannedFault& fault : plan.faults) {
     std::set<std::string> lost;

@@ -45,6 +45,9 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
 // fault loses or degrades them, so it returns nothing if they are all nodes, or if nothing is measured.
 [[nodiscard]] std::set<std::string> client_names(const PlanInput& input, const NodeSet& nodes);
 
+// Returns the lines of a prompt on what the service's clients send, and how much they write in runs of that `length`.
+[[nodiscard]] std::string describe_clients(const ServiceSpec& spec, const PlannedService& service, Nanos length);
+
 // Returns the lines that `zonequake plan` prints about the services.
 [[nodiscard]] std::string describe_planned_services(const Plan& plan, const Cluster& cluster);
 

@@ -109,6 +109,20 @@ auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, Mono
   };
 }
 
+// Adds kWritersStoppedEarly if is_steady() does not hold within the timeout of [steady].
+Status await_steady_state(const RunContext& run, Watch& watch, const Plan& plan, MonoTime healed) {
+  const Nanos timeout = run.experiment.steady.timeout;
+  for (const MonoTime deadline = run.clock.now() + timeout; !is_steady(run, plan, healed);) {
+    if (run.clock.now() > deadline) {
+      run.log.add({FindingCode::kWritersStoppedEarly,
+                   fmt::format("the cluster was not steady within {} after the recovery", format_duration(timeout))});
+      break;
+    }
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSettle, {}));
+  }
+  return {};
+}
+
 // `start` is T.
 bool awaits_apps(const RunContext& run, const Plan& plan, MonoTime start) {
   const ServiceStage stage{.from = start + plan.phases.back().from, .until = run.clock.now()};
@@ -320,7 +334,10 @@ Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& pr
   Status status = watch_phase(run, watch, preparation, fault, healed);
   run.records.put_phase(phase, from, run.clock.now());
   ZQ_RETURN_IF_ERROR(std::move(status));
-  return await_requests(run, watch, preparation.plan);
+  ZQ_RETURN_IF_ERROR(await_requests(run, watch, preparation.plan));
+  if (std::ranges::none_of(preparation.plan.services, &PlannedService::checks_writes)) return {};
+  ZQ_RETURN_IF_ERROR(await_steady_state(run, watch, preparation.plan, healed.drained));
+  return read_back_writes(run, watch, preparation.plan);
 }
 
 void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const HealResult& healed) {

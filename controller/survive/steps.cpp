@@ -205,8 +205,10 @@ Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& s
                   "`from_controller`",
                   service.name, spec.level(), place);
     }
-    seconds =
-        std::max(seconds, kSpareRequests * static_cast<double>(requests_needed(service.objective)) / service.rate());
+    // A journey that ends only after the heal shows nothing about the fault.
+    const double journey = service.has_steps ? to_seconds(service.objective.timeout) : 0;
+    seconds = std::max(
+        seconds, journey + kSpareRequests * static_cast<double>(requests_needed(service.objective)) / service.rate());
   }
   return std::ceil(seconds);
 }
@@ -226,7 +228,7 @@ Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const Sur
     return fail(ErrorCode::kInput, "cannot wait for replacements: no workload gets any; omit --replacements");
   if (cluster.services.empty() && !has_workloads) {
     return fail(ErrorCode::kInput,
-                "cannot tell what has to survive: cluster '{}' has no [[service]]; add one, or pass a URL to "
+                "cannot tell what has to survive: cluster '{}' has no [[service]]; add one, or pass a URL or a file to "
                 "`zonequake survive`",
                 cluster.name);
   }

@@ -14,14 +14,18 @@ namespace {
 
 constexpr std::size_t kSparedHostsShown = 5;
 
-Result<std::string> describe_survive_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading) {
+// Adds the step's time to `length`.
+Result<std::string> describe_survive_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading,
+                                          Nanos& length) {
   ZQ_TRY(CatalogueEntry entry, plan_entry(step.experiment, cluster));
+  if (reading == nullptr) length += entry.lasts;
   if (reading == nullptr) return fmt::format("  {} ({})\n", step.experiment.title, describe_blast(entry));
   const PlanAssumptions given{reading->variables,   {}, reading->inventories, reading->pods, reading->voters,
                               reading->name_servers};
   ZQ_TRY(const OfflinePlan live, plan_offline(step.experiment, cluster, given));
   ZQ_RETURN_IF_ERROR(check_control_path(cluster, live.plan, reading->control));
   entry.blast = live.plan.blast;
+  length += live.plan.phases.back().until - live.plan.phases.front().from;
   std::string text = fmt::format("  {} for {} ({})\n", step.experiment.title, format_duration(live.plan.fault_end()),
                                  describe_blast(entry));
   for (const std::string& line : describe_harm_to_pods(live.plan.blast)) text += "    " + line + "\n";
@@ -32,7 +36,7 @@ Result<std::string> describe_survive_step(const SurviveStep& step, const Cluster
   return text;
 }
 
-std::string describe_survive_clients(const Cluster& cluster) {
+std::string describe_survive_clients(const Cluster& cluster, Nanos length) {
   std::string text;
   const std::vector<PlannedService> services = plan_services(cluster, {});
   double probe_rate = 0;
@@ -40,7 +44,7 @@ std::string describe_survive_clients(const Cluster& cluster) {
     if (cluster.services[i].is_probe) {
       probe_rate += services[i].rate();
     } else {
-      text += fmt::format("Clients send {:g} requests a second to {}\n", services[i].rate(), services[i].target);
+      text += describe_clients(cluster.services[i], services[i], length);
     }
   }
   if (probe_rate > 0)
@@ -53,8 +57,9 @@ std::string describe_survive_clients(const Cluster& cluster) {
 Result<std::string> describe_survive_plan(const SurvivePlan& plan, const Cluster& cluster, const LiveReading* reading) {
   std::string text = fmt::format("{} of each of these on {}:\n", plural(plan.repeat, "run"), cluster.name);
   std::optional<Error> refusal;
+  Nanos length{};
   for (const SurviveStep& step : plan.steps) {
-    Result<std::string> lines = describe_survive_step(step, cluster, reading);
+    Result<std::string> lines = describe_survive_step(step, cluster, reading, length);
     if (lines) {
       text += *lines;
       continue;
@@ -76,7 +81,7 @@ Result<std::string> describe_survive_plan(const SurvivePlan& plan, const Cluster
     text += "If none hits the leader of a system, the one that then has it is repeated.\n";
   if (plan.spec.fault != SurviveSpec::kSlow)
     text += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
-  return text + describe_survive_clients(cluster);
+  return text + describe_survive_clients(cluster, plan.repeat * length);
 }
 
 SeriesPlan::ChooseRun steps_for_leaders(const SurvivePlan& plan, const Store& store) {

@@ -146,16 +146,23 @@ class NamespaceReader {
   }
 
   Status resolve(ServiceSpec& spec) {
-    const Url url = parse_http_url(spec.http);
-    const HostPort target = split_host_port(spec.tcp).value_or(HostPort{url.host, url.port});
+    for (StepSpec* const step : spec.all_steps()) ZQ_RETURN_IF_ERROR(resolve(spec, step->http, "", step->cluster_ip));
+    return resolve(spec, spec.http, spec.tcp, spec.cluster_ip);
+  }
+
+  // Takes the URL or the address of one of the service's requests.
+  Status resolve(ServiceSpec& spec, const std::string& http, const std::string& tcp,
+                 std::optional<IpAddress>& cluster_ip) {
+    const Url url = parse_http_url(http);
+    const HostPort target = split_host_port(tcp).value_or(HostPort{url.host, url.port});
     for (const json& service : listing_.objects.services) {
       // Without a selector, its endpoints may be anywhere.
       if (!is_host_of(service, target.host) || json_texts(service, {"spec", "selector"}).empty()) continue;
       const auto refuse = [&](const std::string& why) {
-        return fail(ErrorCode::kInput, "cannot send requests to {}{}: Service {}/{} {}", spec.http, spec.tcp,
-                    listing_.name, object_name(service), why);
+        return fail(ErrorCode::kInput, "cannot send requests to {}{}: Service {}/{} {}", http, tcp, listing_.name,
+                    object_name(service), why);
       };
-      if (spec.cluster_ip) return refuse("is not the only one of that name; write NAME.NAMESPACE");
+      if (cluster_ip) return refuse("is not the only one of that name; write NAME.NAMESPACE");
       const json& ports = json_list(service, {"spec", "ports"});
       const auto port =
           std::ranges::find_if(ports, [&](const json& entry) { return json_number(entry, {"port"}) == target.port; });
@@ -164,7 +171,7 @@ class NamespaceReader {
       // With `from`, the user has chosen nodes that can use it.
       if (const auto obstacle = route.obstacle(*port); obstacle && (spec.from.empty() || !route.cluster_ip()))
         return refuse(describe_obstacle(*obstacle));
-      spec.cluster_ip = route.cluster_ip();
+      cluster_ip = route.cluster_ip();
       measured_.insert(&service);
       if (spec.apps.empty()) spec.apps = apps_behind(service);
     }

@@ -111,10 +111,14 @@ ListenerRecord listener_record(const ConnectionSample& sample, const zonequake::
   return record;
 }
 
-// Returns the port to which a service's clients connect, or 0 if they run a command.
-std::uint16_t entry_port(const Cluster& cluster, const ServiceSpec& service) {
+// Returns the ports to which a service's clients connect; none if they run a command.
+std::set<std::uint16_t> entry_ports(const Cluster& cluster, const ServiceSpec& service) {
   const zonequake::Query query = ServiceClients(cluster, service, nullptr).queries().front().query;
-  return query.has_http() ? parse_http_url(query.http().url()).port : static_cast<std::uint16_t>(query.tcp().port());
+  std::set<std::uint16_t> ports{query.has_http() ? parse_http_url(query.http().url()).port
+                                                 : static_cast<std::uint16_t>(query.tcp().port())};
+  for (const StepSpec& step : service.steps) ports.insert(parse_http_url(step.http).port);
+  ports.erase(0);
+  return ports;
 }
 
 // Calls the agents, and converts their replies to records.
@@ -149,13 +153,14 @@ class ConnectionCollector {
     const std::vector<SignalHub::Target> targets = hub.targets();
     std::vector<ServiceEntry> all;
     for (const ServiceSpec& service : cluster_.services) {
-      const std::uint16_t port = entry_port(cluster_, service);
+      const std::set<std::uint16_t> ports = entry_ports(cluster_, service);
       for (const SignalHub::Target& target : targets) {
         const auto address = IpAddress::parse(target.host);
-        if (target.service != service.name || !address || port == 0) continue;
+        if (target.service != service.name || !address) continue;
         const bool is_local = address->means_this_machine() && target.node != kController;
         const std::string node = is_local ? cluster_.nodes[target.node].name : holders_.node_of(target.host);
-        add_once(all, ServiceEntry{service.name, address->to_string(), port, node});
+        for (const std::uint16_t port : ports)
+          add_once(all, ServiceEntry{service.name, address->to_string(), port, node});
       }
     }
     return all;

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "agent/base/text.h"
 #include "controller/plan/services.h"
 #include "controller/run/judging.h"
 #include "results/verdict/services/objective.h"
+#include "results/verdict/services/service_text.h"
 
 namespace zq {
 namespace {
@@ -14,6 +16,8 @@ constexpr Nanos kHealthyBeforeBaseline = std::chrono::seconds(2);
 constexpr Nanos kWrongRequestGrace = std::chrono::seconds(5);
 // How long after the deadline of its last request the report of an interval may take.
 constexpr Nanos kReportDelay = std::chrono::seconds(2);
+// How long a read-back may make no progress, beyond the time that its writes get to settle.
+constexpr Nanos kStalledReadBack = std::chrono::seconds(15);
 constexpr Nanos kReportsEach = std::chrono::milliseconds(100);
 
 // Returns the time up to which all clients have reported, except for those on nodes that have left the run.
@@ -87,6 +91,45 @@ std::string why_baseline_is_unmet(const StageResult& result) {
   return fmt::format("failed {} of {} requests in the baseline", result.failed, result.requests);
 }
 
+Nanos settle_time(const RunContext& run, const PlannedService& service) {
+  return std::ranges::find(run.cluster.services, service.name, &ServiceSpec::name)->settle;
+}
+
+// Waits until each client has found a write, and has not found one that was never made.
+Status require_proven_read_back(const RunContext& run, Watch& watch, const PlannedService& service) {
+  const MonoTime deadline = run.clock.now() + run.experiment.steady.timeout + settle_time(run, service);
+  for (const PlannedClient& client : service.clients) {
+    while (true) {
+      const auto& states = run.hub.clients().recent(service.name).read_backs;
+      const ReadBackState state = states.contains(client.node) ? states.at(client.node) : ReadBackState{};
+      if (state.is_proven) break;
+      if (!state.problem.empty() || run.clock.now() > deadline) {
+        return run.log.end_with(
+            {FindingCode::kServiceNotReady,
+             fmt::format("the check of the writes of service '{}' {}; no fault was injected, and `zonequake try` shows "
+                         "its requests",
+                         service.name, state.problem.empty() ? "has not proven itself in time" : state.problem)});
+      }
+      ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
+    }
+  }
+  return {};
+}
+
+// Returns the writes that the clients still have to read or remove. A client that has not begun counts as many.
+std::uint64_t pending_writes(const RunContext& run, const PlannedService& service, MonoTime stopped) {
+  constexpr std::uint64_t kMany = 1'000'000'000;
+  const ClientLog::Recent& recent = run.hub.clients().recent(service.name);
+  const auto departed = run.log.findings().nodes(FindingCode::kNodeLost);
+  std::uint64_t pending = 0;
+  for (const auto& [node, state] : recent.read_backs) {
+    // The report of a time comes only once all its journeys have ended.
+    const bool has_stopped = state.has_begun && recent.reported_until.at(node) > stopped + kReportDelay;
+    if (!departed.contains(node)) pending += state.pending + (has_stopped ? 0 : kMany);
+  }
+  return pending;
+}
+
 ObjectiveOutcome outcome_since_heal(const RunContext& run, const PlannedService& service, MonoTime healed) {
   // The verdict also knows the latencies, and so may leave out one more interval at the end.
   const ServiceStage stage{.from = healed, .until = all_reported_until(run, service) - kRequestInterval};
@@ -100,7 +143,8 @@ Status wait_for_services(const RunContext& run, Watch& watch, Preparation& prepa
   const MonoTime started = run.clock.now();
   const std::vector<PlannedService> services = preparation.plan.services;  // the plan may change
   for (const PlannedService& service : services) {
-    run.listener.step(fmt::format("sending {:g} requests a second to {}", service.rate(), service.name));
+    run.listener.step(fmt::format("sending {:g} {} a second to {}", service.rate(),
+                                  service.has_steps ? "journeys" : "requests", service.name));
     while (!has_served_for(run, service, kHealthyBeforeBaseline)) {
       const bool is_wrong = has_wrong_request(run.hub.clients().recent(service.name));
       const Nanos limit = is_wrong ? kWrongRequestGrace : run.experiment.steady.timeout;
@@ -138,6 +182,7 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
   }
   for (const PlannedService& service : preparation.plan.services) {
+    if (service.checks_writes) ZQ_RETURN_IF_ERROR(require_proven_read_back(run, watch, service));
     const std::string page = run.hub.clients().other_page(service.name, from);
     if (page.empty()) continue;
     run.log.announce(EventKind::kOtherPage,
@@ -173,7 +218,9 @@ const PlannedService* find_failed_service(const RunContext& run, const Plan& pla
 
 bool services_have_recovered(const RunContext& run, const Plan& plan, MonoTime healed) {
   return std::ranges::all_of(plan.services, [&](const PlannedService& service) {
-    return all_reported_until(run, service) >= healed + kEarlyEndHold && has_served_for(run, service, kEarlyEndHold) &&
+    // A returning leader may accept writes for some time, and serve without a flaw.
+    const Nanos least = std::max(kEarlyEndHold, service.checks_writes ? service.objective.recover_within : Nanos{});
+    return all_reported_until(run, service) >= healed + least && has_served_for(run, service, kEarlyEndHold) &&
            outcome_since_heal(run, service, healed) == ObjectiveOutcome::kMet;
   });
 }
@@ -191,6 +238,33 @@ Status await_requests(const RunContext& run, Watch& watch, const Plan& plan) {
     const MonoTime deadline = until + service.objective.timeout + kReportDelay;
     while (all_reported_until(run, service) < until && run.clock.now() < deadline)
       ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kReportsEach, {}));
+  }
+  return {};
+}
+
+Status read_back_writes(const RunContext& run, Watch& watch, const Plan& plan) {
+  const MonoTime stopped = run.clock.now();
+  run.hub.clients().begin_read_back();
+  for (const PlannedService& service : plan.services) {
+    if (!service.checks_writes) continue;
+    run.listener.step("reading back the writes of " + service.name);
+    const Nanos timeout = settle_time(run, service) + service.objective.timeout + kStalledReadBack;
+    MonoTime deadline = run.clock.now() + timeout;
+    for (std::uint64_t left = pending_writes(run, service, stopped); left > 0 && run.clock.now() < deadline;) {
+      ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
+      const std::uint64_t before = std::exchange(left, pending_writes(run, service, stopped));
+      if (left < before) deadline = run.clock.now() + timeout;
+    }
+    std::uint64_t not_removed = 0;
+    for (const auto& [node, state] : run.hub.clients().recent(service.name).read_backs) {
+      not_removed += state.not_removed;
+      if (!state.problem.empty())
+        run.log.announce(EventKind::kNote, fmt::format("{} cannot read back the writes of {}: {}",
+                                                       describe_service_client(node), service.name, state.problem));
+    }
+    if (not_removed > 0)
+      run.log.add(
+          {FindingCode::kKeysLeft, fmt::format("cannot remove {} of {}", plural(not_removed, "write"), service.name)});
   }
   return {};
 }

@@ -14,7 +14,8 @@ namespace zq {
 Status wait_for_services(const RunContext& run, Watch& watch, Preparation& preparation);
 
 // Ends the run with kServiceNotReady unless all services have met their objectives since `from`, the start of the
-// baseline. It waits while there are too few requests to know.
+// baseline. It waits while there are too few requests to know. The checks of their writes must have proven
+// themselves too.
 Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparation& preparation, MonoTime from);
 
 // Returns the stages as planned. `start` is T.
@@ -31,5 +32,9 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
 // Waits for the outcomes of the requests that were scheduled until now. Those that hang are the last to be known.
 // Clients that stay silent are no error. Other errors are those of Watch::wait().
 Status await_requests(const RunContext& run, Watch& watch, const Plan& plan);
+
+// Stops the clients of the services that check their writes, and waits while those make progress in reading them back.
+// A client that does not is no error: its writes stay undecided.
+Status read_back_writes(const RunContext& run, Watch& watch, const Plan& plan);
 
 }  // namespace zq
