@@ -12,7 +12,7 @@ zq_library(zq_campaign DIRS campaign confirm discover explore gameday inspect pl
 zq_library(zq_cli DIRS cli ../agent/usage LINK zq_campaign)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
-foreach(topic cluster services survive check workloads why causes experiment faults expressions signals verdicts invariants
+foreach(topic cluster services steps survive check workloads why causes experiment faults expressions signals verdicts invariants
               explore codes results gameday alerts logs namespaces groups system recipe deviations config compose agent
               glossary)
   set(page ${PROJECT_SOURCE_DIR}/docs/reference/${topic}.md)

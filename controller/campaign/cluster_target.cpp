@@ -37,7 +37,11 @@ Result<RunSetup> setup_without_testbed(const Cluster& cluster) {
   for (const HookSpec& hook : cluster.hooks) {
     for (const auto* command : {&hook.run, &hook.undo, &hook.witness}) add_programs(*command, setup);
   }
-  for (const ServiceSpec& service : cluster.services) add_programs(service.command, setup);
+  for (const ServiceSpec& service : cluster.services) {
+    add_programs(service.command, setup);
+    if (service.position.file.empty() || service.position.file == cluster.path) continue;
+    if (const auto file = testbed::identify_file(service.position.file)) setup.insert(*file);
+  }
   for (const SignalSpec& signal : cluster.signals) add_programs(signal.command, setup);
   for (const SystemSpec& system : cluster.systems) {
     if (!system.namespaces.empty())
@@ -99,21 +103,26 @@ void ClusterTarget::set_recovery_times(const std::string& service, const Objecti
   }
 }
 
-Status ClusterTarget::start(const CampaignContext& context) {
+Status ClusterTarget::bring_up(const PrintLine& print, const std::stop_token& stop) {
   // A container that has restarted needs a new agent.
   if (testbed_ && !configured_.has_recipe() && !testbed_->environment_alive()) ZQ_RETURN_IF_ERROR(discard());
   if (is_disposable() && !testbed_) {
-    ZQ_TRY(Testbed created, Testbed::up(configured_, options_in(context)));
+    ZQ_TRY(Testbed created, Testbed::up(configured_, options_with(print, stop)));
     testbed_ = std::make_unique<Testbed>(std::move(created));
   }
   ZQ_TRY(current_, with_updated_nodes(configured_));
+  return {};
+}
+
+Status ClusterTarget::start(const CampaignContext& context) {
+  ZQ_RETURN_IF_ERROR(bring_up(context.print, context.stop));
   end_abandoned(context.store, current_, testbed_.get(), context.print);
   return {};
 }
 
 Status ClusterTarget::prepare(const CampaignContext& context) {
   if (!testbed_) return {};
-  ZQ_RETURN_IF_ERROR(testbed_->prepare_run(configured_, options_in(context)));
+  ZQ_RETURN_IF_ERROR(testbed_->prepare_run(configured_, options_with(context.print, context.stop)));
   spread_testbed_canaries(configured_, *testbed_, context.stop, context.print);
   return {};
 }

@@ -35,6 +35,8 @@ class ClusterTarget final : public RunTarget {
   Status discard() override;
   Status release() override { return lifetime_ == Lifetime::kKept ? Status() : discard(); }
 
+  // Does the part of start() that needs no store: it creates a disposable testbed, and updates the nodes.
+  Status bring_up(const PrintLine& print, const std::stop_token& stop);
   // Calls start(), and works like read_live().
   Result<LiveReading> read(const CampaignContext& context, const Experiment& experiment);
   // Returns null for a real cluster, and while a disposable testbed is not up.
@@ -42,11 +44,11 @@ class ClusterTarget final : public RunTarget {
 
  private:
   ClusterTarget() = default;
-  [[nodiscard]] TestbedOptions options_in(const CampaignContext& context) const {
+  [[nodiscard]] TestbedOptions options_with(const PrintLine& print, const std::stop_token& stop) const {
     return {.agent_binary = options_.agent_binary,
             .bin_dir = options_.bin_dir,
-            .progress = context.print,
-            .stop = context.stop,
+            .progress = print,
+            .stop = stop,
             .is_temporary = lifetime_ == Lifetime::kTemporary};
   }
 

@@ -5,6 +5,7 @@
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "controller/platforms/declarations.h"
+#include "controller/run/services/journey_query.h"
 #include "experiments/format/cluster/cluster_parts.h"
 
 namespace zq {
@@ -83,6 +84,7 @@ Result<Cluster> find_cluster(const ClusterChoice& choice) {
 }
 
 Status add_workloads(Cluster& cluster, AgentUse agents) {
+  for (const ServiceSpec& service : cluster.services) ZQ_RETURN_IF_ERROR(check_expressions(service));
   ZQ_RETURN_IF_ERROR(list_workloads(cluster, agents));
   const std::vector<std::string> known = names_of(cluster.apps);
   for (const ServiceSpec& service : cluster.services) {

@@ -126,8 +126,9 @@ Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) 
   }
   if (!std::ranges::all_of(cluster->get_excludes(), &CLI::Option::empty)) return {};
   if (std::ranges::any_of(cluster->get_needs(), &CLI::Option::empty)) return {};
-  // Variants can name their own clusters.
-  if (given_option(command, "--variant") != nullptr && defaults() && defaults()->cluster.empty()) return {};
+  // Variants can name their own clusters, and a file of services can be tried from this machine.
+  const bool needs_none = given_option(command, "--variant") != nullptr || given_option(command, "services") != nullptr;
+  if (needs_none && defaults() && defaults()->cluster.empty()) return {};
   return take_cluster(*cluster);
 }
 

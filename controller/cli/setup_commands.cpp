@@ -60,7 +60,7 @@ struct SetupArguments {
 };
 
 Result<int> write_first_files(const SetupArguments& /*arguments*/) {
-  constexpr std::array kFiles{"cluster.toml", "experiment.toml", kDefaultsFile};
+  constexpr std::array kFiles{"cluster.toml", "experiment.toml", "services.toml", kDefaultsFile};
   ZQ_RETURN_IF_ERROR(check_trusted(fs::current_path(), FileChoice::kDefault));
   std::error_code error;
   for (const char* const name : kFiles) {
@@ -75,9 +75,10 @@ Result<int> write_first_files(const SetupArguments& /*arguments*/) {
     return fail(ErrorCode::kInput, "cannot copy {} here: {}", source.string(), error.message());
   }
   const std::string program = own_invocation(default_db()).program;
-  fmt::print(R"(Wrote three files:
+  fmt::print(R"(Wrote four files:
   cluster.toml     etcd in three zones, as a testbed on this machine
   experiment.toml  partitions the zone of the leader and checks the failover
+  services.toml    a journey to adapt to your own service; see its comments
   zonequake.toml   makes cluster.toml the default of --cluster in this directory
 
 Preview the fault, run the experiment, and write its report as a web page:
@@ -145,10 +146,11 @@ Result<int> write_man_pages(const SetupArguments& arguments) {
 }  // namespace
 
 void add_init_command(CLI::App& app, int& exit_code) {
-  CLI::App* init = app.add_subcommand("init", "Write a first cluster file and experiment");
+  CLI::App* init = app.add_subcommand("init", "Write a first cluster file, experiment and file of services");
   init->footer(
-      "Writes cluster.toml, experiment.toml and zonequake.toml to the current directory, or nothing if one of "
-      "them exists. They partition a three-zone etcd on this machine, which needs root and /usr/bin/etcd.");
+      "Writes cluster.toml, experiment.toml, services.toml and zonequake.toml to the current directory, or nothing if "
+      "one of "
+      "them exists. The first two partition a three-zone etcd on this machine, which needs root and /usr/bin/etcd.");
   on_call(init, std::make_shared<SetupArguments>(SetupArguments{app}), exit_code, write_first_files);
 }
 

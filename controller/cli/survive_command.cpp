@@ -216,11 +216,11 @@ class SurviveCommand {
     std::filesystem::path beside_db = arguments_.db;
     beside_db.replace_filename(fmt::format("zonequake-survive-{}.html", *ids.rbegin()));
     write_page(arguments_.page.empty() ? beside_db.string() : arguments_.page, std::move(document));
-    const auto failed =
-        std::ranges::find_if(survival.runs, [](const SurvivalRun& of) { return !of.diagnoses.empty(); });
+    const auto failed = std::ranges::find_if(
+        survival.runs, [](const SurvivalRun& of) { return !of.diagnoses.empty() || !of.with_wrong_writes.empty(); });
     if (failed != survival.runs.end()) {
       const std::string why = own_invocation(arguments_.db).command(fmt::format("why {}", failed->id));
-      print_now(out_, fmt::format("All suspects: {}\n", why));
+      print_now(out_, fmt::format("{}: {}\n", failed->diagnoses.empty() ? "The wrong writes" : "All suspects", why));
     }
     const RunId example = failed != survival.runs.end() ? failed->id : *ids.begin();
     const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", example));
@@ -267,13 +267,16 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   command->footer(
       "It takes away one zone after another, while clients send requests. By default they must recover "
       "within 30 s, and 99% of their requests must then succeed within 1 s. A [[service]] in the cluster file sets "
-      "other requests and objectives. See `zonequake help survive`.\n"
+      "other requests and objectives, and steps that also check the data. See `zonequake help survive` and `zonequake "
+      "help steps`.\n"
       "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 bad input or beyond the limits.\n\n"
       "Examples:\nzonequake survive --namespace shop\nzonequake survive --cluster prod.toml --group /shop\nsudo "
       "zonequake survive --compose compose.yaml "
       "http://proxy:8080/\n"
       "sudo zonequake survive --cluster shop --testbed --zone a");
-  command->add_option("url", arguments->urls, "URLs to send GET requests to (default: the cluster file's services)");
+  command->add_option(
+      "url", arguments->urls,
+      "http, grpc, tcp, postgres or redis URLs, or .toml files of services (default: the cluster file's services)");
   command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
   add_context_option(*command);
   add_workload_options(*command, arguments->name_space, arguments->group);

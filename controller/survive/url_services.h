@@ -15,7 +15,8 @@ inline constexpr const char* kRecoverOption = "--recover-within";
 Status set_service_option(const std::string& name, const std::string& value, ServiceOptions& options);
 
 // Returns the cluster's [[service]] for a URL that has one. Any other gets the defaults, and is named after its host:
-// "shop" for http://shop.internal/. Fails with kInput if a URL is invalid or contains a secret.
+// "shop" for http://shop.internal/. An argument may also be a file of services. Fails with kInput if one is invalid or
+// contains a secret.
 Result<std::vector<ServiceSpec>> services_for_urls(const Cluster& cluster, const std::vector<std::string>& urls);
 
 }  // namespace zq

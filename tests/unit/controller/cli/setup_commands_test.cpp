@@ -56,7 +56,7 @@ TEST_F(FirstUse, InitLeavesNothingIfItCannotWrite) {
 }
 
 TEST_F(FirstUse, InitWritesNothingIfOneFileExists) {
-  for (const std::string name : {"cluster.toml", "experiment.toml", "zonequake.toml"}) {
+  for (const std::string name : {"cluster.toml", "experiment.toml", "services.toml", "zonequake.toml"}) {
     write(name, "# mine\n");
     EXPECT_EQ(shell("zonequake init").exit_code, kExitBadInput);
     EXPECT_EQ(shell("cat * && rm *").out, "# mine\n");

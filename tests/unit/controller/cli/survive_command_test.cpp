@@ -8,6 +8,7 @@
 #include "controller/plan/safety/limits.h"
 #include "controller/run/offline_plan.h"
 #include "controller/survive/steps.h"
+#include "controller/survive/survive_plan.h"
 #include "controller/survive/url_services.h"
 #include "controller/verify/service_paths.h"
 #include "experiments/format/experiment/experiment_check.h"
@@ -42,7 +43,12 @@ class SurviveSteps : public testing::Test {
 
   std::vector<UsedAddress> used_;
   PathAssessment assessed_;
-  Cluster cluster_ = find_cluster("shop").value();
+  // The shop, with one request instead of its journey.
+  Cluster cluster_ = [] {
+    Cluster shop = find_cluster("shop").value();
+    shop.services.at(0).steps.clear();
+    return shop;
+  }();
 };
 
 TEST_F(SurviveSteps, CanBePlannedForEveryFaultAndPlace) {
@@ -140,6 +146,27 @@ TEST_F(SurviveSteps, NameAUrlAfterItsHostUnlessItHasAService) {
                                                      "http://10.66.1.1/", "http://net/", cluster_.services[0].http});
   EXPECT_THAT(names_of(services.value()), ElementsAre("shop", "my_cart", "shop_2", "service", "service_2"));
   EXPECT_EQ(services->front().recover_within, 12s);
+}
+
+TEST_F(SurviveSteps, TakeOtherKindsOfUrlsAndFiles) {
+  const auto services =
+      services_for_urls(cluster_, {"tcp://queue:5672", "grpc://prices:50051/shop.Prices", "postgres://app@db/shop",
+                                   "redis://cache", ZQ_SOURCE_DIR "/experiments/init/services.toml"})
+          .value();
+  ASSERT_THAT(names_of(services), ElementsAre("shop", "queue", "prices", "db", "cache"));
+  EXPECT_EQ(services[0].steps.size(), 3U);
+  EXPECT_EQ(services[1].tcp, "queue:5672");
+  EXPECT_EQ(services[2].protocol, ServiceSpec::Protocol::kGrpcHealth);
+  EXPECT_EQ(services[3].tcp, "db:5432");
+  EXPECT_EQ(services[4].store, "redis://cache:6379");
+  for (const char* const wrong : {"postgres://app:hunter2@db/", "tcp://queue", "redis://cache/3", "mysql://db/"})
+    EXPECT_FALSE(services_for_urls(cluster_, {wrong})) << wrong;
+}
+
+TEST_F(SurviveSteps, SayHowManyWritesTheyMake) {
+  const Cluster shop = find_cluster("shop").value();
+  const SurvivePlan plan{.spec = {}, .steps = survive_steps(shop, {}).value()};
+  EXPECT_THAT(describe_survive_plan(plan, shop, nullptr).value(), testing::HasSubstr("about 8500 writes, which stay"));
 }
 
 TEST_F(SurviveSteps, NeedADeclaredAddressAndAnAgentOnEveryPath) {

@@ -1,0 +1,216 @@
+// `zonequake try`: runs each service's journey once, without a fault, and shows its requests.
+#include <unistd.h>
+
+#include <condition_variable>
+#include <thread>
+
+#include "agent/base/json.h"
+#include "agent/base/text.h"
+#include "controller/cli/cluster_arguments.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/exit_code.h"
+#include "controller/cli/interrupt.h"
+#include "controller/cli/testbed_arguments.h"
+#include "controller/inspect/query_once.h"
+#include "controller/run/own_machine.h"
+#include "controller/run/services/service_clients.h"
+#include "controller/run/signals/access.h"
+#include "controller/survive/url_services.h"
+#include "results/report/table.h"
+#include "results/store/redact.h"
+
+namespace zq {
+namespace {
+
+using zonequake::ServiceReport;
+
+// For the client to start, and for the reads and the removal of a write.
+constexpr Nanos kTimeBesidesJourney = std::chrono::seconds(30);
+constexpr Nanos kTimeToStart = std::chrono::seconds(30), kPauseOfTries = std::chrono::seconds(2);
+constexpr std::size_t kLinesOfBodyShown = 6;
+
+struct JourneyArguments {
+  std::vector<std::string> files;
+  ClusterChoice cluster;
+  ComposeArguments project;
+  TestbedArguments testbed;
+  bool json = false;
+};
+
+Result<zonequake::Observation> query_own_machine(const zonequake::Query& query, const DistantTestbed& testbed) {
+  Mutex mutex;
+  std::condition_variable_any arrived;
+  std::optional<zonequake::Observation> first;
+  const auto take = [&](const zonequake::ObservationBatch& batch) {
+    const MutexLock lock(mutex);
+    if (!first) first = batch.observations(0);
+    arrived.notify_all();
+  };
+  const OwnMachine machine({query}, take, testbed);
+  MutexLock lock(mutex);
+  if (arrived.wait_for(lock, interrupt_token(), std::chrono::milliseconds(query.timeout_ms()),
+                       [&] { return first.has_value(); }))
+    return *first;
+  if (interrupt_token().stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+  return fail(ErrorCode::kUnavailable, "the client did not report in time");
+}
+
+// `testbed` may be null.
+Result<ServiceReport> run_one_journey(const Cluster& cluster, const Testbed* testbed, const ServiceSpec& service) {
+  ClientLog unused;
+  NodeQuery client = ServiceClients(cluster, service, &unused).queries().front();
+  ZQ_TRY(const Access access, resolve_access(service));
+  access.attach(client.query);
+  client.query.mutable_service()->set_is_trial(true);
+  client.query.mutable_service()->set_fresh_rate(0);
+  client.query.set_timeout_ms(static_cast<std::uint32_t>((service.deadline() + service.settle + kTimeBesidesJourney) /
+                                                         std::chrono::milliseconds(1)));
+  Result<zonequake::Observation> seen;
+  if (client.node == kController) {
+    seen = query_own_machine(client.query, testbed == nullptr ? DistantTestbed() : distant_testbed(cluster, *testbed));
+  } else {
+    FleetSession fleet(cluster, agent_addresses(cluster, testbed), "try");
+    seen = std::move(query_once(fleet, cluster, {client}, interrupt_token()).front());
+  }
+  if (seen && seen->outcome() == zonequake::Observation::FAILED)
+    seen = fail(ErrorCode::kUnavailable, "{}", seen->error());
+  if (!seen)
+    return tl::unexpected(std::move(seen).error().with_context(fmt::format("cannot try service '{}'", service.name)));
+  return seen->service();
+}
+
+// The programs of a testbed that has just been created may still be starting. `target` may be null.
+Result<ServiceReport> run_once_started(const Cluster& cluster, const ClusterTarget* target,
+                                       const ServiceSpec& service) {
+  constexpr int kFirstServerError = 500;
+  const bool is_new = target != nullptr && target->is_disposable();
+  for (const MonoTime deadline = mono_now() + kTimeToStart;;) {
+    ZQ_TRY(ServiceReport report, run_one_journey(cluster, target != nullptr ? target->testbed() : nullptr, service));
+    const int status = report.failures().empty() ? 200 : report.failures(0).status();
+    if (!is_new || (status >= 200 && status < kFirstServerError) || mono_now() > deadline) return report;
+    printing_to(stderr)(fmt::format("waiting for {} to start", service.name));
+    std::this_thread::sleep_for(kPauseOfTries);
+  }
+}
+
+// Returns why the journey or the proof of its read-back has failed, or nothing.
+std::string problem_of_journey(const ServiceReport& report) {
+  if (!report.failures().empty())
+    return report.failures(0).step().empty() ? "the request failed"
+                                             : fmt::format("step {} failed", report.failures(0).step());
+  if (report.has_read_back() && !report.read_back().is_proven())
+    return "the check of the writes " + report.read_back().problem();
+  return report.read_back().not_removed() > 0 ? "the write was not removed" : "";
+}
+
+std::string shown_text(const std::string& text) { return to_plain_text(redact_remembered(text)); }
+
+void print_quoted(const char* mark, const std::string& text, std::size_t most_lines) {
+  const std::string plain = shown_text(text);
+  std::vector<std::string_view> lines = lines_of(plain);
+  std::erase_if(lines, [](std::string_view line) { return trim(line).empty(); });
+  const std::size_t room = std::clamp<std::size_t>(terminal_width(), 60, 160) - 8;
+  for (const std::string_view line : std::span(lines).first(std::min(lines.size(), most_lines)))
+    fmt::print("  {} {:.{}}{}\n", mark, trim(line), room, length(trim(line)) > room ? "..." : "");
+  if (lines.size() > most_lines) fmt::print("  {} (more with --json)\n", mark);
+}
+
+void print_journey(const ServiceSpec& service, const ServiceReport& report) {
+  const bool color = wants_color(STDOUT_FILENO);
+  const auto& exchanges = report.exchanges();
+  for (auto exchange = exchanges.begin(); exchange != exchanges.end(); ++exchange) {
+    // Of a step that repeats, the last attempt has the outcome.
+    if (exchange + 1 != exchanges.end() && exchange[1].step() == exchange->step()) continue;
+    fmt::print("{}\n",
+               styled(service.name + (exchange->step().empty() ? "" : ": ") + exchange->step(), Style::kStrong, color));
+    print_quoted(">", exchange->request(), exchange->request().size());
+    print_quoted("<", exchange->response(), kLinesOfBodyShown);
+    for (const auto& [name, value] : std::map(exchange->kept().begin(), exchange->kept().end()))
+      print_quoted("=", name + ": " + value, 1);
+    if (!exchange->failure().empty()) print_quoted("!", exchange->failure(), 1);
+    fmt::print("\n");
+  }
+  const std::string problem = shown_text(problem_of_journey(report));
+  const std::string outcome = !problem.empty()         ? problem
+                              : report.has_read_back() ? "the journey works, and so does the check of its writes"
+                                                       : "the journey works";
+  fmt::print("{}", styled(hanging(service.name + ": ", outcome, terminal_width()),
+                          problem.empty() ? Style::kGood : Style::kBad, color));
+}
+
+nlohmann::json journey_json(const ServiceSpec& service, const ServiceReport& report) {
+  nlohmann::json exchanges = nlohmann::json::array();
+  for (const ServiceReport::Exchange& exchange : report.exchanges()) {
+    nlohmann::json kept = nlohmann::json::object();
+    for (const auto& [name, value] : exchange.kept()) kept[name] = shown_text(value);
+    exchanges.push_back({{"step", exchange.step()},
+                         {"request", shown_text(exchange.request())},
+                         {"response", shown_text(exchange.response())},
+                         {"kept", std::move(kept)},
+                         {"failure", shown_text(exchange.failure())}});
+  }
+  return {{"service", service.name},
+          {"problem", shown_text(problem_of_journey(report))},
+          {"exchanges", std::move(exchanges)}};
+}
+
+Result<Cluster> cluster_of_journeys(const JourneyArguments& arguments) {
+  ClusterChoice choice = arguments.cluster;
+  choice.urls = arguments.files;
+  ZQ_RETURN_IF_ERROR(arguments.project.add_to(choice));
+  ZQ_TRY(Cluster cluster, choice.cluster.empty() ? Cluster() : find_cluster(choice));
+  if (!arguments.files.empty()) {
+    ZQ_TRY(cluster.services, services_for_urls(cluster, arguments.files));
+  }
+  ZQ_RETURN_IF_ERROR(add_workloads(cluster));
+  std::erase_if(cluster.services, [](const ServiceSpec& service) {
+    return service.steps.empty() && service.command.empty() && service.store.empty();
+  });
+  if (cluster.services.empty())
+    return fail(ErrorCode::kInput,
+                "cannot try anything: no service has steps, a program or a store; name a file of services, which "
+                "`zonequake help steps` explains");
+  return cluster;
+}
+
+Result<int> try_journeys(const JourneyArguments& arguments) {
+  ZQ_TRY(const Cluster chosen, cluster_of_journeys(arguments));
+  std::unique_ptr<ClusterTarget> target;
+  if (!chosen.nodes.empty()) {
+    ZQ_TRY(target, open_target(arguments.testbed, chosen));
+    ZQ_RETURN_IF_ERROR(target->bring_up(printing_to(stderr), interrupt_token()));
+  }
+  const Cluster& cluster = target ? target->cluster() : chosen;
+  nlohmann::json all = nlohmann::json::array();
+  bool all_work = true;
+  for (const ServiceSpec& service : cluster.services) {
+    ZQ_TRY(const ServiceReport report, run_once_started(cluster, target.get(), service));
+    all_work = all_work && problem_of_journey(report).empty();
+    all.push_back(journey_json(service, report));
+    if (!arguments.json) print_journey(service, report);
+  }
+  if (arguments.json) fmt::print("{}\n", json_indented(all));
+  return all_work ? kExitPassed : kExitFailed;
+}
+
+}  // namespace
+
+void add_journey_command(CLI::App& app, int& exit_code) {
+  auto arguments = std::make_shared<JourneyArguments>();
+  CLI::App* command = app.add_subcommand("try", "Run the steps of a service once, and show each request");
+  command->footer(
+      "It injects no fault, but its writes are real. Without a cluster, the requests come from this machine. See "
+      "`zonequake help steps`.\n"
+      "Exit code: 0 all steps work, 1 one does not, 2 no result, 3 stopped, 64 bad input.\n\n"
+      "Examples:\nzonequake try order.toml\nsudo zonequake try --compose compose.yaml order.toml");
+  command->add_option("services", arguments->files,
+                      "Files of services, or URLs of stores (default: the cluster file's services)");
+  add_cluster_options(*command, arguments->cluster);
+  arguments->project.add_options(*command);
+  command->add_flag("--json", arguments->json, "Print the requests and responses as JSON");
+  command->option_defaults()->group("Testbed");
+  arguments->testbed.add_options(*command);
+  on_call(command, arguments, exit_code, try_journeys);
+}
+
+}  // namespace zq
