@@ -1,0 +1,387 @@
+// Tests the steps of services, from their text, against real sockets, programs and stores.
+#include <gmock/gmock.h>
+#include <sys/socket.h>
+
+#include <atomic>
+#include <fstream>
+#include <mutex>
+
+#include "agent/base/text.h"
+#include "agent/load/service/journey/journey_driver.h"
+#include "controller/run/services/journey_query.h"
+#include "controller/run/services/service_clients.h"
+#include "controller/run/signals/access.h"
+#include "experiments/format/cluster/service_parse.h"
+#include "tests/support/driven_client.h"
+#include "tests/support/stores.h"
+
+namespace zq::query_test::journeys {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+
+// Returns the controller's client of the service with these keys, in which URL stands for `url`.
+zonequake::Query client_for(std::string keys, const std::string& url = "", const char* timeout = "10s") {
+  replace_all(keys, "URL", url);
+  const Cluster cluster;
+  const auto services = parse_service_file(
+      fmt::format("[[service]]\nname = 'shop'\nrate = 40\ntimeout = '{}'\n{}", timeout, keys), "shop.toml", cluster);
+  if (!services) throw std::runtime_error(services.error().message);
+  ClientLog log;
+  zonequake::Query query = ServiceClients(cluster, services->front(), &log).queries().front().query;
+  resolve_access(services->front()).value().attach(query);
+  query.mutable_service()->set_sessions(std::min(query.service().sessions(), 2U));
+  return query;
+}
+
+struct Request {
+  std::string head, path, body;
+  [[nodiscard]] std::string last_segment() const { return path.substr(path.rfind('/') + 1); }
+};
+struct Response {
+  int status = 200;
+  std::string body = {}, headers = {};
+};
+
+// Answers one request at a time. A status of 0 closes the connection instead.
+Server http_server(std::function<Response(const Request&)> answer) {
+  return Server::tcp([answer, mutex = std::make_shared<std::mutex>()](int connection) {
+    for (Request request; !(request.head = read_head(connection)).empty();) {
+      request.path = split(request.head, ' ').at(1);
+      request.body = request.head.substr(request.head.find("\r\n\r\n") + 4);  // libcurl sends a short one with its head
+      const std::lock_guard lock(*mutex);
+      const Response response = answer(request);
+      if (response.status == 0) return;
+      write_all(connection, fmt::format("HTTP/1.1 {} X\r\n{}Content-Length: {}\r\n\r\n{}", response.status,
+                                        response.headers, response.body.size(), response.body));
+    }
+  });
+}
+
+constexpr const char* kAccount = R"(
+secrets = { password = "env:ZQ_TEST_PASSWORD" }
+[[service.step]]
+name = "login"
+once = true
+http = "URL/login"
+form = { password = "{password}" }
+keep = { token = ".body.token", id = ".body.id", place = ".headers.place" }
+[[service.step]]
+name = "account"
+http = "URL/account?id={id}&place={place}"
+headers = { Authorization = "Bearer {token}" }
+)";
+
+// Its tokens are valid until `first_valid` passes them.
+class Logins : public testing::Test {
+ protected:
+  Logins() { ::setenv("ZQ_TEST_PASSWORD", "open sesame", 1); }
+
+  std::atomic<int> issued_{0}, first_valid_{0};
+  const Server server_ = http_server([this](const Request& request) -> Response {
+    if (request.path == "/login" && request.body == "password=open%20sesame") {
+      const int number = issued_++;
+      return {200, fmt::format(R"({{"token": "tkn{}", "id": 9007199254740993}})", number),
+              fmt::format("Set-Cookie: user={}\r\nPlace: a&b\r\n", number)};
+    }
+    if (request.path != "/account?id=9007199254740993&place=a%26b") return {404};
+    const int number = std::stoi(request.head.substr(request.head.find("Bearer tkn") + 10));
+    const bool is_valid =
+        number >= first_valid_ && request.head.find(fmt::format("user={}\r", number)) != std::string::npos;
+    return {is_valid ? 200 : 401, fmt::format("token tkn{}", number)};
+  });
+};
+
+TEST_F(Logins, RunOnceForEachSessionAndPassTheirValuesOn) {
+  zonequake::Query query = client_for(kAccount, server_.url(""));
+  query.mutable_service()->set_fresh_rate(0);
+  EXPECT_TRUE(DrivenClient(query).is_served());
+  EXPECT_EQ(issued_, 2);
+  query.mutable_service()->set_fresh_rate(40);
+  query.mutable_service()->set_kept_rate(0);
+  EXPECT_TRUE(DrivenClient(query).is_served());
+  EXPECT_GE(issued_, 12);
+}
+
+TEST_F(Logins, ThatAreForgottenKeepFailingUnlessANewOneIsAllowed) {
+  for (const bool new_login : {false, true}) {
+    zonequake::Query query = client_for(fmt::format("new_login = {}{}", new_login, kAccount), server_.url(""));
+    query.mutable_service()->set_fresh_rate(0);
+    DrivenClient client(query);
+    ASSERT_TRUE(client.is_served());
+    first_valid_ = issued_.load();
+    const unsigned served = client.ok;
+    ASSERT_TRUE(client.run_until([&] { return client.ok >= served + 40 || client.failed >= 20; }));
+    EXPECT_EQ(client.failed == 0, new_login);
+    if (new_login) first_valid_ = 1'000'000;  // no login helps
+    const RequestFailure failure = client.await(ServiceReport::RESPONSE);
+    EXPECT_EQ(failure.step(), "account");
+    EXPECT_EQ(failure.detail(), "token {token}");
+  }
+}
+
+TEST_F(Logins, ShowInATrialWithoutTheirSecrets) {
+  zonequake::Query query = client_for(kAccount, server_.url(""));
+  query.mutable_service()->set_is_trial(true);
+  HttpClient http;
+  const ServiceReport report = try_journey(query, http).service();
+  ASSERT_EQ(report.exchanges_size(), 2) << report.DebugString();
+  EXPECT_TRUE(report.failures().empty());
+  EXPECT_FALSE(report.has_read_back());
+  EXPECT_THAT(report.exchanges(0).request(), HasSubstr("password={password}"));
+  EXPECT_EQ(report.exchanges(0).kept().at("token"), "tkn0");
+  query.mutable_service()->mutable_journey()->mutable_steps(1)->set_status(204);
+  EXPECT_EQ(try_journey(query, http).service().failures(0).step(), "account");
+}
+
+TEST(Journeys, RepeatAStepUntilItsWorkIsDone) {
+  constexpr const char* kJob = R"(
+[[service.step]]
+http = "URL/jobs"
+json = '{name: $unique}'
+keep = { job = ".body.name" }
+[[service.step]]
+name = "done"
+http = "URL/jobs/{job}"
+expect = '.body == "done"'
+within = "TIME")";
+  std::map<std::string, int> polls;
+  std::atomic<bool> works{true};
+  const Server server = http_server([&](const Request& request) -> Response {
+    if (request.path == "/jobs") return {202, request.body};
+    return {200, works && ++polls[request.last_segment()] > 1 ? "done" : "waiting"};
+  });
+  const auto client_within = [&](const char* time) {
+    std::string keys = kJob;
+    replace_all(keys, "TIME", time);
+    return client_for(keys, server.url(""));
+  };
+  EXPECT_TRUE(DrivenClient(client_within("10s")).is_served());
+  works = false;
+  DrivenClient stuck(client_within("500ms"));
+  EXPECT_THAT(stuck.await(ServiceReport::RESPONSE).detail(), HasSubstr("waiting"));
+  EXPECT_EQ(stuck.examples[ServiceReport::RESPONSE].step(), "done");
+  EXPECT_EQ(stuck.ok, 0U);
+}
+
+TEST(Journeys, GiveEachStepItsOwnTimeout) {
+  const Server silent = Server::tcp(hang);
+  const auto query = client_for(
+      "[[service.step]]\nname = 'brief'\nhttp = 'URL'\ntimeout = '200ms'\n[[service.step]]\nhttp = 'URL'\ntimeout = "
+      "'45s'",
+      silent.url());
+  EXPECT_EQ(DrivenClient(query).await(ServiceReport::TIMEOUT).step(), "brief");
+}
+
+TEST(Journeys, DoNotTakeALoginPageForTheirOwn) {
+  std::atomic<bool> is_logged_in{true};
+  const Server server = http_server([&](const Request& request) -> Response {
+    return is_logged_in || request.path == "/login" ? Response{} : Response{302, "", "Location: /login\r\n"};
+  });
+  DrivenClient client(client_for("[[service.step]]\nhttp = 'URL/account/{unique}'", server.url("")));
+  ASSERT_TRUE(client.is_served());
+  zonequake::ServiceClient::Stage& fault = *client.query.mutable_service()->add_stages();
+  fault.set_fresh_rate(20);
+  ASSERT_TRUE(client.is_served());
+  is_logged_in = false;
+  client.await(ServiceReport::PAGE);
+}
+
+constexpr const char* kOrders = R"(
+settle = "1s"
+[[service.step]]
+http = "URL/orders"
+body = "{unique}"
+refused = ".status == 409"
+[service.step.read_back]
+http = "URL/orders/{unique}"
+found = ".body | tonumber"
+[service.step.remove]
+http = "URL/remove/{unique}"
+method = "DELETE")";
+
+TEST(JourneyWrites, AreReadBackAsTheServerHasThem) {
+  struct Fate {
+    int status;
+    unsigned copies;
+  };
+  // The first ones prove the check. The others are lost, doubled, refused with and without an effect, and unanswered.
+  const std::map<std::size_t, Fate> fates{{30, {200, 0}}, {31, {200, 2}}, {32, {409, 1}},
+                                          {33, {409, 0}}, {34, {0, 1}},   {35, {503, 0}}};
+  std::map<std::string, Fate> made;
+  std::set<std::string> removed;
+  std::optional<Server> server = http_server([&](const Request& request) -> Response {
+    const std::string id = request.last_segment();
+    if (request.path == "/orders") {
+      const Fate fate = fates.contains(made.size()) ? fates.at(made.size()) : Fate{200, 1};
+      EXPECT_TRUE(made.emplace(request.body, fate).second) << "a write was sent again";
+      return {fate.status};
+    }
+    if (request.path.starts_with("/remove")) removed.insert(id);
+    return made.contains(id) && made[id].copies > 0 ? Response{200, std::to_string(made[id].copies)} : Response{404};
+  });
+  DrivenClient client(client_for(kOrders, server->url("")));
+  ASSERT_TRUE(client.write_and_read_back(50));
+  server.reset();
+  ASSERT_EQ(client.writes.size(), made.size());
+  for (const auto& [id, fate] : made) {
+    using Write = ServiceReport::Write;
+    const Write& write = client.writes.at(id);
+    EXPECT_THAT(id, testing::StartsWith("zonequake"));
+    EXPECT_EQ(write.outcome(), fate.status == 200   ? Write::ACKNOWLEDGED
+                               : fate.status == 409 ? Write::REFUSED
+                                                    : Write::UNANSWERED);
+    EXPECT_TRUE(write.has_copies());
+    EXPECT_EQ(write.copies(), fate.copies);
+    EXPECT_EQ(removed.contains(id), fate.copies == 1 && fate.status != 409);
+  }
+}
+
+TEST(JourneyWrites, CannotBeCheckedByAReadThatFindsAnything) {
+  const Server server = http_server([](const Request&) { return Response{200, "1"}; });
+  DrivenClient client(client_for(kOrders, server.url("")));
+  ASSERT_TRUE(client.run_until([&] { return !client.read_back.problem().empty(); }));
+  EXPECT_THAT(client.read_back.problem(), HasSubstr("never made"));
+  EXPECT_FALSE(client.read_back.is_proven());
+}
+
+TEST(JourneyWrites, OfProgramsAreReadBackByThem) {
+  for (const std::string key : {"command", "client"}) {
+    const TempDir dir;
+    const std::string script = dir.path() / "queue";
+    // It loses one write, once it has ten.
+    std::ofstream(script) << R"sh(cd "${0%/*}"
+perform() {
+  [ $1 = read_back ] && { ls | grep -c $2; return 0; }
+  [ $(ls | wc -l) -gt 10 ] && mkdir lost 2>/dev/null || : >$2
+}
+[ $1 = command ] && { perform $ZONEQUAKE_OP $ZONEQUAKE_UNIQUE; exit; }
+while IFS='":,}' read -r _ _ _ id _ _ _ _ op _ _ _ _ _ _ _ _ _ unique _; do
+  found=$(perform $op $unique); echo "{\"id\":$id,\"outcome\":\"ok\",\"found\":${found:-0}}"
+done)sh";
+    DrivenClient client(
+        client_for(fmt::format("{0} = ['sh', '{1}', '{0}']\noperations = ['read_back']\nsettle = '1s'", key, script)));
+    ASSERT_TRUE(client.write_and_read_back(20)) << key << client.read_back.problem();
+    std::size_t lost = 0;
+    for (const auto& [id, write] : client.writes) {
+      if (!write.must_be_read()) continue;
+      EXPECT_EQ(write.copies(), std::filesystem::exists(dir.path() / id) ? 1U : 0U) << key;
+      if (write.copies() == 0) ++lost;
+    }
+    EXPECT_EQ(lost, 1U) << key;
+  }
+}
+
+TEST(JourneyWrites, IncludeTheWrongDataThatAProgramReports) {
+  for (
+      const char* const keys :
+      {"command = ['sh', '-c', 'echo overdrawn >&2; exit 65']",
+       R"(client = ['sh', '-c', 'while IFS=:, read -r _ id _; do echo "{\"id\":$id,\"outcome\":\"wrong\",\"error\":\"overdrawn\"}"; done'])"}) {
+    DrivenClient client(client_for(keys));
+    ASSERT_TRUE(client.run_until([&] { return !client.writes.empty() && client.failed > 0; }));
+    EXPECT_EQ(client.writes.begin()->second.outcome(), ServiceReport::Write::WRONG_DATA);
+    EXPECT_THAT(client.writes.begin()->second.detail(), HasSubstr("overdrawn"));
+  }
+}
+
+TEST(JourneyWrites, GoToAStoreByItsUrl) {
+  for (const auto make : {make_redis, make_postgres}) {
+    const std::unique_ptr<Store> store = make();
+    store->start();
+    DrivenClient client(client_for("store = 'URL'\nsettle = '1s'", store->url()));
+    ASSERT_TRUE(client.run_until([&] { return client.read_back.is_proven(); })) << client.read_back.problem();
+    const auto is_acknowledged = [](const auto& entry) {
+      return entry.second.outcome() == ServiceReport::Write::ACKNOWLEDGED;
+    };
+    const std::string lost = std::ranges::find_if(client.writes, is_acknowledged)->first;
+    ASSERT_TRUE(store->remove("/zonequake/service/writes/", lost));
+    ASSERT_TRUE(client.write_and_read_back(20));
+    for (const auto& entry : client.writes) {
+      if (!is_acknowledged(entry)) continue;
+      EXPECT_EQ(entry.second.copies(), entry.first == lost ? 0U : 1U) << store->kind();
+    }
+    EXPECT_THAT(store->names("/zonequake/service/writes/"), testing::IsEmpty());
+  }
+}
+
+// Returns the next message of a WebSocket's client, which must be short, or nothing once it has closed.
+std::optional<std::string> read_masked_frame(int connection) {
+  std::array<char, 6> head{};
+  if (::recv(connection, head.data(), head.size(), MSG_WAITALL) != std::ssize(head)) return std::nullopt;
+  std::string text(head[1] & 0x7f, ' ');
+  if (!text.empty() && ::recv(connection, text.data(), text.size(), MSG_WAITALL) <= 0) return std::nullopt;
+  for (std::size_t i = 0; i < text.size(); ++i) text[i] = static_cast<char>(text[i] ^ head[2 + i % 4]);
+  return text;
+}
+
+TEST(JourneyStreams, AWebSocketReconnectsOnceClosedButNotWhileSilent) {
+  enum Mood { kEchoes, kCloses, kIsSilent, kRefuses };
+  std::atomic<Mood> mood{kEchoes};
+  const Server server = Server::tcp([&](int connection) {
+    if (read_head(connection).find("Upgrade: websocket") == std::string::npos || mood == kRefuses)
+      return write_all(connection, "HTTP/1.1 403 X\r\nContent-Length: 0\r\n\r\n"), hang(connection);
+    write_all(connection, "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n");
+    if (read_masked_frame(connection) != "hello") return;
+    for (std::optional<std::string> text; (text = read_masked_frame(connection));) {
+      if (Mood closes = kCloses; mood.compare_exchange_strong(closes, kEchoes)) return;
+      if (mood != kIsSilent) write_all(connection, std::string{'\x81', static_cast<char>(text->size())} + *text);
+    }
+  });
+  const std::string keys =
+      "[[service.step]]\nstream = 'URL'\nsend = 'hello'\ntimeout = '10s'\n[[service.step]]\nname = 'echo'\nsend = "
+      "'{unique}'\ncontains = '{unique}'";
+  zonequake::Query query = client_for(keys, "ws" + server.url().substr(4), "2s");
+  query.mutable_service()->set_fresh_rate(0);
+  DrivenClient client(query);
+  ASSERT_TRUE(client.is_served());
+  EXPECT_EQ(server.accepted(), 2U);
+  mood = kCloses;
+  EXPECT_THAT(client.await(ServiceReport::CONNECTION).detail(), HasSubstr("closed"));
+  const unsigned served = client.ok;
+  ASSERT_TRUE(client.run_until([&] { return client.ok >= served + 10; }));
+  mood = kIsSilent;
+  EXPECT_EQ(client.await(ServiceReport::TIMEOUT).step(), "echo");
+  EXPECT_EQ(server.accepted(), 3U);
+  mood = kRefuses;
+  EXPECT_EQ(DrivenClient(query).await(ServiceReport::RESPONSE).status(), 403);
+}
+
+TEST(JourneyStreams, OnlyNewEventsCount) {
+  std::mutex mutex;
+  std::set<int> listeners;
+  std::atomic<bool> publishes{true};
+  const Server server = Server::tcp([&](int connection) {
+    for (std::string head; !(head = read_head(connection)).empty();) {
+      const bool listens = head.starts_with("GET /events");
+      std::unique_lock lock(mutex);
+      write_all(connection, listens ? "HTTP/1.1 200 X\r\n\r\n" : "HTTP/1.1 204 X\r\n\r\n");
+      for (const int listener : listeners)
+        write_all(listener, publishes ? "data: {\"price\": 5}\n\n" : "data: idle\n\n");
+      if (!listens) continue;
+      listeners.insert(connection);
+      lock.unlock();
+      hang(connection);
+      lock.lock();
+      listeners.erase(connection);
+    }
+  });
+  zonequake::Query query = client_for(
+      "[[service.step]]\nstream = 'URL/events'\n[[service.step]]\nhttp = 'URL/publish'\n[[service.step]]\nexpect = "
+      "'.body.price == 5'",
+      server.url(""), "2s");
+  DrivenClient client(query);
+  ASSERT_TRUE(client.is_served());
+  publishes = false;
+  EXPECT_EQ(client.await(ServiceReport::TIMEOUT).step(), "3");
+}
+
+TEST(JourneyExpressions, HaveTheirMistakesAtTheirLines) {
+  const auto services = parse_service_file(
+      "[[service]]\nname = 'shop'\n[[service.step]]\nhttp = 'http://shop/'\nexpect = '$order == 1'", "shop.toml", {});
+  EXPECT_THAT(check_expressions(services.value().front()).error().message,
+              testing::AllOf(HasSubstr("shop.toml:5:"), HasSubstr("$order"), Not(HasSubstr("values"))));
+}
+
+}  // namespace
+}  // namespace zq::query_test::journeys
