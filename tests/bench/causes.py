@@ -5,7 +5,7 @@ usage: scripts/bench causes [CASE]... [--only STEP]... [--out FOLDER]
 
 tests/e2e/apps/defects.toml has the cases. Each has these steps:
   cause     the service fails, and the first suspect is the true one
-  fixed     with one other setting it passes, and gets no diagnosis
+  fixed     with other settings it passes, and gets no diagnosis
   confirm   `why --confirm` confirms no harmless connection
   harmless  nor does it when it spares only such a suspect
 
@@ -75,7 +75,7 @@ class Case:
         return json.loads(output)
 
     def on_testbed(self, side, *arguments):
-        parameters = [self.defect["fixed"]] if side == "fixed" else self.defect.get("broken", [])
+        parameters = self.defect.get(side, [])
         options = [f"--set={parameter}" for parameter in parameters]
         return self.zonequake(side, *arguments, "--cluster", "cluster.toml", "--testbed", *options)
 

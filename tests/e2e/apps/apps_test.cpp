@@ -90,8 +90,8 @@ TEST(SurviveOnApps, GivesTheErrorOfAWrongUrlBeforeAnyFault) {
 struct AppDefect {
   std::string name;
   bool is_shop = false;
-  std::vector<std::string> broken = {};
-  std::string fixed = {}, keys = {};
+  std::vector<std::string> broken = {}, fixed = {};
+  std::string keys = {};
   std::map<std::string, std::string> cause = {};
 };
 
@@ -107,10 +107,10 @@ std::vector<AppDefect> app_defects() {
   for (TomlTable& table : root.tables("defect")) {
     AppDefect defect{.name = table.required_text("name", "a name"),
                      .is_shop = table.boolean("shop").value_or(false),
-                     .fixed = table.optional_text("fixed", "a parameter"),
                      .keys = table.optional_text("keys", "lines of a [[service]]"),
                      .cause = table.scalars("cause")};
     for (const TomlString& parameter : table.strings("broken")) defect.broken.push_back(parameter.value);
+    for (const TomlString& parameter : table.strings("fixed")) defect.fixed.push_back(parameter.value);
     defects.push_back(std::move(defect));
   }
   return defects;
@@ -163,7 +163,19 @@ TEST_P(AppDefects, FailWithTheTrueCauseFirst) {
 }
 
 TEST_P(AppFixes, PassWithoutADiagnosis) {
-  EXPECT_EQ(diagnoses_without_zone_a(GetParam(), {GetParam().fixed}, 0).dump(), "[]");
+  EXPECT_EQ(diagnoses_without_zone_a(GetParam(), GetParam().fixed, 0).dump(), "[]");
+}
+
+TEST(ShopOrders, AreLostByTheMasterOfTheLostZone) {
+  const Workspace work("shop.toml");
+  const Finished done = survive_on(work, {"--zone", "a", "--measure", "15s", "--set", "redis_timeout=0.5"});
+  EXPECT_EQ(done.exit_code, 1);
+  EXPECT_THAT(done.out, testing::HasSubstr("shop does not keep its writes"));
+  const Finished why = run_to_end({zonequake(), "why", "1", "--db", work.db(), "--json"}, std::chrono::seconds(60));
+  const nlohmann::json writes = nlohmann::json::parse(why.out).at("wrong_writes");
+  ASSERT_FALSE(writes.empty());
+  EXPECT_EQ(writes.at(writes.size() / 2).at("zone"), "a");
+  EXPECT_THAT(writes.at(writes.size() / 2).at("leaders").get<std::string>(), testing::HasSubstr("both led redis"));
 }
 
 // These need `scripts/setup apps`.
