@@ -41,6 +41,8 @@ TEST(WanLife, RequestedToEndItRemovesWhatItMade) {
   const TestNetns core = wan.core();
   const auto dump = [&] { return core.run([] { return value_of(dump_everything()); }); };
   EXPECT_THAT(dump(), HasSubstr("zq-"));
+  // This also resolves the neighbours, which takes a second if a new link drops the first request.
+  EXPECT_GE(wan.measure("a1", "c1").median(), 50);
   ASSERT_EQ(::kill(wan.environment().pid, SIGTERM), 0);
   ASSERT_TRUE(eventually([&] { return !wan.environment().alive; }));
   EXPECT_THAT(dump(), Not(HasSubstr("zq-")));
