@@ -51,8 +51,9 @@ std::string headline_of_failure(const Survival& survival) {
   for (const AppSummary& summary : apps_in(survival)) add_once(names, summary.result.app.name);
   std::map<std::string, std::vector<std::string>> by_losses;
   for (const std::string& name : survival.services) {
-    const auto losses =
-        losses_in(survival, [&](const SurvivalRun& run) { return run.with_wrong_writes.contains(name); });
+    const auto losses = losses_in(survival, [&](const SurvivalRun& run) {
+      return run.with_wrong_writes.contains(name) && !run.failed.contains(name);
+    });
     if (!losses.empty()) parts.push_back(fmt::format("{} does not keep its writes through {}", name, losses));
   }
   for (const std::string& name : names)

@@ -108,6 +108,15 @@ TEST_F(WritesInReports, OneWrongWriteFailsTheRun) {
   }
 }
 
+TEST_F(WritesInReports, TheHeadlineNamesAServiceOnceForEachZone) {
+  writes()[70].copies = 0;
+  ASSERT_EQ(judged().front(), "failed");
+  Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+  survival.runs.front().failed = {"shop"};
+  EXPECT_EQ(survival.headline(), "shop does not survive the loss of zone b");
+  EXPECT_THAT(survival.text(200, false), HasSubstr("was gone after the heal"));
+}
+
 TEST_F(WritesInReports, APassNeedsEveryAcknowledgedWriteReadBackInASteadyCluster) {
   writes()[1] = {.service = "shop", .node = "a1", .unique = "unanswered", .outcome = WriteOutcome::kUnanswered};
   writes()[2].outcome = WriteOutcome::kUnanswered;
