@@ -39,4 +39,8 @@ std::string prefix_below(const std::string& root, const std::string& name) {
   return second == std::string::npos ? std::string() : name.substr(0, second + 1);
 }
 
+const WriteStore& store_of_scheme(std::string_view scheme) {
+  return scheme == "redis" ? kRedisServerStore : kPatroniStore;
+}
+
 }  // namespace zq

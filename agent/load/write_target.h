@@ -90,5 +90,7 @@ struct WriteStore {
 extern const WriteStore kEtcdStore, kPatroniStore, kRedisSentinelStore, kZooKeeperStore;
 // A Redis server or proxy without sentinels, for services. Its clients support only perform().
 extern const WriteStore kRedisServerStore;
+// Returns the store behind a service's URL. Its scheme must be that of Redis or of PostgreSQL.
+[[nodiscard]] const WriteStore& store_of_scheme(std::string_view scheme);
 
 }  // namespace zq

@@ -74,7 +74,7 @@ struct StoreCall {
     for (const IpAddress& each : found.addresses) result.addresses.insert(each.to_string());
     WriteTargetOptions options{.endpoint = address, .prefix = kStorePrefix, .timeout = timeout, .stop = {}};
     options.names.pin(url.host, found.addresses);
-    ZQ_TRY(target, (url.scheme == "redis" ? kRedisServerStore : kPatroniStore).open(options));
+    ZQ_TRY(target, store_of_scheme(url.scheme).open(options));
     return {};
   }
 

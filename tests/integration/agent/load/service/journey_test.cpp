@@ -274,10 +274,9 @@ done)sh";
 }
 
 TEST(JourneyWrites, IncludeTheWrongDataThatAProgramReports) {
-  for (
-      const char* const keys :
-      {"command = ['sh', '-c', 'echo overdrawn >&2; exit 65']",
-       R"(client = ['sh', '-c', 'while IFS=:, read -r _ id _; do echo "{\"id\":$id,\"outcome\":\"wrong\",\"error\":\"overdrawn\"}"; done'])"}) {
+  const char* const program = R"(client = ['sh', '-c', '''while IFS=:, read -r _ id _; do
+    echo "{\"id\":$id,\"outcome\":\"wrong\",\"error\":\"overdrawn\"}"; done'''])";
+  for (const char* const keys : {"command = ['sh', '-c', 'echo overdrawn >&2; exit 65']", program}) {
     DrivenClient client(client_for(keys));
     ASSERT_TRUE(client.run_until([&] { return !client.writes.empty() && client.failed > 0; }));
     EXPECT_EQ(client.writes.begin()->second.outcome(), ServiceReport::Write::WRONG_DATA);

@@ -18,11 +18,11 @@ class WriteLedgerTest : public testing::Test {
     MonoTime visible_from = {};
   };
   static zonequake::Journey journey() {
-    zonequake::Journey one;
-    one.set_settle_ms(10'000);
-    one.add_steps()->add_identity("unique");
-    one.mutable_steps(0)->mutable_read_back();
-    return one;
+    zonequake::Journey result;
+    result.set_settle_ms(10'000);
+    result.add_steps()->add_identity("unique");
+    result.mutable_steps(0)->mutable_read_back();
+    return result;
   }
   std::string write(Stored stored, LedgerWrite::Outcome outcome = LedgerWrite::ACKNOWLEDGED) {
     std::string id = fmt::format("w{:09}", server_.size());
