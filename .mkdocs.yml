@@ -17,6 +17,7 @@ nav:
       - how-to/kubernetes-chart.md
       - how-to/install.md
       - how-to/marathon.md
+      - how-to/check-writes.md
       - how-to/describe-a-system.md
       - how-to/ci.md
       - how-to/game-day.md
@@ -26,6 +27,7 @@ nav:
   - Reference:
       - Survive: reference/survive.md
       - Services: reference/services.md
+      - Steps: reference/steps.md
       - Why: reference/why.md
       - Causes: reference/causes.md
       - Logs: reference/logs.md
