@@ -5,7 +5,7 @@
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "controller/platforms/declarations.h"
-#include "controller/run/services/journey_query.h"
+#include "controller/systems/common/request_query.h"
 #include "experiments/format/cluster/cluster_parts.h"
 
 namespace zq {

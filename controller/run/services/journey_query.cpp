@@ -3,7 +3,6 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
-#include "agent/jq/expressions.h"
 #include "controller/systems/common/request_query.h"
 
 namespace zq {
@@ -84,16 +83,6 @@ std::optional<zonequake::Journey> journey_of(const ServiceSpec& service, const P
   journey.set_new_login(service.new_login);
   journey.set_settle_ms(whole_milliseconds(service.settle));
   return journey;
-}
-
-Status check_expressions(const ServiceSpec& service) {
-  if (service.expressions.empty()) return {};
-  const std::vector<std::string> expressions = names_of(service.expressions);
-  ZQ_TRY(const std::optional<Jq::Mistake> mistake, Jq("", expressions).check());
-  if (!mistake) return {};
-  const Position& position =
-      mistake->expression ? service.expressions.at(expressions[*mistake->expression]) : service.position;
-  return fail(ErrorCode::kInput, "{}: jq: {}", position.to_string(), mistake->message);
 }
 
 void aim_at_cluster_ip(const IpAddress& address, zonequake::HttpQuery& request) {

@@ -11,9 +11,6 @@ namespace zq {
 [[nodiscard]] std::optional<zonequake::Journey> journey_of(const ServiceSpec& service,
                                                            const PlaceholderValues& of_node);
 
-// Compiles the expressions of the service's steps. Fails with kInput and the position of the first mistake.
-Status check_expressions(const ServiceSpec& service);
-
 // Sends the request to the address of a Kubernetes Service, because nodes do not use the cluster's DNS. The server
 // still sees the name, as it does from a pod.
 void aim_at_cluster_ip(const IpAddress& address, zonequake::HttpQuery& request);

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "agent/jq/expressions.h"
 #include "controller/systems/common/text.h"
 
 namespace zq {
@@ -60,6 +62,16 @@ std::string printable_excerpt(std::string_view text) {
   std::string excerpt(first_line(text).substr(0, kMaxExcerptLength));
   std::ranges::replace_if(excerpt, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
   return excerpt;
+}
+
+Status check_expressions(const ServiceSpec& service) {
+  if (service.expressions.empty()) return {};
+  const std::vector<std::string> expressions = names_of(service.expressions);
+  ZQ_TRY(const std::optional<Jq::Mistake> mistake, Jq("", expressions).check());
+  if (!mistake) return {};
+  const Position& position =
+      mistake->expression ? service.expressions.at(expressions[*mistake->expression]) : service.position;
+  return fail(ErrorCode::kInput, "{}: jq: {}", position.to_string(), mistake->message);
 }
 
 }  // namespace zq

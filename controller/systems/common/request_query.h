@@ -21,4 +21,7 @@ using FillText = std::function<std::string(const std::string&)>;
 // Shortens external text for a message, and replaces the bytes that are not printable ASCII.
 [[nodiscard]] std::string printable_excerpt(std::string_view text);
 
+// Compiles the expressions of the service's steps. Fails with kInput and the position of the first mistake.
+Status check_expressions(const ServiceSpec& service);
+
 }  // namespace zq

@@ -11,6 +11,7 @@
 #include "controller/run/services/journey_query.h"
 #include "controller/run/services/service_clients.h"
 #include "controller/run/signals/access.h"
+#include "controller/systems/common/request_query.h"
 #include "experiments/format/cluster/service_parse.h"
 #include "tests/support/driven_client.h"
 #include "tests/support/stores.h"
