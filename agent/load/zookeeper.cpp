@@ -52,8 +52,8 @@ class PendingReply {
   std::optional<ZookeeperReply> reply_ ZQ_GUARDED_BY(mutex_);
 };
 
-// Each call hands the library one heap-allocated reference, which its completion takes back. The
-// library calls every completion once, at the latest when the handle is closed.
+// Each call hands the library one heap-allocated reference, which its completion takes back. The library calls
+// each completion once, but may leak those that are pending when the handle is closed.
 using PendingRef = std::shared_ptr<PendingReply>;
 
 void complete(const void* data, ZookeeperReply reply) {
