@@ -116,7 +116,7 @@ Status require_proven_read_back(const RunContext& run, Watch& watch, const Plann
   return {};
 }
 
-// Returns the writes that the clients still have to read or remove. A client that has not begun counts as many.
+// Returns the reads and removals that the clients still have to do. A client that has not begun counts as many.
 std::uint64_t pending_writes(const RunContext& run, const PlannedService& service, MonoTime stopped) {
   constexpr std::uint64_t kMany = 1'000'000'000;
   const ClientLog::Recent& recent = run.hub.clients().recent(service.name);

@@ -18,6 +18,8 @@ using ReportedWrite = zonequake::ServiceReport::Write;
 constexpr Nanos kPauseOfProof = std::chrono::milliseconds(250), kPauseOfReads = std::chrono::seconds(1);
 // A read that consumes its data would make the proof's own write look lost.
 constexpr unsigned kFindsOfProof = 2;
+// One read may be answered by a replica that is unlike the others.
+constexpr std::uint8_t kReadsOfWrite = 2;
 // A write without an answer may have either result, so it does not hold up the others for long.
 constexpr std::uint8_t kTriesOfUnanswered = 3;
 
@@ -94,8 +96,14 @@ void WriteLedger::add(Write write, const json& values, const std::string& detail
     return;
   if (is_acknowledged) proofs_.at(&step).latest = entries_.size();
   reads_.emplace(write.until, entries_.size());
-  entries_.push_back({std::move(write), json_line(values)});
-  ++pending_;
+  entries_.push_back({std::move(write), json_line(values), kReadsOfWrite});
+  if (step.has_remove()) ++entries_.back().tasks_left;
+  pending_ += entries_.back().tasks_left;
+}
+
+void WriteLedger::end_tasks(Entry& entry, std::uint8_t count) {
+  entry.tasks_left -= count;
+  pending_ -= count;
 }
 
 void WriteLedger::read_back(MonoTime now) {
@@ -136,7 +144,7 @@ std::optional<WriteLedger::Task> WriteLedger::take(MonoTime now) {
 void WriteLedger::finish(const Task& task, const Result<Reading>& reading, MonoTime now) {
   if (task.kind == Task::Kind::kRead) return finish_read(task, reading, now);
   if (task.kind != Task::Kind::kRemove) return finish_proof(task, reading, now);
-  --pending_;
+  end_tasks(entries_[task.write], 1);
   if (!reading) ++not_removed_;
 }
 
@@ -180,30 +188,29 @@ void WriteLedger::finish_read(const Task& task, const Result<Reading>& reading, 
     if (proof.is_done)
       problem_ = reading ? fmt::format("a response with the status {} is unlike those in the baseline", reading->status)
                          : reading.error().message;
-    if (is_unanswered && ++entry.errors == kTriesOfUnanswered) {
-      --pending_;
-    } else {
-      reads_.emplace(now + kPauseOfReads, task.write);
-    }
-    return;
-  }
-  const bool is_acknowledged = entry.write.outcome == ReportedWrite::ACKNOWLEDGED;
-  if (is_acknowledged && reading->copies == 0 && !std::exchange(entry.was_missed, true)) {
+    if (is_unanswered && ++entry.errors == kTriesOfUnanswered) return end_tasks(entry, entry.tasks_left);
     reads_.emplace(now + kPauseOfReads, task.write);
     return;
   }
-  if (entry.was_missed && reading->copies == 1) {  // it stays undecided
-    ++unsteady_;
-    --pending_;
+  end_tasks(entry, 1);
+  if (!entry.first_copies) {
+    entry.first_copies = reading->copies;
+    reads_.emplace(now + kPauseOfReads, task.write);
     return;
   }
+  const bool is_acknowledged = entry.write.outcome == ReportedWrite::ACKNOWLEDGED;
+  const auto [fewest, copies] = std::minmax(*entry.first_copies, reading->copies);
+  if (is_acknowledged && fewest == 0 && copies == 1) {  // it stays undecided
+    ++unsteady_;
+    return end_tasks(entry, entry.tasks_left);
+  }
   ReportedWrite& reported = announce(entry.write, task.values);
-  reported.set_copies(reading->copies);
-  const bool is_right = is_unanswered ? reading->copies <= 1 : reading->copies == (is_acknowledged ? 1 : 0);
+  reported.set_copies(copies);
+  const bool is_right = is_unanswered ? copies <= 1 : copies == (is_acknowledged ? 1 : 0);
   if (!is_right) reported.set_detail(describe_values(task.step->identity(), task.values));
   // A wrong write stays, as evidence.
-  if (is_right && reading->copies == 1 && task.step->has_remove()) return removals_.push_back(task.write);
-  --pending_;
+  if (is_right && copies == 1 && task.step->has_remove()) return removals_.push_back(task.write);
+  end_tasks(entry, entry.tasks_left);
 }
 
 void WriteLedger::report(zonequake::ServiceReport& report) {
@@ -215,7 +222,7 @@ void WriteLedger::report(zonequake::ServiceReport& report) {
   if (!reads_from_ || pending_ > 0) state.set_problem(problem_);
   if (unsteady_ > 0)
     state.set_problem(
-        fmt::format("one read missed {} that the next found; its replicas may differ, or lag by more than `settle`",
+        fmt::format("one read missed {} that the other found; its replicas may differ, or lag by more than `settle`",
                     plural(unsteady_, "write")));
   state.set_not_removed(not_removed_);
   if (reads_from_) state.set_pending(static_cast<std::uint32_t>(pending_));

@@ -67,8 +67,9 @@ class WriteLedger {
   struct Entry {
     Write write;
     std::string values;  // as JSON, which takes a fraction of the memory
-    bool was_missed = false;
+    std::uint8_t tasks_left;
     std::uint8_t errors = 0;
+    std::optional<std::uint32_t> first_copies = {};
   };
   struct Proof {
     std::optional<std::size_t> write = {}, latest = {};  // the one to find, and the last acknowledged one
@@ -82,6 +83,7 @@ class WriteLedger {
   [[nodiscard]] Task task_for(Task::Kind kind, std::size_t write, MonoTime now) const;
   void finish_proof(const Task& task, const Result<Reading>& reading, MonoTime now);
   void finish_read(const Task& task, const Result<Reading>& reading, MonoTime now);
+  void end_tasks(Entry& entry, std::uint8_t count);
   zonequake::ServiceReport::Write& announce(const Write& write, const nlohmann::json& values);
 
   const Nanos settle_;
@@ -90,9 +92,9 @@ class WriteLedger {
   std::priority_queue<DueWrite, std::vector<DueWrite>, std::greater<>> reads_;
   std::deque<std::size_t> removals_;
   std::optional<MonoTime> reads_from_;
-  std::size_t pending_ = 0;  // the entries that still need a read or a removal
+  std::size_t pending_ = 0;  // the sum of the entries' tasks_left
   std::uint32_t not_removed_ = 0;
-  std::size_t unsteady_ = 0;  // the writes that one read has missed, and the next has found
+  std::size_t unsteady_ = 0;  // the writes that one read has found, and the other has not
   std::string problem_;
   zonequake::ServiceReport news_;
 };

@@ -51,7 +51,7 @@ class WriteLedgerTest : public testing::Test {
     return {copies, copies > 0 ? 200 : 404};
   }
 
-  const zonequake::Journey journey_ = journey();
+  zonequake::Journey journey_ = journey();
   WriteLedger ledger_{journey_};
   MonoTime now_ = MonoTime{} + 1h;
   std::map<std::string, Stored> server_;
@@ -106,14 +106,32 @@ TEST_F(WriteLedgerTest, ReadsOnlyAfterTheTimeToSettle) {
   EXPECT_EQ(copies_.at(redelivered), 2U);
 }
 
-TEST_F(WriteLedgerTest, AWriteThatOnlySomeReadsFindIsUndecided) {
+TEST_F(WriteLedgerTest, AWriteThatOnlyOneReadFindsIsUndecided) {
   prove();
-  const std::string id = write({.visible_from = now_ + 10'500ms});
+  const std::string late = write({.visible_from = now_ + 10'500ms}), early = write({});
   ledger_.read_back(now_);
+  run_for(10'500ms);
+  server_[early].copies = 0;
   run_for(1min);
   EXPECT_EQ(state_.pending(), 0U);
-  EXPECT_FALSE(copies_.contains(id));
-  EXPECT_THAT(state_.problem(), testing::HasSubstr("replicas may differ"));
+  EXPECT_FALSE(copies_.contains(late));
+  EXPECT_FALSE(copies_.contains(early));
+  EXPECT_THAT(state_.problem(), testing::HasSubstr("missed 2 writes"));
+}
+
+// The controller gives up on a client that shows no progress for some time.
+TEST_F(WriteLedgerTest, ShowsProgressWithEachReadAndRemoval) {
+  journey_.mutable_steps(0)->mutable_remove();
+  prove();
+  for (int i = 0; i < 9; ++i) write({});
+  ledger_.read_back(now_);
+  for (unsigned left = 30; left > 0; --left) {
+    run_for({});
+    ASSERT_EQ(state_.pending(), left);
+    const auto task = ledger_.take(now_ += 10s);
+    ASSERT_TRUE(task);
+    ledger_.finish(*task, truth(task->values.at("unique")), now_);
+  }
 }
 
 TEST_F(WriteLedgerTest, ErrorsAndUnknownResponsesLeaveAWriteUndecided) {
@@ -124,7 +142,7 @@ TEST_F(WriteLedgerTest, ErrorsAndUnknownResponsesLeaveAWriteUndecided) {
                                  Reading({0, 200, true}), Reading({0, 200, false, "errors"})}) {
     answer_ = [&](const std::string&) { return reading; };
     run_for(1min);
-    EXPECT_EQ(state_.pending(), 1U);
+    EXPECT_EQ(state_.pending(), 2U);
     EXPECT_THAT(copies_, testing::IsEmpty());
   }
 }
