@@ -17,6 +17,7 @@ std::uint32_t whole_milliseconds(Nanos time) {
   return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(time).count());
 }
 
+// Leaves out its `read_back` and `remove`.
 WireStep wire_step(const StepSpec& spec, const PlaceholderValues& of_node) {
   WireStep step;
   step.set_name(spec.name);
@@ -37,8 +38,6 @@ WireStep wire_step(const StepSpec& spec, const PlaceholderValues& of_node) {
   step.set_within_ms(whole_milliseconds(spec.within));
   *step.mutable_unique() = {spec.unique.begin(), spec.unique.end()};
   step.set_refused(spec.refused);
-  for (const StepSpec& part : spec.read_back) *step.mutable_read_back() = wire_step(part, of_node);
-  for (const StepSpec& part : spec.remove) *step.mutable_remove() = wire_step(part, of_node);
   step.set_found(spec.found);
   *step.mutable_identity() = {spec.identity.begin(), spec.identity.end()};
   step.set_needs_response(spec.needs_response);
@@ -73,10 +72,19 @@ WireStep step_of_operations(const ServiceSpec& service) {
 
 }  // namespace
 
-std::optional<zonequake::Journey> journey_of(const ServiceSpec& service, const PlaceholderValues& of_node) {
+std::optional<zonequake::Journey> journey_of(const ServiceSpec& service, const PlaceholderValues& of_node,
+                                             const PlaceholderValues& of_reader) {
   if (service.steps.empty() && service.command.empty() && service.store.empty()) return std::nullopt;
   zonequake::Journey journey;
-  for (const StepSpec& step : service.steps) *journey.add_steps() = wire_step(step, of_node);
+  for (const StepSpec& spec : service.steps) {
+    WireStep& step = *journey.add_steps() = wire_step(spec, of_node);
+    for (const StepSpec& part : spec.read_back) *step.mutable_read_back() = wire_step(part, of_reader);
+    for (const StepSpec& part : spec.remove) *step.mutable_remove() = wire_step(part, of_reader);
+  }
+  for (const StepSpec& spec : service.steps) {
+    if (!service.checks_writes() || !spec.once || spec.kind != StepSpec::Kind::kHttp) break;  // reads need no stream
+    (*journey.add_steps() = wire_step(spec, of_reader)).set_operation("read_back");
+  }
   if (service.steps.empty()) *journey.add_steps() = step_of_operations(service);
   journey.mutable_secrets()->insert(service.secrets.begin(), service.secrets.end());
   for (const auto& [expression, position] : service.expressions) journey.add_expressions(expression);

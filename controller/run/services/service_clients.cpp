@@ -33,6 +33,22 @@ zonequake::ServiceClient::Protocol wire_protocol(ServiceSpec::Protocol protocol)
   return zonequake::ServiceClient::PLAIN;
 }
 
+PlaceholderValues placeholders_of(const Cluster& cluster, const PlannedClient& client) {
+  const Node* const node = cluster.find_node(client.node);
+  return node == nullptr ? PlaceholderValues{} : node->placeholders();
+}
+
+// A node that stays apart after the heal still has the writes that it accepted, so they are read on another. Returns
+// `own` if all clients are in one zone.
+const PlannedClient& client_in_next_zone(const std::vector<PlannedClient>& clients, const PlannedClient& own) {
+  const auto at =
+      static_cast<std::size_t>(std::ranges::find(clients, own.node, &PlannedClient::node) - clients.begin());
+  for (std::size_t step = 1; step < clients.size(); ++step) {
+    if (const PlannedClient& other = clients[(at + step) % clients.size()]; other.zone != own.zone) return other;
+  }
+  return own;
+}
+
 // Says where redirects may lead.
 void describe_hosts(const Cluster& cluster, zonequake::ServiceClient& service) {
   const auto declare = [&](const std::vector<IpPrefix>& prefixes) {
@@ -112,8 +128,8 @@ std::vector<NodeQuery> ServiceClients::queries() const {
     if (spec_.is_probe && query.has_http()) query.mutable_http()->set_follow_redirects(false);
     if (log_ == nullptr) continue;
     describe_client(client, *query.mutable_service());
-    if (auto journey =
-            journey_of(spec_, node == kController ? PlaceholderValues{} : cluster_.nodes[node].placeholders())) {
+    if (auto journey = journey_of(spec_, placeholders_of(cluster_, client.planned),
+                                  placeholders_of(cluster_, client_in_next_zone(planned_, client.planned)))) {
       *query.mutable_service()->mutable_journey() = std::move(*journey);
       query.set_timeout_ms(
           static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(spec_.deadline()).count()));

@@ -404,8 +404,9 @@ VerdictScope Survival::scope() const {
   if (verdict() == RunVerdict::kFailed) return all;  // it stands, whatever else a test could show
   std::vector<std::string> open{"a longer outage, in which caches expire (--measure)",
                                 "what these requests did not use"};
-  if (std::ranges::none_of(services, [this](const std::string& name) { return has_writes(*this, name); }))
-    open.emplace_back("whether writes are kept (zonequake help steps)");
+  open.emplace_back(std::ranges::any_of(services, [this](const std::string& name) { return has_writes(*this, name); })
+                        ? "replicas that these reads did not reach"
+                        : "whether writes are kept (zonequake help steps)");
   if (!has_leaders(*this)) open.emplace_back("whether a leader was hit, as no [[system]] showed one");
   all.not_checked.insert(all.not_checked.begin(), open.begin(), open.end());
   return all;

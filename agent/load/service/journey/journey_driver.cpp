@@ -22,7 +22,10 @@ using Task = WriteLedger::Task;
 constexpr double kSpeedOfReading = 10;
 constexpr std::size_t kReaders = 4;
 // A service may show an expired login an empty page, which would look like a loss.
-constexpr Nanos kLongestLoginOfReader = std::chrono::seconds(5);
+constexpr Nanos kLongestSessionOfReader = std::chrono::seconds(5);
+// A balancer keeps a session on one server, and the reads must reach all. This many need no more logins a second than
+// the journeys did, of which half have a new session.
+constexpr unsigned kTasksOfSession = 20;
 constexpr Nanos kIdleReaders = std::chrono::milliseconds(100);
 constexpr std::size_t kLongestExchange = 4096;
 
@@ -67,8 +70,10 @@ class JourneyDriver : public RequestDriver {
  public:
   JourneyDriver(const zonequake::Query& query, HttpClient& http)
       : service_(query.service()), sender_(query, http), ledger_(service_.journey()), sessions_(service_.sessions()) {
-    for (const JourneyStep& step : service_.journey().steps())
-      (step.once() ? route_.once : route_.each).push_back(&step);
+    for (const JourneyStep& step : service_.journey().steps()) {
+      const bool is_of_readers = step.operation() == kReadBackOperation;
+      (is_of_readers ? login_of_readers_ : step.once() ? route_.once : route_.each).push_back(&step);
+    }
   }
 
   std::unique_ptr<Attempt> send(SessionNumber number) override {
@@ -110,7 +115,8 @@ class JourneyDriver : public RequestDriver {
   // A session of its own for reads and removals, which runs one task at a time.
   struct Reader {
     std::shared_ptr<UserSession> session = {};
-    MonoTime logged_in = {};
+    MonoTime began = {};
+    unsigned tasks = 0;  // of this session
     std::optional<Task> task = {};
     std::unique_ptr<RunningJourney> journey = {};
   };
@@ -181,17 +187,15 @@ class JourneyDriver : public RequestDriver {
         reader.task ? std::max(next_task_at_, now - pause * std::ssize(readers_)) + pause : now + kIdleReaders;
     if (!reader.task) return;
     const bool removes = reader.task->kind == Task::Kind::kRemove;
-    RunningJourney::Route route{.once = {},
+    RunningJourney::Route route{.once = login_of_readers_,
                                 .each = {removes ? &reader.task->step->remove() : &reader.task->step->read_back()},
                                 .checks_last = removes};
-    for (const JourneyStep* const step : route_.once) {
-      if (step->kind() != JourneyStep::HTTP) break;  // it needs no stream
-      route.once.push_back(step);
-    }
-    if (!reader.session || (!route.once.empty() && now - reader.logged_in > kLongestLoginOfReader)) {
-      reader.session = sender_.new_session(++last_caller_);
-      reader.logged_in = now;
-    }
+    // A program chooses its servers itself, and may be slow to start.
+    const bool is_worn = reader.task->step->kind() != JourneyStep::PROGRAM &&
+                         (reader.tasks >= kTasksOfSession || now - reader.began > kLongestSessionOfReader);
+    if (!reader.session || is_worn)
+      reader = {.session = sender_.new_session(++last_caller_), .began = now, .task = std::move(reader.task)};
+    ++reader.tasks;
     const char* const name = removes ? "remove"
                              : reader.task->kind == Task::Kind::kFindUnwritten
                                  ? "read_back of a write that was never made"
@@ -235,6 +239,7 @@ class JourneyDriver : public RequestDriver {
   StepSender sender_;
   WriteLedger ledger_;
   RunningJourney::Route route_;
+  std::vector<const JourneyStep*> login_of_readers_;
   const std::uint32_t client_id_ = std::random_device()();
   std::uint32_t journeys_ = 0;
   std::vector<std::shared_ptr<UserSession>> sessions_;  // null until their next turn

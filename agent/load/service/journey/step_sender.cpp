@@ -109,7 +109,7 @@ StepSender::StepSender(const zonequake::Query& query, HttpClient& http)
     zonequake::Query single = query;
     *single.mutable_http() = step.http();
     if (step.once()) single.mutable_service()->clear_kept_rate();
-    pages_.try_emplace(&step, single);
+    pages_.try_emplace(step.name(), single);
   }
 }
 
@@ -244,7 +244,7 @@ std::optional<QueryResult> StepSender::check(const JourneyStep& step, const Quer
       return hides ? refuse("`contains` or `expect` does not hold") : failure_of(content.error(), answer);
     }
   }
-  if (const auto page = pages_.find(&step); page != pages_.end()) {
+  if (const auto page = pages_.find(step.name()); page != pages_.end()) {
     if (const auto flaw = flaw_of_page(page->second, step.http(), answer.final_url, state_.is_baseline)) {
       QueryResult failure = refuse(flaw->detail);
       failure.cause = flaw->cause;
@@ -309,7 +309,7 @@ std::string StepSender::masked(std::string text, const json& values) const {
 
 std::string StepSender::other_page() const {
   for (const JourneyStep& step : query_.service().journey().steps()) {
-    const auto page = pages_.find(&step);
+    const auto page = pages_.find(step.name());
     if (page == pages_.end() || step.once() || may_write(step.http()) || !step.http().follow_redirects()) continue;
     if (std::string other = page->second.other_page(); !other.empty()) return other;
   }

@@ -63,8 +63,8 @@ class StepSender {
   StoreSteps store_;
   nlohmann::json secrets_ = nlohmann::json::object();
   Jq jq_;
-  std::optional<Error> jq_failure_;  // it has exceeded a limit
-  std::map<const JourneyStep*, ExpectedPage> pages_;
+  std::optional<Error> jq_failure_;            // it has exceeded a limit
+  std::map<std::string, ExpectedPage> pages_;  // by step; the readers' login shares those of the journeys
   std::vector<std::weak_ptr<MessageStream>> streams_;
   LoopState state_;
 };

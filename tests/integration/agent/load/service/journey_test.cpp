@@ -239,6 +239,31 @@ TEST(JourneyWrites, AreReadBackAsTheServerHasThem) {
   }
 }
 
+TEST(JourneyWrites, AreReadInManySessions) {
+  std::set<std::string> made, readers;
+  int logins = 0;
+  std::optional<Server> server = http_server([&](const Request& request) -> Response {
+    if (request.path == "/login") return {200, fmt::format("session{}", ++logins)};
+    if (request.path == "/orders") return made.insert(request.body), Response{};
+    readers.emplace(split(request.path, '/').at(1));
+    return {made.contains(request.last_segment()) ? 200 : 404};
+  });
+  DrivenClient client(client_for(R"(settle = "1s"
+[[service.step]]
+once = true
+http = "URL/login"
+keep = { session = ".body" }
+[[service.step]]
+http = "URL/orders"
+body = "{unique}"
+read_back = { http = "URL/{session}/{unique}" })",
+                                 server->url("")));
+  ASSERT_TRUE(client.write_and_read_back(100));
+  server.reset();
+  EXPECT_GE(readers.size(), 10U) << "a balancer keeps each session on one replica";
+  EXPECT_THAT(readers, testing::Each(testing::StartsWith("session")));
+}
+
 TEST(JourneyWrites, CannotBeCheckedByAReadThatFindsAnything) {
   const Server server = http_server([](const Request&) { return Response{200, "1"}; });
   DrivenClient client(client_for(kOrders, server.url("")));

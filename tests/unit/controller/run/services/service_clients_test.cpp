@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "agent/api/request_latencies.h"
+#include "agent/base/url.h"
 #include "results/store/redact.h"
 #include "results/store/requests.h"
 #include "tests/unit/controller/plan/plan_builder.h"
@@ -63,6 +64,26 @@ TEST_F(ServiceReports, ComeFromQueriesThatCauseLoadOnlyInARun) {
   EXPECT_EQ(query.service().kept_rate(), 2.5);
   EXPECT_EQ(query.service().sessions(), 6U);
   EXPECT_FALSE(ServiceClients(cluster_, shop(), nullptr).queries().at(2).query.has_service());
+}
+
+TEST_F(ServiceReports, ComeFromClientsThatReadTheirWritesInAnotherZone) {
+  ServiceSpec spec = shop();
+  spec.steps.resize(2);
+  spec.steps[0].once = true;
+  spec.steps[1].read_back.resize(1);
+  for (StepSpec* const step : spec.all_steps()) step->http = "http://{name}/";
+  std::set<std::string> zones_read;
+  for (const NodeQuery& client : ServiceClients(cluster_, spec, &log_).queries()) {
+    const auto& steps = client.query.service().journey().steps();
+    ASSERT_EQ(steps.size(), 3);
+    const Node& own = cluster_.nodes[client.node];
+    EXPECT_EQ(parse_url(steps[1].http().url()).host, own.name);
+    const Node* const read = cluster_.find_node(parse_url(steps[1].read_back().http().url()).host);
+    EXPECT_NE(read->zone, own.zone);
+    EXPECT_EQ(steps[2].http().url(), steps[1].read_back().http().url()) << "a cookie is valid for one host";
+    zones_read.insert(read->zone);
+  }
+  EXPECT_EQ(zones_read.size(), 3U);
 }
 
 TEST_F(ServiceReports, StoreAUniqueValueOnlyOnceTwoWritesHaveIt) {
