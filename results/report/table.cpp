@@ -53,11 +53,21 @@ std::size_t break_inside(std::string_view word, std::size_t width) {
   return sign == std::string_view::npos || sign < most / 2 ? most : sign + 1;
 }
 
+// Returns where the first word ends. A number and its unit of time are one, if they fit into a line.
+std::size_t end_of_word(std::string_view text, std::size_t width) {
+  const std::size_t blank = text.find(' ');
+  if (blank == 0 || blank == text.npos || !is_digit(text[blank - 1])) return blank;
+  const std::size_t next = text.find(' ', blank + 1);
+  const std::string_view word = text.substr(0, next).substr(blank + 1),
+                         unit = word.substr(0, word.find_first_of(".,;:)"));
+  return (unit == "s" || unit == "ms" || unit == "min") && length(text.substr(0, next)) <= width ? next : blank;
+}
+
 void wrap_line(std::string_view text, std::size_t width, std::vector<std::string>& lines) {
   std::string line;
   std::size_t used = 0;
   while (!text.empty()) {
-    const std::size_t blank = text.find(' ');
+    const std::size_t blank = end_of_word(text, width);
     std::string_view word = text.substr(0, blank);
     text.remove_prefix(blank == std::string_view::npos ? text.size() : blank + 1);
     if (!line.empty() && used + 1 + length(word) > width) {

@@ -13,6 +13,7 @@ using testing::ElementsAre;
 TEST(Wrap, BreaksAtBlanksAndInsideWordsOnlyWhenItMust) {
   EXPECT_THAT(wrap("one two three", 7), ElementsAre("one two", "three"));
   EXPECT_THAT(wrap("abcdefghij k", 4), ElementsAre("abcd", "efgh", "ij k"));
+  EXPECT_THAT(wrap("within 12 s, 3 zones", 9), ElementsAre("within", "12 s, 3", "zones"));
   EXPECT_THAT(wrap("a\nb", 10), ElementsAre("a", "b"));
   EXPECT_THAT(wrap("", 10), ElementsAre(""));
   EXPECT_THAT(wrap("äöü äöü", 3), ElementsAre("äöü", "äöü"));
