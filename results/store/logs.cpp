@@ -1,17 +1,25 @@
 #include "results/store/logs.h"
 
+#include <fmt/ranges.h>
+
+#include <map>
+
 #include "results/store/record_sql.h"
 
 namespace zq {
 namespace {
 
-// Makes later reads find an empty text in the column.
-void hide_column(SQLite::Database& database, std::string_view table, std::string_view column) {
-  SQLite::Statement names(database, R"(SELECT group_concat(format('%s "%w"', iif(name = ?, quote(''), ''), name))
-      FROM pragma_table_info(?, 'main'))");
-  bind_all(names, column, table).executeStep();
-  const std::string columns = names.getColumn(0).getString();
-  database.exec(fmt::format("CREATE TEMP VIEW IF NOT EXISTS {0} AS SELECT {1} FROM main.{0}", table, columns));
+// Makes later reads find the results of SQL expressions in place of the columns with those names.
+void replace_columns(SQLite::Database& database, std::string_view table, const std::map<std::string, std::string>& by) {
+  SQLite::Statement names(database, "SELECT name FROM pragma_table_info(?, 'main')");
+  bind_all(names, table);
+  std::vector<std::string> columns;
+  while (names.executeStep()) {
+    const std::string name = names.getColumn(0).getString();
+    columns.push_back(fmt::format(R"({} "{}")", by.contains(name) ? by.at(name) : "", name));
+  }
+  database.exec(
+      fmt::format("CREATE TEMP VIEW IF NOT EXISTS {0} AS SELECT {1} FROM main.{0}", table, fmt::join(columns, ",")));
 }
 
 }  // namespace
@@ -36,10 +44,12 @@ Status hide_logs(Store& store) {
       store.database().exec(fmt::format("CREATE TEMP VIEW IF NOT EXISTS {0} AS SELECT * FROM main.{0} WHERE 0", table));
     }
     // These quote a program's output or a server's response.
-    hide_column(store.database(), "instance_events", "message");
-    hide_column(store.database(), RecordTable<FailedRequest>::kName, "detail");
-    hide_column(store.database(), RecordTable<ServiceWrite>::kName, "detail");
-    hide_column(store.database(), RecordTable<Operation>::kName, "error");
+    replace_columns(store.database(), "instance_events", {{"message", "''"}});
+    replace_columns(store.database(), RecordTable<FailedRequest>::kName, {{"detail", "''"}});
+    replace_columns(store.database(), RecordTable<Operation>::kName, {{"error", "''"}});
+    // The verdict needs to know that a value was repeated.
+    replace_columns(store.database(), RecordTable<ServiceWrite>::kName,
+                    {{"detail", "''"}, {"repeats", "iif(repeats = '', '', 'a value')"}});
     return Status();
   });
 }

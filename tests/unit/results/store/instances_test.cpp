@@ -29,9 +29,13 @@ TEST_F(StoredInstances, HidingTheLogsHidesTheMessagesOfEvents) {
 TEST_F(StoredInstances, HidingTheLogsHidesResponsesButNotTheirStatus) {
   const RunId run = begin();
   std::vector<FailedRequest> failures{{.service = "shop", .node = "a1", .status = 500, .detail = "no order of alice"}};
-  ASSERT_TRUE(put_requests(store(), run, {}, failures));
+  std::vector<ServiceWrite> writes{{.service = "shop", .node = "a1", .unique = "first"},
+                                   {.service = "shop", .node = "a1", .unique = "second", .repeats = "coupon 17"}};
+  ASSERT_TRUE(put_requests(store(), run, {}, failures, writes));
   ASSERT_TRUE(hide_logs(store()));
   failures[0].detail.clear();
+  writes[1].repeats = "a value";
+  EXPECT_EQ(recorded_service_writes(store(), run).value(), writes);
   EXPECT_EQ(recorded_failed_requests(store(), run).value(), failures);
 }
 
