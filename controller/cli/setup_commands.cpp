@@ -149,8 +149,8 @@ void add_init_command(CLI::App& app, int& exit_code) {
   CLI::App* init = app.add_subcommand("init", "Write a first cluster file, experiment and file of services");
   init->footer(
       "Writes cluster.toml, experiment.toml, services.toml and zonequake.toml to the current directory, or nothing if "
-      "one of "
-      "them exists. The first two partition a three-zone etcd on this machine, which needs root and /usr/bin/etcd.");
+      "one of them exists. The first two partition a three-zone etcd on this machine, which needs root and "
+      "/usr/bin/etcd.");
   on_call(init, std::make_shared<SetupArguments>(SetupArguments{app}), exit_code, write_first_files);
 }
 

@@ -99,10 +99,7 @@ std::string describe_target(const ServiceSpec& service) {
 // Returns one line after `indent`, or nothing if the service makes no writes.
 std::string describe_planned_writes(const ServiceSpec& spec, const PlannedService& service, Nanos length,
                                     std::string_view indent) {
-  const auto writes = [](const StepSpec& step) {
-    return !step.read_back.empty() ||
-           (!step.once && !step.method.empty() && step.method != "GET" && step.method != "HEAD");
-  };
+  const auto writes = [](const StepSpec& step) { return !step.read_back.empty() || (!step.once && step.may_write()); };
   const std::ptrdiff_t each =
       spec.steps.empty() ? spec.checks_writes() || spec.may_write() : std::ranges::count_if(spec.steps, writes);
   if (each == 0) return "";

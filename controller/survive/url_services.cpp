@@ -21,8 +21,7 @@ Result<ServiceSpec> service_for_url(const std::string& url) {
   if (!find_inline_secrets(url).empty()) {
     return fail(ErrorCode::kInput,
                 "cannot use a URL that contains a secret: the results would store it; set PGPASSWORD or REDISCLI_AUTH "
-                "for a store, or write a [[service]] with "
-                "`credentials` or `headers`");
+                "for a store, or write a [[service]] with `credentials` or `headers`");
   }
   ServiceSpec service;
   const std::string scheme = url.substr(0, url.find("://")), rest = url.substr(std::min(url.size(), scheme.size() + 3));

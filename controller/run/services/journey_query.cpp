@@ -10,9 +10,6 @@ namespace {
 
 using WireStep = zonequake::Journey::Step;
 
-// Reading and removing are no part of the objective.
-constexpr Nanos kTimeoutOfOperation = std::chrono::seconds(5);
-
 std::uint32_t whole_milliseconds(Nanos time) {
   return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(time).count());
 }
@@ -64,9 +61,9 @@ WireStep step_of_operations(const ServiceSpec& service) {
   };
   WireStep step = step_for("request", {});
   step.add_identity("unique");
-  if (service.checks_writes()) *step.mutable_read_back() = step_for("read_back", kTimeoutOfOperation);
+  if (service.checks_writes()) *step.mutable_read_back() = step_for("read_back", kTimeoutOfReadBack);
   if (is_store || contains(service.operations, "remove"))
-    *step.mutable_remove() = step_for("remove", kTimeoutOfOperation);
+    *step.mutable_remove() = step_for("remove", kTimeoutOfReadBack);
   return step;
 }
 

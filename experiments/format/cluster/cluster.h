@@ -224,6 +224,9 @@ struct HttpSpec {
   std::string method, body;
   std::map<std::string, std::string> headers;
   std::string json;  // instead of `body`: a jq expression that computes it
+
+  // Returns whether the HTTP method is one that may change data.
+  [[nodiscard]] bool may_write() const { return !method.empty() && method != "GET" && method != "HEAD"; }
 };
 
 // What a [[service]] and a [[signal]] have in common. In URLs and in `tcp`, "{ip}" and "{name}" stand for the node that
@@ -237,10 +240,10 @@ struct RequestSpec : HttpSpec {
   Nanos timeout = std::chrono::seconds(1);  // a slower response is a failure
   AccessSpec access;
   Position position;
-
-  // Returns whether the HTTP method is one that may change data.
-  [[nodiscard]] bool may_write() const { return !method.empty() && method != "GET" && method != "HEAD"; }
 };
+
+// The least timeout for reading a write back or removing it. Neither is part of the objective.
+inline constexpr Nanos kTimeoutOfReadBack = std::chrono::seconds(5);
 
 // A step of a service; zonequake::Journey has the meaning of the members. Its expressions are whole jq programs, which
 // bind the values to variables.

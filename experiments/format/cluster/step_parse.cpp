@@ -13,8 +13,6 @@ namespace {
 using StepKind = StepSpec::Kind;
 
 constexpr const char* kUniqueName = "unique";
-// Reading and removing are no part of the objective.
-constexpr Nanos kTimeoutOfReadBack = std::chrono::seconds(5);
 
 bool has_placeholder(const std::string& text, const std::string& name) {
   return text.find("{" + name + "}") != text.npos;
