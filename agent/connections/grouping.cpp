@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 
 #include "agent/base/list.h"
@@ -86,6 +87,7 @@ class ConnectionGrouping {
     for (const NodeTraffic::Translated& translated : traffic.translated) add_forwarded(translated);
     for (const NodeTraffic::Outgoing& outgoing : traffic.outgoing) add_outgoing(outgoing);
     remove_own_groups();
+    add_unix_listeners_of_callers();
   }
 
   [[nodiscard]] zonequake::NodeConnections sample(std::size_t most_rows) const {
@@ -245,10 +247,28 @@ class ConnectionGrouping {
     // Every unit is connected to the journal, and many to the system bus.
     if (path.starts_with("/run/systemd/journal") || path.starts_with("/run/dbus/")) return;
     count_socket(client, group_row({.owner = client.owner.name, .path = path}, client.owner.program));
-    WireListener& row = listener_row(*listener);
-    if (row.established() == 0) add_queue(*listener);
-    add_address(row, to_plain_text(path));
+    WireListener& row = unix_listener_row(*listener);
     row.set_established(row.established() + 1);
+  }
+
+  WireListener& unix_listener_row(const OwnedSocket& listener) {
+    WireListener& row = listener_row(listener);
+    if (row.addresses().empty()) add_queue(listener);
+    add_address(row, to_plain_text(listener.socket.path));
+    return row;
+  }
+
+  // Brief connections to a Unix socket leave no trace, so a program that calls other hosts may do so for unseen
+  // clients.
+  void add_unix_listeners_of_callers() {
+    std::set<std::string> callers;
+    for (const auto& [key, group] : groups_) {
+      if (!key.inbound && !key.owner.empty() && key.protocol == IPPROTO_TCP && !group.is_local())
+        callers.insert(key.owner);
+    }
+    for (const auto& [path, listener] : unix_listeners_) {
+      if (callers.contains(listener->owner.name)) unix_listener_row(*listener);
+    }
   }
 
   // Adds a translated flow whose client is on another node, or has closed its socket.

@@ -59,7 +59,8 @@ class UseFinder {
     // Our queries lead to all systems, whether or not the services need them.
     std::erase_if(links_, [](const PartyLink& link) { return link.party.owner == kOwnPrograms; });
     std::map<Party, PartyReach> reached = reached_parties(links_, tested);
-    while (add_consumers(reached, tested)) reached = reached_parties(links_, tested);
+    while (add_consumers(reached, tested) || add_local_servers(reached, tested))
+      reached = reached_parties(links_, tested);
     std::vector<UsedAddress> used;
     for (const PartyLink& link : links_) {
       const auto address = IpAddress::parse(link.to.address);
@@ -134,22 +135,50 @@ class UseFinder {
     for (const PartyLink& link : links_) {
       if (!link.inbound && link.party.is_of_user() && reached.contains(link.party)) called.insert(link.to);
     }
-    // The instances of a consumer share the work.
-    std::map<std::string, std::pair<double, std::set<Party>>> by_program;  // their messages, and themselves
+    const auto messages = [&](const PartyLink& link, const ConnectionGroup& group) {
+      const bool is_behind_entry = link.peer.is_of_user() && reached.contains(link.peer) && !tested.contains(link.peer);
+      return is_behind_entry || called.contains(link.to) ? std::optional(group.received) : std::nullopt;
+    };
+    return add_busy_callers(reached, messages, kShareOfConsumer, tested);
+  }
+
+  // The samples miss brief connections over a Unix socket, as to a pooler. So requests may need any program that has
+  // one on a host that they reach, if it makes a call for each of them. Returns whether it found new ones.
+  bool add_local_servers(const std::map<Party, PartyReach>& reached, std::set<Party>& tested) const {
+    std::set<std::string> hosts;
+    for (const auto& [party, reach] : reached) {
+      if (party.is_of_user() && !party.is_pod() && !party.is_task()) hosts.insert(party.node);
+    }
+    std::set<Party> servers;
+    for (const ListenerRecord& listener : connections_.listeners) {
+      if (listener.kind == SocketKind::kUnix && hosts.contains(listener.node))
+        servers.insert({listener.node, listener.owner});
+    }
+    const auto calls = [&](const PartyLink& link, const ConnectionGroup& group) {
+      return servers.contains(link.party) ? std::optional(group.received + group.opened) : std::nullopt;
+    };
+    return add_busy_callers(reached, calls, 1, tested);
+  }
+
+  // Adds the programs that are not yet reached, and whose `count(link, group)` of outbound TCP adds up to more than
+  // `share` of the requests. The instances of a program share the work.
+  bool add_busy_callers(const std::map<Party, PartyReach>& reached, const auto& count, double share,
+                        std::set<Party>& tested) const {
+    std::map<std::string, std::pair<double, std::set<Party>>> by_program;  // their sum, and themselves
     for (const PartyLink& link : links_) {
       if (link.inbound || link.to.kind != SocketKind::kTcp || !link.party.is_of_user() || reached.contains(link.party))
         continue;
-      const bool is_behind_entry = link.peer.is_of_user() && reached.contains(link.peer) && !tested.contains(link.peer);
-      if (!is_behind_entry && !called.contains(link.to)) continue;
       for (const ConnectionGroup* const group : link.groups) {
-        auto& [messages, parties] = by_program[group->program];
-        messages += static_cast<double>(group->received);
+        const auto counted = count(link, *group);
+        if (!counted) continue;
+        auto& [sum, parties] = by_program[group->program];
+        sum += static_cast<double>(*counted);
         parties.insert(link.party);
       }
     }
     const std::size_t before = tested.size();
     for (auto& [program, seen] : by_program) {
-      if (seen.first > kShareOfConsumer * fewest_requests()) tested.merge(seen.second);
+      if (seen.first > share * fewest_requests()) tested.merge(seen.second);
     }
     return tested.size() > before;
   }

@@ -114,6 +114,14 @@ TEST_F(GroupedConnections, UnixSocketsCountOnlyBetweenOwners) {
   EXPECT_THAT(groups(), testing::ElementsAre("proxy>/run/php.sock:0"));
 }
 
+TEST_F(GroupedConnections, AnIdleUnixListenerCountsIfItsOwnerCallsOtherHosts) {
+  for (const char* owner : {"pooler", "udev"}) add(kOnHost, owner, {}, State::kListening).socket.path = owner;
+  add(kOnHost, "pooler", tcp("10.66.0.1", 40'000, "10.66.0.2", 5432));
+  groups();
+  ASSERT_EQ(sample_.listeners_size(), 1);
+  EXPECT_EQ(sample_.listeners(0).owner(), "pooler");
+}
+
 TEST_F(GroupedConnections, TheLimitKeepsThoseInTrouble) {
   for (std::uint16_t port = 1; port <= 50; ++port) {
     add(kOnHost, "busy", tcp("10.66.0.1", 40'000, "10.66.0.2", port)).socket.sent = 1000;

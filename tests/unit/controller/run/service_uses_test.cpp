@@ -124,6 +124,20 @@ TEST_F(ServiceUses, FollowTheBusyConsumersOfABroker) {
   EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
 }
 
+TEST_F(ServiceUses, FollowABusyProgramWithAUnixSocketOnTheirHosts) {
+  int host = 0;
+  for (const auto& [node, owner, has_socket, calls] : {std::tuple("b1", "pooler", true, 5000U),
+                                                       {"b1", "monitor", true, 500U},
+                                                       {"b1", "mirror", false, 5000U},
+                                                       {"a1", "batch", true, 5000U}}) {
+    if (has_socket) seen_.listeners.push_back({.node = node, .owner = owner, .kind = SocketKind::kUnix});
+    ConnectionGroup& group = call(node, owner, fmt::format("10.77.0.{}", ++host).c_str(), 6379);
+    group.program = owner;
+    group.opened = calls;
+  }
+  EXPECT_THAT(used_behind("10.66.2.1", "b1"), testing::ElementsAre("10.77.0.1", "10.77.0.200"));
+}
+
 TEST_F(ServiceUses, IncludeASingleCallUnlessItIsKnownToBeOfAnotherProgram) {
   seen_.groups.push_back({.node = "b1", .address = "10.77.0.9", .port = 7000, .closed = 1, .opened = 1});
   for (const char* const owner : {"app", ""}) {
