@@ -26,12 +26,21 @@ bool has_variable(const std::string& expression, const std::string& name) {
   return false;
 }
 
+// Returns whether the URL or the body has the value.
+bool has_value(const StepSpec& request, const std::string& name) {
+  const auto is_in_field = [&](const auto& field) { return has_placeholder(field.second, name); };
+  return has_placeholder(request.http + request.body, name) || has_variable(request.json, name) ||
+         std::ranges::any_of(request.form, is_in_field);
+}
+
+bool has_value_in_header(const StepSpec& request, const std::string& name) {
+  return std::ranges::any_of(request.headers, [&](const auto& header) { return has_placeholder(header.second, name); });
+}
+
 // Returns whether the value can decide what the read-back finds. One that only a header has is a credential.
 bool finds_by(const StepSpec& write, const std::string& name) {
   const StepSpec& read = write.read_back.front();
-  const auto is_in_field = [&](const auto& field) { return has_placeholder(field.second, name); };
-  return has_placeholder(read.http + read.body + read.contains, name) ||
-         has_variable(read.json + " " + write.found, name) || std::ranges::any_of(read.form, is_in_field);
+  return has_value(read, name) || has_placeholder(read.contains, name) || has_variable(write.found, name);
 }
 
 class StepReader {
@@ -179,10 +188,7 @@ class StepReader {
       step.unique.push_back(name.value);
     }
     if (std::optional<TomlTable> read = table.table("read_back")) read_read_back(*read, step);
-    if (std::optional<TomlTable> remove = table.table("remove")) {
-      step.remove.push_back(read_part(*remove));
-      remove->finish();
-    }
+    if (std::optional<TomlTable> remove = table.table("remove")) read_remove(*remove, step);
     for (const char* const key : {"refused", "remove"}) {
       if (table.has(key) && !table.has("read_back"))
         report_.add(table.key_position(key), "'{}' needs a 'read_back'", key);
@@ -210,13 +216,21 @@ class StepReader {
     table.finish();
     for (const std::string& name : own_values_) {
       if (finds_by(step, name)) step.identity.push_back(name);
-      const auto is_in_header = [&](const auto& header) { return has_placeholder(header.second, name); };
-      step.needs_response |=
-          step.keep.contains(name) && (finds_by(step, name) || std::ranges::any_of(read.headers, is_in_header));
+      step.needs_response |= step.keep.contains(name) && (finds_by(step, name) || has_value_in_header(read, name));
     }
     if (step.identity.empty() && !read.http.empty())
       report_.add(table.position(),
                   "'read_back' must find the write by {{unique}}, or by a value that the journey keeps");
+  }
+
+  void read_remove(TomlTable& table, StepSpec& step) {
+    StepSpec& remove = step.remove.emplace_back(read_part(table));
+    table.finish();
+    for (const std::string& name : own_values_) {
+      if (has_value(remove, name) || has_value_in_header(remove, name)) remove.identity.push_back(name);
+    }
+    if (remove.identity.empty() && !remove.http.empty())
+      report_.add(table.position(), "'remove' must name the write by {{unique}}, or by a value that the journey keeps");
   }
 
   ServiceSpec& service_;

@@ -223,7 +223,9 @@ Status StepSender::keep(const JourneyStep& step, const QueryResult& answer, json
   for (const auto& [name, expression] : step.keep()) {
     Result<json> value = evaluate(expression, answer, values);
     if (!value) return tl::unexpected(std::move(value).error().with_context(fmt::format("cannot keep '{}'", name)));
-    if (value->is_null()) return fail(ErrorCode::kInput, "cannot keep '{}': the response has no such value", name);
+    // In a URL, an empty one would name the whole collection.
+    if (value->is_null() || *value == "")
+      return fail(ErrorCode::kInput, "cannot keep '{}': the response has no such value", name);
     kept[name] = std::move(*value);
   }
   values.update(kept);

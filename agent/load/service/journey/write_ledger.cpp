@@ -209,7 +209,12 @@ void WriteLedger::finish_read(const Task& task, const Result<Reading>& reading, 
   const bool is_right = is_unanswered ? copies <= 1 : copies == (is_acknowledged ? 1 : 0);
   if (!is_right) reported.set_detail(describe_values(task.step->identity(), task.values));
   // A wrong write stays, as evidence.
-  if (is_right && copies == 1 && task.step->has_remove()) return removals_.push_back(task.write);
+  if (is_right && copies == 1 && task.step->has_remove()) {
+    // A write without an answer has kept no values, and a request without them could remove anything.
+    const auto is_known = [&](const std::string& name) { return task.values.contains(name); };
+    if (std::ranges::all_of(task.step->remove().identity(), is_known)) return removals_.push_back(task.write);
+    ++not_removed_;
+  }
   end_tasks(entry, entry.tasks_left);
 }
 

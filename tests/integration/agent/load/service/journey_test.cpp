@@ -239,6 +239,30 @@ TEST(JourneyWrites, AreReadBackAsTheServerHasThem) {
   }
 }
 
+TEST(JourneyWrites, AreRemovedOnlyByAWholeName) {
+  const std::map<std::size_t, Response> odd{{30, {200, ""}}, {31, {503}}};
+  std::set<std::string> made, removed;
+  std::optional<Server> server = http_server([&](const Request& request) -> Response {
+    if (request.path.starts_with("/remove")) return removed.insert(request.last_segment()), Response{};
+    if (request.path != "/orders") return {made.contains(request.last_segment()) ? 200 : 404};
+    made.insert(request.body);
+    return odd.contains(made.size()) ? odd.at(made.size()) : Response{200, request.body};
+  });
+  DrivenClient client(client_for(R"(settle = "1s"
+[[service.step]]
+http = "URL/orders"
+body = "{unique}"
+keep = { number = ".body" }
+read_back = { http = "URL/orders/{unique}" }
+remove = { http = "URL/remove/{number}" })",
+                                 server->url("")));
+  ASSERT_TRUE(client.write_and_read_back(40));
+  server.reset();
+  EXPECT_THAT(removed, testing::IsSubsetOf(made));
+  EXPECT_EQ(removed.size(), made.size() - odd.size());
+  EXPECT_EQ(client.read_back.not_removed(), odd.size());
+}
+
 TEST(JourneyWrites, AreReadInManySessions) {
   std::set<std::string> made, readers;
   int logins = 0;

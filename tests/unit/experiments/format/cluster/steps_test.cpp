@@ -50,6 +50,8 @@ TEST(ServiceSteps, HaveTheirMistakesAtTheirLines) {
       {step + "unique = ['number']", "5:.*keeps no value"},
       {step + "refused = 'true'", "5:.*needs a 'read_back'"},
       {step + "read_back = { http = 'http://shop/orders' }", "5:.*must find the write"},
+      {step + "read_back = { http = 'http://shop/{unique}' }\nremove = { http = 'http://shop/orders' }",
+       "6:.*must name the write"},
       {step + "within = '5s'\nread_back = { http = 'http://shop/{unique}' }", "3:.*writes once"},
       {step + "refused = 'true'\nkeep = { id = '.body' }\nread_back = { http = 'http://shop/{id}' }",
        "5:.*keeps no values"},
