@@ -29,6 +29,7 @@ struct QueryResult {
   zonequake::ServiceReport::Cause cause = zonequake::ServiceReport::CONNECTION;
   bool needs_connection = false;  // see HttpTransport::only_reuses
   std::string final_url{};        // where redirects led; empty if there was none
+  bool is_of_later_get = false;   // a redirect has turned the request into a GET
   std::string step{};             // the name of the journey's step that failed
 };
 

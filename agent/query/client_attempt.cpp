@@ -131,6 +131,7 @@ class ClientAttempt : public Attempt {
       if (result->clients_fail_too) result->outcome = Observation::CLIENT_ERROR;
       if (!follows(*result)) {
         if (redirects_ > 0) result->final_url = query_.http().url();
+        result->is_of_later_get = query_.http().method() != first_method_;
         return result;
       }
       if (++redirects_ > kMostRedirects) return client_error(fmt::format("more than {} redirects", kMostRedirects));
@@ -215,7 +216,7 @@ class ClientAttempt : public Attempt {
   HttpClient& http_;
   const ClientOptions options_;
   const MonoTime deadline_;
-  const std::string named_host_ = host();
+  const std::string named_host_ = host(), first_method_ = query_.http().method();
   std::vector<IpAddress> named_addresses_;
   bool is_abandoned_ = false;
   int redirects_ = 0;

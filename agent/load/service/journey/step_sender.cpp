@@ -176,7 +176,7 @@ std::unique_ptr<Attempt> StepSender::start(const JourneyStep& step, UserSession&
     const Result<zonequake::Query> query = query_of(step, values);
     if (!query) return start_known(failed_result(query.error().message));
     ClientOptions options = callers_.options(session.caller, &session.connection);
-    options.transport.sends_once = may_write(query->http());
+    options.transport.sends_once = may_write(query->http()) || step.has_read_back() || !step.unique().empty();
     if (step.kind() == JourneyStep::HTTP) return start_as_client(*query, http_, options);
     session.stream = std::make_shared<MessageStream>(*query, step.kind() == JourneyStep::WEBSOCKET, http_, options);
     streams_.push_back(session.stream);
@@ -258,7 +258,7 @@ std::optional<QueryResult> StepSender::check(const JourneyStep& step, const Quer
 }
 
 bool StepSender::is_refusal(const JourneyStep& step, const QueryResult& answer, const json& values) {
-  return answer.outcome == Observation::ANSWER && !step.refused().empty() &&
+  return answer.outcome == Observation::ANSWER && !answer.is_of_later_get && !step.refused().empty() &&
          is_true(evaluate(step.refused(), answer, values).value_or(json()));
 }
 

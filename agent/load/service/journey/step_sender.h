@@ -35,7 +35,7 @@ class StepSender {
   // Returns the failure that an ANSWER is, which is never an ANSWER itself. Otherwise it adds what the step keeps.
   [[nodiscard]] std::optional<QueryResult> check(const JourneyStep& step, const QueryResult& answer,
                                                  nlohmann::json& values);
-  // Returns whether the step's `refused` holds for the response.
+  // Returns whether the step's `refused` holds for the response. That of a page after the write says nothing.
   [[nodiscard]] bool is_refusal(const JourneyStep& step, const QueryResult& answer, const nlohmann::json& values);
   // Returns how often an ANSWER to the `read_back` of `write` has that write. Fails if it does not say.
   [[nodiscard]] Result<std::uint32_t> count_copies(const JourneyStep& write, const QueryResult& answer,

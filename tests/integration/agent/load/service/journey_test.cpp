@@ -239,6 +239,31 @@ TEST(JourneyWrites, AreReadBackAsTheServerHasThem) {
   }
 }
 
+TEST(JourneyWrites, AreNeitherSentAgainNorRefusedByALaterPage) {
+  for (const std::string method : {"GET", "POST"}) {
+    std::multiset<std::string> made;
+    std::optional<Server> server = http_server([&](const Request& request) -> Response {
+      if (request.path == "/thanks") return {503};
+      if (request.path.starts_with("/read")) return {made.contains(request.last_segment()) ? 200 : 404};
+      made.insert(request.last_segment());
+      if (made.size() < 20 || made.size() % 2 == 0) return {};
+      return method == "GET" ? Response{0} : Response{303, "", "Location: /thanks\r\n"};
+    });
+    DrivenClient client(client_for(fmt::format("settle = '1s'\n[[service.step]]\nhttp = 'URL/order/{{unique}}'\nmethod "
+                                               "= '{}'\nrefused = '.status == 503'\n"
+                                               "read_back = {{ http = 'URL/read/{{unique}}' }}",
+                                               method),
+                                   server->url("")));
+    ASSERT_TRUE(client.write_and_read_back(60));
+    server.reset();
+    EXPECT_GT(client.failed, 0U);
+    for (const auto& [id, write] : client.writes) {
+      EXPECT_EQ(made.count(id), 1U) << method;
+      EXPECT_NE(write.outcome(), ServiceReport::Write::REFUSED);
+    }
+  }
+}
+
 TEST(JourneyWrites, AreRemovedOnlyByAWholeName) {
   const std::map<std::size_t, Response> odd{{30, {200, ""}}, {31, {503}}};
   std::set<std::string> made, removed;
