@@ -243,7 +243,8 @@ std::set<std::string> client_names(const PlanInput& input, const NodeSet& nodes)
 
 std::string describe_clients(const ServiceSpec& spec, const PlannedService& service, Nanos length) {
   return fmt::format("Clients send {:g} {} a second to {}\n{}", service.rate(),
-                     service.has_steps ? "journeys" : "requests", service.target,
+                     service.has_steps ? "journeys" : "requests",
+                     service.has_steps ? service.name + " at " + service.target : service.target,
                      describe_planned_writes(spec, service, length, "  "));
 }
 

@@ -38,15 +38,15 @@ PlaceholderValues placeholders_of(const Cluster& cluster, const PlannedClient& c
   return node == nullptr ? PlaceholderValues{} : node->placeholders();
 }
 
-// A node that stays apart after the heal still has the writes that it accepted, so they are read on another. Returns
-// `own` if all clients are in one zone.
+// A node that stays apart after the heal still has the writes that it accepted, so they are read on another. That is
+// the next one if all clients are in one zone.
 const PlannedClient& client_in_next_zone(const std::vector<PlannedClient>& clients, const PlannedClient& own) {
   const auto at =
       static_cast<std::size_t>(std::ranges::find(clients, own.node, &PlannedClient::node) - clients.begin());
   for (std::size_t step = 1; step < clients.size(); ++step) {
     if (const PlannedClient& other = clients[(at + step) % clients.size()]; other.zone != own.zone) return other;
   }
-  return own;
+  return clients[(at + 1) % clients.size()];
 }
 
 // Says where redirects may lead.
