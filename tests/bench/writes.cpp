@@ -1,8 +1,11 @@
 // Reads 25,000 and 100,000 writes back over HTTP, with the client of a service. The goals are a time that grows
-// linearly, less than 100 MB, and at most ten times the rate of writing.
+// linearly, less than 100 MB, and at most ten times the rate of writing. The server loses or doubles one write in
+// 10,000 at random, and the client must find exactly those.
 #include <sys/resource.h>
 
 #include <cstdio>
+#include <map>
+#include <random>
 #include <thread>
 
 #include "agent/load/service/drivers.h"
@@ -24,6 +27,8 @@ zonequake::Query writing_client(std::uint16_t port) {
   zonequake::Journey::Step& write = *service.mutable_journey()->add_steps();
   write.add_identity("unique");
   write.set_contains("ok");
+  write.set_found(".body | tonumber");
+  service.mutable_journey()->add_expressions(write.found());
   for (const auto& [step, path] : {std::pair(&write, "write"), std::pair(write.mutable_read_back(), "read")}) {
     step->mutable_http()->set_url(query.http().url() + path + "/{unique}");
     step->set_timeout_ms(query.timeout_ms());
@@ -31,26 +36,33 @@ zonequake::Query writing_client(std::uint16_t port) {
   return query;
 }
 
-// Returns the seconds of the read-back, or nothing unless it found every write.
+// Returns the seconds of the read-back, or nothing unless it found each write as often as the server has it.
 std::optional<double> time_read_back(std::size_t count) {
-  std::set<std::size_t> stored;  // hashes, so that the memory is mostly the client's
+  const std::hash<std::string> hash;  // so that the memory is mostly the client's
+  std::map<std::size_t, unsigned> stored, wrong;
+  std::mt19937 random(std::random_device{}());
   const auto answer = [&](const IncomingRequest& request) {
-    const std::size_t key = std::hash<std::string>()(request.path.substr(request.path.rfind('/')));
-    if (request.path.starts_with("/write")) stored.insert(key);
-    return HttpAnswer{.status = stored.contains(key) ? 200U : 404U, .body = "ok"};
+    const std::size_t key = hash(request.path.substr(request.path.rfind('/') + 1));
+    if (request.path.starts_with("/write")) {
+      stored[key] = random() % 10'000 != 0 ? 1 : random() % 2 == 0 ? 0 : 2;
+      return HttpAnswer{.status = 200, .body = "ok"};
+    }
+    return HttpAnswer{.status = 200, .body = std::to_string(stored.contains(key) ? stored.at(key) : 0)};
   };
   HttpServer server = HttpServer::listen({.address = "127.0.0.1"}, answer).value();
-  const std::jthread serving([&] { server.serve(); });
+  std::jthread serving([&] { server.serve(); });
   zonequake::Query query = writing_client(server.port());
   HttpClient http;
   const std::unique_ptr<RequestDriver> driver = make_driver(query, http);
   OpenLoop loop(query, *driver, mono_now, 1);
-  std::size_t written = 0, found = 0;
+  std::size_t written = 0, read = 0;
   MonoTime began;
   for (bool is_done = false; !is_done;) {
     const zonequake::Observation seen = loop.advance().value_or(zonequake::Observation());
     for (const auto& write : seen.service().writes()) {
-      if (write.must_be_read()) write.has_copies() ? found += write.copies() : ++written;
+      if (!write.must_be_read()) continue;
+      ++(write.has_copies() ? read : written);
+      if (write.has_copies() && write.copies() != 1) wrong[hash(write.unique())] = write.copies();
     }
     is_done = seen.service().read_back().has_pending() && seen.service().read_back().pending() == 0;
     if (written >= count && !query.service().reads_back()) {
@@ -67,7 +79,10 @@ std::optional<double> time_read_back(std::size_t count) {
   ::getrusage(RUSAGE_SELF, &usage);
   std::printf("%7zu writes: read back in %5.1f s, at %.1f times the rate of writing; at most %ld MB so far\n", written,
               seconds, static_cast<double>(written) / seconds / kWriteRate, usage.ru_maxrss / 1024);
-  return found == written ? std::optional(seconds) : std::nullopt;
+  serving.join();
+  std::erase_if(stored, [](const auto& entry) { return entry.second == 1; });
+  std::printf("        the server lost or doubled %zu, and the client reported %zu\n", stored.size(), wrong.size());
+  return read == written && wrong == stored ? std::optional(seconds) : std::nullopt;
 }
 
 }  // namespace
@@ -75,6 +90,6 @@ std::optional<double> time_read_back(std::size_t count) {
 
 int main() {
   const std::optional<double> few = zq::time_read_back(25'000), many = zq::time_read_back(100'000);
-  if (!few || !many) return std::puts("some writes were not found"), 1;
+  if (!few || !many) return std::puts("the client and the server disagree"), 1;
   std::printf("four times the writes took %.1f times as long\n", *many / *few);
 }
