@@ -69,7 +69,7 @@ class MessageStep : public Attempt {
     if (!text_.empty() && stream_->is_open()) stream_->send(std::exchange(text_, {}));
     if (!accept_ && stream_->is_open()) return QueryResult{.outcome = Observation::ANSWER, .status = 200};
     for (const std::string* text = nullptr; accept_ && text_.empty() && (text = stream_->read(next_)) != nullptr;) {
-      const QueryResult message{.outcome = Observation::ANSWER, .status = 200, .body = *text};
+      QueryResult message{.outcome = Observation::ANSWER, .status = 200, .body = *text};
       const Result<bool> is_awaited = accept_(message);
       if (!is_awaited) return failed_result(is_awaited.error().message);
       if (*is_awaited) return message;
@@ -140,7 +140,7 @@ std::string StepSender::fill(const std::string& text, const json& values, bool i
     const std::string name(placeholder.name);
     const json& source = secrets_.contains(name) ? secrets_ : values;
     if (!source.contains(name)) return std::nullopt;
-    const std::string value = text_of_value(source.at(name));
+    std::string value = text_of_value(source.at(name));
     if (!is_url) return value;
     return placeholder.offset > text.find('?') ? percent_encoded(value) : encoded_for_path(value);
   });
