@@ -49,12 +49,16 @@ std::vector<std::string> services_without_app(const Survival& survival) {
 std::string headline_of_failure(const Survival& survival) {
   std::vector<std::string> names = services_without_app(survival), parts;
   for (const AppSummary& summary : apps_in(survival)) add_once(names, summary.result.app.name);
-  std::map<std::string, std::vector<std::string>> by_losses;
+  std::map<std::string, std::vector<std::string>> by_losses, by_losses_of_writes;
   for (const std::string& name : survival.services) {
     const auto losses = losses_in(survival, [&](const SurvivalRun& run) {
       return run.with_wrong_writes.contains(name) && !run.failed.contains(name);
     });
-    if (!losses.empty()) parts.push_back(fmt::format("{} does not keep its writes through {}", name, losses));
+    if (!losses.empty()) by_losses_of_writes[losses].push_back(name);
+  }
+  for (const auto& [losses, who] : by_losses_of_writes) {
+    parts.push_back(fmt::format("{} {} writes through {}", some_names(who),
+                                who.size() == 1 ? "does not keep its" : "do not keep their", losses));
   }
   for (const std::string& name : names)
     by_losses[losses_in(survival, [&](const SurvivalRun& run) { return run.failed.contains(name); })].push_back(name);

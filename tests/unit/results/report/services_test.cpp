@@ -112,6 +112,10 @@ TEST_F(WritesInReports, TheHeadlineNamesAServiceOnceForEachZone) {
   writes()[70].copies = 0;
   ASSERT_EQ(judged().front(), "failed");
   Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+  Survival several = survival;
+  several.services.emplace_back("cart");
+  several.runs.front().with_wrong_writes.insert("cart");
+  EXPECT_EQ(several.headline(), "shop and cart do not keep their writes through the loss of zone b");
   survival.runs.front().failed = {"shop"};
   EXPECT_EQ(survival.headline(), "shop does not survive the loss of zone b");
   EXPECT_THAT(survival.text(200, false), HasSubstr("was gone after the heal"));
