@@ -444,6 +444,9 @@ TEST(JourneyStreams, OnlyNewEventsCount) {
       "[[service.step]]\nstream = 'URL/events'\n[[service.step]]\nhttp = 'URL/publish'\n[[service.step]]\nexpect = "
       "'.body.price == 5'",
       server.url(""), "2s");
+  // Each waiting journey evaluates the events of all others, so the work grows with the square of the rate.
+  query.mutable_service()->set_fresh_rate(2);
+  query.mutable_service()->set_kept_rate(2);
   DrivenClient client(query);
   ASSERT_TRUE(client.is_served());
   publishes = false;
