@@ -7,9 +7,4 @@ extern "C" const char* __asan_default_options() { return "log_path='" ZQ_BUILD_D
 extern "C" const char* __ubsan_default_options() {
   return "log_path='" ZQ_BUILD_DIR "/reports/pid' print_stacktrace=1 print_summary=1";
 }
-// If a call is pending, zookeeper_close() may queue its completion after the thread that runs those has ended. The
-// library has no symbols to name.
-extern "C" const char* __lsan_default_suppressions() { return "leak:libzookeeper_mt.so\n"; }
-// Without this, a report file would be written for each process that uses the suppression.
-extern "C" const char* __lsan_default_options() { return "print_suppressions=0"; }
 // NOLINTEND(bugprone-reserved-identifier, readability-identifier-naming)
