@@ -52,8 +52,7 @@ class PendingReply {
   std::optional<ZookeeperReply> reply_ ZQ_GUARDED_BY(mutex_);
 };
 
-// Each call hands the library one heap-allocated reference, which its completion takes back. The library calls
-// each completion once, but may leak those that are pending when the handle is closed.
+// Each call hands the library one heap-allocated reference, which its completion takes back.
 using PendingRef = std::shared_ptr<PendingReply>;
 
 void complete(const void* data, ZookeeperReply reply) {
@@ -106,6 +105,7 @@ class ZooKeeperTarget : public WriteTarget {
       : options_(std::move(options)), servers_(std::move(servers)) {
     while (options_.prefix.ends_with('/')) options_.prefix.pop_back();
   }
+  ~ZooKeeperTarget() override { close(); }
 
   Status perform(Operation& operation) override {
     const MonoTime deadline = mono_now() + options_.timeout;
@@ -243,7 +243,7 @@ class ZooKeeperTarget : public WriteTarget {
   // Waits for a session, and creates a new one if the old one has expired. Without a session no request is queued,
   // because the library would send it at an unknown time after reconnecting.
   Status connect(MonoTime deadline) {
-    if (handle_ && is_unrecoverable(handle_.get()) == ZINVALIDSTATE) handle_.reset();
+    if (handle_ && is_unrecoverable(handle_.get()) == ZINVALIDSTATE) close();
     if (!handle_) {
       on_session(nullptr, ZOO_SESSION_EVENT, ZOO_CONNECTING_STATE, "", &session_);
       session_.is_watching = false;
@@ -259,6 +259,13 @@ class ZooKeeperTarget : public WriteTarget {
                                     [this]() ZQ_REQUIRES(session_.mutex) { return session_.connected; }))
       return {};
     return fail(ErrorCode::kUnavailable, "cannot connect to ZooKeeper at {}", options_.endpoint);
+  }
+
+  // zookeeper_close() can end the thread that runs completions before it has queued those of the pending calls, which
+  // then leak. Calls complete in order, and at the latest when the library drops a silent server.
+  void close() {
+    if (last_call_) last_call_->wait(mono_now() + std::chrono::milliseconds(kSessionMs), {});
+    handle_.reset();
   }
 
   // The library repeats the login on each connection. Debian builds it without SASL, which leaves the scheme "digest".
@@ -278,10 +285,12 @@ class ZooKeeperTarget : public WriteTarget {
     auto pending = std::make_shared<PendingReply>();
     auto ref = std::make_unique<PendingRef>(pending);
     const int code = start(ref.get());
-    if (code == ZOK)
+    if (code == ZOK) {
       (void)ref.release();  // the completion callback owns it now
-    else
+      last_call_ = pending;
+    } else {
       pending->set({.code = code});
+    }
     return pending;
   }
 
@@ -355,7 +364,8 @@ class ZooKeeperTarget : public WriteTarget {
   bool parents_made_ = false;
   std::uint64_t sessions_ = 0;
   std::int64_t watched_zxid_ = 0;  // of the last event
-  Session session_;                // must outlive the ZooKeeper handle, whose threads use it
+  PendingRef last_call_;
+  Session session_;  // must outlive the ZooKeeper handle, whose threads use it
   std::unique_ptr<zhandle_t, FreedBy<zookeeper_close>> handle_;
 };
 
