@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "results/report/run_report.h"
+#include "results/verdict/services/service_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -155,7 +156,7 @@ std::vector<std::string> caveats_of_group(std::span<const AppSummary> apps) {
 bool AppSummary::owns(const std::string& verdict) const {
   const std::string name = service_of_verdict(verdict);
   if (verdict == name + kReadyDuringFault || verdict == name + kReadyAfterHeal) return name == result.app.name;
-  return name != verdict && contains(result.app.services, name);
+  return name != verdict && !verdict.ends_with(kWritesSuffix) && contains(result.app.services, name);
 }
 
 Style AppSummary::style() const {

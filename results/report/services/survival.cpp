@@ -460,7 +460,9 @@ std::vector<SurvivalTable> Survival::tables() const {
   std::vector<SurvivalTable> all;
   if (const auto apps = apps_in(*this); !apps.empty() && !apps.front().result.stages.empty())
     all.push_back(table_of_apps(*this, apps));
-  for (const std::string& service : services_without_app(*this)) {
+  const std::vector<std::string> without_row = services_without_app(*this);
+  for (const std::string& service : services) {
+    if (!contains(without_row, service) && !has_writes(*this, service)) continue;
     SurvivalTable table;
     for (const SurvivalRun& run : runs) {
       std::span<const StageRow> stages;

@@ -108,6 +108,19 @@ TEST_F(WritesInReports, OneWrongWriteFailsTheRun) {
   }
 }
 
+TEST_F(WritesInReports, TheWorkloadThatAnswersIsNotBlamedForLostWrites) {
+  run_.plan.apps = {test::planned_workload("front")};
+  run_.plan.apps[0].services = {"shop"};
+  run_.series = {test::app_series(signals::kAppReady, {{"app", "front"}, {"node", "a1"}}, 1),
+                 test::app_series(signals::kAppDesired, {{"app", "front"}}, 1)};
+  writes()[70].copies = 0;
+  ASSERT_EQ(judged().front(), "failed");
+  const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+  EXPECT_EQ(survival.headline(), "shop does not keep its writes through the loss of zone b");
+  EXPECT_EQ(survival.tables().at(0).rows.at(0).at(1).text, "ok");
+  EXPECT_THAT(survival.text(80, false), HasSubstr("writes kept"));
+}
+
 TEST_F(WritesInReports, TheHeadlineNamesAServiceOnceForEachZone) {
   writes()[70].copies = 0;
   ASSERT_EQ(judged().front(), "failed");
