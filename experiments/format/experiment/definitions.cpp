@@ -8,50 +8,12 @@
 #include "agent/base/list.h"
 #include "agent/base/template.h"
 #include "agent/toml/names.h"
+#include "agent/toml/toml_edit.h"
 #include "experiments/format/expression/toml_language.h"
 #include "experiments/format/inline_secrets.h"
 
 namespace zq {
 namespace {
-
-// Returns the value of the key, or null if it is missing or `table` is no table.
-template <class Value>
-Value* member_of(Value& table, std::string_view key) {
-  auto* const entries = std::get_if<TomlEntries>(&table.data);
-  if (entries == nullptr) return nullptr;
-  const auto found = std::ranges::find(*entries, key, &TomlEntry::key);
-  return found == entries->end() ? nullptr : &found->value;
-}
-
-// Like member_of(), but also returns null if the value is not a T.
-template <class T, class Value>
-auto* member_as(Value& table, std::string_view key) {
-  Value* const value = member_of(table, key);
-  return value == nullptr ? nullptr : std::get_if<T>(&value->data);
-}
-
-void erase_member(TomlValue& table, std::string_view key) {
-  std::erase_if(std::get<TomlEntries>(table.data), [&](const TomlEntry& entry) { return entry.key == key; });
-}
-
-// Merges tables key by key, appends to arrays, and replaces all other values.
-void overlay(TomlValue& base, const TomlValue& own) {
-  base.position = own.position;
-  const bool same_type = base.data.index() == own.data.index();
-  if (auto* const entries = std::get_if<TomlEntries>(&base.data); entries != nullptr && same_type) {
-    for (const TomlEntry& entry : std::get<TomlEntries>(own.data)) {
-      if (TomlValue* const inherited = member_of(base, entry.key)) {
-        overlay(*inherited, entry.value);
-      } else {
-        entries->push_back(entry);
-      }
-    }
-  } else if (auto* const list = std::get_if<TomlList>(&base.data); list != nullptr && same_type) {
-    std::ranges::copy(std::get<TomlList>(own.data), std::back_inserter(*list));
-  } else {
-    base = own;
-  }
-}
 
 class Definitions {
  public:
