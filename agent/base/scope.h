@@ -14,6 +14,8 @@ struct PortRange {
   auto operator<=>(const PortRange&) const = default;
 };
 
+inline constexpr std::uint16_t kDnsPort = 53;
+
 inline constexpr std::size_t kMaxPortRanges = 8;  // total of the three port lists of a Scope
 // Nodes can be connected by several networks. A node's first host address of each family is in network 1, its second in
 // network 2, and so on. Prefixes and addresses beyond this limit belong to no network.

@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "agent/base/list.h"
+#include "agent/base/scope.h"
 #include "agent/base/text.h"
 
 namespace zq {
@@ -319,7 +320,6 @@ class ConnectionGrouping {
 }  // namespace
 
 bool may_need_nat(const NodeTraffic& traffic) {
-  constexpr std::uint16_t kDnsPort = 53;
   const auto is_local_query = [](const NodeTraffic::Translated& translated) {
     const TranslatedConnection& connection = translated.connection;
     return connection.client.peer_port == kDnsPort && connection.client.peer.means_this_machine() &&

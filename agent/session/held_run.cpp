@@ -1,6 +1,8 @@
 #include "agent/session/held_run.h"
 
+#include <netinet/in.h>
 #include <spdlog/spdlog.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <functional>
@@ -11,12 +13,24 @@
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/netlink/routes.h"
 #include "agent/os/clocks.h"
+#include "agent/os/unique_fd.h"
 #include "agent/session/masquerade.h"
 #include "agent/session/neighbours.h"
 #include "agent/session/replies.h"
 
 namespace zq {
 namespace {
+
+constexpr Nanos kKnockEach = std::chrono::milliseconds(500);
+
+// Makes the kernel send one packet from the DNS port over the loopback device, whether or not a server listens there.
+// The gate's counters then prove a DNS fault also on a node whose programs resolve no name.
+void knock_at_name_server_port() {
+  const UniqueFd socket(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  const sockaddr_in server{
+      .sin_family = AF_INET, .sin_port = htons(kDnsPort), .sin_addr = {htonl(INADDR_LOOPBACK)}, .sin_zero = {}};
+  (void)::connect(socket.get(), reinterpret_cast<const sockaddr*>(&server), sizeof server);
+}
 
 constexpr Nanos kHealTimeout = std::chrono::seconds(10);
 constexpr Nanos kInspectEach = std::chrono::milliseconds(500);
@@ -123,7 +137,8 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order, const zonequake:
   ZQ_TRY(run->device_watch_, DeviceWatch::open(uplinks));
   std::set<IpAddress> probed;
   for (const PathTarget& target : armed.targets) probed.insert(target.address);
-  ZQ_TRY(const auto backstops, resolve_backstops(uplinks, peers, probed));
+  ZQ_TRY(auto backstops, resolve_backstops(uplinks, peers, probed));
+  if (request.filters_loopback()) backstops.push_back(loopback_backstop());
   ZQ_RETURN_IF_ERROR(run->add_backstops(backstops));
   ZQ_TRY(run->routed_groups, find_routed_groups(armed));
   ZQ_TRY(run->prober, PathProber::start(armed, node));
@@ -334,11 +349,10 @@ Status HeldRun::add_backstops(const std::vector<Backstop>& backstops) {
     if (auto added = gate.add_backstop(backstop); !added) {
       if (has_gone(tunnel)) continue;
       return tl::unexpected(std::move(added).error().with_context(
-          fmt::format("cannot attach zonequake's packet filter to the tunnel {}", tunnel.device)));
+          fmt::format("cannot attach zonequake's packet filter to {}", tunnel.device)));
     }
     ZQ_RETURN_IF_ERROR(monitor_->add(tunnel));
-    spdlog::info("run {}: the gate is on the tunnel {}, where this packet filter can only drop packets", name(),
-                 tunnel.device);
+    spdlog::info("run {}: the gate is on {}, where this packet filter can only drop packets", name(), tunnel.device);
   }
   return {};
 }
@@ -354,6 +368,10 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
   }
   for (std::string& violation : processes->violations()) found.push_back(std::move(violation));
   if (!monitor_) return found;
+  if (request_.filters_loopback() && mono_now() >= knock_at_) {
+    knock_at_name_server_port();
+    knock_at_ = mono_now() + kKnockEach;
+  }
   // Once all delayed packets have left after the heal, changes to the packet filter cannot affect a fault.
   const bool is_over = healed_at_ && mono_now() > *healed_at_ + gate.longest_drain();
   if (is_over && !at_once) return found;

@@ -145,7 +145,7 @@ class HeldRun {
   std::optional<MonoTime> faulty_since_;  // start of the fault, if its duration is limited
   // The packet filter's counters per fault period, or the error from reading them. Saved because healing clears them.
   Result<std::vector<WindowEvidence>> evidence_;
-  MonoTime inspect_at_{};
+  MonoTime inspect_at_{}, knock_at_{};
   std::optional<DisconnectionPlan> disconnection_plan_;  // the planned disconnection
   bool is_disconnected_ = false;                         // the controller has disconnected; never reset
   std::shared_ptr<QuerySession> query_session_;          // set until the controller reconnects

@@ -9,8 +9,6 @@
 
 namespace zq {
 
-inline constexpr std::uint16_t kDnsPort = 53;
-
 // An address to which the clients of a service connect, or a program that their requests may reach.
 struct UsedAddress {
   IpAddress address;

@@ -269,9 +269,10 @@ struct zq_unattributed {
 
 /* The special role of a device that has the gate. */
 enum zq_role {
-  ZQ_FROM_OUTSIDE = 1,   /* see Uplink::from_outside */
-  ZQ_BACKSTOP = 2,       /* see gate_backstop.h */
-  ZQ_PROBED_BACKSTOP = 3 /* a backstop that path probes pass through */
+  ZQ_FROM_OUTSIDE = 1,    /* see Uplink::from_outside */
+  ZQ_BACKSTOP = 2,        /* see gate_backstop.h */
+  ZQ_PROBED_BACKSTOP = 3, /* a backstop that path probes pass through */
+  ZQ_LOOPBACK = 4         /* a backstop for the replies of name servers on this node */
 };
 
 /* An undeclared address and the uplink that carried its packets. */

@@ -272,7 +272,8 @@ Status GateObject::add_uplink(const Uplink& uplink, std::size_t slot) const {
 }
 
 Status GateObject::add_backstop(const Backstop& backstop) const {
-  ZQ_RETURN_IF_ERROR(set_role(*skeleton_, backstop.tunnel, backstop.is_probed ? ZQ_PROBED_BACKSTOP : ZQ_BACKSTOP));
+  const zq_role role = backstop.is_loopback ? ZQ_LOOPBACK : backstop.is_probed ? ZQ_PROBED_BACKSTOP : ZQ_BACKSTOP;
+  ZQ_RETURN_IF_ERROR(set_role(*skeleton_, backstop.tunnel, role));
   skeleton_->bss->has_backstops = 1;
   return begin_counts(*skeleton_, backstop.tunnel);
 }

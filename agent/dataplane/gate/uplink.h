@@ -31,7 +31,10 @@ struct Backstop {
   Uplink tunnel;
   // True if node-to-node probes use the tunnel. They show whether the gate on the NIC impairs the tunnel's packets.
   bool is_probed = false;
+  // `tunnel` is the loopback device, on which only faults on the replies of name servers apply.
+  bool is_loopback = false;
 };
+[[nodiscard]] inline Backstop loopback_backstop() { return {.tunnel = {"lo", 1}, .is_loopback = true}; }
 
 // Returns the devices that get the gate (see placement.h), which may include some that no route uses yet. Returns none
 // if no peer is reachable.

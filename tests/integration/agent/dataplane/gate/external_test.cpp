@@ -74,6 +74,27 @@ TEST_F(ExternalGate, ASubnetAndTheOutsideAreSeparateGroups) {
   EXPECT_EQ(counted().undeclared_packets, 2U);
 }
 
+TEST_F(ExternalGate, OnLoopbackItDropsOnlyTheRepliesOfNameServers) {
+  drop({kOutside});
+  nodes_.a.run([&] { check(gate_->add_backstop(loopback_backstop())); });
+  const auto arrives_from = [&](const char* address, std::uint16_t port) {
+    const UdpSocket server(nodes_.a, address, port), client(nodes_.a, address, 7001);
+    const std::uint64_t before = dropped();
+    EXPECT_EQ(server.send(address, 7001), 0);
+    std::size_t arrived = 0;
+    EXPECT_TRUE(wait_until([&] { return (arrived += client.drain()) > 0 || dropped() > before; }));
+    return arrived > 0;
+  };
+  EXPECT_TRUE(arrives_from("127.0.0.11", kDnsPort)) << "an isolated node still reaches itself";
+  FaultSchedule schedule = cut(kOutside);
+  for (ScheduleEntry& entry : schedule.entries) entry.segments.front().scope.source_ports = {{kDnsPort, 7000}};
+  check(gate_->load(schedule));
+  for (const char* const address : {"127.0.0.11", "::1", TwoNodes::kA4}) {
+    EXPECT_FALSE(arrives_from(address, kDnsPort)) << address;
+    EXPECT_TRUE(arrives_from(address, 7000)) << address;
+  }
+}
+
 TEST_F(ExternalGate, ExemptionsHoldForTheOutside) {
   config_.exempt.emplace_back().port = 7001;
   drop({kOutside});
