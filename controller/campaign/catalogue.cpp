@@ -82,8 +82,9 @@ InjectedKinds fault_kinds_of(const Experiment& experiment) {
       if (fault.kind == FaultKind::kPartition || fault.kind == FaultKind::kOneWay) {
         kinds.partitions = true;
       } else {
-        others[{fault.kind, fault.verb}] =
-            fault.kind == FaultKind::kImpair ? "impairs links" : fmt::format("{}s", kind_name(fault));
+        others[{fault.kind, fault.verb}] = fault.kind == FaultKind::kImpair ? "impairs links"
+                                           : fault.kind == FaultKind::kDns  ? "blocks DNS"
+                                                                            : fmt::format("{}s", kind_name(fault));
       }
     }
   }

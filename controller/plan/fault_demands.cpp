@@ -18,6 +18,7 @@ class Collector {
 
   Status add(const ResolvedFault& fault) {
     if (fault.fault->kind == FaultKind::kZoneDown) return add_zone_down(fault);
+    if (fault.fault->kind == FaultKind::kDns) return add_dns(fault);
     if (fault.fault->of_processes()) return {};
     ZQ_TRY(const ExternalSides externals, place_externals(cluster_, plan_, fault));
     Status status;
@@ -82,9 +83,24 @@ class Collector {
     return {};
   }
 
+  // A name server may be anywhere: in another zone, in the same one, or outside.
+  Status add_dns(const ResolvedFault& fault) {
+    for (const GroupId group : side_of(fault.sides[0], {}).groups) {
+      if (!plan_.has_agent(group)) {
+        return fail(RefusalCode::kFaultNotEnforceable, "{}: cannot take DNS from {}: that needs an agent there",
+                    fault.fault->position.to_string(), name_group(cluster_, plan_, group, 3));
+      }
+      for (GroupId server = 0; server < plan_.group_count(); ++server) {
+        if (!is_out_of_reach(server, group)) ZQ_RETURN_IF_ERROR(add_drop(fault, server, group));
+      }
+    }
+    return {};
+  }
+
   Status add_drop(const ResolvedFault& fault, GroupId from, GroupId to) {
     ZQ_RETURN_IF_ERROR(check_agents(*fault.fault, from, to));
-    demands_[{from, to}].push_back({.fault = fault.fault, .window = fault.window, .begin = fault.window.from});
+    demands_[{from, to}].push_back(
+        {.fault = fault.fault, .window = fault.window, .begin = fault.window.from, .scope = fault.scope});
     return {};
   }
 
@@ -185,7 +201,9 @@ void mark_severe(std::vector<FaultDemand>& demands, const PartitionThreshold& th
 
 }  // namespace
 
-bool FaultDemand::cuts_connections() const { return partitions && scope.pod_set == 0 && carries_connections(scope); }
+bool FaultDemand::cuts_connections() const {
+  return partitions && fault->kind != FaultKind::kDns && scope.pod_set == 0 && carries_connections(scope);
+}
 
 Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan) {
   Collector collector(cluster, plan);

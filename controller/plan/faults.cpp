@@ -81,6 +81,13 @@ Status resolve_sides(const PlanInput& input, PhaseTargets& targets, ResolvedFaul
     sides.push_back(std::move(side.nodes));
     resolved.places.push_back(std::move(side.places));
   }
+  // The packets between a pod and a name server on its own node pass no gate.
+  if (fault.kind == FaultKind::kDns && input.cluster.workload_traits().routes_requests) {
+    return fail(RefusalCode::kFaultNotEnforceable,
+                "{}: cannot take DNS from {}s, which may use a name server on their own node; partition or stop the "
+                "name servers instead",
+                fault.position.to_string(), input.cluster.workload_traits().unit);
+  }
   if (!fault.of_processes()) return {};
   auto chosen = process_nodes(input.cluster, fault, sides[0]);
   if (!chosen) {
@@ -205,7 +212,7 @@ std::vector<PlannedFault> describe_faults(const PlanInput& input, const std::vec
     if (!fault.inside) planned.sides = resolved.sides;
     for (const NodeSet& side : resolved.sides) planned.nodes.insert(side.begin(), side.end());
     planned.hit = planned.nodes;
-    const bool partitions = !planned.processes && fault.kind != FaultKind::kImpair;
+    const bool partitions = fault.kind == FaultKind::kPartition || fault.kind == FaultKind::kOneWay;
     for (const NodeSet& side : resolved.sides) {
       // Only a side of a partition that keeps most of the cluster's nodes is unharmed.
       if (!partitions || 2 * side.size() <= input.cluster.nodes.size()) continue;

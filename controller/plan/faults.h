@@ -20,7 +20,10 @@ struct ResolvedFault {
   Scope scope = {};                 // see resolve_scope()
 
   // Returns whether the sides are written as "X" and "!X". X is then the isolated one if the zones do not decide.
-  [[nodiscard]] bool opposes_the_rest() const { return sides.size() == 2 && fault->b.text() == "!" + fault->a.text(); }
+  [[nodiscard]] bool opposes_the_rest() const {
+    const std::string rest = "!" + fault->a.text();
+    return sides.size() == 2 && (fault->b.text() == rest || fault->b.text() == rest + " | outside");
+  }
 };
 
 // Resolves all faults in the order of their phases, and adds the leaders that it queries to `targets`. Fails with

@@ -88,6 +88,8 @@ struct PlannedFault {
   NodeSet taken = {};                   // see nodes_taken_by()
   std::set<std::string> degraded = {};  // the names of nodes_degraded_by()
   bool is_partial = false;              // a network fault that lets some connections between its sides work
+
+  [[nodiscard]] bool is_of_dns() const { return kind == "dns"; }
 };
 
 // How close the faults come to the eviction of a pod from a node that cannot report to the control plane.

@@ -79,7 +79,9 @@ Nanos rejoin_time(const Cluster& cluster, const ServiceSpec& service, const std:
 std::optional<std::size_t> surviving_side(const Cluster& cluster, const ResolvedFault& fault) {
   std::size_t covered = 0;
   for (const NodeSet& side : fault.sides) covered += side.size();
-  if (covered < cluster.nodes.size()) return std::nullopt;  // the other nodes still reach every side
+  const auto spares_all = [](const ExternalChoice& choice) { return choice.name.empty() && choice.reachable; };
+  // The other nodes, or the load balancers, still reach every side.
+  if (covered < cluster.nodes.size() || std::ranges::any_of(fault.fault->externals, spares_all)) return std::nullopt;
   if (!fault.places.empty() && fault.places.back().outside) return fault.sides.size() - 1;
   std::vector<std::set<std::string>> zones;
   zones.reserve(fault.sides.size());
@@ -224,6 +226,7 @@ NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
 
 NodeSet nodes_degraded_by(const ResolvedFault& resolved) {
   const Fault& fault = *resolved.fault;
+  if (fault.kind == FaultKind::kDns) return resolved.sides.front();
   if (fault.kind != FaultKind::kImpair || !fault.pods.empty() || !resolved.scope.everything()) return {};
   if (resolved.opposes_the_rest()) return resolved.sides.front();
   return resolved.sides.size() == 2 && fault.a.text() == "!" + fault.b.text() ? resolved.sides.back() : NodeSet();

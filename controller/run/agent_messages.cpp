@@ -60,6 +60,7 @@ ArmRequests arm_requests(const Cluster& cluster, const Plan& plan, const zonequa
   }
   ArmRequests requests{.common = to_wire(common), .own = {}};
   requests.common.set_control_is_cut(plan.cuts_control);
+  requests.common.set_filters_loopback(std::ranges::any_of(plan.faults, &PlannedFault::is_of_dns));
   for (const NodeSchedule& schedule : plan.schedules) {
     ArmOrder own;
     own.group = schedule.group;

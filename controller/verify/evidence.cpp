@@ -146,9 +146,16 @@ bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries, const
   });
 }
 
-// External addresses and pods send no path probes.
+// External addresses and pods send no path probes, and few nodes are name servers.
 bool may_be_idle(const Plan& plan, const BoundarySegment& boundary, const RuleCounters& seen) {
-  return plan.is_external(std::max(boundary.from, boundary.to)) || seen.segment->scope.pod_set != 0;
+  const auto is_its_dns_fault = [&](const PlannedFault& fault) {
+    return fault.is_of_dns() && fault.window.from <= boundary.window.from &&
+           boundary.window.until <= fault.window.until;
+  };
+  const Scope& scope = seen.segment->scope;
+  return plan.is_external(std::max(boundary.from, boundary.to)) || scope.pod_set != 0 ||
+         (std::ranges::count(scope.source_ports, kDnsPort, &PortRange::first) > 0 &&
+          std::ranges::any_of(plan.faults, is_its_dns_fault));
 }
 
 // Returns whether a fault on external addresses or pods, which may be idle, is proven by other means: it

@@ -41,7 +41,9 @@ Findings assess_hosts_left_out(const Cluster& cluster, const Plan& plan, const P
                                bool whole_zones) {
   NodeSet lost;
   for (const PlannedFault& fault : plan.faults) {
-    if (whole_zones && !fault.sides.empty()) lost.insert(fault.sides.front().begin(), fault.sides.front().end());
+    const bool is_restart = fault.window.from == fault.window.until && fault.processes;  // in another zone
+    if (whole_zones && !is_restart && !fault.sides.empty())
+      lost.insert(fault.sides.front().begin(), fault.sides.front().end());
   }
   std::set<std::string> lost_zones, lost_labels, labels;
   for (const NodeId node : lost) lost_zones.insert(cluster.nodes[node].zone);

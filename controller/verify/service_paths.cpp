@@ -70,7 +70,10 @@ class PathRule {
     for (const UsedAddress& use : paths.used) add_use(use, paths.name_servers);
     require_zones();
     for (const PlannedFault& fault : plan_.faults) {
-      if (fault.packets && !fault.sides.empty()) require_enforcers(fault.sides.front());
+      if (!fault.packets || fault.sides.empty()) continue;
+      require_enforcers(fault.sides.front());
+      // Both ends of a broken link are alike.
+      if (fault.taken.empty() && !fault.is_partial) require_enforcers(fault.sides.back());
     }
     require_harmless_exemptions(paths);
     name_never_lost();

@@ -46,7 +46,7 @@ void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault
   }
   bool outside = false, zone_down = false;
   for (const ResolvedFault& fault : faults) {
-    outside = outside || std::ranges::any_of(fault.places, &Places::outside);
+    outside = outside || std::ranges::any_of(fault.places, &Places::outside) || fault.fault->kind == FaultKind::kDns;
     zone_down = zone_down || fault.fault->kind == FaultKind::kZoneDown;
   }
   if (outside || zone_down) {

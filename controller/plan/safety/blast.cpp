@@ -36,12 +36,29 @@ std::vector<NodeId> killed_nodes(const Plan& plan) {
   return {killed.begin(), killed.end()};
 }
 
-std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
+// The owner has allowed that by the system's kind, as long as another instance remains.
+bool restarts_spare_instance(const Cluster& cluster, const Plan& plan, const ResolvedFault& fault) {
+  if (fault.fault->verb != ProcessVerb::kRestart || fault.sides.front().size() != 1) return false;
+  const SystemSpec* const system = cluster.find_system(fault.fault->system);
+  if (system == nullptr || system->kind != kApplicationKind) return false;
+  NodeSet others = system->nodes.resolve(cluster, {}, nullptr).value_or(NodeSet());
+  for (const PlannedFault& planned : plan.faults) {
+    for (const NodeId node : planned.taken) others.erase(node);
+  }
+  for (const ProcessStep& step : plan.processes) {
+    if (step.system != system->name) continue;
+    for (const NodeId node : step.nodes) others.erase(node);
+  }
+  return !others.empty();
+}
+
+std::vector<std::string> zones_cut(const Cluster& cluster, const Plan& plan, const std::vector<ResolvedFault>& faults,
                                    const FaultDemands& demands) {
   const std::set<const Fault*> partitioning = partitioning_faults(demands);
   std::set<std::string> cut;
   for (const ResolvedFault& fault : faults) {
     if (!fault.fault->of_processes() && !partitioning.contains(fault.fault)) continue;
+    if (restarts_spare_instance(cluster, plan, fault)) continue;
     // All sides of the fault but the largest count as cut off. On a tie, the last one is the largest.
     std::size_t largest = fault.fault->of_processes() || fault.fault->inside ? fault.sides.size() : 0;
     std::vector<std::pair<std::size_t, std::size_t>> sizes;
@@ -82,7 +99,7 @@ bool is_out_of_reach(const Cluster& cluster, const Plan& plan, const NodeSet& no
 Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
                                   const FaultDemands& demands) {
   BlastRadius blast;
-  blast.zones_cut = zones_cut(input.cluster, faults, demands);
+  blast.zones_cut = zones_cut(input.cluster, plan, faults, demands);
   blast.nodes_killed = killed_nodes(plan);
   add_harm_to_pods(input, plan, faults, demands, blast);
   add_harm_to_bystanders(input, plan, blast);

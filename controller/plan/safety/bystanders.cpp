@@ -18,6 +18,18 @@ NodeSet all_taken_nodes(const Plan& plan) {
   return taken;
 }
 
+// Returns the sets of nodes that may be lost together. If a partition has no side that is certain to survive, as with
+// one broken link, that is each of its sides. Instances that cannot resolve names may fail their health checks.
+std::vector<NodeSet> possible_losses(const Plan& plan) {
+  std::vector<NodeSet> losses{all_taken_nodes(plan)};
+  for (const PlannedFault& fault : plan.faults) {
+    if (fault.is_of_dns()) losses.push_back(fault.nodes);
+    if (fault.processes || fault.is_partial || !fault.taken.empty()) continue;
+    losses.insert(losses.end(), fault.sides.begin(), fault.sides.end());
+  }
+  return losses;
+}
+
 struct InstanceCount {
   PodPlacement::Workload workload;
   std::size_t taken = 0, ready = 0, ready_left = 0;
@@ -61,7 +73,12 @@ std::set<IpAddress> only_name_servers_lost(const PlanInput& input, const Plan& p
   for (GroupId own = 0; own < plan.groups.size(); ++own) {
     const auto is_cut_off = [&](const IpAddress& server) {
       const GroupId* const group = groups.find(server);
-      return group != nullptr && plan.partitions.contains({own, *group});
+      if (group == nullptr) return false;
+      // A server that loses DNS itself cannot forward queries.
+      const auto takes_its_dns = [&](const PlannedFault& fault) {
+        return fault.is_of_dns() && !plan.is_external(*group) && fault.nodes.contains(plan.groups[*group].front());
+      };
+      return plan.partitions.contains({own, *group}) || std::ranges::any_of(plan.faults, takes_its_dns);
     };
     for (const NodeId node : plan.groups[own]) {
       const std::set<IpAddress>& servers = input.name_servers[node];
@@ -80,23 +97,26 @@ void add_harm_to_bystanders(const PlanInput& input, const Plan& plan, BlastRadiu
   for (const PlannedFault& fault : plan.faults)
     whole = {std::min(whole.from, fault.window.from), std::max(whole.until, fault.window.until)};
   blast.lasts = whole.until - whole.from;
-  const NodeSet taken = all_taken_nodes(plan);
-  blast.takes_nodes = !taken.empty();
-  blast.name_servers = only_name_servers_lost(input, plan, taken);
-  if (!input.pods.placement) return;
-  for (const auto& [name, count] : count_instances(*input.pods.placement, taken)) {
-    if (count.goes_down_when_whole())
-      blast.down.push_back({name, count.workload.instances, count.taken, count.is_bystander()});
+  for (const NodeSet& taken : possible_losses(plan)) {
+    blast.takes_nodes |= !taken.empty();
+    blast.name_servers.merge(only_name_servers_lost(input, plan, taken));
+    if (!input.pods.placement) continue;
+    for (const auto& [name, count] : count_instances(*input.pods.placement, taken)) {
+      if (count.goes_down_when_whole() && std::ranges::count(blast.down, name, &DownWorkload::name) == 0)
+        blast.down.push_back({name, count.workload.instances, count.taken, count.is_bystander()});
+    }
   }
   std::ranges::stable_partition(blast.down, &DownWorkload::is_bystander);
 }
 
 std::vector<DownWorkload> recovering_bystanders(const Plan& plan, const PodPlacement& placement) {
   std::vector<DownWorkload> recovering;
-  for (const auto& [name, count] : count_instances(placement, all_taken_nodes(plan))) {
-    if (count.is_bystander() && count.ready > count.ready_left && count.is_down_with(count.ready_left) &&
-        !count.goes_down_when_whole())
-      recovering.push_back({name, count.workload.instances, count.all_but(count.ready), true});
+  for (const NodeSet& taken : possible_losses(plan)) {
+    for (const auto& [name, count] : count_instances(placement, taken)) {
+      if (count.is_bystander() && count.ready > count.ready_left && count.is_down_with(count.ready_left) &&
+          !count.goes_down_when_whole() && std::ranges::count(recovering, name, &DownWorkload::name) == 0)
+        recovering.push_back({name, count.workload.instances, count.all_but(count.ready), true});
+    }
   }
   return recovering;
 }

@@ -50,7 +50,7 @@ class SystemFileReader {
     }
     for (TomlTable& table : root.tables("option")) read_option(table);
     read_texts(root, "headers", headers_);
-    if (root.lacks("query")) root.add_missing("query", "at least one [[query]]");
+    if (root.lacks("query") && kind.name != kApplicationKind) root.add_missing("query", "at least one [[query]]");
     for (TomlTable& table : root.tables("query")) read_query(table);
     for (const TomlEntry& entry : entries_of(root.raw("bounds"), report_)) read_bound(entry);
     if (auto table = root.table("client")) read_client(*table);

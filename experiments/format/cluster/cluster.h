@@ -34,6 +34,8 @@ inline constexpr std::string_view kContextPrefix = "context:";
 [[nodiscard]] inline bool is_compose_file(std::string_view path) {
   return path.ends_with(".yaml") || path.ends_with(".yml");
 }
+// The kind of a [[system]] that is the user's own stateless program, one instance of which may be restarted.
+inline constexpr const char* kApplicationKind = "application";
 // The default Kubernetes namespace of zonequake's Helm release and canaries.
 inline constexpr const char* kOwnNamespace = "zonequake";
 
@@ -297,6 +299,8 @@ struct ServiceSpec : RequestSpec {
   bool new_login = false;
   Nanos settle = std::chrono::seconds(10);
   std::optional<Nanos> allowed_loss = {};
+  // The key `accept`: why a failure is accepted, by the zone fault's name, which ":" and a place may follow.
+  std::map<std::string, std::string> accepted = {};
 
   // Returns whether it has writes that are read back or must get unique values.
   [[nodiscard]] bool checks_writes() const;
@@ -435,6 +439,8 @@ struct Cluster {
   // The further host names of nodes, each with the nodes where its callers are. Any node may call another name.
   std::map<std::string, NodeSet> callers = {};
   std::map<std::string, NodeSet> servers = {};  // the nodes that have those names
+  // The instances of each program that the platform takes to be stateless. Only a disposable cluster has any.
+  std::map<std::string, NodeSet> applications = {};
 
   // Returns whether it is a testbed whose network, processes and disks zonequake makes from a recipe.
   [[nodiscard]] bool has_recipe() const { return testbed && !testbed->recipe.empty(); }

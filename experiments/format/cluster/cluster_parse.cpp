@@ -287,6 +287,7 @@ class ClusterReader {
   }
 
   void read_endpoint(TomlTable& table, SystemSpec& system) {
+    if (system.kind == kApplicationKind) return;
     if (system.traits.pods && !table.has("endpoint")) return;  // the adapter has a default
     const std::string_view of_kind = system.traits.endpoint;
     const auto endpoint = table.required_string(

@@ -30,6 +30,7 @@ class ServiceReader {
     read_checks_of_writes();
     read_rate();
     read_objective();
+    read_accepted();
     spec_.logs = read_log_names(table_);
     // Discovery adds further apps, so the names are checked after it.
     for (const TomlString& app : table_.strings("apps")) spec_.apps.push_back(app.value);
@@ -109,6 +110,16 @@ class ServiceReader {
     if (*spec_.rate >= kLowestServiceRate && *spec_.rate <= kMostRequestRate) return;
     table_.report().add(table_.value_position("rate"), "'rate' is {}; expected {} to {} requests a second", *spec_.rate,
                         kLowestServiceRate, kMostRequestRate);
+  }
+
+  void read_accepted() {
+    std::optional<TomlTable> accepted = table_.table("accept");
+    if (!accepted) return;
+    for (const auto& [fault, reason] : accepted->named_strings()) {
+      if (reason.value.empty())
+        table_.report().add(reason.position, "expected the reason why '{}' may fail", fault.value);
+      spec_.accepted[fault.value] = reason.value;
+    }
   }
 
   void read_objective() {

@@ -60,7 +60,7 @@ TomlEntries actions_of(std::string_view text) {
   if (!document) return result;  // unreachable: the text was parsed before
   for (const TomlEntry& entry : std::get<TomlEntries>(document->data)) {
     if (entry.key == "control" || entry.key == "client" || entry.key == "phase" || entry.key == "expects_outage" ||
-        entry.key == "expects_replacements")
+        entry.key == "expects_replacements" || entry.key == "expects_restarts")
       result.push_back(entry);
     if (entry.key != "select") continue;
     for (TomlEntry selection : std::get<TomlEntries>(entry.value.data)) {

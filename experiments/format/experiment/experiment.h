@@ -26,6 +26,7 @@ enum class FaultKind {
   kPartition,  // drops packets between any two sides, in both directions
   kOneWay,     // drops packets from `a` to `b`
   kImpair,     // impairs packets between the sides, or only from `a` to `b`
+  kDns,        // drops the replies of all name servers to the nodes in `a`
   kProcesses,  // applies Fault::verb to the nodes in `a` until the fault ends
   kZoneDown,   // simulates power loss in `a`: drops all packets and kills all processes
   kHook,       // runs a [[hook]] for each node in `a`, and its undo command at the end
@@ -76,7 +77,7 @@ struct Fault {
   std::string hook;            // kHook
   Position position;
   std::vector<ExternalChoice> externals = {};
-  bool inside = false;         // kImpair: between any two nodes of `a`; `b` is empty
+  bool inside = false;         // it has only the side `a`: kDns, or a kImpair between any two of its nodes
   PodSelector pods = {};       // limits the fault to the packets or processes of these pods
   std::string component = {};  // limits a process fault to this Component
   // The only entry of [needs] systems. If that system runs in pods, it is the default of `system`.
@@ -99,7 +100,9 @@ struct Phase {
   std::vector<Fault> faults;
   Position position;
   std::optional<Expression> until = {};  // ends the phase before `lasts` once it is true
-  bool until_steady = false;  // the recovery may end before `lasts`, once its expectations have held for a while
+  // The recovery may end before `lasts` once its expectations have held for a while, and the last phase with faults
+  // once the outcome of its services is certain.
+  bool until_steady = false;
   std::optional<Expression> shorten_to = {};  // like `lasts`: the least to which avoiding evictions may shorten it
 };
 
@@ -226,6 +229,8 @@ struct Experiment {
   bool expects_outage = false;
   // The lost instances of each workload must be replaced during the fault, if its kind has replacements.
   bool expects_replacements = false;
+  // What a fault restarts must serve again before the faults end.
+  bool expects_restarts = false;
 
   [[nodiscard]] const Phase* find_phase(const std::string& phase) const {
     const auto found = std::ranges::find(phases, phase, &Phase::name);

@@ -91,6 +91,7 @@ class ExperimentReader {
     read_expectations(root);
     experiment_.expects_outage = root.boolean("expects_outage").value_or(false);
     experiment_.expects_replacements = root.boolean("expects_replacements").value_or(false);
+    experiment_.expects_restarts = root.boolean("expects_restarts").value_or(false);
     const auto seed = root.integer("seed", {0, std::numeric_limits<std::uint32_t>::max()});
     set_seed(experiment_, seed ? *seed : std::random_device()());
     root.finish();
@@ -282,6 +283,9 @@ class ExperimentReader {
       } else if (wanted.empty() && (name == kBaseline || name == kRecovery)) {
         report_.add(tables[i].value_position("name"), "'{}' must be the {} phase", name,
                     name == kBaseline ? "first" : "last");
+      } else if (phases[i].until_steady && (first || i + 2 < phases.size())) {
+        report_.add(tables[i].value_position("until"),
+                    "only '{}' and the phase with faults before it can end when steady", kRecovery);
       } else if (!wanted.empty() && !phases[i].faults.empty()) {
         report_.add(phases[i].faults.front().position,
                     "phase '{}' cannot have faults; put them into a phase between 'baseline' and "
@@ -311,11 +315,10 @@ class ExperimentReader {
   void read_until(TomlTable& table, Phase& phase) {
     const auto text = table.string("until");
     if (!text) return;
-    if (phase.name == kRecovery) {
-      phase.until_steady = text->value == "steady";
-      if (!phase.until_steady) report_.add(text->position, "'until' of the phase '{}' must be \"steady\"", kRecovery);
-      return;
-    }
+    phase.until_steady = text->value == "steady";
+    if (phase.until_steady) return;
+    if (phase.name == kRecovery)
+      return report_.add(text->position, "'until' of the phase '{}' must be \"steady\"", kRecovery);
     phase.until = read_condition(*text, report_);
     const auto is_constant = [](const Fault& fault) {
       return fault.kind != FaultKind::kImpair && fault.period == Nanos{} && fault.after == Nanos{} && !fault.lasts;
@@ -451,6 +454,13 @@ Result<Experiment> parse_experiment(std::string text, const std::string& path, c
   return read_document(document, std::move(text), kinds);
 }
 
+Result<Experiment> read_experiment(const TomlValue& document, const std::string& written_text,
+                                   const KnownKinds& kinds) {
+  ZQ_TRY(Experiment experiment, read_document(document, written_text, kinds));
+  experiment.text = opening_comment(written_text) + toml_text(document);
+  return experiment;
+}
+
 Result<Experiment> load_experiment(const std::string& path, const KnownKinds& kinds,
                                    const std::vector<std::string>& definitions) {
   ZQ_TRY(const std::string text, read_file_without_secrets(path));
@@ -458,9 +468,7 @@ Result<Experiment> load_experiment(const std::string& path, const KnownKinds& ki
   if (!uses_definitions(written)) return read_document(written, text, kinds);
   TomlReport report(text, path);
   ZQ_TRY(const TomlValue expanded, expand_definitions(written, definitions, report));
-  ZQ_TRY(Experiment experiment, read_document(expanded, text, kinds));
-  experiment.text = opening_comment(text) + toml_text(expanded);
-  return experiment;
+  return read_experiment(expanded, text, kinds);
 }
 
 void set_seed(Experiment& experiment, std::uint32_t seed) {

@@ -20,6 +20,9 @@ Result<Experiment> load_experiment(const std::string& path, const KnownKinds& ki
 // Like load_experiment(), for an Experiment::text. It knows no definitions, so a stored run cannot depend on them.
 Result<Experiment> parse_experiment(std::string text, const std::string& path, const KnownKinds& kinds);
 
+// Like parse_experiment(), for a document that was made from the file with `written_text`, to which errors refer.
+Result<Experiment> read_experiment(const TomlValue& document, const std::string& written_text, const KnownKinds& kinds);
+
 // Reads an expectation's temporal operator and condition, with `within`, `for` and `tolerate`.
 void read_statement(TomlTable& table, Expectation& expectation);
 

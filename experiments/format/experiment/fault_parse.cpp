@@ -17,6 +17,8 @@ namespace {
 
 using Keys = std::vector<std::string>;
 
+constexpr std::uint16_t kDnsOverTlsPort = 853;
+
 struct FaultForm {
   std::string name;  // the value of the key `kind`
   FaultKind value;
@@ -37,7 +39,8 @@ const std::vector<FaultForm>& fault_forms() {
     std::vector<FaultForm> forms{
         {"partition", FaultKind::kPartition, join({{"between", "reject"}, kPackets})},
         {"one-way", FaultKind::kOneWay, join({{"from", "to", "reject"}, kPackets})},
-        {"impair", FaultKind::kImpair, join({{"between", "from", "to"}, impairment_keys(), kPackets, {"inside"}})}};
+        {"impair", FaultKind::kImpair, join({{"between", "from", "to"}, impairment_keys(), kPackets, {"inside"}})},
+        {"dns", FaultKind::kDns, {"nodes", "after", "lasts", "through"}}};
     for (const ProcessVerbFacts& verb : kProcessVerbs) {
       if (verb.as_fault.empty() || (verb.on_disk && verb.kills())) continue;  // the latter is part of zone-down
       const Keys target = verb.on_disk ? Keys{"nodes"} : Keys{"nodes", "system", "component", "namespace", "pods"};
@@ -84,6 +87,10 @@ class FaultReader {
     }
     read_times(*form);
     if (fault_.kind == FaultKind::kImpair) read_impairments();
+    if (fault_.kind == FaultKind::kDns) {
+      fault_.inside = true;
+      fault_.scope.source_ports = {{kDnsPort, kDnsPort}, {kDnsOverTlsPort, kDnsOverTlsPort}};
+    }
     table_.finish();
     return fault_;
   }

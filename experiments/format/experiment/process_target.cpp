@@ -25,8 +25,10 @@ Status check_controllable(const Fault& fault, const Node& node, const std::vecto
                 node.name);
   }
   if (systems.empty()) {
-    return fail(ErrorCode::kInput, "no [[system]] runs on node '{}', so there is nothing to {}", node.name,
-                kind_name(fault));
+    return fail(
+        ErrorCode::kInput,
+        "cannot inject {} on node '{}': no [[system]] names its programs; add one of kind \"{}\" with their `unit`",
+        kind_name(fault), node.name, kApplicationKind);
   }
   for (const SystemSpec* system : systems) {
     // Only the kill of a whole node reaches its pods.

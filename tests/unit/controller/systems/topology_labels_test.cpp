@@ -283,7 +283,7 @@ TEST(Members, OfClusterManagersAreKnownByName) {
 // The queries that are named for it exist, and read only.
 TEST(Members, AreReportedByQueriesThatExist) {
   for (const SystemKind* const kind : system_kinds()) {
-    EXPECT_FALSE(kind->liveness_queries.empty()) << kind->name;
+    EXPECT_EQ(kind->liveness_queries.empty(), kind->name == kApplicationKind) << kind->name;
     Cluster cluster = swarm_cluster();
     for (Node& node : cluster.nodes) node.roles = {"master", "scheduler", "coordinator", "agent"};
     SystemSpec& system = cluster.systems[0];

@@ -288,7 +288,8 @@ TEST(ShippedSystemFiles, GiveTheExpectedResultsForTheirRecordedAnswers) {
   for (const auto& [name, path] : shipped_files("systems")) {
     const auto kind = require_kind(name);
     ASSERT_TRUE(kind) << kind.error().message;
-    if (name == "dcos") continue;  // it has never run against the real system
+    if (name == "dcos") continue;            // it has never run against the real system
+    if (name == kApplicationKind) continue;  // it has no queries
     for (const auto& file : std::filesystem::directory_iterator(data_dir() + "/systems/answers/" + name)) {
       auto test = described::parse_test_case(read_file(file.path()).value(), file.path()).value();
       const auto differences = [&] {

@@ -244,7 +244,8 @@ TEST(ClusterFile, SaysWhatTheEndpointOfEachKindIs) {
         parse_cluster(testing_files::read("example_cluster.toml") +
                           fmt::format("\n[[system]]\nname = 'more'\nkind = '{}'\nnodes = 'all'\n", kind->name),
                       "a.toml");
-    ASSERT_EQ(lacks.has_value(), kind->traits.pods) << kind->name;  // Kubernetes has a default
+    // Kubernetes has a default, and an application is not queried.
+    ASSERT_EQ(lacks.has_value(), kind->traits.pods || kind->name == kApplicationKind) << kind->name;
     if (lacks) continue;
     EXPECT_THAT(lacks.error().message, HasSubstr(fmt::format("has no 'endpoint'; expected {}", kind->endpoint)));
   }
