@@ -13,6 +13,7 @@
 #include "results/report/run_report.h"
 #include "results/verdict/expectations/interval.h"
 #include "results/verdict/expectations/judge.h"
+#include "results/verdict/services/restarts.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
 
@@ -258,7 +259,8 @@ VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& ve
   display.title = verdict.title.empty() ? verdict.expectation : verdict.title;
   if (display.mark == "->") {
     display.measured = found(verdict);
-  } else if (verdict.temporal == kInvariantKey || verdict.expectation.ends_with(kWritesSuffix)) {
+  } else if (verdict.temporal == kInvariantKey || verdict.expectation.ends_with(kWritesSuffix) ||
+             verdict.expectation.ends_with(kRestartedSuffix)) {
     display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "violated";
   } else if (verdict.temporal == kServiceKey || verdict.temporal == kAppKey) {
     describe_service_result(verdict, display);

@@ -10,6 +10,7 @@
 #include "results/store/recorded_run.h"
 #include "results/verdict/expectations/app_subjects.h"
 #include "results/verdict/invariants/invariants.h"
+#include "results/verdict/services/restarts.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
 
@@ -114,6 +115,9 @@ class RunJudge {
     for (const Invariant code : required_invariants()) add_invariant(code);
     for (const ServiceVerdict& service : service_verdicts(recorded_, result_.services))
       add_objective(service, kServiceKey);
+    if (experiment_.expects_restarts) {
+      for (const ServiceVerdict& restart : restart_verdicts(recorded_)) add_objective(restart, kServiceKey);
+    }
     for (const ServiceVerdict& app : app_verdicts(recorded_, result_.apps)) add_objective(app, kAppKey);
 
     if (ids_.contains(VerdictKind::kRefuted)) return conclude(RunVerdict::kFailed, list(VerdictKind::kRefuted));

@@ -1,0 +1,154 @@
+#include "results/verdict/services/restarts.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "results/records/rounded.h"
+#include "results/store/recorded_run.h"
+
+namespace zq {
+namespace {
+
+// The agents sample every 3 to 4 s, so this time has a few samples.
+constexpr Nanos kTimeOfTraffic = std::chrono::seconds(12);
+// A balancer may bring an instance back slowly, and gives it a third less once the zone has returned.
+constexpr double kShareOfTraffic = 0.25;
+// Below so many segments and connections a second, requests cannot be told from health checks.
+constexpr double kLeastTraffic = 3;
+
+// The sockets of the programs that were restarted on one node.
+class RestartedInstance {
+ public:
+  RestartedInstance(const RecordedRun& recorded, std::string node, MonoTime at)
+      : connections_(recorded.connections),
+        node_(std::move(node)),
+        owners_(owners_named_by_steps(recorded)),
+        ports_(listening_ports(at).value_or(std::set<std::uint16_t>())) {}
+
+  [[nodiscard]] const std::set<std::uint16_t>& ports() const { return ports_; }
+
+  // Returns those of the last sample before the instant, or nothing without a recent and complete one.
+  [[nodiscard]] std::optional<std::set<std::uint16_t>> listening_ports(MonoTime instant) const {
+    const ConnectionSample* last = nullptr;
+    for (const ConnectionSample& sample : connections_.samples) {
+      if (sample.node == node_ && is_shortly_before(sample.at_mono_ns, instant)) last = &sample;
+    }
+    if (last == nullptr || last->omitted > 0) return std::nullopt;
+    std::set<std::uint16_t> ports;
+    for (const ListenerRecord& listener : connections_.listeners) {
+      // A program may choose another ephemeral port at each start.
+      if (listener.node == node_ && listener.at_mono_ns == last->at_mono_ns && listener.kind == SocketKind::kTcp &&
+          listener.port < kFirstEphemeralPort && is_own(listener.owner))
+        ports.insert(listener.port);
+    }
+    return ports;
+  }
+
+  // Returns the data segments and new connections a second before the instant: those to its ports, or for a program
+  // without any, all that it has. Either end may be the only one to see a closed connection.
+  [[nodiscard]] double traffic(MonoTime instant) const {
+    std::map<std::string, double> seconds;  // by the node of the sample
+    for (const ConnectionSample& sample : connections_.samples) {
+      if (is_shortly_before(sample.at_mono_ns, instant)) seconds[sample.node] += to_seconds(Nanos{sample.interval_ns});
+    }
+    double at_server = 0, at_callers = 0;
+    for (const ConnectionGroup& group : connections_.groups) {
+      if (group.kind != SocketKind::kTcp || !is_shortly_before(group.at_mono_ns, instant) || seconds[group.node] == 0)
+        continue;
+      const double rate = static_cast<double>(group.opened + group.sent + group.received) / seconds[group.node];
+      const bool is_to_port = ports_.contains(group.port);
+      if (group.node == node_ && (ports_.empty() ? is_own(group.owner) : group.inbound && is_to_port))
+        at_server += rate;
+      if (!group.inbound && group.peer_node == node_ && is_to_port) at_callers += rate;
+    }
+    return std::max(at_server, at_callers);
+  }
+
+ private:
+  static constexpr std::uint16_t kFirstEphemeralPort = 32768;  // Linux's default
+
+  [[nodiscard]] static bool is_shortly_before(std::int64_t at_mono_ns, MonoTime instant) {
+    return at_mono_ns <= to_ns(instant) && at_mono_ns > to_ns(instant - kTimeOfTraffic);
+  }
+
+  // A step names a systemd unit as its sockets do. A container has the node to itself.
+  [[nodiscard]] std::set<std::string> owners_named_by_steps(const RecordedRun& recorded) const {
+    std::set<std::string> owners;
+    for (const ProcessRecord& step : recorded.processes) {
+      for (const ConnectionGroup& group : connections_.groups) {
+        if (step.node == node_ && group.node == node_ && !group.owner.empty() && step.target.ends_with(group.owner))
+          owners.insert(group.owner);
+      }
+    }
+    return owners;
+  }
+
+  [[nodiscard]] bool is_own(const std::string& owner) const {
+    return owners_.empty() ? owner != kOwnPrograms : owners_.contains(owner);
+  }
+
+  const RecordedConnections& connections_;
+  const std::string node_;
+  const std::set<std::string> owners_;  // empty = all of the node
+  const std::set<std::uint16_t> ports_;
+};
+
+std::pair<VerdictCode, std::string> judge_restart(const RecordedRun& recorded, const RestartedInstance& instance,
+                                                  MonoTime at, bool any_is_busy) {
+  const MonoTime healed = mono_from_ns(recorded.healed_mono_ns());
+  const std::string when = rounded(healed - at) + " after its restart";
+  const auto listening = instance.listening_ports(healed);
+  if (healed - at < kTimeOfTraffic) return {VerdictCode::kPhaseTooShort, "the faults ended " + when};
+  if (!listening || !instance.listening_ports(at)) return {VerdictCode::kNoData, "its sockets were not sampled"};
+  std::vector<std::uint16_t> closed;
+  std::ranges::set_difference(instance.ports(), *listening, std::back_inserter(closed));
+  if (!closed.empty())
+    return {VerdictCode::kViolated, fmt::format("it did not listen on port {} {}", fmt::join(closed, ", "), when)};
+  const double before = instance.traffic(at), during = instance.traffic(healed);
+  if (before < kLeastTraffic) {
+    return {
+        any_is_busy && !instance.ports().empty() ? VerdictCode::kHeld : VerdictCode::kNoData,
+        "it had no traffic before its restart, so only its ports were checked; raise the `rate`, or use it in a step"};
+  }
+  const std::string share = fmt::format("it had {:.0f}% of its traffic {}", 100 * during / before, when);
+  if (during >= kShareOfTraffic * before) return {VerdictCode::kHeld, share};
+  if (instance.traffic(mono_from_ns(recorded.end_of_phases_mono_ns())) >= kShareOfTraffic * before)
+    return {VerdictCode::kViolated, share + ", and served again only after the heal"};
+  if (instance.ports().empty() && during == 0) return {VerdictCode::kViolated, share};
+  return {VerdictCode::kNoData, share + ", and no more after the heal; its callers may have stayed with the others"};
+}
+
+}  // namespace
+
+std::vector<ServiceVerdict> restart_verdicts(const RecordedRun& recorded) {
+  struct Restart {
+    std::string node, system;
+    MonoTime at;
+    RestartedInstance instance;
+  };
+  std::vector<Restart> restarts;
+  for (const RecordedStep& step : recorded.plan.steps) {
+    if (step.at_ns != step.undo_at_ns || !recorded.run.fault_mono_ns) continue;
+    const MonoTime at = mono_from_ns(*recorded.run.fault_mono_ns + step.at_ns);
+    for (const std::string& node : step.nodes) restarts.push_back({node, step.system, at, {recorded, node, at}});
+  }
+  const bool any_is_busy = std::ranges::any_of(
+      restarts, [](const Restart& restart) { return restart.instance.traffic(restart.at) >= kLeastTraffic; });
+  std::vector<ServiceVerdict> verdicts;
+  for (const auto& [node, system, at, instance] : restarts) {
+    Verdict verdict;
+    verdict.expectation = (system.empty() ? node : system) + std::string(kRestartedSuffix);
+    std::tie(verdict.code, verdict.evidence) = judge_restart(recorded, instance, at, any_is_busy);
+    const std::set<MonoTime> starved = times_of_starvation(recorded);
+    if (verdict.code == VerdictCode::kViolated &&
+        starved.lower_bound(at) != starved.lower_bound(mono_from_ns(recorded.healed_mono_ns())))
+      verdict.code = VerdictCode::kShortOfCpu;
+    verdict.kind = info_of(verdict.code).kind;
+    verdicts.push_back({verdict, (system.empty() ? node : system + " on " + node) + " served again after its restart",
+                        "it listens on its ports again, and has its traffic back before the heal"});
+  }
+  return verdicts;
+}
+
+}  // namespace zq
