@@ -225,11 +225,12 @@ class FaultPhases {
     const Nanos bulk = throughput_time(boundaries.size(), window.until - window.from - kShortestMeasured);
     ZQ_RETURN_IF_ERROR(watch_.wait(t + window.from, progress(phase)));
     const PathSnapshot first = watch_.begin_stage(t + window.until - bulk - kMeasureSettle);
-    if (const auto& condition = run_.experiment.find_phase(phase.name)->until) {
-      ZQ_RETURN_IF_ERROR(end_at_event(*condition, phase, window));
-    } else if (run_.options.until_failed && !plan_.expects_outage && plan_.apps.empty()) {
+    const Phase& written = *run_.experiment.find_phase(phase.name);
+    if (written.until) {
+      ZQ_RETURN_IF_ERROR(end_at_event(*written.until, phase, window));
+    } else if ((run_.options.until_failed || written.until_steady) && !plan_.expects_outage && plan_.apps.empty()) {
       // With workloads, the first to fail would leave all others undecided.
-      ZQ_RETURN_IF_ERROR(end_once_failed(phase, window));
+      ZQ_RETURN_IF_ERROR(end_once_certain(written, phase, window));
     } else if (run_.options.until_decided && plan_.services.empty() &&
                plan_.apps.empty()) {  // these may fail at any time
       ZQ_RETURN_IF_ERROR(end_once_decided(phase, window));
@@ -294,7 +295,8 @@ class FaultPhases {
         // Evaluating the expectations may have been slow, so the clock is read again.
         const Nanos end = run_.clock.now() + until_end_ - fault_.at;
         if (end >= window.until) return {};
-        return end_early(phase, window, end, "the remaining time could not have changed any verdict");
+        return end_early(phase, window, end, EventKind::kEarlyEnd,
+                         "the remaining time could not have changed any verdict");
       }
       const Nanos pause = std::max(kDecidedCheckInterval, kCheckPauseFactor * (run_.clock.now() - now));
       ZQ_RETURN_IF_ERROR(watch_.wait(std::min(latest, run_.clock.now() + pause), progress(phase)));
@@ -302,17 +304,25 @@ class FaultPhases {
     return {};
   }
 
-  // Like end_once_decided(), but waits until a service is certain to miss its objective.
-  Status end_once_failed(PlannedPhase& phase, MeasureWindow& window) {
-    if (phase.name != plan_.phases[plan_.phases.size() - 2].name) return {};
+  // Like end_once_decided(), but waits until a service is certain to miss its objective, or all have settled.
+  Status end_once_certain(const Phase& written, PlannedPhase& phase, MeasureWindow& window) {
+    if (phase.name != plan_.phases[plan_.phases.size() - 2].name || plan_.services.empty()) return {};
     const bool with_impairments = !run_.experiment.verify.throughput;  // that is measured at the planned end
     if (!can_end_early(plan_, run_.clock.now() - fault_.at, with_impairments)) return {};
+    const std::vector<ServiceStage> stages = planned_stages(plan_, fault_.at);
+    const ServiceStage& stage = stages[stages.size() - 2];
+    // Only the whole phase can decide an expectation or a restart.
+    const bool may_pass =
+        written.until_steady && run_.experiment.expectations.empty() && !run_.experiment.expects_restarts;
     while (run_.clock.now() + kDecidedCheckInterval + 2 * until_end_ < fault_.at + window.until) {
       ZQ_RETURN_IF_ERROR(watch_.wait(run_.clock.now() + kDecidedCheckInterval, progress(phase)));
-      const PlannedService* const failed = find_failed_service(run_, plan_, fault_.at);
+      const PlannedService* const failed = find_failed_service(run_, plan_, stage);
+      const bool has_passed = may_pass && services_have_settled(run_, plan_, stage);
       const Nanos end = run_.clock.now() + until_end_ - fault_.at;
-      if (failed == nullptr || watch_.churn().may_enforce() || end >= window.until) continue;
-      return end_early(phase, window, end, failed->name + " had missed its objective");
+      if (watch_.churn().may_enforce() || end >= window.until) continue;
+      if (failed != nullptr)
+        return end_early(phase, window, end, EventKind::kEarlyEnd, failed->name + " had missed its objective");
+      if (has_passed) return end_early(phase, window, end, EventKind::kFault, "all services were steady");
     }
     return {};
   }
@@ -333,14 +343,15 @@ class FaultPhases {
     return latest;
   }
 
-  // `end` is relative to the fault's start, and must leave the nodes time to load the new fault schedules.
-  Status end_early(PlannedPhase& phase, MeasureWindow& window, Nanos end, const std::string& why) {
+  // `end` is relative to the fault's start, and must leave the nodes time to load the new fault schedules. After
+  // kEarlyEnd, no service can pass.
+  Status end_early(PlannedPhase& phase, MeasureWindow& window, Nanos end, EventKind kind, const std::string& why) {
     const auto spared = std::chrono::round<std::chrono::seconds>(phase.until - end);
     ZQ_RETURN_IF_ERROR(plan_earlier_end(run_, preparation_, end));
     ZQ_RETURN_IF_ERROR(load_new_end(phase, window));
     const std::string text =
         fmt::format("phase '{}' lasted {} less than planned because {}", phase.name, format_duration(spared), why);
-    run_.log.announce(EventKind::kEarlyEnd, text);
+    run_.log.announce(kind, text);
     return {};
   }
 

@@ -81,19 +81,19 @@ bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
 }
 
 // Returns a check that stops the writers when they are served and the cluster is steady again. From `latest` on, only
-// the former is needed, and at `end` neither. It keeps `has_settled` true while the cluster has been steady for long
-// enough.
+// the former is needed, and at `end` neither. It keeps `is_steady_again` true while the cluster has been steady for
+// long enough.
 auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, MonoTime drained, MonoTime latest,
-                     MonoTime end, bool& has_settled) {
-  return [&run, &watch, &plan, &has_settled, drained, latest, end, unsteady_at = drained,
+                     MonoTime end, bool& is_steady_again) {
+  return [&run, &watch, &plan, &is_steady_again, drained, latest, end, unsteady_at = drained,
           stopped = run.hub.summary().clients_complete](const Watch::Turn&) mutable -> Status {
     const MonoTime now = run.clock.now();
     const RunPace& pace = run.options.pace;
     if (stopped && run.experiment.invariants.empty()) return {};
     const bool steady = is_steady(run, plan, drained);
     if (!steady) unsteady_at = now;
-    has_settled = now - unsteady_at >= pace.steady_again;
-    if (stopped || (!has_settled && now < latest)) return {};
+    is_steady_again = now - unsteady_at >= pace.steady_again;
+    if (stopped || (!is_steady_again && now < latest)) return {};
     const std::set<std::string> unserved = unserved_writers(run.hub.series().recent(), drained, pace.served_again);
     if (!unserved.empty() && now < end) return {};
     stopped = true;
@@ -141,11 +141,12 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
       std::max(healed.drained + kReadBackAfter, until - std::max(kTimeToReadBack, (until - from) / 4));
   const Watch::Progress progress{phase.name, from, phase.until - phase.from};
   const RunPace& pace = run.options.pace;
-  bool has_settled = false;
+  bool is_steady_again = false;
   const Watch::During monitors(
-      watch, {{.check = [&](const Watch::Turn& turn) { return fault.steps->take_due(turn.now); }},
-              {.check = awaiting_steady(run, watch, preparation.plan, healed.drained, last_write, until, has_settled),
-               .every = pace.recheck / 4}});
+      watch,
+      {{.check = [&](const Watch::Turn& turn) { return fault.steps->take_due(turn.now); }},
+       {.check = awaiting_steady(run, watch, preparation.plan, healed.drained, last_write, until, is_steady_again),
+        .every = pace.recheck / 4}});
   // Packets that were delayed when the faults ended are in flight until `drained`.
   ZQ_RETURN_IF_ERROR(watch.wait(healed.drained + kSettle, progress));
   MonoTime whole = healed.drained;  // from when all paths must work
@@ -159,9 +160,11 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least), progress));
   const auto may_end = [&] {
     if (!run.experiment.phases.back().until_steady || awaits_apps(run, preparation.plan, fault.at)) return false;
-    if (awaits_server(run, preparation.plan) || !services_have_recovered(run, preparation.plan, from)) return false;
+    if (awaits_server(run, preparation.plan) ||
+        !services_have_settled(run, preparation.plan, {.from = from, .until = until}))
+      return false;
     // An expected invariant may be violated until the cluster is steady.
-    return (has_settled || run.experiment.invariants.empty()) && is_decided(run, watch, preparation.plan);
+    return (is_steady_again || run.experiment.invariants.empty()) && is_decided(run, watch, preparation.plan);
   };
   while (run.clock.now() < until - kSettle && !may_end()) {
     ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.recheck), progress));

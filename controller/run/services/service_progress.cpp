@@ -130,10 +130,15 @@ std::uint64_t pending_writes(const RunContext& run, const PlannedService& servic
   return pending;
 }
 
+// The verdict also knows the latencies, and so may leave out one more interval at the end.
+ServiceStage reported_part(const RunContext& run, const PlannedService& service, ServiceStage stage) {
+  stage.until = std::max(stage.from, all_reported_until(run, service) - kRequestInterval);
+  return stage;
+}
+
 ObjectiveOutcome outcome_since_heal(const RunContext& run, const PlannedService& service, MonoTime healed) {
-  // The verdict also knows the latencies, and so may leave out one more interval at the end.
-  const ServiceStage stage{.from = healed, .until = all_reported_until(run, service) - kRequestInterval};
-  if (stage.until <= healed) return ObjectiveOutcome::kTooFewRequests;
+  const ServiceStage stage = reported_part(run, service, {.from = healed, .until = healed});
+  if (stage.until == healed) return ObjectiveOutcome::kTooFewRequests;
   return judge_stage(service, stage, run.hub.clients().recent(service.name).requests).outcome;
 }
 
@@ -205,23 +210,17 @@ std::vector<ServiceStage> planned_stages(const Plan& plan, MonoTime start) {
   return service_stages(faults, start, start + recovery.from, start + recovery.until);
 }
 
-const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, MonoTime start) {
-  const MonoTime now = run.clock.now();
-  for (const ServiceStage& stage : planned_stages(plan, start)) {
-    if (now < stage.from || now >= stage.until) continue;
-    for (const PlannedService& service : plan.services) {
-      if (is_certain_to_miss(service, stage, now, run.hub.clients().recent(service.name).requests)) return &service;
-    }
+const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, const ServiceStage& stage) {
+  for (const PlannedService& service : plan.services) {
+    if (is_certain_to_miss(service, stage, run.clock.now(), run.hub.clients().recent(service.name).requests))
+      return &service;
   }
   return nullptr;
 }
 
-bool services_have_recovered(const RunContext& run, const Plan& plan, MonoTime healed) {
+bool services_have_settled(const RunContext& run, const Plan& plan, const ServiceStage& stage) {
   return std::ranges::all_of(plan.services, [&](const PlannedService& service) {
-    // A returning leader may accept writes for some time, and serve without a flaw.
-    const Nanos least = std::max(kEarlyEndHold, service.checks_writes ? service.objective.recover_within : Nanos{});
-    return all_reported_until(run, service) >= healed + least && has_served_for(run, service, kEarlyEndHold) &&
-           outcome_since_heal(run, service, healed) == ObjectiveOutcome::kMet;
+    return has_settled(service, reported_part(run, service, stage), run.hub.clients().recent(service.name).requests);
   });
 }
 

@@ -21,11 +21,12 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
 // Returns the stages as planned. `start` is T.
 [[nodiscard]] std::vector<ServiceStage> planned_stages(const Plan& plan, MonoTime start);
 
-// Returns a service that is certain to miss its objective under the present faults, or null. `start` is T.
-[[nodiscard]] const PlannedService* find_failed_service(const RunContext& run, const Plan& plan, MonoTime start);
+// Returns a service that is certain to miss its objective in the present stage, or null.
+[[nodiscard]] const PlannedService* find_failed_service(const RunContext& run, const Plan& plan,
+                                                        const ServiceStage& stage);
+// Returns whether has_settled() holds for all services in the present stage, whose `until` it ignores.
+[[nodiscard]] bool services_have_settled(const RunContext& run, const Plan& plan, const ServiceStage& stage);
 
-// Returns whether all services meet their objectives since the heal, and have been healthy for kEarlyEndHold.
-[[nodiscard]] bool services_have_recovered(const RunContext& run, const Plan& plan, MonoTime healed);
 // Returns whether a service is undecided since the heal, and more time could decide it.
 [[nodiscard]] bool services_need_longer(const RunContext& run, const Plan& plan, MonoTime healed);
 

@@ -9,12 +9,16 @@ namespace {
 
 // Half of them still cover five minutes of 12 clients. A longer stage has a gap in memory, and lasts as planned.
 constexpr std::ptrdiff_t kMostRecentIntervals = 60'000;
+// That is a minute of 20 clients, for has_settled(). Latencies take far more memory than counts.
+constexpr std::ptrdiff_t kIntervalsWithLatencies = 10'000;
 
 void remember_interval(const RequestInterval& interval, ClientLog::Recent& recent) {
   std::vector<RequestInterval>& requests = recent.requests;
   if (std::ssize(requests) == kMostRecentIntervals)
     requests.erase(requests.begin(), requests.end() - kMostRecentIntervals / 2);
-  requests.emplace_back(interval).latencies = std::vector<std::uint32_t>();
+  requests.push_back(interval);
+  if (std::ssize(requests) > kIntervalsWithLatencies)
+    requests.rbegin()[kIntervalsWithLatencies].latencies = std::vector<std::uint32_t>();
   recent.reported_until[interval.node] = interval.until();
 }
 

@@ -19,7 +19,7 @@ class ClientLog {
  public:
   // What a run keeps in memory about one service.
   struct Recent {
-    std::vector<RequestInterval> requests;  // without latencies; a long run drops the oldest
+    std::vector<RequestInterval> requests;  // only the latest have latencies; a long run drops the oldest
     std::optional<FailedRequest> last_failure;
     std::map<std::string, MonoTime> reported_until;   // by PlannedClient::node
     std::map<std::string, ReadBackState> read_backs;  // likewise

@@ -12,6 +12,11 @@ namespace {
 constexpr std::uint64_t kFewestRequests = 50;
 // An outage in this last part of a stage prevents a pass, because its length is unknown.
 constexpr Nanos kEndOfStage = std::chrono::seconds(2);
+// A stage has settled after this time without a failure, and with so many times the requests that it needs.
+constexpr Nanos kCleanStretch = std::chrono::seconds(10);
+constexpr std::uint64_t kCleanFactor = 6;
+// A latency rises if its median grows by this share of the timeout, from one half of that time to the other.
+constexpr double kRisingShareOfTimeout = 0.01;
 
 std::size_t deadline_of(const Objective& objective, const ServiceStage& stage) {
   return stage.is_undisturbed ? 0 : slots_in(objective.time_to_recover(stage.has_fault));
@@ -208,6 +213,21 @@ bool is_certain_to_miss(const PlannedService& service, const ServiceStage& stage
   at_best.requests =
       std::max(at_best.requests, static_cast<std::uint64_t>(service.rate() * seconds) + 4 * service.clients.size());
   return ErrorBudget(service.objective).is_spent(at_best);
+}
+
+bool has_settled(const PlannedService& service, const ServiceStage& stage, std::span<const RequestInterval> requests) {
+  const Objective& objective = service.objective;
+  const auto needed = static_cast<double>(kCleanFactor * requests_needed(objective));
+  const std::size_t length = slots_in(std::max(kCleanStretch, from_seconds(needed / service.rate())));
+  const StageRequests all(service, stage, requests);
+  if (all.end() < std::max(length, slots_in(objective.recover_within))) return false;
+  if (judge_stage(service, stage, requests).outcome != ObjectiveOutcome::kMet) return false;
+  if (all.since(all.end() - length, UnknownRequests::kFailed).total.failed > 0) return false;
+  ServiceStage first_half = stage;
+  first_half.until -= length_of_slots(length / 2);
+  const auto earlier = StageRequests(service, first_half, requests).latency(all.end() - length, 0.5);
+  const auto later = all.latency(all.end() - length / 2, 0.5);
+  return earlier && later && *later <= *earlier + kRisingShareOfTimeout * objective.timeout;
 }
 
 ServiceResult judge_service(const PlannedService& service, std::span<const ServiceStage> stages,

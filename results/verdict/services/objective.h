@@ -114,6 +114,12 @@ struct ServiceResult {
 [[nodiscard]] bool is_certain_to_miss(const PlannedService& service, const ServiceStage& stage, MonoTime now,
                                       std::span<const RequestInterval> requests);
 
+// Returns whether a stage that ends at its `until` may be taken to pass however long it would go on: it has met the
+// objective and lasted for `recover_within`, its last 300 requests and 10 s had no failure, and its latency does not
+// rise. 300 successes show a share of 99 % with 95 % confidence; a stricter objective needs more.
+[[nodiscard]] bool has_settled(const PlannedService& service, const ServiceStage& stage,
+                               std::span<const RequestInterval> requests);
+
 // Judges the stages of a run. Stages before the last may be too short to have enough requests each, as with staggered
 // faults. Those without a failure are met if the stages with faults have enough together.
 [[nodiscard]] ServiceResult judge_service(const PlannedService& service, std::span<const ServiceStage> stages,

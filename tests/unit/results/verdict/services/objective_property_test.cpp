@@ -31,7 +31,7 @@ class ObjectiveProperty : public testing::Test {
     std::vector<std::pair<RequestInterval*, std::size_t>> exposed;  // each request, with its session
     std::map<std::pair<std::string, bool>, std::size_t> turns;
     for (RequestInterval& interval : requests) {
-      interval.latencies.clear();
+      interval.latencies = {test::packed_latency(std::chrono::milliseconds(10)).front(), interval.ok + interval.wrong};
       interval.ok_by_session.resize(kSessions);
       interval.failed_by_session.resize(kSessions);
       for (std::uint32_t i = 0; i < interval.ok + interval.wrong; ++i) {
@@ -92,6 +92,27 @@ TEST_F(ObjectiveProperty, AServiceThatLosesATenthFails) {
 TEST_F(ObjectiveProperty, AServiceThatLosesATenthOfOneGroupFails) {
   const auto one_group = [](double, const RequestInterval& interval) { return interval.node == "b1" && interval.kept; };
   EXPECT_GE(outcomes(fault_, 0.1, one_group)[ObjectiveOutcome::kMissed], kRuns - kRuns / 50);
+}
+
+// A run checks that once a second, and needs two more to end the fault.
+TEST_F(ObjectiveProperty, EndingASettledStageKeepsThoseRates) {
+  constexpr int kFewer = kRuns / 10;
+  const auto passes = [&](double probability, const test::ShopFailure& is_hit) {
+    int passed = 0;
+    simulate(fault_, kFewer, probability, is_hit, [&](const auto& requests) {
+      ServiceStage stage = fault_;
+      stage.until = start_ + shop_.objective.recover_within;
+      while (stage.until + std::chrono::seconds(2) < fault_.until && !has_settled(shop_, stage, requests))
+        stage.until += std::chrono::seconds(1);
+      stage.until += std::chrono::seconds(2);
+      passed += judge_stage(shop_, stage, requests).outcome == ObjectiveOutcome::kMet ? 1 : 0;
+    });
+    return passed;
+  };
+  const auto one_group = [](double, const RequestInterval& interval) { return interval.node == "b1" && interval.kept; };
+  EXPECT_GE(passes(0.001, all_), kFewer - kFewer / 100);
+  EXPECT_LE(passes(0.1, all_), kFewer / 1000);
+  EXPECT_LE(passes(0.1, one_group), kFewer / 50);
 }
 
 TEST_F(ObjectiveProperty, ALuckyStretchIsNoRecovery) {

@@ -220,6 +220,31 @@ TEST_F(ServiceObjective, AMissIsCertainSoonAfterTheDeadline) {
   EXPECT_TRUE(is_certain_to_miss(shop_, stage_, shop_time(32), requests_));
 }
 
+TEST_F(ServiceObjective, AStageSettlesAfterItsTimeToRecoverAndACleanStretch) {
+  const auto settles = [&](const test::ShopFailure& fails, double seconds) {
+    judged(fails, seconds);
+    return has_settled(shop_, stage_, requests_);
+  };
+  EXPECT_FALSE(settles(shop_down(0, 0), 29));
+  EXPECT_TRUE(settles(shop_down(0, 0), 32));
+  EXPECT_FALSE(settles(shop_down(0, 25), 32));
+  EXPECT_TRUE(settles(shop_down(0, 25), 37));
+  EXPECT_FALSE(settles(shop_down(0, 35), 60));
+  healthy(32);
+  forget("b1", 26, 28);
+  EXPECT_FALSE(has_settled(shop_, stage_, requests_));
+}
+
+TEST_F(ServiceObjective, AStageDoesNotSettleWhileItsLatencyRises) {
+  healthy(40);
+  for (RequestInterval& interval : requests_) {
+    if (interval.ok > 0)
+      interval.latencies = {test::packed_latency((interval.from() - shop_time(-1)) / 50).front(), interval.ok};
+  }
+  EXPECT_EQ(again().outcome, kMet);
+  EXPECT_FALSE(has_settled(shop_, stage_, requests_));
+}
+
 TEST_F(ServiceObjective, AStageBeginsWhenTheFaultsChange) {
   const std::vector faults{loss("a1", 2s, 10s), loss("a1", 10s, 50s), loss("b1", 20s, 50s), loss("c1", 45s, 50s)};
   const auto is = [](double from, double until, const std::set<std::string>& lost) {
