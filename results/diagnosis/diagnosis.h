@@ -26,6 +26,7 @@ enum class CauseKind {
   kOverload,
   kStaleEndpoint,
   kNoReconnect,
+  kImpairedServer,
   // These are about the instances of a workload, and have no peer.
   kLostPods,
   kFailingPods,

@@ -28,7 +28,7 @@ struct CauseWords {
   std::string_view code, remedy;
 };
 // In the order of CauseKind.
-constexpr std::array<CauseWords, 11> kCauseWords{{
+constexpr std::array<CauseWords, 12> kCauseWords{{
     {"dead-connection", "a socket timeout or keepalive"},
     {"lost-address", "health checks, or more addresses"},
     {"single-zone", "an instance in another zone"},
@@ -37,6 +37,7 @@ constexpr std::array<CauseWords, 11> kCauseWords{{
     {"overload", "fewer retries, or more capacity"},
     {"stale-endpoint", "no publishNotReadyAddresses"},
     {"no-reconnect", "retries without a limit, or an exit and a restart"},
+    {"impaired-server", "a retry elsewhere after a short timeout, or ejection by errors"},
     {"lost-pods", "replicas in several zones"},
     {"failing-pods", "probes that test no dependency"},
     {"no-replacement", "looser constraints, or more room"},
@@ -90,6 +91,7 @@ std::string suspect_behaviour(const Suspect& suspect) {
     return fmt::format("waited for {}, where {} queued up", server, connections);
   if (suspect.kind == CauseKind::kNoReconnect)
     return fmt::format("was busy with {} before the fault, but never connected again", server);
+  if (suspect.kind == CauseKind::kImpairedServer) return fmt::format("kept using {} in the impaired zone", server);
   if (suspect.kind == CauseKind::kLostNameServer) server.insert(0, "the name server ");
   switch (suspect.symptom) {
     case Symptom::kWaits:

@@ -120,7 +120,9 @@ void mark_crossing_links(FailureScene& scene, std::span<const RecordedFault> fau
     if (scene.start + Nanos{fault.from_ns} >= scene.until) continue;
     const bool is_in_force = scene.stage.has_fault && Nanos{fault.until_ns} > scene.stage.from - scene.start;
     if (!is_in_force) scene.returned.insert(fault.lost.begin(), fault.lost.end());
-    if (is_in_force && !fault.requests.empty()) scene.is_impaired = true;
+    // A partition of some ports takes their servers away for good, unlike one that flaps.
+    const bool flaps = fault.is_partial && !fault.lost.empty();
+    if (is_in_force && (!fault.requests.empty() || !fault.degraded.empty() || flaps)) scene.is_impaired = true;
     const FaultDivide divide(fault);
     for (LinkFacts& facts : scene.links) {
       if (!divide.separates(facts.link.party.node, facts.link.peer.node)) continue;

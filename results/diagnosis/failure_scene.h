@@ -61,7 +61,7 @@ struct FailureScene {
   MonoTime start = {};                  // of the faults
   std::set<std::string> returned = {};  // the nodes that were lost before, and are back
   double failure_rate = 0;              // failed requests a second in that time
-  bool is_impaired = false;             // a fault delays or loses packets, so a link that answers may be affected
+  bool is_impaired = false;             // a fault leaves servers half working, so a link that answers may be affected
   bool has_samples = false;
   std::vector<LinkFacts> links = {};         // ordered by party, without those of lost nodes
   std::map<Party, PartyReach> reached = {};  // empty if it is unknown where requests enter the surviving nodes

@@ -205,14 +205,16 @@ std::map<Party, PartyReach> reached_parties(std::span<const PartyLink> links, co
 }
 
 FaultDivide::FaultDivide(const RecordedFault& fault)
-    : hit_(fault.hit.begin(), fault.hit.end()), stops_processes_(fault.processes) {
+    : hit_(fault.hit.begin(), fault.hit.end()), harms_servers_(fault.processes) {
   for (std::size_t side = 0; side < fault.sides.size(); ++side) {
     for (const std::string& node : fault.sides[side]) side_of_[node] = side;
   }
+  // Without DNS, the servers on these nodes may fail any caller.
+  if (fault.sides.empty() && !fault.degraded.empty()) harms_servers_ = true;
 }
 
 bool FaultDivide::separates(const std::string& node, const std::string& peer) const {
-  if (stops_processes_) return hit_.contains(peer);
+  if (harms_servers_) return hit_.contains(peer);
   if (side_of_.empty()) return node != peer && hit_.contains(node) && hit_.contains(peer);  // `inside`
   return side_of_.contains(node) && side_of_.contains(peer) && side_of_.at(node) != side_of_.at(peer);
 }

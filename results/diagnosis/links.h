@@ -88,12 +88,12 @@ struct PartyReach {
 class FaultDivide {
  public:
   explicit FaultDivide(const RecordedFault& fault);
-  // A fault of processes separates its targets, as peers, from every node.
+  // A fault of processes or of DNS separates its targets, as peers, from every node.
   [[nodiscard]] bool separates(const std::string& node, const std::string& peer) const;
 
  private:
   std::set<std::string> hit_;
-  bool stops_processes_;
+  bool harms_servers_;
   std::map<std::string, std::size_t> side_of_;
 };
 

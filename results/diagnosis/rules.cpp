@@ -4,11 +4,11 @@
 #include <cmath>
 
 #include "agent/base/list.h"
+#include "agent/base/scope.h"
 
 namespace zq {
 namespace {
 
-constexpr std::uint16_t kNameServerPort = 53;
 // A mean of this many sockets says that half of the samples had one.
 constexpr double kMostlyOneSocket = 0.5;
 // A rate below this share of another is background, such as health checks. It allows for the clients that were lost.
@@ -32,8 +32,8 @@ double demand_on_link(const LinkLoad& load) {
 }
 
 bool leads_to_name_server(const PartyLink& link) {
-  const auto was_dialed = [](const ConnectionGroup* group) { return group->dialed_port == kNameServerPort; };
-  return !link.inbound && (link.to.port == kNameServerPort || std::ranges::any_of(link.groups, was_dialed));
+  const auto was_dialed = [](const ConnectionGroup* group) { return group->dialed_port == kDnsPort; };
+  return !link.inbound && (link.to.port == kDnsPort || std::ranges::any_of(link.groups, was_dialed));
 }
 
 // Returns the established sockets that hang. A server has normally sent the last data, so it awaits nothing.
@@ -217,6 +217,8 @@ class LinkRules {
       suspect.kind = CauseKind::kLostNameServer;
     } else if (facts.crosses_fault && !suspect.inbound && !suspect.peer.node.empty() && suspect.alternatives.empty()) {
       suspect.kind = CauseKind::kSingleZone;
+    } else if (scene_.is_impaired && facts.crosses_fault && !suspect.inbound) {
+      suspect.kind = CauseKind::kImpairedServer;
     } else if (facts.via != nullptr && symptom == Symptom::kConnects) {
       suspect.kind = CauseKind::kStaleEndpoint;
     }

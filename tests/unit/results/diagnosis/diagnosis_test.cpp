@@ -374,6 +374,12 @@ TEST_F(DiagnosedShop, ALinkThatAnswersIsASuspectOnlyIfItIsImpaired) {
   EXPECT_THAT(suspects(), IsEmpty());
   run_.plan.faults[0].requests = {"delay"};
   EXPECT_EQ(first().symptom, Symptom::kUses);
+  EXPECT_EQ(first().kind, CauseKind::kSingleZone);
+  listens({"a1", "c1"}, "db", 5432);
+  EXPECT_EQ(first().kind, CauseKind::kImpairedServer);
+  run_.plan.faults[0] = {
+      .kind = "dns", .phase = "fault", .hit = {"a1"}, .until_ns = at(60) - at(0), .degraded = {"a1"}};
+  EXPECT_EQ(first().kind, CauseKind::kImpairedServer);
 }
 
 // The workload "shop" has a pod on a1 and on b1. All pods run one program on one port, behind a Service each.
