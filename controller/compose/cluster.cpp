@@ -105,6 +105,40 @@ Result<std::map<std::string, std::string>> chosen_zones(const ComposeSpec& spec,
 // Returns what replicas have in common: "app-1" and "app-2", or "db1-1" and "db2-1".
 std::string family_of(const Node& node) { return node.name.substr(0, node.name.find_last_not_of("0123456789-") + 1); }
 
+// Returns whether the service has a writable volume, or has the name, the image or the command of a common store.
+bool may_be_store(const nlohmann::json& model, const std::string& service) {
+  static constexpr std::array kStores{
+      "cassandra", "clickhouse", "cockroach", "consul",    "couch",    "elasticsearch", "etcd",
+      "kafka",     "keydb",      "mariadb",   "memcached", "minio",    "mongo",         "mysql",
+      "nats",      "opensearch", "patroni",   "postgres",  "rabbitmq", "redis",         "redpanda",
+      "scylla",    "sentinel",   "solr",      "valkey",    "vault",    "zookeeper"};
+  const nlohmann::json& keys = members_at(model, {"services", service});
+  for (const nlohmann::json& volume : json_list(keys, {"volumes"})) {
+    if (text_at(volume, {"type"}) == "volume" && !volume.value("read_only", false)) return true;
+  }
+  // Further arguments often name the store that an application uses.
+  std::string names = service + " " + text_at(keys, {"image"});
+  for (const char* const key : {"entrypoint", "command"}) {
+    const auto& words = json_list(keys, {key});
+    if (!words.empty()) names += " " + json_line(words.front());
+  }
+  return std::ranges::any_of(kStores, [&](const char* store) { return names.find(store) != std::string::npos; });
+}
+
+// Each family of containers is an application, unless one of them may be a store or runs a [[system]].
+void add_applications(Cluster& cluster, const std::vector<Container>& containers, const nlohmann::json& model) {
+  NodeSet stores;
+  for (const SystemSpec& system : cluster.systems)
+    stores.merge(system.nodes.resolve(cluster, {}, nullptr).value_or(NodeSet()));
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    cluster.applications[family_of(cluster.nodes[id])].insert(id);
+    for (const Container& container : containers) {
+      if (container.node == cluster.nodes[id].name && may_be_store(model, container.service)) stores.insert(id);
+    }
+  }
+  for (const NodeId id : stores) cluster.applications.erase(family_of(cluster.nodes[id]));
+}
+
 // Gives the remaining nodes a zone in turn, but keeps those of a family apart.
 void spread_over_zones(std::vector<Node>& nodes) {
   std::set<std::string> names;
@@ -332,6 +366,7 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
         "a copy of the project counts as a real cluster, because it can change your {}", fmt::join(spec.shared, ", ")));
   }
   add_host_names(cluster, containers);
+  if (!spec.is_attached && spec.shared.empty()) add_applications(cluster, containers, parse_json(spec.model));
   cluster.testbed->compose = std::move(spec);
   return cluster;
 }

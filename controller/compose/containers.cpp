@@ -130,6 +130,13 @@ const json& members_at(const json& root, JsonPath path) {
 
 std::string Container::name() const { return short_name(fmt::format("{}-{}", service, number)); }
 
+bool limits_cpu(const nlohmann::json& model) {
+  return std::ranges::any_of(members_at(model, {"services"}), [](const nlohmann::json& service) {
+    return service.contains("cpus") || service.contains("cpu_quota") ||
+           members_at(service, {"deploy", "resources", "limits"}).contains("cpus");
+  });
+}
+
 std::string short_name(std::string_view text) {
   std::string name = plain_name(text, NameRule::kPlain);
   if (name.size() <= kLongestName) return name;

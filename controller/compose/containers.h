@@ -58,6 +58,9 @@ struct Container {
 // Returns the object at the path, or an empty one.
 [[nodiscard]] const nlohmann::json& members_at(const nlohmann::json& root, JsonPath path);
 
+// Returns whether any service has a CPU limit.
+[[nodiscard]] bool limits_cpu(const nlohmann::json& model);
+
 // Converts any text to a name that a testbed or a node can have. A long text gets a hash.
 [[nodiscard]] std::string short_name(std::string_view text);
 

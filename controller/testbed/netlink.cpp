@@ -2,6 +2,7 @@
 
 #include <linux/if_addr.h>
 #include <net/if.h>
+#include <netlink/msg.h>
 #include <netlink/netlink.h>
 #include <netlink/route/addr.h>
 #include <netlink/route/link.h>
@@ -77,6 +78,20 @@ Status Netlink::set_up(const std::string& device, const std::string& bridge) {
   rtnl_link_set_flags(change.get(), IFF_UP);
   return check(rtnl_link_change(socket_.get(), change.get(), change.get(), 0),
                fmt::format("bringing {} up{}{}", device, bridge.empty() ? "" : " in bridge ", bridge));
+}
+
+// libnl has no setter for this attribute.
+Status Netlink::send_single_packets(const std::string& device) {
+  ZQ_TRY(const int index, index_of(device));
+  const std::string what = fmt::format("setting gso_max_segs of {}", device);
+  const std::unique_ptr<nl_msg, FreedBy<nlmsg_free>> request(nlmsg_alloc_simple(RTM_SETLINK, 0));
+  if (!request) return check(-NLE_NOMEM, what);
+  ifinfomsg link{};
+  link.ifi_index = index;
+  ZQ_RETURN_IF_ERROR(check(nlmsg_append(request.get(), &link, sizeof link, NLMSG_ALIGNTO), what));
+  ZQ_RETURN_IF_ERROR(check(nla_put_u32(request.get(), IFLA_GSO_MAX_SEGS, 1), what));
+  ZQ_RETURN_IF_ERROR(check(nl_send_auto(socket_.get(), request.get()), what));
+  return check(nl_wait_for_ack(socket_.get()), what);
 }
 
 Status Netlink::add_address(const std::string& device, const IpAddress& address, unsigned prefix_length) {

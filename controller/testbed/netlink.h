@@ -23,6 +23,8 @@ class Netlink {
   Status add_veth(const std::string& name, const std::string& peer, int peer_netns);
   // Brings the device up, and adds it to the bridge if one is named.
   Status set_up(const std::string& device, const std::string& bridge = {});
+  // Makes TCP hand the device one packet at a time, instead of large units for segmentation offload.
+  Status send_single_packets(const std::string& device);
   Status add_address(const std::string& device, const IpAddress& address, unsigned prefix_length);
   // Adds a route to the subnet via the gateway. A prefix length of 0 gives the default route.
   Status add_route(const std::string& device, const IpAddress& subnet, unsigned prefix_length,

@@ -1,6 +1,7 @@
 #include "controller/testbed/network.h"
 
 #include <fcntl.h>
+#include <net/if.h>
 #include <sched.h>
 #include <sys/file.h>
 #include <sys/mount.h>
@@ -245,6 +246,20 @@ Status name_netns(const std::string& name, int pid) {
   ZQ_RETURN_IF_ERROR(open_file(path, O_RDONLY | O_CREAT | O_EXCL));
   if (::mount(fmt::format("/proc/{}/ns/net", pid).c_str(), path.c_str(), "none", MS_BIND, nullptr) == 0) return {};
   return fail_errno(errno, "mounting " + path);
+}
+
+Status send_single_packets(const std::string& netns) {
+  return in_named(netns, [](Netlink& netlink) -> Status {
+    const std::unique_ptr<struct if_nameindex, FreedBy<if_freenameindex>> devices(::if_nameindex());
+    if (!devices) return fail_errno(errno, "listing the network devices");
+    for (const struct if_nameindex* device = devices.get(); device->if_index != 0; ++device) {
+      if (std::string_view(device->if_name) != "lo") ZQ_RETURN_IF_ERROR(netlink.send_single_packets(device->if_name));
+    }
+    // A socket reads the limit whenever it looks its route up.
+    for (const char* const flush : {"net.ipv4.route.flush", "net.ipv6.route.flush"})
+      ZQ_RETURN_IF_ERROR(set_sysctl(flush, "0"));
+    return {};
+  });
 }
 
 Status remove_netns(const std::string& name) {

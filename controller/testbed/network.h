@@ -30,6 +30,9 @@ Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zon
 
 // Gives the network namespace of a process a name.
 Status name_netns(const std::string& name, int pid);
+// Turns segmentation offload off in a namespace, also for its open connections. A fault then loses single packets, as a
+// real link does.
+Status send_single_packets(const std::string& netns);
 // Removes a namespace's name; the kernel frees the namespace once it is unused. Succeeds if the name does not exist.
 Status remove_netns(const std::string& name);
 // Unmounts /run/netns if a testbed mounted it and it is no longer in use. The directory stays: removing it would detach

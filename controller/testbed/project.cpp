@@ -77,18 +77,11 @@ Result<std::string> cgroup_beside_owner(const compose::Container& container,
   return path.replace(path.find(owner.id), owner.id.size(), container.id);
 }
 
-bool limits_cpu(const ComposeSpec& spec) {
-  const nlohmann::json model = parse_json(spec.model);
-  return std::ranges::any_of(compose::members_at(model, {"services"}), [](const nlohmann::json& service) {
-    return service.contains("cpus") || service.contains("cpu_quota") ||
-           compose::members_at(service, {"deploy", "resources", "limits"}).contains("cpus");
-  });
-}
-
 Status enter_network(const compose::Container& owner, State& state) {
   const Layout layout{state.cluster};
   state.project->networks[owner.node] = identity_of(owner.pid);
   ZQ_RETURN_IF_ERROR(name_netns(layout.node_netns(owner.node), owner.pid));
+  if (!state.project->is_attached) ZQ_RETURN_IF_ERROR(send_single_packets(layout.node_netns(owner.node)));
   const std::string etc = layout.node_etc_dir(owner.node);
   std::ranges::find(state.agents, owner.node, &Launch::node)->request.etc = etc;
   for (const auto& [name, path] : {std::pair("/hosts", owner.hosts), std::pair("/resolv.conf", owner.resolv_conf)}) {
@@ -178,7 +171,7 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
     link_log(container, Layout{state.cluster});
   }
   // The kernel also counts the waits at a container's own limit, which must not excuse a lack of capacity.
-  if (!project.containers.empty() && !limits_cpu(*cluster.compose()))
+  if (!project.containers.empty() && !compose::limits_cpu(parse_json(cluster.compose()->model)))
     project.cpu_cgroup = std::filesystem::path(project.containers.front().cgroup).parent_path();
   return {};
 }

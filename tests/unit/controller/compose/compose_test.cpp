@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include "agent/base/json.h"
+#include "agent/base/list.h"
 #include "controller/compose/cluster.h"
 #include "controller/compose/copy.h"
 #include "controller/compose/gaps.h"
@@ -202,6 +203,17 @@ TEST_F(ComposeProject, ACopyCanHaveTheAddressesOfAStoredRun) {
 TEST_F(ComposeProject, NamesAServiceWithoutANetworkAsNeverLost) {
   model_["services"]["signer"]["network_mode"] = "none";
   EXPECT_THAT(without_db({}).texts(FindingEffect::kNote), ElementsAre("signer"));
+}
+
+TEST_F(ComposeProject, TakesAllButStoresForApplications) {
+  const auto applications = [&] { return names_of(read().value().applications); };
+  model_["services"]["db"]["command"] = json::array({"/usr/bin/redis-server"});
+  model_["services"]["app"]["command"] = json::array({"serve", "--cache", "redis://db"});
+  EXPECT_THAT(applications(), ElementsAre("app", "proxy"));
+  model_["services"]["app"]["volumes"] = parse_json(R"([{"type": "volume", "target": "/data"}])");
+  EXPECT_THAT(applications(), ElementsAre("proxy"));
+  model_["services"]["app"]["privileged"] = true;
+  EXPECT_THAT(applications(), ElementsAre()) << "on a real cluster, the user names them";
 }
 
 TEST_F(ComposeProject, ListsTheContainersWithoutAReplica) {
