@@ -114,6 +114,12 @@ Status ClusterTarget::bring_up(const PrintLine& print, const std::stop_token& st
   return {};
 }
 
+Result<std::unique_ptr<ClusterTarget>> ClusterTarget::copy(std::size_t number) const {
+  Cluster renamed = configured_;
+  renamed.testbed->name = fmt::format("{}-{}", configured_.testbed_name(), number);
+  return open(std::move(renamed), Lifetime::kTemporary, options_, nullptr);
+}
+
 Status ClusterTarget::start(const CampaignContext& context) {
   ZQ_RETURN_IF_ERROR(bring_up(context.print, context.stop));
   end_abandoned(context.store, current_, testbed_.get(), context.print);

@@ -37,6 +37,8 @@ class ClusterTarget final : public RunTarget {
 
   // Does the part of start() that needs no store: it creates a disposable testbed, and updates the nodes.
   Status bring_up(const PrintLine& print, const std::stop_token& stop);
+  // Returns a temporary testbed like this one, whose name ends with the number. It is not up yet.
+  [[nodiscard]] Result<std::unique_ptr<ClusterTarget>> copy(std::size_t number) const;
   // Calls start(), and works like read_live().
   Result<LiveReading> read(const CampaignContext& context, const Experiment& experiment);
   // Returns null for a real cluster, and while a disposable testbed is not up.

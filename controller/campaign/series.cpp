@@ -16,6 +16,8 @@
 namespace zq {
 namespace {
 
+constexpr Nanos kPollOfWorkers = std::chrono::milliseconds(50);
+
 Result<SeriesRun> read_series_run(const Store& store, const RunRecord& record) {
   SeriesRun run{.outcome = {.id = record.id, .verdict = record.verdict, .reason = record.reason},
                 .took = Nanos{record.ended_wall_ns.value_or(record.started_wall_ns) - record.started_wall_ns}};
@@ -117,8 +119,8 @@ Status RunSeries::record_if_finished() {
   return {};
 }
 
-std::vector<RunSeries::Turn> RunSeries::turns() {
-  std::vector<Turn> turns;
+std::deque<RunSeries::Turn> RunSeries::turns() {
+  std::deque<Turn> turns;
   for (std::size_t round = 0; round < plan_.repeat; ++round) {
     for (SeriesEntry& entry : entries_) turns.push_back({&entry, round});
   }
@@ -131,26 +133,56 @@ std::vector<RunSeries::Turn> RunSeries::turns() {
   return turns;
 }
 
-Status RunSeries::run_turn(const Turn& turn, SeriesListener& listener) {
-  SeriesEntry& entry = *turn.entry;
-  for (std::size_t tries = 1; entry.done <= turn.round && !entry.is_skipped; ++tries) {
-    ZQ_RETURN_IF_ERROR(run_once(entry, listener, plan_.retries_if_busy && tries < kMostTries));
-    if (entry.done <= turn.round && tries == kMostTries) abandon(entry);
+// After an error, the runs that have begun still end and count.
+Status RunSeries::take_turns(std::deque<Turn> waiting, std::vector<Worker>& workers, SeriesListener& listener) {
+  const auto is_taken = [](const Turn& turn) { return turn.entry->done > turn.round || turn.entry->is_skipped; };
+  const auto is_busy = [](const Worker& worker) { return worker.outcome.valid(); };
+  const auto can_begin = [&](const Turn& turn) {
+    return std::ranges::none_of(
+        workers, [&](const Worker& worker) { return is_busy(worker) && worker.turn.entry == turn.entry; });
+  };
+  const auto has_ended = [&](const Worker& worker) {
+    return is_busy(worker) && worker.outcome.wait_for(kPollOfWorkers) != std::future_status::timeout;
+  };
+  Status status;
+  while (true) {
+    std::erase_if(waiting, is_taken);
+    for (Worker& worker : workers) {
+      const auto next = std::ranges::find_if(waiting, can_begin);
+      if (!status || is_busy(worker) || next == waiting.end()) continue;
+      worker.turn = *next;
+      waiting.erase(next);
+      status = begin_run(worker, listener);
+    }
+    if (std::ranges::none_of(workers, is_busy)) return status;
+    const auto worker = std::ranges::find_if(workers, has_ended);
+    if (worker == workers.end()) continue;
+    const Result<bool> was_too_busy = end_run(*worker, listener);
+    if (!was_too_busy) {
+      if (status) status = tl::unexpected(was_too_busy.error());
+      continue;
+    }
+    const Turn turn = worker->turn;
+    if (!is_taken(turn) && turn.tries == kMostTries) abandon(*turn.entry);
+    waiting.push_front({turn.entry, turn.round, turn.tries + 1});
+    if (*was_too_busy && workers.size() > 1) workers.erase(worker);
   }
-  return {};
 }
 
-Status RunSeries::run(SeriesListener& listener) {
-  for (const Turn& turn : turns()) ZQ_RETURN_IF_ERROR(run_turn(turn, listener));
+Status RunSeries::run(SeriesListener& listener, std::span<const TestbedCopy> copies) {
+  std::vector<Worker> workers;
+  for (const TestbedCopy& copy : copies) workers.push_back({&copy.campaign, &copy.target});
+  if (workers.empty()) workers.push_back({&campaign_});
+  ZQ_RETURN_IF_ERROR(take_turns(turns(), workers, listener));
   while (plan_.extra_run) {
     ZQ_TRY(const std::optional<std::size_t> index, plan_.extra_run(*this));
     if (!index) break;
     SeriesEntry& entry = entries_[*index];
     ++entry.extra;
-    ZQ_RETURN_IF_ERROR(run_turn({&entry, entry.done}, listener));
+    ZQ_RETURN_IF_ERROR(take_turns({{&entry, entry.done}}, workers, listener));
   }
   ZQ_RETURN_IF_ERROR(record_if_finished());
-  ZQ_RETURN_IF_ERROR(campaign_.release());
+  for (const Worker& worker : workers) ZQ_RETURN_IF_ERROR(worker.campaign->release());
   if (done() > 0 || plan_.compares) return {};
   return fail(ErrorCode::kInput, "no experiment was run: the cluster's timeouts rule out each of them");
 }
@@ -168,10 +200,22 @@ Status RunSeries::share_recovery_times(RunTarget& target) const {
   return {};
 }
 
-Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener, bool may_retry) {
-  if (plan_.compares) ZQ_RETURN_IF_ERROR(share_recovery_times(entry.request.target));
-  const MonoTime began = mono_now();
-  ZQ_TRY(const RunOutcome outcome, campaign_.run(entry.request, listener.begins(entry)));
+Status RunSeries::begin_run(Worker& worker, SeriesListener& listener) {
+  const SeriesEntry& entry = *worker.turn.entry;
+  if (plan_.compares) ZQ_RETURN_IF_ERROR(share_recovery_times(worker.target()));
+  if (plan_.before_run) ZQ_RETURN_IF_ERROR(plan_.before_run(*this, entry));
+  const RunRequest& planned = entry.request;
+  worker.began = mono_now();
+  worker.outcome = std::async(
+      worker.copy != nullptr ? std::launch::async : std::launch::deferred, &Campaign::run, worker.campaign,
+      RunRequest{worker.target(), planned.experiment, planned.options, planned.is_generated, planned.log_folder},
+      listener.begins(entry));
+  return {};
+}
+
+Result<bool> RunSeries::end_run(Worker& worker, SeriesListener& listener) {
+  SeriesEntry& entry = *worker.turn.entry;
+  ZQ_TRY(const RunOutcome outcome, worker.outcome.get());
   const Result<RunRecord> record = campaign_.store().run(outcome.id);
   if (!record || record->goes_on()) {
     return fail(ErrorCode::kUnavailable, "cannot store that run {} is {} ({}); later commands list it as interrupted",
@@ -179,10 +223,10 @@ Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener, bool ma
   }
   ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), *record));
   run.outcome = outcome;
-  run.took = mono_now() - began;  // with the testbed's start, which an estimate must include
+  run.took = mono_now() - worker.began;  // with the testbed's start, which an estimate must include
   std::set<std::string>& passed = entry.request.options.passed_earlier;
   const bool is_undecided = outcome.verdict == RunVerdict::kInconclusive || outcome.verdict == RunVerdict::kInvalid;
-  if (may_retry && is_undecided && entry.request.target.is_replaceable()) {
+  if (plan_.retries_if_busy && worker.turn.tries < kMostTries && is_undecided && worker.target().is_replaceable()) {
     ZQ_TRY(const RunReport report, RunReport::load(campaign_.store(), outcome.id));
     run.is_retried = was_machine_busy(report);
     passed.merge(proven_verdicts(report));
@@ -190,20 +234,25 @@ Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener, bool ma
   if (run.is_retried) {
     ZQ_RETURN_IF_ERROR(listener.ended(entry, run));
     // This try has moved leaders and connections out of the zone, so that losing it again would test nothing.
-    return entry.request.target.discard();
+    ZQ_RETURN_IF_ERROR(worker.target().discard());
+    return true;
   }
   passed.clear();
-  entry.is_skipped = outcome.unfit && plan_.skips_unfit;
-  if (!entry.is_skipped) {
+  entry.is_skipped = outcome.unfit && entry.is_optional;
+  if (entry.is_skipped) {
+    entry.why_unfit = outcome.reason;
+  } else {
     entry.runs.push_back(run);
     if (run.left_out.empty() || !plan_.compares) ++entry.done;
   }
   ZQ_RETURN_IF_ERROR(listener.ended(entry, run));
+  if (entry.is_skipped) return false;
   if (plan_.needs_faults && outcome.verdict == RunVerdict::kInvalid && !record->fault_mono_ns && done() < planned())
     return fail(ErrorCode::kUnavailable, "run {} could not inject its fault; remove the cause first", outcome.id);
-  if (!plan_.compares) return {};
+  if (!plan_.compares) return false;
   if (outcome.unfit) return fail(ErrorCode::kInput, "cannot run the variant {}: {}", variant_of(entry), outcome.reason);
-  return campaign_.release();
+  ZQ_RETURN_IF_ERROR(campaign_.release());
+  return false;
 }
 
 void RunSeries::abandon(const SeriesEntry& entry) {

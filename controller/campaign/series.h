@@ -1,6 +1,10 @@
 // A series runs lists of experiments a number of times: on one cluster after another, or on variants in turns.
 #pragma once
 
+#include <deque>
+#include <future>
+#include <span>
+
 #include "controller/campaign/campaign.h"
 #include "results/compare/compared_runs.h"
 
@@ -10,11 +14,11 @@ namespace zq {
 inline constexpr const char* kVariantLabel = "variant";
 
 class RunSeries;
+struct SeriesEntry;
 
 struct SeriesPlan {
   std::size_t repeat = 1;
-  bool resume = false;       // the runs of an unfinished series count towards `repeat`, if `compare` would use them
-  bool skips_unfit = false;  // an experiment that the live cluster's timeouts rule out is skipped
+  bool resume = false;  // the runs of an unfinished series count towards `repeat`, if `compare` would use them
   // The sides are variants with the same experiments, and have kVariantLabel. They take turns as A B B A, so that a
   // drift over time affects them alike. Each run gets a new testbed, and is replaced if `compare` would not use it.
   // All get the objectives of the first one's services.
@@ -24,6 +28,9 @@ struct SeriesPlan {
   // Is called after the planned runs, until it returns nothing. Each index into the entries gets one more run.
   using ChooseRun = std::function<Result<std::optional<std::size_t>>(const RunSeries&)>;
   ChooseRun extra_run = {};
+  // Is called before each run of the entry, and may change its experiment.
+  using BeforeRun = std::function<Status(const RunSeries&, const SeriesEntry&)>;
+  BeforeRun before_run = {};
 };
 
 struct SeriesRun {
@@ -38,6 +45,8 @@ struct SeriesRun {
 struct SeriesEntry {
   RunRequest request;
   std::size_t side = 0, position = 0;  // the indices of the side, and of the experiment in the side's list
+  bool is_optional = false;            // it is skipped if the live cluster rules it out
+  std::string why_unfit = {};          // set if that has happened
   std::vector<SeriesRun> runs = {};    // oldest first, including resumed and replaced ones
   std::size_t done = 0;                // the runs that count towards `repeat`
   bool is_skipped = false;             // it gets no further run
@@ -54,6 +63,12 @@ class SeriesListener {
   virtual RunListener* begins(const SeriesEntry& entry) = 0;
   // The entry already has the run, unless that is retried, or has shown that the experiment must be skipped.
   virtual Status ended(const SeriesEntry& entry, const SeriesRun& run) = 0;
+};
+
+// One of several testbeds that are alike. Its campaign has a store connection of its own.
+struct TestbedCopy {
+  Campaign& campaign;
+  RunTarget& target;
 };
 
 struct ComparedVariants {
@@ -73,7 +88,9 @@ class RunSeries {
 
   // Performs the missing runs. Fails like Campaign::run(), and with kInput if every experiment was skipped or one does
   // not fit a variant. The runs so far remain in entries().
-  Status run(SeriesListener& listener);
+  // With `copies`, a series of one side runs on all of them at once instead, and uses one less after each run that a
+  // busy machine left undecided. Only the calling thread calls `listener`, but runs overlap.
+  Status run(SeriesListener& listener, std::span<const TestbedCopy> copies = {});
   // Compares the runs of this series only. Fails with kUnavailable if a variant has none.
   [[nodiscard]] Result<ComparedVariants> compare() const;
 
@@ -89,16 +106,29 @@ class RunSeries {
   struct Turn {
     SeriesEntry* entry;
     std::size_t round;
+    std::size_t tries = 1;
+  };
+  // Performs one run at a time.
+  struct Worker {
+    Campaign* campaign;
+    RunTarget* copy = nullptr;  // replaces the entries' target
+    Turn turn = {};
+    MonoTime began = {};
+    std::future<Result<RunOutcome>> outcome = {};  // valid during a run
+
+    [[nodiscard]] RunTarget& target() const { return copy != nullptr ? *copy : turn.entry->request.target; }
   };
 
   RunSeries(Campaign& campaign, const SeriesPlan& plan, std::vector<SeriesEntry> entries)
       : campaign_(campaign), plan_(plan), entries_(std::move(entries)) {}
   Status take_recorded(SeriesEntry& entry);
   Status record_if_finished();
-  [[nodiscard]] std::vector<Turn> turns();
+  [[nodiscard]] std::deque<Turn> turns();
   Status share_recovery_times(RunTarget& target) const;
-  Status run_turn(const Turn& turn, SeriesListener& listener);
-  Status run_once(SeriesEntry& entry, SeriesListener& listener, bool may_retry);
+  Status take_turns(std::deque<Turn> waiting, std::vector<Worker>& workers, SeriesListener& listener);
+  Status begin_run(Worker& worker, SeriesListener& listener);
+  // Returns whether the machine was too busy for the run.
+  Result<bool> end_run(Worker& worker, SeriesListener& listener);
   void abandon(const SeriesEntry& entry);
 
   Campaign& campaign_;

@@ -231,7 +231,7 @@ std::vector<SeriesEntry> series_entries(const RunArguments& arguments, const std
       if (arguments.variants.given()) request.options.labels[kVariantLabel] = part.variant.name;
       if (const auto seed = request.experiment.seed; seed && arguments.seed)
         request.options.setup.insert({SetupKind::kOption, "--seed", fmt::to_string(*seed)});
-      entries.push_back({std::move(request), side, position});
+      entries.push_back({std::move(request), side, position, /*is_optional=*/arguments.from_catalogue()});
     }
     ++side;
   }
@@ -264,10 +264,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   // It must be destroyed before the experiments in `parts`.
   ZQ_TRY(const auto page, WebServer::open_live(arguments.listen, arguments.db, arguments.out()));
   Campaign campaign(store, interrupt_token(), printing_to(arguments.out()), arguments.safety.keep_going);
-  const SeriesPlan plan{.repeat = arguments.repeat,
-                        .resume = arguments.resume,
-                        .skips_unfit = arguments.from_catalogue(),
-                        .compares = arguments.variants.given()};
+  const SeriesPlan plan{.repeat = arguments.repeat, .resume = arguments.resume, .compares = arguments.variants.given()};
   ZQ_TRY(RunSeries series, RunSeries::open(campaign, plan, series_entries(arguments, parts, options)));
   SeriesScreen screen(series, store,
                       {arguments.out(), page ? &page->runs() : nullptr, files, own_invocation(arguments.db)});

@@ -55,6 +55,10 @@ Status SeriesScreen::start() {
 RunListener* SeriesScreen::begins(const SeriesEntry& entry) {
   const Experiment& experiment = entry.request.experiment;
   std::string title = experiment.title;
+  if (outputs_.at_once > 1) {
+    print("started: " + title);
+    return nullptr;
+  }
   const std::string position = fmt::format("[{} of {}] ", series_.done() + 1, series_.planned());
   if (series_.plan().compares) {
     print(position + "variant " + entry.request.options.labels.at(kVariantLabel) +
@@ -76,7 +80,15 @@ Status SeriesScreen::ended(const SeriesEntry& entry, const SeriesRun& run) {
     print(fmt::format("run {}: the machine was too busy to decide it; repeating it on a new testbed", id));
     return {};
   }
-  if (outputs_.is_brief) {
+  if (outputs_.at_once > 1) {
+    std::optional<Nanos> left = series_.time_left();
+    if (left) *left /= static_cast<Nanos::rep>(outputs_.at_once);
+    print(fmt::format("[{} of {}] run {} {}: {}{}", series_.done(), series_.planned(), id,
+                      verdict_word(run.outcome.verdict, run.outcome.reason), entry.request.experiment.title,
+                      left > std::chrono::minutes(1)
+                          ? fmt::format("; {} min left", std::chrono::ceil<std::chrono::minutes>(*left).count())
+                          : ""));
+  } else if (outputs_.is_brief) {
     print(fmt::format("run {}: {}", id, verdict_word(run.outcome.verdict, run.outcome.reason)));
   } else {
     ZQ_TRY(const std::string report,

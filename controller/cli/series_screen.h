@@ -16,7 +16,8 @@ class SeriesScreen final : public SeriesListener {
     LiveRuns* page;  // may be null
     ResultFiles& files;
     Invocation invocation;
-    bool is_brief = false;  // a run ends with one line instead of its summary
+    bool is_brief = false;    // a run ends with one line instead of its summary
+    std::size_t at_once = 1;  // with more runs than one at a time, each only begins and ends with a line
   };
 
   // All arguments must outlive the screen. Variants add only their comparison to the files, since it alone passes or

@@ -84,6 +84,8 @@ class Platform {
 
   // Returns lines about what it has chosen for the user, which no file shows.
   [[nodiscard]] virtual std::vector<std::string> describe_choices(const Cluster& /*cluster*/) const { return {}; }
+  // Returns whether several testbeds of the cluster share nothing but the machine, and a lack of CPU would be noticed.
+  [[nodiscard]] virtual bool can_run_side_by_side(const Cluster& /*cluster*/) const { return false; }
   // Makes the same choices as in a recorded run, in order to repeat it.
   virtual Status choose_like(const RunRecord& /*original*/, Cluster& /*cluster*/) const { return {}; }
   // Adds the user's workloads as apps, with their services and warnings. A command does that once, so that all its runs

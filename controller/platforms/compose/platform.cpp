@@ -105,6 +105,18 @@ class ComposePlatform final : public Platform {
     return lines;
   }
 
+  // A declared address is a server outside the project.
+  [[nodiscard]] bool can_run_side_by_side(const Cluster& cluster) const override {
+    const nlohmann::json model = parse_json(cluster.compose()->model);
+    const auto has_own_ports = [](const nlohmann::json& service) { return service.contains("ports"); };
+    const auto has_own_addresses = [](const nlohmann::json& network) {
+      return members_at(network, {"ipam"}).contains("config");
+    };
+    return cluster.externals.empty() && cluster.compose()->unfiltered.empty() && !limits_cpu(model) &&
+           std::ranges::none_of(members_at(model, {"services"}), has_own_ports) &&
+           std::ranges::none_of(members_at(model, {"networks"}), has_own_addresses);
+  }
+
   Status choose_like(const RunRecord& original, Cluster& cluster) const override {
     if (!has_compose_table(original.cluster_text)) return {};
     ZQ_TRY(const Cluster stored, parse_cluster_offline(original.cluster_text, original.cluster_path));

@@ -30,6 +30,7 @@ class TestbedPlatform final : public Platform {
   }
 
   [[nodiscard]] bool has(const Cluster& cluster) const override { return cluster.has_recipe(); }
+  [[nodiscard]] bool can_run_side_by_side(const Cluster& /*cluster*/) const override { return true; }
 };
 
 }  // namespace

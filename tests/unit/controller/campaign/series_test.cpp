@@ -1,5 +1,8 @@
 #include <gmock/gmock.h>
 
+#include <latch>
+
+#include "controller/campaign/side_by_side.h"
 #include "tests/unit/controller/campaign/simulated_campaign.h"
 
 namespace zq {
@@ -85,8 +88,10 @@ TEST_F(SeriesOfRuns, DoesNotResumeARunWhoseVerdictWasReplaced) {
 
 TEST_F(SeriesOfRuns, SkipsWhatDoesNotFitButNotEverything) {
   for (const RunId run : {1, 4, 5}) special_[run].end_cause = FindingCode::kExperimentUnfit;
-  EXPECT_EQ(turns_of({.repeat = 2, .skips_unfit = true}, 1, 2), "Aaa");
-  EXPECT_EQ(failure_code(series_of({.skips_unfit = true}, 1, 1).run(*this)), ErrorCode::kInput);
+  are_optional_ = true;
+  EXPECT_EQ(turns_of({.repeat = 2, .needs_faults = true}, 1, 2), "Aaa");
+  EXPECT_EQ(failure_code(series_of({}, 1, 1).run(*this)), ErrorCode::kInput);
+  are_optional_ = false;
   EXPECT_EQ(failure_code(compare(false)), ErrorCode::kInput);
 }
 
@@ -111,6 +116,61 @@ TEST_F(SeriesOfRuns, RetriesOnlyWhatABusyMachineLeftUndecidedAndOnlyOnANewTestbe
   targets_[0].disposable = true;
   targets_[0].make_real();  // like a copy that shares a volume
   EXPECT_EQ(turns_of({.retries_if_busy = true}, 1, 1), "(A)");
+}
+
+class SeriesSideBySide : public SeriesOfRuns {
+ protected:
+  // Runs both experiments on the first two targets. The first run of each waits for the other, so they must overlap.
+  Status run_on_copies(const SeriesPlan& plan) {
+    std::latch both(2);
+    std::list<Store> stores;
+    std::list<Campaign> campaigns;
+    const auto new_connection = [&]() -> Campaign& {
+      return campaigns.emplace_back(
+          stores.emplace_back(Store::open(path()).value()), std::stop_token(), [](const std::string&) {}, false);
+    };
+    std::vector<TestbedCopy> copies;
+    std::vector<SeriesEntry> entries;
+    for (std::size_t i = 0; i < 2; ++i) {
+      targets_[i].disposable = true;
+      targets_[i].before_run = [&both] {
+        if (!both.try_wait()) both.arrive_and_wait();
+      };
+      copies.push_back({new_connection(), targets_[i]});
+      entries.push_back({{targets_[0], experiments_[i]}, 0, i});
+    }
+    RunSeries series = RunSeries::open(new_connection(), plan, std::move(entries)).value();
+    Status ended = series.run(*this, copies);
+    done_ = series.done();
+    return ended;
+  }
+
+  std::size_t done_ = 0;
+};
+
+TEST_F(SeriesSideBySide, RunsEachTurnOnceAndRemovesAllTestbeds) {
+  EXPECT_TRUE(run_on_copies({.repeat = 3}));
+  EXPECT_EQ(runs_, 6);
+  EXPECT_EQ(done_, 6U);
+  EXPECT_THAT(log_, testing::EndsWith("))"));
+}
+
+TEST_F(SeriesSideBySide, RepeatsARunOfABusyMachineOnTheOtherTestbed) {
+  special_[1].verdict = RunVerdict::kInconclusive;
+  verdicts_[1] = std::vector<VerdictRecord>(1);
+  verdicts_[1][0].verdict = "inconclusive";
+  verdicts_[1][0].code = "short-of-cpu";
+  EXPECT_TRUE(run_on_copies({.retries_if_busy = true}));
+  EXPECT_EQ(runs_, 3);
+  EXPECT_EQ(done_, 2U);
+  EXPECT_EQ(std::ranges::count(log_, '('), 2) << log_;
+}
+
+TEST(TestbedsThatFit, DependOnTheIdleCoresAndTheMemory) {
+  constexpr double kGiB = 1 << 30;
+  EXPECT_EQ(testbeds_that_fit({2, 0.1, 16 * kGiB, kGiB}), 3U);
+  EXPECT_EQ(testbeds_that_fit({2, 1.1, 16 * kGiB, kGiB}), 1U);
+  EXPECT_EQ(testbeds_that_fit({16, 0.1, 3 * kGiB, kGiB}), 2U);
 }
 
 TEST_F(SeriesOfRuns, BalancesVariants) {

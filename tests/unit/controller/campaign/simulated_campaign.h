@@ -1,6 +1,7 @@
 // Campaigns on simulated targets, whose runs end as a test decides.
 #pragma once
 
+#include "agent/base/mutex.h"
 #include "controller/campaign/series.h"
 #include "results/store/inventory.h"
 #include "tests/unit/results/compare/recorded_series.h"
@@ -28,17 +29,21 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
       recovery_times[service] = objective;
     }
     Status start(const CampaignContext&) override {
+      const MutexLock lock(test_.mutex_);
       if (disposable && !std::exchange(is_up_, true)) test_.log_ += "(";
       return {};
     }
     Status prepare(const CampaignContext&) override { return prepared; }
     Result<RunOutcome> run(const CampaignContext&, const Experiment& experiment, const RunOptions& options,
                            RunListener&) override {
+      if (before_run) before_run();
+      const MutexLock lock(test_.mutex_);
       test_.log_ += &experiment == &test_.experiments_[0] ? cluster_.name : lower_case(cluster_.name);
       return test_.record_next(experiment, options);
     }
     void save_logs(const std::string&) const override {}
     Status discard() override {
+      const MutexLock lock(test_.mutex_);
       if (std::exchange(is_up_, false)) test_.log_ += ")";
       return {};
     }
@@ -48,6 +53,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
     Versions versions;
     bool disposable = false;
     Status prepared;
+    std::function<void()> before_run;
     std::map<std::string, Objective> recovery_times;
 
    private:
@@ -74,7 +80,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
       RunOptions options;
       if (plan.compares) options.labels[kVariantLabel] = targets_[side].cluster().name;
       for (std::size_t i = 0; i < experiments; ++i)
-        entries.push_back({{targets_[side], experiments_[i], options}, side, i});
+        entries.push_back({{targets_[side], experiments_[i], options}, side, i, are_optional_});
     }
     return RunSeries::open(new_campaign(), plan, std::move(entries)).value();
   }
@@ -82,6 +88,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
   RunListener* begins(const SeriesEntry&) override { return nullptr; }
   Status ended(const SeriesEntry&, const SeriesRun&) override { return {}; }
 
+  bool are_optional_ = false;
   std::array<Target, 3> targets_{{{*this, "A"}, {*this, "B"}, {*this, "C"}}};
   std::array<Experiment, 2> experiments_;
   std::map<RunId, RunAs> special_;  // all other runs pass
@@ -111,6 +118,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
         .id = runs_, .verdict = run.verdict, .reason = {}, .unfit = run.end_cause == FindingCode::kExperimentUnfit};
   }
 
+  Mutex mutex_;  // for targets that run side by side
   std::optional<Campaign> campaign_;
 };
 

@@ -115,7 +115,8 @@ TEST_F(SeriesTable, AccountsForEveryRun) {
   special_[2].end_cause = FindingCode::kExperimentUnfit;
   special_[3] = {.verdict = RunVerdict::kFailed, .cpu_wait = 0.6};
   findings_[3] = FindingCode::kNotRestored;
-  RunSeries series = series_of({.repeat = 3, .skips_unfit = true}, 1, 2);
+  are_optional_ = true;
+  RunSeries series = series_of({.repeat = 3}, 1, 2);
   ASSERT_FALSE(series.run(*this));
   EXPECT_THAT(series_table(series, seconds(215), kWholeLines, false),
               AllOf(HasSubstr("passed, failed"), HasSubstr("2 of 3"), HasSubstr("3m35s"), HasSubstr("not run: 1"),
