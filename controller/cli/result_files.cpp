@@ -18,6 +18,7 @@
 #include "agent/os/unique_fd.h"
 #include "controller/testbed/files.h"
 #include "results/report/junit.h"
+#include "results/report/services/survival.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -154,6 +155,7 @@ Status ResultFiles::check() const {
 Status ResultFiles::add(const Store& store, RunId run) {
   if (junit_.empty() && markdown_.empty()) return {};
   ZQ_TRY(const RunReport report, RunReport::load(store, run));
+  run_suites_[run] = {suites_.size(), junit_classes_};
   suites_.push_back(junit_suite(report, &junit_classes_));
   sections_.push_back(markdown_section(report));
   return {};
@@ -166,9 +168,16 @@ void ResultFiles::add(const Error& error) {
   sections_.push_back({render_markdown(published)});
 }
 
-void ResultFiles::add(const Survival& survival) {
+Status ResultFiles::add(const Survival& survival, const Store& store) {
+  for (const SurvivalRun& run : survival.runs) {
+    if (run.accepted.empty() || !run_suites_.contains(run.id)) continue;
+    ZQ_TRY(const RunReport report, RunReport::load(store, run.id));
+    auto [index, classes] = run_suites_.at(run.id);
+    suites_[index] = junit_suite(report, &classes, run.accepted);
+  }
   suites_.push_back(junit_suite(survival));
   head_ = render_markdown(survival);
+  return {};
 }
 
 void ResultFiles::add_comparison(RunVerdict verdict, const std::string& text) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -32,8 +33,9 @@ class ResultFiles {
   void add(const Error& error);
   // Adds a comparison of runs; `text` is its terminal output.
   void add_comparison(RunVerdict verdict, const std::string& text);
-  // Adds the answer of `survive`, with which the Markdown begins. Call it after the last write_so_far().
-  void add(const Survival& survival);
+  // Adds the answer of `survive`, with which the Markdown begins, and marks its accepted failures. Call it after the
+  // last write_so_far().
+  [[nodiscard]] Status add(const Survival& survival, const Store& store);
   // Writes the results so far plus an error that marks them incomplete, in case the command is killed. Writes only to
   // regular files, where the next write can replace them. Errors are ignored; write() reports them.
   void write_so_far();
@@ -45,6 +47,7 @@ class ResultFiles {
  private:
   std::string junit_, markdown_;  // paths
   std::vector<std::string> suites_;
+  std::map<RunId, std::pair<std::size_t, std::set<std::string>>> run_suites_;  // the index, and the classes before it
   std::string head_;
   std::vector<MarkdownSection> sections_;
   std::set<std::string> junit_classes_;

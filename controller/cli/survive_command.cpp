@@ -1,4 +1,5 @@
-// `zonequake survive`: a series with one generated experiment for each zone, and one answer for all of them.
+// `zonequake survive`: a series with one generated experiment for each fault in each zone, and one answer for all of
+// them.
 #include <fmt/ranges.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "controller/campaign/side_by_side.h"
 #include "controller/check/workload_losses.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -24,17 +26,20 @@
 #include "controller/survive/url_services.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/html.h"
+#include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
 #include "results/store/redact.h"
 
 namespace zq {
 namespace {
 
+constexpr std::size_t kMostTestbeds = 8;  // Docker has addresses for about 30 networks
+
 struct SurviveArguments {
   std::vector<std::string> urls, labels;
   SurviveSpec spec;
   std::map<std::string, std::string> service_options;  // those that were given, by name
-  std::string cluster, name_space, group, db = default_db(), page, save, measure = format_duration(kTimeToMeasure);
+  std::string cluster, name_space, group, db = default_db(), page, save, measure;
   ComposeArguments project;
   TestbedArguments testbed;
   SafetyArguments safety;
@@ -68,14 +73,19 @@ class SurviveCommand {
                     .needs_faults = !compares,
                     .retries_if_busy = !compares};
     if (!compares) plan.extra_run = steps_for_leaders(plan_, store);
+    if (!compares) plan.before_run = timing_by_failover(plan_, store);
     ZQ_TRY(RunSeries series, RunSeries::open(campaign, plan, std::move(entries)));
-    SeriesScreen screen(
-        series, store,
-        {out_, live ? &live->runs() : nullptr, files_, own_invocation(arguments_.db), /*is_brief=*/!compares});
+    ZQ_TRY(const TestbedCopies copies, start_copies(series, store));
+    const std::size_t at_once = std::max<std::size_t>(copies.all().size(), 1);
+    // On a real cluster, the prompt has said that.
+    if (!compares && !sides_.front().cluster.is_real()) print_now(out_, describe_longest_time(plan_, at_once) + "\n");
+    SeriesScreen screen(series, store,
+                        {out_, live ? &live->runs() : nullptr, files_, own_invocation(arguments_.db),
+                         /*is_brief=*/!compares, at_once});
     ZQ_RETURN_IF_ERROR(screen.start());
-    const Status ended = series.run(screen);
+    const Status ended = series.run(screen, copies.all());
     if (compares || series.done() == 0) ZQ_RETURN_IF_ERROR(ended);
-    return compares ? show_comparison(series, screen) : show_answer(series, store, ended);
+    return compares ? show_comparison(series, store, screen) : show_answer(series, store, ended);
   }
 
  private:
@@ -109,14 +119,19 @@ class SurviveCommand {
         std::ranges::for_each(platform->describe_choices(cluster), printing_to(out_));
       sides_.push_back({variant, std::move(cluster), nullptr});
     }
-    ZQ_TRY(plan_.spec.measure, parse_duration_of("--measure", arguments_.measure));
+    if (!arguments_.measure.empty()) {
+      ZQ_TRY(plan_.spec.measure, parse_duration_of("--measure", arguments_.measure));
+    }
+    // Failed requests can be compared only between faults of the same length.
+    plan_.facts.has_fixed_lengths = plan_.compares;
     // Only runs of the same experiment can be compared.
-    ZQ_TRY(plan_.steps, survive_steps(sides_.front().cluster, plan_.spec));
+    ZQ_TRY(plan_.steps, survive_steps(sides_.front().cluster, plan_.spec, plan_.facts));
     return {};
   }
 
   Result<int> save_steps() const {
     for (const SurviveStep& step : plan_.steps) {
+      if (!step.why_not.empty()) continue;
       const std::string path = arguments_.save + "/" + step.experiment.path;
       ZQ_RETURN_IF_ERROR(write_results(path, step.experiment.text));
       print_now(out_, fmt::format("wrote {}\n", path));
@@ -126,8 +141,8 @@ class SurviveCommand {
     return kExitPassed;
   }
 
-  Status open_side(Side& side) const {
-    ZQ_RETURN_IF_ERROR(describe_survive_plan(plan_, side.cluster, nullptr));
+  Status open_side(Side& side) {
+    ZQ_RETURN_IF_ERROR(check_survive_plan(plan_, side.cluster, nullptr));
     ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
     return {};
   }
@@ -139,18 +154,18 @@ class SurviveCommand {
     if (can_read && (side.cluster.workload_system() != nullptr || !side.cluster.testbed)) {
       ZQ_TRY(reading, side.target->read({store, interrupt_token(), printing_to(out_)}, plan_.steps.front().experiment));
       if (&side == &sides_.front()) {
-        ZQ_TRY(plan_.steps, survive_steps(side.target->cluster(), plan_.spec, reading->control));
+        plan_.facts.control = reading->control;
+        ZQ_TRY(plan_.steps, survive_steps(side.target->cluster(), plan_.spec, plan_.facts));
       }
     }
-    ZQ_TRY(const std::string intent,
-           describe_survive_plan(plan_, side.target->cluster(), reading ? &*reading : nullptr));
+    ZQ_TRY(const std::string intent, check_survive_plan(plan_, side.target->cluster(), reading ? &*reading : nullptr));
     return arguments_.safety.obtain_consent(side.cluster, intent, out_);
   }
 
   // Does what `check` does, before the faults can move any pod. A testbed that is not up yet has no pods.
   Status predict() {
     const Side& side = sides_.front();
-    if (arguments_.spec.fault == SurviveSpec::kSlow || side.target->is_disposable() ||
+    if (!plan_.takes_nodes || side.target->is_disposable() ||
         std::ranges::all_of(side.cluster.apps, &AppSpec::is_canary))
       return {};
     ZQ_TRY(const Facts facts,
@@ -173,16 +188,35 @@ class SurviveCommand {
     std::vector<SeriesEntry> entries;
     for (std::size_t i = 0; i < sides_.size(); ++i) {
       if (arguments_.variants.given()) options.labels[kVariantLabel] = sides_[i].variant.name;
-      // Failed requests can be compared only between faults of the same length.
-      options.until_failed = sides_[i].cluster.is_real() && !arguments_.variants.given();
-      for (std::size_t position = 0; position < plan_.steps.size(); ++position)
-        entries.push_back({RunRequest{*sides_[i].target, plan_.steps[position].experiment, options}, i, position});
+      for (std::size_t position = 0; position < plan_.steps.size(); ++position) {
+        const SurviveStep& step = plan_.steps[position];
+        if (!step.why_not.empty()) continue;
+        options.until_failed = sides_[i].cluster.is_real() && !plan_.compares && !step.outlasts_failure;
+        entries.push_back({RunRequest{*sides_[i].target, step.experiment, options}, i, position, step.is_optional});
+      }
     }
     return entries;
   }
 
-  Result<int> show_comparison(const RunSeries& series, SeriesScreen& screen) const {
+  // A kept testbed and the live page are each for one testbed, and variants must not share the machine.
+  Result<TestbedCopies> start_copies(const RunSeries& series, Store& store) {
+    ClusterTarget& target = *sides_.front().target;
+    const std::size_t most = std::min({series.entries().size(), series.planned() - series.done(), kMostTestbeds});
+    if (most < 2 || plan_.compares || arguments_.testbed.keep || !arguments_.listen.address.empty() ||
+        !target.is_disposable() || !may_run_side_by_side(target.cluster()))
+      return TestbedCopies();
+    return TestbedCopies::start(target, most, arguments_.db, {store, interrupt_token(), printing_to(out_)});
+  }
+
+  Result<int> show_comparison(const RunSeries& series, const Store& store, SeriesScreen& screen) const {
     ZQ_TRY(const ComparedVariants compared, series.compare());
+    const int fd = ::fileno(out_);
+    for (std::size_t side = 0; side < sides_.size(); ++side) {
+      ZQ_TRY(const Survival survival, read_survival(plan_, series, store, side));
+      const SurvivalTable table = table_of_faults(survival);
+      print_now(out_, fmt::format("\nVariant {}:\n{}\n", sides_[side].variant.name,
+                                  table.render(terminal_width(fd), wants_color(fd))));
+    }
     const RunVerdict verdict = compared.comparison.verdict(arguments_.variants.fail_on == "failure");
     screen.show_comparison(compared, verdict);
     const nlohmann::json document = parse_json(comparison_json(compared.comparison));
@@ -198,7 +232,7 @@ class SurviveCommand {
       survival.ended = redact_line(ended.error().message);
       files_.add(ended.error());
     }
-    files_.add(survival);
+    ZQ_RETURN_IF_ERROR(files_.add(survival, store));
     const int fd = ::fileno(out_);
     print_now(out_, "\n" + survival.text(terminal_width(fd), wants_color(fd)) + "\n");
     nlohmann::json document = survival.json();
@@ -208,7 +242,8 @@ class SurviveCommand {
     std::set<RunId> ids;
     for (const SeriesEntry& entry : series.entries()) {
       for (const SeriesRun& done : entry.runs) {
-        code = worse_exit_code(code, exit_code_of(done.outcome));
+        if (std::ranges::find(survival.runs, done.outcome.id, &SurvivalRun::id)->accepted.empty())
+          code = worse_exit_code(code, exit_code_of(done.outcome));
         ids.insert(done.outcome.id);
         ZQ_TRY(document["pages"][std::to_string(done.outcome.id)], report_document(store, done.outcome.id));
       }
@@ -283,13 +318,17 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   command->add_option("--zone", arguments->spec.zones, "Lose only this zone; may be repeated")->allow_extra_args(false);
   command->add_flag("--regions", arguments->spec.regions, "Lose whole regions: each, or those of the --zone options");
   command
-      ->add_option("--fault", arguments->spec.fault,
-                   "isolate (default) drops the zone's packets, down also kills its processes, and slow adds latency")
-      ->check(CLI::IsMember(SurviveSpec::faults()))
-      ->option_text("KIND");
+      ->add_option("--fault", arguments->spec.faults,
+                   "isolate (default), all, a .toml file, or a list of lossy, gray, link, flap, dns, restart, one-way, "
+                   "slow, blip and down; see `zonequake help zone-faults`")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->option_text("LIST");
   add_service_options(*command, arguments->service_options);
-  command->add_option("--measure", arguments->measure, "How long each fault goes on after the time to recover")
-      ->capture_default_str();
+  command
+      ->add_option("--measure", arguments->measure,
+                   "How long each fault, and each return, goes on after the time to recover (default: up to 45s)")
+      ->option_text("TIME");
   command->add_flag("--replacements", arguments->spec.replacements,
                     "Wait until the lost pods or instances are replaced; this evicts all of the zone");
   command->add_option("--save", arguments->save, "Write each step as an experiment file, and run nothing")
@@ -311,7 +350,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   arguments->listen.add_options(*command);
 
   command->option_defaults()->group("Repeating and comparing");
-  command->add_option("--repeat", arguments->repeat, "Lose each zone this many times")
+  command->add_option("--repeat", arguments->repeat, "Run each step this many times")
       ->check(CLI::Range(1U, 100U))
       ->capture_default_str();
   command->add_flag("--resume", arguments->resume, "Continue an unfinished command with the same setup");

@@ -115,20 +115,24 @@ void assess_trials(ExperimentHistory& experiment, const Store& store, std::int64
       changes_between_runs(store, *valid_trials[valid_trials.size() - 2].run, *valid_trials.back().run);
 }
 
-// Returns the names under which an entry's runs are recorded. The history reads no cluster file, so the zones of
-// `survive` are those of the latest game day, unless the entry lists them.
+// Returns the names under which an entry's runs are recorded. The history reads no cluster file, so the steps of
+// `survive` are those of the latest game day.
 std::vector<std::string> recorded_names(const GameDayExperiment& listed, const GameDayHistory& history) {
   if (!listed.survive) return {listed.run};
   const SurviveSpec& spec = *listed.survive;
+  const std::string fault = std::filesystem::path(spec.faults.front()).stem();
+  const std::string start = fault == SurviveSpec::kAll ? "survive-" : spec.name_for({"", fault});
   std::vector<std::string> names;
-  if (!spec.zones.empty() && !spec.regions) {
-    for (const std::string& zone : spec.zones) add_once(names, spec.name_for(zone));
-  } else if (!history.days.empty()) {
+  if (!history.days.empty()) {
     for (const GameDayExperimentRecord& record : history.days.front().experiments) {
-      if (record.name.starts_with(spec.name_for(""))) add_once(names, record.name);
+      const auto is_there = [&](const std::string& zone) {
+        return (record.name + "-").find("-zone-" + zone + "-") != std::string::npos;
+      };
+      const bool is_chosen = spec.zones.empty() || spec.regions || std::ranges::any_of(spec.zones, is_there);
+      if (record.name.starts_with(start) && is_chosen) add_once(names, record.name);
     }
   }
-  if (names.empty()) names.push_back(spec.name_for("*"));
+  if (names.empty()) names.push_back(start + "*");
   return names;
 }
 

@@ -1,5 +1,6 @@
 #include "controller/survive/steps.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,8 +8,9 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
+#include "agent/toml/toml_writer.h"
 #include "controller/plan/services.h"
-#include "controller/systems/files.h"
+#include "controller/survive/zone_fault.h"
 #include "experiments/format/expression/signal_names.h"
 #include "results/verdict/services/objective.h"
 
@@ -22,25 +24,18 @@ constexpr Nanos kTimeToMeasureHeal = std::chrono::seconds(20);
 // The least that a fault goes on after the time to recover, if evictions leave no more.
 constexpr Nanos kLeastTimeToMeasure = std::chrono::seconds(15);
 
-constexpr const char* kSurviveFile = R"toml(# Written by `zonequake survive`. The services' objectives decide.
-title = "The {event} of {level} {place}"
-{replacements}
-[limits]
-quorum_loss = true  # if the cluster's limits allow it
+constexpr Nanos kAssumedFailover = std::chrono::seconds(5);
 
-[verify]
-service_paths = true
-{steady}
+constexpr const char* kBeforeFault = R"toml(title = {title}
+{replacements}
 [[phase]]
 name  = "baseline"
 lasts = "5s"
-
-[[phase]]
-name  = "fault"
-{length}
-[[phase.fault]]
-{fault}
-
+)toml";
+// The cluster's limits still decide on the quorum.
+constexpr const char* kAfterFault = R"toml(limits.quorum_loss = true
+verify.service_paths = true
+{steady}
 [[phase]]
 name  = "recovery"
 lasts = "recover_max + {after:.0f}s"
@@ -85,7 +80,6 @@ Result<std::vector<std::string>> places_to_lose(const Cluster& cluster, const Su
 // zones unreachable, and no scheduler would remove the lost endpoints or report on the workloads.
 std::vector<std::string> roles_to_spare(const Cluster& cluster, const SurviveSpec& spec, const std::string& place,
                                         const ControlPath& control) {
-  if (spec.fault == SurviveSpec::kSlow) return {};
   if (control.through_api) return {"master"};
   if (cluster.limits.quorum_loss.value_or(false)) return {};
   const WorkloadTraits traits = cluster.workload_traits();
@@ -142,7 +136,7 @@ const char* time_to_replace(const Cluster& cluster, const std::string& lost) {
 
 // Returns the keys for the length of the fault. `seconds` is the time that the clients need.
 std::string survive_length(const Cluster& cluster, const SurviveSpec& spec, const std::string& lost, double seconds) {
-  const double during = std::max(seconds, to_seconds(spec.measure));
+  const double during = std::max(seconds, to_seconds(spec.measure.value_or(kTimeToMeasure)));
   const double least = std::max(seconds, to_seconds(kLeastTimeToMeasure));
   if (spec.replacements) {
     // A replacement is ready only after its first health check.
@@ -157,18 +151,25 @@ std::string survive_length(const Cluster& cluster, const SurviveSpec& spec, cons
   return keys;
 }
 
-std::string survive_fault(const SurviveSpec& spec, const std::string& lost) {
-  if (spec.fault == SurviveSpec::kDown) return fmt::format("kind  = \"zone-down\"\nnodes = \"{}\"", lost);
-  // `outside` takes the zone from load balancers and from the controller's client too.
-  if (spec.fault == SurviveSpec::kIsolate)
-    return fmt::format("kind    = \"partition\"\nbetween = [\"{0}\", \"!{0} | outside\"]", lost);
-  // The figures are those of the DC/OS guide.
-  return fmt::format(R"(kind          = "impair"
-between       = ["{0}", "!{0}"]
-externals     = "!{0}"
-rtt           = "{1}"
-cross_section = "{2}")",
-                     lost, spec.regions ? "100ms" : "10ms", spec.regions ? "10mbit" : "1gbit");
+// Returns the first surviving instance of each application that has two. The user's systems replace the platform's
+// guess.
+std::vector<ZoneFaultFrame::Instance> instances_to_restart(const Cluster& cluster, const SurviveSpec& spec,
+                                                           const std::string& place) {
+  std::vector<std::pair<std::string, NodeSet>> applications;  // each with its system
+  for (const SystemSpec& system : cluster.systems) {
+    if (system.kind == kApplicationKind)
+      applications.emplace_back(system.name, system.nodes.resolve(cluster, {}, nullptr).value_or(NodeSet()));
+  }
+  if (applications.empty()) {
+    for (const auto& [name, nodes] : cluster.applications) applications.emplace_back("", nodes);
+  }
+  std::vector<ZoneFaultFrame::Instance> instances;
+  for (auto& [system, nodes] : applications) {
+    std::erase_if(nodes, [&](NodeId id) { return place_of_node(cluster.nodes[id], spec) == place; });
+    const auto first = std::ranges::find_if(nodes, [&](NodeId id) { return cluster.nodes[id].zone != kNeverLostZone; });
+    if (nodes.size() > 1 && first != nodes.end()) instances.push_back({cluster.nodes[*first].name, system});
+  }
+  return instances;
 }
 
 // A service may be well while the previous zone has not rejoined its systems. Every run waits for the services anyway.
@@ -213,16 +214,88 @@ Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& s
   return std::ceil(seconds);
 }
 
+class StepWriter {
+ public:
+  StepWriter(const Cluster& cluster, const SurviveSpec& spec, const StepFacts& facts)
+      : cluster_(cluster), spec_(spec), facts_(facts) {}
+
+  Result<std::vector<SurviveStep>> write() {
+    ZQ_TRY(const std::vector<ZoneFault> faults, load_zone_faults(spec_.faults));
+    ZQ_TRY(const std::vector<std::string> places, places_to_lose(cluster_, spec_));
+    for (const ZoneFault& fault : faults) {
+      std::vector<std::string> others{""};
+      if (fault.uses(ZoneFault::kOther)) {
+        ZQ_TRY(others, places_to_lose(cluster_, {.regions = spec_.regions}));
+      }
+      for (const std::string& place : places) {
+        std::erase(others, place);  // each link is tested once
+        for (const std::string& other : others)
+          ZQ_RETURN_IF_ERROR(add_step(fault, {place, fault.name, fault.event, other}));
+      }
+    }
+    return std::move(steps_);
+  }
+
+ private:
+  Status add_step(const ZoneFault& fault, const ZoneCase& of) {
+    ZQ_TRY(const std::string lost, nodes_to_lose(cluster_, spec_, of.place, facts_.control));
+    ZQ_TRY(const std::string other,
+           of.other.empty() ? lost : nodes_to_lose(cluster_, {.regions = spec_.regions}, of.other, facts_.control));
+    if (lost.empty() || other.empty()) return {};
+    SurviveStep& step = steps_.emplace_back(SurviveStep{of});
+    step.is_optional = fault.is_optional;
+    step.is_timed_by_failover = fault.uses(ZoneFault::kFailover);
+    const auto accepts = [&](const ServiceSpec& service) { return reason_to_accept(service, of) != nullptr; };
+    step.outlasts_failure = cluster_.services.size() > 1 && std::ranges::any_of(cluster_.services, accepts);
+    ZQ_TRY(const ZoneFaultFrame frame, frame_of(step, lost, other));
+    if (fault.uses(ZoneFault::kInstance) && frame.instances.empty()) {
+      step.why_not = fmt::format(
+          "no application has two instances outside the {}; name what may restart as a [[system]] of kind \"{}\"",
+          spec_.level(), kApplicationKind);
+      if (step.is_optional) return {};
+      return fail(ErrorCode::kInput, "cannot test {} in {} {}: {}", of.fault, spec_.level(), of.place, step.why_not);
+    }
+    ZQ_TRY(step.experiment, fault.experiment(frame));
+    step.experiment.path = spec_.name_for(of) + ".toml";
+    return {};
+  }
+
+  [[nodiscard]] Result<ZoneFaultFrame> frame_of(const SurviveStep& step, const std::string& lost,
+                                                const std::string& other) const {
+    ZQ_TRY(const double seconds, seconds_for_requests(cluster_, spec_, step.place));
+    const bool may_end_early = !spec_.measure && !facts_.has_fixed_lengths;
+    std::string title = fmt::format("{} {} {}", step.event, spec_.noun_of(step), step.where());
+    title.front() = absl::ascii_toupper(static_cast<unsigned char>(title.front()));
+    const double sample = std::max(seconds, to_seconds(spec_.measure.value_or(kLeastTimeToMeasure)));
+    const double after = std::max(seconds, to_seconds(spec_.measure.value_or(kTimeToMeasureHeal)));
+    return ZoneFaultFrame{
+        .values = {{ZoneFault::kZone, lost},
+                   {ZoneFault::kOther, other},
+                   {ZoneFault::kFailover,
+                    fmt::format("{:.1f}s", to_seconds(facts_.failover.value_or(kAssumedFailover)))},
+                   {ZoneFault::kSample, fmt::format("{:.0f}s", sample)}},
+        .instances = instances_to_restart(cluster_, spec_, step.place),
+        .before = fmt::format(fmt::runtime(kBeforeFault), fmt::arg("title", toml_string(title)),
+                              fmt::arg("replacements", spec_.replacements ? "expects_replacements = true" : "")),
+        .after = fmt::format(fmt::runtime(kAfterFault), fmt::arg("steady", survive_steady_table(cluster_)),
+                             fmt::arg("after", after), fmt::arg("until", may_end_early ? "until = \"steady\"" : "")),
+        .length = survive_length(cluster_, spec_, lost, seconds),
+        .may_end_early = may_end_early && !step.outlasts_failure};
+  }
+
+  const Cluster& cluster_;
+  const SurviveSpec& spec_;
+  const StepFacts& facts_;
+  std::vector<SurviveStep> steps_;
+};
+
 }  // namespace
 
 Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec,
-                                               const ControlPath& control) {
+                                               const StepFacts& facts) {
   const bool has_workloads = cluster.has_own_apps();
-  if (spec.replacements && (!has_workloads || spec.fault == SurviveSpec::kSlow)) {
-    return fail(ErrorCode::kInput, "cannot wait for replacements: {}",
-                has_workloads ? "a slow zone loses no pods; choose another fault"
-                              : "there is no workload; name a namespace or a group");
-  }
+  if (spec.replacements && !has_workloads)
+    return fail(ErrorCode::kInput, "cannot wait for replacements: there is no workload; name a namespace or a group");
   const auto is_replaced = [](const AppSpec& app) { return !app.is_canary() && !app.is_never_replaced; };
   if (spec.replacements && std::ranges::none_of(cluster.apps, is_replaced))
     return fail(ErrorCode::kInput, "cannot wait for replacements: no workload gets any; omit --replacements");
@@ -232,25 +305,17 @@ Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const Sur
                 "`zonequake survive`",
                 cluster.name);
   }
-  ZQ_TRY(const std::vector<std::string> places, places_to_lose(cluster, spec));
-  std::vector<SurviveStep> steps;
-  for (const std::string& place : places) {
-    ZQ_TRY(const std::string lost, nodes_to_lose(cluster, spec, place, control));
-    if (lost.empty()) continue;
-    ZQ_TRY(const double seconds, seconds_for_requests(cluster, spec, place));
-    std::string text = fmt::format(
-        fmt::runtime(kSurviveFile), fmt::arg("event", spec.event()), fmt::arg("level", spec.level()),
-        fmt::arg("place", place), fmt::arg("steady", survive_steady_table(cluster)),
-        fmt::arg("fault", survive_fault(spec, lost)), fmt::arg("length", survive_length(cluster, spec, lost, seconds)),
-        fmt::arg("replacements", spec.replacements ? "expects_replacements = true\n" : ""),
-        fmt::arg("until", has_workloads ? "until = \"steady\"\n" : ""),
-        fmt::arg("after", std::max(seconds, to_seconds(kTimeToMeasureHeal))));
-    ZQ_TRY(Experiment experiment, parse_experiment(std::move(text), spec.name_for(place) + ".toml"));
-    steps.push_back({place, std::move(experiment)});
-  }
+  ZQ_TRY(std::vector<SurviveStep> steps, StepWriter(cluster, spec, facts).write());
   if (!steps.empty()) return steps;
   return fail(ErrorCode::kInput, "cannot lose a {}: cluster '{}' has no worker with an agent; install the agents",
               spec.level(), cluster.name);
+}
+
+const std::string* reason_to_accept(const ServiceSpec& service, const ZoneCase& of) {
+  for (const std::string& key : {of.fault + ":" + of.where(), of.fault}) {
+    if (const auto found = service.accepted.find(key); found != service.accepted.end()) return &found->second;
+  }
+  return nullptr;
 }
 
 }  // namespace zq

@@ -1,4 +1,4 @@
-// Writes the experiments of `zonequake survive`: one for each zone or region that it takes away.
+// Writes the experiments of `zonequake survive`: one for each zone fault in each zone or region.
 #pragma once
 
 #include "controller/plan/safety/control_path.h"
@@ -8,15 +8,30 @@
 
 namespace zq {
 
-struct SurviveStep {
-  std::string place;      // the name of the zone or region
-  Experiment experiment;  // its `path` is a file name under which its `text` can be saved
+struct SurviveStep : ZoneCase {
+  Experiment experiment = {};         // its `path` is a file name under which its `text` can be saved
+  bool is_optional = false;           // see ZoneFault::is_optional
+  std::string why_not = {};           // why an optional step is left out; it may then have no experiment
+  bool is_timed_by_failover = false;  // see StepFacts::failover
+  // A failure does not end it early: it is accepted, and the other services need the whole fault.
+  bool outlasts_failure = false;
 };
 
-// Returns the steps in the order of the cluster file. They are not yet checked against its limits. Fails with kInput if
-// a zone is unknown, or if a step would leave no service, node or client to judge. Where the answer rests on a
-// scheduler, the steps spare nodes without agents, and the masters that the quorum or `control` needs.
+// What only the live cluster or earlier runs can show.
+struct StepFacts {
+  ControlPath control = {};
+  std::optional<Nanos> failover = {};  // the value of {failover}, instead of 5 s
+  bool has_fixed_lengths = false;      // no phase ends early, so that runs can be compared
+};
+
+// Returns the steps by fault, and then in the order of the cluster file. They are not yet checked against its limits.
+// Fails like load_zone_faults(), and with kInput if a zone is unknown, or if a step would leave no service, node or
+// client to judge. Where the answer rests on a scheduler, the steps spare nodes without agents, and the masters that
+// the quorum or the control path needs.
 Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec,
-                                               const ControlPath& control = {});
+                                               const StepFacts& facts = {});
+
+// Returns the service's reason for accepting a failure in this case, or null.
+[[nodiscard]] const std::string* reason_to_accept(const ServiceSpec& service, const ZoneCase& of);
 
 }  // namespace zq

@@ -1,5 +1,7 @@
 #include "controller/survive/survive_plan.h"
 
+#include <regex>
+
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
@@ -7,6 +9,7 @@
 #include "controller/plan/safety/evictions.h"
 #include "controller/plan/services.h"
 #include "controller/run/offline_plan.h"
+#include "controller/survive/zone_fault.h"
 #include "controller/verify/never_lost.h"
 
 namespace zq {
@@ -14,26 +17,77 @@ namespace {
 
 constexpr std::size_t kSparedHostsShown = 5;
 
-// Adds the step's time to `length`.
-Result<std::string> describe_survive_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading,
-                                          Nanos& length) {
+// About the time for arming, for the first requests and for disarming.
+constexpr Nanos kTimeAroundPhases = std::chrono::seconds(10);
+// A shorter fault may fall between two probes.
+constexpr Nanos kShortestFailover = std::chrono::seconds(2);
+constexpr Nanos kFailoverSteps = std::chrono::milliseconds(250);
+
+struct CheckedStep {
+  std::string lines;
+  Nanos length{};
+  bool takes_nodes = false;
+};
+
+Result<CheckedStep> check_survive_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading) {
   ZQ_TRY(CatalogueEntry entry, plan_entry(step.experiment, cluster));
-  if (reading == nullptr) length += entry.lasts;
-  if (reading == nullptr) return fmt::format("  {} ({})\n", step.experiment.title, describe_blast(entry));
-  const PlanAssumptions given{reading->variables,   {}, reading->inventories, reading->pods, reading->voters,
-                              reading->name_servers};
-  ZQ_TRY(const OfflinePlan live, plan_offline(step.experiment, cluster, given));
-  ZQ_RETURN_IF_ERROR(check_control_path(cluster, live.plan, reading->control));
-  entry.blast = live.plan.blast;
-  length += live.plan.phases.back().until - live.plan.phases.front().from;
-  std::string text = fmt::format("  {} for {} ({})\n", step.experiment.title, format_duration(live.plan.fault_end()),
-                                 describe_blast(entry));
-  for (const std::string& line : describe_harm_to_pods(live.plan.blast)) text += "    " + line + "\n";
-  const Findings spared = assess_never_lost(cluster, live.plan, reading->pods.placement, /*whole_zones=*/true);
+  PlanAssumptions given{};
+  if (reading != nullptr)
+    given = {reading->variables, {}, reading->inventories, reading->pods, reading->voters, reading->name_servers};
+  ZQ_TRY(const OfflinePlan planned, plan_offline(step.experiment, cluster, given));
+  const Plan& plan = planned.plan;
+  const auto takes_nodes = [](const PlannedFault& fault) { return !fault.taken.empty() && !fault.is_partial; };
+  CheckedStep checked{.lines = fmt::format("  {} ({})\n", step.experiment.title, describe_blast(entry)),
+                      .length = plan.phases.back().until - plan.phases.front().from,
+                      .takes_nodes = std::ranges::any_of(plan.faults, takes_nodes) && !plan.expects_outage};
+  if (step.experiment.expects_replacements && !checked.takes_nodes)
+    return fail(ErrorCode::kInput, "this fault leaves nothing to replace; omit --replacements");
+  if (reading == nullptr) return checked;
+  ZQ_RETURN_IF_ERROR(check_control_path(cluster, plan, reading->control));
+  entry.blast = plan.blast;
+  std::string& text = checked.lines;
+  text = fmt::format("  {} for {} ({})\n", step.experiment.title,
+                     step.is_timed_by_failover ? "the time of its failover" : format_duration(plan.fault_end()),
+                     describe_blast(entry));
+  for (const std::string& line : describe_harm_to_pods(plan.blast)) text += "    " + line + "\n";
+  const Findings spared = assess_never_lost(cluster, plan, reading->pods.placement, /*whole_zones=*/true);
   if (const auto hosts = spared.texts(FindingEffect::kNote); !hosts.empty())
     text += "    never lost: " + join_first(hosts, kSparedHostsShown) + "\n";
   for (const std::string& line : spared.texts(FindingEffect::kInconclusive)) text += "    " + line + "\n";
+  return checked;
+}
+
+// A refusal names the line of the fault's file, which is of no use to a user who has not written it.
+std::string without_position(const std::string& message) {
+  static const std::regex kPosition(R"((^|\n)[^ \n]+\.toml(:\d+:\d+)?: )");
+  return std::regex_replace(message, kPosition, "$1");
+}
+
+std::string describe_left_out(const SurvivePlan& plan) {
+  std::vector<std::string> faults;
+  std::string text;
+  for (const SurviveStep& step : plan.steps) {
+    if (step.why_not.empty() || contains(faults, step.fault)) continue;
+    faults.push_back(step.fault);
+    text += fmt::format("Not run: {}, because {}\n", step.fault, step.why_not);
+  }
   return text;
+}
+
+// Returns nothing if the run had neither a new leader nor an outage.
+std::optional<Nanos> time_of_failover(const RunReport& report) {
+  if (!report.run.fault_mono_ns || report.result.services.empty()) return std::nullopt;
+  const MonoTime start = mono_from_ns(*report.run.fault_mono_ns);
+  const HeldRoles before = roles_at(report.series, start);
+  const auto is_new_leader = [&](const HeldRole& role) { return role.instances == 0 && !before.contains(role); };
+  for (Nanos after{}; start + after < mono_from_ns(report.healed_mono_ns()); after += kFailoverSteps) {
+    if (std::ranges::any_of(roles_at(report.series, start + after), is_new_leader)) return after;
+  }
+  std::optional<Nanos> outage;
+  for (const ServiceResult& service : report.result.services) {
+    if (!service.stages.empty()) outage = std::max(outage, service.stages.front().recovered_after);
+  }
+  return outage > Nanos{} ? outage : std::nullopt;
 }
 
 std::string describe_survive_clients(const Cluster& cluster, Nanos length) {
@@ -54,70 +108,131 @@ std::string describe_survive_clients(const Cluster& cluster, Nanos length) {
 
 }  // namespace
 
-Result<std::string> describe_survive_plan(const SurvivePlan& plan, const Cluster& cluster, const LiveReading* reading) {
+Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster, const LiveReading* reading) {
   std::string text = fmt::format("{} of each of these on {}:\n", plural(plan.repeat, "run"), cluster.name);
   std::optional<Error> refusal;
-  Nanos length{};
-  for (const SurviveStep& step : plan.steps) {
-    Result<std::string> lines = describe_survive_step(step, cluster, reading, length);
-    if (lines) {
-      text += *lines;
-      continue;
-    }
-    Error error =
-        std::move(lines).error().with_context(fmt::format("cannot test {} {}", plan.spec.level(), step.place));
-    if (!refusal) {
-      refusal = std::move(error);
-    } else if (reading != nullptr) {
-      refusal->message += "\n" + error.message;  // each zone has other pods to name
+  Nanos length{}, longest{};
+  bool any_takes_nodes = false;
+  plan.takes_nodes = true;
+  for (SurviveStep& step : plan.steps) {
+    if (!step.why_not.empty()) continue;
+    Result<CheckedStep> checked = check_survive_step(step, cluster, reading);
+    if (checked) {
+      text += checked->lines;
+      length += checked->length;
+      longest += checked->length + kTimeAroundPhases;
+      any_takes_nodes |= checked->takes_nodes;
+      plan.takes_nodes &= checked->takes_nodes;
+    } else if (step.is_optional) {
+      step.why_not = without_position(checked.error().message);
+    } else {
+      Error error = std::move(checked).error().with_context(
+          fmt::format("cannot test {} {}", plan.spec.noun_of(step), step.where()));
+      if (!refusal) {
+        refusal = std::move(error);
+      } else if (reading != nullptr) {
+        refusal->message += "\n" + error.message;  // each zone has other pods to name
+      }
     }
   }
   if (refusal) return tl::unexpected(*std::move(refusal));
-  if (reading == nullptr) {
-    text += fmt::format("Each lasts for the services' time to recover, plus at least {}.\n",
-                        format_duration(plan.spec.measure));
-  }
-  if (!plan.compares && !cluster.systems.empty())
+  text += describe_left_out(plan);
+  const auto may_lead = [](const SystemSpec& system) { return system.kind != kApplicationKind; };
+  if (!plan.compares && std::ranges::any_of(cluster.systems, may_lead))
     text += "If none hits the leader of a system, the one that then has it is repeated.\n";
-  if (plan.spec.fault != SurviveSpec::kSlow)
+  if (any_takes_nodes)
     text += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
-  return text + describe_survive_clients(cluster, plan.repeat * length);
+  plan.longest = plan.repeat * longest;
+  text += describe_survive_clients(cluster, plan.repeat * length);
+  return cluster.is_real() ? text + describe_longest_time(plan, 1) + "\n" : text;
+}
+
+std::string describe_longest_time(const SurvivePlan& plan, std::size_t at_once) {
+  const auto runs = static_cast<std::size_t>(plan.repeat * std::ranges::count(plan.steps, "", &SurviveStep::why_not));
+  const std::size_t rounds = (runs + at_once - 1) / at_once;
+  const auto minutes = std::chrono::ceil<std::chrono::minutes>(plan.longest * rounds / runs).count();
+  return fmt::format("{}{}: at most about {} min.", plural(runs, "run"),
+                     at_once > 1 ? fmt::format(", {} at a time", at_once) : "", minutes);
+}
+
+SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) {
+  return [&plan, &store](const RunSeries& series, const SeriesEntry& next) -> Status {
+    SurviveStep& step = plan.steps[next.position];
+    if (!step.is_timed_by_failover) return {};
+    const auto is_its_isolation = [&](const SeriesEntry& entry) {
+      const SurviveStep& other = plan.steps[entry.position];
+      return other.fault == ZoneCase::kIsolate && other.place == step.place && !entry.runs.empty();
+    };
+    const auto isolated = std::ranges::find_if(series.entries(), is_its_isolation);
+    if (isolated == series.entries().end()) return {};
+    ZQ_TRY(const RunReport report, RunReport::load(store, isolated->runs.back().outcome.id));
+    StepFacts facts = plan.facts;
+    facts.failover = time_of_failover(report);
+    if (facts.failover) facts.failover = std::max(*facts.failover, kShortestFailover);
+    ZQ_TRY(std::vector<SurviveStep> steps, survive_steps(next.request.target.cluster(), plan.spec, facts));
+    for (SurviveStep& timed : steps) {
+      if (timed.experiment.path == step.experiment.path) step.experiment = std::move(timed.experiment);
+    }
+    return {};
+  };
 }
 
 SeriesPlan::ChooseRun steps_for_leaders(const SurvivePlan& plan, const Store& store) {
   return [&plan, &store,
           tried = std::set<std::string>()](const RunSeries& series) mutable -> Result<std::optional<std::size_t>> {
     ZQ_TRY(const Survival survival, read_survival(plan, series, store));
-    if (survival.verdict() != RunVerdict::kPassed) return std::nullopt;
+    if (survival.verdict() != RunVerdict::kPassed && !survival.is_accepted()) return std::nullopt;
     const std::set<std::string> systems = survival.leaders_never_lost();
     for (const auto& [system, node] : std::ranges::max_element(survival.runs, {}, &SurvivalRun::id)->last_leaders) {
       for (const SurvivalRun& run : survival.runs) {
+        if (run.fault != survival.runs.front().fault) continue;
         if (!systems.contains(system) || !run.nodes.contains(node) || !tried.insert(system).second) continue;
-        return static_cast<std::size_t>(std::ranges::find(plan.steps, run.place, &SurviveStep::place) -
-                                        plan.steps.begin());
+        const auto is_its_entry = [&](const SeriesEntry& entry) {
+          return plan.steps[entry.position].where() == run.where();
+        };
+        return static_cast<std::size_t>(std::ranges::find_if(series.entries(), is_its_entry) -
+                                        series.entries().begin());
       }
     }
     return std::nullopt;
   };
 }
 
-Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store) {
-  const Cluster& cluster = series.entries().front().request.target.cluster();
+Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store, std::size_t side) {
+  const Cluster& cluster = std::ranges::find(series.entries(), side, &SeriesEntry::side)->request.target.cluster();
   Survival survival{.spec = plan.spec, .cluster = cluster.name, .services = names_of(cluster.services)};
   if (cluster.has_file) survival.cluster_file = cluster.path;
   for (const Zone& zone : cluster.zones) {
     if (zone.name == kNeverLostZone) continue;
     survival.zones.push_back(zone.name);
     const std::string& place = plan.spec.regions ? zone.region : zone.name;
-    if (std::ranges::count(plan.steps, place, &SurviveStep::place) == 0) add_once(survival.skipped, place);
+    const auto hits_it = [&](const SurviveStep& step) { return step.place == place || step.other == place; };
+    if (std::ranges::none_of(plan.steps, hits_it)) add_once(survival.skipped, place);
   }
-  for (const SeriesEntry& entry : series.entries()) {
-    const std::string& place = plan.steps[entry.position].place;
-    for (const SeriesRun& done : entry.runs) {
-      ZQ_TRY(const RunReport report, RunReport::load(store, done.outcome.id));
-      survival.runs.push_back(SurvivalRun::of(place, report));
+  ZQ_TRY(const std::vector<ZoneFault> all, load_zone_faults({SurviveSpec::kAll}));
+  for (const ZoneFault& fault : all) {
+    if (std::ranges::count(plan.steps, fault.name, &SurviveStep::fault) == 0) survival.untried.push_back(fault.name);
+  }
+  for (std::size_t position = 0; position < plan.steps.size(); ++position) {
+    const SurviveStep& step = plan.steps[position];
+    SurvivalRun missing{step};
+    missing.why_not = step.why_not;
+    const auto entry = std::ranges::find_if(
+        series.entries(), [&](const SeriesEntry& of) { return of.side == side && of.position == position; });
+    if (entry == series.entries().end()) {
+      survival.runs.push_back(missing);
+      continue;
     }
-    if (entry.done < plan.repeat + entry.extra) survival.runs.push_back({.place = place});
+    std::map<std::string, std::string> accepted;
+    for (const ServiceSpec& service : cluster.services) {
+      if (const std::string* const reason = reason_to_accept(service, step)) accepted[service.name] = *reason;
+    }
+    for (const SeriesRun& done : entry->runs) {
+      ZQ_TRY(const RunReport report, RunReport::load(store, done.outcome.id));
+      survival.runs.push_back(SurvivalRun::of(step, report, accepted));
+    }
+    missing.why_not = without_position(entry->why_unfit);
+    if (entry->done < plan.repeat + entry->extra) survival.runs.push_back(missing);
   }
   return survival;
 }

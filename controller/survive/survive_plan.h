@@ -13,17 +13,29 @@ struct SurvivePlan {
   unsigned repeat = 1;
   bool compares = false;                // variants, which get no steps for leaders
   std::vector<SurviveStep> steps = {};  // indexed by SeriesEntry::position
+  StepFacts facts = {};                 // with which they were written
+  // check_survive_plan() sets these.
+  bool takes_nodes = false;  // all steps do, until the heal
+  Nanos longest{};           // of all runs in turn, if none ends early
 };
 
-// Returns the lines that a user consents to. It checks every step against the limits, so that none is refused after
-// others have done harm. `reading` may be null. Fails like make_plan().
-Result<std::string> describe_survive_plan(const SurvivePlan& plan, const Cluster& cluster, const LiveReading* reading);
+// Checks every step against the limits, so that none is refused after others have done harm, and sets `why_not` of the
+// optional ones that are. Returns the lines that a user consents to. `reading` may be null. Fails like make_plan().
+Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster, const LiveReading* reading);
 
-// Returns a SeriesPlan::extra_run. While all runs have passed, it repeats the step that now has the leader of a system
-// whose leader no fault has hit, once for each system. The arguments must outlive it.
+// Returns "33 runs, 3 at a time: at most about 25 min." for a checked plan.
+[[nodiscard]] std::string describe_longest_time(const SurvivePlan& plan, std::size_t at_once);
+
+// Returns a SeriesPlan::before_run. It gives a step that is timed by the failover the time that `isolate` has measured
+// in its place: until a leader changed, or else until the clients' outage ended. The arguments must outlive it.
+[[nodiscard]] SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store);
+
+// Returns a SeriesPlan::extra_run. While all runs have passed, it repeats the step of the first fault that now has the
+// leader of a system whose leader that fault has not hit, once for each system. The arguments must outlive it.
 [[nodiscard]] SeriesPlan::ChooseRun steps_for_leaders(const SurvivePlan& plan, const Store& store);
 
-// Returns the answer so far. The series must have one side.
-Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store);
+// Returns the answer so far for one side of the series.
+Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store,
+                               std::size_t side = 0);
 
 }  // namespace zq

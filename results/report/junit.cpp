@@ -10,6 +10,7 @@
 #include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
+#include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
 #include "results/verdict/workloads/app_verdict.h"
 
@@ -57,7 +58,7 @@ std::string diagnosis_of_verdict(const ReportModel& model, const VerdictRecord& 
 }
 
 std::string outcome_of(const RunRecord& run, const ReportModel& model, const ExpectationResult& result,
-                       Counts& counts) {
+                       const std::string& accepted, Counts& counts) {
   const VerdictRecord& verdict = result.record;
   const VerdictDisplay& display = result.display;
   std::string measured = display.measured;
@@ -67,6 +68,11 @@ std::string outcome_of(const RunRecord& run, const ReportModel& model, const Exp
                        escape_markup(measured), escape_markup(verdict.evidence + diagnosis_of_verdict(model, verdict)));
   };
   ++counts.tests;
+  if (display.mark == "FAIL" && !accepted.empty()) {
+    ++counts.skipped;
+    measured += "; accepted: " + accepted;
+    return outcome("skipped");
+  }
   if (display.mark == "FAIL") {
     ++counts.failures;
     return outcome("failure");
@@ -86,7 +92,7 @@ std::string suite(const std::string& name, const Counts& counts, Nanos took, std
 
 }  // namespace
 
-std::string junit_suite(const RunReport& report, std::set<std::string>* classes) {
+std::string junit_suite(const RunReport& report, std::set<std::string>* classes, const std::string& accepted) {
   const RunRecord& run = report.run;
   const ReportModel model = make_report_model(report);
   const std::string experiment = std::filesystem::path(run.experiment_path).stem().string();
@@ -108,8 +114,8 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes)
   std::set<std::string> names;
   std::string cases = test_case(place, unique_name("the fault was injected and healed", &names), content);
   for (const ExpectationResult& expectation : model.expectations) {
-    cases +=
-        test_case(place, unique_name(expectation.display.title, &names), outcome_of(run, model, expectation, counts));
+    cases += test_case(place, unique_name(expectation.display.title, &names),
+                       outcome_of(run, model, expectation, accepted, counts));
   }
   if (passed_with_loss(run.verdict, run.reason)) {
     // CI servers do not show properties.
@@ -153,9 +159,20 @@ std::string junit_suite(const Error& error, std::set<std::string>* classes) {
 }
 
 std::string junit_suite(const Survival& survival) {
-  const std::string text = fmt::format("{}\n{}", survival.headline(), fmt::join(survival.scope().lines(), "\n"));
-  return suite("scope", {.tests = 1}, {}, wall_now_ns(), "",
-               test_case("scope", "what the answer covers", "<system-out>" + escape_markup(text) + "</system-out>"));
+  const std::string text =
+      fmt::format("{}\n{}{}", survival.headline(), table_of_faults(survival).render(kWholeLines, false),
+                  fmt::join(survival.scope().lines(), "\n"));
+  Counts counts{.tests = 1};
+  std::string cases =
+      test_case("scope", "what the answer covers", "<system-out>" + escape_markup(text) + "</system-out>");
+  for (const SurvivalRun& run : survival.runs) {
+    if (run.why_not.empty()) continue;
+    ++counts.tests;
+    ++counts.skipped;
+    cases += test_case("scope", survival.spec.name_for(run),
+                       fmt::format(R"(<skipped message="{}"/>)", escape_markup(run.why_not)));
+  }
+  return suite("scope", counts, {}, wall_now_ns(), "", cases);
 }
 
 std::string junit_comparison(RunVerdict verdict, const std::string& text) {

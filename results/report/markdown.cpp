@@ -6,6 +6,7 @@
 #include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
+#include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
 
 namespace zq {
@@ -114,7 +115,11 @@ std::string render_markdown(const Survival& survival) {
     text += "\n";
     for (const std::string& note : table.notes) text += plain(note) + "\n\n";
   }
-  for (const SurvivalRun& run : survival.runs) text += markdown_of_diagnoses(run.diagnoses);
+  for (const RunGroup& group : runs_by_cause(survival)) {
+    const std::string causes = markdown_of_diagnoses(group.first->diagnoses);
+    if (!causes.empty() && survival.faults().size() > 1) text += fmt::format("#### {}\n\n", plain(group.title));
+    text += causes;
+  }
   for (const std::string& risk : survival.risks()) text += fmt::format("⚠️ {}\n\n", plain(risk));
   if (const std::string missing = survival.declarations(); !missing.empty())
     text += fmt::format("    {}\n\n", fmt::join(lines_of(missing), "\n    "));

@@ -75,8 +75,14 @@ Status add_listed_experiments(PlannedGameDay& planned, GameDayExperiment listed)
   }
   ZQ_TRY(std::vector<SurviveStep> steps, referred_from(place, survive_steps(planned.cluster, *listed.survive)));
   for (SurviveStep& step : steps) {
-    listed.run = listed.survive->name_for(step.place);
-    ZQ_RETURN_IF_ERROR(add_planned_experiment(planned, listed, std::move(step.experiment)));
+    listed.run = listed.survive->name_for(step);
+    if (step.why_not.empty()) {
+      const Status added = add_planned_experiment(planned, listed, std::move(step.experiment));
+      if (added) continue;
+      if (!step.is_optional) return added;
+      step.why_not = added.error().message;
+    }
+    planned.cluster.warnings.push_back(fmt::format("{} is not run: {}", listed.run, step.why_not));
   }
   return {};
 }

@@ -1,6 +1,7 @@
 // What `zonequake survive`, or such a step of a game day, does to a cluster. See docs/reference/survive.md.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,26 +13,35 @@ namespace zq {
 // minute, after which caches expire and proxies try a lost server again.
 inline constexpr Nanos kTimeToMeasure = std::chrono::seconds(45);
 
-struct SurviveSpec {
+// One zone fault in one place.
+struct ZoneCase {
   static constexpr const char* kIsolate = "isolate";
-  static constexpr const char* kDown = "down";
-  static constexpr const char* kSlow = "slow";
-  [[nodiscard]] static std::vector<std::string> faults() { return {kIsolate, kDown, kSlow}; }
 
+  std::string place;  // the zone or region
   std::string fault = kIsolate;
-  std::vector<std::string> zones = {};  // empty = all
-  bool regions = false;                 // the regions of those zones are lost as a whole
-  Nanos measure = kTimeToMeasure;       // each fault lasts at least this much longer than the recovery time
-  bool replacements = false;            // each fault lasts until the scheduler can have replaced the lost instances
+  std::string event = "the loss of";  // see ZoneFault::event
+  std::string other = {};             // the second place of a fault between two
+
+  // Returns "a", or "a-b" for a link.
+  [[nodiscard]] std::string where() const { return other.empty() ? place : place + "-" + other; }
+};
+
+struct SurviveSpec {
+  static constexpr const char* kAll = "all";
+
+  std::vector<std::string> faults = {ZoneCase::kIsolate};  // built-in names, paths, or kAll
+  std::vector<std::string> zones = {};                     // empty = all
+  bool regions = false;                                    // the regions of those zones are lost as a whole
+  // How long each fault and each recovery go on after the time to recover. With a value, none of them ends early.
+  std::optional<Nanos> measure = {};
+  bool replacements = false;  // each fault lasts until the scheduler can have replaced the lost instances
 
   [[nodiscard]] std::string level() const { return regions ? "region" : "zone"; }
-  // Returns the word for the fault in "the loss of zone a".
-  [[nodiscard]] std::string event() const {
-    return fault == kDown ? "power failure" : fault == kSlow ? "slowdown" : "loss";
-  }
-  // Returns the name of the experiment for one zone or region, such as "survive-isolate-zone-a".
-  [[nodiscard]] std::string name_for(const std::string& place) const {
-    return "survive-" + fault + "-" + level() + "-" + place;
+  // Returns what ZoneCase::where() names: "zone", "region" or "link".
+  [[nodiscard]] std::string noun_of(const ZoneCase& of) const { return of.other.empty() ? level() : "link"; }
+  // Returns the name of the experiment, such as "survive-isolate-zone-a".
+  [[nodiscard]] std::string name_for(const ZoneCase& of) const {
+    return "survive-" + of.fault + "-" + level() + "-" + of.where();
   }
 };
 

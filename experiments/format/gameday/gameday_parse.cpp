@@ -179,14 +179,14 @@ class GameDayReader {
     return guard;
   }
 
-  static std::optional<SurviveSpec> read_survive(TomlTable& table) {
+  std::optional<SurviveSpec> read_survive(TomlTable& table) const {
     const auto fault = table.string("survive");
     if (!fault) return std::nullopt;
-    check_choice(*fault, SurviveSpec::faults(), "fault", table.report());
     table.refuse("run", "'run' and 'survive' in one [[experiment]]; expected one of them");
-    SurviveSpec spec{.fault = fault->value, .regions = table.boolean("regions").value_or(false)};
+    SurviveSpec spec{.faults = {fault->value.ends_with(".toml") ? absolute(fault->value) : fault->value},
+                     .regions = table.boolean("regions").value_or(false)};
     for (const TomlString& zone : table.strings("zones")) spec.zones.push_back(zone.value);
-    spec.measure = table.duration("measure").value_or(spec.measure);
+    spec.measure = table.duration("measure");
     spec.replacements = table.boolean("replacements").value_or(false);
     return spec;
   }

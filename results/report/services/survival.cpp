@@ -9,12 +9,15 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "results/diagnosis/roles.h"
 #include "results/records/rounded.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
+#include "results/report/services/fault_table.h"
+#include "results/verdict/services/restarts.h"
 #include "results/verdict/services/service_verdict.h"
 
 namespace zq {
@@ -24,10 +27,11 @@ namespace {
 std::string losses_in(const Survival& survival, const std::function<bool(const SurvivalRun&)>& is_meant) {
   std::vector<std::string> places;
   for (const SurvivalRun& run : survival.runs) {
-    if (is_meant(run)) add_once(places, run.place);
+    if (is_meant(run)) add_once(places, run.where());
   }
   if (places.empty()) return "";
-  return fmt::format("the {} of {} {}", survival.spec.event(), survival.spec.level(), join_or(places));
+  const SurvivalRun& first = survival.runs.front();
+  return fmt::format("{} {} {}", first.event, survival.spec.noun_of(first), join_or(places));
 }
 
 // Returns the workloads as the first run with a fault has summarized them.
@@ -60,6 +64,9 @@ std::string headline_of_failure(const Survival& survival) {
     parts.push_back(fmt::format("{} {} writes through {}", some_names(who),
                                 who.size() == 1 ? "does not keep its" : "do not keep their", losses));
   }
+  for (const SurvivalRun& run : survival.runs) {
+    for (const std::string& instance : run.not_restarted) add_once(names, instance);
+  }
   for (const std::string& name : names)
     by_losses[losses_in(survival, [&](const SurvivalRun& run) { return run.failed.contains(name); })].push_back(name);
   const auto failed_otherwise = [](const SurvivalRun& run) {
@@ -81,6 +88,29 @@ std::string who_survives(const Survival& survival) {
     names.push_back(apps.size() == 1 ? apps.front().result.app.name : fmt::format("all {} workloads", apps.size()));
   if (names.empty()) names.push_back("cluster " + survival.cluster);
   return fmt::format("{} survive{}", fmt::join(names, " and "), is_single ? "s" : "");
+}
+
+// Returns "shop survives 9 of 11 zone faults, but not lossy or flap".
+std::string headline_of_faults(const Survival& survival) {
+  const auto faults_with = [&](const auto& is_meant) {
+    std::vector<std::string> names;
+    for (const SurvivalRun& run : survival.runs) {
+      if (is_meant(run)) add_once(names, run.fault);
+    }
+    return names;
+  };
+  const auto tried = faults_with([](const SurvivalRun& run) { return run.why_not.empty(); });
+  const auto left_out = faults_with([](const SurvivalRun& run) { return !run.why_not.empty(); });
+  const auto open =
+      faults_with([](const SurvivalRun& run) { return run.why_not.empty() && run.verdict != RunVerdict::kPassed; });
+  const auto failed = faults_with([](const SurvivalRun& run) { return run.verdict == RunVerdict::kFailed; });
+  const std::string who = who_survives(survival), level = survival.spec.level();
+  if (!failed.empty())
+    return fmt::format("{} {} of {} {} faults, but not {}", who, tried.size() - open.size(), tried.size(), level,
+                       join_or(failed));
+  if (!open.empty()) return fmt::format("cannot tell whether {} {}", who, join_or(open));
+  if (left_out.empty()) return fmt::format("{} all {} {} faults", who, tried.size(), level);
+  return fmt::format("{} {}, without {}", who, plural(tried.size(), level + " fault"), join_and(left_out));
 }
 
 // Many read only the headline, so it must say what a pass leaves open.
@@ -124,10 +154,10 @@ std::vector<Table::Cell> row_of_leaders(const Survival& survival, const std::vec
   for (const std::string& place : places) {
     std::vector<std::string> systems;
     for (const SurvivalRun& run : survival.runs) {
-      for (const std::string& system : run.place == place ? run.leaders_hit() : std::vector<std::string>())
+      for (const std::string& system : run.where() == place ? run.leaders_hit() : std::vector<std::string>())
         add_once(systems, system);
     }
-    row.emplace_back(survival.spec.level() + " " + place, leaders_cell(systems));
+    row.emplace_back(survival.spec.noun_of(survival.runs.front()) + " " + place, leaders_cell(systems));
   }
   row.emplace_back("judged by", "");
   return row;
@@ -153,6 +183,7 @@ void add_run_scope(const RunReport& report, const ReportModel& model, SurvivalRu
   for (const RecordedFault& fault : report.plan.faults) {
     run.nodes.insert(fault.lost.begin(), fault.lost.end());
     run.nodes.insert(fault.degraded.begin(), fault.degraded.end());
+    if (!run.other.empty()) run.nodes.insert(fault.nodes.begin(), fault.nodes.end());
   }
   run.leaders = leaders_at(report, *report.run.fault_mono_ns);
   run.last_leaders = leaders_at(report, report.end_of_phases_mono_ns());
@@ -160,13 +191,15 @@ void add_run_scope(const RunReport& report, const ReportModel& model, SurvivalRu
 
 // Returns "the loss of zone a and b, one at a time, for 1m15s, at 30 requests a second".
 std::string describe_tested(const Survival& survival) {
-  std::vector<std::string> places;
+  const bool has_several = survival.faults().size() > 1;
+  std::vector<std::string> places, faults;
   std::set<Nanos> times;
   std::set<double> rates;
   bool are_journeys = true;
   for (const SurvivalRun& run : survival.runs) {
     if (run.fault_lasted == Nanos{}) continue;
-    add_once(places, run.place);
+    add_once(places, has_several ? run.place : run.where());
+    add_once(faults, run.fault);
     times.insert(run.fault_lasted);
     for (const ServiceSummary& summary : run.services) {
       rates.insert(summary.rate);
@@ -177,9 +210,12 @@ std::string describe_tested(const Survival& survival) {
   const auto range = [](const std::string& least, const std::string& most) {
     return least == most ? least : least + " to " + most;
   };
+  const SurvivalRun& first = survival.runs.front();
+  const std::string what = has_several ? fmt::format("{} in {}", fmt::join(faults, ", "), survival.spec.level())
+                                       : first.event + " " + survival.spec.noun_of(first);
   std::string text =
-      fmt::format("the {} of {} {}{}, for {}", survival.spec.event(), survival.spec.level(), join_and(places),
-                  places.size() > 1 ? ", one at a time" : "", range(rounded(*times.begin()), rounded(*times.rbegin())));
+      fmt::format("{} {}{}, for {}", what, join_and(places), places.size() > 1 || has_several ? ", one at a time" : "",
+                  range(rounded(*times.begin()), rounded(*times.rbegin())));
   if (rates.empty()) return text + ", without requests";
   return fmt::format("{}, at {} {} a second{}", text,
                      range(fmt::format("{:g}", *rates.begin()), fmt::format("{:g}", *rates.rbegin())),
@@ -191,7 +227,7 @@ const AppSummary* worst_without(const Survival& survival, const std::string& pla
   const AppSummary* worst = nullptr;
   for (const SurvivalRun& run : survival.runs) {
     for (const AppSummary& summary : run.apps) {
-      if (run.place != place || summary.result.app.name != app || summary.result.stages.empty()) continue;
+      if (run.where() != place || summary.result.app.name != app || summary.result.stages.empty()) continue;
       if (worst == nullptr || std::pair(summary.standing, summary.outage) > std::pair(worst->standing, worst->outage))
         worst = &summary;
     }
@@ -201,7 +237,7 @@ const AppSummary* worst_without(const Survival& survival, const std::string& pla
 
 SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary> apps) {
   std::vector<std::string> places;
-  for (const SurvivalRun& run : survival.runs) add_once(places, run.place);
+  for (const SurvivalRun& run : survival.runs) add_once(places, run.where());
   SurvivalTable table;
   std::set<Nanos> times;
   std::map<std::string, std::vector<std::string>> unforeseen;  // the failed workloads, by place
@@ -213,8 +249,8 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
     const AppSummary* deciding = &first;
     for (const std::string& place : places) {
       const AppSummary* const worst = worst_without(survival, place, app.name);
-      row.emplace_back(survival.spec.level() + " " + place, worst != nullptr ? worst->cell : "not run",
-                       worst != nullptr ? worst->style() : Style::kWarning);
+      row.emplace_back(survival.spec.noun_of(survival.runs.front()) + " " + place,
+                       worst != nullptr ? worst->cell : "not run", worst != nullptr ? worst->style() : Style::kWarning);
       if (worst == nullptr || worst->standing == AppSummary::Standing::kUndecided) continue;
       if (worst->standing > deciding->standing) deciding = worst;
       std::string difference =
@@ -266,8 +302,26 @@ void add_app_results(SurvivalRun& run) {
                   to_seconds(bridged)));
 }
 
+// Returns the user's reason, unless anything else is refuted or undecided. A restart belongs to no one service.
+std::string reason_for_all(const RunReport& report, const SurvivalRun& run,
+                           const std::map<std::string, std::string>& accepted) {
+  if (run.verdict != RunVerdict::kFailed || accepted.empty() || !run.undeclared.empty()) return "";
+  std::vector<std::string> reasons;
+  for (const VerdictRecord& record : report.verdicts) {
+    if (record.verdict == to_string(VerdictKind::kConfirmed)) continue;
+    const auto reason = record.expectation.ends_with(kRestartedSuffix)
+                            ? accepted.begin()
+                            : accepted.find(service_of_verdict(record.expectation));
+    if (record.temporal != kServiceKey || record.expectation.ends_with(kWritesSuffix) || reason == accepted.end())
+      return "";
+    add_once(reasons, reason->second);
+  }
+  return fmt::to_string(fmt::join(reasons, "; "));
+}
+
 // Returns the notes that each of several runs has.
-std::vector<std::string> notes_of_all(const std::vector<SurvivalRun>& runs) {
+std::vector<std::string> notes_of_all(std::vector<SurvivalRun> runs) {
+  std::erase_if(runs, [](const SurvivalRun& run) { return !run.why_not.empty(); });
   if (runs.size() < 2) return {};
   std::vector<std::string> common = runs.front().notes;
   for (const SurvivalRun& run : runs)
@@ -291,13 +345,14 @@ StageRow worst_stage_row(std::span<const StageRow> rows, bool has_fault) {
 std::vector<Table::Cell> survival_row(const SurviveSpec& spec, const SurvivalRun& run,
                                       std::span<const StageRow> stages) {
   const StageRow during = worst_stage_row(stages, true), after = worst_stage_row(stages, false);
-  std::string place = run.place, healed = after.recovery;
+  std::string place = run.where(), healed = after.recovery;
   // Its numbers may look good, and yet show nothing.
   if (run.verdict != RunVerdict::kPassed && run.verdict != RunVerdict::kFailed)
     place += fmt::format(" ({})", run.id == 0 ? std::string_view("not run") : to_string(run.verdict));
   if (after.result.outcome == ObjectiveOutcome::kMet)
     healed = after.result.recovered_after > Nanos{} ? "ok after " + after.recovery : "ok";
-  return {{(spec.fault == SurviveSpec::kSlow ? "slow " : "lost ") + spec.level(), place},
+  if (!run.accepted.empty()) place += " (accepted)";
+  return {{(run.fault == ZoneCase::kIsolate ? "lost " : "") + spec.noun_of(run), place},
           {"failed requests", during.failed, Style::kPlain, Table::Align::kRight},
           {"recovered after", during.recovery, during.style()},
           {"p99 then", during.p99},
@@ -317,17 +372,18 @@ nlohmann::json survival_table_json(const SurvivalTable& table) {
 
 }  // namespace
 
-SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
+SurvivalRun SurvivalRun::of(const ZoneCase& step, const RunReport& report,
+                            const std::map<std::string, std::string>& accepted) {
   const ReportModel model = make_report_model(report);
-  SurvivalRun run{.place = lost,
-                  .id = report.run.id,
-                  .verdict = report.run.verdict,
-                  .services = model.services,
-                  .proof = model.fault_summary(),
-                  .diagnoses = model.diagnoses,
-                  .apps = model.apps,
-                  .spared_nodes = std::ranges::any_of(model.findings.nodes(FindingCode::kNeverLost),
-                                                      [](const std::string& node) { return !node.empty(); })};
+  SurvivalRun run{step};
+  run.id = report.run.id;
+  run.verdict = report.run.verdict;
+  run.services = model.services;
+  run.proof = model.fault_summary();
+  run.diagnoses = model.diagnoses;
+  run.apps = model.apps;
+  run.spared_nodes = std::ranges::any_of(model.findings.nodes(FindingCode::kNeverLost),
+                                         [](const std::string& node) { return !node.empty(); });
   // What an aborted run could not measure would only hide why it ended.
   if (run.verdict != RunVerdict::kAborted) run.notes = model.findings.texts(FindingEffect::kInconclusive);
   std::erase_if(run.notes, [&](const std::string& note) { return model.reason.find(note) != std::string::npos; });
@@ -339,6 +395,10 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
       run.with_wrong_writes.insert(service_of_verdict(verdict_id));
       continue;
     }
+    if (record.verdict == to_string(VerdictKind::kRefuted) && verdict_id.ends_with(kRestartedSuffix)) {
+      run.not_restarted.insert(service_of_verdict(verdict_id));
+      run.notes.push_back(fmt::format("{} cannot start: {}", service_of_verdict(verdict_id), record.evidence));
+    }
     if (std::ranges::any_of(run.apps, [&](const AppSummary& app) { return app.owns(verdict_id); })) continue;
     // Any other refuted verdict is among the violations.
     if (record.verdict == to_string(VerdictKind::kRefuted) && record.temporal == kServiceKey)
@@ -349,7 +409,8 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
   for (const ServiceSummary& summary : model.services) {
     for (const StageRow& row : summary.rows) {
       const ServiceStage& stage = row.result.stage;
-      if (stage.has_fault) run.fault_lasted = std::max(run.fault_lasted, stage.until - stage.from);
+      if (stage.has_fault)
+        run.fault_lasted = std::max(run.fault_lasted, stage.until - summary.rows.front().result.stage.from);
       if (run.failed.contains(summary.service.name) && row.result.outcome == ObjectiveOutcome::kMissed)
         run.notes.push_back(fmt::format("{} {}: {}", summary.service.name, row.when, row.evidence));
     }
@@ -360,7 +421,23 @@ SurvivalRun SurvivalRun::of(const std::string& lost, const RunReport& report) {
   }
   run.notes.insert(run.notes.end(), model.remarks.begin(), model.remarks.end());
   add_run_scope(report, model, run);
+  run.accepted = reason_for_all(report, run, accepted);
+  if (!run.accepted.empty()) run.notes.insert(run.notes.begin(), "Accepted: " + run.accepted);
   return run;
+}
+
+std::string SurvivalTable::render(std::size_t width, bool color) const {
+  Table table;
+  for (const std::vector<Table::Cell>& row : rows) table.add(row);
+  std::string lines = table.render(width, color);
+  for (const std::string& note : notes) lines += hanging("  - ", note, width);
+  return lines;
+}
+
+std::vector<std::string> Survival::faults() const {
+  std::vector<std::string> names;
+  for (const SurvivalRun& run : runs) add_once(names, run.fault);
+  return names;
 }
 
 std::vector<std::string> SurvivalRun::leaders_hit() const {
@@ -377,6 +454,7 @@ std::set<std::string> Survival::leaders_never_lost() const {
     for (const auto& [system, node] : run.leaders) systems.insert(system);
   }
   for (const SurvivalRun& run : runs) {
+    if (run.fault != runs.front().fault) continue;
     for (const std::string& system : run.leaders_hit()) systems.erase(system);
   }
   return systems;
@@ -385,11 +463,13 @@ std::set<std::string> Survival::leaders_never_lost() const {
 std::vector<std::string> Survival::risks() const {
   std::map<Risk, std::string> places;
   for (const SurvivalRun& run : runs) {
-    for (const Risk& risk : run.risks) places.try_emplace(risk, run.place);
+    const std::string when = run.fault == ZoneCase::kIsolate ? "Without" : "With " + run.event;
+    for (const Risk& risk : run.risks)
+      places.try_emplace(risk, fmt::format("{} {} {}", when, spec.noun_of(run), run.where()));
   }
   std::vector<std::string> texts;
   for (const auto& [risk, place] : places) {
-    if (texts.size() < kMaxRisks) texts.push_back(fmt::format("Without {} {}, {}", spec.level(), place, risk.text()));
+    if (texts.size() < kMaxRisks) texts.push_back(fmt::format("{}, {}", place, risk.text()));
   }
   return texts;
 }
@@ -412,6 +492,7 @@ VerdictScope Survival::scope() const {
                         ? "replicas that these reads did not reach"
                         : "whether writes are kept (zonequake help steps)");
   if (!has_leaders(*this)) open.emplace_back("whether a leader was hit, as no [[system]] showed one");
+  if (!untried.empty()) open.push_back(fmt::format("the faults {} (--fault all)", fmt::join(untried, ", ")));
   all.not_checked.insert(all.not_checked.begin(), open.begin(), open.end());
   return all;
 }
@@ -440,13 +521,22 @@ RunVerdict Survival::verdict() const {
   for (const RunVerdict worst : {RunVerdict::kFailed, RunVerdict::kAborted, RunVerdict::kInvalid}) {
     if (std::ranges::count(runs, worst, &SurvivalRun::verdict) > 0) return worst;
   }
-  const bool all_passed = std::ranges::count(runs, RunVerdict::kPassed, &SurvivalRun::verdict) == std::ssize(runs);
-  return all_passed && !runs.empty() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
+  const auto passed = std::ranges::count(runs, RunVerdict::kPassed, &SurvivalRun::verdict);
+  return passed > 0 && passed == std::ranges::count(runs, "", &SurvivalRun::why_not) ? RunVerdict::kPassed
+                                                                                     : RunVerdict::kInconclusive;
+}
+
+bool Survival::is_accepted() const {
+  return verdict() == RunVerdict::kFailed && std::ranges::all_of(runs, [](const SurvivalRun& run) {
+           return run.verdict == RunVerdict::kPassed || !run.accepted.empty() || !run.why_not.empty();
+         });
 }
 
 std::string Survival::headline() const {
-  if (verdict() == RunVerdict::kFailed) return headline_of_failure(*this);
   const bool passed = verdict() == RunVerdict::kPassed;
+  const char* const known = is_accepted() ? "; that is known and accepted" : "";
+  if (faults().size() > 1) return headline_of_faults(*this) + (passed ? limits_of_pass(*this) : known);
+  if (verdict() == RunVerdict::kFailed) return headline_of_failure(*this) + known;
   const std::string losses =
       losses_in(*this, [passed](const SurvivalRun& run) { return passed || run.verdict != RunVerdict::kPassed; });
   const std::string claim = who_survives(*this) + " " + losses;
@@ -457,6 +547,7 @@ std::string Survival::headline() const {
 }
 
 std::vector<SurvivalTable> Survival::tables() const {
+  if (faults().size() > 1) return {table_of_faults(*this)};
   std::vector<SurvivalTable> all;
   if (const auto apps = apps_in(*this); !apps.empty() && !apps.front().result.stages.empty())
     all.push_back(table_of_apps(*this, apps));
@@ -491,20 +582,16 @@ std::string Survival::text(std::size_t width, bool color) const {
   std::set<std::string> said;  // the notes that follow the headline
   for (const SurvivalRun& run : runs) {
     for (const ServiceSummary& summary : run.services) {
-      if (summary.writes.sentences.empty()) continue;
+      if (summary.writes.sentences.empty() || faults().size() > 1) continue;
       said.insert(write_remark(summary));
       lines += "\n";
       if (runs.size() > 1 || services.size() > 1)
-        lines += fmt::format("{}, {} {}:\n", summary.service.name, spec.level(), run.place);
+        lines += fmt::format("{}, {} {}:\n", summary.service.name, spec.noun_of(run), run.where());
       for (const std::string& sentence : summary.writes.sentences) lines += hanging("  - ", sentence, width);
     }
   }
-  for (const SurvivalTable& service : tables()) {
-    Table table;
-    for (const std::vector<Table::Cell>& row : service.rows) table.add(row);
-    lines += "\n" + hanging("", service.heading + ":", width) + table.render(width, color);
-    for (const std::string& note : service.notes) lines += hanging("  - ", note, width);
-  }
+  for (const SurvivalTable& table : tables())
+    lines += "\n" + hanging("", table.heading + ":", width) + table.render(width, color);
   const std::vector<std::string> warnings = risks();
   if (!warnings.empty())
     lines += "\n" + styled("Risks that these requests did not notice:", Style::kWarning, color) + "\n";
@@ -512,12 +599,12 @@ std::string Survival::text(std::size_t width, bool color) const {
   const std::vector<std::string> common = notes_of_all(runs);
   if (!common.empty()) lines += "\nAll runs:\n";
   for (const std::string& note : common) lines += hanging("  - ", note, width);
-  for (const SurvivalRun& run : runs) {
-    std::vector<std::string> own = run.notes;
+  for (const RunGroup& group : runs_by_cause(*this)) {
+    std::vector<std::string> own = group.first->notes;
     std::erase_if(own, [&](const std::string& note) { return contains(common, note) || said.contains(note); });
-    if (!own.empty()) lines += fmt::format("\nRun {}, {} {}:\n", run.id, spec.level(), run.place);
+    if (!own.empty()) lines += "\n" + hanging("", group.title + ":", width);
     for (const std::string& note : own) lines += hanging("  - ", note, width);
-    lines += render_first_suspects(run.diagnoses, width);
+    lines += render_first_suspects(group.first->diagnoses, width);
   }
   if (!ended.empty()) lines += "\n" + hanging("Ended early: ", ended, width);
   if (const std::string missing = declarations(); !missing.empty()) {
@@ -532,7 +619,12 @@ std::string Survival::text(std::size_t width, bool color) const {
 nlohmann::json Survival::json() const {
   nlohmann::json listed = nlohmann::json::array(), shown = nlohmann::json::array();
   for (const SurvivalRun& run : runs) {
-    listed.push_back({{"place", run.place},
+    listed.push_back({{"fault", run.fault},
+                      {"place", run.where()},
+                      {"title", fmt::format("{} {} {}", run.event, spec.noun_of(run), run.where())},
+                      {"result", cell_of_run(run).text},
+                      {"not_run", run.why_not},
+                      {"accepted", run.accepted},
                       {"run", run.id == 0 ? nlohmann::json() : nlohmann::json(run.id)},
                       {"verdict", run.id == 0 ? nlohmann::json() : nlohmann::json(to_string(run.verdict))},
                       {"services", service_summaries_json(run.services)},
@@ -544,12 +636,17 @@ nlohmann::json Survival::json() const {
                       {"proof", run.proof}});
   }
   for (const SurvivalTable& table : tables()) shown.push_back(survival_table_json(table));
+  nlohmann::json explained = nlohmann::json::array();
+  for (const RunGroup& group : runs_by_cause(*this))
+    explained.push_back({{"run", group.first->id}, {"title", group.title}});
   const VerdictScope covered = scope();
   return {{"format", "zonequake-survival"},
           {"verdict", to_string(verdict())},
           {"headline", headline()},
           {"cluster", cluster},
-          {"fault", spec.fault},
+          {"accepted", is_accepted()},
+          {"faults", faults()},
+          {"explained", std::move(explained)},
           {"level", spec.level()},
           {"runs", std::move(listed)},
           {"tables", std::move(shown)},

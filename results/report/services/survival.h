@@ -12,9 +12,8 @@
 
 namespace zq {
 
-struct SurvivalRun {
-  std::string place;  // the zone or region
-  RunId id = 0;       // 0 if it was not run
+struct SurvivalRun : ZoneCase {
+  RunId id = 0;  // 0 if it was not run
   RunVerdict verdict = RunVerdict::kInconclusive;
   std::vector<ServiceSummary> services = {};
   std::set<std::string> failed = {};    // the workloads that failed the run, and the services of none
@@ -31,17 +30,25 @@ struct SurvivalRun {
   // The nodes that led each system when the fault began, and at the end of the run.
   std::multimap<std::string, std::string> leaders = {}, last_leaders = {};
   std::set<std::string> with_wrong_writes = {};  // the services whose writes failed the run
+  std::set<std::string> not_restarted = {};      // the instances that did not serve again
+  std::string why_not = {};                      // why an optional step was left out; a pass does not need it
+  std::string accepted = {};                     // the user's reason, if all that has not passed is accepted
 
   // Returns the systems whose leader the fault hit.
   [[nodiscard]] std::vector<std::string> leaders_hit() const;
-  [[nodiscard]] static SurvivalRun of(const std::string& lost, const RunReport& report);
+  // `accepted` has the reasons of the services that accept a failure. No service can accept wrong writes.
+  [[nodiscard]] static SurvivalRun of(const ZoneCase& step, const RunReport& report,
+                                      const std::map<std::string, std::string>& accepted = {});
 };
 
-// The table of the workloads by places, or that of one service, with a row for each run.
+// The table of the faults or of the workloads by places, or that of one service, with a row for each run.
 struct SurvivalTable {
   std::string heading;
   std::vector<std::vector<Table::Cell>> rows = {};
   std::vector<std::string> notes = {};  // what it cannot show, and where `predicted` differs from it
+
+  // Renders the rows and the notes.
+  [[nodiscard]] std::string render(std::size_t width, bool color) const;
 };
 
 struct Survival {
@@ -54,14 +61,19 @@ struct Survival {
   std::string cluster_file = {};          // empty if the cluster has none
   std::vector<std::string> zones = {};    // those in which an address can be placed
   std::vector<std::string> skipped = {};  // the places that have no step
+  std::vector<std::string> untried = {};  // the built-in faults that were not chosen
 
+  [[nodiscard]] std::vector<std::string> faults() const;
   // One failure answers the question. A pass needs every planned run.
   [[nodiscard]] RunVerdict verdict() const;
+  // Returns whether it has failed, but each run has either passed or is accepted.
+  [[nodiscard]] bool is_accepted() const;
   // Returns "shop does not survive the loss of zone a".
   [[nodiscard]] std::string headline() const;
-  // Leaves out a service that no run has measured during a fault, and those of workloads.
+  // For several faults, that is only table_of_faults(). Otherwise it leaves out a service that no run has measured
+  // during a fault, and those of workloads unless they have writes.
   [[nodiscard]] std::vector<SurvivalTable> tables() const;
-  // Returns the systems that had a leader, but whose leader no fault hit.
+  // Returns the systems that had a leader, but whose leader the first fault never hit.
   [[nodiscard]] std::set<std::string> leaders_never_lost() const;
   // Returns the weightiest kMaxRisks of all runs, as sentences.
   [[nodiscard]] std::vector<std::string> risks() const;

@@ -40,15 +40,16 @@ TEST(SurviveOnApps, FailsOnlyForTheZoneThatTheServiceNeeds) {
   const Finished done = survive_on(work, {});
   ASSERT_EQ(done.exit_code, 1) << done.out;
   const Store store = work.store();
-  EXPECT_EQ(value_of(store.run(1)).verdict, RunVerdict::kPassed) << done.out;
-  EXPECT_EQ(value_of(store.run(2)).verdict, RunVerdict::kPassed) << done.out;
-  EXPECT_EQ(value_of(store.run(3)).verdict, RunVerdict::kFailed) << done.out;
+  for (const RunId id : {1, 2, 3}) {  // in any order, as they may run side by side
+    const RunRecord run = value_of(store.run(id));
+    EXPECT_EQ(run.verdict, run.title.ends_with("zone c") ? RunVerdict::kFailed : RunVerdict::kPassed) << done.out;
+  }
 }
 
 TEST(SurviveOnApps, PowersOffOrSlowsDownAZone) {
   const Workspace work =
       app_workspace("backends", "[[service]]\nname = 'web'\nhttp = 'http://10.66.3.1:8080/'\nrecover_within = '5s'\n");
-  const Finished slow = survive_on(work, {"--zone", "c", "--fault", "slow"});
+  const Finished slow = survive_on(work, {"--zone", "c", "--fault", "slow,zone-link"});
   EXPECT_EQ(slow.exit_code, 0) << slow.out;
   const Finished down = survive_on(work, {"--zone", "c", "--fault", "down"});
   EXPECT_EQ(down.exit_code, 1) << down.out;

@@ -20,7 +20,9 @@
 #include "controller/compose/cluster.h"
 #include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/run/offline_plan.h"
+#include "controller/survive/steps.h"
 #include "controller/systems/described/evaluator.h"
+#include "controller/systems/files.h"
 #include "controller/systems/registry.h"
 #include "controller/testbed/recipe.h"
 #include "experiments/format/cluster/cluster_parse.h"
@@ -92,7 +94,7 @@ TEST(Help, EveryBlockIsOfAKindThatIsTried) {
                        "toml experiment part", "toml gameday", "toml gameday part", "toml recipe", "toml deviations",
                        "toml agent", "toml defaults", "selectors", "conditions", "times", "sh", "text presets",
                        "text signals", "text grammar", "text keys", "toml system", "toml system part", "python",
-                       "toml definitions", "toml experiment with definitions"))
+                       "toml definitions", "toml experiment with definitions", "toml zone fault"))
         << snippet.text;
   }
 }
@@ -165,6 +167,15 @@ TEST(Help, SharedDefinitionsAreExpanded) {
   const auto experiment = load_experiment(folder.file("e.toml"), known_kinds(), {});
   ASSERT_TRUE(experiment) << experiment.error().message;
   EXPECT_THAT(experiment->expectations.at(0).condition.text(), HasSubstr("{to_zone=b}"));
+}
+
+TEST(Help, TheZoneFaultIsPlanned) {
+  const test::TemporaryDirectory folder;
+  std::ofstream(folder.file("own.toml")) << snippets("toml zone fault").at(0).text;
+  const Cluster gallery = load_cluster(ZQ_SOURCE_DIR "/experiments/clusters/gallery.toml").value();
+  const auto steps = survive_steps(gallery, {.faults = {folder.file("own.toml")}});
+  ASSERT_TRUE(steps) << steps.error().message;
+  EXPECT_TRUE(plan_offline(steps->front().experiment, gallery, {}));
 }
 
 // Parts may begin with keys of the file itself.

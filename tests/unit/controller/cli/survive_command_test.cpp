@@ -1,6 +1,8 @@
 // What `zonequake survive` plans and refuses. Simulated runs of its steps are in whole_run_test.cpp.
 #include <gmock/gmock.h>
 
+#include <fstream>
+
 #include "agent/base/list.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -24,8 +26,8 @@ using testing::ElementsAre;
 
 class SurviveSteps : public testing::Test {
  protected:
-  Plan plan_without_a(const std::string& fault = SurviveSpec::kIsolate) {
-    const auto steps = survive_steps(cluster_, {.fault = fault, .zones = {"a"}}).value();
+  Plan plan_without_a(const std::string& fault = ZoneCase::kIsolate) {
+    const auto steps = survive_steps(cluster_, {.faults = {fault}, .zones = {"a"}}).value();
     return plan_offline(steps.at(0).experiment, cluster_, {}).value().plan;
   }
   void declare(const char* name, const char* address, const char* zone = "") {
@@ -52,34 +54,97 @@ class SurviveSteps : public testing::Test {
 };
 
 TEST_F(SurviveSteps, CanBePlannedForEveryFaultAndPlace) {
-  for (const char* name : {"shop", "bare-2-regions", "swarm-3-regions", "kubernetes-t2"}) {
+  for (const std::string name : {"shop", "gallery", "bare-2-regions", "swarm-3-regions", "kubernetes-t2"}) {
     cluster_ = find_cluster(name).value();
     cluster_.services = services_for_urls(cluster_, {"http://shop.internal/"}).value();
     declare("balancer", "10.99.9.9");
     const bool regions = cluster_.regions.size() > 1;
-    for (const std::string& fault : SurviveSpec::faults()) {
-      const auto steps = survive_steps(cluster_, {.fault = fault, .regions = regions});
-      ASSERT_TRUE(steps) << steps.error().message;
-      EXPECT_EQ(steps->size(), regions ? cluster_.regions.size() : cluster_.zones.size());
-      for (const SurviveStep& step : *steps) {
-        const auto planned = check_against(step.experiment, cluster_).and_then([&] {
-          return plan_offline(step.experiment, cluster_, {});
-        });
-        ASSERT_TRUE(planned) << planned.error().message;
-        for (const PlannedClient& client : planned->plan.services.at(0).clients) {
-          const bool is_there = (regions ? cluster_.find_node(client.node)->region : client.zone) == step.place;
-          EXPECT_EQ(planned->plan.faults.at(0).lost.contains(client.node), is_there && fault != SurviveSpec::kSlow);
-        }
+    SurvivePlan plan{{.faults = {"all", "zone-link", "region-link"}, .regions = regions}};
+    plan.steps = survive_steps(cluster_, plan.spec).value();
+    const Result<std::string> checked = check_survive_plan(plan, cluster_, nullptr);
+    ASSERT_TRUE(checked) << checked.error().message;
+    const std::size_t places = regions ? cluster_.regions.size() : cluster_.zones.size();
+    EXPECT_EQ(plan.steps.size(), 12 * places + places * (places - 1) / 2) << name;
+    for (const SurviveStep& step : plan.steps) {
+      const bool is_impossible =
+          (step.fault == "restart" && name != "gallery") || (step.fault == "dns" && name == "kubernetes-t2");
+      ASSERT_EQ(step.why_not.empty(), !is_impossible) << name << " " << step.fault << ": " << step.why_not;
+      if (is_impossible) continue;
+      const Plan planned = plan_offline(step.experiment, cluster_, {}).value().plan;
+      const PlannedFault& fault = planned.faults.at(0);
+      for (const PlannedClient& client : planned.services.at(0).clients) {
+        const bool is_there = (regions ? cluster_.find_node(client.node)->region : client.zone) == step.place;
+        EXPECT_EQ(fault.lost.contains(client.node) || fault.degraded.contains(client.node),
+                  is_there && step.fault != "link")
+            << name << " " << step.fault << " " << client.node;
       }
     }
   }
+}
+
+TEST_F(SurviveSteps, LeaveOutAForbiddenFaultUnlessItIsNamed) {
+  cluster_.limits.node_kills = false;
+  const auto check = [&](std::vector<std::string> faults) {
+    SurvivePlan plan{{.faults = std::move(faults)}};
+    plan.steps = survive_steps(cluster_, plan.spec).value();
+    return check_survive_plan(plan, cluster_, nullptr);
+  };
+  EXPECT_THAT(check({"all"}).value(), testing::HasSubstr("Not run: down, because the faults can kill whole nodes"));
+  EXPECT_EQ(check({"all", "down"}).error().refusal, RefusalCode::kNodeKillsForbidden);
+  EXPECT_FALSE(survive_steps(cluster_, {.faults = {"restart"}}));
+  cluster_.limits.max_zones_cut = 0;
+  EXPECT_FALSE(check({"all"})) << "no pass without the loss of each zone";
+}
+
+TEST_F(SurviveSteps, RestartOnlyANamedApplicationAndNeverItsLastInstance) {
+  cluster_ = find_cluster("gallery").value();
+  cluster_.limits.max_zones_cut = 1;
+  const Plan plan = plan_without_a("restart");
+  ASSERT_EQ(plan.processes.size(), 1U);
+  EXPECT_THAT(plan.processes[0].nodes, ElementsAre(1U));
+  EXPECT_EQ(plan.processes[0].system, "web");
+  EXPECT_EQ(plan.processes[0].at, 10s + 15s);
+  const Experiment step = survive_steps(cluster_, {.faults = {"restart"}}).value().at(0).experiment;
+  cluster_.systems[0].nodes = Selector::parse("!zone:c", {}).value();
+  EXPECT_FALSE(survive_steps(cluster_, {.faults = {"restart"}, .zones = {"a"}}));
+  EXPECT_EQ(plan_offline(step, cluster_, {}).error().refusal, RefusalCode::kTooManyZones);
+}
+
+TEST_F(SurviveSteps, TakeAFileOfTheUser) {
+  const test::TemporaryDirectory folder;
+  const auto steps_of = [&](const char* name, const std::string& keys) {
+    std::ofstream(folder.file(name)) << "[[phase]]\nname = 'fault'\n[[phase.fault]]\nkind = 'impair'\n" << keys;
+    return survive_steps(cluster_, {.faults = {"isolate", folder.file(name)}, .zones = {"b"}});
+  };
+  const std::string sides = "between = ['{zone}', '!{zone}']\n";
+  const Experiment own = steps_of("narrow.toml", sides + "rate = '1mbit'").value().at(1).experiment;
+  EXPECT_EQ(own.path, "survive-narrow-zone-b.toml");
+  EXPECT_EQ(plan_offline(parse_experiment(own.text, own.path).value(), cluster_, {}).value().plan.fault_end(),
+            12s + 45s);
+  EXPECT_THAT(steps_of("narrow.toml", sides + "rat = '1mbit'").error().message, testing::HasSubstr("narrow.toml:6:1"));
+  EXPECT_FALSE(steps_of("narrow.toml", "between = ['zone:a', 'zone:b']\nrate = '1mbit'")) << "it ignores the zone";
+  EXPECT_FALSE(steps_of("isolate.toml", sides + "rate = '1mbit'"));
+}
+
+TEST_F(SurviveSteps, EndEarlyOnlyWithoutAGivenLength) {
+  const auto early_phases = [&](const SurviveSpec& spec, const StepFacts& facts = {}) {
+    return std::ranges::count(survive_steps(cluster_, spec, facts).value().at(0).experiment.phases, true,
+                              &Phase::until_steady);
+  };
+  EXPECT_EQ(early_phases({}), 1);
+  EXPECT_EQ(early_phases({.faults = {"lossy"}}), 2);
+  EXPECT_EQ(early_phases({.faults = {"lossy"}, .measure = 45s}), 0);
+  EXPECT_EQ(early_phases({.faults = {"lossy"}}, {.has_fixed_lengths = true}), 0);
+  const Plan rehearsal =
+      plan_offline(survive_steps(cluster_, {.measure = 30min}).value().at(0).experiment, cluster_, {}).value().plan;
+  EXPECT_EQ(rehearsal.phases.back().until, 2 * (12s + 30min));
 }
 
 TEST_F(SurviveSteps, LastUntilTheSurvivingClientsHaveSentEnough) {
   EXPECT_EQ(plan_without_a().fault_end(), 12s + 45s);
   cluster_.services[0].rate = 1.5;
   EXPECT_EQ(plan_without_a().fault_end(), 12s + 50s);
-  EXPECT_EQ(plan_without_a(SurviveSpec::kSlow).fault_end(), 12s + 50s);
+  EXPECT_EQ(plan_without_a("slow").fault_end(), 12s + 50s);
   cluster_.services[0].from = {0};
   EXPECT_FALSE(survive_steps(cluster_, {}));
 }
@@ -92,7 +157,7 @@ TEST_F(SurviveSteps, SpareTheMastersThatTheQuorumOrTheControllerNeeds) {
   EXPECT_THAT(plan_without_a().faults[0].taken, ElementsAre(0U, 1U));
   const ControlPath forwarded{.through_api = true};
   EXPECT_FALSE(check_control_path(cluster_, plan_without_a(), forwarded));
-  const auto steps = survive_steps(cluster_, {}, forwarded).value();
+  const auto steps = survive_steps(cluster_, {}, {forwarded}).value();
   for (const SurviveStep& step : steps)
     EXPECT_TRUE(check_control_path(cluster_, plan_offline(step.experiment, cluster_, {}).value().plan, forwarded));
   cluster_.nodes[0].agent = kNoAgent;
@@ -165,8 +230,8 @@ TEST_F(SurviveSteps, TakeOtherKindsOfUrlsAndFiles) {
 
 TEST_F(SurviveSteps, SayHowManyWritesTheyMake) {
   const Cluster shop = find_cluster("shop").value();
-  const SurvivePlan plan{.spec = {}, .steps = survive_steps(shop, {}).value()};
-  EXPECT_THAT(describe_survive_plan(plan, shop, nullptr).value(), testing::HasSubstr("about 8500 writes, which stay"));
+  SurvivePlan plan{.spec = {}, .steps = survive_steps(shop, {}).value()};
+  EXPECT_THAT(check_survive_plan(plan, shop, nullptr).value(), testing::HasSubstr("about 8500 writes, which stay"));
 }
 
 TEST_F(SurviveSteps, NeedADeclaredAddressAndAnAgentOnEveryPath) {
@@ -277,13 +342,18 @@ TEST_F(SurviveSteps, NeedPermissionToTakeTheOnlyNameServerOfASurvivor) {
   cluster_.zones[0].subnets = {*IpPrefix::parse("10.66.1.0/24")};
   PlanAssumptions live{};
   live.name_servers.assign(3, {*IpAddress::parse("10.66.1.2")});
-  const auto refusal = [&](const char* zone) {
-    const auto planned =
-        plan_offline(survive_steps(cluster_, {.zones = {zone}}).value().at(0).experiment, cluster_, live);
+  const auto refusal = [&](const char* zone, const char* fault = "isolate") {
+    const auto planned = plan_offline(
+        survive_steps(cluster_, {.faults = {fault}, .zones = {zone}}).value().at(0).experiment, cluster_, live);
     return planned ? std::nullopt : planned.error().refusal;
   };
   EXPECT_EQ(refusal("a"), RefusalCode::kBystandersForbidden);
   EXPECT_EQ(refusal("b"), std::nullopt);
+  EXPECT_EQ(refusal("b", "link"), RefusalCode::kBystandersForbidden) << "that between b and a";
+  EXPECT_EQ(refusal("a", "dns"), std::nullopt) << "the server is no node, and keeps its own DNS";
+  live.name_servers.assign(3, {*IpAddress::parse("10.66.1.1")});
+  EXPECT_EQ(refusal("a", "dns"), RefusalCode::kBystandersForbidden);
+  live.name_servers.assign(3, {*IpAddress::parse("10.66.1.2")});
   for (const NodeId node : {1U, 2U}) live.name_servers[node].insert(*IpAddress::parse("10.66.2.2"));
   EXPECT_EQ(refusal("a"), std::nullopt) << "they have a second one";
   live.name_servers.assign(3, {*IpAddress::parse("10.66.1.2")});
@@ -318,7 +388,8 @@ TEST_F(SurviveSteps, AreSavedOnlyForValidArguments) {
     return test::call_command(add_survive_command,
                               {"survive", argument, "-c", cluster, "--save", folder.file("steps")});
   };
-  for (const char* wrong : {"--zone=z", "--measure=soon", "--regions", "shop.internal", "http://me:hunter2@shop/"}) {
+  for (const char* wrong :
+       {"--zone=z", "--fault=lossy,flaps", "--measure=soon", "--regions", "shop.internal", "http://me:hunter2@shop/"}) {
     const test::Called called = save("shop", wrong);
     EXPECT_EQ(called.exit_code, kExitBadInput) << wrong;
     EXPECT_THAT(called.err, testing::Not(testing::HasSubstr("hunter2")));

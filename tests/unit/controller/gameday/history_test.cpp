@@ -279,7 +279,7 @@ TEST_F(History, IsJsonForPrograms) {
 }
 
 TEST_F(History, GivesTheLessonOfSurviveToEachOfItsZones) {
-  for (GameDayExperiment& listed : day_.experiments) listed.run = SurviveSpec().name_for(listed.run);
+  for (GameDayExperiment& listed : day_.experiments) listed.run = SurviveSpec().name_for({listed.run});
   play_on(0, 10);
   std::ofstream(day_.path)
       << "title = 'Autumn'\ncluster = 'c.toml'\n[[experiment]]\nsurvive = 'isolate'\nlearned = 'x'";

@@ -101,7 +101,8 @@ TEST_F(WritesInReports, OneWrongWriteFailsTheRun) {
     writes() = right;
     spoil(writes()[70]);
     EXPECT_THAT(judged(), ElementsAre("failed", "held", "held", "violated")) << text;
-    const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+    const Survival survival{
+        .spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
     EXPECT_EQ(survival.headline(), "shop does not keep its writes through the loss of zone b");
     EXPECT_THAT(survival.text(200, false), testing::AllOf(HasSubstr(text), HasSubstr("10 s after the heal")));
     EXPECT_THAT(junit_suite(run_, nullptr), HasSubstr(text));
@@ -115,7 +116,7 @@ TEST_F(WritesInReports, TheWorkloadThatAnswersIsNotBlamedForLostWrites) {
                  test::app_series(signals::kAppDesired, {{"app", "front"}}, 1)};
   writes()[70].copies = 0;
   ASSERT_EQ(judged().front(), "failed");
-  const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+  const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
   EXPECT_EQ(survival.headline(), "shop does not keep its writes through the loss of zone b");
   EXPECT_EQ(survival.tables().at(0).rows.at(0).at(1).text, "ok");
   EXPECT_THAT(survival.text(80, false), HasSubstr("writes kept"));
@@ -124,7 +125,7 @@ TEST_F(WritesInReports, TheWorkloadThatAnswersIsNotBlamedForLostWrites) {
 TEST_F(WritesInReports, TheHeadlineNamesAServiceOnceForEachZone) {
   writes()[70].copies = 0;
   ASSERT_EQ(judged().front(), "failed");
-  Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+  Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
   Survival several = survival;
   several.services.emplace_back("cart");
   several.runs.front().with_wrong_writes.insert("cart");
@@ -188,7 +189,8 @@ TEST_F(ServicesInReports, EveryFormatShowsTheFirstSuspectOfAMiss) {
   const auto outputs = [&](double outage) {
     send(shop_down(0, outage));
     judged();
-    const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+    const Survival survival{
+        .spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
     std::vector<std::string> all = formats();
     all.insert(all.end(), {model_json(make_report_model(run_)).dump(), survival.text(80, false),
                            render_markdown(survival), survival.json().dump()});
@@ -313,13 +315,13 @@ TEST_F(ServicesInReports, SurvivalNeedsAPassForEveryZoneAndNamesTheFailures) {
   const auto lose = [&](const std::string& zone, double outage) {
     send(shop_down(0, outage));
     judged();
-    survival.runs.push_back(SurvivalRun::of(zone, run_));
+    survival.runs.push_back(SurvivalRun::of({zone}, run_));
     return survival.verdict();
   };
   EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
   EXPECT_EQ(lose("a", 3), RunVerdict::kPassed);
   EXPECT_THAT(survival.headline(), testing::EndsWith("zone a for 1m00s"));
-  survival.runs.push_back({.place = "c"});
+  survival.runs.push_back({{"c"}});
   EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
   EXPECT_THAT(survival.headline(), testing::EndsWith("zone c"));
   EXPECT_EQ(lose("b", 62), RunVerdict::kFailed);
@@ -336,9 +338,69 @@ TEST_F(ServicesInReports, SurvivalSaysWhyGoodNumbersDoNotPass) {
   run_.events.push_back(finding_event(kFault, {FindingCode::kServiceAroundFault, "through 10.66.9.9"}));
   EXPECT_THAT(judged(), ElementsAre("inconclusive", "held", "held"));
   run_.run.reason = judge_run(run_, Experiment{}, {}).reason;
-  const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+  const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
   EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
   EXPECT_THAT(survival.text(80, false), HasSubstr("10.66.9.9"));
+}
+
+class FaultsInReports : public WritesInReports {
+ protected:
+  void add(const ZoneCase& step, const test::ShopFailure& fails,
+           const std::map<std::string, std::string>& accepted = {}) {
+    send(fails);
+    judged();
+    ++run_.run.id;
+    survival_.runs.push_back(SurvivalRun::of(step, run_, accepted));
+  }
+  std::vector<std::string> row(std::size_t index) const {
+    std::vector<std::string> texts;
+    const SurvivalTable table = survival_.tables().at(0);
+    for (const Table::Cell& cell : table.rows.at(index)) texts.push_back(cell.text);
+    return texts;
+  }
+
+  Survival survival_{.spec = {}, .cluster = "prod", .services = {"shop"}};
+};
+
+TEST_F(FaultsInReports, ShareOneTableInEveryFormat) {
+  add({"a"}, shop_down(0, 3));
+  add({"b"}, shop_down(0, 0));
+  add({"a", "lossy"}, shop_down(0, 60));
+  add({"b", "lossy"}, shop_down(60, 120));
+  add({"a", "link", "", "b"}, shop_down(0, 40));
+  EXPECT_THAT(row(0), ElementsAre("isolate", "ok after 3 s", "ok"));
+  EXPECT_THAT(row(1), ElementsAre("lossy", "100% failed", "healed: 100% failed"));
+  EXPECT_THAT(row(2), ElementsAre("link to b", "back after 40 s", "-"));
+  EXPECT_EQ(survival_.headline(), "shop survives 1 of 3 zone faults, but not lossy or link");
+  for (const std::string& shown :
+       {survival_.text(80, false), render_markdown(survival_), junit_suite(survival_), survival_.json().dump()})
+    EXPECT_THAT(shown, HasSubstr("back after 40 s"));
+  EXPECT_THAT(survival_.text(200, false), HasSubstr("lossy in zone a (likewise lossy in b)"));
+}
+
+TEST_F(FaultsInReports, APassNamesWhatWasLeftOutAndNeedsAllElse) {
+  add({"b"}, shop_down(0, 0));
+  survival_.runs.push_back({{"b", "down"}});
+  EXPECT_EQ(survival_.verdict(), RunVerdict::kInconclusive);
+  survival_.runs.back().why_not = "it needs node_kills";
+  survival_.untried = {"flap"};
+  EXPECT_EQ(survival_.verdict(), RunVerdict::kPassed);
+  EXPECT_EQ(survival_.headline(), "shop survives 1 zone fault, without down");
+  EXPECT_THAT(survival_.text(200, false),
+              testing::AllOf(HasSubstr("because it needs node_kills"), HasSubstr("the faults flap")));
+  EXPECT_THAT(junit_suite(survival_), HasSubstr("<skipped message=\"it needs node_kills"));
+}
+
+TEST_F(FaultsInReports, OnlyTheOutageOfTheAcceptingServiceIsAccepted) {
+  add({"b", "flap"}, shop_down(0, 60), {{"shop", "OPS-1"}});
+  EXPECT_EQ(survival_.verdict(), RunVerdict::kFailed);
+  EXPECT_TRUE(survival_.is_accepted());
+  EXPECT_THAT(junit_suite(run_, nullptr, "OPS-1"), testing::AllOf(HasSubstr("failures=\"0\""), HasSubstr("OPS-1")));
+  add({"b", "lossy"}, shop_down(0, 60), {{"cart", "OPS-2"}});
+  EXPECT_FALSE(survival_.is_accepted());
+  writes()[70].copies = 0;
+  add({"b", "blip"}, shop_down(0, 0), {{"shop", "OPS-3"}});
+  EXPECT_THAT(row(2), ElementsAre("blip", "1 write lost"));
 }
 
 // "front" answers the service, and "cart" has a single pod and no service.
@@ -355,7 +417,7 @@ class WorkloadsInReports : public ServicesInReports {
   }
   Survival answer() {
     judged();
-    return {.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of("b", run_)}};
+    return {.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
   }
   // Returns the verdict and the cells of both workloads.
   std::vector<std::string> cells() {
