@@ -20,7 +20,9 @@ export interface Survival {
   declarations?: string;
   scope?: { lines: string[] };
   tables: { heading: string; rows: Cell[][]; notes?: string[] }[];
-  runs: { place: string; run: number | null; verdict: string | null; notes: string[]; proof: string }[];
+  runs: { place: string; title?: string; run: number | null; verdict: string | null; notes: string[]; proof: string }[];
+  faults?: string[];
+  explained?: { run: number; title: string }[]; // one run for each cause
   pages: Record<string, Document>; // by run
 }
 
@@ -85,8 +87,9 @@ function outagePlot(run: Run, service: Service): HTMLElement {
   return h('div', { class: 'outage' }, hintLine(label), picture);
 }
 
-function runSection(data: Survival, { place, run: id, verdict, notes, proof }: Survival['runs'][0]): HTMLElement {
-  const heading = h('h2', {}, `${upper(data.level)} ${place}: ${verdict ?? 'not run'}`);
+function runSection(data: Survival, step: Survival['runs'][0], title = `${upper(data.level)} ${step.place}`) {
+  const { run: id, verdict, notes, proof } = step;
+  const heading = h('h2', {}, `${title}: ${verdict ?? 'not run'}`);
   if (id === null) return h('section', {}, heading);
   const run = new Run(data.pages[id]);
   useZones(run.zones);
@@ -107,6 +110,18 @@ function runSection(data: Survival, { place, run: id, verdict, notes, proof }: S
   );
 }
 
+// With several faults, only one run of each cause has a section, and all have a link.
+function runSections(data: Survival): HTMLElement[] {
+  if ((data.faults ?? []).length < 2) return data.runs.map(run => runSection(data, run));
+  const explained = (data.explained ?? []).flatMap(({ run: id, title }) =>
+    data.runs.filter(({ run, verdict }) => run === id && verdict !== 'passed').map(run => runSection(data, run, title)),
+  );
+  const links = data.runs
+    .filter(({ run }) => run !== null)
+    .map(({ run, title, verdict }) => h('li', {}, h('a', { href: `?run=${run}` }, upper(title!)), `: ${verdict}`));
+  return [...explained, h('section', {}, h('h2', {}, 'All runs'), h('ul', {}, ...links))];
+}
+
 export function showSurvival(data: Survival, into: HTMLElement) {
   const page = data.pages[Number(new URLSearchParams(location.search).get('run'))];
   if (page) {
@@ -122,6 +137,6 @@ export function showSurvival(data: Survival, into: HTMLElement) {
     ...(data.risks ?? []).map(risk => warningLine(risk)),
     !!data.declarations && h('pre', {}, data.declarations),
     !!data.scope && h('section', {}, h('h2', {}, 'Scope'), h('ul', {}, ...data.scope.lines.map(line => listItem(line)))),
-    ...data.runs.map(run => runSection(data, run)),
+    ...runSections(data),
   );
 }

@@ -691,6 +691,39 @@ test('the answer of survive has a row and a plot for each zone, and leads to its
   });
 });
 
+test('with several faults, survive explains each cause once, and links to all runs', async () => {
+  const run = (id: number, title: string, verdict: string) => ({ place: 'b', title, run: id, verdict, notes: [], proof: '' });
+  const row = (fault: string, text: string) => [
+    { column: 'fault', text: fault, missed: false },
+    { column: 'zone b', text, missed: text !== 'ok' },
+  ];
+  const data: Survival = {
+    format: 'zonequake-survival',
+    verdict: 'failed',
+    headline: 'shop survives 1 of 3 zone faults, but not lossy or gray',
+    cluster: 'prod',
+    level: 'zone',
+    ended: '',
+    faults: ['isolate', 'lossy', 'gray'],
+    tables: [{ heading: 'shop', rows: [row('isolate', 'ok'), row('lossy', '31% failed'), row('gray', '9% failed')] }],
+    runs: [
+      run(6, 'the loss of zone b', 'passed'),
+      run(7, 'packet loss out of zone b', 'failed'),
+      run(8, 'dead connections to zone b', 'failed'),
+    ],
+    explained: [
+      { run: 7, title: 'Run 7, lossy in zone b (likewise gray in b)' },
+      { run: 6, title: 'Run 6, isolate in zone b' },
+    ],
+    pages: { 6: withService(), 7: withService(), 8: withService() },
+  };
+  await onBothScreens(data, 'faults', async page => {
+    assert.deepEqual(await page.locator('section > h2').allInnerTexts(), [`${data.explained![0].title}: failed`, 'All runs']);
+    await page.getByText('Dead connections to zone b').click();
+    await page.getByText('All zones').waitFor();
+  });
+});
+
 test('limits are plotted on a log axis, with their intervals and the figures of the guide', async () => {
   await onBothScreens(limits(), 'limits', async page => {
     assert.match(
