@@ -133,56 +133,67 @@ std::deque<RunSeries::Turn> RunSeries::turns() {
   return turns;
 }
 
-// After an error, the runs that have begun still end and count.
-Status RunSeries::take_turns(std::deque<Turn> waiting, std::vector<Worker>& workers, SeriesListener& listener) {
-  const auto is_taken = [](const Turn& turn) { return turn.entry->done > turn.round || turn.entry->is_skipped; };
-  const auto is_busy = [](const Worker& worker) { return worker.outcome.valid(); };
-  const auto can_begin = [&](const Turn& turn) {
-    return std::ranges::none_of(
-        workers, [&](const Worker& worker) { return is_busy(worker) && worker.turn.entry == turn.entry; });
+// Returns whether any such entry has a run that goes on or waits.
+bool RunSeries::is_pending(const std::function<bool(const SeriesEntry&)>& is_meant) const {
+  return std::ranges::any_of(waiting_, [&](const Turn& turn) { return !turn.is_taken() && is_meant(*turn.entry); }) ||
+         std::ranges::any_of(workers_,
+                             [&](const Worker& worker) { return worker.is_busy() && is_meant(*worker.turn.entry); });
+}
+
+bool RunSeries::can_begin(const Worker& worker, const SeriesEntry& entry) const {
+  // It waits for that entry's whole group, or the last worker could be tied to a group that cannot go on.
+  const auto followed = std::ranges::find(entries_, entry.follows, &SeriesEntry::position);
+  const auto comes_first = [&](const SeriesEntry& other) {
+    return other.group.empty() ? &other == &*followed : other.group == followed->group;
   };
-  const auto has_ended = [&](const Worker& worker) {
-    return is_busy(worker) && worker.outcome.wait_for(kPollOfWorkers) != std::future_status::timeout;
+  if (followed != entries_.end() && is_pending(comes_first)) return false;
+  const auto is_in_its_group = [&](const SeriesEntry& other) {
+    return !other.group.empty() && worker.has_group(other.group);
   };
-  Status status;
-  while (true) {
-    std::erase_if(waiting, is_taken);
-    for (Worker& worker : workers) {
-      const auto next = std::ranges::find_if(waiting, can_begin);
-      if (!status || is_busy(worker) || next == waiting.end()) continue;
-      worker.turn = *next;
-      waiting.erase(next);
-      status = begin_run(worker, listener);
-    }
-    if (std::ranges::none_of(workers, is_busy)) return status;
-    const auto worker = std::ranges::find_if(workers, has_ended);
-    if (worker == workers.end()) continue;
-    const Result<bool> was_too_busy = end_run(*worker, listener);
-    if (!was_too_busy) {
-      if (status) status = tl::unexpected(was_too_busy.error());
-      continue;
-    }
-    const Turn turn = worker->turn;
-    if (!is_taken(turn) && turn.tries == kMostTries) abandon(*turn.entry);
-    waiting.push_front({turn.entry, turn.round, turn.tries + 1});
-    if (*was_too_busy && workers.size() > 1) workers.erase(worker);
-  }
+  if (is_pending(is_in_its_group)) return is_in_its_group(entry);
+  return std::ranges::none_of(workers_, [&](const Worker& other) {
+    return entry.group.empty() ? other.is_busy() && other.turn.entry == &entry : other.has_group(entry.group);
+  });
+}
+
+Status RunSeries::end_turn(std::vector<Worker>::iterator worker, SeriesListener& listener) {
+  ZQ_TRY(const bool was_too_busy, end_run(*worker, listener));
+  const Turn turn = worker->turn;
+  if (was_too_busy && workers_.size() > 1) workers_.erase(worker);
+  if (!turn.is_taken() && turn.tries == kMostTries) abandon(*turn.entry);
+  if (!turn.is_taken()) waiting_.push_front({turn.entry, turn.round, turn.tries + 1});
+  if (!plan_.extra_run || is_pending([&](const SeriesEntry& other) { return other.group == turn.entry->group; }))
+    return {};
+  ZQ_TRY(const std::optional<std::size_t> index, plan_.extra_run(*this, *turn.entry));
+  if (!index) return {};
+  SeriesEntry& entry = entries_[*index];
+  ++entry.extra;
+  waiting_.push_front({&entry, entry.done});
+  return {};
 }
 
 Status RunSeries::run(SeriesListener& listener, std::span<const TestbedCopy> copies) {
-  std::vector<Worker> workers;
-  for (const TestbedCopy& copy : copies) workers.push_back({&copy.campaign, &copy.target});
-  if (workers.empty()) workers.push_back({&campaign_});
-  ZQ_RETURN_IF_ERROR(take_turns(turns(), workers, listener));
-  while (plan_.extra_run) {
-    ZQ_TRY(const std::optional<std::size_t> index, plan_.extra_run(*this));
-    if (!index) break;
-    SeriesEntry& entry = entries_[*index];
-    ++entry.extra;
-    ZQ_RETURN_IF_ERROR(take_turns({{&entry, entry.done}}, workers, listener));
+  workers_.clear();
+  for (const TestbedCopy& copy : copies) workers_.push_back({&copy.campaign, &copy.target});
+  if (workers_.empty()) workers_.push_back({&campaign_});
+  waiting_ = turns();
+  const auto has_ended = [](const Worker& worker) {
+    return worker.is_busy() && worker.outcome.wait_for(kPollOfWorkers) != std::future_status::timeout;
+  };
+  Status status;  // after an error, the runs that have begun still end and count
+  while (true) {
+    std::erase_if(waiting_, std::mem_fn(&Turn::is_taken));
+    for (Worker& worker : workers_) {
+      if (status && !worker.is_busy()) status = begin_run(worker, listener);
+    }
+    if (std::ranges::none_of(workers_, &Worker::is_busy)) break;
+    const auto worker = std::ranges::find_if(workers_, has_ended);
+    if (worker == workers_.end()) continue;
+    if (Status ended = end_turn(worker, listener); status) status = std::move(ended);
   }
+  ZQ_RETURN_IF_ERROR(std::move(status));
   ZQ_RETURN_IF_ERROR(record_if_finished());
-  for (const Worker& worker : workers) ZQ_RETURN_IF_ERROR(worker.campaign->release());
+  for (const Worker& worker : workers_) ZQ_RETURN_IF_ERROR(worker.campaign->release());
   if (done() > 0 || plan_.compares) return {};
   return fail(ErrorCode::kInput, "no experiment was run: the cluster's timeouts rule out each of them");
 }
@@ -201,7 +212,13 @@ Status RunSeries::share_recovery_times(RunTarget& target) const {
 }
 
 Status RunSeries::begin_run(Worker& worker, SeriesListener& listener) {
-  const SeriesEntry& entry = *worker.turn.entry;
+  const auto next = std::ranges::find_if(waiting_, [&](const Turn& turn) { return can_begin(worker, *turn.entry); });
+  if (next == waiting_.end()) return {};
+  const SeriesEntry& entry = *next->entry;
+  const bool needs_new_testbed = worker.turn.entry != nullptr && !worker.has_group(entry.group);
+  worker.turn = *next;
+  waiting_.erase(next);
+  if (needs_new_testbed && worker.target().is_replaceable()) ZQ_RETURN_IF_ERROR(worker.target().discard());
   if (plan_.compares) ZQ_RETURN_IF_ERROR(share_recovery_times(worker.target()));
   if (plan_.before_run) ZQ_RETURN_IF_ERROR(plan_.before_run(*this, entry));
   const RunRequest& planned = entry.request;
@@ -295,6 +312,20 @@ std::size_t RunSeries::done() const {
   std::size_t runs = 0;
   for (const SeriesEntry& entry : entries_) runs += entry.done;
   return runs;
+}
+
+std::size_t RunSeries::most_at_once() const {
+  std::set<std::string> groups;
+  std::size_t others = 0;
+  for (const SeriesEntry& entry : entries_) {
+    if (entry.done >= plan_.repeat) continue;
+    if (entry.group.empty()) {
+      ++others;
+    } else {
+      groups.insert(entry.group);
+    }
+  }
+  return groups.size() + others;
 }
 
 std::optional<Nanos> RunSeries::time_left() const {

@@ -25,8 +25,8 @@ struct SeriesPlan {
   bool compares = false;
   bool needs_faults = false;     // it ends after a run that was invalid before its faults, as the others would be too
   bool retries_if_busy = false;  // a run that a busy machine left undecided is repeated, only on a new testbed
-  // Is called after the planned runs, until it returns nothing. Each index into the entries gets one more run.
-  using ChooseRun = std::function<Result<std::optional<std::size_t>>(const RunSeries&)>;
+  // Is called with the entry that had the last run of its group. The entry whose index it returns gets one more run.
+  using ChooseRun = std::function<Result<std::optional<std::size_t>>(const RunSeries&, const SeriesEntry&)>;
   ChooseRun extra_run = {};
   // Is called before each run of the entry, and may change its experiment.
   using BeforeRun = std::function<Status(const RunSeries&, const SeriesEntry&)>;
@@ -46,11 +46,14 @@ struct SeriesEntry {
   RunRequest request;
   std::size_t side = 0, position = 0;  // the indices of the side, and of the experiment in the side's list
   bool is_optional = false;            // it is skipped if the live cluster rules it out
-  std::string why_unfit = {};          // set if that has happened
-  std::vector<SeriesRun> runs = {};    // oldest first, including resumed and replaced ones
-  std::size_t done = 0;                // the runs that count towards `repeat`
-  bool is_skipped = false;             // it gets no further run
-  std::size_t extra = 0;               // see SeriesPlan::extra_run
+  // The entries of a named group run in order on one testbed, which is new if it is replaceable.
+  std::string group = {};
+  std::optional<std::size_t> follows = {};  // the position of an earlier entry whose runs must have ended first
+  std::string why_unfit = {};               // set if that has happened
+  std::vector<SeriesRun> runs = {};         // oldest first, including resumed and replaced ones
+  std::size_t done = 0;                     // the runs that count towards `repeat`
+  bool is_skipped = false;                  // it gets no further run
+  std::size_t extra = 0;                    // see SeriesPlan::extra_run
 
   [[nodiscard]] Nanos took() const;  // all its runs
 };
@@ -99,6 +102,8 @@ class RunSeries {
   // These return the number of runs that the series should have, without skipped ones, and how many of them it has.
   [[nodiscard]] std::size_t planned() const;
   [[nodiscard]] std::size_t done() const;
+  // Returns the number of groups, and of entries without one, that lack runs.
+  [[nodiscard]] std::size_t most_at_once() const;
   // Estimates the time for the missing runs and their replacements. Returns nothing before a run has counted.
   [[nodiscard]] std::optional<Nanos> time_left() const;
 
@@ -107,6 +112,8 @@ class RunSeries {
     SeriesEntry* entry;
     std::size_t round;
     std::size_t tries = 1;
+
+    [[nodiscard]] bool is_taken() const { return entry->done > round || entry->is_skipped; }
   };
   // Performs one run at a time.
   struct Worker {
@@ -116,6 +123,10 @@ class RunSeries {
     MonoTime began = {};
     std::future<Result<RunOutcome>> outcome = {};  // valid during a run
 
+    [[nodiscard]] bool is_busy() const { return outcome.valid(); }
+    [[nodiscard]] bool has_group(const std::string& name) const {
+      return turn.entry != nullptr && turn.entry->group == name;
+    }
     [[nodiscard]] RunTarget& target() const { return copy != nullptr ? *copy : turn.entry->request.target; }
   };
 
@@ -125,8 +136,11 @@ class RunSeries {
   Status record_if_finished();
   [[nodiscard]] std::deque<Turn> turns();
   Status share_recovery_times(RunTarget& target) const;
-  Status take_turns(std::deque<Turn> waiting, std::vector<Worker>& workers, SeriesListener& listener);
+  [[nodiscard]] bool is_pending(const std::function<bool(const SeriesEntry&)>& is_meant) const;
+  [[nodiscard]] bool can_begin(const Worker& worker, const SeriesEntry& entry) const;
+  // Does nothing if no waiting turn can begin.
   Status begin_run(Worker& worker, SeriesListener& listener);
+  Status end_turn(std::vector<Worker>::iterator worker, SeriesListener& listener);
   // Returns whether the machine was too busy for the run.
   Result<bool> end_run(Worker& worker, SeriesListener& listener);
   void abandon(const SeriesEntry& entry);
@@ -134,6 +148,8 @@ class RunSeries {
   Campaign& campaign_;
   SeriesPlan plan_;
   std::vector<SeriesEntry> entries_;
+  std::deque<Turn> waiting_;
+  std::vector<Worker> workers_;
   std::vector<std::string> abandoned_;  // a sentence for each experiment
 };
 

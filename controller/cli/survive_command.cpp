@@ -191,8 +191,8 @@ class SurviveCommand {
       for (std::size_t position = 0; position < plan_.steps.size(); ++position) {
         const SurviveStep& step = plan_.steps[position];
         if (!step.why_not.empty()) continue;
-        options.until_failed = sides_[i].cluster.is_real() && !plan_.compares && !step.outlasts_failure;
-        entries.push_back({RunRequest{*sides_[i].target, step.experiment, options}, i, position, step.is_optional});
+        entries.push_back(entry_of_step(plan_, position, {*sides_[i].target, step.experiment, options}));
+        entries.back().side = i;
       }
     }
     return entries;
@@ -201,7 +201,7 @@ class SurviveCommand {
   // A kept testbed and the live page are each for one testbed, and variants must not share the machine.
   Result<TestbedCopies> start_copies(const RunSeries& series, Store& store) {
     ClusterTarget& target = *sides_.front().target;
-    const std::size_t most = std::min({series.entries().size(), series.planned() - series.done(), kMostTestbeds});
+    const std::size_t most = std::min(series.most_at_once(), kMostTestbeds);
     if (most < 2 || plan_.compares || arguments_.testbed.keep || !arguments_.listen.address.empty() ||
         !target.is_disposable() || !may_run_side_by_side(target.cluster()))
       return TestbedCopies();

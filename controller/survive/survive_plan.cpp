@@ -74,6 +74,21 @@ std::string describe_left_out(const SurvivePlan& plan) {
   return text;
 }
 
+// Only an application is known to have none. A store that the user has not described may be on any other nodes.
+bool may_have_leaders(const Cluster& cluster) {
+  NodeSet stateless;
+  for (const auto& [name, nodes] : cluster.applications) stateless.insert(nodes.begin(), nodes.end());
+  for (const SystemSpec& system : cluster.systems) {
+    if (system.kind != kApplicationKind) return true;
+    stateless.merge(system.nodes.resolve(cluster, {}, nullptr).value_or(NodeSet()));
+  }
+  std::size_t others = 0;
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    if (!stateless.contains(id) && cluster.nodes[id].zone != kNeverLostZone) ++others;
+  }
+  return others > 1;
+}
+
 // Returns nothing if the run had neither a new leader nor an outage.
 std::optional<Nanos> time_of_failover(const RunReport& report) {
   if (!report.run.fault_mono_ns || report.result.services.empty()) return std::nullopt;
@@ -158,13 +173,8 @@ std::string describe_longest_time(const SurvivePlan& plan, std::size_t at_once) 
 SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) {
   return [&plan, &store](const RunSeries& series, const SeriesEntry& next) -> Status {
     SurviveStep& step = plan.steps[next.position];
-    if (!step.is_timed_by_failover) return {};
-    const auto is_its_isolation = [&](const SeriesEntry& entry) {
-      const SurviveStep& other = plan.steps[entry.position];
-      return other.fault == ZoneCase::kIsolate && other.place == step.place && !entry.runs.empty();
-    };
-    const auto isolated = std::ranges::find_if(series.entries(), is_its_isolation);
-    if (isolated == series.entries().end()) return {};
+    const auto isolated = std::ranges::find(series.entries(), next.follows, &SeriesEntry::position);
+    if (isolated == series.entries().end() || isolated->runs.empty()) return {};
     ZQ_TRY(const RunReport report, RunReport::load(store, isolated->runs.back().outcome.id));
     StepFacts facts = plan.facts;
     facts.failover = time_of_failover(report);
@@ -178,17 +188,19 @@ SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) 
 }
 
 SeriesPlan::ChooseRun steps_for_leaders(const SurvivePlan& plan, const Store& store) {
-  return [&plan, &store,
-          tried = std::set<std::string>()](const RunSeries& series) mutable -> Result<std::optional<std::size_t>> {
-    ZQ_TRY(const Survival survival, read_survival(plan, series, store));
-    if (survival.verdict() != RunVerdict::kPassed && !survival.is_accepted()) return std::nullopt;
-    const std::set<std::string> systems = survival.leaders_never_lost();
+  using Tried = std::set<std::pair<std::string, std::string>>;  // faults and systems
+  return [&plan, &store, tried = Tried()](const RunSeries& series,
+                                          const SeriesEntry& last) mutable -> Result<std::optional<std::size_t>> {
+    const std::string& fault = plan.steps[last.position].fault;
+    ZQ_TRY(Survival survival, read_survival(plan, series, store));
+    std::erase_if(survival.runs, [&](const SurvivalRun& run) { return run.fault != fault; });
+    if (survival.verdict() != RunVerdict::kPassed) return std::nullopt;
+    const auto spared = survival.leaders_never_lost();
     for (const auto& [system, node] : std::ranges::max_element(survival.runs, {}, &SurvivalRun::id)->last_leaders) {
       for (const SurvivalRun& run : survival.runs) {
-        if (run.fault != survival.runs.front().fault) continue;
-        if (!systems.contains(system) || !run.nodes.contains(node) || !tried.insert(system).second) continue;
+        if (!spared.contains(system) || !run.nodes.contains(node) || !tried.emplace(fault, system).second) continue;
         const auto is_its_entry = [&](const SeriesEntry& entry) {
-          return plan.steps[entry.position].where() == run.where();
+          return plan.steps[entry.position].fault == fault && plan.steps[entry.position].where() == run.where();
         };
         return static_cast<std::size_t>(std::ranges::find_if(series.entries(), is_its_entry) -
                                         series.entries().begin());
@@ -196,6 +208,20 @@ SeriesPlan::ChooseRun steps_for_leaders(const SurvivePlan& plan, const Store& st
     }
     return std::nullopt;
   };
+}
+
+SeriesEntry entry_of_step(const SurvivePlan& plan, std::size_t position, RunRequest request) {
+  const SurviveStep& step = plan.steps[position];
+  const Cluster& cluster = request.target.cluster();
+  request.options.until_failed = cluster.is_real() && !plan.compares && !step.outlasts_failure;
+  SeriesEntry entry{.request = std::move(request), .position = position, .is_optional = step.is_optional};
+  if (plan.compares) return entry;
+  if (may_have_leaders(cluster)) entry.group = step.fault;
+  for (std::size_t earlier = 0; earlier < position && step.is_timed_by_failover; ++earlier) {
+    if (plan.steps[earlier].fault == ZoneCase::kIsolate && plan.steps[earlier].place == step.place)
+      entry.follows = earlier;
+  }
+  return entry;
 }
 
 Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store, std::size_t side) {

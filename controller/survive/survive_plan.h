@@ -30,8 +30,12 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
 // in its place: until a leader changed, or else until the clients' outage ended. The arguments must outlive it.
 [[nodiscard]] SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store);
 
-// Returns a SeriesPlan::extra_run. While all runs have passed, it repeats the step of the first fault that now has the
-// leader of a system whose leader that fault has not hit, once for each system. The arguments must outlive it.
+// Returns the entry of a step for side 0. If the cluster may have leaders, the steps of one fault are a group: a leader
+// stays where it is until a fault hits it, so one of them does.
+[[nodiscard]] SeriesEntry entry_of_step(const SurvivePlan& plan, std::size_t position, RunRequest request);
+
+// Returns a SeriesPlan::extra_run. If all runs of a fault have passed without hitting the leader of a system, it
+// repeats the step that now has that leader, once. The arguments must outlive it.
 [[nodiscard]] SeriesPlan::ChooseRun steps_for_leaders(const SurvivePlan& plan, const Store& store);
 
 // Returns the answer so far for one side of the series.

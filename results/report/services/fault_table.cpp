@@ -158,8 +158,10 @@ std::vector<RunGroup> runs_by_cause(const Survival& survival) {
   std::vector<RunGroup> titled;
   for (const std::vector<const SurvivalRun*>& group : groups) {
     const SurvivalRun& first = *group.front();
-    std::string title = fmt::format("Run {}, {}{} {}", first.id, has_several ? first.fault + " in " : "",
-                                    survival.spec.noun_of(first), first.where());
+    std::string title =
+        fmt::format("Run {}, {}{} {}", first.id,
+                    has_several && first.fault != survival.spec.noun_of(first) ? first.fault + " in " : "",
+                    survival.spec.noun_of(first), first.where());
     if (group.size() > 1) title += fmt::format(" (likewise {})", list_cases({group.begin() + 1, group.end()}));
     titled.push_back({std::move(title), &first});
   }

@@ -113,10 +113,17 @@ std::string headline_of_faults(const Survival& survival) {
   return fmt::format("{} {}, without {}", who, plural(tried.size(), level + " fault"), join_and(left_out));
 }
 
+std::vector<std::string> name_spared_leaders(const Survival& survival) {
+  std::vector<std::string> names;
+  for (const auto& [system, faults] : survival.leaders_never_lost())
+    names.push_back("the leader of " + system +
+                    (survival.faults().size() > 1 ? " (under " + join_and(faults) + ")" : ""));
+  return names;
+}
+
 // Many read only the headline, so it must say what a pass leaves open.
 std::string limits_of_pass(const Survival& survival) {
-  std::vector<std::string> spared;
-  for (const std::string& system : survival.leaders_never_lost()) spared.push_back("the leader of " + system);
+  std::vector<std::string> spared = name_spared_leaders(survival);
   const bool has_nodes = std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes);
   if (has_nodes) spared.emplace_back("some nodes");
   std::string text = spared.empty() ? ""
@@ -448,16 +455,16 @@ std::vector<std::string> SurvivalRun::leaders_hit() const {
   return systems;
 }
 
-std::set<std::string> Survival::leaders_never_lost() const {
-  std::set<std::string> systems;
+std::map<std::string, std::vector<std::string>> Survival::leaders_never_lost() const {
+  std::map<std::string, std::vector<std::string>> spared;
   for (const SurvivalRun& run : runs) {
-    for (const auto& [system, node] : run.leaders) systems.insert(system);
+    for (const auto& [system, node] : run.leaders) add_once(spared[system], run.fault);
   }
   for (const SurvivalRun& run : runs) {
-    if (run.fault != runs.front().fault) continue;
-    for (const std::string& system : run.leaders_hit()) systems.erase(system);
+    for (const std::string& system : run.leaders_hit()) std::erase(spared[system], run.fault);
   }
-  return systems;
+  std::erase_if(spared, [](const auto& entry) { return entry.second.empty(); });
+  return spared;
 }
 
 std::vector<std::string> Survival::risks() const {
@@ -483,7 +490,7 @@ VerdictScope Survival::scope() const {
     if (run.fault_lasted > Nanos{}) std::erase(places, run.place);
   }
   if (!places.empty()) all.never_lost.push_back(spec.level() + " " + join_and(places));
-  for (const std::string& system : leaders_never_lost()) all.never_lost.push_back("the leader of " + system);
+  std::ranges::move(name_spared_leaders(*this), std::back_inserter(all.never_lost));
   for (const SurvivalRun& run : runs) all.merge(run.scope);
   if (verdict() == RunVerdict::kFailed) return all;  // it stands, whatever else a test could show
   std::vector<std::string> open{"a longer outage, in which caches expire (--measure)",

@@ -73,8 +73,8 @@ struct Survival {
   // For several faults, that is only table_of_faults(). Otherwise it leaves out a service that no run has measured
   // during a fault, and those of workloads unless they have writes.
   [[nodiscard]] std::vector<SurvivalTable> tables() const;
-  // Returns the systems that had a leader, but whose leader the first fault never hit.
-  [[nodiscard]] std::set<std::string> leaders_never_lost() const;
+  // Returns the systems that had a leader, each with the faults that never hit it, if there are any.
+  [[nodiscard]] std::map<std::string, std::vector<std::string>> leaders_never_lost() const;
   // Returns the weightiest kMaxRisks of all runs, as sentences.
   [[nodiscard]] std::vector<std::string> risks() const;
   [[nodiscard]] VerdictScope scope() const;

@@ -37,7 +37,7 @@ TEST_F(SeriesOfRuns, KeepsATestbedForAllRunsOfAClusterButNotOfAVariant) {
 
 TEST_F(SeriesOfRuns, AddsExtraRunsOnTheSameTestbed) {
   targets_[0].disposable = true;
-  const auto first_again = [](const RunSeries& series) -> Result<std::optional<std::size_t>> {
+  const auto first_again = [](const RunSeries& series, const SeriesEntry&) -> Result<std::optional<std::size_t>> {
     EXPECT_EQ(series.done(), series.planned());
     return series.done() < 3 ? std::optional<std::size_t>(0) : std::nullopt;
   };
@@ -137,7 +137,7 @@ class SeriesSideBySide : public SeriesOfRuns {
         if (!both.try_wait()) both.arrive_and_wait();
       };
       copies.push_back({new_connection(), targets_[i]});
-      entries.push_back({{targets_[0], experiments_[i]}, 0, i});
+      entries.push_back({.request = {targets_[0], experiments_[i]}, .position = i, .group = groups_[i]});
     }
     RunSeries series = RunSeries::open(new_connection(), plan, std::move(entries)).value();
     Status ended = series.run(*this, copies);
@@ -145,6 +145,7 @@ class SeriesSideBySide : public SeriesOfRuns {
     return ended;
   }
 
+  std::array<std::string, 2> groups_;
   std::size_t done_ = 0;
 };
 
@@ -164,6 +165,24 @@ TEST_F(SeriesSideBySide, RepeatsARunOfABusyMachineOnTheOtherTestbed) {
   EXPECT_EQ(runs_, 3);
   EXPECT_EQ(done_, 2U);
   EXPECT_EQ(std::ranges::count(log_, '('), 2) << log_;
+}
+
+TEST_F(SeriesSideBySide, KeepsEachGroupOnItsTestbed) {
+  groups_ = {"first", "second"};
+  EXPECT_TRUE(run_on_copies({.repeat = 3}));
+  EXPECT_EQ(std::ranges::count(log_, 'A'), 3) << log_;
+  EXPECT_EQ(std::ranges::count(log_, 'b'), 3) << log_;
+}
+
+TEST_F(SeriesOfRuns, GivesEachGroupANewTestbedAndItsExtraRuns) {
+  targets_[0].disposable = true;
+  const auto once_more = [](const RunSeries&, const SeriesEntry& last) -> Result<std::optional<std::size_t>> {
+    return last.extra == 0 ? std::optional(last.position) : std::nullopt;
+  };
+  std::vector<SeriesEntry> entries{{.request = {targets_[0], experiments_[0]}, .group = "first"},
+                                   {.request = {targets_[0], experiments_[1]}, .position = 1, .group = "second"}};
+  EXPECT_TRUE(RunSeries::open(new_campaign(), {.repeat = 2, .extra_run = once_more}, std::move(entries))->run(*this));
+  EXPECT_EQ(log_, "(AAA)(aaa)");
 }
 
 TEST(TestbedsThatFit, DependOnTheIdleCoresAndTheMemory) {

@@ -391,6 +391,15 @@ TEST_F(FaultsInReports, APassNamesWhatWasLeftOutAndNeedsAllElse) {
   EXPECT_THAT(junit_suite(survival_), HasSubstr("<skipped message=\"it needs node_kills"));
 }
 
+// An earlier fault may have moved the leader out of the zone, after which the others test much less.
+TEST_F(FaultsInReports, EachFaultMustHitTheLeader) {
+  add({"b"}, shop_down(0, 0));
+  add({"b", "flap"}, shop_down(0, 0));
+  survival_.runs[0].leaders = {{"redis", "b1"}};
+  survival_.runs[1].leaders = {{"redis", "c1"}};
+  EXPECT_THAT(survival_.headline(), testing::EndsWith("but the leader of redis (under flap) was never lost"));
+}
+
 TEST_F(FaultsInReports, OnlyTheOutageOfTheAcceptingServiceIsAccepted) {
   add({"b", "flap"}, shop_down(0, 60), {{"shop", "OPS-1"}});
   EXPECT_EQ(survival_.verdict(), RunVerdict::kFailed);
