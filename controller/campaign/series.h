@@ -46,10 +46,10 @@ struct SeriesEntry {
   RunRequest request;
   std::size_t side = 0, position = 0;  // the indices of the side, and of the experiment in the side's list
   bool is_optional = false;            // it is skipped if the live cluster rules it out
+  std::string why_unfit = {};          // set if that has happened
   // The entries of a named group run in order on one testbed, which is new if it is replaceable.
   std::string group = {};
   std::optional<std::size_t> follows = {};  // the position of an earlier entry whose runs must have ended first
-  std::string why_unfit = {};               // set if that has happened
   std::vector<SeriesRun> runs = {};         // oldest first, including resumed and replaced ones
   std::size_t done = 0;                     // the runs that count towards `repeat`
   bool is_skipped = false;                  // it gets no further run

@@ -125,7 +125,12 @@ class SurviveCommand {
     // Failed requests can be compared only between faults of the same length.
     plan_.facts.has_fixed_lengths = plan_.compares;
     // Only runs of the same experiment can be compared.
-    ZQ_TRY(plan_.steps, survive_steps(sides_.front().cluster, plan_.spec, plan_.facts));
+    return write_steps(sides_.front().cluster);
+  }
+
+  Status write_steps(const Cluster& cluster) {
+    plan_.cluster = cluster;
+    ZQ_TRY(plan_.steps, survive_steps(cluster, plan_.spec, plan_.facts));
     return {};
   }
 
@@ -155,7 +160,7 @@ class SurviveCommand {
       ZQ_TRY(reading, side.target->read({store, interrupt_token(), printing_to(out_)}, plan_.steps.front().experiment));
       if (&side == &sides_.front()) {
         plan_.facts.control = reading->control;
-        ZQ_TRY(plan_.steps, survive_steps(side.target->cluster(), plan_.spec, plan_.facts));
+        ZQ_RETURN_IF_ERROR(write_steps(side.target->cluster()));
       }
     }
     ZQ_TRY(const std::string intent, check_survive_plan(plan_, side.target->cluster(), reading ? &*reading : nullptr));

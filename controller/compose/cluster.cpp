@@ -14,6 +14,7 @@
 #include "agent/toml/toml_writer.h"
 #include "controller/compose/copy.h"
 #include "controller/compose/inputs.h"
+#include "controller/compose/stores.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/files.h"
 #include "experiments/format/cluster/compose_parse.h"
@@ -104,26 +105,6 @@ Result<std::map<std::string, std::string>> chosen_zones(const ComposeSpec& spec,
 
 // Returns what replicas have in common: "app-1" and "app-2", or "db1-1" and "db2-1".
 std::string family_of(const Node& node) { return node.name.substr(0, node.name.find_last_not_of("0123456789-") + 1); }
-
-// Returns whether the service has a writable volume, or has the name, the image or the command of a common store.
-bool may_be_store(const nlohmann::json& model, const std::string& service) {
-  static constexpr std::array kStores{
-      "cassandra", "clickhouse", "cockroach", "consul",    "couch",    "elasticsearch", "etcd",
-      "kafka",     "keydb",      "mariadb",   "memcached", "minio",    "mongo",         "mysql",
-      "nats",      "opensearch", "patroni",   "postgres",  "rabbitmq", "redis",         "redpanda",
-      "scylla",    "sentinel",   "solr",      "valkey",    "vault",    "zookeeper"};
-  const nlohmann::json& keys = members_at(model, {"services", service});
-  for (const nlohmann::json& volume : json_list(keys, {"volumes"})) {
-    if (text_at(volume, {"type"}) == "volume" && !volume.value("read_only", false)) return true;
-  }
-  // Further arguments often name the store that an application uses.
-  std::string names = service + " " + text_at(keys, {"image"});
-  for (const char* const key : {"entrypoint", "command"}) {
-    const auto& words = json_list(keys, {key});
-    if (!words.empty()) names += " " + json_line(words.front());
-  }
-  return std::ranges::any_of(kStores, [&](const char* store) { return names.find(store) != std::string::npos; });
-}
 
 // Each family of containers is an application, unless one of them may be a store or runs a [[system]].
 void add_applications(Cluster& cluster, const std::vector<Container>& containers, const nlohmann::json& model) {

@@ -1,7 +1,5 @@
 #include "controller/survive/survive_plan.h"
 
-#include <regex>
-
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
@@ -57,19 +55,13 @@ Result<CheckedStep> check_survive_step(const SurviveStep& step, const Cluster& c
   return checked;
 }
 
-// A refusal names the line of the fault's file, which is of no use to a user who has not written it.
-std::string without_position(const std::string& message) {
-  static const std::regex kPosition(R"((^|\n)[^ \n]+\.toml(:\d+:\d+)?: )");
-  return std::regex_replace(message, kPosition, "$1");
-}
-
 std::string describe_left_out(const SurvivePlan& plan) {
   std::vector<std::string> faults;
   std::string text;
   for (const SurviveStep& step : plan.steps) {
     if (step.why_not.empty() || contains(faults, step.fault)) continue;
     faults.push_back(step.fault);
-    text += fmt::format("Not run: {}, because {}\n", step.fault, step.why_not);
+    text += fmt::format("Not run: {} ({})\n", step.fault, step.why_not);
   }
   return text;
 }
@@ -139,7 +131,7 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
       any_takes_nodes |= checked->takes_nodes;
       plan.takes_nodes &= checked->takes_nodes;
     } else if (step.is_optional) {
-      step.why_not = without_position(checked.error().message);
+      step.why_not = checked.error().message;
     } else {
       Error error = std::move(checked).error().with_context(
           fmt::format("cannot test {} {}", plan.spec.noun_of(step), step.where()));
@@ -179,7 +171,7 @@ SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) 
     StepFacts facts = plan.facts;
     facts.failover = time_of_failover(report);
     if (facts.failover) facts.failover = std::max(*facts.failover, kShortestFailover);
-    ZQ_TRY(std::vector<SurviveStep> steps, survive_steps(next.request.target.cluster(), plan.spec, facts));
+    ZQ_TRY(std::vector<SurviveStep> steps, survive_steps(plan.cluster, plan.spec, facts));
     for (SurviveStep& timed : steps) {
       if (timed.experiment.path == step.experiment.path) step.experiment = std::move(timed.experiment);
     }
@@ -225,7 +217,7 @@ SeriesEntry entry_of_step(const SurvivePlan& plan, std::size_t position, RunRequ
 }
 
 Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store, std::size_t side) {
-  const Cluster& cluster = std::ranges::find(series.entries(), side, &SeriesEntry::side)->request.target.cluster();
+  const Cluster& cluster = plan.cluster;
   Survival survival{.spec = plan.spec, .cluster = cluster.name, .services = names_of(cluster.services)};
   if (cluster.has_file) survival.cluster_file = cluster.path;
   for (const Zone& zone : cluster.zones) {
@@ -257,7 +249,7 @@ Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series,
       ZQ_TRY(const RunReport report, RunReport::load(store, done.outcome.id));
       survival.runs.push_back(SurvivalRun::of(step, report, accepted));
     }
-    missing.why_not = without_position(entry->why_unfit);
+    missing.why_not = entry->why_unfit;
     if (entry->done < plan.repeat + entry->extra) survival.runs.push_back(missing);
   }
   return survival;

@@ -13,7 +13,9 @@ struct SurvivePlan {
   unsigned repeat = 1;
   bool compares = false;                // variants, which get no steps for leaders
   std::vector<SurviveStep> steps = {};  // indexed by SeriesEntry::position
-  StepFacts facts = {};                 // with which they were written
+  // They were written for these. A target's own cluster changes while a run on another thread starts.
+  Cluster cluster = {};
+  StepFacts facts = {};
   // check_survive_plan() sets these.
   bool takes_nodes = false;  // all steps do, until the heal
   Nanos longest{};           // of all runs in turn, if none ends early

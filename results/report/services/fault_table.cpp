@@ -138,7 +138,7 @@ SurvivalTable table_of_faults(const Survival& survival) {
     }
   }
   for (const auto& [fault, runs] : left_out)
-    table.notes.push_back(fmt::format("Not run: {}, because {}", list_cases(runs), runs.front()->why_not));
+    table.notes.push_back(fmt::format("Not run: {} ({})", list_cases(runs), runs.front()->why_not));
   return table;
 }
 

@@ -89,7 +89,7 @@ TEST_F(SurviveSteps, LeaveOutAForbiddenFaultUnlessItIsNamed) {
     plan.steps = survive_steps(cluster_, plan.spec).value();
     return check_survive_plan(plan, cluster_, nullptr);
   };
-  EXPECT_THAT(check({"all"}).value(), testing::HasSubstr("Not run: down, because the faults can kill whole nodes"));
+  EXPECT_THAT(check({"all"}).value(), testing::ContainsRegex("Not run: down .*can kill whole nodes"));
   EXPECT_EQ(check({"all", "down"}).error().refusal, RefusalCode::kNodeKillsForbidden);
   EXPECT_FALSE(survive_steps(cluster_, {.faults = {"restart"}}));
   cluster_.limits.max_zones_cut = 0;

@@ -387,7 +387,7 @@ TEST_F(FaultsInReports, APassNamesWhatWasLeftOutAndNeedsAllElse) {
   EXPECT_EQ(survival_.verdict(), RunVerdict::kPassed);
   EXPECT_EQ(survival_.headline(), "shop survives 1 zone fault, without down");
   EXPECT_THAT(survival_.text(200, false),
-              testing::AllOf(HasSubstr("because it needs node_kills"), HasSubstr("the faults flap")));
+              testing::AllOf(HasSubstr("down in b (it needs node_kills)"), HasSubstr("the faults flap")));
   EXPECT_THAT(junit_suite(survival_), HasSubstr("<skipped message=\"it needs node_kills"));
 }
 
