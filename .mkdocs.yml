@@ -26,6 +26,7 @@ nav:
       - how-to/troubleshooting.md
   - Reference:
       - Survive: reference/survive.md
+      - Zone faults: reference/zone-faults.md
       - Services: reference/services.md
       - Steps: reference/steps.md
       - Why: reference/why.md
