@@ -65,25 +65,27 @@ std::string find_damage(const Findings& findings, const Invariants& invariants) 
                                   FindingCode::kQuorumNotSeen, FindingCode::kServiceNotReady});
 }
 
-void excuse_overload(Invariants& invariants) {
-  std::erase_if(invariants.violations,
-                [](const InvariantViolation& violation) { return violation.code == Invariant::kUnhealthyAtEnd; });
+Invariants unintended_invariants(const RecordedRun& recorded) {
+  Invariants invariants = recorded.result.invariants;
+  if (has_event(recorded.events, EventKind::kRateTest)) {
+    std::erase_if(invariants.violations,
+                  [](const InvariantViolation& violation) { return violation.code == Invariant::kUnhealthyAtEnd; });
+  }
+  return invariants;
 }
 
-Aftermath aftermath_of(const RecordedRun& recorded, bool tests_rate) {
+Aftermath aftermath_of(const RecordedRun& recorded) {
   const Findings findings = findings_in(recorded.events);
-  Invariants invariants = recorded.result.invariants;
-  if (tests_rate) excuse_overload(invariants);
-  const std::string damage = find_damage(findings, invariants);
+  const std::string damage = find_damage(findings, unintended_invariants(recorded));
   return {.unhealed = find_unhealed(findings, recorded.processes),
           .damage = damage.empty() ? find_app_not_back(recorded) : damage,
           .violation = find_safety_violation(recorded.result),
-          .outage = tests_rate ? "" : find_service_not_back(recorded.result)};
+          .outage = has_event(recorded.events, EventKind::kRateTest) ? "" : find_service_not_back(recorded.result)};
 }
 
-Aftermath read_aftermath(const Store& store, RunId run, bool tests_rate) {
+Aftermath read_aftermath(const Store& store, RunId run) {
   const Result<RunReport> report = RunReport::load(store, run);
-  return report ? aftermath_of(*report, tests_rate) : Aftermath{.unhealed = report.error().message};
+  return report ? aftermath_of(*report) : Aftermath{.unhealed = report.error().message};
 }
 
 }  // namespace zq

@@ -16,14 +16,13 @@ struct Aftermath {
   std::string outage = {};     // a service still failed at the end; on a real cluster, the next run waits for it
 };
 
-// See excuse_overload() for a run that `tests_rate`.
-[[nodiscard]] Aftermath aftermath_of(const RecordedRun& recorded, bool tests_rate);
+[[nodiscard]] Aftermath aftermath_of(const RecordedRun& recorded);
 // Loads the run. One that cannot be read counts as unhealed.
-[[nodiscard]] Aftermath read_aftermath(const Store& store, RunId run, bool tests_rate = false);
+[[nodiscard]] Aftermath read_aftermath(const Store& store, RunId run);
 
-// A run with a RateTest may overload a service until its very end. Only the next run shows whether that has done
-// damage.
-void excuse_overload(Invariants& invariants);
+// Returns the run's invariants without the violations that it was meant to cause: a test of a rate may overload a
+// service until its very end. Only the next run shows whether that has done damage.
+[[nodiscard]] Invariants unintended_invariants(const RecordedRun& recorded);
 
 // Returns why the cluster may not be as it was before the run, such as a crashed server, or an empty text.
 [[nodiscard]] std::string find_damage(const Findings& findings, const Invariants& invariants);

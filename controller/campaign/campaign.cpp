@@ -36,7 +36,7 @@ Result<RunOutcome> Campaign::run(const RunRequest& request, RunListener* listene
   RunListener silent;
   ZQ_TRY(RunOutcome outcome,
          request.target.run(context_, request.experiment, options, listener != nullptr ? *listener : silent));
-  unchecked_ = LastRun{outcome, request.is_generated, request.log_folder, request.options.rate_test.has_value()};
+  unchecked_ = LastRun{outcome, request.is_generated, request.log_folder};
   return outcome;
 }
 
@@ -55,7 +55,7 @@ Status Campaign::prepare(RunTarget& target, bool is_silent) {
 
 Status Campaign::restore() {
   if (!unchecked_) return {};
-  const Aftermath left = read_aftermath(context_.store, unchecked_->outcome.id, unchecked_->tests_rate);
+  const Aftermath left = read_aftermath(context_.store, unchecked_->outcome.id);
   ZQ_RETURN_IF_ERROR(check_may_go_on(*unchecked_, left));
   std::string damage = left.unhealed.empty() ? left.damage : left.unhealed;
   if (damage.empty() && last_->is_replaceable()) damage = left.outage;

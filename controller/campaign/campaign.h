@@ -48,7 +48,6 @@ class Campaign {
     RunOutcome outcome;
     bool is_generated;
     std::string log_folder;
-    bool tests_rate;
   };
 
   Status prepare(RunTarget& target, bool is_silent);

@@ -6,6 +6,9 @@
 
 namespace zq::explore {
 
+// The name of this search, beside those of dimensions().
+inline constexpr const char* kRateDimension = "rate";
+
 // The rates of a service in one state of the cluster. Like all rates here, they are as in its key `rate`.
 struct Capacity {
   // What prevents a higher rate.

@@ -84,8 +84,7 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   const auto purpose = parse_enum<Purpose>(labels["purpose"]);
   if (!purpose) return fail(ErrorCode::kInput, "run {} is not a trial", run);
   const std::vector<FaultProof>& proofs = report.result.proofs;
-  Invariants found = report.result.invariants;
-  if (purpose == Purpose::kRung && labels["trial"].starts_with(kRateDimension)) excuse_overload(found);
+  Invariants found = unintended_invariants(report);
   add_service_outages(report.verdicts, found);
   const std::int64_t started = report.run.started_wall_ns;
   TrialRecord record{.run = run,

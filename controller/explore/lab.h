@@ -18,9 +18,6 @@ namespace zq::explore {
 // The label with the system that a search tests.
 inline constexpr const char* kSubjectLabel = "subject";
 
-// Begins the name of each rung that is run with a RateTest.
-inline constexpr const char* kRateDimension = "rate";
-
 // kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake
 // explore limits`.
 enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung };

@@ -77,14 +77,15 @@ TEST_F(Campaigns, ReplaceOnlyADamagedTestbed) {
 TEST(AftermathOfRun, HasAServiceThatStaysDownUnlessTheRunOverloadedIt) {
   RecordedRun run;
   run.result.services.push_back({{.name = "shop"}, {StageResult{.stage = {}, .miss = ObjectiveMiss::kLate}}});
-  EXPECT_EQ(aftermath_of(run, false).outage, "");
+  EXPECT_EQ(aftermath_of(run).outage, "");
   run.result.services[0].stages[0].miss = ObjectiveMiss::kNoRecovery;
   run.result.invariants.violations = {{Invariant::kUnhealthyAtEnd, "still unhealthy"}};
-  EXPECT_EQ(aftermath_of(run, false).outage, "shop did not recover");
-  EXPECT_EQ(aftermath_of(run, false).damage, "still unhealthy");
-  EXPECT_EQ(aftermath_of(run, true).outage + aftermath_of(run, true).damage, "");
+  EXPECT_EQ(aftermath_of(run).outage, "shop did not recover");
+  EXPECT_EQ(aftermath_of(run).damage, "still unhealthy");
+  run.events.push_back({0, EventKind::kRateTest, "", ""});
+  EXPECT_EQ(aftermath_of(run).outage + aftermath_of(run).damage, "");
   run.result.invariants.violations.push_back({Invariant::kProcessCrashed, "it crashed"});
-  EXPECT_EQ(aftermath_of(run, true).damage, "it crashed");
+  EXPECT_EQ(aftermath_of(run).damage, "it crashed");
 }
 
 TEST_F(Campaigns, DoNotRunOnABusyTestbedOrWithABadRecipe) {
