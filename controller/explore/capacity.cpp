@@ -48,8 +48,10 @@ Status await_usual_service(const Subject& subject, Lab& lab, const PlannedServic
   const std::string file = file_without_fault("The usual rate", std::chrono::seconds(3)) + steady_table(subject);
   const Status ran = lab.run({Purpose::kControl}, file, /*brisk=*/false);
   if (lab.records().back().damage.empty()) return ran;
-  return fail(ErrorCode::kUnavailable, "{} has not recovered from {:g} {} a second: {}", service.name, rate,
-              unit_of(service), lab.records().back().damage);
+  return fail(
+      ErrorCode::kUnavailable,
+      "{} has not recovered from {:g} {} a second: {}; restart it, and repeat the command with a lower --max-rate",
+      service.name, rate, unit_of(service), lab.records().back().damage);
 }
 
 struct Climb {
@@ -81,7 +83,7 @@ Capacity empty_capacity(const PlannedService& service, const std::string& withou
             .resolution = kRateResolution}}};
 }
 
-// Returns "47", "at least 200" or "none".
+// Returns "47", "at least 200", or words if no rate was served.
 std::string describe_sustained(const Capacity& capacity) {
   const std::optional<double> rate = capacity.sustained();
   const bool is_known = capacity.limit() == Capacity::Limit::kObjective;
@@ -173,7 +175,11 @@ Status CapacitySearch::run(const Subject& subject, Lab& lab) {
 }
 
 std::string CapacitySearch::sentence() const {
-  if (found.empty() || !found.front().sustained()) return service.name + " sustained no rate that was tried";
+  if (found.empty() || !found.front().sustained()) {
+    const bool has_failed = !found.empty() && found.front().limit() == Capacity::Limit::kObjective;
+    return has_failed ? service.name + " sustained no rate that was tried"
+                      : "no rate of " + service.name + " was decided";
+  }
   std::string text = fmt::format("{} sustains {} {} a second with all {}s", service.name,
                                  describe_sustained(found.front()), unit_of(service), level);
   if (found.size() < 2) return text;

@@ -540,7 +540,8 @@ TEST_F(SpareCapacity, EndsIfTheServiceStaysOverloaded) {
   lab_.sustains = [](double rate, const std::string&) { return rate < 50; };
   lab_.observe = [](TrialRecord& record) { record.damage = "it did not serve"; };
   EXPECT_EQ(search().sentence(), "gallery sustains 30 requests a second with all zones");
-  EXPECT_EQ(ended_.error().message, "gallery has not recovered from 60 requests a second: it did not serve");
+  EXPECT_THAT(ended_.error().message,
+              testing::StartsWith("gallery has not recovered from 60 requests a second: it did not serve;"));
 }
 
 TEST_F(SpareCapacity, NeedsAMaximumAndTheLimitsOfARealCluster) {
