@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Checks that one command finds miniatures of 16 public outages, and names their causes.
 
-usage: scripts/bench outages [CASE]... [--only STEP]... [--quick] [--out FOLDER]
+usage: scripts/bench outages [CASE]... [--only STEP]... [--quick]
+                             [--measure TIME] [--out FOLDER]
 
 The cases are in tests/bench/incidents/incidents.toml, and eleven more, which
 need only `isolate`, in tests/e2e/apps/defects.toml. Each has these steps:
@@ -11,7 +12,8 @@ need only `isolate`, in tests/e2e/apps/defects.toml. Each has these steps:
   confirm   `why --confirm` confirms no harmless connection
   harmless  nor does it when it spares only such a suspect
 The last two run only with --only. A witness, which uses nothing of zonequake,
-must agree with the first two. --quick runs only the incident's fault.
+must agree with the first two. --quick runs only the incident's fault. With
+--measure, no stage ends early, which must change no verdict.
 
 Needs root and `scripts/setup apps`, and takes over an hour. The same command
 resumes, and repeats the undecided steps. To repeat a case, remove its folder
@@ -55,13 +57,14 @@ def suspects_of(why):
 class Case:
     """Has a method for each step, which returns the step's cell of the table."""
 
-    def __init__(self, name, out, is_quick):
+    def __init__(self, name, options):
         self.name = name
         self.defect = DEFECTS[name]
         self.is_incident = "fault" in self.defect
         self.fault = self.defect.get("fault", "isolate")
-        self.is_quick = is_quick
-        self.folder = out.resolve() / name
+        self.is_quick = options.quick
+        self.measure = options.measure or (None if self.is_incident else "15s")
+        self.folder = options.out.resolve() / (f"{name}-{options.measure}" if options.measure else name)
         self.folder.mkdir(parents=True, exist_ok=True)
         self.write_files()
 
@@ -109,7 +112,7 @@ class Case:
         decided = self.folder / f"{side}-{fault}.json"
         if decided.exists():
             return json.loads(decided.read_text())
-        options = [] if self.is_incident else ["--measure", "15s"]
+        options = ["--measure", self.measure] if self.measure else []
         answer = self.on_testbed(side, "survive", "--zone", "a", "--fault", fault, *options)
         runs = [run for run in answer["runs"] if run["fault"] == self.fault]
         if any(run["verdict"] not in ("passed", "failed") for run in runs):
@@ -216,6 +219,7 @@ def main():
     parser.add_argument("cases", metavar="CASE", nargs="*", default=list(DEFECTS))
     parser.add_argument("--only", action="append", choices=STEPS)
     parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--measure")
     parser.add_argument("--out", type=Path, default=BUILD / "bench-outages")
     options = parser.parse_intermixed_args()
     if not set(options.cases) <= set(DEFECTS):
@@ -225,7 +229,7 @@ def main():
     print_row("", "fault", steps)
     rows = {True: [], False: []}  # by whether the case is an incident
     for name in options.cases:
-        case = Case(name, options.out, options.quick)
+        case = Case(name, options)
         rows[case.is_incident].append({step: getattr(case, step)() for step in steps})
         print_row(name, case.fault, rows[case.is_incident][-1].values())
     bad = {WRONG, UNDECIDED, DISPUTED}
