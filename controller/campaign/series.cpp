@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -162,13 +163,24 @@ Status RunSeries::end_turn(std::vector<Worker>::iterator worker, SeriesListener&
   if (was_too_busy && workers_.size() > 1) workers_.erase(worker);
   if (!turn.is_taken() && turn.tries == kMostTries) abandon(*turn.entry);
   if (!turn.is_taken()) waiting_.push_front({turn.entry, turn.round, turn.tries + 1});
-  if (!plan_.extra_run || is_pending([&](const SeriesEntry& other) { return other.group == turn.entry->group; }))
+  return add_extra_runs(*turn.entry);
+}
+
+Status RunSeries::add_extra_runs(const SeriesEntry& of_group) {
+  if (!plan_.extra_runs || is_pending([&](const SeriesEntry& other) { return other.group == of_group.group; }))
     return {};
-  ZQ_TRY(const std::optional<std::size_t> index, plan_.extra_run(*this, *turn.entry));
-  if (!index) return {};
-  SeriesEntry& entry = entries_[*index];
-  ++entry.extra;
-  waiting_.push_front({&entry, entry.done});
+  ZQ_TRY(const ExtraRuns extra, plan_.extra_runs(*this, of_group));
+  for (const std::size_t index : extra.entries | std::views::reverse) {
+    SeriesEntry& entry = entries_[index];
+    ++entry.extra;
+    entry.may_spread = false;
+    waiting_.push_front({&entry, entry.done});
+  }
+  for (Worker& worker : workers_) {
+    if (!extra.need_new_testbed || !worker.has_group(entries_[extra.entries.front()].group)) continue;
+    if (worker.target().is_replaceable()) ZQ_RETURN_IF_ERROR(worker.target().discard());
+    worker.turn = {};
+  }
   return {};
 }
 
@@ -177,6 +189,10 @@ Status RunSeries::run(SeriesListener& listener, std::span<const TestbedCopy> cop
   for (const TestbedCopy& copy : copies) workers_.push_back({&copy.campaign, &copy.target});
   if (workers_.empty()) workers_.push_back({&campaign_});
   waiting_ = turns();
+  for (std::set<std::string> groups; SeriesEntry & entry : entries_) {
+    entry.may_spread &= workers_.size() > 1;
+    if (groups.insert(entry.group).second) ZQ_RETURN_IF_ERROR(add_extra_runs(entry));
+  }
   const auto has_ended = [](const Worker& worker) {
     return worker.is_busy() && worker.outcome.wait_for(kPollOfWorkers) != std::future_status::timeout;
   };

@@ -16,6 +16,12 @@ inline constexpr const char* kVariantLabel = "variant";
 class RunSeries;
 struct SeriesEntry;
 
+// Further runs that the results of a group call for. They follow each other on one testbed.
+struct ExtraRuns {
+  std::vector<std::size_t> entries = {};  // indices into RunSeries::entries(), all of one group
+  bool need_new_testbed = false;          // or else they go on where their group has ended
+};
+
 struct SeriesPlan {
   std::size_t repeat = 1;
   bool resume = false;  // the runs of an unfinished series count towards `repeat`, if `compare` would use them
@@ -25,9 +31,9 @@ struct SeriesPlan {
   bool compares = false;
   bool needs_faults = false;     // it ends after a run that was invalid before its faults, as the others would be too
   bool retries_if_busy = false;  // a run that a busy machine left undecided is repeated, only on a new testbed
-  // Is called with the entry that had the last run of its group. The entry whose index it returns gets one more run.
-  using ChooseRun = std::function<Result<std::optional<std::size_t>>(const RunSeries&, const SeriesEntry&)>;
-  ChooseRun extra_run = {};
+  // Is called with an entry of a group whenever that group has all its runs, also if they were resumed.
+  using ChooseRuns = std::function<Result<ExtraRuns>(const RunSeries&, const SeriesEntry&)>;
+  ChooseRuns extra_runs = {};
   // Is called before each run of the entry, and may change its experiment.
   using BeforeRun = std::function<Status(const RunSeries&, const SeriesEntry&)>;
   BeforeRun before_run = {};
@@ -48,14 +54,14 @@ struct SeriesEntry {
   bool is_optional = false;            // it is skipped if the live cluster rules it out
   std::string why_unfit = {};          // set if that has happened
   // A replaceable testbed runs the entries of only one group. Those of a named group run in order on one testbed,
-  // unless they `may_spread` over several.
+  // unless they `may_spread` over several. run() clears that if it has only one.
   std::string group = {};
   bool may_spread = false;
   std::optional<std::size_t> follows = {};  // the position of an earlier entry whose runs must have ended first
   std::vector<SeriesRun> runs = {};         // oldest first, including resumed and replaced ones
   std::size_t done = 0;                     // the runs that count towards `repeat`
   bool is_skipped = false;                  // it gets no further run
-  std::size_t extra = 0;                    // see SeriesPlan::extra_run
+  std::size_t extra = 0;                    // see SeriesPlan::extra_runs
 
   [[nodiscard]] Nanos took() const;  // all its runs
   [[nodiscard]] bool is_tied_to_group() const { return !group.empty() && !may_spread; }
@@ -143,6 +149,7 @@ class RunSeries {
   [[nodiscard]] bool can_begin(const Worker& worker, const SeriesEntry& entry) const;
   // Does nothing if no waiting turn can begin.
   Status begin_run(Worker& worker, SeriesListener& listener);
+  Status add_extra_runs(const SeriesEntry& of_group);
   Status end_turn(std::vector<Worker>::iterator worker, SeriesListener& listener);
   // Returns whether the machine was too busy for the run.
   Result<bool> end_run(Worker& worker, SeriesListener& listener);

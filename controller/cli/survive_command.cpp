@@ -72,7 +72,7 @@ class SurviveCommand {
                     .compares = compares,
                     .needs_faults = !compares,
                     .retries_if_busy = !compares};
-    if (!compares) plan.extra_run = further_steps(plan_, store);
+    if (!compares) plan.extra_runs = further_steps(plan_, store, printing_to(out_));
     if (!compares) plan.before_run = timing_by_failover(plan_, store);
     ZQ_TRY(RunSeries series, RunSeries::open(campaign, plan, std::move(entries)));
     ZQ_TRY(const TestbedCopies copies, start_copies(series, store));

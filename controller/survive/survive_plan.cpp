@@ -108,7 +108,7 @@ std::optional<Nanos> time_of_failover(const RunReport& report) {
   return outage > Nanos{} ? outage : std::nullopt;
 }
 
-Survival only_fault(Survival survival, const std::string& fault) {
+Survival only_fault(const std::string& fault, Survival survival) {
   std::erase_if(survival.runs, [&](const SurvivalRun& run) { return run.fault != fault; });
   return survival;
 }
@@ -120,10 +120,9 @@ std::size_t position_of(const SurvivePlan& plan, const ZoneCase& of) {
 
 using TriedLeaders = std::set<std::pair<std::string, std::string>>;  // faults and systems
 
-// `survival` has the runs of one fault.
+// `survival` has the runs of one fault, which have passed.
 std::optional<std::size_t> step_with_spared_leader(const SurvivePlan& plan, const Survival& survival,
                                                    TriedLeaders& tried) {
-  if (survival.verdict() != RunVerdict::kPassed) return std::nullopt;
   const auto spared = survival.leaders_never_lost();
   for (const auto& [system, node] : std::ranges::max_element(survival.runs, {}, &SurvivalRun::id)->last_leaders) {
     for (const SurvivalRun& run : survival.runs) {
@@ -221,7 +220,7 @@ SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) 
 }
 
 std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const Survival& survival) {
-  const Survival losses = only_fault(survival, ZoneCase::kIsolate);
+  const Survival losses = only_fault(ZoneCase::kIsolate, survival);
   if (losses.verdict() != RunVerdict::kPassed) return std::nullopt;
   for (const SurvivalRun& run : losses.runs) {
     const std::size_t position = position_of(plan, run);
@@ -230,20 +229,48 @@ std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const Surviv
   return std::nullopt;
 }
 
-SeriesPlan::ChooseRun further_steps(SurvivePlan& plan, const Store& store) {
-  return [&plan, &store, tried = TriedLeaders()](
-             const RunSeries& series, const SeriesEntry& last) mutable -> Result<std::optional<std::size_t>> {
-    ZQ_TRY(const Survival survival, read_survival(plan, series, store));
-    std::optional<std::size_t> position = step_to_prolong(plan, survival);
-    if (position) {
-      SurviveStep& step = plan.steps[*position];
-      step.experiment = *std::exchange(step.longer, std::nullopt);
-    } else {
-      position = step_with_spared_leader(plan, only_fault(survival, plan.steps[last.position].fault), tried);
+bool has_peers(const Cluster& cluster, std::span<const ConnectionGroup> connections) {
+  std::map<std::string, std::string> applications;  // by node
+  for (const auto& [name, nodes] : cluster.applications) {
+    for (const NodeId id : nodes) applications[cluster.nodes[id].name] = name;
+  }
+  return std::ranges::any_of(connections, [&](const ConnectionGroup& group) {
+    // A socket without an owner may be a closed one of our own.
+    if (group.inbound || group.owner.empty() || group.owner == kOwnPrograms) return false;
+    return group.node != group.peer_node && applications.contains(group.node) &&
+           applications.contains(group.peer_node) && applications[group.node] == applications[group.peer_node];
+  });
+}
+
+SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, PrintLine print) {
+  return [&plan, &store, print = std::move(print), tried = TriedLeaders()](
+             const RunSeries& series, const SeriesEntry& last) mutable -> Result<ExtraRuns> {
+    const std::string& fault = plan.steps[last.position].fault;
+    ZQ_TRY(const Survival survival, read_survival(plan, series, store).map(std::bind_front(only_fault, fault)));
+    if (survival.verdict() != RunVerdict::kPassed) return ExtraRuns();
+    const auto again = [&](const std::function<bool(const SeriesEntry&)>& is_meant, bool need_new_testbed) {
+      ExtraRuns extra{.need_new_testbed = need_new_testbed};
+      for (std::size_t i = 0; i < series.entries().size(); ++i) {
+        if (is_meant(series.entries()[i])) extra.entries.push_back(i);
+      }
+      return extra;
+    };
+    if (last.may_spread && survival.runs.size() > plan.repeat && !last.runs.empty()) {
+      ZQ_TRY(const RunReport report, RunReport::load(store, last.runs.back().outcome.id));
+      if (has_peers(plan.cluster, report.connections.groups)) {
+        print(fmt::format("Repeating {} on one copy: instances talk to each other, and may have a leader.", fault));
+        return again([&](const SeriesEntry& entry) { return entry.group == last.group && !entry.is_skipped; }, true);
+      }
     }
-    if (!position) return std::nullopt;
-    const std::vector<SeriesEntry>& entries = series.entries();
-    return static_cast<std::size_t>(std::ranges::find(entries, *position, &SeriesEntry::position) - entries.begin());
+    const std::optional<std::size_t> longer = step_to_prolong(plan, survival);
+    const std::optional<std::size_t> position = longer ? longer : step_with_spared_leader(plan, survival, tried);
+    if (!position) return ExtraRuns();
+    SurviveStep& step = plan.steps[*position];
+    print(fmt::format("Repeating {} in {} {}{}.", fault, plan.spec.noun_of(step), step.where(),
+                      longer ? " for longer: a survivor still needed it" : ", which now has a leader"));
+    if (longer) step.experiment = *std::exchange(step.longer, std::nullopt);
+    // The first loss has moved leaders and connections out of the zone.
+    return again([&](const SeriesEntry& entry) { return entry.position == position; }, longer.has_value());
   };
 }
 
@@ -271,21 +298,26 @@ Result<SurvivalRun> read_step_run(const Cluster& cluster, const ZoneCase& step, 
   return SurvivalRun::of(step, report, accepted);
 }
 
-Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store, std::size_t side) {
-  const Cluster& cluster = plan.cluster;
-  Survival survival{.spec = plan.spec, .cluster = cluster.name, .services = names_of(cluster.services)};
+Result<Survival> survival_of(const Cluster& cluster, const SurviveSpec& spec, std::vector<SurvivalRun> runs) {
+  Survival survival{
+      .spec = spec, .cluster = cluster.name, .services = names_of(cluster.services), .runs = std::move(runs)};
   if (cluster.has_file) survival.cluster_file = cluster.path;
   for (const Zone& zone : cluster.zones) {
     if (zone.name == kNeverLostZone) continue;
     survival.zones.push_back(zone.name);
-    const std::string& place = plan.spec.regions ? zone.region : zone.name;
-    const auto hits_it = [&](const SurviveStep& step) { return step.place == place || step.other == place; };
-    if (std::ranges::none_of(plan.steps, hits_it)) add_once(survival.skipped, place);
+    const std::string& place = spec.regions ? zone.region : zone.name;
+    const auto hits_it = [&](const SurvivalRun& run) { return run.place == place || run.other == place; };
+    if (std::ranges::none_of(survival.runs, hits_it)) add_once(survival.skipped, place);
   }
   ZQ_TRY(const std::vector<ZoneFault> all, load_zone_faults({SurviveSpec::kAll}));
   for (const ZoneFault& fault : all) {
-    if (std::ranges::count(plan.steps, fault.name, &SurviveStep::fault) == 0) survival.untried.push_back(fault.name);
+    if (!contains(survival.faults(), fault.name)) survival.untried.push_back(fault.name);
   }
+  return survival;
+}
+
+Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store, std::size_t side) {
+  std::vector<SurvivalRun> runs;
   for (std::size_t position = 0; position < plan.steps.size(); ++position) {
     const SurviveStep& step = plan.steps[position];
     SurvivalRun missing{step};
@@ -293,16 +325,16 @@ Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series,
     const auto entry = std::ranges::find_if(
         series.entries(), [&](const SeriesEntry& of) { return of.side == side && of.position == position; });
     if (entry == series.entries().end()) {
-      survival.runs.push_back(missing);
+      runs.push_back(missing);
       continue;
     }
     for (const SeriesRun& done : entry->runs) {
-      ZQ_TRY(survival.runs.emplace_back(), read_step_run(cluster, step, store, done.outcome.id));
+      ZQ_TRY(runs.emplace_back(), read_step_run(plan.cluster, step, store, done.outcome.id));
     }
     missing.why_not = entry->why_unfit;
-    if (entry->done < plan.repeat + entry->extra) survival.runs.push_back(missing);
+    if (entry->done < plan.repeat + entry->extra) runs.push_back(missing);
   }
-  return survival;
+  return survival_of(plan.cluster, plan.spec, std::move(runs));
 }
 
 }  // namespace zq

@@ -41,13 +41,22 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
 // one a survivor still needed the lost zone.
 [[nodiscard]] std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const Survival& survival);
 
-// Returns a SeriesPlan::extra_run. It repeats step_to_prolong(). And if all runs of a fault have passed without hitting
-// the leader of a system, it repeats the step that now has that leader, once. The arguments must outlive it.
-[[nodiscard]] SeriesPlan::ChooseRun further_steps(SurvivePlan& plan, const Store& store);
+// Returns whether instances of one of the cluster's guessed applications had connections to each other. They may then
+// be a store with a leader.
+[[nodiscard]] bool has_peers(const Cluster& cluster, std::span<const ConnectionGroup> connections);
+
+// Returns a SeriesPlan::extra_runs, for faults whose runs have all passed, and prints its reasons. It repeats:
+// - all steps of a fault that was spread over testbeds although the cluster has_peers();
+// - step_to_prolong();
+// - once for each system whose leader no step has hit, the step that now has that leader.
+// The arguments must outlive it.
+[[nodiscard]] SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, PrintLine print);
 
 // Reads a run of the step, with the reasons for which the cluster's services accept its failure.
 Result<SurvivalRun> read_step_run(const Cluster& cluster, const ZoneCase& step, const Store& store, RunId run);
 
+// Returns the answer of the runs, which include the steps that were not run. Fails like load_zone_faults().
+Result<Survival> survival_of(const Cluster& cluster, const SurviveSpec& spec, std::vector<SurvivalRun> runs);
 // Returns the answer so far for one side of the series.
 Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store,
                                std::size_t side = 0);

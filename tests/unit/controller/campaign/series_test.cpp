@@ -35,13 +35,26 @@ TEST_F(SeriesOfRuns, KeepsATestbedForAllRunsOfAClusterButNotOfAVariant) {
   EXPECT_EQ(turns_of({.repeat = 2, .compares = true}, 2, 1), "(A)(B)(B)(A)");
 }
 
-TEST_F(SeriesOfRuns, AddsExtraRunsOnTheSameTestbed) {
+TEST_F(SeriesOfRuns, AddsExtraRunsOnTheSameTestbedOrANewOne) {
   targets_[0].disposable = true;
-  const auto first_again = [](const RunSeries& series, const SeriesEntry&) -> Result<std::optional<std::size_t>> {
+  ExtraRuns extra{{0}};
+  const auto once = [&](const RunSeries& series, const SeriesEntry&) -> Result<ExtraRuns> {
     EXPECT_EQ(series.done(), series.planned());
-    return series.done() < 3 ? std::optional<std::size_t>(0) : std::nullopt;
+    return std::exchange(extra, {});
   };
-  EXPECT_EQ(turns_of({.extra_run = first_again}, 1, 2), "(AaA)");
+  EXPECT_EQ(turns_of({.extra_runs = once}, 1, 2), "(AaA)");
+  extra = {{0, 1}, /*need_new_testbed=*/true};
+  EXPECT_EQ(turns_of({.extra_runs = once}, 1, 2), "(Aa)(Aa)");
+}
+
+TEST_F(SeriesOfRuns, ResumesWithTheExtraRunsThatWereMissing) {
+  ExtraRuns extra{{1}};
+  const auto stop = [](const RunSeries&, const SeriesEntry&) -> Result<ExtraRuns> {
+    return fail(ErrorCode::kCancelled, "stopped");
+  };
+  const auto once = [&](const RunSeries&, const SeriesEntry&) -> Result<ExtraRuns> { return std::exchange(extra, {}); };
+  EXPECT_FALSE(series_of({.extra_runs = stop}, 1, 2).run(*this));
+  EXPECT_EQ(turns_of({.resume = true, .extra_runs = once}, 1, 2), "a");
 }
 
 TEST_F(SeriesOfRuns, ResumesOnlyWhatAComparisonWouldUse) {
@@ -183,14 +196,24 @@ TEST_F(SeriesSideBySide, SpreadsAGroupThatMay) {
   EXPECT_EQ(std::ranges::count(log_, '('), 2) << log_;
 }
 
+TEST_F(SeriesSideBySide, RepeatsASpreadGroupOnOneNewTestbed) {
+  groups_ = {"first", "first"};
+  may_spread_ = true;
+  const auto in_turn = [](const RunSeries&, const SeriesEntry& last) -> Result<ExtraRuns> {
+    return last.may_spread ? ExtraRuns{{0, 1}, /*need_new_testbed=*/true} : ExtraRuns();
+  };
+  EXPECT_TRUE(run_on_copies({.extra_runs = in_turn}));
+  EXPECT_THAT(log_, testing::EndsWith("))(Aa)"));
+}
+
 TEST_F(SeriesOfRuns, GivesEachGroupANewTestbedAndItsExtraRuns) {
   targets_[0].disposable = true;
-  const auto once_more = [](const RunSeries&, const SeriesEntry& last) -> Result<std::optional<std::size_t>> {
-    return last.extra == 0 ? std::optional(last.position) : std::nullopt;
+  const auto once_more = [](const RunSeries&, const SeriesEntry& last) -> Result<ExtraRuns> {
+    return last.extra == 0 ? ExtraRuns{{last.position}} : ExtraRuns();
   };
   std::vector<SeriesEntry> entries{{.request = {targets_[0], experiments_[0]}, .group = "first"},
                                    {.request = {targets_[0], experiments_[1]}, .position = 1, .group = "second"}};
-  EXPECT_TRUE(RunSeries::open(new_campaign(), {.repeat = 2, .extra_run = once_more}, std::move(entries))->run(*this));
+  EXPECT_TRUE(RunSeries::open(new_campaign(), {.repeat = 2, .extra_runs = once_more}, std::move(entries))->run(*this));
   EXPECT_EQ(log_, "(AAA)(aaa)");
 }
 

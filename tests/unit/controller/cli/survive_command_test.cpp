@@ -124,6 +124,19 @@ TEST_F(SurviveSteps, ShareNoTestbedWithAnotherFault) {
   }
 }
 
+TEST_F(SurviveSteps, SuspectALeaderAmongInstancesThatTalkToEachOther) {
+  cluster_.applications = {{"app", {0, 1}}, {"worker", {2}}};
+  const auto talk = [&](NodeId from, NodeId to, std::string_view owner) {
+    const ConnectionGroup group{
+        .node = cluster_.nodes[from].name, .owner = std::string(owner), .peer_node = cluster_.nodes[to].name};
+    return has_peers(cluster_, {&group, 1});
+  };
+  EXPECT_TRUE(talk(0, 1, "app"));
+  EXPECT_FALSE(talk(0, 0, "app"));
+  EXPECT_FALSE(talk(0, 2, "app"));
+  EXPECT_FALSE(talk(0, 1, kOwnPrograms));
+}
+
 TEST_F(SurviveSteps, TakeAFileOfTheUser) {
   const test::TemporaryDirectory folder;
   const auto steps_of = [&](const char* name, const std::string& keys) {
