@@ -195,7 +195,9 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   std::string text = render_game_day(store, record, width, color) + "\n";
   nlohmann::json tables = nlohmann::json::array();
   for (const Survival& survival : survivals) {
-    const SurvivalTable table = table_of_faults(survival);
+    SurvivalTable table = table_of_faults(survival);
+    // An earlier step may have moved a leader out of the way of the later ones.
+    std::ranges::move(survival.scope().lines(), std::back_inserter(table.notes));
     text += hanging("", table.heading + ":", width) + table.render(width, color) + "\n";
     tables.push_back(table.json());
   }

@@ -178,16 +178,18 @@ std::vector<Survival> read_survivals(const PlannedGameDay& planned, const GameDa
   if (!std::ranges::equal(record.experiments, planned.day.experiments, {}, &GameDayExperimentRecord::name,
                           &GameDayExperiment::run))
     return {};
-  std::vector<Survival> all(2);
-  all.back().spec.regions = true;
+  std::map<bool, std::vector<SurvivalRun>> by_level;
   for (const GameDayStep& step : planned.steps) {
     SurvivalRun missing{step};
     missing.why_not = step.why_not;
     const std::optional<RunId> run = step.experiment ? record.experiments[*step.experiment].run : std::nullopt;
-    (step.regions ? all.back() : all.front())
-        .runs.push_back(run ? read_step_run(planned.cluster, step, store, *run).value_or(missing) : missing);
+    by_level[step.regions].push_back(run ? read_step_run(planned.cluster, step, store, *run).value_or(missing)
+                                         : missing);
   }
-  std::erase_if(all, [](const Survival& survival) { return survival.runs.empty(); });
+  std::vector<Survival> all;
+  for (const auto& [regions, runs] : by_level) {
+    if (auto survival = survival_of(planned.cluster, {.regions = regions}, runs)) all.push_back(*std::move(survival));
+  }
   return all;
 }
 

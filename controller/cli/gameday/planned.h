@@ -56,8 +56,8 @@ Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimit
 // Fails with kInput if the game day has future time windows, but none is long enough for its longest experiment.
 Status check_lengths(const PlannedGameDay& planned, std::chrono::sys_seconds now);
 
-// Returns the answers of the steps: one for zones and one for regions, if there are such steps. They have only `spec`
-// and `runs`. A step whose run is missing or unreadable counts as not run.
+// Returns the answers of the steps: one for zones and one for regions, if there are such steps. A step whose run
+// is missing or unreadable counts as not run.
 [[nodiscard]] std::vector<Survival> read_survivals(const PlannedGameDay& planned, const GameDayRecord& record,
                                                    const Store& store);
 

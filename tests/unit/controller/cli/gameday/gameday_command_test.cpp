@@ -111,6 +111,7 @@ TEST_F(GameDayTable, HasTheStepsOfAllEntriesAndTheirAcceptedFailures) {
   const std::string table = table_of_faults(read_survivals(planned, day, store()).at(0)).render(200, false);
   EXPECT_THAT(table, AllOf(testing::ContainsRegex("flap +failed, accepted +failed +not run"),
                            HasSubstr("Not run: restart in c")));
+  EXPECT_THAT(read_survivals(planned, day, store()).at(0).services, testing::ElementsAre("shop"));
   day.experiments.pop_back();
   EXPECT_TRUE(read_survivals(planned, day, store()).empty());
 }
