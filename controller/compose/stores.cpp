@@ -15,9 +15,6 @@ bool may_be_store(const nlohmann::json& model, const std::string& service) {
       "nats",      "opensearch", "patroni",   "postgres",  "rabbitmq", "redis",         "redpanda",
       "scylla",    "sentinel",   "solr",      "valkey",    "vault",    "zookeeper"};
   const nlohmann::json& keys = members_at(model, {"services", service});
-  for (const nlohmann::json& volume : json_list(keys, {"volumes"})) {
-    if (text_at(volume, {"type"}) == "volume" && !volume.value("read_only", false)) return true;
-  }
   const std::string stem = service.substr(0, service.find_last_not_of("0123456789-_") + 1);
   if (stem.ends_with("db") || stem.ends_with("database")) return true;
   // Further arguments often name the store that an application uses.

@@ -6,7 +6,8 @@
 
 namespace zq::compose {
 
-// Returns whether the service has a writable volume, or has the name, the image or the command of a common store.
+// Returns whether the service has the name, the image or the command of a common store. A volume proves nothing: it
+// may be for logs.
 [[nodiscard]] bool may_be_store(const nlohmann::json& model, const std::string& service);
 
 }  // namespace zq::compose

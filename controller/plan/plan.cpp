@@ -169,6 +169,14 @@ Result<SystemVoters> voters_to_plan_with(const PlanInput& input) {
   return voters;
 }
 
+std::vector<ResolvedFault> without_restarts_of_stores(const PlanInput& input, std::vector<ResolvedFault> faults) {
+  std::erase_if(faults, [&](const ResolvedFault& resolved) {
+    return input.experiment.expects_restarts && resolved.fault->verb == ProcessVerb::kRestart &&
+           resolved.fault->system.empty() && std::ranges::includes(input.stores, resolved.sides.front());
+  });
+  return faults;
+}
+
 void note_faults(const PlanInput& input, const std::vector<ResolvedFault>& faults, Plan& plan) {
   plan.faults = describe_faults(input, faults);
   for (std::size_t i = 0; i < faults.size(); ++i) {
@@ -258,7 +266,8 @@ Result<Plan> make_plan(const PlanInput& input) {
   ZQ_TRY(std::vector<PhaseTargets> targets, resolve_selections(input));
   ZQ_TRY(plan.phases, plan_phases(input));
   ZQ_RETURN_IF_ERROR(check_refutable(input.experiment, plan.phases, input.cluster));
-  ZQ_TRY(const std::vector<ResolvedFault> faults, resolve_faults(input, plan.phases, targets));
+  ZQ_TRY(const std::vector<ResolvedFault> written, resolve_faults(input, plan.phases, targets));
+  const std::vector<ResolvedFault> faults = without_restarts_of_stores(input, written);
   note_targets(input.experiment, targets, plan);
   note_faults(input, faults, plan);
   plan.controller = input.controller;
@@ -268,7 +277,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   ZQ_RETURN_IF_ERROR(plan_processes(input, faults, plan));
 
   const std::vector<GroupId> group_of =
-      partition_nodes(input.cluster, with_any_leader(input, plan.phases, targets, faults), input.inventories);
+      partition_nodes(input.cluster, with_any_leader(input, plan.phases, targets, written), input.inventories);
   ZQ_RETURN_IF_ERROR(plan_groups_and_addresses(input, faults, group_of, plan));
 
   ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan));

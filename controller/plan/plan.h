@@ -233,6 +233,7 @@ struct PlanInput {
   std::map<std::string, Nanos> lengths = {};  // of the phases that end before their `lasts`, by name
   SystemVoters voters = {};                   // for a system that is missing here, voters_of() is assumed
   NameServers name_servers = {};
+  NodeSet stores = {};  // the restarts of an experiment that `expects_restarts` leave these out
 };
 
 // Computes the plan. Fails with kInput for an empty selection, an unknown variable, overlapping sides or addresses,

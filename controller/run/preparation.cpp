@@ -4,6 +4,7 @@
 
 #include "agent/base/assert.h"
 #include "controller/plan/describe.h"
+#include "controller/plan/faults.h"
 #include "controller/plan/plan_json.h"
 #include "controller/plan/safety/evictions.h"
 #include "controller/plan/shortening.h"
@@ -18,6 +19,7 @@ namespace {
 
 // A shorter phase with faults leaves no time to measure the paths inside it.
 constexpr Nanos kShortest = std::chrono::seconds(2);
+constexpr std::size_t kStoresShown = 6;
 
 Status check_lengths(const Experiment& experiment, const Plan& plan) {
   for (const PlannedPhase& planned : plan.phases) {
@@ -46,7 +48,8 @@ PlanInput plan_input(const RunContext& run, const Preparation& preparation, cons
                   .pods = preparation.pods,
                   .lengths = preparation.lengths,
                   .voters = preparation.voters,
-                  .name_servers = preparation.name_servers};
+                  .name_servers = preparation.name_servers,
+                  .stores = preparation.stores};
   for (std::size_t i = 0; i < phase; ++i) {
     input.leaders.push_back(preparation.plan.phases[i].leaders);
   }
@@ -167,6 +170,23 @@ Status look_up_voters(const RunContext& run, Preparation& preparation) {
 Status look_up_name_servers(const RunContext& run, Preparation& preparation, const RecordedConnections& connections) {
   if (!assume_name_servers(run.cluster, connections.listeners, preparation.name_servers)) return {};
   return plan_again(run, preparation, "name servers that the nodes run");
+}
+
+Status look_up_stores(const RunContext& run, Preparation& preparation, const RecordedConnections& connections) {
+  if (!run.experiment.expects_restarts) return {};
+  preparation.stores = instances_with_peers(run.cluster, connections.groups);
+  if (preparation.stores.empty()) return {};
+  ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "instances that may be stores"));
+  const std::string why =
+      fmt::format("{} talk to each other, so they may be a store and are not restarted",
+                  list_nodes(run.cluster, {preparation.stores.begin(), preparation.stores.end()}, kStoresShown));
+  if (preparation.plan.processes.empty()) {
+    return run.log.end_with(
+        {FindingCode::kExperimentUnfit,
+         fmt::format("{}; name what may restart as a [[system]] of kind \"{}\"", why, kApplicationKind)});
+  }
+  run.log.announce(EventKind::kNote, why);
+  return {};
 }
 
 Status look_up_pods(const RunContext& run, Preparation& preparation) {

@@ -17,6 +17,7 @@ struct Preparation : LiveReading {
   ProcessSchedule steps = {};
   std::map<std::string, Nanos> lengths = {};           // see PlanInput
   std::map<std::string, std::string> unanswered = {};  // the arguments of plan_without_service()
+  NodeSet stores = {};                                 // see PlanInput
 };
 
 // Builds and records the plan. Fails with kInput if the experiment does not fit the live cluster.
@@ -44,6 +45,10 @@ Status look_up_voters(const RunContext& run, Preparation& preparation);
 
 // Plans again if assume_name_servers() finds any in the first sample, and fails like look_up_voters().
 Status look_up_name_servers(const RunContext& run, Preparation& preparation, const RecordedConnections& connections);
+
+// Plans again without the restarts of instances_with_peers() in the first sample. Fails like look_up_voters(), and ends
+// the run as unfit if no restart remains.
+Status look_up_stores(const RunContext& run, Preparation& preparation, const RecordedConnections& connections);
 
 // Lists the pods again, as one that has started since may be evicted sooner.
 // Call it before the first fault. It shortens the faults if necessary, and fails like look_up_voters().

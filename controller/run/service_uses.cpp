@@ -303,4 +303,19 @@ bool assume_name_servers(const Cluster& cluster, std::span<const ListenerRecord>
   return servers != known;
 }
 
+NodeSet instances_with_peers(const Cluster& cluster, std::span<const ConnectionGroup> connections) {
+  NodeSet found;
+  for (const auto& [name, instances] : cluster.applications) {
+    std::set<std::string> nodes;
+    for (const NodeId id : instances) nodes.insert(cluster.nodes[id].name);
+    const auto links_two = [&](const ConnectionGroup& group) {
+      // A socket without an owner may be a closed one of our own.
+      return !group.inbound && !group.owner.empty() && group.owner != kOwnPrograms && group.node != group.peer_node &&
+             nodes.contains(group.node) && nodes.contains(group.peer_node);
+    };
+    if (std::ranges::any_of(connections, links_two)) found.insert(instances.begin(), instances.end());
+  }
+  return found;
+}
+
 }  // namespace zq

@@ -7,6 +7,7 @@
 #include "controller/plan/safety/evictions.h"
 #include "controller/plan/services.h"
 #include "controller/run/offline_plan.h"
+#include "controller/run/service_uses.h"
 #include "controller/survive/zone_fault.h"
 #include "controller/verify/never_lost.h"
 
@@ -229,19 +230,6 @@ std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const Surviv
   return std::nullopt;
 }
 
-bool has_peers(const Cluster& cluster, std::span<const ConnectionGroup> connections) {
-  std::map<std::string, std::string> applications;  // by node
-  for (const auto& [name, nodes] : cluster.applications) {
-    for (const NodeId id : nodes) applications[cluster.nodes[id].name] = name;
-  }
-  return std::ranges::any_of(connections, [&](const ConnectionGroup& group) {
-    // A socket without an owner may be a closed one of our own.
-    if (group.inbound || group.owner.empty() || group.owner == kOwnPrograms) return false;
-    return group.node != group.peer_node && applications.contains(group.node) &&
-           applications.contains(group.peer_node) && applications[group.node] == applications[group.peer_node];
-  });
-}
-
 SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, PrintLine print) {
   return [&plan, &store, print = std::move(print), tried = TriedLeaders()](
              const RunSeries& series, const SeriesEntry& last) mutable -> Result<ExtraRuns> {
@@ -257,7 +245,7 @@ SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, Prin
     };
     if (last.may_spread && survival.runs.size() > plan.repeat && !last.runs.empty()) {
       ZQ_TRY(const RunReport report, RunReport::load(store, last.runs.back().outcome.id));
-      if (has_peers(plan.cluster, report.connections.groups)) {
+      if (!instances_with_peers(plan.cluster, report.connections.groups).empty()) {
         print(fmt::format("Repeating {} on one copy: instances talk to each other, and may have a leader.", fault));
         return again([&](const SeriesEntry& entry) { return entry.group == last.group && !entry.is_skipped; }, true);
       }

@@ -41,12 +41,8 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
 // one a survivor still needed the lost zone.
 [[nodiscard]] std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const Survival& survival);
 
-// Returns whether instances of one of the cluster's guessed applications had connections to each other. They may then
-// be a store with a leader.
-[[nodiscard]] bool has_peers(const Cluster& cluster, std::span<const ConnectionGroup> connections);
-
 // Returns a SeriesPlan::extra_runs, for faults whose runs have all passed, and prints its reasons. It repeats:
-// - all steps of a fault that was spread over testbeds although the cluster has_peers();
+// - all steps of a fault that was spread over testbeds although there are instances_with_peers();
 // - step_to_prolong();
 // - once for each system whose leader no step has hit, the step that now has that leader.
 // The arguments must outlive it.

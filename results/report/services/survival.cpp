@@ -394,6 +394,7 @@ SurvivalRun SurvivalRun::of(const ZoneCase& step, const RunReport& report,
       run.with_wrong_writes.insert(service_of_verdict(verdict_id));
       continue;
     }
+    if (verdict_id.ends_with(kRestartedSuffix)) run.restarted.insert(service_of_verdict(verdict_id));
     if (record.verdict == to_string(VerdictKind::kRefuted) && verdict_id.ends_with(kRestartedSuffix)) {
       run.not_restarted.insert(service_of_verdict(verdict_id));
       run.notes.push_back(fmt::format("{} cannot start: {}", service_of_verdict(verdict_id), record.evidence));
@@ -502,6 +503,9 @@ VerdictScope Survival::scope() const {
                         ? "replicas that these reads did not reach"
                         : "whether writes are kept (zonequake help steps)");
   if (!has_leaders(*this)) open.emplace_back("whether a leader was hit, as no [[system]] showed one");
+  std::set<std::string> restarted;
+  for (const SurvivalRun& run : runs) restarted.insert(run.restarted.begin(), run.restarted.end());
+  if (!restarted.empty()) open.push_back(fmt::format("a restart of anything but {}", fmt::join(restarted, ", ")));
   if (!untried.empty()) open.push_back(fmt::format("the faults {} (--fault all)", fmt::join(untried, ", ")));
   all.not_checked.insert(all.not_checked.begin(), open.begin(), open.end());
   return all;

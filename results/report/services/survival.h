@@ -30,7 +30,8 @@ struct SurvivalRun : ZoneCase {
   // The nodes that led each system when the fault began, and at the end of the run.
   std::multimap<std::string, std::string> leaders = {}, last_leaders = {};
   std::set<std::string> with_wrong_writes = {};  // the services whose writes failed the run
-  std::set<std::string> not_restarted = {};      // the instances that did not serve again
+  std::set<std::string> restarted = {};          // the instances
+  std::set<std::string> not_restarted = {};      // those that did not serve again
   std::string why_not = {};                      // why an optional step was left out; a pass does not need it
   std::string accepted = {};                     // the user's reason, if all that has not passed is accepted
 

@@ -10,6 +10,7 @@
 #include "controller/cli/inputs.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/run/offline_plan.h"
+#include "controller/run/service_uses.h"
 #include "controller/survive/steps.h"
 #include "controller/survive/survive_plan.h"
 #include "controller/survive/url_services.h"
@@ -124,17 +125,31 @@ TEST_F(SurviveSteps, ShareNoTestbedWithAnotherFault) {
   }
 }
 
-TEST_F(SurviveSteps, SuspectALeaderAmongInstancesThatTalkToEachOther) {
+TEST_F(SurviveSteps, TakeInstancesThatTalkToEachOtherForAStore) {
   cluster_.applications = {{"app", {0, 1}}, {"worker", {2}}};
-  const auto talk = [&](NodeId from, NodeId to, std::string_view owner) {
+  const auto stores_if = [&](NodeId from, NodeId to, std::string_view owner) {
     const ConnectionGroup group{
         .node = cluster_.nodes[from].name, .owner = std::string(owner), .peer_node = cluster_.nodes[to].name};
-    return has_peers(cluster_, {&group, 1});
+    return instances_with_peers(cluster_, {&group, 1});
   };
-  EXPECT_TRUE(talk(0, 1, "app"));
-  EXPECT_FALSE(talk(0, 0, "app"));
-  EXPECT_FALSE(talk(0, 2, "app"));
-  EXPECT_FALSE(talk(0, 1, kOwnPrograms));
+  EXPECT_THAT(stores_if(0, 1, "app"), ElementsAre(0U, 1U));
+  EXPECT_THAT(stores_if(0, 0, "app"), ElementsAre());
+  EXPECT_THAT(stores_if(0, 2, "app"), ElementsAre());
+  EXPECT_THAT(stores_if(0, 1, kOwnPrograms), ElementsAre());
+}
+
+TEST_F(SurviveSteps, RestartNoStoreAndKeepTheGroupsOfTheArmedNodes) {
+  cluster_ = find_cluster("gallery").value();
+  cluster_.systems.clear();
+  cluster_.applications = {{"web", {0, 1, 2}}};
+  const Experiment step = survive_steps(cluster_, {.faults = {"restart"}}).value().at(0).experiment;
+  const auto plan_with = [&](const NodeSet& stores) {
+    return make_plan({.cluster = cluster_, .experiment = step, .variables = {{"recover_max", 10}}, .stores = stores})
+        .value();
+  };
+  EXPECT_EQ(plan_with({}).processes.size(), 1U);
+  EXPECT_EQ(plan_with({0, 1, 2}).processes.size(), 0U);
+  EXPECT_EQ(plan_with({0, 1, 2}).groups, plan_with({}).groups);
 }
 
 TEST_F(SurviveSteps, TakeAFileOfTheUser) {

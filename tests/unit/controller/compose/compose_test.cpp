@@ -211,8 +211,8 @@ TEST_F(ComposeProject, TakesAllButStoresForApplications) {
   EXPECT_THAT(applications(), ElementsAre("proxy"));
   model_["services"]["app"]["command"] = json::array({"serve", "--cache", "redis://db"});
   EXPECT_THAT(applications(), ElementsAre("app", "proxy"));
-  model_["services"]["app"]["volumes"] = parse_json(R"([{"type": "volume", "target": "/data"}])");
-  EXPECT_THAT(applications(), ElementsAre("proxy"));
+  model_["services"]["app"]["volumes"] = parse_json(R"([{"type": "volume", "target": "/var/log"}])");
+  EXPECT_THAT(applications(), ElementsAre("app", "proxy"));
   model_["services"]["app"]["privileged"] = true;
   EXPECT_THAT(applications(), ElementsAre()) << "on a real cluster, the user names them";
 }
