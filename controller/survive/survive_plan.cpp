@@ -78,19 +78,19 @@ std::string describe_left_out(const SurvivePlan& plan) {
   return text;
 }
 
-// Only an application is known to have none. A store that the user has not described may be on any other nodes.
+// Instances can elect a leader through anything that they share, even a server that is never lost. So there may be
+// only replicated applications, and one proxy in front of them.
 bool may_have_leaders(const Cluster& cluster) {
-  NodeSet stateless;
-  for (const auto& [name, nodes] : cluster.applications) stateless.insert(nodes.begin(), nodes.end());
+  NodeSet replicated, proxies;
+  for (const auto& [name, nodes] : cluster.applications) {
+    const bool is_proxy = nodes.size() == 1 && cluster.nodes[*nodes.begin()].zone == kNeverLostZone;
+    if (is_proxy || nodes.size() > 1) (is_proxy ? proxies : replicated).insert(nodes.begin(), nodes.end());
+  }
   for (const SystemSpec& system : cluster.systems) {
     if (system.kind != kApplicationKind) return true;
-    stateless.merge(system.nodes.resolve(cluster, {}, nullptr).value_or(NodeSet()));
+    replicated.merge(system.nodes.resolve(cluster, {}, nullptr).value_or(NodeSet()));
   }
-  std::size_t others = 0;
-  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
-    if (!stateless.contains(id) && cluster.nodes[id].zone != kNeverLostZone) ++others;
-  }
-  return others > 1;
+  return replicated.size() + std::min<std::size_t>(proxies.size(), 1) < cluster.nodes.size();
 }
 
 // Returns nothing if the run had neither a new leader nor an outage.

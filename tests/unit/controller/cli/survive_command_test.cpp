@@ -125,6 +125,21 @@ TEST_F(SurviveSteps, ShareNoTestbedWithAnotherFault) {
   }
 }
 
+TEST_F(SurviveSteps, SpreadOnlyIfTheInstancesShareNothingButTheirProxy) {
+  cluster_.systems.clear();
+  cluster_.nodes.at(2).zone = kNeverLostZone;
+  const auto may_spread = [&](const std::map<std::string, NodeSet>& applications) {
+    cluster_.applications = applications;
+    const SurvivePlan plan{.spec = {}, .steps = std::vector<SurviveStep>(1)};
+    const auto target = ClusterTarget::open(cluster_, ClusterTarget::Lifetime::kExisting, {}, nullptr).value();
+    return entry_of_step(plan, 0, {*target, plan.steps[0].experiment}).may_spread;
+  };
+  ASSERT_EQ(cluster_.nodes.size(), 3U);
+  EXPECT_TRUE(may_spread({{"app", {0, 1}}, {"proxy", {2}}}));
+  EXPECT_FALSE(may_spread({{"app", {0, 1}}})) << "an excluded store may hold a lock";
+  EXPECT_FALSE(may_spread({{"app", {0}}, {"locks", {1}}, {"proxy", {2}}}));
+}
+
 TEST_F(SurviveSteps, TakeInstancesThatTalkToEachOtherForAStore) {
   cluster_.applications = {{"app", {0, 1}}, {"worker", {2}}};
   const auto stores_if = [&](NodeId from, NodeId to, std::string_view owner) {
