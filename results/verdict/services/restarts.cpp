@@ -46,8 +46,31 @@ class RestartedInstance {
   }
 
   // Returns the data segments and new connections a second before the instant: those to its ports, or for a program
-  // without any, all that it has. Either end may be the only one to see a closed connection.
-  [[nodiscard]] double traffic(MonoTime instant) const {
+  // without any, all that it has.
+  [[nodiscard]] double traffic(MonoTime instant) const { return traffic_of(node_, instant); }
+
+  // Returns the same for the other instances that have its ports, except those on the `lost` nodes.
+  [[nodiscard]] double traffic_of_others(MonoTime instant, const std::set<std::string>& lost) const {
+    std::map<std::string, std::set<std::string>> nodes;  // by application
+    for (const ListenerRecord& listener : connections_.listeners) {
+      // Containers are numbered.
+      const std::string application = listener.owner.substr(0, listener.owner.find_last_not_of("0123456789-") + 1);
+      if (ports_.contains(listener.port) && !lost.contains(listener.node)) nodes[application].insert(listener.node);
+    }
+    std::set<std::string> others;
+    for (auto& [application, instances] : nodes) {
+      if (instances.erase(node_) > 0) others.merge(instances);
+    }
+    double sum = 0;
+    for (const std::string& node : others) sum += traffic_of(node, instant);
+    return sum;
+  }
+
+ private:
+  static constexpr std::uint16_t kFirstEphemeralPort = 32768;  // Linux's default
+
+  // Either end may be the only one to see a closed connection.
+  [[nodiscard]] double traffic_of(const std::string& node, MonoTime instant) const {
     std::map<std::string, double> seconds;  // by the node of the sample
     for (const ConnectionSample& sample : connections_.samples) {
       if (is_shortly_before(sample.at_mono_ns, instant)) seconds[sample.node] += to_seconds(Nanos{sample.interval_ns});
@@ -58,15 +81,11 @@ class RestartedInstance {
         continue;
       const double rate = static_cast<double>(group.opened + group.sent + group.received) / seconds[group.node];
       const bool is_to_port = ports_.contains(group.port);
-      if (group.node == node_ && (ports_.empty() ? is_own(group.owner) : group.inbound && is_to_port))
-        at_server += rate;
-      if (!group.inbound && group.peer_node == node_ && is_to_port) at_callers += rate;
+      if (group.node == node && (ports_.empty() ? is_own(group.owner) : group.inbound && is_to_port)) at_server += rate;
+      if (!group.inbound && group.peer_node == node && is_to_port) at_callers += rate;
     }
     return std::max(at_server, at_callers);
   }
-
- private:
-  static constexpr std::uint16_t kFirstEphemeralPort = 32768;  // Linux's default
 
   [[nodiscard]] static bool is_shortly_before(std::int64_t at_mono_ns, MonoTime instant) {
     return at_mono_ns <= to_ns(instant) && at_mono_ns > to_ns(instant - kTimeOfTraffic);
@@ -112,7 +131,17 @@ std::pair<VerdictCode, std::string> judge_restart(const RecordedRun& recorded, c
         "it had no traffic before its restart, so only its ports were checked; raise the `rate`, or use it in a step"};
   }
   const std::string share = fmt::format("it had {:.0f}% of its traffic {}", 100 * during / before, when);
-  if (during >= kShareOfTraffic * before) return {VerdictCode::kHeld, share};
+  if (during >= kShareOfTraffic * before) {
+    // Errors are traffic too, and a proxy hides them by repeating each request elsewhere.
+    std::set<std::string> lost;
+    for (const RecordedFault& fault : recorded.plan.faults) {
+      if (fault.packets) lost.insert(fault.lost.begin(), fault.lost.end());
+    }
+    const double taken_over = instance.traffic_of_others(healed, lost) - instance.traffic_of_others(at, lost);
+    if (before - taken_over >= kShareOfTraffic * std::min(before, during)) return {VerdictCode::kHeld, share};
+    return {VerdictCode::kNoData,
+            share + ", but the others still did its work; its log may show that it answered with errors"};
+  }
   if (instance.traffic(mono_from_ns(recorded.end_of_phases_mono_ns())) >= kShareOfTraffic * before)
     return {VerdictCode::kViolated, share + ", and served again only after the heal"};
   if (instance.ports().empty() && during == 0) return {VerdictCode::kViolated, share};

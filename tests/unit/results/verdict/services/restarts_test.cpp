@@ -61,6 +61,19 @@ TEST_F(RestartedApp, IsUndecidedIfItsCallersStayAway) {
   EXPECT_EQ(judged({.during = kHealthChecks, .after = kHealthChecks}), VerdictKind::kInconclusive);
 }
 
+TEST_F(RestartedApp, MustRelieveTheOtherInstances) {
+  const auto beside = [&](const Life& own, const Life& other) {
+    run_ = {};
+    add("b1", own);
+    add("c1", other);
+    run_.plan.steps.pop_back();
+    return restart_verdicts(run_).at(0).verdict.kind;
+  };
+  EXPECT_EQ(beside({}, {}), VerdictKind::kConfirmed);
+  EXPECT_EQ(beside({.during = kBusy / 2}, {.during = kBusy * 3 / 2}), VerdictKind::kConfirmed) << "a slow start";
+  EXPECT_EQ(beside({}, {.during = 2 * kBusy}), VerdictKind::kInconclusive) << "each request is repeated there";
+}
+
 TEST_F(RestartedApp, AWorkerMustResumeItsOwnCalls) {
   EXPECT_EQ(judged({}, 0), VerdictKind::kConfirmed);
   EXPECT_EQ(judged({.during = std::nullopt, .after = std::nullopt}, 0), VerdictKind::kRefuted);
