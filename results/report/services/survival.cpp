@@ -127,11 +127,12 @@ std::vector<std::string> name_spared_leaders(const Survival& survival) {
 // Many read only the headline, so it must say what a pass leaves open.
 std::string limits_of_pass(const Survival& survival) {
   std::vector<std::string> spared = name_spared_leaders(survival);
-  const bool has_nodes = std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes);
-  if (has_nodes) spared.emplace_back("some nodes");
+  const bool is_one_leader = spared.size() == 1;
+  if (std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes)) spared.emplace_back("some nodes");
+  if (survival.scope().has_spared_connections) spared.emplace_back("some lasting connections");
   std::string text = spared.empty() ? ""
                                     : fmt::format(", but {} {} never lost", join_and(spared),
-                                                  has_nodes || spared.size() > 1 ? "were" : "was");
+                                                  is_one_leader && spared.size() == 1 ? "was" : "were");
   const std::span<const AppSummary> apps = apps_in(survival);
   std::vector<std::string> shallow;
   for (const AppSummary& summary : apps) {
