@@ -32,7 +32,7 @@ constexpr std::array<CauseWords, 12> kCauseWords{{
     {"dead-connection", "a socket timeout or keepalive"},
     {"lost-address", "health checks, or more addresses"},
     {"single-zone", "an instance in another zone"},
-    {"lost-name-server", "a resolver on each node, and keeping the last answer"},
+    {"lost-name-server", "name servers in several zones, and the program keeping the last answer"},
     {"demoted-leader", "a check of the server's role"},
     {"overload", "fewer retries, or more capacity"},
     {"stale-endpoint", "no publishNotReadyAddresses"},

@@ -108,9 +108,11 @@ std::string headline_of_faults(const Survival& survival) {
   std::vector<std::string> places;
   for (const SurvivalRun& run : survival.runs) add_once(places, run.place);
   const std::string where = survival.spec.zones.empty() ? "" : fmt::format(" in {} {}", level, join_and(places));
-  if (!failed.empty())
-    return fmt::format("{} {} of {} {} faults{}, but not {}", who, tried.size() - open.size(), tried.size(), level,
-                       where, join_or(failed));
+  const std::size_t undecided = open.size() - failed.size();
+  if (!failed.empty()) {
+    return fmt::format("{} {} of {} {} faults{}, but not {}{}", who, tried.size() - open.size(), tried.size(), level,
+                       where, join_or(failed), undecided > 0 ? fmt::format("; {} undecided", undecided) : "");
+  }
   if (!open.empty()) return fmt::format("cannot tell whether {} {}{}", who, join_or(open), where);
   if (left_out.empty()) return fmt::format("{} all {} {} faults{}", who, tried.size(), level, where);
   return fmt::format("{} {}{}, without {}", who, plural(tried.size(), level + " fault"), where, join_and(left_out));
@@ -498,7 +500,7 @@ VerdictScope Survival::scope() const {
   std::ranges::move(name_spared_leaders(*this), std::back_inserter(all.never_lost));
   for (const SurvivalRun& run : runs) all.merge(run.scope);
   if (verdict() == RunVerdict::kFailed) return all;  // it stands, whatever else a test could show
-  std::vector<std::string> open{"a longer outage, in which caches expire (--measure)",
+  std::vector<std::string> open{"a longer outage, in which caches expire or queues fill (--measure)",
                                 "what these requests did not use"};
   open.emplace_back(std::ranges::any_of(services, [this](const std::string& name) { return has_writes(*this, name); })
                         ? "replicas that these reads did not reach"
