@@ -2,6 +2,8 @@
 
 #include "agent/base/list.h"
 #include "results/report/run_report.h"
+#include "results/verdict/services/service_verdict.h"
+#include "results/verdict/verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -63,6 +65,13 @@ std::string find_damage(const Findings& findings, const Invariants& invariants) 
   return text_of_first(findings, {FindingCode::kNotSteady, FindingCode::kSystemNotReady, FindingCode::kHealFailed,
                                   FindingCode::kNotRestored, FindingCode::kAgentLost, FindingCode::kWritersStoppedEarly,
                                   FindingCode::kQuorumNotSeen, FindingCode::kServiceNotReady});
+}
+
+bool was_machine_busy(const RecordedRun& recorded) {
+  for (const VerdictCode code : kCodesOfBusyMachine) {
+    if (std::ranges::count(recorded.verdicts, to_string(code), &VerdictRecord::code) > 0) return true;
+  }
+  return !times_of_starvation(recorded).empty();
 }
 
 Invariants unintended_invariants(const RecordedRun& recorded) {

@@ -20,6 +20,9 @@ struct Aftermath {
 // Loads the run. One that cannot be read counts as unhealed.
 [[nodiscard]] Aftermath read_aftermath(const Store& store, RunId run);
 
+// Returns whether a lack of CPU may be why the run is undecided.
+[[nodiscard]] bool was_machine_busy(const RecordedRun& recorded);
+
 // Returns the run's invariants without the violations that it was meant to cause: a test of a rate may overload a
 // service until its very end. Only the next run shows whether that has done damage.
 [[nodiscard]] Invariants unintended_invariants(const RecordedRun& recorded);

@@ -11,7 +11,6 @@
 #include "results/records/recorded_plan.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
-#include "results/verdict/services/service_verdict.h"
 #include "results/verdict/verdict.h"
 
 namespace zq {
@@ -27,13 +26,6 @@ Result<SeriesRun> read_series_run(const Store& store, const RunRecord& record) {
   ZQ_TRY(const std::vector<Series> waits, store.series(record.id, std::vector<std::string>{signals::kCpuWait}));
   run.short_of_cpu = ran_short_of_cpu(record, phases, waits);
   return run;
-}
-
-bool was_machine_busy(const RecordedRun& recorded) {
-  for (const VerdictCode code : kCodesOfBusyMachine) {
-    if (std::ranges::count(recorded.verdicts, to_string(code), &VerdictRecord::code) > 0) return true;
-  }
-  return !times_of_starvation(recorded).empty();
 }
 
 // Returns the IDs of the confirmed verdicts, if nothing but other verdicts kept the run from passing.

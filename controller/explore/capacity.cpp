@@ -183,7 +183,11 @@ std::string CapacitySearch::sentence() const {
   std::string text = fmt::format("{} sustains {} {} a second with all {}s", service.name,
                                  describe_sustained(found.front()), unit_of(service), level);
   if (found.size() < 2) return text;
-  const Capacity& least = *std::ranges::min_element(found.begin() + 1, found.end(), {}, &Capacity::sustained);
+  // An unknown rate must not hide one that was measured.
+  const auto rank = [](const Capacity& capacity) {
+    return std::pair(!capacity.sustained() && capacity.limit() != Capacity::Limit::kObjective, capacity.sustained());
+  };
+  const Capacity& least = *std::ranges::min_element(found.begin() + 1, found.end(), {}, rank);
   text += fmt::format(", and {} without {}", describe_sustained(least), least.without);
   if (least.limit() != Capacity::Limit::kObjective || least.sustained() >= service.rate()) return text;
   return fmt::format("{}, which is less than its rate of {:g}", text, service.rate());

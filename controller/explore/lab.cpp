@@ -120,6 +120,7 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
                               mono_from_ns(violation.until_mono_ns) + kLogsAround);
   }
   if (record.unusable.empty()) record.met = was_trial_met(report.verdicts, found);
+  if (!record.met) record.was_starved |= was_machine_busy(report);
   // Finding nothing means nothing if a check was undecided. A rung needs only its first expectation, and the control of
   // a finding expects an invariant that may not apply without a fault.
   const bool is_follow_up_control = record.key.purpose == Purpose::kControl && !record.key.symptom.empty();
