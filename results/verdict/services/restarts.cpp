@@ -12,8 +12,10 @@ namespace {
 
 // The agents sample every 3 to 4 s, so this time has a few samples.
 constexpr Nanos kTimeOfTraffic = std::chrono::seconds(12);
-// A balancer may bring an instance back slowly, and gives it a third less once the zone has returned.
-constexpr double kShareOfTraffic = 0.25;
+// A balancer may bring an instance back slowly, and a worker's heartbeat must not be enough.
+constexpr double kShareOfTraffic = 0.5;
+// It gets a third less once the zone has returned, and may start only then.
+constexpr double kShareAfterHeal = 0.25;
 // Below so many segments and connections a second, requests cannot be told from health checks.
 constexpr double kLeastTraffic = 3;
 
@@ -64,6 +66,14 @@ class RestartedInstance {
     double sum = 0;
     for (const std::string& node : others) sum += traffic_of(node, instant);
     return sum;
+  }
+
+  // Returns whether it sent anything that the faults dropped in that time.
+  [[nodiscard]] bool tried_lost_zone(MonoTime from, MonoTime until) const {
+    return std::ranges::any_of(connections_.groups, [&](const ConnectionGroup& group) {
+      return group.node == node_ && !group.inbound && group.dropped > 0 && is_own(group.owner) &&
+             group.at_mono_ns > to_ns(from) && group.at_mono_ns <= to_ns(until);
+    });
   }
 
  private:
@@ -120,32 +130,37 @@ std::pair<VerdictCode, std::string> judge_restart(const RecordedRun& recorded, c
   const auto listening = instance.listening_ports(healed);
   if (healed - at < kTimeOfTraffic) return {VerdictCode::kPhaseTooShort, "the faults ended " + when};
   if (!listening || !instance.listening_ports(at)) return {VerdictCode::kNoData, "its sockets were not sampled"};
+  // A slow start and a balancer's hold-down also end only after the heal, so a failure needs this evidence.
+  const bool tried = instance.tried_lost_zone(at, healed);
+  const auto missed = [&](const std::string& what) {
+    return tried ? std::pair(VerdictCode::kViolated, what)
+                 : std::pair(VerdictCode::kNoData,
+                             what + ", but it did not try the lost zone; if it just needs longer, raise --measure");
+  };
   std::vector<std::uint16_t> closed;
   std::ranges::set_difference(instance.ports(), *listening, std::back_inserter(closed));
-  if (!closed.empty())
-    return {VerdictCode::kViolated, fmt::format("it did not listen on port {} {}", fmt::join(closed, ", "), when)};
+  if (!closed.empty()) return missed(fmt::format("it did not listen on port {} {}", fmt::join(closed, ", "), when));
   const double before = instance.traffic(at), during = instance.traffic(healed);
   if (before < kLeastTraffic) {
-    return {
-        any_is_busy && !instance.ports().empty() ? VerdictCode::kHeld : VerdictCode::kNoData,
-        "it had no traffic before its restart, so only its ports were checked; raise the `rate`, or use it in a step"};
+    return {any_is_busy && !instance.ports().empty() && !tried ? VerdictCode::kHeld : VerdictCode::kNoData,
+            fmt::format("too little of its traffic was seen to judge that, and it {} the lost zone; its log may tell",
+                        tried ? "tried" : "did not try")};
   }
   const std::string share = fmt::format("it had {:.0f}% of its traffic {}", 100 * during / before, when);
-  if (during >= kShareOfTraffic * before) {
-    // Errors are traffic too, and a proxy hides them by repeating each request elsewhere.
-    std::set<std::string> lost;
-    for (const RecordedFault& fault : recorded.plan.faults) {
-      if (fault.packets) lost.insert(fault.lost.begin(), fault.lost.end());
-    }
-    const double taken_over = instance.traffic_of_others(healed, lost) - instance.traffic_of_others(at, lost);
-    if (before - taken_over >= kShareOfTraffic * std::min(before, during)) return {VerdictCode::kHeld, share};
-    return {VerdictCode::kNoData,
-            share + ", but the others still did its work; its log may show that it answered with errors"};
+  if (during < kShareOfTraffic * before) {
+    const double after = instance.traffic(mono_from_ns(recorded.end_of_phases_mono_ns()));
+    if (instance.ports().empty() || after > std::max(during, kShareAfterHeal * before)) return missed(share);
+    return {VerdictCode::kNoData, share + ", and no more after the heal; its callers may have stayed with the others"};
   }
-  if (instance.traffic(mono_from_ns(recorded.end_of_phases_mono_ns())) >= kShareOfTraffic * before)
-    return {VerdictCode::kViolated, share + ", and served again only after the heal"};
-  if (instance.ports().empty() && during == 0) return {VerdictCode::kViolated, share};
-  return {VerdictCode::kNoData, share + ", and no more after the heal; its callers may have stayed with the others"};
+  // Errors are traffic too, and a proxy hides them by repeating each request elsewhere.
+  std::set<std::string> lost;
+  for (const RecordedFault& fault : recorded.plan.faults) {
+    if (fault.packets) lost.insert(fault.lost.begin(), fault.lost.end());
+  }
+  const double taken_over = instance.traffic_of_others(healed, lost) - instance.traffic_of_others(at, lost);
+  if (before - taken_over >= kShareOfTraffic * std::min(before, during)) return {VerdictCode::kHeld, share};
+  return {VerdictCode::kNoData,
+          share + ", but the others still did its work; its log may show that it answered with errors"};
 }
 
 }  // namespace

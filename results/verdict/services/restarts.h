@@ -9,10 +9,8 @@ namespace zq {
 inline constexpr std::string_view kRestartedSuffix = ".restarted";
 
 // Returns the verdict "NAME.restarted" for each restart, where NAME is its system or else its node. Until the faults
-// end, the instance must listen on its ports again, and have a quarter of its traffic from before the restart. It is
-// undecided if it listens but gets no traffic after the heal either, because its callers may just stay elsewhere, or if
-// its traffic has not relieved the other instances. For an instance that had no traffic, listening is enough, provided
-// that another one had some.
+// end, the instance must listen on its ports again, and take half of its traffic back from the other instances. A miss
+// is refuted only if the instance has tried the lost zone. docs/reference/zone-faults.md has all cases.
 [[nodiscard]] std::vector<ServiceVerdict> restart_verdicts(const RecordedRun& recorded);
 
 }  // namespace zq

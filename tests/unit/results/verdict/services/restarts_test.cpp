@@ -18,6 +18,7 @@ class RestartedApp : public testing::Test {
   // The segments that it receives in each sample, or nothing while it does not run.
   struct Life {
     std::optional<std::uint32_t> before = kBusy, during = kBusy, after = kBusy;
+    bool tries_lost_zone = true;  // after its restart
   };
 
   void add(const std::string& node, const Life& life, std::uint16_t port = 8000) {
@@ -25,6 +26,8 @@ class RestartedApp : public testing::Test {
     run_.phases = {{"fault", 0, 0, at(0), at(kHeal)}, {"recovery", 0, 0, at(kHeal), at(kEnd)}};
     run_.plan.faults = {{.kind = "partition", .phase = "fault", .until_ns = at(kHeal) - at(0)}};
     run_.plan.steps.push_back({.nodes = {node}, .at_ns = at(kRestart) - at(0), .undo_at_ns = at(kRestart) - at(0)});
+    if (life.tries_lost_zone)
+      run_.connections.groups.push_back({.node = node, .at_mono_ns = at(kRestart + 3), .owner = "app", .dropped = 1});
     for (int second = 0; second <= kEnd; second += 4) {
       run_.connections.samples.push_back({node, at(second), at(4) - at(0)});
       const auto& later = second < kHeal ? life.during : life.after;
@@ -54,7 +57,13 @@ TEST_F(RestartedApp, MustListenAndGetItsTrafficBackBeforeTheHeal) {
   EXPECT_EQ(judged({}), VerdictKind::kConfirmed);
   EXPECT_EQ(judged({.during = std::nullopt}), VerdictKind::kRefuted);
   EXPECT_EQ(judged({.during = std::nullopt, .after = std::nullopt}), VerdictKind::kRefuted);
-  EXPECT_EQ(judged({.during = kHealthChecks}), VerdictKind::kRefuted);
+  EXPECT_EQ(judged({.during = kHealthChecks, .after = kBusy / 3}), VerdictKind::kRefuted);
+}
+
+TEST_F(RestartedApp, MayJustBeSlowIfItHasNotTriedTheLostZone) {
+  EXPECT_EQ(judged({.tries_lost_zone = false}), VerdictKind::kConfirmed);
+  EXPECT_EQ(judged({.during = std::nullopt, .tries_lost_zone = false}), VerdictKind::kInconclusive);
+  EXPECT_EQ(judged({.during = kHealthChecks, .tries_lost_zone = false}), VerdictKind::kInconclusive);
 }
 
 TEST_F(RestartedApp, IsUndecidedIfItsCallersStayAway) {
@@ -70,19 +79,22 @@ TEST_F(RestartedApp, MustRelieveTheOtherInstances) {
     return restart_verdicts(run_).at(0).verdict.kind;
   };
   EXPECT_EQ(beside({}, {}), VerdictKind::kConfirmed);
-  EXPECT_EQ(beside({.during = kBusy / 2}, {.during = kBusy * 3 / 2}), VerdictKind::kConfirmed) << "a slow start";
+  EXPECT_EQ(beside({.during = kBusy * 3 / 4}, {.during = kBusy * 5 / 4}), VerdictKind::kConfirmed) << "a slow start";
   EXPECT_EQ(beside({}, {.during = 2 * kBusy}), VerdictKind::kInconclusive) << "each request is repeated there";
 }
 
 TEST_F(RestartedApp, AWorkerMustResumeItsOwnCalls) {
   EXPECT_EQ(judged({}, 0), VerdictKind::kConfirmed);
   EXPECT_EQ(judged({.during = std::nullopt, .after = std::nullopt}, 0), VerdictKind::kRefuted);
+  EXPECT_EQ(judged({.during = kBusy / 3}, 0), VerdictKind::kRefuted) << "only its heartbeat";
 }
 
-TEST_F(RestartedApp, IdleInstancesAloneProveNothing) {
-  EXPECT_EQ(judged({kHealthChecks, kHealthChecks, kHealthChecks}), VerdictKind::kInconclusive);
-  add("c1", {});
-  EXPECT_EQ(restart_verdicts(run_).at(0).verdict.kind, VerdictKind::kConfirmed);
+TEST_F(RestartedApp, AnIdleInstanceNeedsABusyOneAndMustNotTryTheLostZone) {
+  for (const bool tries : {false, true}) {
+    EXPECT_EQ(judged({kHealthChecks, kHealthChecks, kHealthChecks, tries}), VerdictKind::kInconclusive);
+    add("c1", {});
+    EXPECT_EQ(restart_verdicts(run_).at(0).verdict.kind, tries ? VerdictKind::kInconclusive : VerdictKind::kConfirmed);
+  }
 }
 
 TEST_F(RestartedApp, IsUndecidedWithoutSamples) {
