@@ -174,11 +174,11 @@ Status look_up_name_servers(const RunContext& run, Preparation& preparation, con
 
 Status look_up_stores(const RunContext& run, Preparation& preparation, const RecordedConnections& connections) {
   if (!run.experiment.expects_restarts) return {};
-  preparation.stores = instances_with_peers(run.cluster, connections.groups);
+  preparation.stores = observed_stores(run.cluster, connections);
   if (preparation.stores.empty()) return {};
   ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "instances that may be stores"));
   const std::string why =
-      fmt::format("{} talk to each other, so they may be a store and are not restarted",
+      fmt::format("{} may be stores, and are not restarted",
                   list_nodes(run.cluster, {preparation.stores.begin(), preparation.stores.end()}, kStoresShown));
   if (preparation.plan.processes.empty()) {
     return run.log.end_with(

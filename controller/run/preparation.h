@@ -46,7 +46,7 @@ Status look_up_voters(const RunContext& run, Preparation& preparation);
 // Plans again if assume_name_servers() finds any in the first sample, and fails like look_up_voters().
 Status look_up_name_servers(const RunContext& run, Preparation& preparation, const RecordedConnections& connections);
 
-// Plans again without the restarts of instances_with_peers() in the first sample. Fails like look_up_voters(), and ends
+// Plans again without the restarts of observed_stores() in the first sample. Fails like look_up_voters(), and ends
 // the run as unfit if no restart remains.
 Status look_up_stores(const RunContext& run, Preparation& preparation, const RecordedConnections& connections);
 

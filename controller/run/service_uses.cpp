@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agent/api/address_codec.h"
+#include "controller/plan/store_names.h"
 #include "controller/verify/undeclared.h"
 #include "results/diagnosis/links.h"
 #include "results/store/connections.h"
@@ -303,7 +304,7 @@ bool assume_name_servers(const Cluster& cluster, std::span<const ListenerRecord>
   return servers != known;
 }
 
-NodeSet instances_with_peers(const Cluster& cluster, std::span<const ConnectionGroup> connections) {
+NodeSet observed_stores(const Cluster& cluster, const RecordedConnections& connections) {
   NodeSet found;
   for (const auto& [name, instances] : cluster.applications) {
     std::set<std::string> nodes;
@@ -313,7 +314,11 @@ NodeSet instances_with_peers(const Cluster& cluster, std::span<const ConnectionG
       return !group.inbound && !group.owner.empty() && group.owner != kOwnPrograms && group.node != group.peer_node &&
              nodes.contains(group.node) && nodes.contains(group.peer_node);
     };
-    if (std::ranges::any_of(connections, links_two)) found.insert(instances.begin(), instances.end());
+    const auto is_of_store = [&](const ListenerRecord& listener) {
+      return nodes.contains(listener.node) && names_a_store(listener.program);
+    };
+    if (std::ranges::any_of(connections.groups, links_two) || std::ranges::any_of(connections.listeners, is_of_store))
+      found.insert(instances.begin(), instances.end());
   }
   return found;
 }

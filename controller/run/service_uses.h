@@ -26,8 +26,8 @@ struct ObservedTraffic {
 // `servers` get those that the cluster's nodes run. Returns whether that has added any.
 bool assume_name_servers(const Cluster& cluster, std::span<const ListenerRecord> listeners, NameServers& servers);
 
-// Returns the instances of each of Cluster::applications in which one has a connection to another. They may be a store
-// after all, with replicas and a leader.
-[[nodiscard]] NodeSet instances_with_peers(const Cluster& cluster, std::span<const ConnectionGroup> connections);
+// Returns the instances of those of Cluster::applications that may be stores after all: one has a connection to
+// another, or runs the server of a common store.
+[[nodiscard]] NodeSet observed_stores(const Cluster& cluster, const RecordedConnections& connections);
 
 }  // namespace zq

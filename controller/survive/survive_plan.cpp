@@ -245,8 +245,8 @@ SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, Prin
     };
     if (last.may_spread && survival.runs.size() > plan.repeat && !last.runs.empty()) {
       ZQ_TRY(const RunReport report, RunReport::load(store, last.runs.back().outcome.id));
-      if (!instances_with_peers(plan.cluster, report.connections.groups).empty()) {
-        print(fmt::format("Repeating {} on one copy: instances talk to each other, and may have a leader.", fault));
+      if (!observed_stores(plan.cluster, report.connections).empty()) {
+        print(fmt::format("Repeating {} on one copy: some instances may be stores, and have a leader.", fault));
         return again([&](const SeriesEntry& entry) { return entry.group == last.group && !entry.is_skipped; }, true);
       }
     }

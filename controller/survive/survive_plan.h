@@ -42,7 +42,7 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
 [[nodiscard]] std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const Survival& survival);
 
 // Returns a SeriesPlan::extra_runs, for faults whose runs have all passed, and prints its reasons. It repeats:
-// - all steps of a fault that was spread over testbeds although there are instances_with_peers();
+// - all steps of a fault that was spread over testbeds although there are observed_stores();
 // - step_to_prolong();
 // - once for each system whose leader no step has hit, the step that now has that leader.
 // The arguments must outlive it.

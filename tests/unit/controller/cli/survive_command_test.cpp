@@ -140,17 +140,22 @@ TEST_F(SurviveSteps, SpreadOnlyIfTheInstancesShareNothingButTheirProxy) {
   EXPECT_FALSE(may_spread({{"app", {0}}, {"locks", {1}}, {"proxy", {2}}}));
 }
 
-TEST_F(SurviveSteps, TakeInstancesThatTalkToEachOtherForAStore) {
+TEST_F(SurviveSteps, FindStoresByTheirConnectionsAndPrograms) {
   cluster_.applications = {{"app", {0, 1}}, {"worker", {2}}};
   const auto stores_if = [&](NodeId from, NodeId to, std::string_view owner) {
     const ConnectionGroup group{
         .node = cluster_.nodes[from].name, .owner = std::string(owner), .peer_node = cluster_.nodes[to].name};
-    return instances_with_peers(cluster_, {&group, 1});
+    return observed_stores(cluster_, {.groups = {group}});
   };
   EXPECT_THAT(stores_if(0, 1, "app"), ElementsAre(0U, 1U));
   EXPECT_THAT(stores_if(0, 0, "app"), ElementsAre());
   EXPECT_THAT(stores_if(0, 2, "app"), ElementsAre());
   EXPECT_THAT(stores_if(0, 1, kOwnPrograms), ElementsAre());
+  const auto stores_with = [&](const char* program) {
+    return observed_stores(cluster_, {.listeners = {{.node = cluster_.nodes[2].name, .program = program}}});
+  };
+  EXPECT_THAT(stores_with("redis-server"), ElementsAre(2U));
+  EXPECT_THAT(stores_with("python3"), ElementsAre());
 }
 
 TEST_F(SurviveSteps, RestartNoStoreAndKeepTheGroupsOfTheArmedNodes) {
