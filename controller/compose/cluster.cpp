@@ -20,6 +20,7 @@
 #include "experiments/format/cluster/compose_parse.h"
 #include "experiments/format/cluster/service_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
+#include "results/records/replicas.h"
 #include "results/store/redact.h"
 
 namespace zq::compose {
@@ -103,8 +104,8 @@ Result<std::map<std::string, std::string>> chosen_zones(const ComposeSpec& spec,
   return zones;
 }
 
-// Returns what replicas have in common: "app-1" and "app-2", or "db1-1" and "db2-1".
-std::string family_of(const Node& node) { return node.name.substr(0, node.name.find_last_not_of("0123456789-") + 1); }
+// Returns what replicas have in common.
+std::string family_of(const Node& node) { return without_numbers(node.name); }
 
 // Each family of containers is an application, unless one of them may be a store or runs a [[system]].
 void add_applications(Cluster& cluster, const std::vector<Container>& containers, const nlohmann::json& model) {

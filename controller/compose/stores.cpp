@@ -3,12 +3,13 @@
 #include "agent/base/json.h"
 #include "controller/compose/containers.h"
 #include "controller/plan/store_names.h"
+#include "results/records/replicas.h"
 
 namespace zq::compose {
 
 bool may_be_store(const nlohmann::json& model, const std::string& service) {
   const nlohmann::json& keys = members_at(model, {"services", service});
-  const std::string stem = service.substr(0, service.find_last_not_of("0123456789-_") + 1);
+  const std::string stem = without_numbers(service);
   if (stem.ends_with("db") || stem.ends_with("database")) return true;
   // Further arguments often name the store that an application uses.
   std::string names = service + " " + text_at(keys, {"image"});

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "results/records/replicas.h"
 #include "results/records/rounded.h"
 #include "results/store/recorded_run.h"
 
@@ -55,9 +56,8 @@ class RestartedInstance {
   [[nodiscard]] double traffic_of_others(MonoTime instant, const std::set<std::string>& lost) const {
     std::map<std::string, std::set<std::string>> nodes;  // by application
     for (const ListenerRecord& listener : connections_.listeners) {
-      // Containers are numbered.
-      const std::string application = listener.owner.substr(0, listener.owner.find_last_not_of("0123456789-") + 1);
-      if (ports_.contains(listener.port) && !lost.contains(listener.node)) nodes[application].insert(listener.node);
+      if (ports_.contains(listener.port) && !lost.contains(listener.node))
+        nodes[without_numbers(listener.owner)].insert(listener.node);
     }
     std::set<std::string> others;
     for (auto& [application, instances] : nodes) {
