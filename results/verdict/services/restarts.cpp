@@ -124,7 +124,7 @@ class RestartedInstance {
 };
 
 std::pair<VerdictCode, std::string> judge_restart(const RecordedRun& recorded, const RestartedInstance& instance,
-                                                  MonoTime at, bool any_is_busy) {
+                                                  MonoTime at) {
   const MonoTime healed = mono_from_ns(recorded.healed_mono_ns());
   const std::string when = rounded(healed - at) + " after its restart";
   const auto listening = instance.listening_ports(healed);
@@ -142,9 +142,10 @@ std::pair<VerdictCode, std::string> judge_restart(const RecordedRun& recorded, c
   if (!closed.empty()) return missed(fmt::format("it did not listen on port {} {}", fmt::join(closed, ", "), when));
   const double before = instance.traffic(at), during = instance.traffic(healed);
   if (before < kLeastTraffic) {
-    return {any_is_busy && !instance.ports().empty() && !tried ? VerdictCode::kHeld : VerdictCode::kNoData,
-            fmt::format("too little of its traffic was seen to judge that, and it {} the lost zone; its log may tell",
-                        tried ? "tried" : "did not try")};
+    return {
+        VerdictCode::kNoData,
+        fmt::format("it had too little traffic, and {} the lost zone; add a request that uses it, or raise the rate",
+                    tried ? "tried" : "did not try")};
   }
   const std::string share = fmt::format("it had {:.0f}% of its traffic {}", 100 * during / before, when);
   if (during < kShareOfTraffic * before) {
@@ -163,34 +164,29 @@ std::pair<VerdictCode, std::string> judge_restart(const RecordedRun& recorded, c
           share + ", but the others still did its work; its log may show that it answered with errors"};
 }
 
+ServiceVerdict verdict_of_restart(const RecordedRun& recorded, const std::string& node, const std::string& system,
+                                  MonoTime at) {
+  Verdict verdict;
+  verdict.expectation = (system.empty() ? node : system) + std::string(kRestartedSuffix);
+  std::tie(verdict.code, verdict.evidence) = judge_restart(recorded, {recorded, node, at}, at);
+  const std::set<MonoTime> starved = times_of_starvation(recorded);
+  if (verdict.code == VerdictCode::kViolated &&
+      starved.lower_bound(at) != starved.lower_bound(mono_from_ns(recorded.healed_mono_ns())))
+    verdict.code = VerdictCode::kShortOfCpu;
+  verdict.kind = info_of(verdict.code).kind;
+  return {verdict, (system.empty() ? node : system + " on " + node) + " served again after its restart",
+          "it listens on its ports again, and has its traffic back before the heal"};
+}
+
 }  // namespace
 
 std::vector<ServiceVerdict> restart_verdicts(const RecordedRun& recorded) {
-  struct Restart {
-    std::string node, system;
-    MonoTime at;
-    RestartedInstance instance;
-  };
-  std::vector<Restart> restarts;
-  for (const RecordedStep& step : recorded.plan.steps) {
-    if (step.at_ns != step.undo_at_ns || !recorded.run.fault_mono_ns) continue;
-    const MonoTime at = mono_from_ns(*recorded.run.fault_mono_ns + step.at_ns);
-    for (const std::string& node : step.nodes) restarts.push_back({node, step.system, at, {recorded, node, at}});
-  }
-  const bool any_is_busy = std::ranges::any_of(
-      restarts, [](const Restart& restart) { return restart.instance.traffic(restart.at) >= kLeastTraffic; });
+  if (!recorded.run.fault_mono_ns) return {};
   std::vector<ServiceVerdict> verdicts;
-  for (const auto& [node, system, at, instance] : restarts) {
-    Verdict verdict;
-    verdict.expectation = (system.empty() ? node : system) + std::string(kRestartedSuffix);
-    std::tie(verdict.code, verdict.evidence) = judge_restart(recorded, instance, at, any_is_busy);
-    const std::set<MonoTime> starved = times_of_starvation(recorded);
-    if (verdict.code == VerdictCode::kViolated &&
-        starved.lower_bound(at) != starved.lower_bound(mono_from_ns(recorded.healed_mono_ns())))
-      verdict.code = VerdictCode::kShortOfCpu;
-    verdict.kind = info_of(verdict.code).kind;
-    verdicts.push_back({verdict, (system.empty() ? node : system + " on " + node) + " served again after its restart",
-                        "it listens on its ports again, and has its traffic back before the heal"});
+  for (const RecordedStep& step : recorded.plan.steps) {
+    if (step.at_ns != step.undo_at_ns) continue;
+    const MonoTime at = mono_from_ns(*recorded.run.fault_mono_ns + step.at_ns);
+    for (const std::string& node : step.nodes) verdicts.push_back(verdict_of_restart(recorded, node, step.system, at));
   }
   return verdicts;
 }

@@ -89,11 +89,12 @@ TEST_F(RestartedApp, AWorkerMustResumeItsOwnCalls) {
   EXPECT_EQ(judged({.during = kBusy / 3}, 0), VerdictKind::kRefuted) << "only its heartbeat";
 }
 
-TEST_F(RestartedApp, AnIdleInstanceNeedsABusyOneAndMustNotTryTheLostZone) {
+TEST_F(RestartedApp, IsUndecidedIfItWasIdle) {
   for (const bool tries : {false, true}) {
     EXPECT_EQ(judged({kHealthChecks, kHealthChecks, kHealthChecks, tries}), VerdictKind::kInconclusive);
     add("c1", {});
-    EXPECT_EQ(restart_verdicts(run_).at(0).verdict.kind, tries ? VerdictKind::kInconclusive : VerdictKind::kConfirmed);
+    EXPECT_EQ(restart_verdicts(run_).at(0).verdict.kind, VerdictKind::kInconclusive)
+        << "a busy one proves nothing for it";
   }
 }
 
