@@ -134,6 +134,20 @@ std::optional<std::size_t> step_with_spared_leader(const SurvivePlan& plan, cons
   return std::nullopt;
 }
 
+// Such an application may be a store, have only one survivor, or not be among those that the user has named.
+std::vector<std::string> applications_left_out(const Cluster& cluster, const std::set<std::string>& restarted) {
+  if (restarted.empty()) return {};
+  std::vector<std::string> names;
+  for (const SystemSpec& system : cluster.systems) {
+    if (system.kind == kApplicationKind && !restarted.contains(system.name)) names.push_back(system.name);
+  }
+  const auto was_restarted = [&](NodeId id) { return restarted.contains(cluster.nodes[id].name); };
+  for (const auto& [name, nodes] : cluster.applications) {
+    if (nodes.size() > 1 && std::ranges::none_of(nodes, was_restarted)) names.push_back(name);
+  }
+  return names;
+}
+
 std::string describe_survive_clients(const Cluster& cluster, Nanos length) {
   std::string text;
   const std::vector<PlannedService> services = plan_services(cluster, {});
@@ -297,6 +311,7 @@ Result<Survival> survival_of(const Cluster& cluster, const SurviveSpec& spec, st
     const auto hits_it = [&](const SurvivalRun& run) { return run.place == place || run.other == place; };
     if (std::ranges::none_of(survival.runs, hits_it)) add_once(survival.skipped, place);
   }
+  survival.never_restarted = applications_left_out(cluster, survival.restarted());
   ZQ_TRY(const std::vector<ZoneFault> all, load_zone_faults({SurviveSpec::kAll}));
   for (const ZoneFault& fault : all) {
     if (!contains(survival.faults(), fault.name)) survival.untried.push_back(fault.name);

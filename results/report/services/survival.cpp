@@ -135,6 +135,10 @@ std::string limits_of_pass(const Survival& survival) {
   std::string text = spared.empty() ? ""
                                     : fmt::format(", but {} {} never lost", join_and(spared),
                                                   is_one_leader && spared.size() == 1 ? "was" : "were");
+  if (const auto& names = survival.never_restarted; !names.empty()) {
+    text += fmt::format(", {} {} {} never restarted", text.empty() ? "but" : "and", some_names(names),
+                        names.size() == 1 ? "was" : "were");
+  }
   const std::span<const AppSummary> apps = apps_in(survival);
   std::vector<std::string> shallow;
   for (const AppSummary& summary : apps) {
@@ -454,6 +458,12 @@ std::vector<std::string> Survival::faults() const {
   return names;
 }
 
+std::set<std::string> Survival::restarted() const {
+  std::set<std::string> names;
+  for (const SurvivalRun& run : runs) names.insert(run.restarted.begin(), run.restarted.end());
+  return names;
+}
+
 std::vector<std::string> SurvivalRun::leaders_hit() const {
   std::vector<std::string> systems;
   for (const auto& [system, node] : leaders) {
@@ -506,9 +516,7 @@ VerdictScope Survival::scope() const {
                         ? "replicas that these reads did not reach"
                         : "whether writes are kept (zonequake help steps)");
   if (!has_leaders(*this)) open.emplace_back("whether a leader was hit, as no [[system]] showed one");
-  std::set<std::string> restarted;
-  for (const SurvivalRun& run : runs) restarted.insert(run.restarted.begin(), run.restarted.end());
-  if (!restarted.empty()) open.push_back(fmt::format("a restart of anything but {}", fmt::join(restarted, ", ")));
+  if (!restarted().empty()) open.push_back(fmt::format("a restart of anything but {}", fmt::join(restarted(), ", ")));
   if (!untried.empty()) open.push_back(fmt::format("the faults {} (--fault all)", fmt::join(untried, ", ")));
   all.not_checked.insert(all.not_checked.begin(), open.begin(), open.end());
   return all;

@@ -64,8 +64,12 @@ struct Survival {
   std::vector<std::string> zones = {};    // those in which an address can be placed
   std::vector<std::string> skipped = {};  // the places that have no step
   std::vector<std::string> untried = {};  // the built-in faults that were not chosen
+  // The applications with several instances of which none was restarted, if any other was.
+  std::vector<std::string> never_restarted = {};
 
   [[nodiscard]] std::vector<std::string> faults() const;
+  // Returns SurvivalRun::restarted of all runs.
+  [[nodiscard]] std::set<std::string> restarted() const;
   // One failure answers the question. A pass needs every planned run.
   [[nodiscard]] RunVerdict verdict() const;
   // Returns whether it has failed, but each run has either passed or is accepted.

@@ -226,6 +226,18 @@ TEST_F(SurviveSteps, AreRepeatedForLongerIfASurvivorStillNeedsTheZoneAndTheLimit
   EXPECT_EQ(prolonged({}, RiskKind::kStillWaiting), 0s);
 }
 
+TEST_F(SurviveSteps, ThatPassNameTheApplicationsThatWereNeverRestarted) {
+  cluster_.applications = {{"web", {0, 1}}, {"chat", {0, 2}}, {"proxy", {2}}};
+  const auto headline = [&](std::set<std::string> restarted) {
+    SurvivalRun run{{"a", "restart", "a restart during the loss of"}, 1, RunVerdict::kPassed};
+    run.restarted = std::move(restarted);
+    return survival_of(cluster_, {}, {run}).value().headline();
+  };
+  EXPECT_THAT(headline({cluster_.nodes[1].name}), testing::EndsWith(", but chat was never restarted"));
+  EXPECT_THAT(headline({cluster_.nodes[0].name}), testing::Not(testing::HasSubstr("never restarted")));
+  EXPECT_THAT(headline({}), testing::Not(testing::HasSubstr("never restarted"))) << "another fault";
+}
+
 TEST_F(SurviveSteps, LastUntilTheSurvivingClientsHaveSentEnough) {
   EXPECT_EQ(plan_without_a().fault_end(), 12s + 45s);
   cluster_.services[0].rate = 1.5;
