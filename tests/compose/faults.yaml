@@ -6,18 +6,27 @@ x-app: &app
   environment:
     NEEDS_SETTINGS: ${NEEDS_SETTINGS:-}  # it cannot start without the server in zone a
     RESOLVES: ${RESOLVES:-}              # it resolves a name for each request
+    GOSSIPS: ${GOSSIPS:-}                # it keeps a connection to each instance
   depends_on: [settings]
   command:
     - python3
     - -c
     - |
-      import http.server, os, socket
+      import http.server, os, socket, threading, time
       while os.environ["NEEDS_SETTINGS"]:
           try:
               socket.create_connection(("settings", 80), 1).close()
               break
           except OSError:
               pass
+      def gossip(peer):
+          while os.environ["GOSSIPS"]:
+              try:
+                  socket.create_connection((peer, 8000)).recv(1)
+              except OSError:
+                  time.sleep(0.2)
+      for peer in "app1", "app2", "app3":
+          threading.Thread(target=gossip, args=[peer]).start()
       class Page(http.server.BaseHTTPRequestHandler):
           protocol_version = "HTTP/1.1"
           disable_nagle_algorithm = True
