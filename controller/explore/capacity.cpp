@@ -46,7 +46,7 @@ std::optional<double> next_rate(const Capacity& capacity, double step, double le
 // The backlog of an overload would fail the next rate too, so the service must first serve its usual one again.
 Status await_usual_service(const Subject& subject, Lab& lab, const PlannedService& service, double rate) {
   const std::string file = file_without_fault("The usual rate", std::chrono::seconds(3)) + steady_table(subject);
-  const Status ran = lab.run({Purpose::kControl}, file, /*brisk=*/false);
+  Status ran = lab.run({Purpose::kControl}, file, /*brisk=*/false);
   if (lab.records().back().damage.empty()) return ran;
   return fail(
       ErrorCode::kUnavailable,
