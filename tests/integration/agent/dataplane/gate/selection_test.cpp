@@ -39,17 +39,19 @@ TEST(Selection, ExemptsByPortProtocolAndAddress) {
 
   const UdpSocket a4(nodes.a, TwoNodes::kA4, 7099);
   const UdpSocket a6(nodes.a, TwoNodes::kA6, 7099);
-  const auto reaches = [&](const UdpSocket& from, const char* address, std::uint16_t port) {
+  // On a new link, the first neighbour solicitation may be lost, and the next follows a second later.
+  const auto reaches = [&](const UdpSocket& from, const char* address, std::uint16_t port,
+                           std::chrono::milliseconds wait = 10s) {
     const UdpSocket to(nodes.b, address, port);
-    return crosses(from, to, address, port);
+    return crosses(from, to, address, port, wait);
   };
   EXPECT_TRUE(reaches(a4, TwoNodes::kB4, 7100)) << "the port is exempt";
   EXPECT_TRUE(reaches(a6, TwoNodes::kB6, 7100)) << "in both families";
-  EXPECT_FALSE(reaches(a4, TwoNodes::kB4, 7099)) << "other ports are not";
-  EXPECT_FALSE(reaches(a4, TwoNodes::kB4, 7101)) << "the port is exempt for TCP only";
+  EXPECT_FALSE(reaches(a4, TwoNodes::kB4, 7099, 50ms)) << "other ports are not";
+  EXPECT_FALSE(reaches(a4, TwoNodes::kB4, 7101, 50ms)) << "the port is exempt for TCP only";
   EXPECT_TRUE(reaches(a4, "10.66.0.3", 7099)) << "the address is exempt";
   EXPECT_TRUE(reaches(a6, TwoNodes::kB6, 7102)) << "exempt in IPv6";
-  EXPECT_FALSE(reaches(a4, TwoNodes::kB4, 7102)) << "but not in IPv4";
+  EXPECT_FALSE(reaches(a4, TwoNodes::kB4, 7102, 50ms)) << "but not in IPv4";
   EXPECT_GE(counter(gate, kEgress, 1).exempt_packets, 4U);
   EXPECT_GE(evidence(gate, kEgress, 1).exempt_packets, 4U);
   EXPECT_EQ(evidence(gate, kEgress, 1).passed_packets, 0U);
