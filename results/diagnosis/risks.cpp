@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "agent/base/list.h"
 #include "agent/base/url.h"
 #include "results/diagnosis/failure_scene.h"
 #include "results/store/recorded_run.h"
@@ -116,24 +115,6 @@ std::vector<Risk> find_risks(const RecordedRun& recorded) {
     if (first.size() < kMaxRisks && std::ranges::none_of(first, is_same)) first.push_back(risk);
   }
   return first;
-}
-
-std::vector<std::string> servers_spared_by_gray(const RecordedRun& recorded) {
-  const auto is_gray = [](const RecordedFault& fault) { return contains(fault.requests, "gray"); };
-  if (recorded.run.verdict != RunVerdict::kPassed || std::ranges::none_of(recorded.plan.faults, is_gray)) return {};
-  std::vector<std::string> spared, hit;
-  for (const ServiceStage& stage : stages_of_run(recorded.result)) {
-    if (!stage.has_fault) continue;
-    const FailureScene scene = FailureScene::at_end_of(recorded, stage);
-    for (const LinkFacts& facts : scene.links) {
-      if (!facts.crosses_fault || facts.link.inbound || facts.link.party.owner == kOwnPrograms) continue;
-      const std::string server = risk_of_link({}, scene, facts.link).server;
-      if (std::ranges::any_of(facts.link.groups, &ConnectionGroup::dropped)) add_once(hit, server);
-      if (facts.before.received >= kBusyReplies && facts.now.opened == 0) add_once(spared, server);
-    }
-  }
-  std::erase_if(spared, [&](const std::string& server) { return contains(hit, server); });
-  return spared;
 }
 
 }  // namespace zq

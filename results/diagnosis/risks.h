@@ -33,8 +33,4 @@ struct Risk {
 // Returns up to kMaxRisks, in order. A run has none unless it passed and measured a service or a workload.
 [[nodiscard]] std::vector<Risk> find_risks(const RecordedRun& recorded);
 
-// A gray failure hits connections by chance, so it mostly spares a program that keeps a few and opens no others.
-// Returns the busy servers across it, as "a1:6379", of which no such program lost a packet.
-[[nodiscard]] std::vector<std::string> servers_spared_by_gray(const RecordedRun& recorded);
-
 }  // namespace zq

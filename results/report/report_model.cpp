@@ -164,7 +164,6 @@ ReportModel make_report_model(const RunReport& report) {
   model.score = score_of(report, model);
   model.risks = find_risks(report);
   model.scope = VerdictScope::of(model.findings, model.services);
-  model.scope.add_spared_servers(servers_spared_by_gray(report));
   model.remarks = remarks_of(report, model);
   std::vector<std::string> versions;
   for (const auto& [name, version] : run.versions) {

@@ -104,7 +104,7 @@ static __always_inline int impair(struct __sk_buff* skb, const struct packet* pa
     if (!probability) return TC_ACT_UNSPEC;
     const __u32 gray = probability->gray;
     if (gray != 0 && !entry->scoped) read_inside(skb, ref_of(packet), 0, direction);
-    if (gray != 0 && in_gray_connection(packet, gray, entry, segment, evidence)) {
+    if (gray != 0 && in_gray_connection(skb, packet, gray, entry, segment, evidence, direction)) {
       evidence->gray_packets += 1;
       counter->lost_packets += 1;
       return TC_ACT_STOLEN;

@@ -111,18 +111,38 @@ struct {
   __type(value, struct zq_probability);
 } zq_loss_models SEC(".maps");
 
-// A connection that a gray failure has already classified. The gate remembers it to count each connection once.
+// A connection that a gray failure has already classified. `since` is the low half of the failure's zq_segment::from,
+// which stays the same when a new schedule only moves its end.
 struct zq_connection {
-  __u32 load;
-  __u32 evidence;
+  __u32 since;
+  __u32 direction;
   __u32 number;
+};
+struct zq_connection_fate {
+  __u32 gray;
+  __u32 counted_in;  // the zq_schedule_entry::load whose evidence has it
 };
 struct {
   __uint(type, BPF_MAP_TYPE_LRU_HASH);
   __uint(max_entries, 16384);
   __type(key, struct zq_connection);
-  __type(value, __u32);
+  __type(value, struct zq_connection_fate);
 } zq_connections SEC(".maps");
+
+// A client's host and a server, by the hashes of their addresses. The value is the number of the first open connection
+// between them that a gray failure has seen.
+struct zq_server_use {
+  __u32 since;
+  __u32 client;
+  __u32 server;
+  __u32 port;
+};
+struct {
+  __uint(type, BPF_MAP_TYPE_LRU_HASH);
+  __uint(max_entries, 4096);
+  __type(key, struct zq_server_use);
+  __type(value, __u32);
+} zq_first_connections SEC(".maps");
 
 // Packet counters. The index is group * ZQ_DIRECTIONS + direction.
 struct {

@@ -17,11 +17,7 @@ struct {
 
 // Returns the SYN and ACK flags of a TCP segment, and 0 for other packets.
 static __always_inline __u8 handshake_flags(struct __sk_buff* skb, const struct packet* packet) {
-  __u8 flags = 0;
-  if (packet->protocol != IPPROTO_TCP ||
-      !read_bytes(skb, packet->start, packet->payload + TCP_FLAGS_OFFSET, &flags, sizeof flags))
-    return 0;
-  return flags & (TCP_SYN | TCP_ACK);
+  return tcp_flags(skb, packet) & (TCP_SYN | TCP_ACK);
 }
 
 // Records an outgoing SYN with its socket's cgroup, and then the server's answer. Call read_transport() first.

@@ -5,6 +5,7 @@
 #include "agent/base/flow_hash.h"
 #include "bpf/gate_maps.h"
 #include "bpf/gate_packet.h"
+#include "bpf/gate_server.h"
 
 static __always_inline bool happens(__u32 threshold) { return threshold != 0 && bpf_get_prandom_u32() <= threshold; }
 
@@ -94,24 +95,60 @@ __attribute__((noinline)) int connection_number(packet_ref lent) {
                            zq_end_hash(flow_seed, packet->destination.word, to));
 }
 
+// Returns whether the packet is from the middle of a TCP connection, and that is the first such connection between its
+// client's host and its server. Either end may be the server, so both must be new.
+__attribute__((noinline)) int is_first_to_its_server(struct __sk_buff* skb, packet_ref lent, __u32 since) {
+  const struct packet* packet = packet_at(lent);
+  if (!packet || (tcp_flags(skb, packet) & (TCP_SYN | TCP_ACK | TCP_FIN | TCP_RST)) != TCP_ACK) return false;
+  const __u32 source = zq_end_hash(flow_seed, packet->source.word, 0);
+  const __u32 destination = zq_end_hash(flow_seed, packet->destination.word, 0);
+  const struct zq_server_use from = {.since = since, .client = destination, .server = source, .port = packet->port[0]};
+  const struct zq_server_use to = {.since = since, .client = source, .server = destination, .port = packet->port[1]};
+  const __u32 number = (__u32)connection_number(lent);
+  bpf_map_update_elem(&zq_first_connections, &from, &number, BPF_NOEXIST);
+  bpf_map_update_elem(&zq_first_connections, &to, &number, BPF_NOEXIST);
+  const __u32* first_from = bpf_map_lookup_elem(&zq_first_connections, &from);
+  const __u32* first_to = bpf_map_lookup_elem(&zq_first_connections, &to);
+  return first_from && first_to && *first_from == number && *first_to == number;
+}
+
+enum connection_fate { FATE_GRAY = 1, FATE_UNCOUNTED = 2 };
+
+// Returns the connection_fate bits of the packet's connection. It is gray by its hash, or as the first to its server of
+// those that were already open, because chance alone would mostly spare a program that keeps a single one. `window` has
+// zq_connection::since in its low half, and the direction in its high half. As a function of its own, this needs no
+// room on the stack of the deepest calls.
+__attribute__((noinline)) int classify_connection(struct __sk_buff* skb, packet_ref lent, __u64 window, __u32 load,
+                                                  __u32 threshold) {
+  const struct packet* packet = packet_at(lent);
+  if (!packet) return 0;
+  const struct zq_connection connection = {
+      .since = (__u32)window, .direction = window >> 32, .number = (__u32)connection_number(lent)};
+  struct zq_connection_fate* known = bpf_map_lookup_elem(&zq_connections, &connection);
+  if (known) {
+    const bool is_counted = known->counted_in == load;
+    known->counted_in = load;
+    return (known->gray ? FATE_GRAY : 0) | (is_counted ? 0 : FATE_UNCOUNTED);
+  }
+  const struct packet* inner =
+      packet->inside == IP_INSIDE ? bpf_map_lookup_elem(&zq_packets, &(__u32){INSIDE}) : packet;
+  const bool is_first =
+      inner && !packet->later_fragment && is_first_to_its_server(skb, ref_of(inner), connection.since);
+  const struct zq_connection_fate fate = {.gray = is_first || connection.number <= threshold, .counted_in = load};
+  const bool is_new = bpf_map_update_elem(&zq_connections, &connection, &fate, BPF_NOEXIST) == 0;
+  return (fate.gray ? FATE_GRAY : 0) | (is_new ? FATE_UNCOUNTED : 0);
+}
+
 // Returns whether a gray failure drops the packet's connection. A fragment that arrives before the first fragment has
 // no known connection. It passes, because dropping the first fragment is enough to lose the datagram.
-static __always_inline bool in_gray_connection(const struct packet* packet, __u32 threshold,
+static __always_inline bool in_gray_connection(struct __sk_buff* skb, const struct packet* packet, __u32 threshold,
                                                const struct zq_schedule_entry* entry, const struct zq_segment* segment,
-                                               struct zq_evidence* evidence) {
+                                               struct zq_evidence* evidence, const __u32 direction) {
   if (packet->inside == NO_IP_INSIDE) return false;
   if (!packet->has_ports && (packet->truncated || carries_ports(packet->protocol))) return false;
-  struct zq_connection connection = {.load = entry->load, .evidence = segment->evidence};
-  connection.number = (__u32)connection_number(ref_of(packet));
-  const bool gray = connection.number <= threshold;
-  const __u32 known = 1;
-  if (!bpf_map_lookup_elem(&zq_connections, &connection) &&
-      bpf_map_update_elem(&zq_connections, &connection, &known, BPF_NOEXIST) == 0) {
-    if (gray) {
-      evidence->gray_connections += 1;
-    } else {
-      evidence->spared_connections += 1;
-    }
-  }
-  return gray;
+  const int fate =
+      classify_connection(skb, ref_of(packet), (__u64)direction << 32 | (__u32)segment->from, entry->load, threshold);
+  if (fate == (FATE_UNCOUNTED | FATE_GRAY)) evidence->gray_connections += 1;
+  if (fate == FATE_UNCOUNTED) evidence->spared_connections += 1;
+  return fate & FATE_GRAY;
 }

@@ -7,8 +7,19 @@
 #include "bpf/gate_packet.h"
 
 #define TCP_FLAGS_OFFSET 13
+#define TCP_FIN 0x01
 #define TCP_SYN 0x02
+#define TCP_RST 0x04
 #define TCP_ACK 0x10
+
+// Returns the flags of a TCP segment, and 0 for other packets. Call read_transport() first.
+static __always_inline __u8 tcp_flags(struct __sk_buff* skb, const struct packet* packet) {
+  __u8 flags = 0;
+  if (packet->protocol != IPPROTO_TCP || packet->later_fragment ||
+      !read_bytes(skb, packet->start, packet->payload + TCP_FLAGS_OFFSET, &flags, sizeof flags))
+    return 0;
+  return flags;
+}
 
 #define SERVER_UNKNOWN 0
 
@@ -59,11 +70,8 @@ static __always_inline bool is_clients(__u16 port) {
 // Returns which end of the packet is the server: ZQ_SOURCE, ZQ_DESTINATION or SERVER_UNKNOWN.
 static __always_inline int find_server(struct __sk_buff* skb, const struct packet* packet, __u32 direction) {
   if (packet->protocol == IPPROTO_TCP) {
-    __u8 flags = 0;
-    const __u32 at = packet->payload + TCP_FLAGS_OFFSET;
-    if (!packet->later_fragment && read_bytes(skb, packet->start, at, &flags, sizeof flags) && (flags & TCP_SYN)) {
-      return flags & TCP_ACK ? ZQ_SOURCE : ZQ_DESTINATION;
-    }
+    const __u8 flags = tcp_flags(skb, packet);
+    if (flags & TCP_SYN) return flags & TCP_ACK ? ZQ_SOURCE : ZQ_DESTINATION;
     const int server = server_by_sockets(skb, packet, direction);
     if (server != SERVER_UNKNOWN) return server;
   }

@@ -129,12 +129,11 @@ std::vector<std::string> name_spared_leaders(const Survival& survival) {
 // Many read only the headline, so it must say what a pass leaves open.
 std::string limits_of_pass(const Survival& survival) {
   std::vector<std::string> spared = name_spared_leaders(survival);
-  const bool is_one_leader = spared.size() == 1;
-  if (std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes)) spared.emplace_back("some nodes");
-  if (survival.scope().has_spared_connections) spared.emplace_back("some lasting connections");
+  const bool has_nodes = std::ranges::any_of(survival.runs, &SurvivalRun::spared_nodes);
+  if (has_nodes) spared.emplace_back("some nodes");
   std::string text = spared.empty() ? ""
                                     : fmt::format(", but {} {} never lost", join_and(spared),
-                                                  is_one_leader && spared.size() == 1 ? "was" : "were");
+                                                  has_nodes || spared.size() > 1 ? "were" : "was");
   if (const auto& names = survival.never_restarted; !names.empty()) {
     text += fmt::format(", {} {} {} never restarted", text.empty() ? "but" : "and", some_names(names),
                         names.size() == 1 ? "was" : "were");

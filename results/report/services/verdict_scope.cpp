@@ -42,14 +42,7 @@ VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceS
   return scope;
 }
 
-void VerdictScope::add_spared_servers(const std::vector<std::string>& servers) {
-  has_spared_connections |= !servers.empty();
-  for (const std::string& server : servers)
-    add_once(never_lost, "the lasting connections to " + server + " (under gray)");
-}
-
 void VerdictScope::merge(const VerdictScope& other) {
-  has_spared_connections |= other.has_spared_connections;
   for (const std::string& item : other.never_lost) add_once(never_lost, item);
   for (const std::string& item : other.not_checked) add_once(not_checked, item);
   for (const auto& [service, share] : other.served_inside) {

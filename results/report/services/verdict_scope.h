@@ -12,13 +12,10 @@ namespace zq {
 struct VerdictScope {
   std::string tested = {};  // only for a series: what was lost, for how long, and at which rate
   std::vector<std::string> never_lost = {}, not_checked = {};
-  bool has_spared_connections = false;  // `never_lost` names their servers
   // By service, the share of the requests from inside the affected zone that succeeded. They do not count.
   std::map<std::string, double> served_inside = {};
 
   [[nodiscard]] static VerdictScope of(const Findings& findings, std::span<const ServiceSummary> services);
-  // Takes servers_spared_by_gray().
-  void add_spared_servers(const std::vector<std::string>& servers);
   // Adds that of another run. The worst share stays.
   void merge(const VerdictScope& other);
   // Returns up to four sentences, such as "Never lost: proxy-1; 10.0.0.2 (resolver)".

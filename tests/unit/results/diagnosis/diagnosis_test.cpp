@@ -672,16 +672,6 @@ TEST_F(PassedShop, WarnsOfAWorkerThatStillWaitsUnlessItHasMoved) {
   EXPECT_THAT(risks(), IsEmpty());
 }
 
-TEST_F(PassedShop, NamesTheLastingConnectionsThatAGrayFailureSpared) {
-  const auto spared = [&] { return servers_spared_by_gray(test::evaluated(run_)); };
-  talks(link("worker", "a1", 6379), kBusy, kBusy, kBusy);
-  EXPECT_THAT(spared(), IsEmpty());
-  run_.plan.faults.at(0).requests = {"gray"};
-  EXPECT_THAT(spared(), testing::Contains("a1:6379"));
-  talks(link("shop", "a1", 6379), kBusy, kRetrying);
-  EXPECT_THAT(spared(), testing::Not(testing::Contains("a1:6379")));
-}
-
 TEST_F(PassedShop, WarnsOfAProgramThatKeepsTryingItsOnlyServer) {
   listens({"a1", "c1"}, "tokens", 9200);
   talks(link("shop", "a1", 9200), {.established = 1, .sent = 0.2, .received = 0.2}, {.attempts = 0.2});

@@ -2,6 +2,7 @@
 #include <map>
 
 #include "agent/base/flow.h"
+#include "tests/support/sockets.h"
 #include "tests/support/two_nodes.h"
 
 namespace zq::test {
@@ -27,15 +28,14 @@ class Gray : public testing::TestWithParam<Family> {
   }
 
   // Loads the impairment in both directions at the only gate.
-  void load(const Impairment& impairment) {
-    const Nanos now = since_boot();
-    const FaultSegment segment{.window = {now, now + 60s}, .treatment = Treatment::kImpair};
+  void load(const Impairment& impairment, Nanos from = since_boot()) {
+    const FaultSegment segment{.window = {from, since_boot() + 60s}, .treatment = Treatment::kImpair};
     check(gate_.load({{{kEgress, 1, {segment}}, {kIngress, 1, {segment}}}, {impairment}}));
   }
-  void load(double share) {
+  void load(double share, Nanos from = since_boot()) {
     Impairment impairment;
     impairment.gray = share;
-    load(impairment);
+    load(impairment, from);
   }
 
   [[nodiscard]] bool taken(std::uint16_t client, double share) const {
@@ -105,6 +105,34 @@ TEST_P(Gray, TakesTheSameConnectionsAllTheTimeAndBothWays) {
   EXPECT_EQ(evidence(gate_, kEgress, 1).gray_connections, count_taken(0.6)) << "counted anew";
   check(gate_.load({}));
   expect_taken(0);
+}
+
+TEST_P(Gray, TakesOneOpenConnectionToEachServerWhateverItsShare) {
+  // The second port is above every client's, so its number does not show which end is the server.
+  for (const std::uint16_t port : {kServer, std::uint16_t{65'000}}) {
+    check(gate_.load({}));
+    const UniqueFd server = listening_socket(nodes_.b, GetParam().b, port);
+    const UniqueFd other = listening_socket(nodes_.b, GetParam().b, kServer + 1);
+    const auto connect = [&](const UniqueFd& to) { return TcpConnection(nodes_.a, to); };
+    const TcpConnection first = connect(server), second = connect(server), single = connect(other);
+    const Nanos from = since_boot();
+    load(1e-9, from);
+    const TcpConnection later = connect(server);
+    EXPECT_TRUE(later.carries());
+    EXPECT_FALSE(first.carries(100ms));
+    EXPECT_TRUE(second.carries());
+    EXPECT_FALSE(single.carries(100ms));
+    EXPECT_TRUE(connect(other).carries()) << "a client can replace it";
+    EXPECT_FALSE(first.carries(100ms));
+    EXPECT_EQ(evidence(gate_, kEgress, 1).gray_connections, 2U);
+
+    const UniqueFd unused = listening_socket(nodes_.b, GetParam().b, kServer + 2);
+    const TcpConnection only_later = connect(unused);
+    load(1e-9, from);
+    EXPECT_TRUE(only_later.carries()) << "a new end of the fault takes no further connection";
+    EXPECT_TRUE(second.carries());
+    EXPECT_FALSE(first.carries(100ms));
+  }
 }
 
 TEST_P(Gray, ADatagramInFragmentsIsOfOneConnection) {

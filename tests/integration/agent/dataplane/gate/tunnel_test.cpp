@@ -4,6 +4,7 @@
 #include "agent/base/flow.h"
 #include "agent/dataplane/gate/container_ports.h"
 #include "tests/support/placed_gate.h"
+#include "tests/support/sockets.h"
 #include "tests/support/virtual_nic.h"
 
 namespace zq::test {
@@ -78,6 +79,20 @@ TEST(Tunnels, AGrayFailureTakesTheConnectionsInside) {
     }
     EXPECT_FALSE(server.receive(100ms)) << size;
   }
+}
+
+TEST(Tunnels, AGrayFailureTakesOneOpenConnectionInside) {
+  const Overlay nodes;
+  Gate gate = nodes.attach();
+  const UniqueFd server = listening_socket(nodes.b, kInnerB, 7000);
+  const TcpConnection first(nodes.a, server), second(nodes.a, server);
+  ASSERT_TRUE(value_of(gate.renew_lease(60s)));
+  Impairment gray;
+  gray.gray = 1e-9;
+  check(gate.load(impair_sent(1, gray)));
+  EXPECT_FALSE(first.carries(100ms));
+  EXPECT_TRUE(second.carries());
+  EXPECT_TRUE(TcpConnection(nodes.a, server).carries());
 }
 
 TEST(Tunnels, ThroughAHubAreCutByWhoIsInside) {
