@@ -88,7 +88,9 @@ class LinkRules {
               kSlightDoubt * doubt * scene_.failure_rate};
     // A Service turns to its other endpoints by itself.
     if (weight <= 0 || (facts.via != nullptr && symptom == Symptom::kStopped)) return {};
-    Suspect suspect = lost_suspect(facts, symptom);
+    // If the Service still hands out the lost pod, no timeout on the older connections would help.
+    Suspect suspect =
+        lost_suspect(facts, facts.via != nullptr && keeps_connecting(facts) ? Symptom::kConnects : symptom);
     suspect.is_weak = symptom == Symptom::kConnects && only_checks_health(facts);
     return {suspect, weight * doubt, is_blocked && doubt == 1 ? bonus_of_blocked_link(facts) : 0};
   }

@@ -512,6 +512,14 @@ TEST_F(DiagnosedPods, AServiceKeepsALostEndpoint) {
   EXPECT_THAT(first().alternatives, ElementsAre("b1"));
 }
 
+TEST_F(DiagnosedPods, ALostEndpointComesBeforeTheConnectionsThatHangOnIt) {
+  LinkLoad both = kDead;
+  both.connecting = 1;
+  talks(dials("", "shop", "a1"), kBusy, both);
+  run_.failed_requests.push_back({.service = "shop", .node = "b1", .at_mono_ns = at(40), .peer = "shop.ip:80"});
+  EXPECT_EQ(first().kind, CauseKind::kStaleEndpoint);
+}
+
 TEST_F(DiagnosedPods, AllNameServersWereLost) {
   deploys("dns", {"a1"});
   ConnectionGroup queries = dials("shop", "dns", "a1");
