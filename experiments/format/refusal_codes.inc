@@ -69,6 +69,9 @@ ZQ_REFUSAL(kExternalSideUnknown, "external-side-unknown", kInput,
 ZQ_REFUSAL(kFaultNotEnforceable, "fault-not-enforceable", kInput,
   "No agent can inject a fault: its nodes have none, or their processes are unknown.",
   "Install an agent, name the system's unit, or use a hook.")
+ZQ_REFUSAL(kProviderNotTold, "provider-not-told", kRefused,
+  "A fault takes the zone of a part that its provider fails over. The provider would notice nothing, so the fault would be worse than an outage.",
+  "Add a [[hook]] for zones that covers the part, and use a fault that runs it, such as isolate.")
 ZQ_REFUSAL(kFaultsConflict, "faults-conflict", kInput,
   "Two faults act on the same packets or processes at the same time, and cannot be combined.",
   "Give them different times or targets.")

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <set>
 #include <string_view>
 #include <tuple>
@@ -122,6 +123,43 @@ std::vector<IpPrefix> ExternalReader::read_prefixes(TomlTable& table, std::strin
   return prefixes;
 }
 
+namespace {
+
+// Returns the nodes within the prefixes, or nothing if a single host among them is no node.
+std::optional<NodeSet> nodes_within(const std::vector<TomlString>& texts, const Cluster& cluster, TomlReport& report) {
+  NodeSet nodes;
+  bool has_other_host = false;
+  for (const TomlString& text : texts) {
+    const auto prefix = IpPrefix::parse(text.value);
+    if (!prefix) {
+      report.add_inside(text, prefix.error());
+      continue;
+    }
+    bool has_node = false;
+    for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+      if (std::ranges::none_of(cluster.nodes[id].addresses, std::bind_front(&IpPrefix::overlaps, *prefix))) continue;
+      nodes.insert(id);
+      has_node = true;
+    }
+    has_other_host |= prefix->is_host() && !has_node;
+  }
+  return has_other_host ? std::nullopt : std::optional(nodes);
+}
+
+std::optional<NodeSet> read_backends(TomlTable& table, const Cluster& cluster, bool nodes_known,
+                                     const std::string& name) {
+  if (const TomlValue* value = table.raw("backends"); value != nullptr && std::holds_alternative<TomlList>(value->data))
+    return nodes_within(table.strings("backends"), cluster, table.report());
+  const auto backends = table.string("backends");
+  if (!backends) return std::nullopt;
+  if (backends->value == kNoBackends) return NodeSet();
+  const auto selector = read_fixed_nodes(*backends, cluster, nodes_known, "external '" + name + "'", table.report());
+  if (!selector || !nodes_known) return std::nullopt;
+  return selector->resolve(cluster, {}, nullptr).value_or(NodeSet{});
+}
+
+}  // namespace
+
 std::vector<External> ExternalReader::read_externals(TomlTable& root, const Cluster& cluster) {
   std::vector<External> externals;
   UniqueNames names("external");
@@ -137,13 +175,12 @@ std::vector<External> ExternalReader::read_externals(TomlTable& root, const Clus
       check_choice(*zone, names_of(cluster.zones), "zone", root.report());
       external.zone = zone->value;
     }
-    if (const auto backends = table.string("backends"); backends && backends->value == kNoBackends) {
-      external.backends = NodeSet();
-    } else if (backends) {
-      const std::string whose = fmt::format("external '{}'", external.name);
-      const auto selector = read_fixed_nodes(*backends, cluster, nodes_known, whose, root.report());
-      if (selector && nodes_known) external.backends = selector->resolve(cluster, {}, nullptr).value_or(NodeSet{});
+    if (const auto kind = table.string("kind")) {
+      check_choice(*kind, {kExternalKindNames.begin(), kExternalKindNames.end()}, "kind", root.report());
+      external.kind = find_external_kind(kind->value);
     }
+    external.fails_over = table.boolean("fails_over").value_or(false);
+    external.backends = read_backends(table, cluster, nodes_known, external.name);
     table.finish();
   }
   for (const Node& node : cluster.nodes) {

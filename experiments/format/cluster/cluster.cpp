@@ -113,6 +113,27 @@ const Node* Cluster::find_node(const std::string& node) const {
   return found == nodes.end() ? nullptr : &*found;
 }
 
+std::optional<ExternalKind> find_external_kind(std::string_view name) {
+  const auto* const found = std::ranges::find(kExternalKindNames, name);
+  if (found == kExternalKindNames.end()) return std::nullopt;
+  return static_cast<ExternalKind>(found - kExternalKindNames.begin());
+}
+
+bool HookSpec::covers(const std::vector<IpPrefix>& addresses, std::optional<ExternalKind> kind) const {
+  const auto is_covered = [this](const IpPrefix& address) {
+    return std::ranges::any_of(covered_addresses, [&](const IpPrefix& prefix) {
+      return prefix.contains(address.address()) && prefix.length() <= address.length();
+    });
+  };
+  return std::ranges::count(covered_kinds, kind) > 0 ||
+         (!addresses.empty() && std::ranges::all_of(addresses, is_covered));
+}
+
+const HookSpec* Cluster::find_hook(const std::string& wanted) const {
+  const auto found = std::ranges::find(hooks, wanted, &HookSpec::name);
+  return found == hooks.end() ? nullptr : &*found;
+}
+
 const SystemSpec* Cluster::find_system(const std::string& system) const {
   const auto found = std::ranges::find(systems, system, &SystemSpec::name);
   return found == systems.end() ? nullptr : &*found;

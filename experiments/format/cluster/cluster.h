@@ -71,6 +71,11 @@ struct Zone {
   std::vector<IpPrefix> subnets = {};
 };
 
+enum class ExternalKind { kBalancer, kDatabase, kGateway };
+// Their names in files, in the same order.
+inline constexpr std::array<const char*, 3> kExternalKindNames = {"balancer", "database", "gateway"};
+[[nodiscard]] std::optional<ExternalKind> find_external_kind(std::string_view name);
+
 // A load balancer, gateway or managed service: it has addresses, but is no node and runs no agent.
 struct External {
   std::string name;
@@ -80,6 +85,8 @@ struct External {
   std::optional<NodeSet> backends = {};
   // Its DNS names, each with the `addresses` that it has added; see look_up_externals().
   std::map<std::string, std::vector<IpPrefix>> names = {};
+  std::optional<ExternalKind> kind = {};
+  bool fails_over = false;  // its provider replaces it when its zone is really lost
 };
 
 // Authentication and TLS settings. They only refer to secrets, which resolve_access() reads when a run starts.
@@ -149,6 +156,16 @@ struct HookSpec {
   std::map<std::string, std::string> env;
   Nanos timeout = std::chrono::seconds(30);
   Position position;
+
+  // If set, it runs once for each zone that a fault with `hooks` takes, and not for nodes. Only then is the rest used.
+  bool is_for_zones = false;
+  Nanos after{};  // from the start of that fault
+  // The key `covers`: what the hook fails over or cuts off in that zone.
+  std::vector<IpPrefix> covered_addresses = {};
+  std::vector<ExternalKind> covered_kinds = {};
+
+  // Returns whether it covers a part of that kind, or all of the part's addresses.
+  [[nodiscard]] bool covers(const std::vector<IpPrefix>& addresses, std::optional<ExternalKind> kind) const;
 };
 
 // The object of a scheduler that controls an app's instances.
@@ -441,6 +458,8 @@ struct Cluster {
   std::map<std::string, NodeSet> servers = {};  // the nodes that have those names
   // The instances of each program that the platform takes to be stateless. Only a disposable cluster has any.
   std::map<std::string, NodeSet> applications = {};
+  // The command that lists further subnets and externals; see experiments/format/cluster/inventory.h.
+  std::vector<std::string> inventory = {};
 
   // Returns whether it is a testbed whose network, processes and disks zonequake makes from a recipe.
   [[nodiscard]] bool has_recipe() const { return testbed && !testbed->recipe.empty(); }
@@ -465,6 +484,7 @@ struct Cluster {
   [[nodiscard]] std::optional<IpAddress> address_between(NodeId from, NodeId to) const;
   [[nodiscard]] const Node* find_node(const std::string& name) const;
   [[nodiscard]] const SystemSpec* find_system(const std::string& name) const;
+  [[nodiscard]] const HookSpec* find_hook(const std::string& wanted) const;
   [[nodiscard]] std::vector<std::string> roles() const;  // those of all nodes, sorted
   [[nodiscard]] const std::string& testbed_name() const;
 };

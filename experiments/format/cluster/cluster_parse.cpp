@@ -66,6 +66,7 @@ class ClusterReader {
     if (auto limits = root.table("limits")) read_limits(*limits);
     const std::filesystem::path folder = std::filesystem::path(cluster_.path).parent_path();
     cluster_.hooks = read_hooks(root, folder);
+    cluster_.inventory = read_command(root, "inventory", folder, {});
     RequestContext requests{.cluster = cluster_, .folder = folder, .nodes_known = nodes_known};
     cluster_.services = read_services(root, requests);
     cluster_.signals = read_signals(root, requests);

@@ -1,5 +1,7 @@
 #include "experiments/format/cluster/cluster_parts.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -52,6 +54,34 @@ bool read_ends(TomlTable& table, const Cluster& cluster, TestbedLink& link) {
              "regions",
              link.a, link.b);
   return false;
+}
+
+// Reads `each`, and the keys of a hook that runs for zones.
+void read_zone_keys(TomlTable& table, HookSpec& hook) {
+  TomlReport& report = table.report();
+  const auto each = table.string("each");
+  hook.is_for_zones = each && check_choice(*each, {"node", "zone"}, "value", report) && each->value == "zone";
+  if (!hook.is_for_zones) {
+    for (const char* const key : {"covers", "after"}) table.refuse(key, "'{}' needs each = \"zone\"", key);
+    return;
+  }
+  if (!table.has("witness"))
+    table.add_missing("witness", "a command that succeeds once the hook has taken effect in the zone");
+  for (const TomlString& text : table.strings("covers")) {
+    if (const auto kind = find_external_kind(text.value)) {
+      hook.covered_kinds.push_back(*kind);
+    } else if (const auto prefix = IpPrefix::parse(text.value)) {
+      hook.covered_addresses.push_back(*prefix);
+    } else {
+      report.add(text.position, "'{}' is no address or prefix, nor one of {}", text.value,
+                 fmt::join(kExternalKindNames, ", "));
+    }
+  }
+  if (table.lacks("covers")) {
+    hook.after = table.duration("after").value_or(Nanos{});
+  } else {
+    table.refuse("after", "a hook with 'covers' is part of the zone's loss, and cannot wait; remove 'after'");
+  }
 }
 
 // Reads the environment variables of a hook.
@@ -147,13 +177,15 @@ std::vector<std::string> read_command(TomlTable& table, std::string_view key, co
 }
 
 std::vector<HookSpec> read_hooks(TomlTable& root, const std::filesystem::path& folder) {
-  const std::vector<std::string> placeholders{"name", "ip", "zone", "cluster"};
   std::vector<HookSpec> hooks;
   UniqueNames names("hook");
   for (TomlTable& table : root.tables("hook")) {
     HookSpec hook;
     hook.position = table.position();
     hook.name = read_name(table, "name", NameRule::kPlain, "hook", names);
+    read_zone_keys(table, hook);
+    const auto placeholders = hook.is_for_zones ? std::vector<std::string>{"zone", "cluster"}
+                                                : std::vector<std::string>{"name", "ip", "zone", "cluster"};
     hook.run = read_command(table, "run", folder, placeholders);
     if (!table.has("run")) table.add_missing("run", "a program with its arguments");
     hook.undo = read_command(table, "undo", folder, placeholders);

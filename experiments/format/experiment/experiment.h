@@ -82,6 +82,7 @@ struct Fault {
   std::string component = {};  // limits a process fault to this Component
   // The only entry of [needs] systems. If that system runs in pods, it is the default of `system`.
   std::string needed_system = {};
+  bool runs_zone_hooks = false;  // the key `hooks`; see HookSpec::is_for_zones
 
   [[nodiscard]] bool of_processes() const { return kind >= FaultKind::kProcesses; }
 };

@@ -37,7 +37,7 @@ const std::vector<FaultForm>& fault_forms() {
       join({scope_keys(), {"flap", "after", "lasts", "through", "externals", "namespace", "pods"}});
   static const std::vector<FaultForm> kForms = [] {
     std::vector<FaultForm> forms{
-        {"partition", FaultKind::kPartition, join({{"between", "reject"}, kPackets})},
+        {"partition", FaultKind::kPartition, join({{"between", "reject"}, kPackets, {"hooks"}})},
         {"one-way", FaultKind::kOneWay, join({{"from", "to", "reject"}, kPackets})},
         {"impair", FaultKind::kImpair, join({{"between", "from", "to"}, impairment_keys(), kPackets, {"inside"}})},
         {"dns", FaultKind::kDns, {"nodes", "after", "lasts", "through"}}};
@@ -48,7 +48,7 @@ const std::vector<FaultForm>& fault_forms() {
                        verb.undo ? join({target, {"after", "lasts", "through"}}) : join({target, {"after"}}),
                        *find_process_verb(verb.name)});
     }
-    forms.push_back({"zone-down", FaultKind::kZoneDown, {"nodes", "after", "lasts", "through"}});
+    forms.push_back({"zone-down", FaultKind::kZoneDown, {"nodes", "after", "lasts", "through", "hooks"}});
     forms.push_back({"hook", FaultKind::kHook, {"nodes", "hook", "after", "lasts", "through"}});
     return forms;
   }();
@@ -85,6 +85,7 @@ class FaultReader {
     if (contains(form->keys, "hook")) {
       fault_.hook = table_.required_text("hook", "the name of a [[hook]] of the cluster");
     }
+    if (contains(form->keys, "hooks")) fault_.runs_zone_hooks = table_.boolean("hooks").value_or(false);
     read_times(*form);
     if (fault_.kind == FaultKind::kImpair) read_impairments();
     if (fault_.kind == FaultKind::kDns) {

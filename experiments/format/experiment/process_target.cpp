@@ -11,8 +11,11 @@ namespace zq {
 namespace {
 
 Status check_hook(const Cluster& cluster, const std::string& hook) {
+  if (const HookSpec* const found = cluster.find_hook(hook)) {
+    if (!found->is_for_zones) return {};
+    return fail(ErrorCode::kInput, "hook '{}' is for zones; set hooks = true in a partition or a zone-down", hook);
+  }
   const std::vector<std::string> known = names_of(cluster.hooks);
-  if (contains(known, hook)) return {};
   return fail(ErrorCode::kInput, "cluster '{}' has no [[hook]] '{}'{}", cluster.name, hook,
               nearest_hint(hook, known, "it has"));
 }
