@@ -18,6 +18,7 @@
 #include "controller/plan/safety/limits.h"
 #include "controller/plan/scopes.h"
 #include "controller/plan/services.h"
+#include "controller/plan/zone_hooks.h"
 #include "experiments/format/experiment/client_nodes.h"
 
 namespace zq {
@@ -152,6 +153,7 @@ std::string describe_processes(const Plan& plan, const Cluster& cluster) {
     text += fmt::format(": {}\n", list_nodes(cluster, step.nodes, kNodesShown));
     whole_nodes |= step.hook.empty() && step.system.empty() && facts_of(step.verb).kills();
   }
+  for (const std::string& line : describe_zone_hooks(cluster, plan)) text += "  " + line + "\n";
   if (whole_nodes) {
     text +=
         "  this also kills every container and VM on these nodes; zonequake does not restart "

@@ -24,6 +24,7 @@
 #include "controller/plan/safety/limits.h"
 #include "controller/plan/scopes.h"
 #include "controller/plan/services.h"
+#include "controller/plan/zone_hooks.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -275,6 +276,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   plan.apps = plan_apps(input.cluster, input.experiment, input.variables);
   plan.expects_outage = input.experiment.expects_outage;
   ZQ_RETURN_IF_ERROR(plan_processes(input, faults, plan));
+  ZQ_RETURN_IF_ERROR(plan_zone_hooks(input.cluster, faults, plan));
 
   const std::vector<GroupId> group_of =
       partition_nodes(input.cluster, with_any_leader(input, plan.phases, targets, written), input.inventories);

@@ -61,6 +61,12 @@ struct ProcessStep {
   [[nodiscard]] std::string_view name() const { return hook.empty() ? to_string(verb) : "hook"; }
 };
 
+// The run of a hook for one zone, as part of a fault that takes it.
+struct ZoneHook {
+  std::string hook, zone;
+  Nanos at{}, undo_at{};  // relative to T
+};
+
 struct PlannedPhase {
   std::string name;
   Nanos from{};  // relative to the end of the baseline phase
@@ -196,6 +202,7 @@ struct Plan {
   bool expects_outage = false;            // see Experiment
   std::optional<NodeId> controller = {};  // see PlanInput
   std::vector<PlannedApp> apps = {};
+  std::vector<ZoneHook> zone_hooks = {};
 
   [[nodiscard]] GroupId group_count() const { return static_cast<GroupId>(groups.size() + externals.size()); }
   [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }

@@ -343,6 +343,10 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
                    {"fault_end_ns", plan.fault_end().count()},
                    {"blast", blast_json(plan.blast, cluster)}};
   document["limits"] = limits_json(plan, cluster);
+  for (const ZoneHook& hook : plan.zone_hooks) {
+    document["zone_hooks"].push_back(
+        {{"hook", hook.hook}, {"zone", hook.zone}, {"at_ns", hook.at.count()}, {"undo_at_ns", hook.undo_at.count()}});
+  }
   if (plan.seed) document["seed"] = *plan.seed;
   if (!plan.apps.empty()) document["workloads"] = planned_apps_json(plan);
   if (!plan.services.empty() || !plan.apps.empty()) {

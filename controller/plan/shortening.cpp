@@ -13,10 +13,11 @@ bool can_end_early(const Plan& plan, Nanos now, bool with_impairments) {
                                             (with_impairments || segment->treatment != Treatment::kImpair) &&
                                             segment->period == Nanos{0} && segment->scope.everything());
   };
-  const auto begun = [&](const ProcessStep& step) {
+  const auto begun = [&](const auto& step) {
     return step.at <= now && (step.undo_at <= now || step.undo_at == last.until);
   };
-  return last.from <= now && std::ranges::all_of(plan.segments(), steady) && std::ranges::all_of(plan.processes, begun);
+  return last.from <= now && std::ranges::all_of(plan.segments(), steady) &&
+         std::ranges::all_of(plan.processes, begun) && std::ranges::all_of(plan.zone_hooks, begun);
 }
 
 void end_faults_at(Plan& plan, Nanos end) {
@@ -31,6 +32,9 @@ void end_faults_at(Plan& plan, Nanos end) {
   }
   for (ProcessStep& step : plan.processes) {
     if (step.undo_at == planned) step.undo_at = end;
+  }
+  for (ZoneHook& hook : plan.zone_hooks) {
+    if (hook.undo_at == planned) hook.undo_at = end;
   }
   last.until = end;
   PlannedPhase& recovery = plan.phases.back();

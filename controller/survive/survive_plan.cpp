@@ -6,6 +6,7 @@
 #include "controller/campaign/catalogue.h"
 #include "controller/plan/safety/evictions.h"
 #include "controller/plan/services.h"
+#include "controller/plan/zone_hooks.h"
 #include "controller/run/offline_plan.h"
 #include "controller/run/service_uses.h"
 #include "controller/survive/zone_fault.h"
@@ -42,13 +43,16 @@ Result<CheckedStep> check_survive_step(const SurviveStep& step, const Cluster& c
                       .takes_nodes = std::ranges::any_of(plan.faults, takes_nodes) && !plan.expects_outage};
   if (step.experiment.expects_replacements && !checked.takes_nodes)
     return fail(ErrorCode::kInput, "this fault leaves nothing to replace; omit --replacements");
+  std::string hooks;
+  for (const std::string& line : describe_zone_hooks(cluster, plan)) hooks += "    " + line + "\n";
+  checked.lines += hooks;
   if (reading == nullptr) return checked;
   ZQ_RETURN_IF_ERROR(check_control_path(cluster, plan, reading->control));
   entry.blast = plan.blast;
   std::string& text = checked.lines;
-  text = fmt::format("  {} for {} ({})\n", step.experiment.title,
+  text = fmt::format("  {} for {} ({})\n{}", step.experiment.title,
                      step.is_timed_by_failover ? "the time of its failover" : format_duration(plan.fault_end()),
-                     describe_blast(entry));
+                     describe_blast(entry), hooks);
   for (const std::string& line : describe_harm_to_pods(plan.blast)) text += "    " + line + "\n";
   const Findings spared = assess_never_lost(cluster, plan, reading->pods.placement, /*whole_zones=*/true);
   if (const auto hosts = spared.texts(FindingEffect::kNote); !hosts.empty())

@@ -9,6 +9,7 @@
 #include "agent/base/url.h"
 #include "agent/toml/hint.h"
 #include "controller/plan/faults.h"
+#include "controller/plan/zone_hooks.h"
 
 namespace zq {
 namespace {
@@ -40,6 +41,7 @@ struct AgentlessPart {
   const External* external = nullptr;
   std::vector<const UsedAddress*> uses = {};
   bool is_entry = false, is_resolver = false;
+  bool is_covered = false;  // a hook takes it away with its zone
 
   [[nodiscard]] bool is_subnets() const { return !node && external == nullptr; }
   [[nodiscard]] bool is_used() const { return is_resolver || !uses.empty(); }
@@ -50,6 +52,9 @@ class PathRule {
   PathRule(const Cluster& cluster, const Plan& plan)
       : cluster_(cluster), plan_(plan), groups_(groups_by_address(plan)) {
     const auto add = [this](AgentlessPart part, const std::vector<IpPrefix>& prefixes) {
+      // A failover does nothing to a database without a standby.
+      const auto kind = part.external != nullptr && part.external->fails_over ? part.external->kind : std::nullopt;
+      part.is_covered = is_covered_by_hook(cluster_, plan_, part.zone, prefixes, kind);
       for (const IpPrefix& prefix : prefixes) part_at_.set(prefix, parts_.size());
       parts_.push_back(std::move(part));
     };
@@ -142,7 +147,7 @@ class PathRule {
       return part.node ? side.contains(*part.node) : zones.contains(part.zone);
     };
     for (const AgentlessPart& lost : parts_) {
-      if (!is_lost(lost)) continue;
+      if (!is_lost(lost) || lost.is_covered) continue;
       if (std::ranges::any_of(lost.uses, &UsedAddress::from_controller))
         prevent_pass(fmt::format("the controller could still reach {}, as neither has an agent", lost.name));
       if (lost.is_entry && !lost.is_subnets()) continue;  // a balancer with an address in each zone is not its backend
@@ -169,6 +174,7 @@ class PathRule {
   // A cloud's route tables are invisible, and a gate sees only the two ends of a packet.
   void require_no_gateway(const AgentlessPart& lost, const NodeSet& side) {
     if (lost.external == nullptr || lost.is_used()) return;
+    if (lost.external->kind.value_or(ExternalKind::kGateway) != ExternalKind::kGateway) return;
     if (lost.external->backends && std::ranges::includes(side, *lost.external->backends)) return;
     std::map<IpAddress, const UsedAddress*> routed = public_;
     routed.insert(undeclared_.begin(), undeclared_.end());
@@ -177,10 +183,10 @@ class PathRule {
     }
     std::erase_if(routed, [](const auto& entry) { return entry.second->is_entry; });
     if (routed.empty()) return;
-    prevent_pass(fmt::format(
-        "{} may be the gateway through which other zones reach {}, and no fault reaches it; set its `backends` to the "
-        "nodes that route through it",
-        lost.name, routed.begin()->first.to_string()));
+    prevent_pass(fmt::format("{} may be the gateway through which other zones reach {}, and no fault reaches it; {}",
+                             lost.name, routed.begin()->first.to_string(),
+                             lost.external->kind ? "add a [[hook]] that covers it"
+                                                 : "set its `backends` to the nodes that route through it"));
   }
 
   void require_harmless_exemptions(const ServicePaths& paths) {

@@ -1,6 +1,6 @@
 // The rule of `[verify] service_paths`: all that the services use must have a zone or be declared independent of zones,
-// and every path into the lost zone must have an agent at one end. Otherwise a service that meets its objective has
-// shown nothing. It does no I/O.
+// and every path into the lost zone must have an agent at one end, or a hook that covers it. Otherwise a service that
+// meets its objective has shown nothing. It does no I/O.
 #pragma once
 
 #include "controller/plan/plan.h"

@@ -45,6 +45,13 @@ class SurviveSteps : public testing::Test {
     return used_.emplace_back(UsedAddress{*IpAddress::parse(address), port});
   }
 
+  HookSpec& add_zone_hook(const char* name) {
+    HookSpec& hook = cluster_.hooks.emplace_back();
+    hook.name = name;
+    hook.is_for_zones = true;
+    return hook;
+  }
+
   std::vector<UsedAddress> used_;
   PathAssessment assessed_;
   // The shop, with one request instead of its journey.
@@ -378,6 +385,50 @@ TEST_F(SurviveSteps, SuspectAGatewayInTheLostZoneUnlessItServesOnlyThatZone) {
   EXPECT_TRUE(has_bypass("10.66.2.1"));
   cluster_.externals[0].backends = NodeSet{0};
   EXPECT_FALSE(has_bypass("10.66.2.1"));
+}
+
+TEST_F(SurviveSteps, TrustAPathWithoutAgentsOnlyIfAHookCoversIt) {
+  declare("nat", "10.99.0.4", "a");
+  use("203.0.113.7", 443);
+  add_zone_hook("deny").covered_addresses = {*IpPrefix::parse("10.99.1.0/24")};
+  EXPECT_TRUE(has_bypass("10.66.2.1"));
+  cluster_.hooks.back().covered_addresses = {*IpPrefix::parse("10.99.0.0/16")};
+  EXPECT_FALSE(has_bypass("10.66.2.1"));
+
+  declare("orders", "10.98.0.200", "a");
+  cluster_.externals.back().kind = ExternalKind::kDatabase;
+  cluster_.hooks.back().covered_kinds = {ExternalKind::kDatabase};
+  EXPECT_TRUE(has_bypass("10.98.0.200", true)) << "no failover takes it away";
+  cluster_.externals.back().fails_over = true;
+  EXPECT_FALSE(has_bypass("10.98.0.200", true));
+}
+
+TEST_F(SurviveSteps, TakeAPartThatFailsOverOnlyWithItsHook) {
+  declare("orders", "10.99.0.200", "a");
+  cluster_.externals.back().kind = ExternalKind::kDatabase;
+  cluster_.externals.back().fails_over = true;
+  const auto intent = [&](const char* fault, const char* zone) {
+    SurvivePlan plan{{.faults = {fault}, .zones = {zone}}};
+    plan.steps = survive_steps(cluster_, plan.spec).value();
+    const Result<std::string> checked = check_survive_plan(plan, cluster_, nullptr);
+    return checked ? *checked : checked.error().message;
+  };
+  using testing::HasSubstr;
+  const auto is_refused = HasSubstr("the provider of 'orders' would not notice");
+  add_zone_hook("shift").covered_kinds = {ExternalKind::kBalancer};
+  cluster_.hooks.back().undo = {"unshift"};
+  EXPECT_THAT(intent("isolate", "a"), is_refused);
+  EXPECT_THAT(intent("isolate", "b"), HasSubstr("hook shift for zone b: it does not expire by itself"));
+  add_zone_hook("failover").covered_kinds = {ExternalKind::kDatabase};
+  for (const char* const fault : {"isolate", "down"})
+    EXPECT_THAT(intent(fault, "a"), HasSubstr("hook failover for zone a: it has no undo"));
+  for (const char* const fault : {"flap", "blip", "one-way"}) EXPECT_THAT(intent(fault, "a"), is_refused) << fault;
+  EXPECT_THAT(intent("lossy", "a"), testing::Not(testing::AnyOf(is_refused, HasSubstr("hook"))));
+
+  add_zone_hook("evacuate").after = 20s;
+  EXPECT_EQ(plan_without_a().zone_hooks.back().at, 20s);
+  cluster_.hooks.back().after = 1h;
+  EXPECT_THAT(intent("isolate", "a"), HasSubstr("cannot run hook evacuate after 1h"));
 }
 
 TEST_F(SurviveSteps, SuspectABackendInTheSubnetsOfTheLostZone) {
