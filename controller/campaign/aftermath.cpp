@@ -19,7 +19,8 @@ std::string text_of_first(const Findings& findings, const std::vector<FindingCod
 std::string find_unhealed(const Findings& findings, const std::vector<ProcessRecord>& steps) {
   // A run that ended early has no findings about its agents' steps.
   for (const ProcessRecord& step : steps) {
-    if (step.heals && !step.error.empty())
+    // What a failed hook has set in motion is unknown, even after its undo.
+    if ((step.heals || (!step.by_agent && step.began_mono_ns)) && !step.error.empty())
       return fmt::format("the step '{}' on {} failed: {}", step.step, step.node, step.error);
   }
   // A failed step may be a restart or the undo of a hook. A failed store may have lost any of the other findings.

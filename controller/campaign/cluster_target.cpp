@@ -9,6 +9,7 @@
 #include "controller/platforms/registry.h"
 #include "controller/run/abandoned.h"
 #include "controller/run/live_reading.h"
+#include "controller/run/process_steps.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
 #include "controller/testbed/files.h"
@@ -37,6 +38,7 @@ Result<RunSetup> setup_without_testbed(const Cluster& cluster) {
   for (const HookSpec& hook : cluster.hooks) {
     for (const auto* command : {&hook.run, &hook.undo, &hook.witness}) add_programs(*command, setup);
   }
+  add_programs(cluster.inventory, setup);
   for (const ServiceSpec& service : cluster.services) {
     add_programs(service.command, setup);
     if (service.position.file.empty() || service.position.file == cluster.path) continue;
@@ -121,6 +123,8 @@ Result<std::unique_ptr<ClusterTarget>> ClusterTarget::copy(std::size_t number) c
 }
 
 Status ClusterTarget::start(const CampaignContext& context) {
+  // A zone that a hook still keeps away would be a second lost one.
+  ZQ_RETURN_IF_ERROR(complete_undos(configured_, Nanos{}, context.print));
   ZQ_RETURN_IF_ERROR(bring_up(context.print, context.stop));
   end_abandoned(context.store, current_, testbed_.get(), context.print);
   return {};

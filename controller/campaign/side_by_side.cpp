@@ -81,7 +81,7 @@ bool may_run_side_by_side(const Cluster& cluster) {
   // The user's programs and receivers may have state of their own.
   const auto runs_program = [](const ServiceSpec& service) { return !service.command.empty(); };
   return !cluster.is_real() && rate <= kMostSharedRate && std::ranges::none_of(cluster.services, runs_program) &&
-         cluster.signals.empty() && cluster.notices.empty() &&
+         cluster.signals.empty() && cluster.notices.empty() && cluster.hooks.empty() &&
          std::ranges::all_of(platforms_of(cluster),
                              [&](const Platform* platform) { return platform->can_run_side_by_side(cluster); });
 }

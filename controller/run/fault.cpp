@@ -311,15 +311,15 @@ class FaultPhases {
     if (!can_end_early(plan_, run_.clock.now() - fault_.at, with_impairments)) return {};
     const std::vector<ServiceStage> stages = planned_stages(plan_, fault_.at);
     const ServiceStage& stage = stages[stages.size() - 2];
-    // Only the whole phase can decide an expectation or a restart.
-    const bool may_pass =
-        written.until_steady && run_.experiment.expectations.empty() && !run_.experiment.expects_restarts;
+    // Only the whole phase can decide an expectation or a restart, or show what a provider's reaction does.
+    const bool may_pass = written.until_steady && run_.experiment.expectations.empty() &&
+                          !run_.experiment.expects_restarts && plan_.zone_hooks.empty();
     while (run_.clock.now() + kDecidedCheckInterval + 2 * until_end_ < fault_.at + window.until) {
       ZQ_RETURN_IF_ERROR(watch_.wait(run_.clock.now() + kDecidedCheckInterval, progress(phase)));
       const PlannedService* const failed = find_failed_service(run_, plan_, stage);
       const bool has_passed = may_pass && services_have_settled(run_, plan_, stage);
       const Nanos end = run_.clock.now() + until_end_ - fault_.at;
-      if (watch_.churn().may_enforce() || end >= window.until) continue;
+      if (watch_.churn().may_enforce() || end >= window.until || !fault_.steps->are_in_force()) continue;
       if (failed != nullptr)
         return end_early(phase, window, end, EventKind::kEarlyEnd, failed->name + " had missed its objective");
       if (has_passed) return end_early(phase, window, end, EventKind::kFault, "all services were steady");
@@ -330,7 +330,7 @@ class FaultPhases {
   // Returns nothing while the rest of the phase may change a verdict. Otherwise returns how long a contradicting
   // observation may still take to arrive, which is the longest staleness timeout of any series.
   [[nodiscard]] std::optional<Nanos> latest_news_if_decided(const PlannedPhase& phase) const {
-    if (watch_.churn().may_enforce()) return std::nullopt;
+    if (watch_.churn().may_enforce() || !fault_.steps->are_in_force()) return std::nullopt;
     if (!can_end_early(plan_, run_.clock.now() - fault_.at)) return std::nullopt;
     const auto* const history = run_.hub.series().history();
     if (!history || !rest_is_decided(run_.experiment, run_.judge_context_so_far(plan_, phase.name), *history)) {

@@ -10,6 +10,7 @@
 #include "controller/plan/shortening.h"
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
+#include "controller/run/process_steps.h"
 #include "controller/run/service_uses.h"
 #include "controller/run/signals/voter_reader.h"
 #include "experiments/format/refusal.h"
@@ -64,14 +65,7 @@ Result<ProcessSchedule> schedule_steps(const RunContext& run, const Preparation&
   }
   const FindDisk disks = [&](const std::string& node) { return run.site.disk(node); };
   ZQ_TRY(ProcessSchedule schedule, schedule_processes(run.cluster, plan, run.site.is_testbed(), targets, disks));
-  for (ControllerStep& step : schedule.controller) {
-    std::vector<std::string> words = step.argv;
-    for (const auto& [name, value] : step.env) words.push_back(value);
-    if (Status read = step.secrets.read(words); !read) {
-      return tl::unexpected<Error>(
-          std::move(read).error().with_context(fmt::format("{} for {}", step.name, run.cluster.nodes[step.node].name)));
-    }
-  }
+  ZQ_RETURN_IF_ERROR(prepare_hooks(run.cluster, schedule.controller));
   return schedule;
 }
 

@@ -22,7 +22,8 @@ class ProcessScheduler {
 
   Status add(const ProcessStep& step) {
     if (!step.hook.empty()) {
-      for (const NodeId node : step.nodes) ZQ_RETURN_IF_ERROR(add_hook(step, node));
+      for (const NodeId node : step.nodes)
+        ZQ_RETURN_IF_ERROR(add_hook({.node = node, .name = {}, .at = step.at, .hook = step.hook}, step.undo_at));
       return {};
     }
     std::vector<std::string> idle;
@@ -45,6 +46,10 @@ class ProcessScheduler {
     if (idle.empty() || idle.size() < step.nodes.size()) return {};
     return fail(RefusalCode::kNothingSelected, "{} would have no effect: the testbed runs no {} on {}", step.name(),
                 step.part.empty() ? "process" : step.part, fmt::join(idle, ", "));
+  }
+
+  Status add(const ZoneHook& planned) {
+    return add_hook({.name = {}, .at = planned.at, .hook = planned.hook, .zone = planned.zone}, planned.undo_at);
   }
 
   ProcessSchedule finish() {
@@ -98,47 +103,47 @@ class ProcessScheduler {
     return targets;
   }
 
-  Status add_hook(const ProcessStep& step, NodeId node) {
-    const auto hook = std::ranges::find(cluster_.hooks, step.hook, &HookSpec::name);
-    if (hook == cluster_.hooks.end()) {
-      return fail(ErrorCode::kInput, "the cluster has no [[hook]] named '{}'", step.hook);
-    }
-    const Node& where = cluster_.nodes[node];
+  // `run` has the hook, its place and its time.
+  Status add_hook(ControllerStep run, Nanos undo_at) {
+    const HookSpec* const hook = cluster_.find_hook(run.hook);
+    if (hook == nullptr) return fail(ErrorCode::kInput, "the cluster has no [[hook]] named '{}'", run.hook);
+    PlaceholderValues values =
+        run.zone.empty() ? cluster_.nodes[run.node].placeholders() : PlaceholderValues{{"zone", run.zone}};
+    values["cluster"] = cluster_.testbed_name();
+    run.timeout = hook->timeout;
+    for (const auto& [name, value] : hook->env) run.env.emplace(name, expand_template(value, values));
     const std::size_t number = schedule_.controller.size();
-    const auto add_command = [&](const std::vector<std::string>& command, std::string_view suffix, bool undo) {
-      if (command.empty()) return;
-      schedule_.controller.push_back({.node = node,
-                                      .name = fmt::format("hook {}{}", hook->name, suffix),
-                                      .argv = hook_command(command, cluster_, where),
-                                      .env = hook_environment(*hook, where),
-                                      .timeout = hook->timeout,
-                                      .at = undo ? step.undo_at : step.at,
-                                      .undo = undo,
-                                      .undoes = suffix.empty() ? std::nullopt : std::optional(number)});
+    const auto add_command = [&](const std::vector<std::string>& command, std::string_view suffix) -> ControllerStep& {
+      ControllerStep& step = schedule_.controller.emplace_back(run);
+      step.name = fmt::format("hook {}{}", hook->name, suffix);
+      for (const std::string& word : command) step.argv.push_back(expand_template(word, values));
+      if (!suffix.empty()) step.undoes = number;
+      return step;
     };
-    add_command(hook->run, "", false);
-    add_command(hook->witness, ProcessRecord::kHookWitness, false);
-    add_command(hook->undo, " undo", true);
-    if (hook->witness.empty()) return {};
-    add_command(hook->witness, " precheck", false);
-    ControllerStep& precheck = schedule_.controller.back();
-    precheck.undoes.reset();
-    precheck.at -= kTrialLead;
-    precheck.trial = {.until = step.at, .succeeds = false};
-    if (hook->undo.empty()) return {};
-    add_command(hook->witness, " recheck", false);
-    ControllerStep& recheck = schedule_.controller.back();
-    recheck.at = step.undo_at - std::min(kTrialLead, (step.undo_at - step.at) / 3);
-    recheck.trial = {.until = step.undo_at, .succeeds = true};
-    return {};
-  }
-
-  [[nodiscard]] std::map<std::string, std::string> hook_environment(const HookSpec& hook, const Node& node) const {
-    std::map<std::string, std::string> environment;
-    for (const auto& [name, value] : hook.env) {
-      environment.emplace(name, hook_command({value}, cluster_, node).front());
+    const Nanos length = undo_at - run.at;
+    add_command(hook->run, "");
+    if (!hook->witness.empty()) {
+      ControllerStep& witness = add_command(hook->witness, ProcessRecord::kHookWitness);
+      // The clients need some of the fault to show its effect.
+      if (hook->is_for_zones) witness.repeat_until = undo_at - length / 4;
     }
-    return environment;
+    if (!hook->undo.empty()) {
+      ControllerStep& undo = add_command(hook->undo, " undo");
+      undo.at = undo_at;
+      undo.undo = true;
+    }
+    if (hook->witness.empty()) return {};
+    if (!hook->is_for_zones) {  // see check_zone_hooks()
+      ControllerStep& precheck = add_command(hook->witness, " precheck");
+      precheck.undoes.reset();
+      precheck.at -= kTrialLead;
+      precheck.trial = {.until = run.at, .succeeds = false};
+    }
+    if (hook->undo.empty()) return {};
+    ControllerStep& recheck = add_command(hook->witness, " recheck");
+    recheck.at = undo_at - std::min(kTrialLead, length / 3);
+    recheck.trial = {.until = undo_at, .succeeds = true};
+    return {};
   }
 
   Status add_processes(const ProcessStep& step, NodeId node, const std::vector<ProcessTarget>& targets) {
@@ -208,15 +213,6 @@ class ProcessScheduler {
 
 }  // namespace
 
-std::vector<std::string> hook_command(const std::vector<std::string>& command, const Cluster& cluster,
-                                      const Node& node) {
-  PlaceholderValues values = node.placeholders();
-  values["cluster"] = cluster.testbed_name();
-  std::vector<std::string> result;
-  for (const std::string& word : command) result.push_back(expand_template(word, values));
-  return result;
-}
-
 FindTargets targets_of_systems(const Cluster& cluster) {
   return [&cluster](NodeId node, const std::string& system) -> Result<std::vector<ProcessTarget>> {
     std::vector<ProcessTarget> targets;
@@ -272,6 +268,7 @@ Result<ProcessSchedule> schedule_processes(const Cluster& cluster, const Plan& p
                                            const FindTargets& targets, const FindDisk& disks) {
   ProcessScheduler scheduler(cluster, testbed, targets, disks);
   for (const ProcessStep& step : plan.processes) ZQ_RETURN_IF_ERROR(scheduler.add(step));
+  for (const ZoneHook& hook : plan.zone_hooks) ZQ_RETURN_IF_ERROR(scheduler.add(hook));
   return scheduler.finish();
 }
 

@@ -63,6 +63,17 @@ struct ControllerStep {
     bool succeeds = false;
   };
   std::optional<Trial> trial = {};
+  std::string hook = {};  // the name of the [[hook]]
+  std::string zone = {};  // replaces `node` for a zone's hook
+  // The witness of a zone's hook is repeated until it succeeds, which it must by this time after the fault's start.
+  std::optional<Nanos> repeat_until = {};
+  std::set<int> exit_codes = {0};  // those of success
+  std::string undo_record = {};    // the path that UndoRecord gets if a later step undoes this hook; may be empty
+
+  // Returns the node's name, or "zone a".
+  [[nodiscard]] std::string place(const Cluster& cluster) const {
+    return zone.empty() ? cluster.nodes[node].name : "zone " + zone;
+  }
 };
 
 struct ProcessSchedule {
@@ -90,9 +101,5 @@ using FindDisk = std::function<std::string(const std::string& node)>;
 // controlled, a step would hit no process, a hook is not defined, or a node lacks the disk that a step needs.
 Result<ProcessSchedule> schedule_processes(const Cluster& cluster, const Plan& plan, bool testbed,
                                            const FindTargets& targets, const FindDisk& disks = {});
-
-// Expands {name}, {ip} and {zone} in a hook's command to the node's values, and {cluster} to the testbed's name.
-[[nodiscard]] std::vector<std::string> hook_command(const std::vector<std::string>& command, const Cluster& cluster,
-                                                    const Node& node);
 
 }  // namespace zq

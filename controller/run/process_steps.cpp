@@ -12,6 +12,7 @@
 
 #include "agent/os/file.h"
 #include "agent/os/proc.h"
+#include "controller/systems/trusted_files.h"
 #include "results/store/redact.h"
 
 extern char** environ;
@@ -26,6 +27,7 @@ constexpr Nanos kEndTimeout = std::chrono::seconds(2);
 constexpr Nanos kRecordTimeout = std::chrono::seconds(2);
 // How long a hook's command gets to exit after each of SIGTERM and SIGKILL, while its undo waits.
 constexpr Nanos kExitGrace = std::chrono::milliseconds(250);
+constexpr Nanos kWitnessPause = std::chrono::seconds(1);
 constexpr std::size_t kOutputKept = 2000;
 
 // Returns the command as a shell line, with references instead of secrets.
@@ -47,6 +49,14 @@ std::string take_output(const UniqueFd& file) {
   std::replace(text.begin(), text.end(), '\n', ' ');
   while (!text.empty() && text.back() == ' ') text.pop_back();
   return text;
+}
+
+// Returns a failed step's error, with the end of its output.
+std::string cause_of_failure(const ProcessRecord& record) {
+  constexpr std::size_t kOutputShown = 300;
+  if (record.output.empty()) return record.error;
+  return record.error + ": " +
+         record.output.substr(record.output.size() - std::min(record.output.size(), kOutputShown));
 }
 
 // Returns the running processes of `sessions`, to which it adds the sessions that their children have begun.
@@ -92,7 +102,108 @@ std::vector<pid_t> end_sessions(std::set<pid_t> sessions) {
   return left;
 }
 
+// For the commands that are part of no fault.
+ProcessSteps::Log without_log() {
+  return {.put = [](const ProcessRecord&) {}, .is_written = [] { return true; }};
+}
+
+// Returns the undo of the hook as the cluster file has it now.
+Result<ControllerStep> undo_of_record(const Cluster& cluster, const UndoRecord& record) {
+  const HookSpec* const hook = cluster.find_hook(record.hook());
+  if (hook == nullptr || hook->undo.empty())
+    return fail(ErrorCode::kInput, "the cluster file has no such [[hook]] with an undo");
+  Plan plan;
+  if (hook->is_for_zones) {
+    plan.zone_hooks.push_back({hook->name, record.place()});
+  } else if (const Node* const node = cluster.find_node(record.place())) {
+    plan.processes.push_back(
+        {.nodes = {static_cast<NodeId>(node - cluster.nodes.data())}, .system = {}, .hook = hook->name});
+  } else {
+    return fail(ErrorCode::kInput, "the cluster has no such node");
+  }
+  ZQ_TRY(ProcessSchedule schedule, schedule_processes(cluster, plan, false, {}));
+  std::erase_if(schedule.controller, [](const ControllerStep& step) { return !step.undo; });
+  schedule.controller.front().undoes.reset();
+  ZQ_RETURN_IF_ERROR(prepare_hooks(cluster, schedule.controller));
+  return std::move(schedule.controller.front());
+}
+
+Status complete_undo(const Cluster& cluster, const UndoRecord& record) {
+  if (cluster.has_file) ZQ_RETURN_IF_ERROR(check_trusted(cluster.path));
+  ZQ_TRY(ControllerStep undo, undo_of_record(cluster, record));
+  std::set<pid_t> sessions;
+  for (const pid_t process : record.find_commands()) sessions.insert(::getsid(process));
+  sessions.erase(::getsid(0));  // the hook may have called this command
+  if (const std::vector<pid_t> left = end_sessions(std::move(sessions)); !left.empty())
+    return fail(ErrorCode::kUnavailable, "its command still runs as process {}", fmt::join(left, ", "));
+  Site site;
+  ProcessSteps steps(cluster, real_clock, site, {std::move(undo)}, real_clock.now(), without_log());
+  steps.undo_all([] { real_clock.sleep_for(kPoll); });
+  const ProcessRecord done = steps.records().front();
+  if (done.error.empty()) return record.remove();
+  return fail(ErrorCode::kUnavailable, "`{}` failed: {}", done.target, cause_of_failure(done));
+}
+
 }  // namespace
+
+Status prepare_hooks(const Cluster& cluster, std::vector<ControllerStep>& steps) {
+  for (ControllerStep& step : steps) {
+    std::vector<std::string> words = step.argv;
+    for (const auto& [name, value] : step.env) words.push_back(value);
+    if (Status read = step.secrets.read(words); !read)
+      return tl::unexpected(std::move(read).error().with_context(step.name + " for " + step.place(cluster)));
+    if (step.hook.empty() || !step.undo || !step.undoes) continue;
+    steps[*step.undoes].undo_record =
+        UndoRecord::new_path(cluster, step.hook, step.zone.empty() ? step.place(cluster) : step.zone);
+  }
+  return {};
+}
+
+Status check_zone_hooks(const Cluster& cluster, std::vector<ControllerStep> steps, const std::stop_token& stop) {
+  std::erase_if(steps, [](const ControllerStep& step) { return !step.repeat_until; });
+  for (ControllerStep& witness : steps) {
+    witness.at = {};
+    witness.undoes.reset();
+    witness.repeat_until.reset();
+    // A failover has nothing to do in a zone without the primary.
+    witness.exit_codes = cluster.find_hook(witness.hook)->undo.empty() ? std::set{0, 1} : std::set{1};
+  }
+  Site site;
+  ProcessSteps running(cluster, real_clock, site, std::move(steps), real_clock.now(), without_log());
+  Status status = running.take_due(real_clock.now());
+  while (status && !running.are_in_force() && !stop.stop_requested()) {
+    real_clock.sleep_for(kPoll);
+    status = running.take_due(real_clock.now());
+  }
+  running.begin_undo();  // ends the other commands
+  if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+  if (status) return {};
+  return fail(ErrorCode::kUnavailable, "{}; it must exit with 1 before its hook has run, so no fault was injected",
+              status.error().message);
+}
+
+Status complete_undos(const Cluster& cluster, Nanos wait, const std::function<void(const std::string&)>& print) {
+  const MonoTime deadline = real_clock.now() + wait;
+  std::vector<std::string> left;
+  for (const std::string& path : UndoRecord::list(cluster)) {
+    Result<UndoRecord> record = UndoRecord::take(path);
+    while (!record && record.error().code == ErrorCode::kRefused && real_clock.now() < deadline) {
+      real_clock.sleep_for(kPoll);
+      record = UndoRecord::take(path);
+    }
+    if (!record && record.error().code == ErrorCode::kNotFound) continue;
+    const std::string what = UndoRecord::describe(path);
+    if (!record) {
+      left.push_back(fmt::format("cannot undo {}: {}", what, record.error().message));
+    } else if (const Status undone = complete_undo(cluster, *record); !undone) {
+      left.push_back(fmt::format("cannot undo {}: {}; repeat this command, or undo it yourself and delete {}", what,
+                                 undone.error().message, path));
+    } else {
+      print(fmt::format("undid {}, which an earlier run had left", what));
+    }
+  }
+  return left.empty() ? Status() : fail(ErrorCode::kUnavailable, "{}", fmt::join(left, "\n"));
+}
 
 ProcessSteps::ProcessSteps(const Cluster& cluster, Clock& clock, Site& site, std::vector<ControllerStep> steps,
                            MonoTime fault_at, Log log)
@@ -113,7 +224,7 @@ void ProcessSteps::announce_kills() {
 void ProcessSteps::add(std::vector<ControllerStep> steps) {
   for (ControllerStep& step : steps) {
     State& state = states_.emplace_back();
-    state.record.node = cluster_.nodes[step.node].name;
+    state.record.node = step.place(cluster_);
     state.record.step = step.name;
     state.record.heals = step.undo;
     state.record.target = !step.verb ? command_line(step) : std::string("the testbed's processes");
@@ -134,8 +245,8 @@ void ProcessSteps::replace(std::vector<ControllerStep> steps) {
     const auto same = std::ranges::find_if(states_, [&](const State& state) {
       const ControllerStep& step = state.step;
       return !state.begun && !state.recorded_at && step.verb == old.verb && step.node == old.node &&
-             step.name == old.name && step.argv == old.argv && step.env == old.env && step.at == old.at &&
-             step.undo == old.undo && step.processes == old.processes;
+             step.zone == old.zone && step.name == old.name && step.argv == old.argv && step.env == old.env &&
+             step.at == old.at && step.undo == old.undo && step.processes == old.processes;
     });
     if (same == states_.end() && old.trial) {  // its hook was rescheduled
       if (known.child && !known.done) kill_commands({&known});
@@ -149,6 +260,7 @@ void ProcessSteps::replace(std::vector<ControllerStep> steps) {
                       known.record.step, known.record.node, known.record.target));
       continue;
     }
+    same->step.undo_record = old.undo_record;
     known.step = same->step;
     *same = std::move(known);
   }
@@ -179,26 +291,43 @@ Status ProcessSteps::take_due(MonoTime now) {
   for (State& state : states_) {
     if (state.begun && !state.done) poll_hook(state);
     if (is_due(state)) {
-      // A witness whose hook has just ended in this loop has no record yet.
-      if (state.step.undo || written) {
+      if (state.step.undo) {
         begin(state);
-      } else if (state.recorded_at && now - *state.recorded_at > kRecordTimeout) {
-        skip(state, "skipped because the results store could not be written in time");
+      } else if (state.recorded_at) {  // a witness whose hook has just ended in this loop has no record yet
+        begin_if_recorded(state, written, now);
       }
     }
     if (state.done && !state.step.undo && !state.record.error.empty() && first) {
       first = fail(ErrorCode::kUnavailable, "{} on {} failed: {} ({})", state.record.step, state.record.node,
-                   state.record.error, state.record.target);
+                   cause_of_failure(state.record), state.record.target);
     }
   }
   return first;
+}
+
+void ProcessSteps::begin_if_recorded(State& state, bool is_in_store, MonoTime now) {
+  const auto& undo = state.undo_record;
+  if (!is_in_store || (undo.valid() && undo.wait_for(kPoll) != std::future_status::ready)) {
+    if (now - *state.recorded_at > kRecordTimeout) skip(state, "skipped because it could not be recorded in time");
+  } else if (undo.valid() && !undo.get()) {
+    skip(state,
+         fmt::format("skipped because its undo cannot be recorded: {}; set XDG_STATE_HOME to a writable directory",
+                     undo.get().error().message));
+  } else {
+    begin(state);
+  }
+}
+
+bool ProcessSteps::are_in_force() const {
+  return std::ranges::all_of(states_,
+                             [](const State& state) { return state.done || state.step.undo || state.step.trial; });
 }
 
 void ProcessSteps::end_commands() {
   std::vector<State*> running;
   for (State& state : states_) {
     if (state.begun && !state.done) poll_hook(state);
-    if (state.child && !state.done && !state.step.undo) running.push_back(&state);
+    if (state.begun && !state.done && !state.step.undo) running.push_back(&state);
   }
   kill_commands(running);
   for (State* state : running)
@@ -206,14 +335,18 @@ void ProcessSteps::end_commands() {
 }
 
 void ProcessSteps::kill_commands(const std::vector<State*>& running) {
-  if (running.empty()) return;
   std::set<pid_t> sessions;
-  for (const State* state : running) sessions.insert(state->child->pid());
+  for (const State* state : running) {
+    if (state->child) sessions.insert(state->child->pid());
+  }
+  if (sessions.empty()) return;
   if (const std::vector<pid_t> left = end_sessions(std::move(sessions)); !left.empty()) {
     problems_.push_back(fmt::format("cannot end a hook's command; wait for process {}, and then check the hook's nodes",
                                     fmt::join(left, ", ")));
   }
-  for (State* state : running) (void)state->child->wait_until(real_clock.now());  // reaps it
+  for (State* state : running) {
+    if (state->child) (void)state->child->wait_until(real_clock.now());  // reaps it
+  }
 }
 
 void ProcessSteps::begin_undo() {
@@ -240,6 +373,18 @@ void ProcessSteps::undo_all(const std::function<void()>& pause) {
       if (is_running(state)) poll_hook(state);
     }
   }
+  release_undo_records();
+}
+
+void ProcessSteps::release_undo_records() {
+  for (const State& undo : states_) {
+    if (!undo.step.undo || !undo.step.undoes) continue;
+    auto& written = states_[*undo.step.undoes].undo_record;
+    if (!written.valid() || written.wait_for(Nanos{}) != std::future_status::ready) continue;
+    // A record that stays by mistake only causes a needless undo.
+    if (written.get() && undo.record.error.empty()) (void)written.get()->remove();
+    written = {};
+  }
 }
 
 std::vector<ProcessRecord> ProcessSteps::records() const {
@@ -254,6 +399,8 @@ void ProcessSteps::record(State& state) {
   state.recorded_at = clock_.now();
   state.record.planned_mono_ns = to_ns(fault_at_ + state.step.at);
   state.record.began_mono_ns = to_ns(*state.recorded_at);
+  if (!state.step.undo_record.empty())
+    state.undo_record = std::async(std::launch::async, &UndoRecord::create, state.step.undo_record);
   log_.put(state.record);
 }
 
@@ -318,6 +465,7 @@ void ProcessSteps::begin_hook(State& state) {
       request.env.emplace_back(variable);
     }
   }
+  if (!step.undo_record.empty()) request.env.push_back(UndoRecord::marker(step.undo_record));
   request.output = request.errors = fmt::format("/proc/self/fd/{}", state.output.get());
   auto child = testbed::spawn(request);
   if (!child) {
@@ -329,13 +477,26 @@ void ProcessSteps::begin_hook(State& state) {
 }
 
 void ProcessSteps::poll_hook(State& state) {
-  if (!state.child) return;
+  if (const auto until = state.step.repeat_until; until && clock_.now() > fault_at_ + *until) {
+    kill_commands({&state});
+    return end(state, fmt::format("it had not succeeded {} into the fault", format_duration(*until)));
+  }
+  if (!state.child) {
+    if (state.step.repeat_until && clock_.now() >= state.deadline) begin_hook(state);
+    return;
+  }
   const std::optional<int> code = state.child->wait_until(real_clock.now());
   const std::optional<ControllerStep::Trial>& trial = state.step.trial;
   const bool is_in_time = clock_.now() < (trial ? fault_at_ + trial->until : state.deadline);
   if (!code) {
     if (is_in_time) return;
     kill_commands({&state});
+  }
+  if (state.step.repeat_until && code != 0) {
+    state.record.output = take_output(std::exchange(state.output, {}));
+    state.child.reset();
+    state.deadline = clock_.now() + kWitnessPause;
+    return;
   }
   std::string error;
   if (trial) {
@@ -347,7 +508,7 @@ void ProcessSteps::poll_hook(State& state) {
     }
   } else if (!code) {
     error = fmt::format("it timed out after {} and was killed", format_duration(state.step.timeout));
-  } else if (*code != 0) {
+  } else if (!state.step.exit_codes.contains(*code)) {
     error = fmt::format("exit code {}", *code);
   }
   end(state, error);
@@ -360,8 +521,9 @@ void ProcessSteps::end(State& state, const std::string& error) {
   state.record.done_mono_ns = to_ns(clock_.now());
   log_.put(state.record);
   if (error.empty() || !state.step.undo) return;
-  problems_.push_back(fmt::format("{} on {} failed ({}); run it manually: {}", state.record.step, state.record.node,
-                                  error, state.record.target));
+  problems_.push_back(
+      fmt::format("{} on {} failed ({}); {}: {}", state.record.step, state.record.node, cause_of_failure(state.record),
+                  state.step.verb ? "run it manually" : "`zonequake halt` tries it again", state.record.target));
 }
 
 }  // namespace zq

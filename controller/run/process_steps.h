@@ -1,10 +1,12 @@
 // Runs the controller's process steps (hooks and testbed actions) on time, and always undoes them. Each step is
-// recorded before and after it runs, so that after a controller crash the store shows what is left to undo. A step
-// waits until its record is on disk; an undo does not.
+// recorded before and after it runs, and a hook with an undo also gets an UndoRecord. A step waits until both are on
+// disk; an undo does not.
 #pragma once
 
 #include <functional>
+#include <future>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -13,6 +15,7 @@
 #include "agent/os/unique_fd.h"
 #include "controller/run/clock.h"
 #include "controller/run/process_schedule.h"
+#include "controller/run/undo_record.h"
 #include "controller/testbed/spawn.h"
 #include "results/store/store.h"
 
@@ -43,9 +46,11 @@ class ProcessSteps {
   void begin_undo();
   // Undoes every step that the controller or an agent may have started, and waits for all. `pause` passes a short time.
   void undo_all(const std::function<void()>& pause);
+  // Returns whether every step that injects or proves a fault is done.
+  [[nodiscard]] bool are_in_force() const;
   // Returns the records of all steps, including those that have not begun.
   [[nodiscard]] std::vector<ProcessRecord> records() const;
-  // Returns and clears the messages about failed undo steps, which the user must run manually.
+  // Returns and clears the messages about failed undo steps.
   [[nodiscard]] std::vector<std::string> take_problems();
 
  private:
@@ -53,9 +58,10 @@ class ProcessSteps {
     ControllerStep step;
     ProcessRecord record;
     std::optional<Subprocess> child;
-    UniqueFd output;  // a hook's output, in memory so that a hung disk cannot block it
-    MonoTime deadline;
+    UniqueFd output;                      // a hook's output, in memory so that a hung disk cannot block it
+    MonoTime deadline;                    // of `child`, or without one the time at which a witness is repeated
     std::optional<MonoTime> recorded_at;  // when the step became due and was recorded
+    std::shared_future<Result<UndoRecord>> undo_record;  // another thread writes it, as the disk may hang
     bool begun = false;
     bool done = false;
   };
@@ -66,6 +72,8 @@ class ProcessSteps {
   void record(State& state);
   // Skips a step that has already been recorded.
   void skip(State& state, const std::string& why);
+  // Begins a step that is due if its records are on disk, and skips it if they fail or take too long.
+  void begin_if_recorded(State& state, bool is_in_store, MonoTime now);
   void begin(State& state);
   void begin_hook(State& state);
   // Ends all running commands except undo commands, with the processes that they have started.
@@ -75,6 +83,8 @@ class ProcessSteps {
   // Finishes a hook if its command has exited or timed out.
   void poll_hook(State& state);
   void end(State& state, const std::string& error);
+  // Removes the undo records of the hooks that are undone or never began, and leaves the others to later commands.
+  void release_undo_records();
   Status restart(const State& state);
   [[nodiscard]] bool wanted(const State& state) const;
 
@@ -86,5 +96,17 @@ class ProcessSteps {
   std::vector<State> states_;
   std::vector<std::string> problems_;
 };
+
+// Reads the secrets of the hooks' commands, and chooses their undo records. Fails like read_secret().
+Status prepare_hooks(const Cluster& cluster, std::vector<ControllerStep>& steps);
+
+// Runs the witnesses of the zones' hooks among the prepared steps, and waits for them. Fails with kUnavailable if one
+// cannot tell, as without a permission, or if it shows an effect that an undo should have ended.
+Status check_zone_hooks(const Cluster& cluster, std::vector<ControllerStep> steps, const std::stop_token& stop);
+
+// Runs the undo commands that the cluster's records call for, after ending what is left of their hooks, and prints a
+// line for each. It waits for at most `wait` for those of a living controller. Fails with kUnavailable, and a line for
+// each hook that is left, if a command fails or the cluster file is not trusted.
+Status complete_undos(const Cluster& cluster, Nanos wait, const std::function<void(const std::string&)>& print);
 
 }  // namespace zq

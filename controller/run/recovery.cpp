@@ -312,6 +312,8 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
   run.log.event(EventKind::kFault, "healed");
   if (fault != nullptr) {
     fault->steps->undo_all([&] { watch.pause(run.clock.now() + kPause); });
+    // Such a hook may have blocked the paths too.
+    if (!plan.zone_hooks.empty()) healed.drained = std::max(healed.drained, run.clock.now());
     for (const std::string& problem : fault->steps->take_problems())
       run.log.invalidate({FindingCode::kStepFailed, problem});
     call_disconnected(run, watch, fault->at + plan.phases.back().from, completed, healed);

@@ -16,6 +16,7 @@
 #include "controller/run/judging.h"
 #include "controller/run/notices/fault_notices.h"
 #include "controller/run/probe_rate.h"
+#include "controller/run/process_steps.h"
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
 #include "controller/run/undeclared.h"
@@ -76,7 +77,9 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   Watch watch(run);
   Result<Preparation> preparation = catch_exceptions([&]() -> Result<Preparation> {
     ZQ_TRY(LiveReading live, read_live(run, watch));
-    return prepare(run, std::move(live));
+    ZQ_TRY(Preparation prepared, prepare(run, std::move(live)));
+    ZQ_RETURN_IF_ERROR(check_zone_hooks(run.cluster, prepared.steps.controller, run.stop));
+    return prepared;
   });
   if (!preparation) return {.early = end_early(run, preparation.error(), false, false)};
 

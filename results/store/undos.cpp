@@ -16,8 +16,9 @@ Result<std::vector<std::string>> undos_due(const Store& store, RunId run) {
              *other.done_mono_ns >= *step.began_mono_ns;
     });
     if (undone) continue;
-    due.push_back(fmt::format("the run's step '{}' on {} was started and not undone; run this now: {}", step.step,
-                              step.node, step.undo));
+    due.push_back(
+        fmt::format("the run did not undo its step '{}' on {}; `zonequake halt` or the next run does that with: {}",
+                    step.step, step.node, step.undo));
   }
   return due;
 }

@@ -1,4 +1,4 @@
-// Finds the commands that a user must run by hand after an interrupted run.
+// Finds the hooks that an interrupted run did not undo.
 #pragma once
 
 #include <string>

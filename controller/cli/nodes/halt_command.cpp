@@ -22,6 +22,7 @@
 #include "controller/fleet/session.h"
 #include "controller/kubernetes/client.h"
 #include "controller/platforms/kubernetes/current_nodes.h"
+#include "controller/run/process_steps.h"
 #include "results/records/digest.h"
 
 namespace zq {
@@ -31,6 +32,8 @@ namespace {
 constexpr Nanos kHaltHeadStart = std::chrono::milliseconds(250);
 // How much longer that login may take once a node is halted, which ends the run on all of them.
 constexpr Nanos kHaltLoginGrace = std::chrono::seconds(2);
+// The time in which a controller notices a halt, and begins to undo its hooks.
+constexpr Nanos kHaltNoticed = std::chrono::seconds(5);
 
 struct HaltArguments {
   std::string cluster, why;
@@ -289,9 +292,21 @@ Result<std::unique_ptr<Testbed>> testbed_to_halt(const Cluster& cluster) {
 
 Result<int> halt_or_lift(const HaltArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, /*is_urgent=*/true));
-  ZQ_TRY(const std::unique_ptr<Testbed> testbed, testbed_to_halt(cluster));
-  if (arguments.lift) return lift_halt(arguments, with_listed_nodes(cluster, {}), testbed.get());
-  return halt(arguments, cluster, testbed.get());
+  if (arguments.lift) {
+    ZQ_TRY(const std::unique_ptr<Testbed> testbed, testbed_to_halt(cluster));
+    return lift_halt(arguments, with_listed_nodes(cluster, {}), testbed.get());
+  }
+  const Result<int> halted = testbed_to_halt(cluster).and_then(
+      [&](const std::unique_ptr<Testbed>& testbed) { return halt(arguments, cluster, testbed.get()); });
+  std::fflush(stdout);
+  // A hook's fault stays even if no agent answers. A controller that is alive undoes its own hooks.
+  Nanos longest_undo{};
+  for (const HookSpec& hook : cluster.hooks) longest_undo = std::max(longest_undo, hook.timeout);
+  const Status undone =
+      complete_undos(cluster, longest_undo + kHaltNoticed, [](const std::string& line) { fmt::print("{}\n", line); });
+  if (undone) return halted;
+  if (!halted) report_error(halted.error());
+  return tl::unexpected(undone.error());
 }
 
 }  // namespace
@@ -301,8 +316,9 @@ void add_halt_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("halt", "Heal every fault on every node immediately, for any user's run");
   command->footer(
       "Works from any machine that can reach the agents, even if the run's controller has died. The agents "
-      "refuse new runs until 'zonequake halt --lift'.\n"
-      "Exit code: 0 done on all nodes, 2 an agent did not respond or could not revert everything.\n\n"
+      "refuse new runs until 'zonequake halt --lift'. On the machine of a controller that has died, and as its user, "
+      "it also undoes that controller's hooks.\n"
+      "Exit code: 0 done on all nodes, 2 an agent did not respond, or something could not be reverted.\n\n"
       "Examples:\n"
       "zonequake halt --cluster prod.toml --reason 'checkout is slow'\n"
       "zonequake halt --lift --cluster prod.toml --reason 'rolled back'");

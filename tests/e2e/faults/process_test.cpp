@@ -212,7 +212,7 @@ nodes = "zone:b"
   EXPECT_THAT(value_of(work.store().run(1)).reason, HasSubstr("may still be stopped: cgroup " + node + " on b1"));
 }
 
-TEST_F(Processes, UndoIsDoneOnInterruptAndReportedAfterACrash) {
+TEST_F(Processes, UndoIsDoneOnInterruptAndByAHaltAfterACrash) {
   Workspace work("bare-3x2.toml", edit(hook("touch " + mark())));
   const std::string file = work.file("e.toml", experiment(R"([[phase]]
 name = "off"
@@ -240,7 +240,10 @@ nodes = "node:a1"
   }
   EXPECT_TRUE(marked());
   const auto next = run_to_end({zonequake(), "runs", "--db", work.db()}, seconds(20));
-  EXPECT_THAT(next.err, HasSubstr("was started and not undone; run this now: /bin/sh -c rm " + mark()));
+  EXPECT_THAT(next.err, HasSubstr("or the next run does that with: /bin/sh -c rm " + mark()));
+  const auto halted = run_to_end({zonequake(), "halt", "--cluster", work.cluster_file()}, seconds(60));
+  EXPECT_THAT(halted.out, HasSubstr("undid hook power for a1")) << halted.err;
+  EXPECT_FALSE(marked());
 }
 
 TEST(Doctor, NamesWhatEachNodeOfATestbedLacks) {

@@ -33,6 +33,13 @@ TEST_F(Campaigns, EndAfterAFailedRestartWithoutAFinding) {
   EXPECT_EQ(log_, "AA");
 }
 
+TEST_F(Campaigns, EndAfterAHookThatFailedEvenIfItWasUndone) {
+  steps_[2].began_mono_ns = 1;
+  steps_[2].error = "it timed out";
+  EXPECT_EQ(failure_code(series_of({.repeat = 3}, 1, 1).run(*this)), ErrorCode::kUnavailable);
+  EXPECT_EQ(log_, "AA");
+}
+
 TEST_F(Campaigns, EndAfterHarmOnlyOnARealClusterUnlessTheyKeepGoing) {
   const std::map<std::string, std::function<void(RunId)>> harms{
       {"abort", [&](RunId run) { special_[run].verdict = RunVerdict::kAborted; }},

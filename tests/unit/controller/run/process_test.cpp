@@ -299,12 +299,10 @@ TEST_F(Hooks, GetSecretsByReferenceThatNoRecordHolds) {
   std::ofstream(file) << "of-the-file\n";
   ::setenv("ZQ_HOOK_SECRET", "of the variable", 1);
   cluster_ = two_nodes();
-  const std::string folder = testing::TempDir() + "zq-hook-secret-";
   ControllerStep step{.node = 0,
                       .name = "hook power",
-                      .argv = hook_command({"/bin/sh", "-c", "echo \"$0, $1, $PW\"; [ \"$0$1$PW\" = \"$EXPECTED\" ]",
-                                            "env:ZQ_HOOK_SECRET", "--key=file:" + folder + "{name}"},
-                                           cluster_, cluster_.nodes[0]),
+                      .argv = {"/bin/sh", "-c", "echo \"$0, $1, $PW\"; [ \"$0$1$PW\" = \"$EXPECTED\" ]",
+                               "env:ZQ_HOOK_SECRET", "--key=file:" + file},
                       .env = {{"PW", "file:" + file}, {"EXPECTED", "of the variable--key=of-the-fileof-the-file"}},
                       .timeout = seconds(5)};
   std::vector<std::string> words = step.argv;
@@ -428,7 +426,7 @@ TEST_F(Hooks, FailuresAreReportedAndAFailedUndoSaysWhatToDo) {
   ASSERT_FALSE(status);
   EXPECT_THAT(status.error().message, HasSubstr("exit code 3"));
   hooks->undo_all(pause);
-  EXPECT_THAT(hooks->take_problems(), ElementsAre(HasSubstr("run it manually: /nowhere/power a1 on")));
+  EXPECT_THAT(hooks->take_problems(), ElementsAre(HasSubstr("halt` tries it again: /nowhere/power a1 on")));
 }
 
 TEST_F(Hooks, NoneIsTakenBeforeItsRecordIsOnDisk) {

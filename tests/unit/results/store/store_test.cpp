@@ -271,7 +271,7 @@ TEST_F(ResultsTest, AnInterruptedRunSaysWhatIsLeftToBeDoneByHand) {
       *run, {.node = "m1", .step = "hook power", .target = "power off", .began_mono_ns = 1, .undo = "power on m1"}));
   ASSERT_TRUE(store().mark_interrupted());
   EXPECT_THAT(store().run(*run)->reason,
-              HasSubstr("'hook power' on m1 was started and not undone; run this now: power on m1"));
+              HasSubstr("'hook power' on m1; `zonequake halt` or the next run does that with: power on m1"));
 }
 
 // The run goes on in a container, and a user reads its results from outside.

@@ -306,7 +306,7 @@ TEST_F(TimerCalls, WhatADeadControllerLeftToBeDoneByHandIsReported) {
   set("EXIT_STATUS", "KILL");
   EXPECT_EQ(end_scheduled(path), 0);
   ASSERT_TRUE(reported().is_object());
-  EXPECT_THAT(reported().at("lines").dump(), HasSubstr("run this now: power on m1"));
+  EXPECT_THAT(reported().at("lines").dump(), HasSubstr("does that with: power on m1"));
 }
 
 // The history must show these starts, which otherwise appear in mails and the journal only.
