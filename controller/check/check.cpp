@@ -159,6 +159,12 @@ const std::vector<Entry> kEntries{
      {kT1, kT2, kT3, kT4},
      rules::start_at_boot,
      "enable these units with systemctl, or they stay down after a power failure"},
+    {"P-17",
+     "managed parts",
+     "",
+     {kT1, kT2, kT3, kT4},
+     rules::managed_parts,
+     "give each database a standby in another zone, each balancer a second zone, and each zone its own gateway"},
 };
 
 // Without masters in the cluster file, these checks would find nothing wrong.
@@ -231,6 +237,8 @@ bool is_chosen_check(const Cluster& cluster, const Entry& entry, const std::set<
     return system.traits.scheduler && !rules::has_workload_table(system);
   });
   if (is_part_of_table(cluster, entry) && !has_other_apps) return false;
+  const auto is_managed = [](const External& external) { return external.kind.has_value(); };
+  if (entry.rule == rules::managed_parts && only.empty()) return std::ranges::any_of(cluster.externals, is_managed);
   if (only.empty() || only.contains(entry.id)) return true;
   const auto is_chosen_part = [&](const Entry& part) {
     return only.contains(part.id) && is_part_of_table(cluster, part);
@@ -329,6 +337,14 @@ Result<Topology> detect_topology(const Cluster& cluster) {
 std::string to_string(CheckStatus status) {
   constexpr std::array kNames{"passed", "failed", "unknown", "not applicable"};
   return kNames.at(static_cast<std::size_t>(status));
+}
+
+CheckReport check_without_topology(const Cluster& cluster, const Facts& facts, const std::set<std::string>& only) {
+  const Entry& entry = *std::ranges::find(kEntries, &rules::managed_parts, &Entry::rule);
+  CheckReport report;
+  if (is_chosen_check(cluster, entry, only))
+    report.checks.push_back(run_check({.cluster = cluster, .facts = facts, .topology = kT2}, entry));
+  return report;
 }
 
 Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::string>& only) {

@@ -1,6 +1,6 @@
 // Implements the recommendations of the DC/OS guide "Hybrid Cloud and Multi-Datacenter" as the checks P-01 to P-12.
 // P-13 applies them to each workload of Kubernetes or Marathon, and P-14 and P-15 to what is special about Kubernetes.
-// P-16 checks that a zone returns after a power failure.
+// P-16 checks that a zone returns after a power failure, and P-17 the parts that a provider manages.
 // The checks do no I/O: they evaluate the facts that cluster software and agents report (controller/systems/facts.h).
 #pragma once
 
@@ -76,5 +76,9 @@ struct CheckReport {
 Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::string>& only = {});
 
 [[nodiscard]] std::vector<ZonePrediction> predict_losses(const Cluster& cluster, const Facts& facts);
+
+// Runs the one check that needs no masters, P-17, if `only` has it, or is empty and the cluster has managed parts.
+[[nodiscard]] CheckReport check_without_topology(const Cluster& cluster, const Facts& facts,
+                                                 const std::set<std::string>& only);
 
 }  // namespace zq

@@ -9,6 +9,7 @@
 #include "agent/base/text.h"
 #include "controller/check/rules.h"
 #include "controller/check/workload_losses.h"
+#include "controller/plan/faults.h"
 #include "controller/systems/topology_labels.h"
 
 namespace zq::rules {
@@ -402,6 +403,28 @@ void start_at_boot(const CheckInput& input, CheckResult& result) {
   if (!result.seen.empty() || !result.unknown.empty()) return;
   result.status = CheckStatus::kNotApplicable;
   result.seen.emplace_back("no [[system]] names a systemd unit");
+}
+
+void managed_parts(const CheckInput& input, CheckResult& result) {
+  for (const External& part : input.cluster.externals) {
+    if (!part.kind || part.zone.empty()) continue;
+    const std::string what = fmt::format(
+        "the {} {} in zone {}", kExternalKindNames.at(static_cast<std::size_t>(*part.kind)), part.name, part.zone);
+    if (part.fails_over || part.kind != ExternalKind::kGateway) {
+      expect(result, part.fails_over, what + (part.fails_over ? " fails over" : " does not fail over"));
+    } else if (!part.backends) {
+      result.unknown.push_back(what + " has no `backends`");
+    } else {
+      std::set<std::string> others = zones_of_nodes(input.cluster, *part.backends);
+      others.erase(part.zone);
+      expect(result, others.empty(),
+             what + (others.empty() ? " serves no other zone"
+                                    : " also serves zone " + join_and({others.begin(), others.end()})));
+    }
+  }
+  if (!result.seen.empty() || !result.unknown.empty()) return;
+  result.status = CheckStatus::kNotApplicable;
+  result.seen.emplace_back("no [[external]] has a kind and a zone");
 }
 
 }  // namespace zq::rules

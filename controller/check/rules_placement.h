@@ -13,6 +13,7 @@ void quorum_placement(const CheckInput& input, CheckResult& result);      // P-0
 void scheduler_quorum(const CheckInput& input, CheckResult& result);      // P-06
 void masters_in_zones(const CheckInput& input, CheckResult& result);      // P-07
 void start_at_boot(const CheckInput& input, CheckResult& result);         // P-16
+void managed_parts(const CheckInput& input, CheckResult& result);         // P-17
 
 // The checks of how workloads are spread over zones. All apply to Kubernetes, and P-13 also to Marathon.
 void workloads(const CheckInput& input, CheckResult& result);    // P-13

@@ -11,6 +11,7 @@
 #include "controller/cli/interrupt.h"
 #include "controller/cli/result_files.h"
 #include "controller/inspect/inspector.h"
+#include "controller/platforms/declarations.h"
 #include "results/diagnosis/dependency_text.h"
 #include "results/records/digest.h"
 #include "results/report/html.h"
@@ -237,12 +238,16 @@ Status print_checks(const CheckArguments& arguments, const CheckReport& report, 
   return write_results(arguments.page, html_page(json_line(document)));
 }
 
-// A cluster without systems needs no topology: it gets no checks, and only its dependency map.
+// A cluster without systems, or with managed parts, needs no topology. It then gets only the check of those parts, and
+// its dependency map.
 Result<CheckReport> run_chosen_checks(const CheckArguments& arguments, const Cluster& cluster, const Facts& facts) {
   const auto chosen = arguments.topology.empty() ? detect_topology(cluster) : parse_topology(arguments.topology);
-  if (!chosen && cluster.systems.empty() && arguments.topology.empty() && arguments.only.empty()) return CheckReport();
-  ZQ_TRY(const Topology topology, chosen);
   const std::set<std::string> only(arguments.only.begin(), arguments.only.end());
+  if (!chosen && arguments.topology.empty()) {
+    CheckReport report = check_without_topology(cluster, facts, only);
+    if (report.checks.empty() ? cluster.systems.empty() && only.empty() : only.size() <= 1) return report;
+  }
+  ZQ_TRY(const Topology topology, chosen);
   return run_checks({.cluster = cluster,
                      .facts = facts,
                      .topology = topology,
@@ -254,6 +259,7 @@ Result<CheckReport> run_chosen_checks(const CheckArguments& arguments, const Clu
 
 Result<int> check_cluster(const CheckArguments& arguments) {
   ZQ_TRY(Cluster cluster, find_cluster(arguments.cluster));
+  ZQ_RETURN_IF_ERROR(take_inventory(cluster));
   // Report mistakes in the arguments before any agent is contacted.
   ZQ_TRY(const CheckReport planned, run_chosen_checks(arguments, cluster, Facts()));
 

@@ -14,6 +14,7 @@
 #include "controller/plan/faults.h"
 #include "controller/plan/plan_json.h"
 #include "controller/plan/targets.h"
+#include "controller/platforms/declarations.h"
 #include "controller/run/live_reading.h"
 #include "controller/run/monitors/limit_guard.h"
 #include "controller/run/offline_plan.h"
@@ -169,8 +170,9 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
 }
 
 Result<int> print_plan(const PlanArguments& arguments) {
-  ZQ_TRY(const Cluster cluster, find_limited_cluster(arguments.cluster, arguments.limits,
-                                                     arguments.live ? AgentUse::kNeeded : AgentUse::kNone));
+  ZQ_TRY(Cluster cluster, find_limited_cluster(arguments.cluster, arguments.limits,
+                                               arguments.live ? AgentUse::kNeeded : AgentUse::kNone));
+  if (arguments.live) ZQ_RETURN_IF_ERROR(take_inventory(cluster));
   ZQ_TRY(const Experiment experiment, read_experiment(arguments.experiment, arguments.seed));
   if (arguments.expanded) {
     fmt::print("{}", experiment.text);

@@ -1,14 +1,21 @@
 #include "controller/platforms/declarations.h"
 
+#include <fmt/ranges.h>
+
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
+#include "controller/run/tool.h"
 #include "experiments/format/cluster/address_check.h"
+#include "experiments/format/cluster/inventory.h"
+#include "results/store/redact.h"
 
 namespace zq {
 namespace {
+
+constexpr Nanos kInventoryTimeout = std::chrono::minutes(1);
 
 Status check_undeclared(const Cluster& cluster, const IpPrefix& prefix) {
   const auto has_it = [&](const auto& owner) { return contains(owner.addresses, prefix); };
@@ -56,6 +63,17 @@ Status declare_addresses(const std::map<std::string, std::string>& zones, Cluste
                                     is_excluded ? "" : "zone = " + toml_string(zone) + "\n"));
     cluster.externals.push_back(std::move(external));
   }
+  return follow_declared_names(cluster);
+}
+
+Status take_inventory(Cluster& cluster) {
+  if (cluster.inventory.empty()) return {};
+  const std::string command = fmt::to_string(fmt::join(cluster.inventory, " "));
+  const Result<std::string> output = run_tool(cluster.inventory, kInventoryTimeout);
+  if (!output)
+    return fail(ErrorCode::kUnavailable, "cannot take the inventory: {}; try `{}`", output.error().message, command);
+  if (const Status added = add_inventory(*output, cluster); !added)
+    return fail(ErrorCode::kInput, "cannot use the output of `{}`:\n{}", command, redact_line(added.error().message));
   return follow_declared_names(cluster);
 }
 

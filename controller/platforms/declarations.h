@@ -1,4 +1,5 @@
-// Declares addresses without an agent from a command line, and follows the DNS names of all declarations.
+// Declares addresses without an agent from a command line or an inventory, and follows the DNS names of all
+// declarations.
 #pragma once
 
 #include "experiments/format/cluster/cluster.h"
@@ -14,6 +15,10 @@ inline constexpr const char* kPlaceOption = "--place";
 // Adds an [[external]] without backends for each address, in its zone, or in none for kNeverLostZone. Fails with kInput
 // for an unknown zone or an address that is already declared, and like follow_declared_names().
 Status declare_addresses(const std::map<std::string, std::string>& zones, Cluster& cluster);
+
+// Runs the cluster's inventory command, if it has one, and adds what that lists. Call it once for a cluster. Fails with
+// kUnavailable if the command fails or takes more than a minute, and like add_inventory() and follow_declared_names().
+Status take_inventory(Cluster& cluster);
 
 // Calls look_up_externals() with this machine's resolver.
 Status follow_declared_names(Cluster& cluster);

@@ -29,7 +29,7 @@ Result<std::string> read_chosen_file(const ClusterChoice& choice) {
   std::error_code error;
   if (!names_a_file(name) || is_compose_file(name) || !std::filesystem::is_regular_file(name, error))
     return std::string();
-  // A halt runs no command of the file, and must work with that of a colleague.
+  // A halt must work with the file of a colleague. It checks the trust only before it undoes a hook.
   if (choice.is_urgent) return read_text_file(name);
   ZQ_RETURN_IF_ERROR(check_trusted(name));
   return read_file_without_secrets(name);
@@ -75,6 +75,7 @@ Status apply_choice(const ClusterChoice& choice, Cluster& cluster) {
 Result<Cluster> with_updated_nodes(Cluster cluster) {
   for (const Platform* const platform : platforms_of(cluster)) ZQ_RETURN_IF_ERROR(platform->update_nodes(cluster));
   ZQ_RETURN_IF_ERROR(follow_declared_names(cluster));
+  ZQ_RETURN_IF_ERROR(take_inventory(cluster));
   return cluster;
 }
 

@@ -16,7 +16,8 @@ namespace zq {
 Result<Cluster> read_cluster(const ClusterChoice& choice);
 // Calls Platform::choose() of all platforms, and declares the addresses.
 Status apply_choice(const ClusterChoice& choice, Cluster& cluster);
-// Calls Platform::update_nodes() of the cluster's platforms, and resolves the declared DNS names again.
+// Calls Platform::update_nodes() of the cluster's platforms, resolves the declared DNS names again, and takes the
+// inventory.
 Result<Cluster> with_updated_nodes(Cluster cluster);
 
 }  // namespace zq

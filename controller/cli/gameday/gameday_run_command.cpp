@@ -74,7 +74,9 @@ ClusterUse query_cluster_use(const Cluster& cluster, const Testbed* testbed) {
 ClusterUse current_use(const ClusterTarget& target, const Store& store, const PrintLine& print) {
   const Testbed* const testbed = target.testbed();
   if (target.is_disposable() && testbed == nullptr) return {};
-  const Cluster cluster = with_updated_nodes(target.cluster()).value_or(target.cluster());
+  Cluster known = target.cluster();
+  known.inventory.clear();  // only the nodes matter here
+  const Cluster cluster = with_updated_nodes(known).value_or(known);
   ClusterUse use = query_cluster_use(cluster, testbed);
   if (!use.holder.empty() && end_abandoned(store, cluster, testbed, print)) use = query_cluster_use(cluster, testbed);
   // Another campaign keeps a testbed reserved between its runs.

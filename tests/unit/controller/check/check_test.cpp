@@ -293,6 +293,21 @@ TEST(Checks, UnitsMustBeKnownToStartAtBoot) {
   EXPECT_EQ(status(std::nullopt), CheckStatus::kUnknown);
 }
 
+TEST(Checks, ManagedPartsMustNotNeedOneZone) {
+  Cluster cluster = one_zone();
+  cluster.nodes.at(1).zone = "other";
+  const auto status = [&](ExternalKind kind, bool fails_over, std::optional<NodeSet> backends) {
+    cluster.externals = {
+        {.name = "x", .zone = cluster.nodes[0].zone, .backends = backends, .kind = kind, .fails_over = fails_over}};
+    return check_without_topology(cluster, Facts(), {}).checks.at(0).status;
+  };
+  EXPECT_EQ(status(ExternalKind::kDatabase, true, {}), CheckStatus::kPassed);
+  EXPECT_EQ(status(ExternalKind::kDatabase, false, {}), CheckStatus::kFailed);
+  EXPECT_EQ(status(ExternalKind::kGateway, false, NodeSet{0}), CheckStatus::kPassed);
+  EXPECT_EQ(status(ExternalKind::kGateway, false, NodeSet{0, 1}), CheckStatus::kFailed);
+  EXPECT_EQ(status(ExternalKind::kGateway, false, {}), CheckStatus::kUnknown);
+}
+
 TEST(Checks, UnknownIdsAreRefused) {
   Cluster cluster = one_zone();
   const Facts facts;
