@@ -12,8 +12,8 @@ foreach(folder catalogue clusters definitions examples faults gamedays guide ini
   install(DIRECTORY experiments/${folder} DESTINATION share/zonequake COMPONENT controller
           FILES_MATCHING PATTERN "*.toml")
 endforeach()
-install(DIRECTORY experiments/recipes experiments/systems DESTINATION share/zonequake COMPONENT controller
-        USE_SOURCE_PERMISSIONS)
+install(DIRECTORY experiments/providers experiments/recipes experiments/systems DESTINATION share/zonequake
+        COMPONENT controller USE_SOURCE_PERMISSIONS)
 install(FILES README.md DESTINATION share/doc/zonequake COMPONENT controller)
 install(DIRECTORY docs DESTINATION share/doc/zonequake COMPONENT controller)
 install(FILES results/comparison.schema.json results/run.schema.json DESTINATION share/doc/zonequake/results
