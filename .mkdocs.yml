@@ -17,6 +17,7 @@ nav:
       - how-to/kubernetes-chart.md
       - how-to/install.md
       - how-to/marathon.md
+      - how-to/aws.md
       - how-to/check-writes.md
       - how-to/capacity.md
       - how-to/describe-a-system.md
@@ -35,6 +36,7 @@ nav:
       - Logs: reference/logs.md
       - Check: reference/check.md
       - Compose: reference/compose.md
+      - Providers: reference/providers.md
       - Namespaces: reference/namespaces.md
       - Groups: reference/groups.md
       - Workloads: reference/workloads.md

@@ -12,9 +12,9 @@ zq_library(zq_campaign DIRS campaign confirm discover explore gameday inspect pl
 zq_library(zq_cli DIRS cli ../agent/usage LINK zq_campaign)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
-foreach(topic cluster services steps survive zone-faults check workloads why causes experiment faults expressions signals
-              verdicts invariants explore codes results gameday alerts logs namespaces groups system recipe deviations
-              config compose agent glossary)
+foreach(topic cluster services steps survive zone-faults providers check workloads why causes experiment faults
+              expressions signals verdicts invariants explore codes results gameday alerts logs namespaces groups system
+              recipe deviations config compose agent glossary)
   set(page ${PROJECT_SOURCE_DIR}/docs/reference/${topic}.md)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
   file(READ ${page} text)

@@ -26,6 +26,7 @@
 #include "controller/systems/registry.h"
 #include "controller/testbed/recipe.h"
 #include "experiments/format/cluster/cluster_parse.h"
+#include "experiments/format/cluster/inventory.h"
 #include "experiments/format/experiment/deviations.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/experiment/experiment_parse.h"
@@ -94,7 +95,7 @@ TEST(Help, EveryBlockIsOfAKindThatIsTried) {
                        "toml experiment part", "toml gameday", "toml gameday part", "toml recipe", "toml deviations",
                        "toml agent", "toml defaults", "selectors", "conditions", "times", "sh", "text presets",
                        "text signals", "text grammar", "text keys", "toml system", "toml system part", "python",
-                       "toml definitions", "toml experiment with definitions", "toml zone fault"))
+                       "toml definitions", "toml experiment with definitions", "toml zone fault", "toml inventory"))
         << snippet.text;
   }
 }
@@ -136,6 +137,12 @@ TEST(Help, AFileWithoutNodesTakesThemFromKubernetes) {
   const compose::Container app{.service = "app", .node = "app-1", .owns_network = true};
   EXPECT_TRUE(compose::cluster_of("shop.toml", snippets("toml compose").at(0).text, {}, {app}, {}));
   EXPECT_TRUE(has_nodes_from(snippets("toml nodes_from").at(0).text));
+}
+
+TEST(Help, TheInventoryFitsTheRealCluster) {
+  Cluster cluster = parse_cluster(snippets("toml cluster").at(1).text, "prod.toml", known_kinds()).value();
+  const Status added = add_inventory(snippets("toml inventory").at(0).text, cluster);
+  EXPECT_TRUE(added) << added.error().message;
 }
 
 TEST(Help, PartsOfClusterFilesAreRead) {
