@@ -12,6 +12,10 @@ struct Capability {
   std::string text;  // describes the feature, or the consequences of its absence
 };
 
+// The remedy if another tc filter keeps the first place. Removing that may take the node's network down.
+inline constexpr const char* kWithoutTcxAdvice =
+    "use Linux 6.6 or later, or set the program that owns it to a tc priority above 1";
+
 }  // namespace zq
 
 namespace zq::capability {

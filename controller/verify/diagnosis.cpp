@@ -107,10 +107,8 @@ std::vector<std::string> NodeDiagnosis::obstacles() const {
     obstacles.push_back(fmt::format("{} is {}; 'zonequake halt --lift' allows runs again", node, reply.halted()));
   }
   for (const std::string& ahead : reply.ahead()) {
-    obstacles.push_back(
-        fmt::format("{}: {} runs before zonequake's packet filter and could bypass it; remove it "
-                    "for the duration of the run",
-                    node, ahead));
+    obstacles.push_back(fmt::format("{}: {} runs before zonequake's packet filter and could bypass it; {}", node, ahead,
+                                    kWithoutTcxAdvice));
   }
   for (const std::string& missing : reply.missing()) {
     obstacles.push_back(fmt::format("{}: {}", node, missing));

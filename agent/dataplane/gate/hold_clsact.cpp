@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "agent/base/capability.h"
 #include "agent/dataplane/gate/hooks.h"
 #include "agent/dataplane/gate/removal.h"
 #include "agent/dataplane/netlink/tcx.h"
@@ -12,7 +13,6 @@
 namespace zq {
 namespace {
 
-constexpr const char* kAheadAdvice = "remove it (a filter may stay if its priority number is above 1), then run again";
 constexpr std::string_view kGatePrograms = "zq_gate_";
 
 class ClsactHold : public Hold {
@@ -26,7 +26,7 @@ class ClsactHold : public Hold {
     ZQ_TRY(const auto ahead, list_ahead(socket_, uplinks));
     if (!ahead.empty()) {
       return fail(ErrorCode::kRefused, "cannot attach the packet filter: {} would see packets first; {}",
-                  fmt::join(ahead, ", "), kAheadAdvice);
+                  fmt::join(ahead, ", "), kWithoutTcxAdvice);
     }
     std::vector<JournalDevice> devices;
     for (const Uplink& uplink : uplinks) {
@@ -64,7 +64,7 @@ class ClsactHold : public Hold {
     // Check again that no tc filter runs before the gate: other software may have added one since survey().
     ZQ_TRY(const auto found, violations());
     if (!found.empty()) {
-      return fail(ErrorCode::kRefused, "cannot attach the gate: {}; {}", fmt::join(found, ", "), kAheadAdvice);
+      return fail(ErrorCode::kRefused, "cannot attach the gate: {}; {}", fmt::join(found, ", "), kWithoutTcxAdvice);
     }
     return {};
   }

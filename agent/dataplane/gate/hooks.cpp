@@ -14,10 +14,8 @@ Result<std::vector<std::string>> list_ahead(NetlinkSocket& socket, const std::ve
       ahead.push_back(fmt::format("{}: tcx {}", to_string(hook), describe_program(id)));
     }
     ZQ_TRY(const auto filters, list_filters(socket, hook));
-    for (const TcObject& filter : filters) {
-      if (!is_ahead_of_gate(filter)) continue;
+    for (const TcObject& filter : filters_ahead_of_gate(filters))
       ahead.push_back(fmt::format("{}: {}", to_string(hook), describe_filter(filter)));
-    }
   }
   return ahead;
 }

@@ -41,7 +41,7 @@ std::string judge_filter(const TcObject& filter, bool gone) {
   if (gates || kGateFilter.is(filter)) {
     return gone ? ": the gate's filter is gone" : ": the gate's filter was replaced";
   }
-  if (!is_ahead_of_gate(filter)) return "";
+  if (!may_precede_gate(filter)) return "";
   return fmt::format(": {} {}", describe_filter(filter),
                      gone ? "ran before the packet filter, now removed" : "runs before the gate");
 }
@@ -51,12 +51,32 @@ void take_filter(HookWatch& watch, const nlmsghdr* header) {
   const TcObject filter = decode_tc_object(header);
   const Uplink* uplink = find_uplink(watch, filter.index);
   if (uplink == nullptr) return;
+  const bool gone = header->nlmsg_type == RTM_DELTFILTER;
+  const auto known = watch.behind.find({filter.index, filter.parent, filter.handle});
+  if (may_precede_gate(filter) && known != watch.behind.end()) {
+    if (gone) watch.behind.erase(known);
+    return;
+  }
   for (const Hook& hook : hooks_of({*uplink})) {
     if (filter.parent != hook_parent(hook.direction)) continue;
-    const std::string found = judge_filter(filter, header->nlmsg_type == RTM_DELTFILTER);
+    const std::string found = judge_filter(filter, gone);
     if (found.empty() || watch.violations.size() >= kMaxViolations) continue;
     add_once(watch.violations, to_string(hook) + found);
   }
+}
+
+Status note_filters_behind_gate(HookWatch& watch, const std::vector<Uplink>& uplinks) {
+  if (!watch.judges_filters) return {};
+  ZQ_TRY(auto socket, NetlinkSocket::open());
+  for (const Hook& hook : hooks_of(uplinks)) {
+    ZQ_TRY(const auto filters, list_filters(socket, hook));
+    bool follows = false;
+    for (const TcObject& filter : filters) {
+      if (follows && may_precede_gate(filter)) watch.behind.emplace(filter.index, filter.parent, filter.handle);
+      follows |= kGateFilter.is(filter);
+    }
+  }
+  return {};
 }
 
 // Notes the index of each new shaping device. Those of removed devices are harmless, as the kernel rarely reuses them.
@@ -112,6 +132,7 @@ Result<FilterMonitor> FilterMonitor::open(const std::vector<Uplink>& uplinks, bo
   if (rc < 0) return fail(ErrorCode::kKernel, "netlink monitor: {}", nl_geterror(rc));
   // SO_RCVBUF is capped by net.core.rmem_max, which a burst of notifications may exceed.
   (void)::setsockopt(monitor.fd(), SOL_SOCKET, SO_RCVBUFFORCE, &kReceiveBuffer, sizeof kReceiveBuffer);
+  ZQ_RETURN_IF_ERROR(note_filters_behind_gate(monitor.watch_, uplinks));
   return monitor;
 }
 
@@ -119,7 +140,7 @@ Status FilterMonitor::add(const Uplink& uplink) {
   // Drain the notification about the gate's own attachment first.
   ZQ_RETURN_IF_ERROR(relevant_change());
   watch_.uplinks.push_back(uplink);
-  return {};
+  return note_filters_behind_gate(watch_, {uplink});
 }
 
 int FilterMonitor::fd() const { return nl_socket_get_fd(socket_.get()); }

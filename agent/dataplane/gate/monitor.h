@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "agent/base/error.h"
@@ -21,6 +22,9 @@ struct HookWatch {
   std::vector<Uplink> uplinks;
   bool judges_filters = true;
   std::vector<std::string> violations;
+  // The device, parent and handle of each filter that follows the gate within its priority. It keeps that place when
+  // it is replaced, as Cilium's is.
+  std::set<std::tuple<unsigned, std::uint32_t, std::uint32_t>> behind;
   std::set<unsigned> shaping_devices;  // indexes of the shaper's devices
   bool changed = false;                // since the last relevant_change()
 };
@@ -32,7 +36,7 @@ class FilterMonitor {
   // Starts watching. Pass Gate::is_filter() as `gate_is_filter`: other filters cannot affect a gate that uses tcx.
   static Result<FilterMonitor> open(const std::vector<Uplink>& uplinks, bool gate_is_filter);
 
-  // Watches another device. The gate must already be attached to it.
+  // Watches another device of the calling thread's namespace. The gate must already be attached to it.
   Status add(const Uplink& uplink);
 
   // Returns a descriptor that becomes readable when relevant_change() may return true.

@@ -160,8 +160,19 @@ std::string describe_filter(const TcObject& filter) {
   return text;
 }
 
-bool is_ahead_of_gate(const TcObject& filter) {
+bool may_precede_gate(const TcObject& filter) {
   return filter.chain == 0 && filter.priority() <= kGateFilter.priority && !kGateFilter.is(filter);
+}
+
+std::vector<TcObject> filters_ahead_of_gate(const std::vector<TcObject>& filters) {
+  const TcObject* const gate = find_filter(filters, kGateFilter);
+  std::vector<TcObject> ahead;
+  for (const TcObject& filter : filters) {
+    if (&filter == gate) break;
+    const bool makes_room = gate == nullptr && filter.kind == "bpf" && TC_H_MIN(filter.info) == htons(ETH_P_ALL);
+    if (may_precede_gate(filter) && !makes_room) ahead.push_back(filter);
+  }
+  return ahead;
 }
 
 Result<std::vector<TcObject>> list_qdiscs(NetlinkSocket& socket) {

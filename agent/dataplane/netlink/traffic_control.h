@@ -69,9 +69,12 @@ inline constexpr OwnFilter kClassFilter{"the class filter", "zonequake_class", 0
 
 // Returns a description such as "filter pref 1 bpf handle 0x1 'NAME'".
 [[nodiscard]] std::string describe_filter(const TcObject& filter);
-// Returns whether another filter may see packets before the gate. Only chain 0 matters, because the other chains are
-// reached through it. Within one priority the newest filter runs first.
-[[nodiscard]] bool is_ahead_of_gate(const TcObject& filter);
+// Returns whether another filter sees packets before the gate if it is added after it. Only chain 0 matters, because
+// the other chains are reached through it. Within one priority the newest filter runs first.
+[[nodiscard]] bool may_precede_gate(const TcObject& filter);
+// Returns those of a hook's filters that see packets before the gate. Without the gate, it returns those that keep it
+// from being added: a priority holds only filters of one kind and protocol.
+[[nodiscard]] std::vector<TcObject> filters_ahead_of_gate(const std::vector<TcObject>& filters);
 
 // The ingress or egress attachment point of a device.
 struct Hook {

@@ -177,24 +177,41 @@ TEST(Ownership, KeepsClsactWhenOthersCameToUseIt) {
   EXPECT_THAT(after, testing::Not(testing::HasSubstr("pref 1 ")));
 }
 
+// Like Cilium's, this filter has the first priority, and no later one sees what it passes.
+TEST(Ownership, RunsBeforeABpfFilterOfItsOwnPriority) {
+  const TwoNodes nodes;
+  nodes.a.tc("qdisc add dev up0 clsact");
+  add_filter(nodes.a, kEgress, 1, "cni", foreign_program(BPF_PROG_TYPE_SCHED_CLS, "other", TC_ACT_OK));
+  const std::string before = dump(nodes);
+  Gate gate = nodes.attach(nodes.config_of_filter());
+  EXPECT_THAT(violations(gate), testing::IsEmpty());
+  ASSERT_TRUE(value_of(gate.renew_lease(30s)));
+  check(gate.load(cut(1)));
+  const UdpSocket a(nodes.a, TwoNodes::kA4, 7000), b(nodes.b, TwoNodes::kB4, 7000);
+  (void)a.send(TwoNodes::kB4, 7000);
+  EXPECT_EQ(counter(gate, kEgress, 1).dropped_packets, 1U);
+  check(gate.detach());
+  EXPECT_EQ(dump(nodes), before);
+}
+
 TEST(Ownership, RefusesByNameWhatStandsAhead) {
   const TwoNodes nodes;
   nodes.a.tc("qdisc add dev up0 clsact");
-  add_foreign_filter(nodes, kIngress, 1, "their_firewall");
+  nodes.a.tc("filter add dev up0 ingress protocol ip prio 1 u32 match ip dport 9 0xffff");
   const std::string before = dump(nodes);
   const auto refused = nodes.try_attach(nodes.config_of_filter());
   ASSERT_FALSE(refused.has_value());
   EXPECT_EQ(refused.error().code, ErrorCode::kRefused);
   EXPECT_THAT(refused.error().message,
-              testing::AllOf(testing::HasSubstr("up0 ingress: filter pref 1 bpf handle 0x1"),
-                             testing::HasSubstr("'their_firewall'"), testing::HasSubstr("priority number is above 1")));
+              testing::AllOf(testing::HasSubstr("up0 ingress: filter pref 1 u32"), testing::HasSubstr("Linux 6.6"),
+                             testing::Not(testing::HasSubstr("remove"))));
   EXPECT_EQ(dump(nodes), before);
   EXPECT_FALSE(journal_exists(nodes));
   const auto ahead = nodes.a.run([&] {
     auto socket = value_of(NetlinkSocket::open());
     return value_of(list_ahead(socket, nodes.config().uplinks));
   });
-  EXPECT_THAT(ahead, testing::ElementsAre(testing::HasSubstr("their_firewall")));
+  EXPECT_THAT(ahead, testing::Contains(testing::HasSubstr("pref 1 u32")));
 }
 
 TEST(Ownership, RefusesAnIngressQdiscInsteadOfClsact) {

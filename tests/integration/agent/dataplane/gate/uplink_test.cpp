@@ -170,6 +170,24 @@ TEST(Monitor, RemembersAFilterThatCameAheadAndWentAgain) {
   EXPECT_THAT(seen(monitor), both) << "not forgotten";
 }
 
+TEST(Monitor, AFilterBehindTheGateMayBeReplacedButNotAddedAgain) {
+  const TwoNodes nodes;
+  const auto put = [&](const std::string& verb) {
+    nodes.a.tc("filter " + verb + " dev up0 ingress protocol all pref 1 handle 1 bpf bytecode '1,6 0 0 0'");
+  };
+  nodes.a.tc("qdisc add dev up0 clsact");
+  put("add");
+  const Gate gate = nodes.attach(nodes.config_of_filter());
+  auto monitor = nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
+  put("replace");
+  EXPECT_THAT(value_of(gate.violations()), testing::IsEmpty());
+  nodes.a.tc("filter del dev up0 ingress protocol all pref 1 handle 1 bpf");
+  EXPECT_THAT(seen(monitor), testing::IsEmpty());
+  put("add");
+  EXPECT_THAT(seen(monitor), testing::ElementsAre(testing::HasSubstr("runs before the gate")));
+  EXPECT_THAT(value_of(gate.violations()), testing::SizeIs(1));
+}
+
 TEST(Monitor, RemembersThatAFilterOfTheGateWent) {
   const TwoNodes nodes;
   const Gate gate = nodes.attach(nodes.config_of_filter());
