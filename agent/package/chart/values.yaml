@@ -34,6 +34,7 @@ agent:
       "/usr/share/zonequake/systems/clients/rabbitmq",
     ]
   nodeSelector: {kubernetes.io/os: linux}
+  # By default, the chart creates a class with which an agent preempts ordinary pods on a node that has no room for it.
   priorityClassName: ""
   resources:
     requests: {cpu: 20m, memory: 64Mi}

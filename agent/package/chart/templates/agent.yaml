@@ -14,6 +14,14 @@ type: kubernetes.io/tls
 data: {{ toJson $data }}
 ---
 {{- end }}
+{{- if not .Values.agent.priorityClassName }}
+# A node without room for its agent would prevent every run. GKE admits the system's classes only in kube-system.
+apiVersion: scheduling.k8s.io/v1
+kind: PriorityClass
+metadata: {name: zonequake-agent}
+value: 1000000
+---
+{{- end }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: zonequake-agent, namespace: {{ .Release.Namespace }}}
@@ -35,7 +43,7 @@ spec:
       enableServiceLinks: false
       tolerations: [{operator: Exists}]
       nodeSelector: {{ toJson .Values.agent.nodeSelector }}
-      priorityClassName: {{ quote .Values.agent.priorityClassName }}
+      priorityClassName: {{ .Values.agent.priorityClassName | default "zonequake-agent" | quote }}
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       terminationGracePeriodSeconds: 70
       securityContext:
