@@ -28,6 +28,7 @@ constexpr Nanos kLeastTimeToMeasure = std::chrono::seconds(15);
 constexpr Nanos kLongerMeasure = kTimeToMeasure + std::chrono::minutes(3);
 
 constexpr Nanos kAssumedFailover = std::chrono::seconds(5);
+constexpr double kToleratedChurnPercent = 10;
 
 constexpr const char* kBeforeFault = R"toml(title = {title}
 {replacements}
@@ -37,7 +38,7 @@ lasts = "5s"
 )toml";
 // The cluster's limits still decide on the quorum.
 constexpr const char* kAfterFault = R"toml(limits.quorum_loss = true
-verify.service_paths = true
+{churn}verify.service_paths = true
 {steady}
 [[phase]]
 name  = "recovery"
@@ -195,6 +196,13 @@ std::string survive_steady_table(const Cluster& cluster) {
   return holds.empty() ? "" : fmt::format("\n[steady]\nholds = [\n{}]\ntimeout = \"3m\"\n", holds);
 }
 
+// Autoscalers and spot markets take nodes at any time, and their agents with them.
+std::string survive_churn_key(const Cluster& cluster) {
+  if (!cluster.workload_traits().hosts_agents) return "";
+  const double one_node = std::ceil(100 / static_cast<double>(cluster.nodes.size()));
+  return fmt::format("limits.max_churn = \"{:.0f}%\"\n", std::max(one_node, kToleratedChurnPercent));
+}
+
 // Returns the seconds in which the clients that count during the fault send enough requests to each service.
 Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& spec, const std::string& place) {
   double seconds = 0;
@@ -286,7 +294,8 @@ class StepWriter {
         .before = fmt::format(fmt::runtime(kBeforeFault), fmt::arg("title", toml_string(title)),
                               fmt::arg("replacements", spec_.replacements ? "expects_replacements = true" : "")),
         .after = fmt::format(fmt::runtime(kAfterFault), fmt::arg("steady", survive_steady_table(cluster_)),
-                             fmt::arg("after", after), fmt::arg("until", may_end_early ? "until = \"steady\"" : "")),
+                             fmt::arg("churn", survive_churn_key(cluster_)), fmt::arg("after", after),
+                             fmt::arg("until", may_end_early ? "until = \"steady\"" : "")),
         .length = survive_length(cluster_, spec_, lost, seconds),
         .may_end_early = may_end_early && !step.outlasts_failure};
   }

@@ -32,6 +32,7 @@ bool Churn::excuse(std::size_t node, const Error& error) {
     open_at_[node] = run_.clock.now() + run_.options.arm.orphan + run_.options.arm.lease;
   run_.fleet.streams().drop(node);
   const std::string& name = run_.cluster.nodes[node].name;
+  run_.hub.clients().depart(name);
   record({FindingCode::kNodeLost,
           fmt::format("the run went on without {}, whose agent was lost ({})", name, error.message), name});
   return true;
@@ -48,6 +49,8 @@ std::string Churn::refusal(std::size_t node) const {
 }
 
 void Churn::find_joiners(bool is_last) {
+  // That rule follows the requests to any new address, whereas this one needs the subnets of the zones.
+  if (run_.experiment.verify.service_paths) return;
   for (const SystemSpec& system : run_.cluster.systems) {
     for (const Member& member : run_.hub.members().of(system.name, /*waits=*/is_last)) {
       // A lost node may come back under its name with a new address.

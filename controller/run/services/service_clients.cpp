@@ -149,7 +149,8 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
   service.set_reads_back(reads_back_);
   service.set_names_member(spec_.http.find("//{") != std::string::npos);
   service.set_varies_source(client.planned.zone == kNeverLostZone && spec_.from.empty());
-  for (const ServiceStage& stage : stages_) {
+  for (ServiceStage stage : stages_) {
+    stage.lost.insert(departed_.begin(), departed_.end());
     const PlannedClient then = client_in_stage(spec_, client.planned, planned_, stage.lost, stage.degraded);
     zonequake::ServiceClient::Stage& added = *service.add_stages();
     added.set_from_mono_ns(to_ns(stage.from - client.shift));
@@ -169,6 +170,10 @@ void ServiceClients::expect_stages(std::vector<ServiceStage> stages) {
 
 std::vector<NodeQuery> ServiceClients::take_changed_queries() {
   if (!reads_back_ && log_ != nullptr && log_->reads_back() && spec_.checks_writes()) reads_back_ = has_changed_ = true;
+  if (log_ != nullptr && log_->departed() != departed_) {
+    departed_ = log_->departed();
+    has_changed_ = true;
+  }
   return std::exchange(has_changed_, false) ? queries() : std::vector<NodeQuery>();
 }
 

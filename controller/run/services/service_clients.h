@@ -53,6 +53,7 @@ class ServiceClients final : public QuerySource {
   const std::vector<PlannedClient> planned_;
   std::map<NodeId, Client> clients_;
   std::vector<ServiceStage> stages_;
+  std::set<std::string> departed_;  // as the clients were last told
   bool has_changed_ = false, reads_back_ = false;
   // They stay in memory, and only one that two writes have got is stored.
   std::unordered_set<std::string> unique_values_;

@@ -132,6 +132,7 @@ std::uint64_t pending_writes(const RunContext& run, const PlannedService& servic
 
 // The verdict also knows the latencies, and so may leave out one more interval at the end.
 ServiceStage reported_part(const RunContext& run, const PlannedService& service, ServiceStage stage) {
+  stage.lost.merge(run.log.findings().nodes(FindingCode::kNodeLost));
   stage.until = std::max(stage.from, all_reported_until(run, service) - kRequestInterval);
   return stage;
 }

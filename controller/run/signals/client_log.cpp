@@ -45,6 +45,16 @@ std::string ClientLog::other_page(const std::string& service, MonoTime since) {
   return at >= since ? url : "";
 }
 
+void ClientLog::depart(const std::string& node) {
+  const MutexLock lock(mutex_);
+  departed_.insert(node);
+}
+
+std::set<std::string> ClientLog::departed() {
+  const MutexLock lock(mutex_);
+  return departed_;
+}
+
 std::vector<Operation> ClientLog::take_operations() {
   const MutexLock lock(mutex_);
   return std::exchange(operations_, {});

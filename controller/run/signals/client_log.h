@@ -5,6 +5,7 @@
 #include <atomic>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,9 @@ class ClientLog {
   // Asks the clients of services to stop and read their writes back. Any thread may call these two.
   void begin_read_back() { reads_back_ = true; }
   [[nodiscard]] bool reads_back() const { return reads_back_; }
+  // Notes that a node has left the run, so that the other clients make up for its own. Likewise for any thread.
+  void depart(const std::string& node);
+  [[nodiscard]] std::set<std::string> departed();
 
   // Each moves out what was added since its last call, for the store.
   [[nodiscard]] std::vector<Operation> take_operations();
@@ -50,6 +54,7 @@ class ClientLog {
   std::vector<Operation> operations_ ZQ_GUARDED_BY(mutex_);
   std::vector<RequestBatch> arrived_ ZQ_GUARDED_BY(mutex_);
   std::map<std::string, std::pair<MonoTime, std::string>> other_pages_ ZQ_GUARDED_BY(mutex_);
+  std::set<std::string> departed_ ZQ_GUARDED_BY(mutex_);
   RequestBatch unstored_;
   std::map<std::string, Recent> recent_;  // by service
 };

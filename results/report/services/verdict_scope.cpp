@@ -30,7 +30,12 @@ VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceS
     if (finding.code == FindingCode::kNeverLost)
       add_once(scope.never_lost, std::string(absl::StripPrefix(finding.text, "never lost: ")));
   }
+  const std::set<std::string> departed = findings.nodes(FindingCode::kNodeLost);
   for (const ServiceSummary& summary : services) {
+    for (const PlannedClient& client : summary.service.clients) {
+      if (departed.contains(client.node))
+        add_once(scope.not_checked, fmt::format("requests from {}, whose agent was lost", client.node));
+    }
     RequestCount inside;
     for (const StageRow& row : summary.rows) {
       inside += row.result.uncounted;

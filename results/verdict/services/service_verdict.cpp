@@ -21,7 +21,7 @@ constexpr Nanos kReachOfStall = std::chrono::seconds(10);
 // A testbed's waits for a CPU are sampled once a second, so a shorter time cannot show that it stalled.
 constexpr Nanos kShortestTestbedStall = std::chrono::seconds(4);
 
-// Stops counting the silent clients whose nodes left the run, if their zones have others.
+// Stops counting the silent clients whose nodes left the run, if others remain.
 void excuse_departed_clients(const RecordedRun& recorded, const PlannedService& service,
                              std::vector<ServiceStage>& stages) {
   const std::set<std::string> departed = findings_in(recorded.events).nodes(FindingCode::kNodeLost);
@@ -29,13 +29,12 @@ void excuse_departed_clients(const RecordedRun& recorded, const PlannedService& 
   for (ServiceStage& stage : stages) {
     const StageResult result = judge_stage(service, stage, recorded.requests);
     if (result.outcome != ObjectiveOutcome::kNotObserved) continue;
-    std::set<std::string> covered;
-    for (const PlannedClient& client : service.clients) {
-      if (!departed.contains(client.node) && stage.counts(client.node)) covered.insert(client.zone);
-    }
-    for (const PlannedClient& client : service.clients) {
-      if (result.unobserved.contains(client.node) && departed.contains(client.node) && covered.contains(client.zone))
-        stage.lost.insert(client.node);
+    const auto remains = [&](const PlannedClient& client) {
+      return !departed.contains(client.node) && stage.counts(client.node);
+    };
+    if (std::ranges::none_of(service.clients, remains)) continue;
+    for (const std::string& node : departed) {
+      if (result.unobserved.contains(node)) stage.lost.insert(node);
     }
   }
 }

@@ -295,13 +295,15 @@ TEST_F(ServicesInReports, APassSaysWhichPageWasTestedAndAtWhichRate) {
   EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("/login"), HasSubstr("At 20 requests"))));
 }
 
-TEST_F(ServicesInReports, ASilentClientIsLeftOutOnlyIfItsNodeLeftAndItsZoneHasAnother) {
+TEST_F(ServicesInReports, ASilentClientIsLeftOutOnlyIfItsNodeLeftAndOthersRemain) {
   send(shop_down(0, 0));
-  PlannedClient& silent = run_.plan.services[0].clients.emplace_back(PlannedClient{"a2", "a", 5, 5});
+  const std::vector<PlannedClient> others = run_.plan.services[0].clients;
+  run_.plan.services[0].clients.push_back({"a2", "a", 5, 5});
   EXPECT_THAT(judged(), ElementsAre("inconclusive", "not-observed", "not-observed"));
   run_.events.push_back(finding_event(kFault, {FindingCode::kNodeLost, "a2 left", "a2"}));
   EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
-  silent.zone = "d";
+  for (const PlannedClient& other : others)
+    run_.events.push_back(finding_event(kFault, {FindingCode::kNodeLost, other.node + " left", other.node}));
   EXPECT_THAT(judged(), ElementsAre("inconclusive", "not-observed", "not-observed"));
 }
 
