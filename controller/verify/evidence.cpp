@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "agent/api/protocol.h"
+#include "agent/base/text.h"
 #include "controller/plan/faults.h"
 #include "controller/plan/scopes.h"
 #include "controller/verify/path_matrix.h"
@@ -249,6 +250,8 @@ std::string phase_at(const Plan& plan, Nanos instant) {
 
 Findings assess_paths(const std::vector<PathRecord>& records) {
   Findings findings;
+  // One firewall rule silences all paths between agents.
+  std::map<std::string, std::vector<const PathRecord*>> silent;  // by stage
   for (const PathRecord& record : records) {
     if (record.expected_cut && record.received_in_window > 0) {
       findings.add({FindingCode::kProbeLeak,
@@ -262,8 +265,17 @@ Findings assess_paths(const std::vector<PathRecord>& records) {
       findings.add({FindingCode::kPathNotProbed,
                     fmt::format("{}: no probes were sent on {}, so {}", record.stage, path_name(record), result)});
     } else if (!record.expected_cut && !path_passes(record)) {
-      findings.add({FindingCode::kPathBroken, describe_silence(record)});
+      if (record.received == 0 && record.tried.empty()) {
+        silent[record.stage].push_back(&record);
+      } else {
+        findings.add({FindingCode::kPathBroken, describe_silence(record)});
+      }
     }
+  }
+  for (const auto& [stage, paths] : silent) {
+    const std::string others =
+        paths.size() > 1 ? fmt::format(" (also on {})", plural(paths.size() - 1, "other path")) : "";
+    findings.add({FindingCode::kPathBroken, describe_silence(*paths.front()) + others});
   }
   return findings;
 }

@@ -312,6 +312,11 @@ TEST(Paths, TheProbeKindIsNamedForAnUnansweredPath) {
                                 HasSubstr("neither accepted nor refused"))));
 }
 
+TEST(Paths, AClosedPortIsNamedOnce) {
+  EXPECT_THAT(assess_paths(std::vector(12, path(false, 100, 0))).texts(FindingEffect::kInvalid),
+              ElementsAre(HasSubstr("UDP port 5799 (also on 11 other paths)")));
+}
+
 TEST(Paths, FewPacketsMayMissTwo) {
   EXPECT_THAT(assess_paths({path(false, 5, 3)}).texts(FindingEffect::kInvalid), IsEmpty());
   EXPECT_THAT(assess_paths({path(false, 2, 0)}).texts(FindingEffect::kInvalid), SizeIs(1));
