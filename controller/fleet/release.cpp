@@ -5,6 +5,7 @@
 #include "agent/base/base64.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
+#include "agent/os/names.h"
 #include "controller/fleet/authority.h"
 #include "controller/fleet/credentials.h"
 #include "controller/systems/kubernetes/fields.h"
@@ -79,6 +80,28 @@ ControllerPod controller_pod(const json& pod) {
   return {.node = text_at(pod, {"spec", "nodeName"}), .tolerates_node_loss = tolerates_node_loss(pod)};
 }
 
+HostPort server_of_relay(const json& pod) {
+  std::vector<std::string> words;
+  for (const json& container : json_list(pod, {"spec", "containers"})) {
+    for (const char* const key : {"command", "args"}) {
+      for (const json& argument : json_list(container, {key})) {
+        const std::string text = text_at(argument, {});
+        for (const std::string_view word : split(text, '=')) words.emplace_back(word);
+      }
+    }
+  }
+  const auto option = [&](const char* name, const std::string& by_default) {
+    const auto found = std::ranges::find(words, name);
+    if (found != words.end()) return found + 1 == words.end() ? std::string() : found[1];
+    // A script may have the option in the middle of a word.
+    const auto has_it = [&](const std::string& word) { return word.find(name) != std::string::npos; };
+    return std::ranges::any_of(words, has_it) ? std::string() : by_default;
+  };
+  const std::string host = option("--proxy-server-host", "127.0.0.1");
+  if (!IpAddress::parse(host) && !is_host_name(host)) return {};
+  return {host, parse_port(option("--proxy-server-port", "8091")).value_or(0)};
+}
+
 Result<HelmRelease> saved_release(const kubernetes::Context& context, const std::string& name_space) {
   const auto text = read_file(release_file(context, name_space));
   if (!text) return fail(ErrorCode::kUnavailable, "this machine has no saved certificate");
@@ -106,10 +129,27 @@ Result<ControlPath> read_api_path(const kubernetes::Client& client) {
     // An exemption for port 0 would cover all ports.
     if (port >= 1 && port <= UINT16_MAX) path.ports.insert(static_cast<std::uint16_t>(*port));
   }
+  std::set<HostPort> servers;
   for (const char* const label : {"k8s-app", "app"}) {
     ZQ_TRY(const json pods, client.list(fmt::format(
                                 "/api/v1/namespaces/kube-system/pods?labelSelector={}%3Dkonnectivity-agent", label)));
-    for (const json& pod : pods) path.relays.insert(text_at(pod, {"spec", "nodeName"}));
+    for (const json& pod : pods) {
+      path.relays.insert(text_at(pod, {"spec", "nodeName"}));
+      servers.insert(server_of_relay(pod));
+    }
+  }
+  path.tunnels.emplace();
+  const std::uint16_t api_port = parse_http_url(client.credentials().context().server).port;
+  for (const HostPort& server : servers) {
+    const bool is_apart = server.port != 0 && server.port != api_port;
+    const FoundName found = is_apart ? look_up_names({server.host}, kLookUpTimeout).front() : FoundName();
+    if (found.addresses.empty()) {
+      path.tunnels.reset();
+      break;
+    }
+    for (const IpAddress& address : found.addresses) {
+      if (!address.means_this_machine()) path.tunnels->emplace(address, server.port);
+    }
   }
   return path;
 }

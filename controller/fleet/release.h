@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "agent/base/url.h"
 #include "controller/kubernetes/client.h"
 #include "controller/plan/safety/control_path.h"
 
@@ -33,6 +34,10 @@ Result<HelmRelease> saved_release(const kubernetes::Context& context, const std:
 [[nodiscard]] std::map<std::string, AgentPod> agent_pods(const nlohmann::json& pods);
 // Reads the controller's placement from its Pod.
 [[nodiscard]] ControllerPod controller_pod(const nlohmann::json& pod);
+
+// Returns the server to which the Pod of a Konnectivity agent connects. The port is 0 if its arguments do not show
+// that.
+[[nodiscard]] HostPort server_of_relay(const nlohmann::json& pod);
 
 // Returns what connections through the API server depend on. Fails like the client.
 Result<ControlPath> read_api_path(const kubernetes::Client& client);

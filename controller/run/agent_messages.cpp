@@ -23,6 +23,15 @@ std::uint8_t protocol_number(const std::string& protocol) {
   return 0;
 }
 
+void exempt_control_path(const ControlPath& control, ArmOrder& order) {
+  for (const std::uint16_t port : control.ports)
+    order.exempt.push_back({.prefix = {}, .any_address = true, .protocol = IPPROTO_TCP, .port = port});
+  if (!control.tunnels) return;
+  for (const auto& [server, port] : *control.tunnels)
+    order.exempt.push_back(
+        {.prefix = IpPrefix::host(server), .any_address = false, .protocol = IPPROTO_TCP, .port = port});
+}
+
 // Returns the planned filter rule that the packet counters in `window` belong to, or null.
 const FaultSegment* planned_segment(const Plan& plan, NodeId node, const zonequake::WindowEvidence& window) {
   for (const ScheduleEntry& entry : plan.schedules[node].entries) {
@@ -54,10 +63,7 @@ ArmRequests arm_requests(const Cluster& cluster, const Plan& plan, const zonequa
                              .protocol = protocol_number(exemption.protocol),
                              .port = exemption.port});
   }
-  for (const std::uint16_t port : control.ports) {
-    if (plan.cuts_control) break;
-    common.exempt.push_back({.prefix = {}, .any_address = true, .protocol = IPPROTO_TCP, .port = port});
-  }
+  if (!plan.cuts_control) exempt_control_path(control, common);
   ArmRequests requests{.common = to_wire(common), .own = {}};
   requests.common.set_control_is_cut(plan.cuts_control);
   requests.common.set_filters_loopback(std::ranges::any_of(plan.faults, &PlannedFault::is_of_dns));

@@ -190,8 +190,9 @@ Status wait_for_placement(const RunContext& run, Watch& watch) {
 Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& reading) {
   ZQ_TRY(ControlPath path, run.fleet.control_path());
   if (path.through_api) {
-    const std::string text =
+    std::string text =
         fmt::format("connected through the API server; faults exempt TCP port {}", fmt::join(path.ports, ", "));
+    if (path.tunnels && !path.tunnels->empty()) text += ", and Konnectivity's tunnel";
     run.log.announce(EventKind::kAddress, text);
   }
   if (!path.pod) return path;

@@ -76,10 +76,13 @@ std::string threat_to_forwarding(const Cluster& cluster, const Plan& plan, const
     return fmt::format("the fault '{}' on {} may end a process that carries the connections", step.name(),
                        list_nodes(cluster, step.nodes, kNodesShown));
   }
+  // An exempt tunnel also leads to the admission webhooks of the lost zone, which new pods may need.
+  const auto awaits_pods = [](const PlannedApp& app) { return app.replace_within.has_value(); };
+  const bool spares_relays = path.tunnels && std::ranges::none_of(plan.apps, awaits_pods);
   for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
     const Node& node = cluster.nodes[id];
     const bool is_master = node.has_role("master");
-    if (!is_master && !path.relays.contains(node.name)) continue;
+    if (!is_master && (spares_relays || !path.relays.contains(node.name))) continue;
     if (const std::string lost = lost_control_plane(cluster, plan, id, /*of_pods=*/false); !lost.empty()) {
       return fmt::format("the {} on {} may carry the connections, and the faults partition it from {}",
                          is_master ? "API server" : "Konnectivity agent", node.name, lost);

@@ -27,6 +27,9 @@ struct ControlPath {
   bool through_api = false;
   // The nodes that relay the API servers' connections to the kubelets (Konnectivity).
   std::set<std::string> relays = {};
+  // The addresses and TCP ports at which the relays reach the control plane. Faults must exempt them. It has no value
+  // if one is unknown, or if that would also spare the kubelets' heartbeats.
+  std::optional<std::set<std::pair<IpAddress, std::uint16_t>>> tunnels = {};
   // The TCP ports that carry the connections between nodes. Faults must exempt them, because an agent cannot: the
   // address from which it sees the controller is not the one in the packets.
   std::set<std::uint16_t> ports = {};

@@ -30,6 +30,16 @@ TEST(HelmRelease, PrefersANewPodToTheOneThatItReplaces) {
   }
 }
 
+TEST(HelmRelease, ARelayShowsItsServerInItsArguments) {
+  const auto server = [](const std::string& arguments) {
+    return server_of_relay(parse_json(R"({"spec": {"containers": [{"args": [)" + arguments + "]}]}}"));
+  };
+  EXPECT_EQ(server(R"("--proxy-server-host=10.0.0.2", "--proxy-server-port", "8132")"), (HostPort{"10.0.0.2", 8132}));
+  EXPECT_EQ(server(""), (HostPort{"127.0.0.1", 8091}));
+  EXPECT_EQ(server(R"x("--proxy-server-host=$(HOST)")x").port, 0);
+  EXPECT_EQ(server(R"("exec agent --proxy-server-host 10.0.0.2")").port, 0);
+}
+
 TEST(HelmRelease, TheDefaultTolerationsDoNotProtectAController) {
   EXPECT_TRUE(controller_pod(recorded_pods()[0]).tolerates_node_loss);
   EXPECT_FALSE(controller_pod(recorded_pods()[2]).tolerates_node_loss);

@@ -33,6 +33,9 @@ TEST_F(ControlPathTest, TheApiServerCarriesOnlyFaultsThatSpareItsPath) {
   EXPECT_FALSE(allows(test::fault(ProcessVerb::kKill, "node:c2"), api));
   EXPECT_TRUE(allows(isolation("node:c2"), {.through_api = true, .relays = {"a2"}}));
   EXPECT_FALSE(allows(isolation("node:c2"), {.through_api = true, .relays = {"c2"}}));
+  ControlPath exempt{.through_api = true, .relays = {"c2"}};
+  exempt.tunnels.emplace();
+  EXPECT_TRUE(allows(isolation("node:c2"), exempt));
   Fault delay = test::fault(FaultKind::kImpair, "zone:c", "!zone:c");
   delay.impairments.emplace_back().delay = std::chrono::milliseconds(50);
   EXPECT_TRUE(allows(delay, api));
