@@ -113,8 +113,12 @@ class SecretFinder {
     if (!rest.starts_with(':') || (previous != '/' && !parse_port(value) && !is_sentence(rest))) add(value);
   }
 
-  // Returns whether a colon is followed by the rest of a sentence, as in "needs credentials: see the wiki".
+  // Returns whether a colon is followed by the rest of a sentence, as in "needs credentials: see the wiki", or by
+  // a failed request in Go's words: `failed to call webhook: Post "https://hook/"`.
   static bool is_sentence(std::string_view colon) {
+    for (const std::string_view request : {": Get ", ": Post "}) {
+      if (colon.starts_with(request)) return true;
+    }
     const std::string_view next = text_after(colon.substr(std::min<std::size_t>(2, colon.size())), kLowerCase);
     return colon.starts_with(":\n") || (colon.starts_with(": ") && next.starts_with(' ') && colon[2] != ' ');
   }

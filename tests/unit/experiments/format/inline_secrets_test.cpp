@@ -79,6 +79,7 @@ TEST(InlineSecrets, AreNotReferencesVariablesOrOtherSettings) {
            R"(bounds = { token = "3s" })",
            R"(always = "token == 3")",
            R"(title = "the password is elsewhere")",
+           R"(failed to call webhook: Post "https://policy.svc/?timeout=10s": EOF)",
            "# It needs credentials: see the wiki.\n# These must pass:\n# all",
            "password_file = \"/etc/x\"\ntokens = 3\npassword =",
        }) {
