@@ -22,7 +22,9 @@ HeldRoles roles_without(HeldRoles roles, const HeldRoles& others) {
 
 }  // namespace
 
-bool shows_roles(std::string_view signal) { return signals::is_leadership(signal) || signal == signals::kAppInstances; }
+bool shows_roles(std::string_view signal) {
+  return signals::is_leadership(signal) || signal == signals::kAppLease || signal == signals::kAppInstances;
+}
 
 HeldRoles roles_at(std::span<const Series> series, MonoTime instant) {
   HeldRoles roles;
@@ -34,6 +36,8 @@ HeldRoles roles_at(std::span<const Series> series, MonoTime instant) {
     Labels labels = observed.labels;
     if (signals::is_leadership(observed.signal)) {
       roles.insert(HeldRole{labels["system"], labels["node"]});
+    } else if (observed.signal == signals::kAppLease) {
+      roles.insert(HeldRole{labels["app"], labels["node"]});
     } else if (labels["state"] == "running") {
       double& most = running[{labels["app"], labels["zone"]}];
       most = std::max(most, value);

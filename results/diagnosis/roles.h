@@ -11,7 +11,7 @@
 
 namespace zq {
 
-// A leader of a system, or the running instances of an app in a zone.
+// A leader of a system or of a workload, or the running instances of an app in a zone.
 struct HeldRole {
   std::string subject;     // the system or app
   std::string place;       // the node or zone

@@ -43,7 +43,9 @@ ZQ_MEMBERS(PlannedApp, name, kind, name_space, is_replaced, is_per_node, service
            return_within, replace_within, must_return, has_own_requests, has_sole_service, needs_majority, stand_ins,
            stale_balancers, baseline_failure, has_health_check)
 ZQ_MEMBERS(AppStage, stage, outcome, outage, unobserved, missed_at, before, lost, ready, wanted, waiting, is_blocked,
-           empty_balancer, restarts, has_balancer, stale_balancer, is_bridged)
+           empty_balancer, restarts, has_balancer, stale_balancer, is_bridged, empty_lease, starting, duties)
+ZQ_MEMBERS(AppDuty, name, is_lease)
+ZQ_MEMBERS(DutyStage, outage, is_down, is_vacated)
 
 Status put_result(Store& store, RunId run, RunResult result) {
   return guarded("cannot store the run's result", [&] {

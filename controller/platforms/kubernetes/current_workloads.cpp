@@ -1,5 +1,7 @@
 #include "controller/platforms/kubernetes/current_workloads.h"
 
+#include <absl/time/clock.h>
+
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
@@ -7,12 +9,20 @@
 #include "controller/platforms/kubernetes/namespace_apps.h"
 #include "controller/platforms/kubernetes/node_listing.h"
 #include "controller/run/services/service_clients.h"
+#include "controller/systems/kubernetes/objects.h"
 
 namespace zq {
 namespace {
 
 constexpr int kTrialRequests = 3;  // the kubelet's default failureThreshold
 constexpr int kFirstFailedStatus = 400;
+
+// A program that has stopped using a Lease leaves it behind.
+bool is_being_renewed(const nlohmann::json& lease) {
+  absl::Time renewed = absl::InfinitePast();
+  absl::ParseTime(absl::RFC3339_full, text_at(lease, {"spec", "renewTime"}), &renewed, nullptr);
+  return absl::Now() - renewed < absl::Seconds(kubernetes::LeaseState::parse(lease).lasts_s());
+}
 
 Result<kubernetes::NamespaceListing> list_namespace(const kubernetes::Client& client, const std::string& name) {
   const auto list = [&](const std::string& path) -> Result<nlohmann::json> {
@@ -25,6 +35,8 @@ Result<kubernetes::NamespaceListing> list_namespace(const kubernetes::Client& cl
   kubernetes::NamespaceListing listing{.name = name};
   ZQ_TRY(listing.objects, kubernetes::list_workload_objects(list, name));
   ZQ_TRY(listing.policies, list("/apis/networking.k8s.io/v1/namespaces/" + name + "/networkpolicies"));
+  ZQ_TRY(const nlohmann::json leases, list("/apis/coordination.k8s.io/v1/namespaces/" + name + "/leases"));
+  std::ranges::copy_if(leases, std::back_inserter(listing.leases), is_being_renewed);
   return listing;
 }
 

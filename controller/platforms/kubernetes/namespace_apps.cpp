@@ -52,6 +52,7 @@ class NamespaceReader {
       if (!is_here(app)) continue;
       app.no_requests = add_probes(app);
       find_redundancy(app);
+      find_leases(app);
     }
     return {};
   }
@@ -126,6 +127,16 @@ class NamespaceReader {
       // With affinity, each of our few clients may stay with a surviving pod.
       if (measured_.contains(service) && text_at(*service, {"spec", "sessionAffinity"}) != "ClientIP") continue;
       if (facts.kept_endpoints.contains(object_name(*service))) app.stale_balancers.push_back(object_name(*service));
+    }
+  }
+
+  void find_leases(AppSpec& app) const {
+    for (const json& object : listing_.leases) {
+      const LeaseState lease = LeaseState::parse(object);
+      const auto holds = [&](const json* pod) { return object_name(*pod) == lease.holder; };
+      // One that is named after its holder is that member's heartbeat, and no other takes it over.
+      if (std::ranges::any_of(pods_of(app), holds) && lease.name.find(lease.holder) == std::string::npos)
+        app.leases.push_back(lease.name);
     }
   }
 

@@ -7,7 +7,7 @@ namespace zq::kubernetes {
 
 // Completes the cluster, which must have a pod_system(), from one namespace:
 // - If that system's `namespaces` has it, each workload becomes an app, unless the cluster file has one for it.
-// - The user's apps in it get their owners and Services.
+// - The user's apps in it get their owners, Services and Leases.
 // - A service that names one of its Services gets that cluster IP, and belongs to the apps behind it.
 // - Every other Service of an app gets the app's readiness probe. An app without requests gets the reason.
 // Fails with kInput if the namespace or an app has no workload, or if the clients cannot use a service of the user.

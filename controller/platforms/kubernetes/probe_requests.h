@@ -13,6 +13,7 @@ struct NamespaceListing {
   std::string name;
   WorkloadObjects objects = {};
   nlohmann::json policies = {};  // its NetworkPolicies
+  nlohmann::json leases = {};    // those that are being renewed
 };
 
 // One Service of a namespace, as clients on the cluster's workers see it.

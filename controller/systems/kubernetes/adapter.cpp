@@ -255,6 +255,7 @@ class KubernetesAdapter final : public SystemAdapter {
     for (const AppSpec& app : apps_) {
       NamespaceView& space = server.view.namespaces[app.name_space];
       if (contains(kControllerKinds, app.owner.kind)) space.controllers[app.owner.kind];
+      if (!app.leases.empty()) space.leases.emplace();
       AppView& view = server.view.apps[app.name];
       view.spec = app;
       view.space = &space;
@@ -277,6 +278,13 @@ class KubernetesAdapter final : public SystemAdapter {
     follow("discovery.k8s.io/v1", "endpointslices", filling(space.slices, counting(apps, &AppView::count_slice)));
     follow("v1", "services", filling(space.services));
     for (auto& [kind, controllers] : space.controllers) follow("apps/v1", lower_case(kind) + "s", filling(controllers));
+    if (!space.leases) return;
+    follow(kCoordination, "leases", [&space](const Answer& answer) {
+      // The pods' clocks may differ from ours.
+      space.leases->take(answer.observation,
+                         [&](const LeaseState& lease, int) { space.renewed_at[lease.name] = answer.at; });
+      return Samples();
+    });
   }
 
   void add_component_queries(Server& server) {
@@ -390,7 +398,7 @@ class KubernetesAdapter final : public SystemAdapter {
     SeriesValues values = lease_series(server, kManager, answer);
     for (auto& [name, app] : server.view.apps) {
       add_app_series(server, name, values);
-      if (!app.spec.is_canary()) add_workload_series(server, app, values);
+      if (!app.spec.is_canary()) add_workload_series(server, app, answer.at, values);
       if (is_queried(app.spec) && server.view.is_fresh(app.space->pods)) update_targets(name, app);
     }
     Samples samples = series_.settle(answer, values);
@@ -493,7 +501,7 @@ class KubernetesAdapter final : public SystemAdapter {
     }
   }
 
-  void add_workload_series(const Server& server, AppView& app, SeriesValues& values) const {
+  void add_workload_series(const Server& server, AppView& app, MonoTime now, SeriesValues& values) const {
     const bool known = server.view.is_fresh(*app.space) && server.view.is_fresh(server.view.nodes);
     if (known && !app.live_at_first) app.live_at_first = app.live;
     Labels labels = waiting_series(app.spec.name, server.node).second;
@@ -510,6 +518,12 @@ class KubernetesAdapter final : public SystemAdapter {
       }
       add_count(values, {signals::kAppReady, there}, pods.in_state["running"]);
       add_count(values, {signals::kAppRestarts, there}, pods.restarts);
+      add_count(values, {signals::kAppStarting, there}, pods.starting);
+      for (const std::string& lease : app.spec.leases) {
+        Labels of_lease = there;
+        of_lease["lease"] = lease;
+        add_count(values, {signals::kAppLease, of_lease}, !host.empty() && app.node_with_lease(lease, now) == host);
+      }
       for (const auto& [service, count] : pods.ready_behind) {
         if (service.empty()) continue;
         there["service"] = service;

@@ -26,6 +26,7 @@ void AppView::count_pod(const PodState& pod, int sign) {
   if (pod.state != "terminating") live += sign;
   if (pod.unschedulable) unschedulable += sign;
   if (pod.has_address) node.with_address += sign;
+  if (pod.is_starting) node.starting += sign;
   node.unqueried.erase(pod.name);
   node.changed.erase(pod.name);
   if (sign > 0 && pod.has_address && pod.queries.empty()) node.unqueried[pod.name] = pod.runs;
@@ -74,7 +75,17 @@ std::string AppView::service_url() const {
   return "";
 }
 
+std::string AppView::node_with_lease(const std::string& name, MonoTime now) const {
+  const auto lease = space->leases->objects().find(name);
+  if (lease == space->leases->objects().end()) return "";
+  const auto pod = space->pods.objects().find(lease->second.holder);
+  const bool has_expired = now - space->renewed_at.at(name) > from_seconds(lease->second.lasts_s());
+  if (has_expired || pod == space->pods.objects().end()) return "";
+  return pod->second.node;
+}
+
 bool ApiView::is_fresh(const NamespaceView& space) const {
+  if (space.leases && !is_fresh(*space.leases)) return false;
   return is_fresh(space.pods) && is_fresh(space.replica_sets) && is_fresh(space.slices) && is_fresh(space.services) &&
          std::ranges::all_of(space.controllers, [this](const auto& of_kind) { return this->is_fresh(of_kind.second); });
 }
@@ -95,6 +106,7 @@ bool ApiView::take_quorum_read(const zonequake::Observation& seen) {
   for (auto& [name, space] : namespaces) {
     invalidate(space.pods, space.replica_sets, space.slices, space.services);
     for (auto& [kind, controllers] : space.controllers) invalidate(controllers);
+    if (space.leases) invalidate(*space.leases);
   }
   return false;
 }

@@ -15,6 +15,8 @@ struct NamespaceView {
   Collection<EndpointSliceState> slices;
   Collection<ServiceState> services;
   std::map<std::string, Collection<ControllerState>> controllers;  // by kind: only those that own one of the apps
+  std::optional<Collection<LeaseState>> leases;                    // only if an app has any
+  std::map<std::string, MonoTime> renewed_at;                      // when each of them was seen to change
 };
 
 // The counts follow each event, so that no report has to go through all pods.
@@ -22,7 +24,7 @@ struct AppView {
   // The app's pods on one node that have not ended.
   struct OnNode {
     std::map<std::string, int> in_state;
-    int ready_endpoints = 0, with_address = 0;
+    int ready_endpoints = 0, with_address = 0, starting = 0;
     std::map<std::string, int> ready_behind;  // by Service: its endpoints whose pods are ready too
     double restarts = 0;
     std::map<std::string, bool> unqueried;  // the pods with an address and no query, and whether they run
@@ -50,6 +52,8 @@ struct AppView {
   void count_set(const ControllerState& set, int sign);
   // Returns the URL of a Service that has one of the pods as a ready endpoint, or an empty string.
   [[nodiscard]] std::string service_url() const;
+  // Returns the node of the pod that holds the Lease and has renewed it in time, or an empty string.
+  [[nodiscard]] std::string node_with_lease(const std::string& name, MonoTime now) const;
   // Returns how many pods it should have, as last seen. An operator's own objects are not watched, so for those it is
   // the number of pods that it had at first.
   [[nodiscard]] std::optional<double> desired() const;

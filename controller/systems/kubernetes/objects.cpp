@@ -88,7 +88,8 @@ NodeState NodeState::parse(const json& object) {
 
 LeaseState LeaseState::parse(const json& object) {
   const std::string identity = text_at(object, {"spec", "holderIdentity"});
-  return {.holder = identity.substr(0, identity.rfind('_')),
+  return {.name = object_name(object),
+          .holder = identity.substr(0, identity.rfind('_')),
           .duration_s = json_number(object, {"spec", "leaseDurationSeconds"}).value_or(0)};
 }
 
@@ -108,9 +109,12 @@ PodState PodState::parse(const json& object) {
   pod.runs = pod.state != "pending" && pod.state != "ended";
   for (const json& status : json_list(object, {"status", "containerStatuses"})) {
     pod.restarts += json_number(status, {"restartCount"}).value_or(0);
-    pod.runs = pod.runs && json_at(status, {"state", "running"}) != nullptr;
+    const bool runs = json_at(status, {"state", "running"}) != nullptr;
+    pod.runs = pod.runs && runs;
+    pod.is_starting |= runs && json_bool(status, {"started"}) == false;
   }
   pod.restarts += sidecar_restarts(object);
+  pod.is_starting = pod.is_starting && pod.restarts == 0 && pod.state == "unready";
   pod.toleration_s = seconds_until_eviction(object, kUnreachableTaint);
   pod.stop_grace_s = json_number(object, {"spec", "terminationGracePeriodSeconds"}).value_or(0);
   return pod;

@@ -27,9 +27,12 @@ struct NodeState {
 };
 
 struct LeaseState {
+  std::string name;
   std::string holder;  // a host name, without the suffix that identifies the process
   double duration_s = 0;
 
+  // Returns the duration, but at least the default of client-go, as the field is optional.
+  [[nodiscard]] double lasts_s() const { return std::max(duration_s, 15.0); }
   static LeaseState parse(const nlohmann::json& object);
 };
 
@@ -44,7 +47,8 @@ struct PodState {
   std::string state;
   bool unschedulable = false;
   bool has_address = false;
-  bool runs = false;  // all of its containers, as its kubelet last reported
+  bool runs = false;         // all of its containers, as its kubelet last reported
+  bool is_starting = false;  // a container is within its startup probe, and none has restarted
   // For each container, a connection to the port of its readiness probe, or else of its liveness probe. That shows that
   // it runs, whether or not it is ready. A canary gets its probe's whole request.
   std::vector<PodQuery> queries;

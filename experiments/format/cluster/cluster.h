@@ -225,6 +225,7 @@ struct AppSpec {
   std::vector<std::string> stand_ins = {};     // the other apps that run the same programs behind its Services
   // Its Services that keep lost pods as endpoints, and whose requests, if any, would not show that.
   std::vector<std::string> stale_balancers = {};
+  std::vector<std::string> leases = {};  // those that one of its pods renews, as an elected leader does
   // These are only for an app in a group.
   bool is_never_replaced = false;  // the scheduler waits for its lost instances
   Nanos health_delay{};            // how long its health checks can take to show a change; 0 without any

@@ -16,6 +16,7 @@ constexpr std::array<std::string_view, 3> kServiceLabels{"app", "node", "zone"};
 constexpr std::array<std::string_view, 3> kAppWaitingLabels{"app", "system", "seen_by"};
 constexpr std::array<std::string_view, 5> kAnswerLabels{"app", "instance", "node", "zone", "source"};
 constexpr std::array<std::string_view, 6> kReadyLabels{"app", "service", "node", "zone", "system", "seen_by"};
+constexpr std::array<std::string_view, 6> kLeaseLabels{"app", "lease", "node", "zone", "system", "seen_by"};
 constexpr std::array<std::string_view, 5> kAppRestartLabels{"app", "node", "zone", "system", "seen_by"};
 constexpr std::array<std::string_view, 2> kRequestedLabels{"node", "zone"};
 constexpr std::array<std::string_view, 2> kAlertLabels{"alertname", "severity"};
@@ -53,6 +54,11 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
     {signals::kAppReady, kReadyLabels,
      "number of your workload's ready pods on the node, as reported by node seen_by; with the label service, those "
      "that are its endpoints"},
+    {signals::kAppLease, kLeaseLabels,
+     "1 while a pod of your workload on the node holds and renews the Lease, as reported by node seen_by, else 0", 1},
+    {signals::kAppStarting, kAppRestartLabels,
+     "number of your workload's pods on the node that are within their first startup probe, as reported by node "
+     "seen_by"},
     {signals::kAppDesired, kAppWaitingLabels,
      "number of pods that your workload should have, as reported by node seen_by"},
     {signals::kAppRestarts, kAppRestartLabels,

@@ -171,7 +171,25 @@ std::string AppSummary::judged_by() const {
       !app.has_sole_service && std::ranges::count(result.stages, AppOutcome::kDown, &AppStage::outcome) > 0;
   if (!app.services.empty() && !is_hidden) return app.has_own_requests ? "requests" : "probe";
   if (app.is_in_group()) return app.has_health_check ? "health check" : "task status";
+  for (const AppStage& stage : result.stages) {
+    if (std::ranges::any_of(stage.duties, [](const auto& duty) { return duty.first.is_lease; })) return "lease";
+  }
   return std::ranges::any_of(result.stages, &AppStage::has_balancer) ? "endpoints" : "pod status";
+}
+
+std::map<AppDuty, DutyStage> AppSummary::duties() const {
+  const AppStage* const worst = worst_app_stage(result, true);
+  return worst != nullptr ? worst->duties : std::map<AppDuty, DutyStage>();
+}
+
+std::pair<std::string, Style> AppSummary::cell_of(const AppDuty& duty) const {
+  const std::map<AppDuty, DutyStage> all = duties();
+  if (!all.contains(duty) || standing == Standing::kUndecided) return {"undecided", Style::kWarning};
+  const DutyStage& seen = all.at(duty);
+  if (seen.is_down) return {"DOWN " + outage_seconds(seen.outage), Style::kBad};
+  if (seen.is_vacated) return {"empty", Style::kWarning};
+  if (seen.outage > Nanos{}) return {"down for " + outage_seconds(seen.outage), Style::kPlain};
+  return {"ready", Style::kGood};
 }
 
 std::vector<AppSummary> summarize_apps(const RunReport& report, std::span<const ServiceSummary> services,

@@ -19,8 +19,12 @@ struct AppSummary {
   // Returns whether the id is that of one of its verdicts. Lost writes are not: another workload may store them.
   [[nodiscard]] bool owns(const std::string& verdict) const;
   [[nodiscard]] Style style() const;
-  // Returns "requests", "probe", "endpoints", "pod status", "health check" or "task status".
+  // Returns "requests", "probe", "lease", "endpoints", "pod status", "health check" or "task status".
   [[nodiscard]] std::string judged_by() const;
+  // Returns its Services and Leases under the worst fault.
+  [[nodiscard]] std::map<AppDuty, DutyStage> duties() const;
+  // Returns the text and the style of one of these: "ready", "down for 22 s", "DOWN 73 s", "empty" or "undecided".
+  [[nodiscard]] std::pair<std::string, Style> cell_of(const AppDuty& duty) const;
 };
 
 // `is_sound` is whether the run reached its end with proven faults. Otherwise no workload has survived.

@@ -251,6 +251,29 @@ const AppSummary* worst_without(const Survival& survival, const std::string& pla
   return worst;
 }
 
+// A workload with one Service or Lease needs no second row for it.
+void add_rows_of_duties(const Survival& survival, const std::vector<std::string>& places, const std::string& app,
+                        SurvivalTable& table) {
+  std::set<AppDuty> duties;
+  for (const std::string& place : places) {
+    const AppSummary* const worst = worst_without(survival, place, app);
+    for (const auto& [duty, seen] : worst != nullptr ? worst->duties() : std::map<AppDuty, DutyStage>())
+      duties.insert(duty);
+  }
+  if (duties.size() < 2) return;
+  for (const AppDuty& duty : duties) {
+    std::vector<Table::Cell>& row = table.rows.emplace_back();
+    row.emplace_back("workload", "- " + duty.title());
+    for (const std::string& place : places) {
+      const AppSummary* const worst = worst_without(survival, place, app);
+      const auto [text, style] =
+          worst != nullptr ? worst->cell_of(duty) : std::pair(std::string("not run"), Style::kWarning);
+      row.emplace_back(survival.spec.noun_of(survival.runs.front()) + " " + place, text, style);
+    }
+    row.emplace_back("judged by", duty.is_lease ? "lease" : "endpoints");
+  }
+}
+
 SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary> apps) {
   std::vector<std::string> places;
   for (const SurvivalRun& run : survival.runs) add_once(places, run.where());
@@ -279,6 +302,7 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
       }
     }
     row.emplace_back("judged by", deciding->judged_by());
+    add_rows_of_duties(survival, places, app.name, table);
   }
   if (has_leaders(survival)) table.rows.push_back(row_of_leaders(survival, places));
   table.heading =
@@ -303,6 +327,12 @@ void add_app_results(SurvivalRun& run) {
     if (has_failed) run.failed.insert(name);
     if (!summary.details.empty() && (has_failed || says_something(run.verdict)))
       run.notes.push_back(fmt::format("{}: {}", name, fmt::join(summary.details, "; ")));
+    for (const auto& [duty, seen] : summary.duties()) {
+      if (seen.is_vacated)
+        run.notes.push_back(fmt::format(
+            "{}: {} was empty after its last pod was promoted; if clients need it, add a replica, and pass its URL",
+            name, duty.title()));
+    }
     for (const AppStage& judged : summary.result.stages) {
       if (judged.stage.has_fault) run.fault_lasted = std::max(run.fault_lasted, judged.stage.until - judged.stage.from);
       if (judged.outcome == AppOutcome::kNotObserved && summary.standing == AppSummary::Standing::kSurvived)

@@ -18,6 +18,7 @@ constexpr Nanos kDeletionShowsWithin = std::chrono::seconds(5);
 
 std::string describe_shortage(const PlannedApp& app, const AppStage& result) {
   if (!result.empty_balancer.empty()) return fmt::format("Service {} had no ready endpoint", result.empty_balancer);
+  if (!result.empty_lease.empty()) return fmt::format("no surviving pod renewed Lease {}", result.empty_lease);
   if (result.ready == 0) return fmt::format("no {} was ready", app.unit());
   return fmt::format("only {} of {} {}s were ready", result.ready, result.wanted, app.unit());
 }
@@ -196,6 +197,8 @@ std::string explain_app_stage(const PlannedApp& app, const AppStage& result) {
   if (result.waiting > 0)
     text += fmt::format("; {} {}", plural(result.waiting, app.unit()),
                         app.is_in_group() ? "waited for a launch" : "cannot be placed");
+  if (result.starting > 0)
+    text += fmt::format("; {} had not yet passed the startup probe", plural(result.starting, app.unit()));
   if (result.is_blocked) text += "; the creation of new pods is rejected";
   if (result.restarts > 0) text += fmt::format("; {}s restarted {}", app.unit(), plural(result.restarts, "time"));
   if (result.outcome != AppOutcome::kNotObserved && result.unobserved >= std::chrono::seconds(1))

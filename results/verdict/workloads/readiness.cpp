@@ -44,13 +44,13 @@ struct ReadyCount {
 
 // What one scheduler reported at one instant.
 struct AppSnapshot {
-  std::map<std::string, ReadyCount> ready;  // by Service; "" has all instances
-  std::set<std::string> own_ready, shared;  // those keys under which it, or a stand-in, has ready instances
-  unsigned desired = 0, waiting = 0;
+  std::map<AppDuty, ReadyCount> ready;
+  std::set<AppDuty> own_ready, shared;  // those keys under which it, or a stand-in, has ready instances
+  unsigned desired = 0, waiting = 0, starting = 0;
   bool is_blocked = false;
 
-  [[nodiscard]] ReadyCount behind(const std::string& balancer) const {
-    return ready.contains(balancer) ? ready.at(balancer) : ReadyCount{};
+  [[nodiscard]] ReadyCount behind(const AppDuty& duty = {}) const {
+    return ready.contains(duty) ? ready.at(duty) : ReadyCount{};
   }
 };
 
@@ -98,7 +98,7 @@ class AppObservations {
     std::optional<AppSnapshot> worst;
     for (const auto& [observer, group] : by_observer_) {
       std::optional<AppSnapshot> seen = snapshot(group, time);
-      if (seen && (!worst || seen->behind("").surviving < worst->behind("").surviving)) worst = std::move(seen);
+      if (seen && (!worst || seen->behind().surviving < worst->behind().surviving)) worst = std::move(seen);
     }
     return worst;
   }
@@ -146,12 +146,15 @@ class AppObservations {
       if (series->signal == signals::kAppDesired) seen.desired += number;
       if (series->signal == signals::kAppWaiting) seen.waiting += number;
       if (series->signal == signals::kAppBlocked) seen.is_blocked |= number > 0;
-      if (series->signal != signals::kAppReady) continue;
       const std::string node = label_of(*series, "node");
+      if (series->signal == signals::kAppStarting && !is_lost(node)) seen.starting += number;
+      const bool is_lease = series->signal == signals::kAppLease;
+      if (series->signal != signals::kAppReady && !is_lease) continue;
       if (!value && !is_lost(node)) return std::nullopt;
+      const AppDuty duty{label_of(*series, is_lease ? "lease" : "service"), is_lease};
       const bool is_own = label_of(*series, "app") == app_.name;
-      if (number > 0) (is_own ? seen.own_ready : seen.shared).insert(label_of(*series, "service"));
-      ReadyCount& count = seen.ready[label_of(*series, "service")];
+      if (number > 0) (is_own ? seen.own_ready : seen.shared).insert(duty);
+      ReadyCount& count = seen.ready[duty];
       const std::optional<unsigned> running =
           time >= from_ && by_host_.contains(node) ? running_on_host(by_host_.at(node), time) : number;
       if (!running || (node.empty() && !lost_.empty())) {
@@ -179,9 +182,14 @@ class ReadinessJudge {
       : app_(app), stage_(stage), before_(before) {
     result_.stage = stage;
     result_.outcome = AppOutcome::kMet;
-    result_.before = before.behind("").all();
-    result_.lost = before.behind("").lost;
-    result_.has_balancer = before.ready.size() > 1;
+    result_.before = before.behind().all();
+    result_.lost = before.behind().lost;
+    for (const auto& [duty, count] : before.ready) result_.has_balancer |= !duty.name.empty() && !duty.is_lease;
+    for (const AppDuty& duty : before.own_ready) {
+      // Stand-ins share all of its Services, except for a headless one that only names its own pods.
+      if (!duty.name.empty() && (app.stand_ins.empty() || duty.is_lease || before.shared.contains(duty)))
+        result_.duties.try_emplace(duty);
+    }
   }
 
   AppStage judge(const AppObservations& observations) && {
@@ -194,7 +202,7 @@ class ReadinessJudge {
     const Nanos length = stage_.until - stage_.from;
     if (blind_ > kToleratedBlindness || result_.unobserved >= length) worsen(AppOutcome::kNotObserved);
     for (const std::string& balancer : app_.stale_balancers) {
-      if (before_.behind(balancer).lost > 0 && worsen(AppOutcome::kStaleEndpoint)) result_.stale_balancer = balancer;
+      if (before_.behind({balancer}).lost > 0 && worsen(AppOutcome::kStaleEndpoint)) result_.stale_balancer = balancer;
     }
     take_restarts(observations.restarts(stage_.from, stage_.until));
     return std::move(result_);
@@ -233,17 +241,25 @@ class ReadinessJudge {
     AppOutcome failure;
     unsigned wanted;
     MonoTime due;
-    std::string balancer = {};
+    AppDuty duty = {};
   };
+
+  // Returns whether the fault has left the duty its instances, and they have taken over one that it has emptied. That
+  // is how a database's last replica leaves the Service of the replicas.
+  [[nodiscard]] bool is_vacated(const AppDuty& duty, const AppSnapshot& now) const {
+    if (before_.behind(duty).surviving == 0 || now.behind(duty).surviving > 0 || now.behind().surviving == 0)
+      return false;
+    return !duty.is_lease && std::ranges::any_of(before_.own_ready, [&](const AppDuty& other) {
+      return !other.is_lease && before_.behind(other).surviving == 0 && now.behind(other).surviving > 0;
+    });
+  }
 
   // Returns them with the gravest first.
   [[nodiscard]] std::vector<Demand> demands(const AppSnapshot& now) const {
-    const unsigned on_each = std::clamp(before_.behind("").surviving, 1U, now.desired);
+    const unsigned on_each = std::clamp(before_.behind().surviving, 1U, now.desired);
     std::vector<Demand> all{{AppOutcome::kDown, app_.is_per_node && stage_.has_fault ? on_each : 1U, deadline()}};
-    for (const std::string& balancer : before_.own_ready) {
-      // Stand-ins share all of its Services, except for a headless one that only names its own pods.
-      if (!balancer.empty() && (app_.stand_ins.empty() || before_.shared.contains(balancer)))
-        all.push_back({AppOutcome::kDown, 1, deadline(), balancer});
+    for (const auto& [duty, so_far] : result_.duties) {
+      if (!is_vacated(duty, now)) all.push_back({AppOutcome::kDown, 1, deadline(), duty});
     }
     // The fault is not to blame for instances that were missing before it, or that an autoscaler has just asked for.
     const unsigned whole = std::min(result_.before, now.desired);
@@ -261,7 +277,7 @@ class ReadinessJudge {
   // Returns whether the surviving instances meet all demands, except for replacements.
   [[nodiscard]] bool suffices(const AppSnapshot& now) const {
     return std::ranges::all_of(demands(now), [&](const Demand& demand) {
-      return now.behind(demand.balancer).surviving >= demand.wanted || demand.failure == AppOutcome::kNotReplaced;
+      return now.behind(demand.duty).surviving >= demand.wanted || demand.failure == AppOutcome::kNotReplaced;
     });
   }
 
@@ -281,13 +297,17 @@ class ReadinessJudge {
 
   // Returns false if the outcome depends on instances on unknown nodes.
   bool take(const AppSnapshot& now, MonoTime from, MonoTime until) {
+    take_duties(now, from, until);
     bool is_certain = true;
     for (const Demand& demand : demands(now)) {
-      const ReadyCount count = now.behind(demand.balancer);
+      const ReadyCount count = now.behind(demand.duty);
       is_certain = is_certain && count.surviving >= demand.wanted;
       if (count.surviving + count.unlisted >= demand.wanted) continue;
       if (demand.failure == AppOutcome::kDown) result_.outage += until - from;
-      if (until > demand.due && worsen(demand.failure)) {
+      // A pod may take as long to start as its own startup probe allows.
+      const bool may_come = demand.failure <= AppOutcome::kNotRestored && demand.failure >= AppOutcome::kNotReplaced &&
+                            count.surviving + count.unlisted + now.starting >= demand.wanted;
+      if (until > demand.due && !may_come && worsen(demand.failure)) {
         note(now, demand);
         result_.missed_at = std::max(from, demand.due);
       } else if (until > stage_.until - kSettledFor && worsen(AppOutcome::kNotDue)) {
@@ -299,12 +319,26 @@ class ReadinessJudge {
     return is_certain;
   }
 
+  void take_duties(const AppSnapshot& now, MonoTime from, MonoTime until) {
+    for (auto& [duty, so_far] : result_.duties) {
+      if (now.behind(duty).surviving + now.behind(duty).unlisted > 0) continue;
+      if (is_vacated(duty, now)) {
+        so_far.is_vacated = true;
+      } else {
+        so_far.outage += until - from;
+        so_far.is_down |= until > deadline();
+      }
+    }
+  }
+
   void note(const AppSnapshot& now, const Demand& demand) {
-    result_.ready = now.behind("").surviving;
+    result_.ready = now.behind().surviving;
     result_.wanted = demand.wanted;
     result_.waiting = now.waiting;
     result_.is_blocked = now.is_blocked;
-    result_.empty_balancer = demand.balancer;
+    result_.starting = now.starting;
+    result_.empty_balancer = demand.duty.is_lease ? "" : demand.duty.name;
+    result_.empty_lease = demand.duty.is_lease ? demand.duty.name : "";
   }
 
   const PlannedApp& app_;
@@ -319,9 +353,9 @@ class ReadinessJudge {
 }  // namespace
 
 const std::set<std::string>& readiness_signals() {
-  static const std::set<std::string> kNames{signals::kAppReady,   signals::kAppDesired, signals::kAppRestarts,
-                                            signals::kAppWaiting, signals::kAppBlocked, signals::kAppAnswers,
-                                            signals::kMasterLeads};
+  static const std::set<std::string> kNames{signals::kAppReady,   signals::kAppDesired,  signals::kAppRestarts,
+                                            signals::kAppWaiting, signals::kAppBlocked,  signals::kAppAnswers,
+                                            signals::kAppLease,   signals::kAppStarting, signals::kMasterLeads};
   return kNames;
 }
 

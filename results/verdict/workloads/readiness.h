@@ -27,6 +27,22 @@ enum class AppOutcome {
 };
 [[nodiscard]] constexpr bool is_failure(AppOutcome outcome) { return outcome >= AppOutcome::kNotReplaced; }
 
+// A job that one of a workload's instances must do: to be an endpoint of a Service, or to hold a Lease.
+struct AppDuty {
+  std::string name = {};  // empty: just to be ready
+  bool is_lease = false;
+
+  auto operator<=>(const AppDuty&) const = default;
+  // Returns "Service db-primary" or "Lease manager".
+  [[nodiscard]] std::string title() const { return (is_lease ? "Lease " : "Service ") + name; }
+};
+
+struct DutyStage {
+  Nanos outage{};
+  bool is_down = false;     // after the time to recover
+  bool is_vacated = false;  // its instance was promoted to a duty of the lost ones, which is no failure
+};
+
 // The counts leave out the instances on the nodes in `stage.lost`, which the scheduler calls ready for a while.
 struct AppStage {
   ServiceStage stage;
@@ -44,6 +60,9 @@ struct AppStage {
   bool has_balancer = false;        // instances were endpoints of a Service before the fault
   std::string stale_balancer = {};  // that of kStaleEndpoint
   bool is_bridged = false;          // a late part of `unobserved` is excused, as the same instances outlasted it
+  std::string empty_lease = {};     // like `empty_balancer`
+  unsigned starting = 0;            // instances within their startup probe, like `waiting`
+  std::map<AppDuty, DutyStage> duties = {};  // those that it had before the fault
 };
 
 struct AppResult {

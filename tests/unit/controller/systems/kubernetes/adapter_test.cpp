@@ -428,6 +428,32 @@ TEST_F(KubernetesOwnApp, SharesTheWatchesOfItsNamespaceAndFollowsItsScale) {
   EXPECT_TRUE(all_unknown(reply("state", recorded("504"), 504)));
 }
 
+TEST_F(KubernetesOwnApp, APodIsStartingUntilItsStartupProbeEnds) {
+  scale_to(3);
+  list_all();
+  json pod = recorded_item("pods", kPodOnC1);
+  pod["status"].erase("conditions");
+  pod["status"]["containerStatuses"][0]["started"] = false;
+  for (const int restarts : {0, 1}) {
+    pod["status"]["containerStatuses"][0]["restartCount"] = restarts;
+    event("pods/zonequake", "MODIFIED", pod);
+    EXPECT_EQ(value_of(state(), "app.starting", {{"node", "c1"}}), 1 - restarts);
+  }
+}
+
+TEST_F(KubernetesOwnApp, LeadsWhileItsPodHoldsTheLease) {
+  cluster_.apps[0].leases = {"manager"};
+  adapter_ = adapter_of(cluster_);
+  scale_to(3);
+  json lease{{"metadata", {{"name", "manager"}}}};
+  lease["spec"]["holderIdentity"] = recorded_item("pods", kPodOnC1)["metadata"]["name"].get<std::string>() + "_1f";
+  reply("leases/zonequake", {{"items", json::array({lease})}});
+  EXPECT_EQ(value_of(list_all(), "app.lease", {{"node", "c1"}}), 1);
+  lease["spec"]["holderIdentity"] = "";
+  event("leases/zonequake", "MODIFIED", lease);
+  EXPECT_EQ(value_of(state(), "app.lease", {{"node", "c1"}}), 0);
+}
+
 TEST_F(KubernetesOwnApp, APublishedAddressOfAnUnreadyPodIsNotReady) {
   scale_to(3);
   list_all();

@@ -55,6 +55,51 @@ TEST_F(Readiness, APassNeedsDataAfterTheTimeToRecover) {
   EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "not-observed");
 }
 
+class ReadinessOfDuties : public Readiness {
+ protected:
+  static Series behind(const char* service, const char* node, double value, const AppChanges& changes = {}) {
+    return app_series(signals::kAppReady, {{"service", service}, {"node", node}}, value, changes);
+  }
+  static Series leads(const char* node, double value, const AppChanges& changes = {}) {
+    return app_series(signals::kAppLease, {{"lease", "manager"}, {"node", node}}, value, changes);
+  }
+};
+
+TEST_F(ReadinessOfDuties, OnlyAPromotionExcusesAnEmptyService) {
+  const Series replica = pods_ready_on("a1", 1), old_primary = behind("rw", "b1", 1);
+  const Series leaves = behind("ro", "a1", 1, {{20, 0}});
+  const AppStage promoted = judged({replica, old_primary, leaves, behind("rw", "a1", 0, {{22, 1}})});
+  EXPECT_EQ(promoted.outcome, AppOutcome::kMet);
+  EXPECT_TRUE(promoted.duties.at({"ro"}).is_vacated);
+  EXPECT_EQ(to_seconds(promoted.duties.at({"rw"}).outage), 22);
+
+  const AppStage stuck = judged({replica, old_primary, behind("ro", "a1", 1)});
+  EXPECT_EQ(stuck.outcome, AppOutcome::kDown);
+  EXPECT_TRUE(stuck.duties.at({"rw"}).is_down);
+  EXPECT_FALSE(stuck.duties.at({"ro"}).is_down);
+  EXPECT_EQ(outcome({replica, behind("rw", "a1", 1), leaves}), "down") << "nothing was promoted";
+  EXPECT_EQ(outcome({replica, behind("rw", "a1", 1), behind("ro", "b1", 1)}), "down") << "the fault has emptied it";
+}
+
+TEST_F(ReadinessOfDuties, ASurvivorMustTakeOverALease) {
+  const Series standby = pods_ready_on("a1", 1);
+  EXPECT_EQ(outcome({standby, leads("b1", 1, {{15, 0}}), leads("a1", 0, {{18, 1}})}), "met");
+  EXPECT_EQ(judged({standby, leads("b1", 1), leads("a1", 0)}).empty_lease, "manager");
+  EXPECT_EQ(outcome({standby, leads("a1", 1, {{15, 0}})}), "down") << "the leader has stopped working";
+}
+
+TEST_F(ReadinessOfDuties, AReplacementHasNotFailedWithinItsStartupProbe) {
+  app_.replace_within = std::chrono::seconds(35);
+  const auto starting = [](const AppChanges& changes) {
+    return app_series(signals::kAppStarting, {{"node", "a1"}}, 0, changes);
+  };
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2, {{50, 3}}), starting({{30, 1}, {50, 0}})}), "met");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2), starting({{30, 1}})}), "not-due");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2), starting({{30, 1}, {50, 0}})}), "not-replaced");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 2), starting({{45, 1}})}), "not-replaced") << "it was created too late";
+  EXPECT_EQ(outcome({pods_ready_on("a1", 0), starting({{20, 1}})}), "down") << "its clients cannot wait";
+}
+
 // The leader, which alone reports on a group, is lost with b1.
 class ReadinessInGroup : public Readiness {
  protected:
