@@ -3,12 +3,21 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
+#include <vector>
 
 #include "agent/base/error.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
+
+struct VisibleNetns {
+  std::string path = {};  // by which to open it
+  std::vector<int> processes = {};
+};
+// Returns the namespaces that have a process or a name, by inode. Skips processes that exit during the scan.
+[[nodiscard]] std::map<std::uint64_t, VisibleNetns> list_visible_namespaces();
 
 // Returns /run/netns/NAME, or the given path if it contains a slash.
 [[nodiscard]] std::string netns_file(const std::string& name_or_path);

@@ -8,26 +8,12 @@
 #include <cerrno>
 #include <map>
 #include <string>
-#include <string_view>
 
-#include "agent/base/text.h"
 #include "agent/os/netns.h"
-#include "agent/os/proc.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
 namespace {
-
-// Adds the named namespaces (as of `ip netns`) that are mounted in the view of `process`. They may have no processes.
-void add_mounted(const std::string& process, std::map<std::uint64_t, VisibleNetns>& found) {
-  constexpr std::string_view kNet = "net:[";  // followed by the inode and "]"
-  for (const Mount& mount : read_mounts(process)) {
-    if (!mount.root.starts_with(kNet) || !mount.root.ends_with(']')) continue;
-    const std::string inode = mount.root.substr(kNet.size(), mount.root.size() - kNet.size() - 1);
-    found.try_emplace(parse_integer<std::uint64_t>(inode).value_or(0),
-                      VisibleNetns{.path = fmt::format("/proc/{}/root{}", process, mount.point)});
-  }
-}
 
 int decode_id(const nlmsghdr* header) {
   const auto attributes = Attributes<NETNSA_MAX + 1>::of(header, sizeof(rtgenmsg));
@@ -67,22 +53,6 @@ Result<std::vector<KnownNetns>> list_known(NetlinkSocket& socket) {
 }
 
 }  // namespace
-
-std::map<std::uint64_t, VisibleNetns> list_visible_namespaces() {
-  std::map<std::uint64_t, VisibleNetns> found;
-  for (const int process : list_processes()) {
-    const std::string path = fmt::format("/proc/{}/ns/net", process);
-    struct stat info{};
-    if (::stat(path.c_str(), &info) != 0) continue;
-    VisibleNetns& netns = found[info.st_ino];
-    if (netns.path.empty()) netns.path = path;
-    netns.processes.push_back(process);
-  }
-  // The agent may run in its own mount namespace, so also read the host's mounts through PID 1.
-  add_mounted("self", found);
-  add_mounted("1", found);
-  return found;
-}
 
 Result<std::vector<KnownNetns>> find_namespaces(NetlinkSocket& socket) {
   std::map<int, std::uint64_t> numbers;

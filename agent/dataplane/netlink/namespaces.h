@@ -2,8 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <string>
 #include <vector>
 
 #include "agent/base/error.h"
@@ -11,13 +9,6 @@
 #include "agent/dataplane/netlink/netlink.h"
 
 namespace zq {
-
-struct VisibleNetns {
-  std::string path = {};  // by which to open it
-  std::vector<int> processes = {};
-};
-// Returns the namespaces that have a process or a name, by inode. Skips processes that exit during the scan.
-[[nodiscard]] std::map<std::uint64_t, VisibleNetns> list_visible_namespaces();
 
 struct KnownNetns {
   int id = kNoNetns;  // nsid relative to the socket's namespace, which may have one too
