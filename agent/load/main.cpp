@@ -14,6 +14,7 @@
 #include "agent/load/running_client.h"
 #include "agent/load/service/client.h"
 #include "agent/load/write.h"
+#include "agent/query/client_pod.h"
 
 namespace {
 
@@ -190,6 +191,18 @@ void add_canary(CLI::App& app, int& exit_code) {
   command->callback([canary, &exit_code] { exit_code = run_canary(*canary); });
 }
 
+Status run_pod(const std::string& socket_name) {
+  ZQ_TRY(const UniqueFd stop, catch_stop_signals());
+  return hold_client_pod(socket_name, stop.get());
+}
+
+void add_pod(CLI::App& app, int& exit_code) {
+  auto name = std::make_shared<std::string>();
+  CLI::App* command = app.add_subcommand("pod", "Keeps a pod running while the agent runs clients in its network");
+  command->add_option("SOCKET", *name, "The name by which the agent finds it")->required();
+  command->callback([name, &exit_code] { exit_code = finish(run_pod(*name)); });
+}
+
 int run(int argc, char** argv) {
   int exit_code = 0;
   CLI::App app(
@@ -214,6 +227,7 @@ int run(int argc, char** argv) {
   add_launch(app, names, exit_code);
   add_bulk(app, exit_code);
   add_canary(app, exit_code);
+  add_pod(app, exit_code);
   app.add_subcommand("service", "Sends the requests of a service, which it reads from standard input")
       ->callback([&exit_code] { exit_code = finish(run_service_client()); });
   app.add_subcommand("version", "Reports the version, which shows that the program can run here")->callback([] {

@@ -14,6 +14,7 @@
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/os/netns.h"
+#include "agent/query/client_pod.h"
 #include "agent/query/http.h"
 #include "agent/query/login.h"
 
@@ -81,7 +82,9 @@ Result<std::unique_ptr<ClientProcess>> ClientProcess::start(const std::string& p
   if (::geteuid() != 0) options.unprivileged = false;  // a controller need not be root
   options.program = binary.get();
   ZQ_TRY(const UniqueFd netns, place.netns.empty() ? UniqueFd() : open_netns(place.netns));
-  options.netns = netns.get();
+  const std::string& pod_name = wanted.service().pod();
+  ZQ_TRY(ClientPod pod, pod_name.empty() ? ClientPod() : find_client_pod(pod_name));
+  options.netns = pod.netns ? pod.netns.get() : netns.get();
   options.etc = place.etc;
   options.death_signal = SIGTERM;  // lets the client clean up if the agent dies
   for (const std::string& pin : names.texts()) options.argv.push_back("--pin=" + pin);
@@ -104,9 +107,11 @@ Result<std::unique_ptr<ClientProcess>> ClientProcess::start(const std::string& p
   ZQ_TRY(Pipe errors, pipe_from_child());
   options.stdio = {input.read.get(), output.write.get(), errors.write.get()};
   ZQ_TRY(Subprocess child, Subprocess::start(options));
-  return std::unique_ptr<ClientProcess>(new ClientProcess(std::move(child), std::move(input.write),
-                                                          std::move(output.read), std::move(errors.read),
-                                                          std::move(settings), names));
+  std::unique_ptr<ClientProcess> process(new ClientProcess(std::move(child), std::move(input.write),
+                                                           std::move(output.read), std::move(errors.read),
+                                                           std::move(settings), names));
+  process->pod_ = std::move(pod.connection);
+  return process;
 }
 
 ClientProcess::ClientProcess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors, std::string settings,
@@ -129,6 +134,7 @@ void ClientProcess::collect(std::vector<DescriptorWait>& waits) const {
   if (input_ && !settings_.empty()) waits.push_back({.fd = input_.get(), .writable = true});
   if (output_) waits.push_back({.fd = output_.get()});
   if (errors_) waits.push_back({.fd = errors_.get()});
+  if (pod_) waits.push_back({.fd = pod_.get()});
 }
 
 void ClientProcess::follow(const zonequake::Query& wanted, const PinnedNames& names) {
@@ -166,6 +172,9 @@ void ClientProcess::send_settings() {
 std::vector<ClientReport> ClientProcess::advance() {
   std::vector<ClientReport> reports;
   if (end_) return reports;
+  // Its requests would fail without the pod's network, which says nothing about the service.
+  if (char byte = 0; pod_ && (::read(pod_.get(), &byte, 1) >= 0 || errno != EAGAIN))
+    end_ = "the client's pod has ended";
   // Check for the exit before reading, so that all output written before the exit is read.
   const bool ended = child_.has_ended();
   send_settings();

@@ -70,6 +70,7 @@ class ClientProcess {
 
   Subprocess child_;
   UniqueFd input_, output_, errors_;
+  UniqueFd pod_;          // see ClientPod::connection; invalid if it runs in none
   std::string settings_;  // standard input that is not written yet
   std::vector<std::string> pins_;
   int lines_taken_ = 0;
