@@ -86,6 +86,14 @@ Result<Cluster> find_cluster(const ClusterChoice& choice) {
 Status add_workloads(Cluster& cluster, AgentUse agents) {
   for (const ServiceSpec& service : cluster.services) ZQ_RETURN_IF_ERROR(check_expressions(service));
   ZQ_RETURN_IF_ERROR(list_workloads(cluster, agents));
+  const ServiceOptions& options = cluster.service_options;
+  if (!(options.client_labels + options.client_account).empty() &&
+      std::ranges::none_of(cluster.services,
+                           [](const ServiceSpec& service) { return service.client_pods.has_value(); })) {
+    return fail(ErrorCode::kInput,
+                "cannot run the clients as pods: they have no request to a Kubernetes Service that admits them; check "
+                "the labels against the NetworkPolicies, or pass a URL");
+  }
   const std::vector<std::string> known = names_of(cluster.apps);
   for (const ServiceSpec& service : cluster.services) {
     for (const std::string& app : service.apps) {

@@ -292,6 +292,9 @@ void add_service_options(CLI::App& command, std::map<std::string, std::string>& 
   };
   add(kRateOption, "N", "Requests a second to each service, also while a zone is lost (default: 30)");
   add(kRecoverOption, "TIME", "The time in which clients must be served again (default: 30s)");
+  add(kClientLabelsOption, "K=V,...",
+      "Run the clients as pods of the namespace with these labels, for a NetworkPolicy");
+  add(kClientAccountOption, "NAME", "Likewise with this service account, for a mesh");
 }
 
 Result<int> run_survive(const SurviveArguments& arguments) {

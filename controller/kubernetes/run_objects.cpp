@@ -60,8 +60,13 @@ std::string explanation_of(const json& object) {
   return message;
 }
 
+std::string clients_path(const char* api_version, const std::string& name_space, const std::string& resource) {
+  return collection_path(api_version, name_space,
+                         fmt::format("{}?labelSelector={}%3D{}", resource, kCanaryLabel, kClientLabelValue));
+}
+
 Status delete_object(const Client& client, const std::string& path) {
-  const auto deleted = client.send("DELETE", path);
+  const auto deleted = client.send("DELETE", path, {{"propagationPolicy", "Background"}});  // a Job would leave its pod
   if (deleted || deleted.error().code == ErrorCode::kNotFound) return {};
   return tl::unexpected(deleted.error());
 }
@@ -76,6 +81,12 @@ RunObjects::RunObjects(Client client, const Cluster& cluster, std::stop_token st
       stop_(std::move(stop)) {
   for (const AppSpec& app : cluster.apps) {
     if (app.system == system_.name && app.is_canary()) canaries_.push_back(app);
+  }
+  for (const ServiceSpec& service : cluster.services) {
+    if (!service.client_pods) continue;
+    auto& [pods, nodes] = clients_[service.client_pods->name_space];
+    pods = *service.client_pods;
+    nodes.merge(client_nodes(cluster, service));
   }
 }
 
@@ -105,6 +116,7 @@ Status RunObjects::deploy() const {
   for (const AppSpec& app : cluster_.apps) {
     if (!app.selector.empty()) ZQ_RETURN_IF_ERROR(check_own_app(app));
   }
+  for (const auto& [name_space, wanted] : clients_) ZQ_RETURN_IF_ERROR(deploy_clients(wanted.first, wanted.second));
   if (canaries_.empty()) return {};
   ZQ_TRY(const CanaryImage image, find_canary_image(client_, system_));
   ZQ_RETURN_IF_ERROR(delete_canaries());
@@ -123,6 +135,7 @@ Status RunObjects::remove() const {
   // After a run that ended early, the control plane may still be starting.
   return retry(kClearTimeout, [this]() -> Status {
     ZQ_RETURN_IF_ERROR(delete_canaries());
+    for (const auto& [name_space, wanted] : clients_) ZQ_RETURN_IF_ERROR(delete_clients(name_space));
     return delete_object(client_, run_config_map_path(own_namespace_));
   });
 }
@@ -158,6 +171,49 @@ Status RunObjects::delete_canaries() const {
     }
   }
   return {};
+}
+
+Status RunObjects::deploy_clients(const ClientPods& pods, const NodeSet& nodes) const {
+  ZQ_TRY(const CanaryImage image, find_canary_image(client_, system_));
+  ZQ_RETURN_IF_ERROR(delete_clients(pods.name_space));
+  // Those of the previous run have the same sockets.
+  ZQ_RETURN_IF_ERROR(retry(kClearTimeout, [&] { return check_clients(pods.name_space, {}); }));
+  std::set<std::string> jobs;
+  for (const NodeId node : nodes) {
+    ZQ_TRY(const json job, client_.send("POST", collection_path("batch/v1", pods.name_space, "jobs"),
+                                        client_job(pods, cluster_.nodes[node].name, image)));
+    jobs.insert(text_at(job, {"metadata", "name"}));
+  }
+  return retry(kDeployTimeout, [&] { return check_clients(pods.name_space, jobs); });
+}
+
+Status RunObjects::delete_clients(const std::string& name_space) const {
+  ZQ_TRY(const json jobs, client_.list(clients_path("batch/v1", name_space, "jobs")));
+  for (const json& job : jobs) {
+    ZQ_RETURN_IF_ERROR(
+        delete_object(client_, collection_path("batch/v1", name_space, "jobs/" + text_at(job, {"metadata", "name"}))));
+  }
+  return {};
+}
+
+// Succeeds if each of the Jobs has a ready pod, and there is no other.
+Status RunObjects::check_clients(const std::string& name_space, const std::set<std::string>& jobs) const {
+  ZQ_TRY(const json pods, client_.list(clients_path("v1", name_space, "pods")));
+  for (const json& pod : pods) {
+    const PodState state = PodState::parse(pod);
+    if (state.state == "running" && jobs.contains(state.owner.name)) continue;
+    return fail(ErrorCode::kUnavailable, "cannot start the clients: their pod {}/{} on {} stays {}; {}", name_space,
+                state.name, state.node, state.state,
+                explanation_of(pod).empty() ? "check that node" : explanation_of(pod));
+  }
+  if (pods.size() == jobs.size()) return {};
+  const auto events = client_.list(collection_path("v1", name_space, "events?fieldSelector=reason%3DFailedCreate"));
+  for (const json& event : events.value_or(json())) {
+    if (jobs.contains(text_at(event, {"involvedObject", "name"})))
+      return fail(ErrorCode::kInput, "cannot start the clients: {}", text_at(event, {"message"}));
+  }
+  return fail(ErrorCode::kUnavailable,
+              "cannot start the clients: their Jobs have no pods; see `kubectl get events -n {}`", name_space);
 }
 
 Result<json> RunObjects::pods_of(const AppSpec& app) const {

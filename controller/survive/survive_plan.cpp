@@ -165,6 +165,10 @@ std::string describe_survive_clients(const Cluster& cluster, Nanos length) {
   }
   if (probe_rate > 0)
     text += fmt::format("Clients send {:g} readiness probes a second through the Services.\n", probe_rate);
+  for (const ServiceSpec& service : cluster.services) {
+    if (service.client_pods)
+      return text + fmt::format("They run as pods of namespace {}.\n", service.client_pods->name_space);
+  }
   return text;
 }
 

@@ -69,6 +69,10 @@ Status set_service_option(const std::string& name, const std::string& value, Ser
     if (!time || *time > std::chrono::hours(1))
       return fail(ErrorCode::kInput, "cannot use {} {}: expected a duration like 10s, up to 1h", name, value);
     options.recover_within = *time;
+  } else if (name == kClientLabelsOption) {
+    options.client_labels = value;
+  } else if (name == kClientAccountOption) {
+    options.client_account = value;
   }
   return {};
 }

@@ -10,8 +10,10 @@ inline constexpr const char* kUrlOption = "URL";
 // Those for ServiceOptions.
 inline constexpr const char* kRateOption = "--rate";
 inline constexpr const char* kRecoverOption = "--recover-within";
+inline constexpr const char* kClientLabelsOption = "--client-labels";
+inline constexpr const char* kClientAccountOption = "--client-account";
 
-// Sets the option if it is one of those two. Fails with kInput if the value is invalid.
+// Sets the option if it is one of those. Fails with kInput if the value is invalid.
 Status set_service_option(const std::string& name, const std::string& value, ServiceOptions& options);
 
 // Returns the cluster's [[service]] for a URL that has one. Any other gets the defaults, and is named after its host:

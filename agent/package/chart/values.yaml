@@ -14,6 +14,9 @@ appNamespaces: []
 # they cannot read the pods' tolerations, so every fault that lasts until a node is marked as lost needs the permission
 # for evictions.
 listAllPods: false
+# Lets operators and Jobs create Jobs in `appNamespaces`, which clients in pods need. With that right, they can use any
+# service account and Secret there.
+clientPods: false
 # By default, Helm creates the Secret zonequake-operator with a CA. To supply that Secret yourself, put its tls.crt here.
 operatorCertificate: ""
 

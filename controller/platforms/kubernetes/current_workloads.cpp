@@ -2,6 +2,8 @@
 
 #include <absl/time/clock.h>
 
+#include <random>
+
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
@@ -9,6 +11,9 @@
 #include "controller/platforms/kubernetes/namespace_apps.h"
 #include "controller/platforms/kubernetes/node_listing.h"
 #include "controller/run/services/service_clients.h"
+#include "controller/systems/common/canary_scheduler.h"
+#include "controller/systems/common/options.h"
+#include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/objects.h"
 
 namespace zq {
@@ -24,6 +29,25 @@ bool is_being_renewed(const nlohmann::json& lease) {
   return absl::Now() - renewed < absl::Seconds(kubernetes::LeaseState::parse(lease).lasts_s());
 }
 
+Result<std::optional<ClientPods>> client_pods_in(const Cluster& cluster, const std::string& name_space) {
+  const auto option = [&](const std::string& given, const char* key) {
+    return given.empty() ? option_text(*kubernetes::pod_system(cluster), key) : given;
+  };
+  const std::string labels = option(cluster.service_options.client_labels, "client_labels");
+  ClientPods pods{.name_space = name_space,
+                  .secret_name = fmt::format("zonequake-{:08x}{:08x}", std::random_device()(), std::random_device()()),
+                  .account = option(cluster.service_options.client_account, "client_account")};
+  if (labels.empty() && pods.account.empty()) return std::nullopt;
+  for (const std::string_view label : labels.empty() ? std::vector<std::string_view>() : split(labels, ',')) {
+    const std::vector<std::string_view> parts = split(label, '=');
+    if (parts.size() != 2)
+      return fail(ErrorCode::kInput, "cannot read the clients' label '{}'; write it like role=client", label);
+    pods.labels[std::string(trim(parts[0]))] = trim(parts[1]);
+  }
+  pods.labels[kCanaryLabel] = kubernetes::kClientLabelValue;
+  return pods;
+}
+
 Result<kubernetes::NamespaceListing> list_namespace(const kubernetes::Client& client, const std::string& name) {
   const auto list = [&](const std::string& path) -> Result<nlohmann::json> {
     Result<nlohmann::json> items = client.list(path);
@@ -37,6 +61,9 @@ Result<kubernetes::NamespaceListing> list_namespace(const kubernetes::Client& cl
   ZQ_TRY(listing.policies, list("/apis/networking.k8s.io/v1/namespaces/" + name + "/networkpolicies"));
   ZQ_TRY(const nlohmann::json leases, list("/apis/coordination.k8s.io/v1/namespaces/" + name + "/leases"));
   std::ranges::copy_if(leases, std::back_inserter(listing.leases), is_being_renewed);
+  listing.labels =
+      json_texts(client.get("/api/v1/namespaces/" + name).value_or(nlohmann::json()), {"metadata", "labels"});
+  listing.labels["kubernetes.io/metadata.name"] = name;
   return listing;
 }
 
@@ -44,7 +71,7 @@ Result<kubernetes::NamespaceListing> list_namespace(const kubernetes::Client& cl
 std::vector<NodeQuery> trial_requests(const Cluster& cluster) {
   std::vector<NodeQuery> all;
   for (ServiceSpec service : cluster.services) {
-    if (!service.is_probe) continue;
+    if (!service.is_probe || service.client_pods) continue;        // those exist only during a run
     if (service.protocol == ServiceSpec::Protocol::kGrpcHealth) {  // only a run's clients speak it
       const Url url = parse_http_url(std::exchange(service.http, ""));
       service.tcp = fmt::format("{}:{}", url.host, url.port);
@@ -73,7 +100,8 @@ Status add_current_workloads(Cluster& cluster, const Testbed* testbed) {
   if (workload_namespaces(cluster).empty()) return {};
   ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
   for (const std::string& name : workload_namespaces(cluster)) {
-    ZQ_TRY(const auto listing, list_namespace(client, name));
+    ZQ_TRY(auto listing, list_namespace(client, name));
+    ZQ_TRY(listing.client_pods, client_pods_in(cluster, name));
     ZQ_RETURN_IF_ERROR(kubernetes::add_namespace(cluster, listing));
   }
   return {};

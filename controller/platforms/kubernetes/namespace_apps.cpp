@@ -5,6 +5,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/url.h"
+#include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
 #include "controller/kubernetes/client.h"
@@ -27,11 +28,23 @@ bool is_host_of(const json& service, const std::string& host) {
          host == json_string(service, {"spec", "clusterIP"});
 }
 
+// A promotion may empty such a Service, and its endpoints then show whether that was the cause.
+bool is_for_replicas(const json& service, const std::vector<const json*>& pods) {
+  constexpr std::array kRoles{"replica", "secondary", "slave", "standby"};
+  const auto names_role = [&](const auto& label) { return contains(kRoles, label.second); };
+  const auto is_behind = [&](const json* pod) { return service_selects(service, object_labels(*pod)); };
+  return std::ranges::any_of(json_texts(service, {"spec", "selector"}), names_role) &&
+         !std::ranges::all_of(pods, is_behind);
+}
+
 const char* describe_obstacle(NoRequests obstacle) {
   if (obstacle == NoRequests::kHeadless) return "is headless; use a Service with a cluster IP";
   if (obstacle == NoRequests::kNotReady) return "has no ready pod; see `kubectl get pods`";
   if (obstacle == NoRequests::kNodeLocal) return "serves only the nodes that have one of its pods; use another Service";
-  return "is closed by a NetworkPolicy to the nodes, where the clients run; allow their addresses with an ipBlock";
+  if (obstacle == NoRequests::kNeedsClientPods)
+    return "is behind a NetworkPolicy or a mesh; run the clients as pods, with --client-labels or --client-account";
+  return "is closed to the clients by a NetworkPolicy; let it admit pods with a label, and pass that to "
+         "--client-labels";
 }
 
 class NamespaceReader {
@@ -40,6 +53,7 @@ class NamespaceReader {
       : cluster_(cluster), listing_(listing), workloads_(find_workloads(listing.objects)) {}
 
   Status read() {
+    if (listing_.client_pods) ZQ_RETURN_IF_ERROR(check_client_labels(listing_.client_pods->labels));
     for (AppSpec& app : cluster_.apps) {
       if (is_here(app)) ZQ_RETURN_IF_ERROR(find_owner(app));
     }
@@ -68,6 +82,25 @@ class NamespaceReader {
       }
     }
     return pods;
+  }
+
+  // A Service would send real requests to the clients, and a budget would take them for healthy replicas.
+  Status check_client_labels(const LabelMap& labels) const {
+    std::vector<std::string> counting;
+    for (const json& service : listing_.objects.services) {
+      if (service_selects(service, labels)) counting.push_back("Service " + object_name(service));
+    }
+    for (const json& budget : listing_.objects.budgets) {
+      if (selects(json_at(budget, {"spec", "selector"}), labels))
+        counting.push_back("PodDisruptionBudget " + object_name(budget));
+    }
+    for (const AppSpec& app : cluster_.apps) {
+      if (is_here(app) && is_instance_of(app, {}, labels)) counting.push_back("app " + app.name);
+    }
+    if (counting.empty()) return {};
+    return fail(ErrorCode::kInput,
+                "cannot run the clients as pods of namespace {}: {} would count them; choose other labels",
+                listing_.name, join_and(counting));
   }
 
   Status find_owner(AppSpec& app) const {
@@ -182,7 +215,10 @@ class NamespaceReader {
       // With `from`, the user has chosen nodes that can use it.
       if (const auto obstacle = route.obstacle(*port); obstacle && (spec.from.empty() || !route.cluster_ip()))
         return refuse(describe_obstacle(*obstacle));
+      if (!tcp.empty() && spec.store.empty() && route.is_meshed())
+        return refuse("is in a mesh, whose proxy accepts every connection; use a URL that sends a request");
       cluster_ip = route.cluster_ip();
+      if (listing_.client_pods) spec.client_pods = listing_.client_pods;
       measured_.insert(&service);
       if (spec.apps.empty()) spec.apps = apps_behind(service);
     }
@@ -204,6 +240,7 @@ class NamespaceReader {
       if (measured_.contains(&service) || (ServiceState::parse(service).is_member_address && pods.size() > 1)) continue;
       auto found = ServiceRoute(cluster_, listing_, service).probe_service();
       if (ServiceSpec* const spec = std::get_if<ServiceSpec>(&found)) {
+        if (is_for_replicas(service, pods)) continue;
         add_probe(std::move(*spec), service);
         is_measured = true;
       } else if (std::get<NoRequests>(found) != NoRequests::kNotReady) {  // the app has ready pods elsewhere
@@ -211,7 +248,7 @@ class NamespaceReader {
       }
     }
     // An open Service must not hide that another was not measured.
-    if (is_measured && why != NoRequests::kNetworkPolicy) return std::nullopt;
+    if (is_measured && !closes_service(why)) return std::nullopt;
     return why;
   }
 

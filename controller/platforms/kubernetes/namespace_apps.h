@@ -10,7 +10,8 @@ namespace zq::kubernetes {
 // - The user's apps in it get their owners, Services and Leases.
 // - A service that names one of its Services gets that cluster IP, and belongs to the apps behind it.
 // - Every other Service of an app gets the app's readiness probe. An app without requests gets the reason.
-// Fails with kInput if the namespace or an app has no workload, or if the clients cannot use a service of the user.
+// Fails with kInput if the namespace or an app has no workload, if the clients cannot use a service of the user, or if
+// something would count their pods.
 Status add_namespace(Cluster& cluster, const NamespaceListing& listing);
 
 // Removes a service that repeats a probe. Its apps become NoRequests::kUnanswered.

@@ -52,6 +52,13 @@ class KubernetesPlatform final : public Platform {
 
   Status add_workloads(Cluster& cluster, const Testbed* testbed, AgentUse agents) const override {
     ZQ_RETURN_IF_ERROR(add_current_workloads(cluster, testbed));
+    for (const AppSpec& app : cluster.apps) {
+      if (app.no_requests != NoRequests::kNeedsClientPods) continue;
+      cluster.warnings.push_back(
+          fmt::format("cannot send requests to {}: a NetworkPolicy or a mesh admits only pods; pass --client-labels or "
+                      "--client-account to `zonequake survive`",
+                      app.name));
+    }
     if (agents == AgentUse::kNone) return {};
     if (!cluster.has_file) ZQ_RETURN_IF_ERROR(require_chart(cluster));
     for (std::string& warning : remove_unanswered_probes(cluster, testbed))

@@ -46,6 +46,8 @@ Result<std::unique_ptr<Deployment>> deploy_pod_canaries(const Cluster& cluster, 
   ZQ_TRY(kubernetes::RunObjects objects, unused_run_objects(cluster, testbed, stop));
   ZQ_RETURN_IF_ERROR(objects.claim());
   if (std::ranges::any_of(cluster.apps, &AppSpec::is_canary)) listener.step("deploying the canaries");
+  if (std::ranges::any_of(cluster.services, [](const ServiceSpec& service) { return service.client_pods.has_value(); }))
+    listener.step("starting the clients' pods");
   auto canaries = std::make_unique<PodCanaries>(std::move(objects), listener);
   ZQ_RETURN_IF_ERROR(canaries->deploy());
   return std::unique_ptr<Deployment>(std::move(canaries));

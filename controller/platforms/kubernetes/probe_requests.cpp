@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "controller/systems/kubernetes/fields.h"
@@ -41,12 +42,37 @@ struct ExposedProbe {
   double timeout_s = 1;
 };
 
+// Istio points each probe at its proxy, and tells that about the original in a variable.
+constexpr std::string_view kRewrittenPath = "/app-health/";
+
+json original_probe(const json& pod, const json& container) {
+  const std::string path = text_at(container, {"readinessProbe", "httpGet", "path"});
+  for (const json& other : path.starts_with(kRewrittenPath) ? lasting_containers(pod) : std::vector<json>()) {
+    for (const json& variable : json_list(other, {"env"})) {
+      if (text_at(variable, {"name"}) != "ISTIO_KUBE_APP_PROBERS") continue;
+      const json originals = parse_json(text_at(variable, {"value"}));
+      if (const json* const original = json_at(originals, {path})) return *original;
+    }
+  }
+  return container.value("readinessProbe", json());
+}
+
+bool has_mesh_proxy(const json* pod) {
+  return text_at(*pod, {"metadata", "annotations", "ambient.istio.io/redirection"}) == "enabled" ||
+         std::ranges::any_of(lasting_containers(*pod), [](const json& container) {
+           const std::string name = text_at(container, {"name"});
+           return name == "istio-proxy" || name == "linkerd-proxy" ||
+                  text_at(container, {"readinessProbe", "httpGet", "path"}).starts_with(kRewrittenPath);
+         });
+}
+
 // Returns the pod's readiness probe at the target of a Service's port.
 ExposedProbe exposed_probe(const json& pod, const json& port) {
   const double target = is_tcp_port(port) ? pod_port(pod, port, "targetPort") : 0;
   for (const json& container : lasting_containers(pod)) {
+    const json original = original_probe(pod, container);
     for (const char* const kind : {"httpGet", "grpc", "tcpSocket"}) {
-      const json* const handler = json_at(container, {"readinessProbe", kind});
+      const json* const handler = json_at(original, {kind});
       // With `host`, the kubelet probes another address than the Service's endpoint.
       if (handler == nullptr || handler->contains("host")) continue;
       if (target == 0 || pod_port(pod, *handler, "port") != target) continue;
@@ -116,6 +142,30 @@ bool rule_opens_port(const json& rule, const json& pod, double target) {
          });
 }
 
+struct PolicyDirection {
+  const char *type, *rules, *peers;
+};
+constexpr PolicyDirection kIntoPod{"Ingress", "ingress", "from"}, kOutOfPod{"Egress", "egress", "to"};
+
+// A pod that any policy selects has only the connections that some rule of those policies allows. Returns the peers
+// of the rules for a port of `server`, or nothing if every peer is allowed.
+std::optional<json> allowed_peers(const json& policies, const PolicyDirection& direction, const LabelMap& selected,
+                                  const json& server, const json& port) {
+  std::optional<json> peers;
+  for (const json& policy : policies) {
+    const json& types = json_list(policy, {"spec", "policyTypes"});
+    const bool applies = types.empty() ? &direction == &kIntoPod : contains(types, json(direction.type));
+    if (!applies || !selects(json_at(policy, {"spec", "podSelector"}), selected)) continue;
+    if (!peers) peers = json::array();
+    for (const json& rule : json_list(policy, {"spec", direction.rules})) {
+      if (!rule_opens_port(rule, server, pod_port(server, port, "targetPort"))) continue;
+      if (json_list(rule, {direction.peers}).empty()) return std::nullopt;
+      for (const json& peer : json_list(rule, {direction.peers})) peers->push_back(peer);
+    }
+  }
+  return peers;
+}
+
 }  // namespace
 
 ServiceRoute::ServiceRoute(const Cluster& cluster, const NamespaceListing& listing, const json& service)
@@ -139,14 +189,21 @@ std::optional<NoRequests> ServiceRoute::obstacle(const json& port) const {
   if (std::ranges::none_of(pods_, is_pod_ready)) return NoRequests::kNotReady;
   if (text_at(service_, {"spec", "internalTrafficPolicy"}) == "Local" && !has_pod_on_each_client())
     return NoRequests::kNodeLocal;
-  if (std::ranges::any_of(pods_, [&](const json* pod) { return is_closed(*pod, pod_port(*pod, port, "targetPort")); }))
-    return NoRequests::kNetworkPolicy;
-  return std::nullopt;
+  const LabelMap* const client = listing_.client_pods ? &listing_.client_pods->labels : nullptr;
+  const bool admits_pod = admits(port, [&](const json& peers) { return covers_pod(peers, client); });
+  if (client != nullptr)
+    return admits_pod && lets_out(port, *client) ? std::nullopt : std::optional(NoRequests::kNetworkPolicy);
+  if (!is_meshed() && admits(port, std::bind_front(&ServiceRoute::covers_nodes, this))) return std::nullopt;
+  return admits_pod ? NoRequests::kNeedsClientPods : NoRequests::kNetworkPolicy;
 }
+
+bool ServiceRoute::is_meshed() const { return std::ranges::any_of(pods_, has_mesh_proxy); }
 
 std::variant<ServiceSpec, NoRequests> ServiceRoute::probe_service() const {
   if (pods_.empty()) return NoRequests::kNotReady;
   NoRequests why = why_no_probe_is_exposed(*pods_.front());
+  // The mesh may have moved the probe in a way that we cannot read.
+  if (why == NoRequests::kPortNotExposed && is_meshed() && !listing_.client_pods) why = NoRequests::kNeedsClientPods;
   for (const json& port : json_list(service_, {"spec", "ports"})) {
     std::vector<ExposedProbe> probes;
     probes.reserve(pods_.size());
@@ -157,10 +214,13 @@ std::variant<ServiceSpec, NoRequests> ServiceRoute::probe_service() const {
     };
     if (!std::ranges::all_of(probes, is_same)) {
       why = NoRequests::kMixedProbes;
+    } else if (probe.kind == "tcpSocket" && is_meshed()) {
+      why = NoRequests::kMeshedTcp;
     } else if (!probe.kind.empty()) {
       ServiceSpec service = request_of_probe(probe, fmt::format("{}.{}.svc:{:g}", object_name(service_), listing_.name,
                                                                 json_number(port, {"port"}).value_or(0)));
       service.cluster_ip = cluster_ip();
+      service.client_pods = listing_.client_pods;
       const std::optional<NoRequests> blocked = obstacle(port);
       if (!blocked && !involves_secret(service)) return service;
       why = blocked.value_or(NoRequests::kProbeSecret);
@@ -177,26 +237,33 @@ bool ServiceRoute::has_pod_on_each_client() const {
   return std::ranges::all_of(clients_, [&](const Node* node) { return nodes.contains(node->name); });
 }
 
-// A pod that any policy selects accepts only what some rule of those policies allows.
-bool ServiceRoute::is_closed(const json& pod, double port) const {
-  bool is_isolated = false;
-  json peers = json::array();
-  for (const json& policy : listing_.policies) {
-    if (json_list(policy, {"spec", "policyTypes"}) == json::array({"Egress"}) ||
-        !selects(json_at(policy, {"spec", "podSelector"}), object_labels(pod)))
-      continue;
-    is_isolated = true;
-    for (const json& rule : json_list(policy, {"spec", "ingress"})) {
-      if (!rule_opens_port(rule, pod, port)) continue;
-      if (json_list(rule, {"from"}).empty()) return false;
-      for (const json& peer : json_list(rule, {"from"})) peers.push_back(peer);
-    }
-  }
-  return is_isolated && !covers_clients(peers);
+bool ServiceRoute::admits(const json& port, const PeerTest& covers_client) const {
+  return std::ranges::all_of(pods_, [&](const json* pod) {
+    const std::optional<json> peers = allowed_peers(listing_.policies, kIntoPod, object_labels(*pod), *pod, port);
+    return !peers || covers_client(*peers);
+  });
 }
 
-// The clients use their nodes' network, so no selector of pods or namespaces matches them.
-bool ServiceRoute::covers_clients(const json& peers) const {
+bool ServiceRoute::lets_out(const json& port, const LabelMap& client) const {
+  return std::ranges::all_of(pods_, [&](const json* pod) {
+    const std::optional<json> peers = allowed_peers(listing_.policies, kOutOfPod, client, *pod, port);
+    const LabelMap labels = object_labels(*pod);
+    return !peers || covers_pod(*peers, &labels);
+  });
+}
+
+// Whether an ipBlock matches pods depends on the network plugin.
+bool ServiceRoute::covers_pod(const json& peers, const LabelMap* labels) const {
+  return std::ranges::any_of(peers, [&](const json& peer) {
+    const json* const of_namespace = json_at(peer, {"namespaceSelector"});
+    const json* const of_pod = json_at(peer, {"podSelector"});
+    return !peer.contains("ipBlock") && (of_namespace == nullptr || selects(of_namespace, listing_.labels)) &&
+           (of_pod == nullptr || labels == nullptr || selects(of_pod, *labels));
+  });
+}
+
+// No selector of pods or namespaces matches a node.
+bool ServiceRoute::covers_nodes(const json& peers) const {
   const std::optional<IpAddress> target = cluster_ip();
   return std::ranges::all_of(clients_, [&](const Node* node) {
     const std::optional<IpAddress> source = node->host(target && target->is_v4());

@@ -12,11 +12,13 @@ namespace zq::kubernetes {
 struct NamespaceListing {
   std::string name;
   WorkloadObjects objects = {};
-  nlohmann::json policies = {};  // its NetworkPolicies
-  nlohmann::json leases = {};    // those that are being renewed
+  nlohmann::json policies = {};                // its NetworkPolicies
+  nlohmann::json leases = {};                  // those that are being renewed
+  LabelMap labels = {};                        // of the namespace itself
+  std::optional<ClientPods> client_pods = {};  // without them, the clients use their nodes' networks
 };
 
-// One Service of a namespace, as clients on the cluster's workers see it.
+// One Service of a namespace, as the clients see it.
 class ServiceRoute {
  public:
   // All arguments must outlive this object.
@@ -28,13 +30,19 @@ class ServiceRoute {
   [[nodiscard]] std::optional<IpAddress> cluster_ip() const;
   // Returns why the clients cannot use an entry of the Service's `ports`, if they cannot.
   [[nodiscard]] std::optional<NoRequests> obstacle(const nlohmann::json& port) const;
+  // Returns whether a proxy of Istio or Linkerd handles the connections to its pods.
+  [[nodiscard]] bool is_meshed() const;
   // Returns a service without a name that repeats the readiness probe of all of pods(), or why there is none.
   [[nodiscard]] std::variant<ServiceSpec, NoRequests> probe_service() const;
 
  private:
   [[nodiscard]] bool has_pod_on_each_client() const;
-  [[nodiscard]] bool is_closed(const nlohmann::json& pod, double port) const;
-  [[nodiscard]] bool covers_clients(const nlohmann::json& peers) const;
+  using PeerTest = std::function<bool(const nlohmann::json& peers)>;
+  [[nodiscard]] bool admits(const nlohmann::json& port, const PeerTest& covers_client) const;
+  [[nodiscard]] bool lets_out(const nlohmann::json& port, const LabelMap& client) const;
+  [[nodiscard]] bool covers_nodes(const nlohmann::json& peers) const;
+  // Null stands for any labels.
+  [[nodiscard]] bool covers_pod(const nlohmann::json& peers, const LabelMap* labels) const;
 
   const NamespaceListing& listing_;
   const nlohmann::json& service_;

@@ -147,6 +147,8 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
   service.set_status(spec_.status);
   service.set_waits_forever(spec_.waits_forever);
   service.set_reads_back(reads_back_);
+  if (spec_.client_pods && !client.planned.node.empty())
+    service.set_pod(spec_.client_pods->socket_on(client.planned.node));
   service.set_names_member(spec_.http.find("//{") != std::string::npos);
   service.set_varies_source(client.planned.zone == kNeverLostZone && spec_.from.empty());
   for (ServiceStage stage : stages_) {

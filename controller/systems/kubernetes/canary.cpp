@@ -42,7 +42,15 @@ Result<CanaryOptions> canary_options(const AppSpec& app) {
   return options;
 }
 
-// The container meets the Pod Security Standard "restricted".
+// Meets the Pod Security Standard "restricted".
+json restricted_context() {
+  return {{"runAsNonRoot", true},
+          {"runAsUser", kNobody},
+          {"allowPrivilegeEscalation", false},
+          {"capabilities", {{"drop", {"ALL"}}}},
+          {"seccompProfile", {{"type", "RuntimeDefault"}}}};
+}
+
 json canary_container(const AppSpec& app, const CanaryImage& image, const std::string& cpu) {
   const std::string port = std::to_string(kCanaryPort);
   return {{"name", "canary"},
@@ -54,12 +62,7 @@ json canary_container(const AppSpec& app, const CanaryImage& image, const std::s
           {"env", {{{"name", "POD_IP"}, {"valueFrom", {{"fieldRef", {{"fieldPath", "status.podIP"}}}}}}}},
           {"readinessProbe", {{"httpGet", {{"path", "/healthz"}, {"port", kCanaryPort}}}, {"periodSeconds", 2}}},
           {"resources", {{"requests", {{"cpu", cpu}, {"memory", "16Mi"}}}}},
-          {"securityContext",
-           {{"runAsNonRoot", true},
-            {"runAsUser", kNobody},
-            {"allowPrivilegeEscalation", false},
-            {"capabilities", {{"drop", {"ALL"}}}},
-            {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
+          {"securityContext", restricted_context()}};
 }
 
 json spread_constraints(const json& selector, const std::string& zone_label, bool honors_taints) {
@@ -129,6 +132,33 @@ Result<std::vector<json>> canary_objects(const AppSpec& app, const CanaryImage& 
   if (options.at("budget") == "true")
     add("policy/v1", "PodDisruptionBudget", {{"minAvailable", app.replicas}, {"selector", selector}});
   return objects;
+}
+
+json client_job(const ClientPods& pods, const std::string& node, const CanaryImage& image) {
+  const json container{
+      {"name", "client"},
+      {"image", image.name},
+      {"imagePullPolicy", "IfNotPresent"},
+      {"command", {"zonequake-load", "pod", pods.socket_on(node)}},
+      // It must fit on a full node, and a quota may demand all four.
+      {"resources", {{"requests", {{"cpu", "0"}, {"memory", "0"}}}, {"limits", {{"cpu", "100m"}, {"memory", "64Mi"}}}}},
+      {"securityContext", restricted_context()}};
+  // A mesh's proxy would keep a completed pod running. After a failure and a restart, the Job deletes it instead.
+  const json pod{{"containers", json::array({container})},
+                 {"restartPolicy", "OnFailure"},
+                 {"nodeName", node},
+                 {"tolerations", json::array({{{"operator", "Exists"}}})},
+                 {"serviceAccountName", pods.account},
+                 {"automountServiceAccountToken", false},
+                 {"imagePullSecrets", image.pull_secrets},
+                 {"terminationGracePeriodSeconds", 2}};
+  return {{"apiVersion", "batch/v1"},
+          {"kind", "Job"},
+          {"metadata", {{"generateName", "zonequake-client-"}, {"labels", {{kCanaryLabel, kClientLabelValue}}}}},
+          {"spec",
+           {{"backoffLimit", 0},
+            {"ttlSecondsAfterFinished", 0},
+            {"template", {{"metadata", {{"labels", pods.labels}}}, {"spec", pod}}}}}};
 }
 
 }  // namespace zq::kubernetes

@@ -40,4 +40,9 @@ struct CanaryImage {
 Result<std::vector<nlohmann::json>> canary_objects(const AppSpec& app, const CanaryImage& image,
                                                    const std::string& zone_label);
 
+// The value of kCanaryLabel on the clients' Jobs and pods.
+inline constexpr const char* kClientLabelValue = "client";
+// Returns the Job that runs one of the pods, and deletes itself soon after the last client has gone.
+[[nodiscard]] nlohmann::json client_job(const ClientPods& pods, const std::string& node, const CanaryImage& image);
+
 }  // namespace zq::kubernetes

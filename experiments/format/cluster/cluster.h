@@ -183,23 +183,31 @@ struct AppOwner {
 
 // Why discovery found no request to send to an app. If several apply, it reports the last.
 enum class NoRequests {
-  kNoPort,          // it has neither a port nor a Service
-  kNoService,       // it has a port
-  kHeadless,        // its Service has no cluster IP
-  kNoProbe,         // it has no readiness probe
-  kExecProbe,       // its readiness probe is a command
-  kPortNotExposed,  // no Service exposes the port of its readiness probe
-  kMixedProbes,     // the pods behind its Service have different readiness probes
-  kProbeSecret,     // its readiness probe has credentials, which must not be stored
-  kNodeLocal,       // its Service only serves the nodes that have one of its pods
-  kNetworkPolicy,   // a NetworkPolicy closes its Service to the nodes, where the clients run
-  kUnanswered,      // its Service failed a node's trial requests
-  kNotReady,        // it had no ready pod
+  kNoPort,           // it has neither a port nor a Service
+  kNoService,        // it has a port
+  kHeadless,         // its Service has no cluster IP
+  kNoProbe,          // it has no readiness probe
+  kExecProbe,        // its readiness probe is a command
+  kPortNotExposed,   // no Service exposes the port of its readiness probe
+  kMixedProbes,      // the pods behind its Service have different readiness probes
+  kProbeSecret,      // its readiness probe has credentials, which must not be stored
+  kMeshedTcp,        // its readiness probe only connects, and a mesh's proxy accepts every connection
+  kNodeLocal,        // its Service only serves the nodes that have one of its pods
+  kNetworkPolicy,    // a NetworkPolicy closes its Service to the clients
+  kNeedsClientPods,  // a NetworkPolicy or a mesh admits pods, but the clients are none
+  kUnanswered,       // its Service failed a node's trial requests
+  kNotReady,         // it had no ready pod
 };
 // Their names in JSON, in the same order.
-inline constexpr std::array<const char*, 12> kNoRequestsNames = {
-    "no-port",      "no-service",   "headless",   "no-probe",       "exec-probe", "port-not-exposed",
-    "mixed-probes", "probe-secret", "node-local", "network-policy", "unanswered", "not-ready"};
+inline constexpr std::array<const char*, 14> kNoRequestsNames = {
+    "no-port",          "no-service",        "headless",     "no-probe",   "exec-probe",
+    "port-not-exposed", "mixed-probes",      "probe-secret", "meshed-tcp", "node-local",
+    "network-policy",   "needs-client-pods", "unanswered",   "not-ready"};
+
+// Returns whether the reason is that a Service did not let the clients in.
+[[nodiscard]] inline bool closes_service(std::optional<NoRequests> why) {
+  return why == NoRequests::kNetworkPolicy || why == NoRequests::kNeedsClientPods || why == NoRequests::kUnanswered;
+}
 
 // An application whose instances are canaries (small test servers that run `zonequake-load canary`), or the
 // user's own workload.
@@ -220,7 +228,7 @@ struct AppSpec {
   // empty unless it selects exactly the pods of one workload.
   AppOwner owner = {};
   std::vector<std::string> services = {};      // the Kubernetes Services that select its pods
-  std::optional<NoRequests> no_requests = {};  // with kNetworkPolicy or kUnanswered, others may get requests
+  std::optional<NoRequests> no_requests = {};  // see closes_service(); others may then get requests
   bool needs_majority = false;                 // it may be a quorum, by its kind and its PodDisruptionBudget
   std::vector<std::string> stand_ins = {};     // the other apps that run the same programs behind its Services
   // Its Services that keep lost pods as endpoints, and whose requests, if any, would not show that.
@@ -284,6 +292,17 @@ struct StepSpec : HttpSpec {
   std::vector<StepSpec> read_back = {}, remove = {};  // at most one each
 };
 
+// The pods in whose networks the clients of a service run, one on each of their nodes.
+struct ClientPods {
+  std::string name_space;
+  std::string secret_name;  // random, so that no other pod can pose as one
+  std::map<std::string, std::string> labels = {};
+  std::string account = {};  // empty = the namespace's default
+
+  // See find_client_pod().
+  [[nodiscard]] std::string socket_on(const std::string& node) const { return secret_name + "/" + node; }
+};
+
 // A service of the user, which clients measure in every run. Exactly one of `http`, `tcp` and `command` is set; with
 // `steps` or a `store`, that is only the server of the first request. Apart from that and the name, the defaults are
 // valid; controller/plan/services.h resolves those that are empty.
@@ -307,6 +326,7 @@ struct ServiceSpec : RequestSpec {
   bool is_probe = false;               // it repeats a readiness probe, so any HTTP status from 200 to 399 succeeds
   // The address of the Kubernetes Service that its host names. Clients connect to it instead of resolving the name.
   std::optional<IpAddress> cluster_ip = {};
+  std::optional<ClientPods> client_pods = {};
   std::optional<Nanos> rejoin_within = {};  // see Objective; no key sets it, only a comparison of variants
 
   std::vector<StepSpec> steps = {};
@@ -430,6 +450,7 @@ struct ClusterLimits {
 struct ServiceOptions {
   std::optional<double> rate = {};
   std::optional<Nanos> recover_within = {};
+  std::string client_labels = {}, client_account = {};  // they replace the options of the system that runs pods
 };
 
 struct Cluster {

@@ -32,6 +32,10 @@ const char* why_no_requests(NoRequests why) {
       return "its Service's pods have different probes";
     case NoRequests::kProbeSecret:
       return "its probe has credentials";
+    case NoRequests::kMeshedTcp:
+      return "a TCP probe, which its mesh would answer";
+    case NoRequests::kNeedsClientPods:
+      return "its Service admits only pods";
     case NoRequests::kNodeLocal:
       return "a node-local Service";
     case NoRequests::kNetworkPolicy:
@@ -76,6 +80,7 @@ std::string cell_of_app(const AppSummary& summary, const AppStage& pods, const R
     return fmt::format("{} for {}", pods.outage > Nanos{} ? "down" : "errors", time);
   }
   if (pods.outcome == AppOutcome::kBrokenBefore) return "broken before";
+  if (summary.standing == AppSummary::Standing::kUndecided && pods.outcome == AppOutcome::kClosed) return "closed";
   if (summary.standing == AppSummary::Standing::kUndecided && pods.outcome == AppOutcome::kNoMajority)
     return "no majority";
   if (summary.standing == AppSummary::Standing::kUndecided) return had_outage ? "undecided, " + time : "undecided";
@@ -217,9 +222,7 @@ std::vector<std::string> app_caveats(std::span<const AppSummary> apps) {
   for (const AppSummary& summary : apps) {
     const PlannedApp& app = summary.result.app;
     if (app.is_in_group()) continue;
-    const bool has_closed_service =
-        app.no_requests == NoRequests::kNetworkPolicy || app.no_requests == NoRequests::kUnanswered;
-    if (app.services.empty() || has_closed_service) unmeasured[app.no_requests].push_back(app.name);
+    if (app.services.empty() || closes_service(app.no_requests)) unmeasured[app.no_requests].push_back(app.name);
     if (!app.services.empty() && !app.has_own_requests) probed.push_back(app.name);
   }
   if (!probed.empty()) {

@@ -368,6 +368,8 @@ AppStage judge_app_stage(const PlannedApp& app, const ServiceStage& stage, MonoT
   AppStage result{.stage = stage, .unobserved = stage.until - stage.from};
   if (before && stage.from < stage.until) result = ReadinessJudge(app, stage, *before).judge(observations);
   if (app.no_requests == NoRequests::kUnanswered) result.outcome = std::max(result.outcome, AppOutcome::kBrokenBefore);
+  if (app.no_requests == NoRequests::kNeedsClientPods && !app.has_own_requests && stage.has_fault)
+    result.outcome = std::max(result.outcome, AppOutcome::kClosed);
   return result;
 }
 

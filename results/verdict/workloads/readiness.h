@@ -15,6 +15,7 @@ enum class AppOutcome {
   // These are inconclusive.
   kNotObserved,    // no scheduler outside the lost nodes reported on it
   kNotDue,         // the stage ended while instances were missing, but before their deadline
+  kClosed,         // it got no requests, although clients in pods could have sent them
   kUnsettled,      // surviving instances restarted or failed probes, which may or may not end in an outage
   kStaleEndpoint,  // one of PlannedApp::stale_balancers led to a lost instance
   kNoMajority,     // it may be a quorum and lost its majority, and no real request shows whether it still served

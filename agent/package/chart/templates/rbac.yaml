@@ -53,7 +53,10 @@ metadata: {{ omit . "kind" | toJson }}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
 - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list]}
 - {apiGroups: [""], resources: [events], verbs: [list]}
-- {apiGroups: [""], resources: [pods/log], verbs: [get]}
+- {apiGroups: [""], resources: [pods/log, namespaces], verbs: [get]}
+{{- if $.Values.clientPods }}
+- {apiGroups: [batch], resources: [jobs], verbs: [list, create, delete]}
+{{- end }}
 {{- end }}
 
 {{- include "zonequake.grant" (dict "name" "zonequake-system" "namespace" "kube-system" "subjects" $all) }}

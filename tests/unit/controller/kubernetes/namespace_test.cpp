@@ -160,7 +160,7 @@ TEST_F(NamespaceApps, AreNotMeasuredBehindANetworkPolicy) {
     EXPECT_EQ(why(), std::nullopt) << open;
   }
   for (const char* const closed : {"[]", R"([{"ports": [{"port": 80}]}])", R"([{"ports": [{"protocol": "UDP"}]}])",
-                                   R"([{"from": [{"namespaceSelector": {}}]}])",
+                                   R"([{"from": [{"namespaceSelector": {"matchLabels": {"team": "edge"}}}]}])",
                                    R"([{"from": [{"ipBlock": {"cidr": "0.0.0.0/0", "except": ["10.66.3.0/24"]}}]}])"}) {
     set_ingress(closed);
     EXPECT_EQ(why(), NoRequests::kNetworkPolicy) << closed;
@@ -168,6 +168,65 @@ TEST_F(NamespaceApps, AreNotMeasuredBehindANetworkPolicy) {
   }
   shop_.policies[0]["spec"]["policyTypes"] = json::array({"Egress"});
   EXPECT_EQ(why(), std::nullopt);
+}
+
+TEST_F(NamespaceApps, GetRequestsFromPodsThatThePoliciesAdmit) {
+  set_ingress(R"([{"from": [{"podSelector": {"matchLabels": {"role": "caller"}}}]}])");
+  EXPECT_EQ(why(), NoRequests::kNeedsClientPods);
+  EXPECT_THAT(found({"http://front/"}).error().message, HasSubstr("--client-labels"));
+  shop_.client_pods = {"shop", "name", {{"role", "other"}}};
+  EXPECT_EQ(why(), NoRequests::kNetworkPolicy);
+  shop_.client_pods->labels["role"] = "caller";
+  EXPECT_TRUE(found()->services.at(0).client_pods);
+  EXPECT_TRUE(found({"http://front/"})->services.at(0).client_pods);
+
+  shop_.policies[0]["spec"]["policyTypes"] = json::array({"Ingress", "Egress"});
+  EXPECT_EQ(why(), NoRequests::kNetworkPolicy);
+  shop_.policies[0]["spec"]["egress"] = parse_json(R"([{"to": [{"podSelector": {"matchLabels": {"app": "front"}}}]}])");
+  EXPECT_EQ(why(), std::nullopt);
+}
+
+TEST_F(NamespaceApps, RefuseClientPodsThatSomethingWouldCount) {
+  shop_.client_pods = {"shop", "name", {{"app", "front"}}};
+  EXPECT_THAT(found().error().message, HasSubstr("Service front would count"));
+  shop_.client_pods->labels = {{"team", "shop"}};
+  EXPECT_TRUE(found());
+  shop_.objects.budgets = parse_json(R"([{"metadata": {"name": "all"}, "spec": {"selector": {}}}])");
+  EXPECT_THAT(found().error().message, HasSubstr("PodDisruptionBudget all would count"));
+}
+
+TEST_F(NamespaceApps, InAMeshGetTheProbeThatIstioHasRewritten) {
+  set_probe(R"({"httpGet": {"path": "/app-health/main/readyz", "port": 15020}})");
+  EXPECT_EQ(why(), NoRequests::kNeedsClientPods);
+  const auto inject = [&](const std::string& original) {
+    const json variable{{"name", "ISTIO_KUBE_APP_PROBERS"},
+                        {"value", R"({"/app-health/main/readyz":)" + original + "}"}};
+    for (json& pod : shop_.objects.pods)
+      pod["spec"]["containers"][1] = {{"name", "istio-proxy"}, {"env", json::array({variable})}};
+  };
+  inject(R"({"httpGet": {"path": "/ready", "port": 8080, "scheme": "HTTP"}, "timeoutSeconds": 1})");
+  EXPECT_EQ(why(), NoRequests::kNeedsClientPods);
+  shop_.client_pods = {"shop", "name"};
+  EXPECT_EQ(found()->services.at(0).http, "http://front.shop.svc:80/ready");
+  inject(R"({"tcpSocket": {"port": 8080}})");
+  EXPECT_EQ(why(), NoRequests::kMeshedTcp);
+  EXPECT_FALSE(found({"tcp://front:80"}));
+}
+
+TEST_F(NamespaceApps, HaveTheLeasesThatAnotherPodCouldTakeOver) {
+  shop_.objects.pods[0]["metadata"]["name"] = "front-5d-x";
+  shop_.leases = parse_json(R"([{"metadata": {"name": "manager"}, "spec": {"holderIdentity": "front-5d-x_7f"}},
+    {"metadata": {"name": "alive-front-5d-x"}, "spec": {"holderIdentity": "front-5d-x"}},
+    {"metadata": {"name": "other"}, "spec": {"holderIdentity": "stranger"}}])");
+  EXPECT_THAT(found()->apps.at(0).leases, ElementsAre("manager"));
+}
+
+TEST_F(NamespaceApps, GetNoProbeThroughAServiceThatAPromotionMayEmpty) {
+  shop_.objects.pods[0]["metadata"]["labels"]["role"] = "replica";
+  add_service("read")["spec"]["selector"]["role"] = "replica";
+  EXPECT_THAT(names_of(found()->services), ElementsAre("front"));
+  shop_.objects.pods[1]["metadata"]["labels"]["role"] = "replica";
+  EXPECT_THAT(names_of(found()->services), ElementsAre("front", "read"));
 }
 
 TEST_F(NamespaceApps, ShareAServiceButIgnoreThatOfOneMember) {

@@ -38,8 +38,8 @@ TEST(EnumNames, StayAsTheyAreStored) {
   expect_enum_names<RunVerdict>("running passed failed inconclusive invalid aborted interrupted");
   expect_enum_names<ProofStatus>("proven incomplete unproven pending not-injected");
   expect_enum_names<AppOutcome>(
-      "met not-observed not-due unsettled stale-endpoint no-majority broken-before not-replaced not-restored restarted "
-      "down");
+      "met not-observed not-due closed unsettled stale-endpoint no-majority broken-before not-replaced not-restored "
+      "restarted down");
 }
 
 TEST(EnumNames, AreNotGuessed) {

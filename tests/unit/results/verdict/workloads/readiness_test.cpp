@@ -212,6 +212,14 @@ TEST_F(Readiness, AWorkloadThatWasBrokenBeforeHasNotSurvived) {
   EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "broken-before");
 }
 
+TEST_F(Readiness, ReadyPodsDoNotSufficeIfClientPodsCouldShowMore) {
+  app_.no_requests = NoRequests::kNeedsClientPods;
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "closed");
+  EXPECT_EQ(outcome({}), "down");
+  app_.has_own_requests = true;
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "met");
+}
+
 TEST_F(Readiness, EachServiceNeedsAnEndpoint) {
   const auto primary_on = [](const char* node, double before, const AppChanges& changes) {
     return app_series(signals::kAppReady, {{"node", node}, {"service", "primary"}}, before, changes);
