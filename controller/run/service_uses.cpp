@@ -15,6 +15,8 @@ namespace {
 constexpr double kPacketsOfCall = 10;
 // A server gets the requests if it receives this many connections or data segments for each.
 constexpr double kArrivalsOfRequest = 0.25;
+// A request takes at least one packet, but a client skips some while it waits. Health checks send far fewer.
+constexpr double kLeastPacketsOfRequest = 0.5;
 
 // Calls `visit(node, pod)` for each pod whose sockets can be told from others.
 void for_each_pod(const std::optional<PodPlacement>& placement, const auto& visit) {
@@ -291,6 +293,40 @@ class UseFinder {
 
 std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& plan, const ObservedTraffic& traffic) {
   return UseFinder(cluster, plan, traffic).find();
+}
+
+Findings find_bypassed_entries(const Cluster& cluster, const Plan& plan, const ObservedTraffic& traffic) {
+  const PrefixMap<GroupId> groups = groups_by_address(plan);
+  Findings findings;
+  for (const PlannedService& service : plan.services) {
+    std::map<GroupId, std::string> entries;
+    bool are_all_external = true;
+    for (const ServiceEntry& entry : traffic.connections.entries) {
+      const auto address = IpAddress::parse(entry.address);
+      if (entry.service != service.name || !address) continue;
+      const GroupId* const group = groups.find(*address);
+      are_all_external &= group != nullptr && plan.is_external(*group) && entry.node.empty();
+      if (are_all_external) entries.emplace(*group, entry.address);
+    }
+    if (entries.empty() || !are_all_external) continue;
+    double requests = 0, packets = 0;
+    for (const auto& [node, reply] : traffic.counters) {
+      const auto client = std::ranges::find(service.clients, cluster.nodes[node].name, &PlannedClient::node);
+      if (client == service.clients.end()) continue;
+      requests += client->rate() * to_seconds(plan.fault_end());
+      for (const zonequake::GateCounter& counter : reply.counters()) {
+        if (!entries.contains(counter.group()) || static_cast<Direction>(counter.direction()) != Direction::kEgress)
+          continue;
+        packets += static_cast<double>(counter.passed_packets() + counter.dropped_packets() + counter.exempt_packets());
+      }
+    }
+    if (packets >= kLeastPacketsOfRequest * requests) continue;
+    findings.add({FindingCode::kServiceAroundFault,
+                  fmt::format("the requests of service '{}' never reached {}, as the nodes translate that address "
+                              "themselves; set `from_controller`, and run zonequake outside the cluster",
+                              service.name, entries.begin()->second)});
+  }
+  return findings;
 }
 
 bool assume_name_servers(const Cluster& cluster, std::span<const ListenerRecord> listeners, NameServers& servers) {

@@ -138,6 +138,7 @@ Findings check_service_paths(const RunContext& run, const Plan& plan, const Name
   paths.exemptions = exempted.used(run.cluster);
   PathAssessment assessed = assess_service_paths(run.cluster, plan, paths);
   for (const IpAddress& address : assessed.undeclared) run.log.event(EventKind::kUndeclared, address.to_string());
+  assessed.findings.merge(find_bypassed_entries(run.cluster, plan, traffic));
   return std::move(assessed.findings);
 }
 

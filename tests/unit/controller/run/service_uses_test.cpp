@@ -55,6 +55,23 @@ class ServiceUses : public testing::Test {
 
 TEST_F(ServiceUses, FollowTheRequestsButNotOtherPrograms) { EXPECT_EQ(used_behind("10.66.2.1", "b1"), database_); }
 
+TEST_F(ServiceUses, ABalancerThatGetsFewerPacketsThanRequestsIsBypassed) {
+  seen_.entries = {{cluster_.services.at(0).name, "10.77.0.5", 80}};
+  const Plan plan = plan_offline(survive_steps(cluster_, {}).value().at(0).experiment, cluster_, {}).value().plan;
+  const Node* const client = cluster_.find_node(plan.services.at(0).clients.at(0).node);
+  const auto is_bypassed = [&] {
+    return !find_bypassed_entries(cluster_, plan, {seen_, placement_, counters_}).all().empty();
+  };
+  EXPECT_FALSE(is_bypassed()) << "before the faults";
+  zonequake::GateCounter& counter = *counters_[static_cast<NodeId>(client - cluster_.nodes.data())].add_counters();
+  counter.set_group(*groups_by_address(plan).find(*IpAddress::parse("10.77.0.5")));
+  counter.set_direction(static_cast<zonequake::FlowDirection>(Direction::kEgress));
+  counter.set_passed_packets(40);
+  EXPECT_TRUE(is_bypassed());
+  counter.set_passed_packets(4000);
+  EXPECT_FALSE(is_bypassed());
+}
+
 TEST_F(ServiceUses, NameWhatTheRequestsMayNeedUnseen) {
   call("b1", "app", "10.77.0.1", 8080).inbound = true;  // a customer
   call("c1", "pool", "10.77.0.2", 6432).inbound = true;
