@@ -114,6 +114,7 @@ class SurviveCommand {
       }
       for (const auto& [name, value] : arguments_.service_options)
         ZQ_RETURN_IF_ERROR(set_service_option(name, value, cluster.service_options));
+      cluster.service_options.follows_customers = true;
       ZQ_RETURN_IF_ERROR(add_workloads(cluster));
       for (const Platform* const platform : platforms_of(cluster))
         std::ranges::for_each(platform->describe_choices(cluster), printing_to(out_));

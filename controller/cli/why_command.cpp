@@ -135,8 +135,9 @@ class WhyCommand {
     ZQ_TRY(Cluster given, find_cluster(arguments_.cluster));
     ZQ_RETURN_IF_ERROR(add_limit_flags(given, arguments_.safety.limits));
     ZQ_TRY(Cluster cluster, cluster_to_repeat(original_.run, given));
-    ZQ_RETURN_IF_ERROR(add_workloads(cluster));
     ZQ_TRY(const Experiment experiment, experiment_to_repeat(original_));
+    cluster.service_options.follows_customers = experiment.verify.service_paths;
+    ZQ_RETURN_IF_ERROR(add_workloads(cluster));
     ZQ_TRY(const auto target, open_target(arguments_.testbed, cluster));
     ZQ_RETURN_IF_ERROR(check_same_parameters(original_.run, target->setup()));
     RunRequest request{*target, experiment, inquiry.options_for({}, {})};

@@ -69,6 +69,19 @@ Status Client::for_each(const std::string& path, const std::function<void(const 
   return {};
 }
 
+Result<bool> Client::may(const std::string& verb, const std::string& group, const std::string& resource,
+                         const std::string& name_space) const {
+  const std::size_t slash = resource.find('/');
+  json review;
+  review["spec"]["resourceAttributes"] = {{"verb", verb},
+                                          {"group", group},
+                                          {"resource", resource.substr(0, slash)},
+                                          {"subresource", slash == std::string::npos ? "" : resource.substr(slash + 1)},
+                                          {"namespace", name_space}};
+  ZQ_TRY(review, send("POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", review));
+  return json_bool(review, {"status", "allowed"}) == true;
+}
+
 Result<json> Client::send(const std::string& method, const std::string& path, const json& body) const {
   ZQ_TRY(const std::string text, exchange(method, path, body));
   json reply = parse_json(text);

@@ -39,6 +39,9 @@ class Client {
   Result<nlohmann::json> list(const std::string& path) const;
   // Like list(), but keeps only one page in memory.
   Status for_each(const std::string& path, const std::function<void(const nlohmann::json& item)>& visit) const;
+  // Asks whether RBAC allows a request. `resource` may be like "pods/log", and an empty namespace stands for all.
+  Result<bool> may(const std::string& verb, const std::string& group, const std::string& resource,
+                   const std::string& name_space) const;
   // The body of a PATCH is a JSON merge patch.
   Result<nlohmann::json> send(const std::string& method, const std::string& path,
                               const nlohmann::json& body = nullptr) const;

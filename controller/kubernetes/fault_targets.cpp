@@ -43,7 +43,7 @@ bool is_placed_for_app(const Cluster& cluster, const nlohmann::json& pod) {
   const AppOwner owner = owner_of(pod);
   const std::string name_space = text_at(pod, {"metadata", "namespace"});
   return owner.kind != "DaemonSet" && std::ranges::any_of(cluster.apps, [&](const AppSpec& app) {
-           if (app.name_space != name_space) return false;
+           if (app.name_space != name_space || app.is_shared) return false;
            return app.is_canary() ? text_at(pod, {"metadata", "labels", kAppLabel}) == app.name
                                   : is_instance_of(app, owner, fields::object_labels(pod));
          });

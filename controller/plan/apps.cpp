@@ -44,7 +44,8 @@ std::vector<PlannedApp> plan_apps(const Cluster& cluster, const Experiment& expe
                    .needs_majority = spec.needs_majority,
                    .stand_ins = spec.stand_ins,
                    .stale_balancers = spec.stale_balancers,
-                   .has_health_check = spec.health_delay > Nanos{}};
+                   .has_health_check = spec.health_delay > Nanos{},
+                   .is_shared = spec.is_shared};
     for (const ServiceSpec& service : cluster.services) {
       if (!contains(service.apps, spec.name)) continue;
       app.services.push_back(service.name);

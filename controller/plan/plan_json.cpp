@@ -168,6 +168,7 @@ json planned_apps_json(const Plan& plan) {
                     {"return_within_ns", app.return_within.count()}});
     if (!app.baseline_failure.empty()) list.back()["baseline_failure"] = app.baseline_failure;
     if (app.has_health_check) list.back()["has_health_check"] = true;
+    if (app.is_shared) list.back()["is_shared"] = true;
     if (!app.stale_balancers.empty()) list.back()["stale_balancers"] = app.stale_balancers;
     if (app.replace_within) list.back()["replace_within_ns"] = app.replace_within->count();
     if (app.no_requests) list.back()["no_requests"] = kNoRequestsNames.at(static_cast<std::size_t>(*app.no_requests));

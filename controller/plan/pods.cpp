@@ -61,7 +61,7 @@ NodeSet PodPlacement::app_nodes() const {
 std::vector<std::string> app_namespaces(const Cluster& cluster) {
   std::vector<std::string> namespaces;
   for (const AppSpec& app : cluster.apps) {
-    if (!app.name_space.empty()) add_once(namespaces, app.name_space);
+    if (!app.name_space.empty() && !app.is_shared) add_once(namespaces, app.name_space);
   }
   return namespaces;
 }

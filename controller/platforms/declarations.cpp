@@ -29,6 +29,20 @@ Status check_undeclared(const Cluster& cluster, const IpPrefix& prefix) {
               prefix.to_string(), cluster.path);
 }
 
+// Adds it to the text too. `backends` is the key's value, or empty.
+void add_external(External external, const std::string& address, const std::string& backends, Cluster& cluster) {
+  if (const auto prefix = IpPrefix::parse(address)) {
+    external.addresses = {*prefix};
+  } else {
+    external.names.try_emplace(lower_case(address));
+  }
+  add_tables(cluster,
+             fmt::format("\n[[external]]\nname = {}\naddresses = [{}]\n{}{}", toml_string(external.name),
+                         toml_string(address), backends.empty() ? "" : "backends = " + toml_string(backends) + "\n",
+                         external.zone.empty() ? "" : "zone = " + toml_string(external.zone) + "\n"));
+  cluster.externals.push_back(std::move(external));
+}
+
 }  // namespace
 
 bool names_an_address(const std::string& text) {
@@ -51,18 +65,30 @@ Status declare_addresses(const std::map<std::string, std::string>& zones, Cluste
                       .zone = is_excluded ? "" : zone};
     // Hosts in different zones may call each other, which no agent would see.
     if (is_excluded || places.size() == 1) external.backends = NodeSet();
-    if (const auto prefix = IpPrefix::parse(address)) {
-      ZQ_RETURN_IF_ERROR(check_undeclared(cluster, *prefix));
-      external.addresses = {*prefix};
-    } else {
-      external.names.try_emplace(lower_case(address));
-    }
-    add_tables(cluster, fmt::format("\n[[external]]\nname = {}\naddresses = [{}]\n{}{}", toml_string(external.name),
-                                    toml_string(address),
-                                    external.backends ? "backends = " + toml_string(kNoBackends) + "\n" : "",
-                                    is_excluded ? "" : "zone = " + toml_string(zone) + "\n"));
-    cluster.externals.push_back(std::move(external));
+    if (const auto prefix = IpPrefix::parse(address)) ZQ_RETURN_IF_ERROR(check_undeclared(cluster, *prefix));
+    const char* const backends = external.backends ? kNoBackends : "";
+    add_external(std::move(external), address, backends, cluster);
   }
+  return follow_declared_names(cluster);
+}
+
+Status declare_balancer(const std::string& host, const std::vector<IpAddress>& addresses, Cluster& cluster) {
+  std::vector<IpPrefix> declared;
+  for (const Node& node : cluster.nodes) declared.insert(declared.end(), node.addresses.begin(), node.addresses.end());
+  for (const Zone& zone : cluster.zones) declared.insert(declared.end(), zone.subnets.begin(), zone.subnets.end());
+  for (const External& external : cluster.externals) {
+    if (external.names.contains(lower_case(host))) return {};
+    declared.insert(declared.end(), external.addresses.begin(), external.addresses.end());
+  }
+  const auto covers = [](const IpPrefix& prefix, const IpAddress& address) { return prefix.contains(address); };
+  if (!cluster.inventory.empty() || std::ranges::find_first_of(declared, addresses, covers) != declared.end())
+    return {};
+  External balancer{.name = unused_name("load-balancer", NameRule::kPlain, names_of(cluster.externals)),
+                    .backends = NodeSet()};
+  for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
+    if (cluster.nodes[id].has_role("agent")) balancer.backends->insert(id);
+  }
+  add_external(std::move(balancer), host, "role:agent", cluster);
   return follow_declared_names(cluster);
 }
 

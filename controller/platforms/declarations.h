@@ -16,6 +16,11 @@ inline constexpr const char* kPlaceOption = "--place";
 // for an unknown zone or an address that is already declared, and like follow_declared_names().
 Status declare_addresses(const std::map<std::string, std::string>& zones, Cluster& cluster);
 
+// Adds an [[external]] in no zone whose backends are the workers. `addresses` are those of `host`. It does nothing if
+// one of them is already declared, or if the cluster has an inventory, which knows more. Fails like
+// follow_declared_names().
+Status declare_balancer(const std::string& host, const std::vector<IpAddress>& addresses, Cluster& cluster);
+
 // Runs the cluster's inventory command, if it has one, and adds what that lists. Call it once for a cluster. Fails with
 // kUnavailable if the command fails or takes more than a minute, and like add_inventory() and follow_declared_names().
 Status take_inventory(Cluster& cluster);

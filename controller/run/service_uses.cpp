@@ -122,7 +122,9 @@ class UseFinder {
     for (const ServiceSpec& service : cluster_.services) {
       std::set<Party> servers = service.command.empty() ? entry_parties(connections_, service.name) : called_by_us();
       std::erase_if(servers, [this](const Party& server) { return !has_agent(server.node); });
-      if (servers.empty() && service.apps.empty()) servers = behind_balancer(service.name);
+      // Discovery knows the workloads behind its entries.
+      if (servers.empty() && service.apps.empty() && !service.is_discovered_entry)
+        servers = behind_balancer(service.name);
       parties.merge(servers);
     }
     for_each_pod(traffic_.placement, [&](NodeId node, const PodPlacement::Pod& pod) {

@@ -204,6 +204,7 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
   }
   if (refusal) return tl::unexpected(*std::move(refusal));
   text += describe_left_out(plan);
+  for (const auto& [what, why] : cluster.not_judged) text += fmt::format("Not judged: {} ({})\n", what, why);
   const auto may_lead = [](const SystemSpec& system) { return system.kind != kApplicationKind; };
   if (!plan.compares && std::ranges::any_of(cluster.systems, may_lead))
     text += "If none hits the leader of a system, the one that then has it is repeated.\n";
@@ -311,6 +312,7 @@ Result<SurvivalRun> read_step_run(const Cluster& cluster, const ZoneCase& step, 
 Result<Survival> survival_of(const Cluster& cluster, const SurviveSpec& spec, std::vector<SurvivalRun> runs) {
   Survival survival{
       .spec = spec, .cluster = cluster.name, .services = names_of(cluster.services), .runs = std::move(runs)};
+  survival.not_judged = cluster.not_judged;
   if (cluster.has_file) survival.cluster_file = cluster.path;
   for (const Zone& zone : cluster.zones) {
     if (zone.name == kNeverLostZone) continue;

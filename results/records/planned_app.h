@@ -30,6 +30,7 @@ struct PlannedApp {
   std::vector<std::string> stale_balancers = {};  // see AppSpec
   std::string baseline_failure = {};  // how one of `services` failed before the faults; the plan then lacks that one
   bool has_health_check = false;      // only for an app in a group
+  bool is_shared = false;             // see AppSpec
 
   [[nodiscard]] bool is_in_group() const { return kind == AppOwner::kGroupApp || kind == AppOwner::kGroupPod; }
   // Returns its scheduler's word for one of its instances.

@@ -155,6 +155,7 @@ PlannedApp read_planned_app(const PlanObject& stored) {
   app.return_within = Nanos{stored.get<std::int64_t>("return_within_ns")};
   stored.read_optional("baseline_failure", app.baseline_failure);
   stored.read_optional("has_health_check", app.has_health_check);
+  stored.read_optional("is_shared", app.is_shared);
   stored.read_optional("stale_balancers", app.stale_balancers);
   if (stored.object.contains("replace_within_ns"))
     app.replace_within = Nanos{stored.get<std::int64_t>("replace_within_ns")};

@@ -41,7 +41,7 @@ ZQ_MEMBERS(ClientGroup, zone, kept)
 ZQ_MEMBERS(AppResult, app, stages)
 ZQ_MEMBERS(PlannedApp, name, kind, name_space, is_replaced, is_per_node, services, no_requests, recover_within,
            return_within, replace_within, must_return, has_own_requests, has_sole_service, needs_majority, stand_ins,
-           stale_balancers, baseline_failure, has_health_check)
+           stale_balancers, baseline_failure, has_health_check, is_shared)
 ZQ_MEMBERS(AppStage, stage, outcome, outage, unobserved, missed_at, before, lost, ready, wanted, waiting, is_blocked,
            empty_balancer, restarts, has_balancer, stale_balancer, is_bridged, empty_lease, starting, duties)
 ZQ_MEMBERS(AppDuty, name, is_lease)

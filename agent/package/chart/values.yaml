@@ -8,7 +8,7 @@ imagePullSecrets: []
 # RBAC subjects that may inject faults, such as {kind: Group, name: sre}. Cluster administrators always may.
 operators: []
 # Other namespaces, in which operators and Jobs may read workloads, Services, events and the pods' logs: those of your
-# own apps and of faults on pods. Cluster administrators need no entry.
+# own apps, of their ingress controllers and of faults on pods. Cluster administrators need no entry.
 appNamespaces: []
 # Lets operators and Jobs list the Services, volumes and pods of all namespaces, including the pods' `env`. Without it
 # they cannot read the pods' tolerations, so every fault that lasts until a node is marked as lost needs the permission

@@ -12,6 +12,7 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/safety_arguments.h"
 #include "controller/plan/describe.h"
+#include "controller/plan/safety/limits.h"
 #include "controller/run/monitors/limit_guard.h"
 #include "controller/run/offline_plan.h"
 #include "controller/survive/survive_plan.h"
@@ -114,6 +115,15 @@ BlastRadius blast_of_all(const std::vector<CatalogueEntry>& experiments, const C
   return blast;
 }
 
+Result<Cluster> cluster_of_day(const GameDay& day, const ClusterLimits& flags) {
+  ZQ_TRY(Cluster cluster, find_cluster(seen_from(day, day.cluster)));
+  ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, flags));
+  cluster.service_options.follows_customers =
+      std::ranges::any_of(day.experiments, [](const GameDayExperiment& listed) { return listed.survive.has_value(); });
+  ZQ_RETURN_IF_ERROR(add_workloads(cluster));
+  return cluster;
+}
+
 std::string describe_window(const WindowAnswer& window, const GameDay& day) {
   const std::string when = window.changes ? local_time(day, *window.changes) : "";
   if (window.open) return "Inside an allowed window now" + (when.empty() ? "" : ", until " + when);
@@ -141,7 +151,7 @@ Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimit
   PlannedGameDay planned;
   ZQ_TRY(planned.day, read_trusted_game_day(game_day_file(file)));
   const GameDay& day = planned.day;
-  ZQ_TRY(planned.cluster, referred_from(day.path, find_limited_cluster({seen_from(day, day.cluster)}, flags)));
+  ZQ_TRY(planned.cluster, referred_from(day.path, cluster_of_day(day, flags)));
   ZQ_RETURN_IF_ERROR(check_systems(planned.cluster));
   ZQ_RETURN_IF_ERROR(check_guards(day, planned.cluster));
   for (const GameDayExperiment& listed : std::exchange(planned.day.experiments, {}))

@@ -160,6 +160,7 @@ Result<Cluster> refresh_nodes(const Cluster& cluster) {
   current.limits = cluster.limits;  // with the command's flags
   current.service_options = cluster.service_options;
   current.apps = cluster.apps;
+  current.not_judged = cluster.not_judged;
   for (std::size_t i = 0; i < cluster.systems.size(); ++i)
     current.systems[i].namespaces = cluster.systems[i].namespaces;
   // A command may have changed the services too. Only the numbers of their nodes are new.

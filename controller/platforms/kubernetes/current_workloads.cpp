@@ -8,12 +8,13 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "controller/inspect/query_once.h"
+#include "controller/platforms/kubernetes/customer_path.h"
 #include "controller/platforms/kubernetes/namespace_apps.h"
 #include "controller/platforms/kubernetes/node_listing.h"
-#include "controller/run/services/service_clients.h"
 #include "controller/systems/common/canary_scheduler.h"
 #include "controller/systems/common/options.h"
 #include "controller/systems/kubernetes/canary.h"
+#include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
 
 namespace zq {
@@ -61,28 +62,37 @@ Result<kubernetes::NamespaceListing> list_namespace(const kubernetes::Client& cl
   ZQ_TRY(listing.policies, list("/apis/networking.k8s.io/v1/namespaces/" + name + "/networkpolicies"));
   ZQ_TRY(const nlohmann::json leases, list("/apis/coordination.k8s.io/v1/namespaces/" + name + "/leases"));
   std::ranges::copy_if(leases, std::back_inserter(listing.leases), is_being_renewed);
+  ZQ_TRY(listing.cron_jobs, list("/apis/batch/v1/namespaces/" + name + "/cronjobs"));
   listing.labels =
       json_texts(client.get("/api/v1/namespaces/" + name).value_or(nlohmann::json()), {"metadata", "labels"});
   listing.labels["kubernetes.io/metadata.name"] = name;
   return listing;
 }
 
-// Returns a query for each client, with the service's name as its ID.
 std::vector<NodeQuery> trial_requests(const Cluster& cluster) {
   std::vector<NodeQuery> all;
-  for (ServiceSpec service : cluster.services) {
-    if (!service.is_probe || service.client_pods) continue;        // those exist only during a run
-    if (service.protocol == ServiceSpec::Protocol::kGrpcHealth) {  // only a run's clients speak it
-      const Url url = parse_http_url(std::exchange(service.http, ""));
-      service.tcp = fmt::format("{}:{}", url.host, url.port);
-    }
-    for (NodeQuery& trial : ServiceClients(cluster, service, nullptr).queries()) {
-      trial.query.set_id(service.name);
-      if (!service.access.tls_verify) trial.query.mutable_http()->set_insecure(true);
-      if (trial.node != kController) all.push_back(std::move(trial));
+  for (const ServiceSpec& service : cluster.services) {
+    if (!service.is_probe || service.client_pods) continue;  // those exist only during a run
+    std::ranges::move(kubernetes::trial_queries(cluster, service), std::back_inserter(all));
+  }
+  std::erase_if(all, [](const NodeQuery& trial) { return trial.node == kController; });
+  return all;
+}
+
+// Returns the namespaces of the Services that the user's requests name.
+std::set<std::string> namespaces_of_requests(const Cluster& cluster, const Result<nlohmann::json>& services) {
+  std::set<std::string> names;
+  for (const ServiceSpec& spec : cluster.services) {
+    for (const HostPort& server : kubernetes::servers_of(spec)) {
+      const std::vector<std::string_view> labels = split(server.host, '.');
+      if (labels.size() > 2 && labels[2] == "svc") names.emplace(labels[1]);
+      if (!services) continue;
+      for (const nlohmann::json& service : *services) {
+        if (kubernetes::is_host_of(service, server.host)) names.insert(kubernetes::fields::object_namespace(service));
+      }
     }
   }
-  return all;
+  return names;
 }
 
 std::vector<std::string> workload_namespaces(const Cluster& cluster) {
@@ -97,13 +107,26 @@ std::vector<std::string> workload_namespaces(const Cluster& cluster) {
 }  // namespace
 
 Status add_current_workloads(Cluster& cluster, const Testbed* testbed) {
-  if (workload_namespaces(cluster).empty()) return {};
+  const std::vector<std::string> own = workload_namespaces(cluster);
+  if (own.empty()) return {};
   ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
-  for (const std::string& name : workload_namespaces(cluster)) {
+  const Result<nlohmann::json> services = client.list("/api/v1/services");
+  for (const std::string& name : namespaces_of_requests(cluster, services)) {
+    if (contains(own, name)) continue;
+    ZQ_TRY(auto listing, list_namespace(client, name));
+    listing.is_foreign = true;
+    ZQ_RETURN_IF_ERROR(kubernetes::add_namespace(cluster, listing));
+  }
+  std::vector<kubernetes::NamespaceListing> tested;
+  for (const std::string& name : own) {
     ZQ_TRY(auto listing, list_namespace(client, name));
     ZQ_TRY(listing.client_pods, client_pods_in(cluster, name));
     ZQ_RETURN_IF_ERROR(kubernetes::add_namespace(cluster, listing));
+    if (contains(kubernetes::pod_system(cluster)->namespaces, name)) tested.push_back(std::move(listing));
   }
+  if (!cluster.service_options.follows_customers) return {};
+  for (const auto& listing : tested)
+    ZQ_RETURN_IF_ERROR(kubernetes::add_customer_path(client, listing, services, cluster));
   return {};
 }
 

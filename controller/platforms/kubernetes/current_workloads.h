@@ -5,8 +5,9 @@
 
 namespace zq {
 
-// Applies kubernetes::add_namespace() to the system's `namespaces` and to those of the
-// user's own apps. `testbed` may be null. Fails like that function and like kubernetes::Client.
+// Applies kubernetes::add_namespace() to the system's `namespaces`, and to those of the user's own apps and requests.
+// With ServiceOptions::follows_customers, it then applies kubernetes::add_customer_path().
+// `testbed` may be null. Fails like that function and like kubernetes::Client.
 Status add_current_workloads(Cluster& cluster, const Testbed* testbed);
 
 // Fails with kInput if the Helm chart has no agents in the default namespace. The cluster must have a pod_system().

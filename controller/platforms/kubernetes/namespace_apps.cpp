@@ -10,6 +10,8 @@
 #include "agent/toml/toml_writer.h"
 #include "controller/kubernetes/client.h"
 #include "controller/plan/apps.h"
+#include "controller/run/services/service_clients.h"
+#include "controller/systems/common/canary_scheduler.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
 #include "controller/systems/kubernetes/redundancy.h"
@@ -21,11 +23,9 @@ namespace {
 using namespace fields;
 using nlohmann::json;
 
-// Returns whether a pod of the Service's namespace would resolve the host to the Service.
-bool is_host_of(const json& service, const std::string& host) {
-  const std::string name = object_name(service), qualified = name + "." + object_namespace(service);
-  return host == name || host == qualified || host == qualified + ".svc" || host.starts_with(qualified + ".svc.") ||
-         host == json_string(service, {"spec", "clusterIP"});
+HostPort server_of_request(const std::string& http, const std::string& tcp) {
+  const Url url = parse_http_url(http);
+  return split_host_port(tcp).value_or(HostPort{url.host, url.port});
 }
 
 // A promotion may empty such a Service, and its endpoints then show whether that was the cause.
@@ -128,6 +128,10 @@ class NamespaceReader {
     for (const PodWorkload& workload : workloads_) {
       const auto is_same = [&](const AppSpec& app) { return is_here(app) && app.owner == workload.owner; };
       if (std::ranges::any_of(cluster_.apps, is_same)) continue;
+      if (const std::string reason = workload.accepted_risk(); !reason.empty()) {
+        cluster_.not_judged[workload.owner.kind + " " + workload.owner.name] = "accepted: " + reason;
+        continue;
+      }
       AppSpec app;
       app.name = unused_name(workload.name, NameRule::kPlain, names_of(cluster_.apps));
       app.system = pod_system(cluster_)->name;
@@ -140,7 +144,29 @@ class NamespaceReader {
                                        toml_string(app.owner.kind + "/" + app.owner.name)));
       cluster_.apps.push_back(std::move(app));
     }
+    note_other_work();
     return {};
+  }
+
+  void note_other_work() const {
+    const char* const why = "it runs to completion";
+    std::vector<std::string> schedules;
+    for (const json& job : listing_.cron_jobs) {
+      if (json_bool(job, {"spec", "suspend"}) != true)
+        cluster_.not_judged["CronJob " + schedules.emplace_back(object_name(job))] = why;
+    }
+    for (const json& pod : listing_.objects.pods) {
+      const AppOwner owner = owner_of(pod);
+      const bool is_scheduled = owner.kind == "Job" && contains(schedules, owner.name.substr(0, owner.name.rfind('-')));
+      if (!is_live(pod) || is_scheduled || object_labels(pod).contains(kCanaryLabel) ||
+          std::ranges::count(workloads_, owner, &PodWorkload::owner) > 0)
+        continue;
+      if (owner.kind == "Node") {
+        cluster_.not_judged["Pod " + object_name(pod)] = "it is a static pod";
+      } else {
+        cluster_.not_judged[owner.kind + " " + owner.name] = why;
+      }
+    }
   }
 
   void find_redundancy(AppSpec& app) const {
@@ -197,11 +223,12 @@ class NamespaceReader {
   // Takes the URL or the address of one of the service's requests.
   Status resolve(ServiceSpec& spec, const std::string& http, const std::string& tcp,
                  std::optional<IpAddress>& cluster_ip) {
-    const Url url = parse_http_url(http);
-    const HostPort target = split_host_port(tcp).value_or(HostPort{url.host, url.port});
+    const HostPort target = server_of_request(http, tcp);
     for (const json& service : listing_.objects.services) {
+      const bool is_meant =
+          is_host_of(service, target.host) || (!listing_.is_foreign && target.host == object_name(service));
       // Without a selector, its endpoints may be anywhere.
-      if (!is_host_of(service, target.host) || json_texts(service, {"spec", "selector"}).empty()) continue;
+      if (!is_meant || json_texts(service, {"spec", "selector"}).empty()) continue;
       const auto refuse = [&](const std::string& why) {
         return fail(ErrorCode::kInput, "cannot send requests to {}{}: Service {}/{} {}", http, tcp, listing_.name,
                     object_name(service), why);
@@ -272,6 +299,32 @@ class NamespaceReader {
 
 Status add_namespace(Cluster& cluster, const NamespaceListing& listing) {
   return NamespaceReader(cluster, listing).read();
+}
+
+std::vector<HostPort> servers_of(const ServiceSpec& service) {
+  std::vector<HostPort> servers{server_of_request(service.http, service.tcp)};
+  for (const StepSpec* const step : service.all_steps()) add_once(servers, server_of_request(step->http, ""));
+  std::erase(servers, HostPort());
+  return servers;
+}
+
+bool is_host_of(const json& service, const std::string& host) {
+  const std::string qualified = object_name(service) + "." + object_namespace(service);
+  return host == qualified || host == qualified + ".svc" || host.starts_with(qualified + ".svc.") ||
+         host == json_string(service, {"spec", "clusterIP"});
+}
+
+std::vector<NodeQuery> trial_queries(const Cluster& cluster, ServiceSpec service) {
+  if (service.protocol == ServiceSpec::Protocol::kGrpcHealth) {  // only a run's clients speak it
+    const Url url = parse_http_url(std::exchange(service.http, ""));
+    service.tcp = join_host_port(url.host, url.port);
+  }
+  std::vector<NodeQuery> trials = ServiceClients(cluster, service, nullptr).queries();
+  for (NodeQuery& trial : trials) {
+    trial.query.set_id(service.name);
+    if (!service.access.tls_verify) trial.query.mutable_http()->set_insecure(true);
+  }
+  return trials;
 }
 
 void remove_unanswered(Cluster& cluster, const std::string& service) {

@@ -1,18 +1,29 @@
 // Turns the workloads of a Kubernetes namespace into the apps and services of a cluster. Does no I/O.
 #pragma once
 
+#include "agent/base/url.h"
 #include "controller/platforms/kubernetes/probe_requests.h"
+#include "controller/systems/adapter.h"
 
 namespace zq::kubernetes {
 
 // Completes the cluster, which must have a pod_system(), from one namespace:
 // - If that system's `namespaces` has it, each workload becomes an app, unless the cluster file has one for it.
+//   Whatever else runs there, or has an accepted risk, is added to Cluster::not_judged.
 // - The user's apps in it get their owners, Services and Leases.
 // - A service that names one of its Services gets that cluster IP, and belongs to the apps behind it.
 // - Every other Service of an app gets the app's readiness probe. An app without requests gets the reason.
 // Fails with kInput if the namespace or an app has no workload, if the clients cannot use a service of the user, or if
 // something would count their pods.
 Status add_namespace(Cluster& cluster, const NamespaceListing& listing);
+
+// Returns the servers of the service's requests.
+[[nodiscard]] std::vector<HostPort> servers_of(const ServiceSpec& service);
+// Returns whether a pod of any namespace would reach the Service under that name or address.
+[[nodiscard]] bool is_host_of(const nlohmann::json& service, const std::string& host);
+
+// Returns a query for each client that tries the service once, with the service's name as its ID.
+[[nodiscard]] std::vector<NodeQuery> trial_queries(const Cluster& cluster, ServiceSpec service);
 
 // Removes a service that repeats a probe. Its apps become NoRequests::kUnanswered.
 void remove_unanswered(Cluster& cluster, const std::string& service);

@@ -4,7 +4,9 @@
 #include <future>
 #include <set>
 
+#include "agent/base/list.h"
 #include "controller/kubernetes/client.h"
+#include "controller/plan/pods.h"
 #include "controller/platforms/kubernetes/pod_history.h"
 #include "controller/run/causes/log_collection.h"
 #include "controller/systems/common/json.h"
@@ -29,7 +31,8 @@ struct PodsInBaseline {
 std::set<std::string> scopes_of_own_apps(const Cluster& cluster) {
   std::set<std::string> scopes;
   for (const AppSpec& app : cluster.apps) {
-    if (!app.is_canary() && !app.name_space.empty()) scopes.insert("/api/v1/namespaces/" + app.name_space);
+    if (!app.is_canary() && !app.is_shared && !app.name_space.empty())
+      scopes.insert("/api/v1/namespaces/" + app.name_space);
   }
   return scopes;
 }
@@ -95,7 +98,7 @@ void read_pod_logs(const RunContext& run, const PodsInBaseline& pods, MonoTime f
   for (std::size_t count = 0; const ContainerLog& log : pods.history.logs()) {
     if (++count > kMostPodLogs || run.clock.now() > deadline || run.stop.stop_requested()) return;
     const InstanceRecord& pod = pods.history.records().all[log.instance];
-    if (unreachable.contains(pod.node)) continue;
+    if (unreachable.contains(pod.node) || !contains(app_namespaces(run.cluster), pod.scope)) continue;
     const Result<zonequake::LogReport> report = read_container_log(run, pods, log, fault_at);
     if (report) {
       NodeRecord node;  // without a clock offset, as the report has the controller's times

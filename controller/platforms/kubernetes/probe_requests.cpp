@@ -93,16 +93,6 @@ NoRequests why_no_probe_is_exposed(const json& pod) {
   return why;
 }
 
-// The kubelet escapes these too. Braces would also be read as placeholders.
-std::string escaped_probe_path(const std::string& path) {
-  std::string escaped = path.starts_with('/') ? "" : "/";
-  for (const char letter : path) {
-    const std::string text(1, letter);
-    escaped += letter <= ' ' || letter >= '{' ? percent_encoded(text) : text;
-  }
-  return escaped;
-}
-
 ServiceSpec request_of_probe(const ExposedProbe& probe, const std::string& server) {
   ServiceSpec service;
   service.is_probe = true;
@@ -168,6 +158,16 @@ std::optional<json> allowed_peers(const json& policies, const PolicyDirection& d
 
 }  // namespace
 
+// The kubelet escapes these too. Braces would also be read as placeholders.
+std::string escaped_probe_path(const std::string& path) {
+  std::string escaped = path.starts_with('/') ? "" : "/";
+  for (const char letter : path) {
+    const std::string text(1, letter);
+    escaped += letter <= ' ' || letter >= '{' ? percent_encoded(text) : text;
+  }
+  return escaped;
+}
+
 ServiceRoute::ServiceRoute(const Cluster& cluster, const NamespaceListing& listing, const json& service)
     : listing_(listing), service_(service) {
   for (const json& pod : listing.objects.pods) {
@@ -227,6 +227,16 @@ std::variant<ServiceSpec, NoRequests> ServiceRoute::probe_service() const {
     }
   }
   return why;
+}
+
+std::optional<ServiceSpec> ServiceRoute::probe_from_outside(const std::string& host) const {
+  for (const json& port : pods_.empty() ? json() : json_list(service_, {"spec", "ports"})) {
+    const ExposedProbe probe = exposed_probe(*pods_.front(), port);
+    const ServiceSpec service =
+        request_of_probe(probe, join_host_port(host, static_cast<long>(json_number(port, {"port"}).value_or(0))));
+    if (!probe.kind.empty() && !involves_secret(service)) return service;
+  }
+  return std::nullopt;
 }
 
 bool ServiceRoute::has_pod_on_each_client() const {

@@ -12,11 +12,16 @@ namespace zq::kubernetes {
 struct NamespaceListing {
   std::string name;
   WorkloadObjects objects = {};
-  nlohmann::json policies = {};                // its NetworkPolicies
-  nlohmann::json leases = {};                  // those that are being renewed
+  nlohmann::json policies = {};  // its NetworkPolicies
+  nlohmann::json leases = {};    // those that are being renewed
+  nlohmann::json cron_jobs = {};
+  bool is_foreign = false;                     // only URLs lead into it, and must name it
   LabelMap labels = {};                        // of the namespace itself
   std::optional<ClientPods> client_pods = {};  // without them, the clients use their nodes' networks
 };
+
+// Returns a path as the kubelet would send it.
+[[nodiscard]] std::string escaped_probe_path(const std::string& path);
 
 // One Service of a namespace, as the clients see it.
 class ServiceRoute {
@@ -34,6 +39,8 @@ class ServiceRoute {
   [[nodiscard]] bool is_meshed() const;
   // Returns a service without a name that repeats the readiness probe of all of pods(), or why there is none.
   [[nodiscard]] std::variant<ServiceSpec, NoRequests> probe_service() const;
+  // Returns such a service for a client that is outside the cluster, and reaches the ports at `host`.
+  [[nodiscard]] std::optional<ServiceSpec> probe_from_outside(const std::string& host) const;
 
  private:
   [[nodiscard]] bool has_pod_on_each_client() const;

@@ -125,6 +125,8 @@ std::vector<NodeQuery> ServiceClients::queries() const {
     if (query.has_exec()) query.mutable_exec()->set_unprivileged(node != kController);
     if (spec_.cluster_ip && query.has_tcp()) query.mutable_tcp()->set_host(spec_.cluster_ip->to_string());
     if (spec_.cluster_ip && query.has_http()) aim_at_cluster_ip(*spec_.cluster_ip, *query.mutable_http());
+    if (spec_.is_discovered_entry && spec_.http.starts_with("https:") && spec_.headers.contains("Host"))
+      query.mutable_http()->set_server_name(spec_.headers.at("Host"));
     if (spec_.is_probe && query.has_http()) query.mutable_http()->set_follow_redirects(false);
     if (log_ == nullptr) continue;
     describe_client(client, *query.mutable_service());

@@ -76,7 +76,7 @@ Status give_up_service(const RunContext& run, Preparation& preparation, const Pl
   const std::string why = fmt::format("service '{}' at {} {}{}", service.name, service.target, what, example);
   const bool is_probe = std::ranges::find(run.cluster.services, service.name, &ServiceSpec::name)->is_probe;
   const bool others_remain = std::ranges::any_of(preparation.plan.apps, [&](const PlannedApp& app) {
-    return app.no_requests != NoRequests::kUnanswered && !contains(app.services, service.name);
+    return !app.is_shared && app.no_requests != NoRequests::kUnanswered && !contains(app.services, service.name);
   });
   if (!is_probe || !others_remain)
     return run.log.end_with({FindingCode::kServiceNotReady, why + "; no fault was injected"});

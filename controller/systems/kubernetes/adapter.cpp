@@ -268,7 +268,8 @@ class KubernetesAdapter final : public SystemAdapter {
     NamespaceView& space = server.view.namespaces.at(name);
     // The canaries' namespace also has an agent's pod for each node.
     const bool only_canaries = std::ranges::all_of(apps, [](const AppView* app) { return app->spec.is_canary(); });
-    const std::string ours = only_canaries ? fmt::format("labelSelector={}%3D{}", kCanaryLabel, kCanaryLabelValue) : "";
+    std::string ours = only_canaries ? fmt::format("labelSelector={}%3D{}", kCanaryLabel, kCanaryLabelValue) : "";
+    if (apps.size() == 1 && apps.front()->spec.is_shared) ours = pods_query(apps.front()->spec);  // as in kube-system
     const auto follow = [&](const char* api_version, const std::string& resource, Handler take,
                             const std::string& filter = "") {
       watch(server, resource + "/" + name, collection_path(api_version, name, resource), std::move(take), filter);
@@ -684,7 +685,7 @@ class KubernetesAdapter final : public SystemAdapter {
         node_lease = std::max(node_lease, {lease.duration_s});
       for (const auto& [name, app] : server.view.apps) {
         for (const auto& [pod_name, pod] : app.space->pods.objects()) {
-          if (!app.owns(pod.owner, pod.labels)) continue;
+          if (app.spec.is_shared || !app.owns(pod.owner, pod.labels)) continue;
           timeouts.toleration = std::max(timeouts.toleration, pod.toleration_s);
           timeouts.stop_grace = std::max(timeouts.stop_grace, {pod.stop_grace_s});
         }

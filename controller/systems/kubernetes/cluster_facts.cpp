@@ -40,14 +40,6 @@ bool webhook_rule_covers_new_pods(const json& rule) {
          (has("resources", "pods") || has("resources", "pods/*") || has("resources", "pods/binding"));
 }
 
-// An EndpointSlice has the labels of its Service. These are those of kubeadm, CoreDNS's chart and OpenShift.
-bool is_cluster_dns_slice(const json& slice) {
-  LabelMap labels = object_labels(slice);
-  if (object_namespace(slice) != "kube-system") return labels.contains("dns.operator.openshift.io/owning-dns");
-  return labels["k8s-app"] == "kube-dns" || labels["k8s-app"] == "coredns" ||
-         labels["kubernetes.io/service-name"] == "kube-dns";
-}
-
 class FactReader {
  public:
   FactReader(const Cluster& cluster, const SystemSpec& system, const ListObjects& list, Facts& facts)
@@ -88,8 +80,8 @@ class FactReader {
     using enum ServiceFacts::Kind;
     slices_ = list_("/apis/discovery.k8s.io/v1/endpointslices");
     // Some providers serve DNS without pods.
-    if (!slices_ || std::ranges::any_of(*slices_, is_cluster_dns_slice))
-      add_service({kDns, "the cluster's DNS"}, is_cluster_dns_slice);
+    if (!slices_ || std::ranges::any_of(*slices_, is_cluster_dns))
+      add_service({kDns, "the cluster's DNS"}, is_cluster_dns);
     const json namespaces = system_.namespaces.empty() ? json() : list_("/api/v1/namespaces").value_or(json());
     for (const std::string type : {"mutating", "validating"}) {
       const auto all = list_("/apis/admissionregistration.k8s.io/v1/" + type + "webhookconfigurations");

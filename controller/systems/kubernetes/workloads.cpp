@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "agent/base/text.h"
 #include "agent/toml/names.h"
 #include "controller/systems/kubernetes/fields.h"
 
@@ -75,6 +76,18 @@ bool is_instance_of(const AppSpec& app, const AppOwner& owner, const LabelMap& l
   return selector && selects(&*selector, labels);
 }
 
+std::string accepted_risk_of(const json& object) {
+  return to_plain_text(text_at(object, {"metadata", "annotations", "zonequake/accept"}));
+}
+
+// An EndpointSlice has the labels of its Service. These are those of kubeadm, CoreDNS's chart and OpenShift.
+bool is_cluster_dns(const json& object) {
+  LabelMap labels = object_labels(object);
+  if (object_namespace(object) != "kube-system") return labels.contains("dns.operator.openshift.io/owning-dns");
+  return labels["k8s-app"] == "kube-dns" || labels["k8s-app"] == "coredns" ||
+         labels["kubernetes.io/service-name"] == "kube-dns" || object_name(object) == "kube-dns";
+}
+
 Result<WorkloadObjects> list_workload_objects(const ListObjects& list, const std::string& name_space) {
   const std::string scope = name_space.empty() ? "/" : "/namespaces/" + name_space + "/";
   WorkloadObjects objects;
@@ -93,6 +106,11 @@ const json& PodWorkload::sample() const {
     return from_template == nullptr ? *controller : *from_template;
   }
   return *std::ranges::max(pods, {}, [](const json* pod) { return text_at(*pod, {"metadata", "creationTimestamp"}); });
+}
+
+std::string PodWorkload::accepted_risk() const {
+  const std::string own = controller == nullptr ? "" : accepted_risk_of(*controller);
+  return own.empty() ? accepted_risk_of(sample()) : own;
 }
 
 std::vector<PodWorkload> find_workloads(const WorkloadObjects& objects) {

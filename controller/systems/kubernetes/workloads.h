@@ -31,6 +31,12 @@ using ListObjects = std::function<Result<nlohmann::json>(const std::string& path
 // one, and else by its owner.
 [[nodiscard]] bool is_instance_of(const AppSpec& app, const AppOwner& owner, const LabelMap& labels);
 
+// Returns the annotation zonequake/accept, with which the user says why an object need not survive. It may be empty.
+[[nodiscard]] std::string accepted_risk_of(const nlohmann::json& object);
+
+// Returns whether a Service, or an EndpointSlice of it, is that of the cluster's DNS.
+[[nodiscard]] bool is_cluster_dns(const nlohmann::json& object);
+
 // Arrays of objects, of one namespace or of several. Any of them may be left empty.
 struct WorkloadObjects {
   nlohmann::json pods = {}, deployments = {}, stateful_sets = {}, daemon_sets = {}, services = {}, budgets = {};
@@ -53,6 +59,8 @@ struct PodWorkload {
 
   // Returns its newest pod, or the controller's template if it has none.
   [[nodiscard]] const nlohmann::json& sample() const;
+  // Returns accepted_risk_of() the controller, or else of the sample.
+  [[nodiscard]] std::string accepted_risk() const;
 };
 
 // Returns the workloads, sorted by namespace and by the owner's name. Pods that run to completion (those of Jobs),

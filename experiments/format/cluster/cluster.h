@@ -234,6 +234,8 @@ struct AppSpec {
   // Its Services that keep lost pods as endpoints, and whose requests, if any, would not show that.
   std::vector<std::string> stale_balancers = {};
   std::vector<std::string> leases = {};  // those that one of its pods renews, as an elected leader does
+  // It serves all namespaces, like the cluster's DNS. Only its ready pods are judged, and its namespace is not tested.
+  bool is_shared = false;
   // These are only for an app in a group.
   bool is_never_replaced = false;  // the scheduler waits for its lost instances
   Nanos health_delay{};            // how long its health checks can take to show a change; 0 without any
@@ -327,6 +329,7 @@ struct ServiceSpec : RequestSpec {
   // The address of the Kubernetes Service that its host names. Clients connect to it instead of resolving the name.
   std::optional<IpAddress> cluster_ip = {};
   std::optional<ClientPods> client_pods = {};
+  bool is_discovered_entry = false;         // its URL has a balancer's address, and the header Host the name for TLS
   std::optional<Nanos> rejoin_within = {};  // see Objective; no key sets it, only a comparison of variants
 
   std::vector<StepSpec> steps = {};
@@ -451,6 +454,8 @@ struct ServiceOptions {
   std::optional<double> rate = {};
   std::optional<Nanos> recover_within = {};
   std::string client_labels = {}, client_account = {};  // they replace the options of the system that runs pods
+  // Discovery adds what lies between the customers and the workloads. Experiments on the scheduler do without that.
+  bool follows_customers = false;
 };
 
 struct Cluster {
@@ -482,6 +487,7 @@ struct Cluster {
   std::map<std::string, NodeSet> applications = {};
   // The command that lists further subnets and externals; see experiments/format/cluster/inventory.h.
   std::vector<std::string> inventory = {};
+  std::map<std::string, std::string> not_judged = {};  // what discovery has left out, like "Job backup", and why
 
   // Returns whether it is a testbed whose network, processes and disks zonequake makes from a recipe.
   [[nodiscard]] bool has_recipe() const { return testbed && !testbed->recipe.empty(); }

@@ -221,7 +221,7 @@ std::vector<std::string> app_caveats(std::span<const AppSummary> apps) {
   std::map<std::optional<NoRequests>, std::vector<std::string>> unmeasured;
   for (const AppSummary& summary : apps) {
     const PlannedApp& app = summary.result.app;
-    if (app.is_in_group()) continue;
+    if (app.is_in_group() || app.is_shared) continue;
     if (app.services.empty() || closes_service(app.no_requests)) unmeasured[app.no_requests].push_back(app.name);
     if (!app.services.empty() && !app.has_own_requests) probed.push_back(app.name);
   }
@@ -268,6 +268,7 @@ nlohmann::json app_summaries_json(std::span<const AppSummary> apps) {
     all.push_back({{"name", app.name},
                    {"kind", app.kind},
                    {"namespace", app.name_space},
+                   {"shared", app.is_shared},
                    {"services", app.services},
                    {"no_requests", std::move(no_requests)},
                    {"judged_by", summary.judged_by()},

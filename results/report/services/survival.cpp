@@ -43,6 +43,14 @@ std::span<const AppSummary> apps_in(const Survival& survival) {
   return apps;
 }
 
+std::vector<PlannedApp> own_apps_in(const Survival& survival) {
+  std::vector<PlannedApp> own;
+  for (const AppSummary& summary : apps_in(survival)) {
+    if (!summary.result.app.is_shared) own.push_back(summary.result.app);
+  }
+  return own;
+}
+
 std::vector<std::string> services_without_app(const Survival& survival) {
   std::vector<std::string> names = survival.services;
   for (const AppSummary& summary : apps_in(survival))
@@ -82,12 +90,12 @@ std::string headline_of_failure(const Survival& survival) {
 // Returns "shop survives" or "all 5 workloads survive".
 std::string who_survives(const Survival& survival) {
   std::vector<std::string> names = services_without_app(survival);
-  const std::span<const AppSummary> apps = apps_in(survival);
+  const std::vector<PlannedApp> apps = own_apps_in(survival);
   const bool is_single = names.size() + apps.size() <= 1;
   if (!apps.empty())
-    names.push_back(apps.size() == 1 ? apps.front().result.app.name : fmt::format("all {} workloads", apps.size()));
+    names.push_back(apps.size() == 1 ? apps.front().name : fmt::format("all {} workloads", apps.size()));
   if (names.empty()) names.push_back("cluster " + survival.cluster);
-  return fmt::format("{} survive{}", fmt::join(names, " and "), is_single ? "s" : "");
+  return fmt::format("{} survive{}", join_and(names), is_single ? "s" : "");
 }
 
 // Returns "shop survives 9 of 11 zone faults, but not lossy or flap".
@@ -138,10 +146,11 @@ std::string limits_of_pass(const Survival& survival) {
     text += fmt::format(", {} {} {} never restarted", text.empty() ? "but" : "and", some_names(names),
                         names.size() == 1 ? "was" : "were");
   }
-  const std::span<const AppSummary> apps = apps_in(survival);
+  if (!survival.not_judged.empty()) text += "; not judged: " + some_names(names_of(survival.not_judged));
+  const std::vector<PlannedApp> apps = own_apps_in(survival);
   std::vector<std::string> shallow;
-  for (const AppSummary& summary : apps) {
-    if (!summary.result.app.has_own_requests) shallow.push_back(summary.result.app.name);
+  for (const PlannedApp& app : apps) {
+    if (!app.has_own_requests) shallow.push_back(app.name);
   }
   if (shallow.empty()) return text;
   if (shallow.size() == apps.size() && services_without_app(survival).empty())
@@ -284,7 +293,7 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
     const PlannedApp& app = first.result.app;
     times.insert(app.recover_within);
     std::vector<Table::Cell>& row = table.rows.emplace_back();
-    row.emplace_back("workload", app.name);
+    row.emplace_back("workload", app.is_shared ? app.name_space + "/" + app.name : app.name);
     const AppSummary* deciding = &first;
     for (const std::string& place : places) {
       const AppSummary* const worst = worst_without(survival, place, app.name);
@@ -538,6 +547,7 @@ VerdictScope Survival::scope() const {
   if (!places.empty()) all.never_lost.push_back(spec.level() + " " + join_and(places));
   std::ranges::move(name_spared_leaders(*this), std::back_inserter(all.never_lost));
   for (const SurvivalRun& run : runs) all.merge(run.scope);
+  for (const auto& [what, why] : not_judged) all.not_judged.push_back(fmt::format("{} ({})", what, why));
   if (verdict() == RunVerdict::kFailed) return all;  // it stands, whatever else a test could show
   std::vector<std::string> open{"a longer outage, in which caches expire or queues fill (--measure)",
                                 "what these requests did not use"};
@@ -711,6 +721,7 @@ nlohmann::json Survival::json() const {
            {{"tested", covered.tested},
             {"never_lost", covered.never_lost},
             {"not_checked", covered.not_checked},
+            {"not_judged", covered.not_judged},
             {"lines", covered.lines()}}}};
 }
 

@@ -66,6 +66,7 @@ struct Survival {
   std::vector<std::string> untried = {};  // the built-in faults that were not chosen
   // The applications with several instances of which none was restarted, if any other was.
   std::vector<std::string> never_restarted = {};
+  std::map<std::string, std::string> not_judged = {};  // see Cluster
 
   [[nodiscard]] std::vector<std::string> faults() const;
   // Returns SurvivalRun::restarted of all runs.

@@ -60,6 +60,7 @@ std::vector<std::string> VerdictScope::lines() const {
   std::vector<std::string> all, shares;
   if (!tested.empty()) all.push_back("Tested: " + tested);
   if (!never_lost.empty()) all.push_back("Never lost: " + join_first(never_lost, kScopeItemsShown));
+  if (!not_judged.empty()) all.push_back("Not judged: " + join_first(not_judged, kScopeItemsShown));
   if (!not_checked.empty()) all.push_back("Not checked: " + join_first(not_checked, kScopeItemsShown));
   for (const auto& [service, share] : served_inside)
     shares.push_back(fmt::format("{} {:.0f}%", service, std::floor(100 * share)));

@@ -14,11 +14,12 @@ struct VerdictScope {
   std::vector<std::string> never_lost = {}, not_checked = {};
   // By service, the share of the requests from inside the affected zone that succeeded. They do not count.
   std::map<std::string, double> served_inside = {};
+  std::vector<std::string> not_judged = {};  // only for a series: what discovery has left out, and why
 
   [[nodiscard]] static VerdictScope of(const Findings& findings, std::span<const ServiceSummary> services);
   // Adds that of another run. The worst share stays.
   void merge(const VerdictScope& other);
-  // Returns up to four sentences, such as "Never lost: proxy-1; 10.0.0.2 (resolver)".
+  // Returns up to five sentences, such as "Never lost: proxy-1; 10.0.0.2 (resolver)".
   [[nodiscard]] std::vector<std::string> lines() const;
 };
 

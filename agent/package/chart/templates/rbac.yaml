@@ -39,7 +39,8 @@ metadata: {{ omit . "kind" | toJson }}
 - {apiGroups: [""], resources: [configmaps], verbs: [create]}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [zonequake-run], verbs: [get, delete]}
 
-{{- range append .Values.appNamespaces $own | uniq }}
+{{- /* The cluster's DNS is in kube-system. */}}
+{{- range concat .Values.appNamespaces (list $own "kube-system") | uniq }}
 {{- include "zonequake.grant" (dict "name" "zonequake-apps" "namespace" . "subjects" $watchers) }}
 {{- include "zonequake.watchApps" . }}
 {{- end }}
@@ -51,7 +52,9 @@ metadata: {{ omit . "kind" | toJson }}
 {{- range uniq .Values.appNamespaces }}
 {{- include "zonequake.grant" (dict "name" "zonequake-workloads" "namespace" . "subjects" $all) }}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
-- {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list]}
+- {apiGroups: [networking.k8s.io], resources: [networkpolicies, ingresses], verbs: [list]}
+- {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, gateways], verbs: [get, list]}
+- {apiGroups: [batch], resources: [cronjobs], verbs: [list]}
 - {apiGroups: [""], resources: [events], verbs: [list]}
 - {apiGroups: [""], resources: [pods/log, namespaces], verbs: [get]}
 {{- if $.Values.clientPods }}
@@ -61,7 +64,6 @@ metadata: {{ omit . "kind" | toJson }}
 
 {{- include "zonequake.grant" (dict "name" "zonequake-system" "namespace" "kube-system" "subjects" $all) }}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [kube-proxy], verbs: [get]}
-- {apiGroups: [""], resources: [pods, services], verbs: [list]}
 
 {{- include "zonequake.grant" (dict "name" "zonequake" "namespace" "kube-public" "subjects" $all) }}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [cluster-info], verbs: [get]}

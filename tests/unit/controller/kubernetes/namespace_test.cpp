@@ -1,5 +1,7 @@
 // Tests how the objects of a namespace become workloads, apps and services.
 #include "agent/base/list.h"
+#include "controller/platforms/declarations.h"
+#include "controller/platforms/kubernetes/entry_points.h"
 #include "controller/platforms/kubernetes/namespace_apps.h"
 #include "controller/run/services/service_clients.h"
 #include "controller/survive/url_services.h"
@@ -217,7 +219,7 @@ TEST_F(NamespaceApps, HaveTheLeasesThatAnotherPodCouldTakeOver) {
   shop_.objects.pods[0]["metadata"]["name"] = "front-5d-x";
   shop_.leases = parse_json(R"([{"metadata": {"name": "manager"}, "spec": {"holderIdentity": "front-5d-x_7f"}},
     {"metadata": {"name": "alive-front-5d-x"}, "spec": {"holderIdentity": "front-5d-x"}},
-    {"metadata": {"name": "other"}, "spec": {"holderIdentity": "stranger"}}])");
+    {"metadata": {"name": "other"}, "spec": {"holderIdentity": "other-pod"}}])");
   EXPECT_THAT(found()->apps.at(0).leases, ElementsAre("manager"));
 }
 
@@ -306,6 +308,106 @@ TEST_F(NamespaceApps, OfTheFileGetAnOwnerOnlyIfTheyAreOneWholeWorkload) {
   EXPECT_EQ(found()->apps.at(0).owner.name, "");
   own.selector = "app=none";
   EXPECT_FALSE(found());
+}
+
+TEST_F(NamespaceApps, ThatAreNotJudgedAreListed) {
+  add_pod("Job", "backup-29", "x");
+  add_pod("Job", "migrate", "x");
+  add_pod("StatefulSet", "load", "x")["metadata"]["annotations"]["zonequake/accept"] = "only a test";
+  shop_.cron_jobs = parse_json(R"([{"metadata": {"name": "backup"}}])");
+  const Cluster cluster = found().value();
+  EXPECT_THAT(names_of(cluster.apps), ElementsAre("front"));
+  EXPECT_THAT(names_of(cluster.not_judged), ElementsAre("CronJob backup", "Job migrate", "StatefulSet load"));
+}
+
+TEST_F(NamespaceApps, OfOthersAnswerOnlyUrlsThatNameTheirNamespace) {
+  given_.systems.at(0).namespaces = {"mine"};
+  shop_.is_foreign = true;
+  EXPECT_TRUE(found({"http://front.shop/"})->services.at(0).cluster_ip);
+  EXPECT_FALSE(found({"http://front/"})->services.at(0).cluster_ip);
+  EXPECT_TRUE(found()->apps.empty());
+}
+
+class EntryPoints : public NamespaceApps {
+ protected:
+  static json published(const json& entry) { return {{"loadBalancer", {{"ingress", json::array({entry})}}}}; }
+  std::vector<EntryPoint> entries() const { return find_entry_points(given_, shop_, objects_); }
+  std::vector<std::string> urls() const {
+    std::vector<std::string> all;
+    for (const EntryPoint& entry : entries()) {
+      for (const ServiceSpec& request : entry.requests) all.push_back(request.http);
+    }
+    return all;
+  }
+  json& add_ingress(const std::string& path) {
+    objects_.ingresses = parse_json(R"([{"metadata": {"name": "www"}, "spec": {"rules": [{"host": "*.shop.example",
+      "http": {"paths": [{"path": ")" +
+                                    path + R"(", "backend": {"service": {"name": "front"}}}]}}]}}])");
+    objects_.ingresses[0]["status"] = published({{"hostname", "lb.example"}});
+    return objects_.ingresses[0];
+  }
+
+  EntryObjects objects_;
+};
+
+TEST_F(EntryPoints, AnIngressLeadsToTheProbeIfItsPathAllows) {
+  add_ingress("/");
+  EXPECT_THAT(urls(), ElementsAre("https://lb.example:443/ready", "http://lb.example:80/ready",
+                                  "https://lb.example:443/", "http://lb.example:80/"));
+  EXPECT_EQ(entries().at(0).requests.at(0).headers.at("Host"), "zonequake.shop.example");
+  add_ingress("/api(/|$)(.*)");
+  EXPECT_THAT(urls(), ElementsAre("https://lb.example:443/api", "http://lb.example:80/api"));
+}
+
+TEST_F(EntryPoints, NeitherANodeNorThisMachineIsABalancer) {
+  for (const char* const address : {"10.66.2.1", "127.0.0.1", "169.254.169.254"}) {
+    add_ingress("/")["status"] = published({{"ip", address}});
+    EXPECT_EQ(entries().at(0).address, "") << address;
+  }
+}
+
+TEST_F(EntryPoints, ARouteUsesTheListenersOfItsGateway) {
+  objects_.routes = parse_json(R"([{"metadata": {"name": "www"}, "spec": {
+    "parentRefs": [{"name": "edge", "namespace": "infra"}, {"kind": "Service", "name": "front"}],
+    "rules": [{"matches": [{"path": {"value": "/cart"}}], "backendRefs": [{"name": "front"}]}]}}])");
+  objects_.gateways = parse_json(R"([{"metadata": {"name": "edge", "namespace": "infra"},
+    "spec": {"listeners": [{"protocol": "TCP", "port": 22},
+                           {"protocol": "HTTPS", "port": 8443, "hostname": "shop.example"}]},
+    "status": {"addresses": [{"value": "fd66::80"}]}}])");
+  EXPECT_THAT(urls(), ElementsAre("https://[fd66::80]:8443/cart"));
+  EXPECT_EQ(entries().at(0).host, "shop.example");
+}
+
+TEST_F(EntryPoints, ALoadBalancerGetsOnlyItsProbe) {
+  front_spec()["type"] = "LoadBalancer";
+  shop_.objects.services[0]["status"] = published({{"ip", "10.97.0.82"}});
+  EXPECT_THAT(urls(), ElementsAre("http://10.97.0.82:80/ready"));
+  EXPECT_EQ(translated_addresses(shop_.objects.services).size(), 1U);
+  shop_.objects.services[0]["status"] = published({{"ip", "10.97.0.82"}, {"ipMode", "Proxy"}});
+  EXPECT_TRUE(translated_addresses(shop_.objects.services).empty());
+  set_probe(R"({"exec": {}})");
+  EXPECT_TRUE(urls().empty());
+}
+
+TEST_F(EntryPoints, TheControllerHasTheirAddressOrElseTheirClass) {
+  add_service("traefik")["spec"]["type"] = "LoadBalancer";
+  add_service("ingress-nginx")["spec"]["type"] = "NodePort";
+  const auto controllers = [&] { return controllers_of(entries().at(0), shop_.objects.services).size(); };
+  json& ingress = add_ingress("/");
+  EXPECT_EQ(controllers(), 0U) << "the cloud's own balancer";
+  shop_.objects.services[1]["status"] = ingress["status"];
+  EXPECT_EQ(controllers(), 1U);
+  ingress.erase("status");
+  EXPECT_EQ(controllers(), 2U);
+  ingress["spec"]["ingressClassName"] = "nginx";
+  EXPECT_EQ(controllers(), 1U);
+}
+
+TEST_F(EntryPoints, AreDeclaredOnceAndSurviveANewListingOfTheNodes) {
+  const std::size_t before = given_.externals.size();
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(declare_balancer("10.97.0.82", {*IpAddress::parse("10.97.0.82")}, given_));
+  ASSERT_EQ(given_.externals.size(), before + 1);
+  EXPECT_EQ(parse_cluster(given_.text, "stored").value().externals.back().backends, given_.externals.back().backends);
 }
 
 TEST(LabelSelectorText, MatchesAsKubectlDoes) {

@@ -1,0 +1,221 @@
+#include "controller/platforms/kubernetes/customer_path.h"
+
+#include <fmt/ranges.h>
+
+#include <cstdlib>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/os/names.h"
+#include "agent/toml/names.h"
+#include "controller/inspect/query_once.h"
+#include "controller/platforms/declarations.h"
+#include "controller/platforms/kubernetes/entry_points.h"
+#include "controller/platforms/kubernetes/namespace_apps.h"
+#include "controller/systems/kubernetes/canary.h"
+#include "controller/systems/kubernetes/fields.h"
+#include "experiments/format/cluster/service_parse.h"
+
+namespace zq::kubernetes {
+namespace {
+
+using namespace fields;
+using nlohmann::json;
+
+constexpr const char* kGatewayApi = "gateway.networking.k8s.io/v1";
+constexpr Nanos kEntryTrialTimeout = std::chrono::seconds(3);
+constexpr std::ptrdiff_t kMostEntryServices = 8;  // they all load one machine
+
+std::vector<IpAddress> addresses_of_host(const std::string& host) {
+  if (const auto address = IpAddress::parse(host)) return {*address};
+  return is_host_name(host) ? look_up_names({host}, kLookUpTimeout).front().addresses : std::vector<IpAddress>();
+}
+
+class PathFinder {
+ public:
+  PathFinder(const Client& client, const NamespaceListing& listing, const Result<json>& services, Cluster& cluster)
+      : client_(client),
+        listing_(listing),
+        services_(services),
+        cluster_(cluster),
+        translated_(translated_addresses(services ? *services : listing.objects.services)) {}
+
+  Status add_all() {
+    ZQ_RETURN_IF_ERROR(redirect_own_urls());
+    for (const EntryPoint& entry : find_entry_points(cluster_, listing_, list_entry_objects())) {
+      if (!entry.accepted.empty()) {
+        cluster_.not_judged[entry.title()] = "accepted: " + entry.accepted;
+        continue;
+      }
+      ZQ_RETURN_IF_ERROR(add_entry(entry));
+      if (entry.kind != "LoadBalancer") add_controller(entry);
+    }
+    const Result<json> services =
+        services_ ? services_ : client_.list(collection_path("v1", "kube-system", "services"));
+    if (!services) cluster_.not_judged["the cluster's DNS"] = "you may not list the Services of kube-system";
+    for (const json& service : services.value_or(json())) {
+      if (is_cluster_dns(service)) add_shared_app(service);
+    }
+    return {};
+  }
+
+ private:
+  // In a pod, the controller is behind kube-proxy too.
+  [[nodiscard]] static bool is_in_pod() { return std::getenv("KUBERNETES_SERVICE_HOST") != nullptr; }
+  [[nodiscard]] bool is_translated(const std::vector<IpAddress>& addresses) const {
+    return std::ranges::find_first_of(addresses, translated_) != addresses.end();
+  }
+
+  json list_kind(const char* api_version, const std::string& resource) {
+    const Result<json> items = client_.list(collection_path(api_version, listing_.name, resource));
+    // A cluster without the Gateway API does not know its kinds.
+    if (!items && items.error().code != ErrorCode::kNotFound)
+      cluster_.not_judged["any " + resource] = items.error().message;
+    return items.value_or(json());
+  }
+
+  EntryObjects list_entry_objects() {
+    EntryObjects objects{list_kind("networking.k8s.io/v1", "ingresses"), list_kind(kGatewayApi, "httproutes")};
+    for (const json& route : objects.routes) {
+      for (const json& parent : json_list(route, {"spec", "parentRefs"})) {
+        const std::string where = json_string(parent, {"namespace"}).value_or(listing_.name);
+        const std::string path =
+            collection_path(kGatewayApi, where, "gateways/" + percent_encoded(text_at(parent, {"name"})));
+        if (const Result<json> gateway = client_.get(path)) objects.gateways.push_back(*gateway);
+      }
+    }
+    return objects;
+  }
+
+  Status redirect_own_urls() {
+    for (ServiceSpec& service : cluster_.services) {
+      const std::vector<HostPort> servers = servers_of(service);
+      if (service.cluster_ip || service.is_discovered_entry || servers.empty()) continue;
+      const std::string& host = servers.front().host;
+      const std::vector<IpAddress>& addresses = own_hosts_[host] = addresses_of_host(host);
+      if (!is_translated(addresses)) continue;
+      ZQ_RETURN_IF_ERROR(declare_balancer(host, addresses, cluster_));
+      const bool needs_node =
+          std::ranges::any_of(service.all_steps(), [](const StepSpec* step) { return step->cluster_ip.has_value(); });
+      if (service.from.empty() && !needs_node && !is_in_pod()) service.from_controller = true;
+    }
+    return {};
+  }
+
+  Status add_entry(const EntryPoint& entry) {
+    const std::vector<IpAddress> addresses = addresses_of_host(entry.address);
+    if (!addresses.empty()) ZQ_RETURN_IF_ERROR(declare_balancer(entry.address, addresses, cluster_));
+    for (const auto& [host, resolved] : own_hosts_) {
+      const bool leads_there = std::ranges::find_first_of(resolved, addresses) != resolved.end();
+      if (entry.host.empty() ? leads_there : host == entry.host) return {};
+    }
+    Result<ServiceSpec> service = choose_request(entry, addresses);
+    if (!service) {
+      cluster_.not_judged[entry.title()] = service.error().message;
+      return {};
+    }
+    std::vector<std::string> taken = names_of(cluster_.services);
+    for (const SignalSpec& signal : cluster_.signals) taken.push_back(signal.name);
+    service->name = service_name_for(lower_case(entry.kind) + "-" + entry.name, taken);
+    service->position = pod_system(cluster_)->position;
+    cluster_.services.push_back(std::move(*service));
+    return {};
+  }
+
+  // The error says why there is none.
+  [[nodiscard]] Result<ServiceSpec> choose_request(const EntryPoint& entry,
+                                                   const std::vector<IpAddress>& addresses) const {
+    const auto none = [](const std::string& why) { return fail(ErrorCode::kUnavailable, "{}", why); };
+    if (entry.address.empty()) return none("it shows no load balancer; pass its URL");
+    if (addresses.empty()) return none("this machine cannot resolve " + entry.address);
+    if (is_in_pod() && is_translated(addresses)) return none("only a client outside the cluster can test it");
+    if (entry.requests.empty()) return none("no readiness probe uses its ports; pass its URL");
+    if (std::ranges::count(cluster_.services, true, &ServiceSpec::is_discovered_entry) == kMostEntryServices)
+      return none("there are too many entry points; pass its URL");
+    std::optional<ServiceSpec> best;
+    std::string failure;
+    std::set<HostPort> silent;
+    for (ServiceSpec request : entry.requests) {
+      request.from_controller = request.is_discovered_entry = true;
+      request.is_probe = false;
+      request.rate.reset();
+      if (silent.contains(servers_of(request).front())) continue;
+      const Result<unsigned> status = try_request(request);
+      if (status && *status < 300) return request;
+      if (!status) silent.insert(servers_of(request).front());
+      if (status || failure.empty()) failure = status ? fmt::format("status {}", *status) : status.error().message;
+      // A redirect or a rejection still shows that the entry point serves. HTTPS comes first, as a cloud's balancer
+      // redirects to it by itself.
+      request.status = status.value_or(0);
+      if (status && *status < 500 && !best) best = std::move(request);
+    }
+    if (best) return *best;
+    return none(fmt::format("{} does not serve this machine: {}", entry.address, failure));
+  }
+
+  // Returns the HTTP status, or 0 for a connection.
+  [[nodiscard]] Result<unsigned> try_request(ServiceSpec request) const {
+    request.timeout = kEntryTrialTimeout;
+    request.is_probe = true;  // so that it follows no redirect
+    const auto answer = query_from_controller(trial_queries(cluster_, request)).front();
+    if (!answer) return tl::unexpected(answer.error());
+    if (answer->outcome() == zonequake::Observation::ANSWER) return static_cast<unsigned>(answer->status());
+    return fail(ErrorCode::kUnavailable, "{}", to_plain_text(answer->error()));
+  }
+
+  void add_controller(const EntryPoint& entry) {
+    const std::string title = "the controller of " + entry.title();
+    const auto controllers = controllers_of(entry, services_ ? *services_ : listing_.objects.services);
+    if (controllers.size() == 1) return add_shared_app(*controllers.front());
+    if (!services_) {
+      cluster_.not_judged[title] = "you may not list the Services of all namespaces";
+    } else if (entry.address.empty() || !controllers.empty()) {
+      cluster_.not_judged[title] = "no one Service shows which it is";
+    }
+  }
+
+  void add_shared_app(const json& service) {
+    const SystemSpec& system = *pod_system(cluster_);
+    std::vector<std::string> labels;
+    for (const auto& [key, value] : json_texts(service, {"spec", "selector"})) labels.push_back(key + "=" + value);
+    AppSpec app;
+    app.name_space = object_namespace(service);
+    app.selector = fmt::to_string(fmt::join(labels, ","));
+    const auto is_same = [&](const AppSpec& other) {
+      return other.name_space == app.name_space && other.selector == app.selector;
+    };
+    if (labels.empty() || contains(system.namespaces, app.name_space) || std::ranges::any_of(cluster_.apps, is_same))
+      return;
+    const Result<json> pods = client_.list(collection_path("v1", app.name_space, "pods?" + pods_query(app)));
+    if (!pods || pods->empty() ||
+        !client_.may("watch", "discovery.k8s.io", "endpointslices", app.name_space).value_or(false)) {
+      cluster_.not_judged[fmt::format("Service {}/{}", app.name_space, object_name(service))] =
+          pods && pods->empty() ? "it has no pods" : "add its namespace to the chart's value appNamespaces";
+      return;
+    }
+    const AppOwner first = owner_of(pods->front());
+    if (std::ranges::all_of(*pods, [&](const json& pod) { return owner_of(pod) == first; })) app.owner = first;
+    const std::string name = app.owner.name.empty() ? object_name(service) : app.owner.name;
+    app.name = unused_name(plain_name(name, NameRule::kPlain), NameRule::kPlain, names_of(cluster_.apps));
+    app.system = system.name;
+    app.position = system.position;
+    app.is_shared = app.is_never_replaced = true;
+    cluster_.apps.push_back(std::move(app));
+  }
+
+  const Client& client_;
+  const NamespaceListing& listing_;
+  const Result<json>& services_;
+  Cluster& cluster_;
+  const std::set<IpAddress> translated_;
+  std::map<std::string, std::vector<IpAddress>> own_hosts_;  // of the user's URLs
+};
+
+}  // namespace
+
+Status add_customer_path(const Client& client, const NamespaceListing& listing, const Result<json>& services,
+                         Cluster& cluster) {
+  return PathFinder(client, listing, services, cluster).add_all();
+}
+
+}  // namespace zq::kubernetes
