@@ -94,6 +94,8 @@ class PlaceLoss {
       if (!app.serves_own_node) loss.hazards.insert(LossHazard::kNoneLeft);
     } else {
       if (at_best < group.quorum) loss.hazards.insert(LossHazard::kNoQuorum);
+      const bool loses_operator = !app.operator_on.empty() && count(app.operator_on).lost == app.operator_on.size();
+      if (loses_operator && count({app.primary_on}).lost > 0) loss.hazards.insert(LossHazard::kNoOperator);
       for (const auto& [balancer, members] : app.kept_endpoints) {
         if (count(members).lost > 0) loss.balancers.push_back(balancer);
       }
@@ -198,7 +200,11 @@ PredictedSurvival predict_survival(const Cluster& cluster, const Facts& facts, P
                                .desired = app.instances,
                                .ready = group.own_ready,
                                .quorum = group.quorum,
-                               .uses_offers = app.offers.has_value()};
+                               .uses_offers = app.offers.has_value(),
+                               .operator_name = app.operator_name,
+                               .accepted = app.accepted,
+                               .has_members = app.has_members,
+                               .is_spread_by_chance = app.is_spread_by_chance && app.peers.empty()};
     for (const auto& [place, loss] : losses) workload.losses[place] = loss.of(app, group);
     survival.workloads.push_back(std::move(workload));
   }

@@ -152,6 +152,12 @@ struct AppFacts {
   std::vector<std::string> peers = {};
   // The load balancers that do not drop a lost instance, each with the part of `running_on` that it uses.
   std::map<std::string, std::vector<std::string>> kept_endpoints = {};
+  // If an operator fails it over: the member with its primary, and those with the operator's ready pods.
+  std::string primary_on = {}, operator_name = {};
+  std::vector<std::string> operator_on = {};
+  bool is_spread_by_chance = false;  // its replicas have no rule that keeps them in different zones
+  bool has_members = false;          // its instances have identities, so more of them need not be redundant
+  std::string accepted = {};         // the user's reason why it need not survive
 };
 
 // A service that the whole cluster depends on.

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/base/url.h"
+#include "agent/os/file.h"
 #include "controller/compose/cluster.h"
 #include "controller/compose/gaps.h"
 #include "controller/run/context.h"
@@ -76,6 +77,12 @@ class ComposePlatform final : public Platform {
  public:
   Result<std::optional<Cluster>> read(const ClusterChoice& choice, const std::string& text) const override {
     if (!is_compose_file(choice.cluster) && !has_compose_table(text)) return std::nullopt;
+    if (is_compose_file(choice.cluster) &&
+        ("\n" + read_file(choice.cluster).value_or("")).find("\napiVersion:") != std::string::npos) {
+      return fail(ErrorCode::kInput,
+                  "cannot use {}: it has Kubernetes manifests, not a Compose project; apply them, and pass --namespace",
+                  choice.cluster);
+    }
     const std::vector<std::string> removed =
         ::geteuid() == 0 ? remove_abandoned_testbeds() : std::vector<std::string>();
     ZQ_TRY(Cluster cluster, read_cluster(choice.cluster, text, {choice.more_files, choice.zones, choice.urls}));

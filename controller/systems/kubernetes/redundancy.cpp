@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "controller/plan/apps.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
@@ -59,6 +60,36 @@ std::vector<json> container_programs(const PodWorkload& workload) {
   return programs;
 }
 
+// Returns "cnpg" if the pod's owner is of the API group "postgresql.cnpg.io", and nothing for a built-in kind.
+std::string vendor_of_owner(const json& pod) {
+  const std::string version = text_at(first_at(pod, {"metadata", "ownerReferences"}), {"apiVersion"});
+  const std::vector<std::string_view> labels = split(split(version, '/').front(), '.');
+  return labels.size() < 2 ? "" : std::string(labels[labels.size() - 2]);
+}
+
+// Nothing links an object to its operator, but that is usually named after the vendor.
+void find_operator(const PodWorkload& workload, std::span<const PodWorkload> all, AppFacts& app) {
+  const std::string vendor = workload.pods.size() > 1 ? vendor_of_owner(workload.sample()) : "";
+  if (vendor.empty()) return;
+  for (const json* pod : workload.pods) {
+    const auto is_primary = [](const auto& label) { return label.second == "primary" || label.second == "master"; };
+    if (std::ranges::any_of(object_labels(*pod), is_primary)) app.primary_on = text_at(*pod, {"spec", "nodeName"});
+  }
+  for (const PodWorkload& other : all) {
+    if (other.owner.kind != "Deployment" || other.owner.name.find(vendor) == std::string::npos) continue;
+    app.operator_name = other.name_space + "/" + other.owner.name;
+    for (const json* pod : other.pods) {
+      if (is_pod_ready(pod)) app.operator_on.push_back(text_at(*pod, {"spec", "nodeName"}));
+    }
+  }
+}
+
+// Both spread constraints and anti-affinities have a topologyKey.
+bool has_rule_on_zones(const json& part) {
+  return text_at(part, {"topologyKey"}).ends_with("/zone") ||
+         (part.is_structured() && std::ranges::any_of(part, has_rule_on_zones));
+}
+
 }  // namespace
 
 void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> all, AppFacts& app) {
@@ -67,6 +98,12 @@ void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> a
     if (other.name_space == workload.name_space)
       neighbours.insert(neighbours.end(), other.pods.begin(), other.pods.end());
   }
+  find_operator(workload, all, app);
+  app.accepted = workload.accepted_risk();
+  app.has_members =
+      workload.owner.kind != "DaemonSet" && workload.owner.kind != "Pod" && !keeps_replica_count(workload.owner);
+  app.is_spread_by_chance =
+      workload.owner.kind == "Deployment" && workload.desired > 1 && !has_rule_on_zones(workload.sample());
   if (workload.owner.kind == "DaemonSet") {
     app.serves_own_node = std::ranges::none_of(workload.services, balances_over_nodes);
   } else if (!keeps_replica_count(workload.owner)) {

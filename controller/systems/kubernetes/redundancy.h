@@ -7,7 +7,7 @@
 
 namespace zq::kubernetes {
 
-// Sets `needs_majority`, `serves_own_node` and `kept_endpoints` of the app. `workload` is one of `all`.
+// Sets the app's members from `needs_majority` on, except for `peers`. `workload` is one of `all`.
 void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> all, AppFacts& app);
 
 // Returns whether `other` can serve in place of `workload`: it runs the same commands of the same images, behind all of

@@ -23,11 +23,12 @@ struct LossHazardText {
 };
 
 const LossHazardText& loss_hazard_text(LossHazard hazard) {
-  static constexpr std::array<LossHazardText, 10> kTexts{{
+  static constexpr std::array<LossHazardText, 11> kTexts{{
       {"not-ready", "not ready", "repair it, and check again"},
       {"none-left", "DOWN", "run it in at least two zones, with a topology spread constraint",
        "run it in at least two zones, with a MAX_PER constraint on the zone"},
       {"no-quorum", "NO QUORUM", "spread three or more members evenly over three zones"},
+      {"no-operator", "NO FAILOVER", "run the operator in two zones"},
       {"endpoints-stay", "ERRORS",
        "give its clients a Service without publishNotReadyAddresses that selects no pod by name"},
       {"replaced-soon", "down briefly", "run it in at least two zones"},
@@ -42,6 +43,8 @@ const LossHazardText& loss_hazard_text(LossHazard hazard) {
 }
 
 const char* loss_hazard_remedy(const PredictedWorkload& workload, LossHazard hazard) {
+  if (hazard == LossHazard::kNoneLeft && workload.has_members && workload.desired == 1)
+    return "set up its own replication to another zone, as more replicas alone would split the data";
   const LossHazardText& text = loss_hazard_text(hazard);
   return workload.uses_offers && text.remedy_with_offers != nullptr ? text.remedy_with_offers : text.remedy;
 }
@@ -67,6 +70,9 @@ std::string loss_hazard_cause(const PredictedWorkload& workload, const Predicted
     case LossHazard::kNoQuorum:
       return fmt::format("it keeps {}, but may need a quorum of {}", plural(loss.left, std::string("ready ") + unit),
                          workload.quorum);
+    case LossHazard::kNoOperator:
+      return fmt::format("its primary is there, and so are all pods of {}, which seems to be its operator",
+                         workload.operator_name);
     case LossHazard::kEndpointsStay:
       return fmt::format("the lost pods remain the targets of Service {}", fmt::join(loss.balancers, " and "));
     case LossHazard::kConstraints:
@@ -115,7 +121,12 @@ std::vector<std::string> hazards_of_workloads(const PredictedSurvival& survival,
   std::vector<std::string> lines;
   for (const PredictedWorkload& workload : survival.workloads) {
     std::string line = hazards_of_workload(workload, survival.level);
-    if (!line.empty() && std::ranges::any_of(workload.losses, fails) == failing) lines.push_back(std::move(line));
+    const bool is_accepted = !workload.accepted.empty();
+    if (!line.empty() && is_accepted) line += fmt::format(" (accepted: {})", workload.accepted);
+    if (line.empty() && workload.is_spread_by_chance && !is_accepted)
+      line = workload.name + ": only chance keeps its pods in different zones; add a topology spread constraint";
+    if (!line.empty() && (!is_accepted && std::ranges::any_of(workload.losses, fails)) == failing)
+      lines.push_back(std::move(line));
   }
   return lines;
 }
@@ -189,6 +200,8 @@ std::string PredictedSurvival::table(std::size_t width, bool color) const {
     bool is_sound = true;
     for (const auto& [place, loss] : workload.losses) {
       row.emplace_back(level + " " + place, loss.cell(), predicted_loss_style(loss, replacements));
+      if (!workload.accepted.empty() && row.back().style == Style::kBad)
+        row.back() = {level + " " + place, "accepted", Style::kWarning};
       is_sound = is_sound && row.back().style == Style::kGood;
     }
     if (is_sound && workloads.size() > kWholeTable) {
@@ -221,6 +234,7 @@ nlohmann::json PredictedSurvival::json() const {
                     {"desired", workload.desired},
                     {"ready", workload.ready},
                     {"quorum", workload.quorum},
+                    {"accepted", workload.accepted},
                     {"losses", std::move(losses)}});
   }
   return rows;

@@ -16,6 +16,7 @@ enum class LossHazard {
   kNotReady,       // no instance is ready even now
   kNoneLeft,       // all ready instances are lost
   kNoQuorum,       // too few members of a likely quorum are left
+  kNoOperator,     // its primary is lost together with the operator that would fail it over
   kEndpointsStay,  // a load balancer keeps sending requests to the lost instances
   kReplacedSoon,   // all ready instances are lost, but their replacements are due within the time to recover
   kConstraints,    // the placement rules, other than those on the spread, exclude the remaining nodes
@@ -51,6 +52,9 @@ struct PredictedWorkload {
   unsigned quorum = 0;                               // the instances that it likely needs; 0 if it is no quorum
   std::map<std::string, PredictedLoss> losses = {};  // by place; all workloads have the same places
   bool uses_offers = false;  // selects Marathon's terms and remedies instead of those of Kubernetes
+  // See AppFacts.
+  std::string operator_name = {}, accepted = {};
+  bool has_members = false, is_spread_by_chance = false;
 };
 
 struct PredictedSurvival {
@@ -63,7 +67,7 @@ struct PredictedSurvival {
   // Returns the lines about the control plane, and one for each workload that `survive` would not pass. It states each
   // hazard with its places and its remedy.
   [[nodiscard]] std::vector<std::string> findings() const;
-  // Returns such a line for each other workload with hazards.
+  // Returns such a line for each other workload with hazards, also if they are accepted.
   [[nodiscard]] std::vector<std::string> warnings() const;
   // Returns one line for each piece of missing data.
   [[nodiscard]] std::vector<std::string> unknown() const;

@@ -98,6 +98,39 @@ class KubernetesCheck : public RecordedCluster {
   std::map<std::string, json> written_;
 };
 
+TEST_F(KubernetesCheck, APrimaryNeedsItsOperatorInAnotherZone) {
+  place("Cluster", "abc");
+  set("pods", "", "/metadata/ownerReferences/0/apiVersion", "postgresql.cnpg.io/v1");
+  set("pods", "set-0", "/metadata/labels/role", "primary");
+  json manager = all("pods")[0];
+  manager["metadata"] =
+      parse_json(R"({"name": "manager", "namespace": "cnpg-system", "labels": {"pod-template-hash": "5d"},
+    "ownerReferences": [{"kind": "ReplicaSet", "name": "cnpg-controller-manager-5d", "controller": true}]})");
+  all("pods").push_back(manager);
+  EXPECT_EQ(row("set"), "no-operator ok ok");
+  manager["spec"]["nodeName"] = "b1";
+  all("pods").push_back(manager);
+  EXPECT_EQ(row("set"), "ok ok ok");
+}
+
+TEST_F(KubernetesCheck, AnAnnotationAcceptsAFinding) {
+  const auto predicted = [&] {
+    const auto [cluster, facts] = read();
+    return predict_survival(cluster, facts, {});
+  };
+  place("StatefulSet", "a");
+  EXPECT_THAT(predicted().findings(), testing::ElementsAre(testing::HasSubstr("would split the data")));
+  EXPECT_EQ(status("P-13"), kFailed);
+  set("pods", "", "/metadata/annotations/zonequake~1accept", "only a cache");
+  EXPECT_EQ(status("P-13"), kPassed);
+  EXPECT_THAT(predicted().warnings(), testing::ElementsAre(testing::HasSubstr("accepted: only a cache")));
+
+  place("Deployment", "ab");
+  EXPECT_THAT(predicted().warnings(), testing::ElementsAre(testing::HasSubstr("only chance")));
+  set_pods("topologySpreadConstraints", R"([{"topologyKey": "topology.kubernetes.io/zone"}])");
+  EXPECT_THAT(predicted().warnings(), testing::IsEmpty());
+}
+
 TEST_F(KubernetesCheck, ZoneLabels) {
   label("a1", "kubernetes.io/os", "windows");
   EXPECT_EQ(status("P-01"), kPassed);
