@@ -111,7 +111,10 @@ Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) 
   if (db != nullptr && db->empty() && std::getenv("ZONEQUAKE_DB") == nullptr && !defaults())
     return tl::unexpected(defaults().error());
   CLI::Option* const cluster = command.get_option_no_throw("--cluster");
-  if (!relaxed.contains(cluster) || !cluster->empty()) return {};
+  if (cluster == nullptr || !cluster->empty()) return {};
+  // A command that needs no cluster may still take a context for one.
+  if (!relaxed.contains(cluster) && !cluster->get_excludes().contains(command.get_option_no_throw("--context")))
+    return {};
   if (const CLI::Option* const files = given_option(command, "--compose")) {
     cluster->add_result(files->results().front())->run_callback();
     return {};
@@ -124,6 +127,7 @@ Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) 
     cluster->run_callback();
     return {};
   }
+  if (!relaxed.contains(cluster)) return {};
   if (!std::ranges::all_of(cluster->get_excludes(), &CLI::Option::empty)) return {};
   if (std::ranges::any_of(cluster->get_needs(), &CLI::Option::empty)) return {};
   // Variants can name their own clusters, and a file of services can be tried from this machine.

@@ -101,6 +101,12 @@ class Platform {
     return {};
   }
 
+  // Returns what would keep a run from starting, apart from the agents, each with its remedy.
+  [[nodiscard]] virtual std::vector<std::string> diagnose(const Cluster& /*cluster*/,
+                                                          const Testbed* /*testbed*/) const {
+    return {};
+  }
+
   // Creates what a run needs, such as canaries. The arguments must outlive the result, which may be null.
   virtual Result<std::unique_ptr<Deployment>> deploy(const Cluster& /*cluster*/, const Testbed* /*testbed*/,
                                                      RunListener& /*listener*/, const std::stop_token& /*stop*/) const {

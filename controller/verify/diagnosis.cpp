@@ -36,6 +36,7 @@ std::string body_of(const NodeDiagnosis& node) {
   std::string text = fmt::format("  agent {} on {}\n", reply.version(), reply.kernel());
   for (const std::string& missing : reply.missing()) text += "  MISSING      " + missing + "\n";
   for (const zonequake::Capability& capability : reply.capabilities()) {
+    if (node.needs_only_survive && !capability.present() && !node.needs(capability.name())) continue;
     text += fmt::format("  {:<8}     {}{}{}\n", capability.present() ? "ok" : "MISSING", capability.name(),
                         capability.text().empty() ? "" : ": ", capability.text());
   }
@@ -93,6 +94,10 @@ std::string render_by_line(const std::vector<NodeDiagnosis>& nodes, const Digest
 
 }  // namespace
 
+bool NodeDiagnosis::needs(const std::string& name) const {
+  return needs_only_survive ? name == capability::kGate || name == capability::kLoadProgram : name != capability::kTcx;
+}
+
 std::vector<std::string> NodeDiagnosis::obstacles() const {
   if (address.empty()) return {};
   if (!error.empty()) return {error};
@@ -142,8 +147,7 @@ std::vector<std::string> NodeDiagnosis::problems() const {
   if (address.empty() || !error.empty()) return problems;
   problems.insert(problems.end(), blocked_ports.begin(), blocked_ports.end());
   for (const zonequake::Capability& offered : reply.capabilities()) {
-    // No experiment needs tcx.
-    if (!offered.present() && offered.name() != capability::kTcx) {
+    if (!offered.present() && needs(offered.name())) {
       problems.push_back(offered.text().empty() ? offered.name() : offered.name() + ": " + offered.text());
     }
   }
@@ -202,21 +206,26 @@ std::vector<std::string> root_qdiscs(const std::string& dump) {
   return roots;
 }
 
-std::string render_diagnosis(const std::vector<NodeDiagnosis>& nodes) {
+std::string render_diagnosis(const std::vector<NodeDiagnosis>& nodes, const std::vector<std::string>& of_cluster) {
   const Digest digest(nodes, &NodeDiagnosis::node);
   std::string text = digest.is_large() ? render_by_line(nodes, digest) : render_by_node(nodes);
+  if (!of_cluster.empty())
+    text += fmt::format("the cluster\n  MISSING      {}\n", fmt::join(of_cluster, "\n  MISSING      "));
   text += fmt::format("note: {}\n", kOffloadNote);
   const auto troubled =
       std::ranges::count_if(nodes, [](const NodeDiagnosis& node) { return !node.problems().empty(); });
-  if (troubled == 0) return text + "every experiment can run\n";
+  if (troubled == 0 && !of_cluster.empty()) return text + "the nodes are ready, but the cluster is not\n";
+  if (troubled == 0)
+    return text + (std::ranges::any_of(nodes, &NodeDiagnosis::needs_only_survive) ? "survive" : "every experiment") +
+           " can run\n";
   return text + fmt::format("{} of {} nodes have problems; experiments that they affect inject no fault\n", troubled,
                             nodes.size());
 }
 
-std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes) {
+std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes, const std::vector<std::string>& of_cluster) {
   using nlohmann::json;
   json list = json::array();
-  bool complete = true;
+  bool complete = of_cluster.empty();
   for (const NodeDiagnosis& node : nodes) {
     json capabilities = json::array();
     for (const zonequake::Capability& capability : node.reply.capabilities()) {
@@ -242,7 +251,7 @@ std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes) {
                     {"blocked_ports", node.blocked_ports},
                     {"problems", node.problems()}});
   }
-  const json document = {{"complete", complete}, {"note", kOffloadNote}, {"nodes", list}};
+  const json document = {{"complete", complete}, {"note", kOffloadNote}, {"nodes", list}, {"problems", of_cluster}};
   return json_indented(document) + "\n";
 }
 

@@ -20,7 +20,9 @@ struct NodeDiagnosis {
   std::string zone = {};
   bool is_silent = false;                       // nothing answered at `address`, not even with a refusal
   std::vector<std::string> blocked_ports = {};  // see find_blocked_ports()
+  bool needs_only_survive = false;              // it may lack what only other experiments need
 
+  [[nodiscard]] bool needs(const std::string& name) const;  // a capability
   // Returns one message for each problem that prevents any run.
   [[nodiscard]] std::vector<std::string> obstacles() const;
   // Returns the problems that prevent any run, and the missing capabilities and ports that only some experiments need.
@@ -40,8 +42,10 @@ struct NodeDiagnosis {
 // Returns the root qdiscs in a dump of a node's network configuration, such as "veth0: fq_codel".
 [[nodiscard]] std::vector<std::string> root_qdiscs(const std::string& dump);
 
-// Renders the report as text. Nodes with identical results are listed together.
-[[nodiscard]] std::string render_diagnosis(const std::vector<NodeDiagnosis>& nodes);
-[[nodiscard]] std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes);
+// Renders the report as text. Nodes with identical results are listed together. `of_cluster` are the other problems.
+[[nodiscard]] std::string render_diagnosis(const std::vector<NodeDiagnosis>& nodes,
+                                           const std::vector<std::string>& of_cluster = {});
+[[nodiscard]] std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes,
+                                         const std::vector<std::string>& of_cluster = {});
 
 }  // namespace zq

@@ -1,6 +1,7 @@
 #include <google/protobuf/util/json_util.h>
 
 #include "agent/os/subprocess.h"
+#include "controller/cli/cluster_arguments.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -21,19 +22,30 @@ namespace {
 constexpr Nanos kTimeLimit = std::chrono::seconds(5);
 
 struct DoctorArguments {
-  std::string cluster, agent = default_agent();
+  ClusterChoice choice;
+  std::string agent = default_agent();
   bool json = false;
 };
 
-void print(const std::vector<NodeDiagnosis>& nodes, bool json) {
-  fmt::print("{}", json ? diagnosis_json(nodes) : fold(render_diagnosis(nodes), terminal_width()));
+void print(const std::vector<NodeDiagnosis>& nodes, bool json, const std::vector<std::string>& of_cluster = {}) {
+  fmt::print("{}",
+             json ? diagnosis_json(nodes, of_cluster) : fold(render_diagnosis(nodes, of_cluster), terminal_width()));
 }
 
 Result<int> examine_cluster(const DoctorArguments& arguments) {
-  ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
+  ZQ_TRY(const Cluster cluster, find_cluster(arguments.choice));
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "doctor");
   std::vector<NodeDiagnosis> nodes = fleet.describe(kTimeLimit);
+  for (NodeDiagnosis& node : nodes) node.needs_only_survive = cluster.path.starts_with(kContextPrefix);
+  std::vector<std::string> of_cluster;
+  for (const Platform* const platform : platforms_of(cluster))
+    std::ranges::move(platform->diagnose(cluster, testbed.get()), std::back_inserter(of_cluster));
+  if (const Result<ControlPath> path = fleet.control_path(); path && !path->relays.empty() && !path->tunnels) {
+    of_cluster.emplace_back(
+        "the API server reaches the agents through a tunnel that no fault can spare; open the agents' port to this "
+        "machine, or run zonequake as a Job");
+  }
   ZQ_RETURN_IF_ERROR(check_claims(cluster, attribute_containers(cluster, reported_inventories(nodes))));
   const auto roll = call_roll(cluster, testbed.get(), [&](const std::vector<NodeQuery>& queries) {
     return query_once(fleet, cluster, queries, interrupt_token());
@@ -50,9 +62,9 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
     const auto blocked = find_blocked_ports(fleet, cluster, testbed.get(), interrupt_token());
     for (std::size_t i = 0; i < nodes.size(); ++i) nodes[i].blocked_ports = blocked[i];
   }
-  print(nodes, arguments.json);
+  print(nodes, arguments.json, of_cluster);
   const auto own = own_certificate();
-  bool complete = true;
+  bool complete = of_cluster.empty();
   std::vector<NodeMessage> errors;
   for (const NodeDiagnosis& node : nodes) {
     complete = complete && node.problems().empty();
@@ -87,7 +99,7 @@ Result<int> examine_this_machine(const DoctorArguments& arguments) {
 }
 
 Result<int> examine(const DoctorArguments& arguments) {
-  return arguments.cluster.empty() ? examine_this_machine(arguments) : examine_cluster(arguments);
+  return arguments.choice.cluster.empty() ? examine_this_machine(arguments) : examine_cluster(arguments);
 }
 
 }  // namespace
@@ -98,9 +110,16 @@ void add_doctor_command(CLI::App& app, int& exit_code) {
   doctor->footer(
       "With --cluster, queries every agent (a testbed must be up), and rejects the file if agents or systems "
       "report different addresses or zones for its nodes. If all nodes are free, it tests the ports that a run needs, "
-      "for which it briefly attaches a BPF filter that drops nothing. Without --cluster, checks this machine.\n"
+      "for which it briefly attaches a BPF filter that drops nothing. With --context, it tests only what `survive` "
+      "needs. "
+      "Without either, checks this machine.\n"
       "Exit code: 0 every experiment can run, 2 something is missing, 64 bad input, 70 internal error.");
-  doctor->add_option("--cluster,-c", arguments->cluster, kClusterHelp);
+  doctor->add_option("--cluster,-c", arguments->choice.cluster, kClusterHelp);
+  add_context_option(*doctor);
+  doctor
+      ->add_option("--namespace,-n", arguments->choice.name_space,
+                   "Also test the permissions for this Kubernetes namespace")
+      ->option_text("NAME");
   doctor->add_option("--agent", arguments->agent,
                      "Without --cluster: path of the agent binary (default: next to zonequake)");
   doctor->add_flag("--json", arguments->json, "Print as JSON");

@@ -132,9 +132,10 @@ Status add_current_workloads(Cluster& cluster, const Testbed* testbed) {
 
 Status require_chart(const Cluster& cluster) {
   ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, nullptr));
-  const auto agents = kubernetes::list_agents(client, kOwnNamespace);
+  const std::string own = option_text(*kubernetes::pod_system(cluster), "namespace");
+  const auto agents = kubernetes::list_agents(client, own);
   if (agents && !agents->empty()) return {};
-  return fail(ErrorCode::kInput, "{}", kubernetes::describe_missing_agents(kOwnNamespace, agents));
+  return fail(ErrorCode::kInput, "{}", kubernetes::describe_missing_agents(own, agents));
 }
 
 std::vector<std::string> remove_unanswered_probes(Cluster& cluster, const Testbed* testbed) {

@@ -10,7 +10,7 @@ namespace zq {
 // `testbed` may be null. Fails like that function and like kubernetes::Client.
 Status add_current_workloads(Cluster& cluster, const Testbed* testbed);
 
-// Fails with kInput if the Helm chart has no agents in the default namespace. The cluster must have a pod_system().
+// Fails with kInput if the Helm chart has no agents in its namespace. The cluster must have a pod_system().
 Status require_chart(const Cluster& cluster);
 
 // Has the clients' nodes try each service that repeats a probe, and removes those that a node cannot

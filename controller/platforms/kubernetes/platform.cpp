@@ -9,6 +9,7 @@
 #include "controller/platforms/kubernetes/node_listing.h"
 #include "controller/platforms/kubernetes/pod_canaries.h"
 #include "controller/platforms/kubernetes/pod_evidence.h"
+#include "controller/platforms/kubernetes/prerequisites.h"
 #include "controller/run/live_reading.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
 
@@ -83,6 +84,10 @@ class KubernetesPlatform final : public Platform {
     };
     add_cluster_facts(cluster, *pod_system(cluster), list, facts);
     return {};
+  }
+
+  [[nodiscard]] std::vector<std::string> diagnose(const Cluster& cluster, const Testbed* testbed) const override {
+    return find_missing_prerequisites(cluster, testbed);
   }
 
   Result<std::unique_ptr<Deployment>> deploy(const Cluster& cluster, const Testbed* testbed, RunListener& listener,

@@ -1,0 +1,12 @@
+// Tests what a run needs of Kubernetes itself, for `zonequake agents doctor`.
+#pragma once
+
+#include "controller/testbed/testbed.h"
+
+namespace zq::kubernetes {
+
+// Returns a message for missing zone labels, a missing chart, and each group of permissions that the user lacks. The
+// cluster must have a pod_system(). `testbed` may be null.
+[[nodiscard]] std::vector<std::string> find_missing_prerequisites(const Cluster& cluster, const Testbed* testbed);
+
+}  // namespace zq::kubernetes
