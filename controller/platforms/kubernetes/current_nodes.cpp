@@ -142,6 +142,9 @@ Result<Cluster> cluster_of_context(const std::string& name, bool is_urgent) {
   draft.nodes_from = system.name = system.kind = "kubernetes";
   // Switching the context between two runs must not send faults to another cluster.
   if (!context.name.empty()) system.settings = {{"context", context.name}, {"kubeconfig", default_kubeconfigs()}};
+  // The chart's Jobs run beside its agents.
+  if (context.name.empty() && context.name_space != kOwnNamespace)
+    system.settings = {{"namespace", context.name_space}};
   // The name of an EKS context is an ARN, which ends with that of the cluster.
   const std::string plain = plain_name(context.name.substr(context.name.rfind('/') + 1), NameRule::kPlain);
   const auto text = [&] { return cluster_text(draft, plain.empty() ? system.name : plain, "Kubernetes"); };
