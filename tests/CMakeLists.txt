@@ -157,7 +157,7 @@ if(NOT ZQ_SANITIZE)
   add_test(NAME package.capabilities COMMAND package/capabilities_test ${CMAKE_BINARY_DIR}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(package.capabilities PROPERTIES LABELS integration TIMEOUT 300)
-  foreach(name chart discover shop stores survive)
+  foreach(name chart discover edge shop stores survive)
     add_test(NAME kubernetes.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/${name}_test ${CMAKE_BINARY_DIR})
     set_tests_properties(kubernetes.${name} PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON)
   endforeach()
