@@ -14,6 +14,7 @@ nav:
   - How-to guides:
       - how-to/compose.md
       - how-to/kubernetes.md
+      - how-to/managed-kubernetes.md
       - how-to/kubernetes-chart.md
       - how-to/install.md
       - how-to/marathon.md
