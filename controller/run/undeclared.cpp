@@ -124,12 +124,8 @@ Findings check_service_paths(const RunContext& run, const Plan& plan, const Name
     if (groups.find(use.address) != nullptr) return false;
     if (use.address.means_this_machine()) return !use.from_controller;
     // A node replaces a cluster IP by the address of a pod before the packet reaches its gate.
-    const auto has_it = [&](const ServiceSpec& service) {
-      return service.cluster_ip == use.address ||
-             std::ranges::count(service.all_steps(), use.address, &StepSpec::cluster_ip) > 0;
-    };
     return addresses.moves().was_on_node(use.address) ||
-           (!use.from_controller && std::ranges::any_of(run.cluster.services, has_it));
+           (!use.from_controller && run.cluster.cluster_ips.contains(use.address));
   });
   follow_names_without_zone(run, paths.used);
   for (const std::set<IpAddress>& servers : name_servers) paths.name_servers.insert(servers.begin(), servers.end());

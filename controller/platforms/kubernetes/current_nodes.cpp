@@ -164,6 +164,7 @@ Result<Cluster> refresh_nodes(const Cluster& cluster) {
   current.service_options = cluster.service_options;
   current.apps = cluster.apps;
   current.not_judged = cluster.not_judged;
+  current.cluster_ips = cluster.cluster_ips;
   for (std::size_t i = 0; i < cluster.systems.size(); ++i)
     current.systems[i].namespaces = cluster.systems[i].namespaces;
   // A command may have changed the services too. Only the numbers of their nodes are new.

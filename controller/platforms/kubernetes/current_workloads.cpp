@@ -63,6 +63,7 @@ Result<kubernetes::NamespaceListing> list_namespace(const kubernetes::Client& cl
   ZQ_TRY(const nlohmann::json leases, list("/apis/coordination.k8s.io/v1/namespaces/" + name + "/leases"));
   std::ranges::copy_if(leases, std::back_inserter(listing.leases), is_being_renewed);
   ZQ_TRY(listing.cron_jobs, list("/apis/batch/v1/namespaces/" + name + "/cronjobs"));
+  ZQ_TRY(listing.slices, list("/apis/discovery.k8s.io/v1/namespaces/" + name + "/endpointslices"));
   listing.labels =
       json_texts(client.get("/api/v1/namespaces/" + name).value_or(nlohmann::json()), {"metadata", "labels"});
   listing.labels["kubernetes.io/metadata.name"] = name;
@@ -111,6 +112,7 @@ Status add_current_workloads(Cluster& cluster, const Testbed* testbed) {
   if (own.empty()) return {};
   ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
   const Result<nlohmann::json> services = client.list("/api/v1/services");
+  if (services) kubernetes::add_cluster_ips(*services, {}, cluster);
   for (const std::string& name : namespaces_of_requests(cluster, services)) {
     if (contains(own, name)) continue;
     ZQ_TRY(auto listing, list_namespace(client, name));

@@ -298,7 +298,23 @@ class NamespaceReader {
 }  // namespace
 
 Status add_namespace(Cluster& cluster, const NamespaceListing& listing) {
+  add_cluster_ips(listing.objects.services, listing.slices, cluster);
   return NamespaceReader(cluster, listing).read();
+}
+
+void add_cluster_ips(const json& services, const json& slices, Cluster& cluster) {
+  std::map<std::string, bool> has_only_pods{{"default/kubernetes", true}};  // the API is declared with the nodes
+  for (const json& slice : slices) {
+    const std::string name = object_namespace(slice) + "/" + EndpointSliceState::parse(slice).service;
+    for (const json& endpoint : name == "default/kubernetes" ? json() : json_list(slice, {"endpoints"}))
+      has_only_pods.try_emplace(name, true).first->second &= text_at(endpoint, {"targetRef", "kind"}) == "Pod";
+  }
+  for (const json& service : services) {
+    const auto address = IpAddress::parse(text_at(service, {"spec", "clusterIP"}));
+    const bool has_selector = !json_texts(service, {"spec", "selector"}).empty();
+    if (address && (has_selector || has_only_pods[object_namespace(service) + "/" + object_name(service)]))
+      cluster.cluster_ips.insert(*address);
+  }
 }
 
 std::vector<HostPort> servers_of(const ServiceSpec& service) {

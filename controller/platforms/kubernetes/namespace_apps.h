@@ -17,6 +17,9 @@ namespace zq::kubernetes {
 // something would count their pods.
 Status add_namespace(Cluster& cluster, const NamespaceListing& listing);
 
+// Adds to Cluster::cluster_ips. Without a selector, a Service counts only if `slices` show that pods are behind it.
+void add_cluster_ips(const nlohmann::json& services, const nlohmann::json& slices, Cluster& cluster);
+
 // Returns the servers of the service's requests.
 [[nodiscard]] std::vector<HostPort> servers_of(const ServiceSpec& service);
 // Returns whether a pod of any namespace would reach the Service under that name or address.

@@ -14,7 +14,7 @@ struct NamespaceListing {
   WorkloadObjects objects = {};
   nlohmann::json policies = {};  // its NetworkPolicies
   nlohmann::json leases = {};    // those that are being renewed
-  nlohmann::json cron_jobs = {};
+  nlohmann::json cron_jobs = {}, slices = {};
   bool is_foreign = false;                     // only URLs lead into it, and must name it
   LabelMap labels = {};                        // of the namespace itself
   std::optional<ClientPods> client_pods = {};  // without them, the clients use their nodes' networks

@@ -488,6 +488,7 @@ struct Cluster {
   // The command that lists further subnets and externals; see experiments/format/cluster/inventory.h.
   std::vector<std::string> inventory = {};
   std::map<std::string, std::string> not_judged = {};  // what discovery has left out, like "Job backup", and why
+  std::set<IpAddress> cluster_ips = {};  // those that lead only to pods or to the API, as discovery has found
 
   // Returns whether it is a testbed whose network, processes and disks zonequake makes from a recipe.
   [[nodiscard]] bool has_recipe() const { return testbed && !testbed->recipe.empty(); }

@@ -320,6 +320,17 @@ TEST_F(NamespaceApps, ThatAreNotJudgedAreListed) {
   EXPECT_THAT(names_of(cluster.not_judged), ElementsAre("CronJob backup", "Job migrate", "StatefulSet load"));
 }
 
+TEST_F(NamespaceApps, NeedNoDeclarationOfAClusterIpThatLeadsToPods) {
+  const auto is_known = [&] { return found()->cluster_ips.contains(*IpAddress::parse("10.99.0.5")); };
+  EXPECT_TRUE(is_known());
+  front_spec().erase("selector");
+  shop_.slices = parse_json(R"([{"metadata": {"namespace": "shop", "labels": {"kubernetes.io/service-name": "front"}},
+                                 "endpoints": [{"addresses": ["10.77.0.200"]}]}])");
+  EXPECT_FALSE(is_known());
+  shop_.slices[0]["endpoints"][0]["targetRef"]["kind"] = "Pod";
+  EXPECT_TRUE(is_known());
+}
+
 TEST_F(NamespaceApps, OfOthersAnswerOnlyUrlsThatNameTheirNamespace) {
   given_.systems.at(0).namespaces = {"mine"};
   shop_.is_foreign = true;
