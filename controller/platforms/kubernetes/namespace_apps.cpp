@@ -202,7 +202,7 @@ class NamespaceReader {
   void find_services(AppSpec& app) const {
     const std::vector<const json*> pods = pods_of(app);
     for (const json& service : listing_.objects.services) {
-      if (std::ranges::any_of(pods, [&](const json* pod) { return service_selects(service, object_labels(*pod)); }))
+      if (std::ranges::any_of(pods, [&](const json* pod) { return leads_to_pod(listing_, service, *pod); }))
         app.services.push_back(object_name(service));
     }
   }
@@ -227,8 +227,9 @@ class NamespaceReader {
     for (const json& service : listing_.objects.services) {
       const bool is_meant =
           is_host_of(service, target.host) || (!listing_.is_foreign && target.host == object_name(service));
-      // Without a selector, its endpoints may be anywhere.
-      if (!is_meant || json_texts(service, {"spec", "selector"}).empty()) continue;
+      if (!is_meant) continue;
+      const ServiceRoute route(cluster_, listing_, service);
+      if (route.pods().empty() && json_texts(service, {"spec", "selector"}).empty()) continue;  // it leads outside
       const auto refuse = [&](const std::string& why) {
         return fail(ErrorCode::kInput, "cannot send requests to {}{}: Service {}/{} {}", http, tcp, listing_.name,
                     object_name(service), why);
@@ -238,7 +239,6 @@ class NamespaceReader {
       const auto port =
           std::ranges::find_if(ports, [&](const json& entry) { return json_number(entry, {"port"}) == target.port; });
       if (port == ports.end()) return refuse(fmt::format("has no port {}; see `kubectl get services`", target.port));
-      const ServiceRoute route(cluster_, listing_, service);
       // With `from`, the user has chosen nodes that can use it.
       if (const auto obstacle = route.obstacle(*port); obstacle && (spec.from.empty() || !route.cluster_ip()))
         return refuse(describe_obstacle(*obstacle));

@@ -7,6 +7,7 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "controller/systems/kubernetes/fields.h"
+#include "controller/systems/kubernetes/objects.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "experiments/format/inline_secrets.h"
 
@@ -158,6 +159,15 @@ std::optional<json> allowed_peers(const json& policies, const PolicyDirection& d
 
 }  // namespace
 
+bool leads_to_pod(const NamespaceListing& listing, const json& service, const json& pod) {
+  if (!json_texts(service, {"spec", "selector"}).empty()) return service_selects(service, object_labels(pod));
+  return std::ranges::any_of(listing.slices, [&](const json& object) {
+    EndpointSliceState slice = EndpointSliceState::parse(object);
+    slice.ready_pods.erase("");  // any other endpoint
+    return slice.service == object_name(service) && slice.ready_pods.contains(text_at(pod, {"metadata", "uid"}));
+  });
+}
+
 // The kubelet escapes these too. Braces would also be read as placeholders.
 std::string escaped_probe_path(const std::string& path) {
   std::string escaped = path.starts_with('/') ? "" : "/";
@@ -171,7 +181,7 @@ std::string escaped_probe_path(const std::string& path) {
 ServiceRoute::ServiceRoute(const Cluster& cluster, const NamespaceListing& listing, const json& service)
     : listing_(listing), service_(service) {
   for (const json& pod : listing.objects.pods) {
-    if (is_live(pod) && service_selects(service, object_labels(pod))) pods_.push_back(&pod);
+    if (is_live(pod) && leads_to_pod(listing, service, pod)) pods_.push_back(&pod);
   }
   // Any of them may get a client, as nodes come and go between the runs.
   for (const Node& node : cluster.nodes) {

@@ -20,6 +20,10 @@ struct NamespaceListing {
   std::optional<ClientPods> client_pods = {};  // without them, the clients use their nodes' networks
 };
 
+// Returns whether a Service selects the pod, or has no selector and lists it as an endpoint, as Patroni's does.
+[[nodiscard]] bool leads_to_pod(const NamespaceListing& listing, const nlohmann::json& service,
+                                const nlohmann::json& pod);
+
 // Returns a path as the kubelet would send it.
 [[nodiscard]] std::string escaped_probe_path(const std::string& path);
 
@@ -29,7 +33,7 @@ class ServiceRoute {
   // All arguments must outlive this object.
   ServiceRoute(const Cluster& cluster, const NamespaceListing& listing, const nlohmann::json& service);
 
-  // Returns the live pods that the Service selects.
+  // Returns the live pods that the Service leads to.
   [[nodiscard]] const std::vector<const nlohmann::json*>& pods() const { return pods_; }
   // Returns nothing for a headless Service.
   [[nodiscard]] std::optional<IpAddress> cluster_ip() const;

@@ -331,6 +331,15 @@ TEST_F(NamespaceApps, NeedNoDeclarationOfAClusterIpThatLeadsToPods) {
   EXPECT_TRUE(is_known());
 }
 
+TEST_F(NamespaceApps, AnswerAUrlThroughAServiceWithoutASelector) {
+  front_spec().erase("selector");
+  EXPECT_FALSE(found({"http://front/"})->services.at(0).cluster_ip);
+  shop_.objects.pods[0]["metadata"]["uid"] = "1";
+  shop_.slices = parse_json(R"([{"metadata": {"labels": {"kubernetes.io/service-name": "front"}},
+                                 "endpoints": [{"targetRef": {"uid": "1"}}]}])");
+  EXPECT_THAT(found({"http://front/"})->services.at(0).apps, ElementsAre("front"));
+}
+
 TEST_F(NamespaceApps, OfOthersAnswerOnlyUrlsThatNameTheirNamespace) {
   given_.systems.at(0).namespaces = {"mine"};
   shop_.is_foreign = true;
