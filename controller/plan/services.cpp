@@ -95,6 +95,8 @@ std::optional<std::size_t> surviving_side(const Cluster& cluster, const Resolved
 
 std::string describe_target(const ServiceSpec& service) {
   if (!service.command.empty()) return service.command.front();
+  if (service.is_discovered_entry && service.headers.contains("Host"))
+    return fmt::format("{} (as {})", service.http, service.headers.at("Host"));
   return redact_inline(service.store.empty() ? service.http + service.tcp : service.store, /*only_urls=*/true);
 }
 

@@ -31,6 +31,12 @@ std::vector<IpAddress> addresses_of_host(const std::string& host) {
   return is_host_name(host) ? look_up_names({host}, kLookUpTimeout).front().addresses : std::vector<IpAddress>();
 }
 
+// A URL of the user that names no Service.
+struct OwnUrl {
+  std::string host, path;
+  std::vector<IpAddress> addresses;
+};
+
 class PathFinder {
  public:
   PathFinder(const Client& client, const NamespaceListing& listing, const Result<json>& services, Cluster& cluster)
@@ -42,9 +48,10 @@ class PathFinder {
 
   Status add_all() {
     ZQ_RETURN_IF_ERROR(redirect_own_urls());
-    for (const EntryPoint& entry : find_entry_points(cluster_, listing_, list_entry_objects())) {
+    entries_ = find_entry_points(cluster_, listing_, list_entry_objects());
+    for (const EntryPoint& entry : entries_) {
       if (!entry.accepted.empty()) {
-        cluster_.not_judged[entry.title()] = "accepted: " + entry.accepted;
+        leave_out(entry, "accepted: " + entry.accepted);
         continue;
       }
       ZQ_RETURN_IF_ERROR(add_entry(entry));
@@ -92,7 +99,8 @@ class PathFinder {
       const std::vector<HostPort> servers = servers_of(service);
       if (service.cluster_ip || service.is_discovered_entry || servers.empty()) continue;
       const std::string& host = servers.front().host;
-      const std::vector<IpAddress>& addresses = own_hosts_[host] = addresses_of_host(host);
+      const std::vector<IpAddress> addresses = addresses_of_host(host);
+      own_urls_.push_back({host, service.http.empty() ? "/" : parse_http_url(service.http).path, addresses});
       if (!is_translated(addresses)) continue;
       ZQ_RETURN_IF_ERROR(declare_balancer(host, addresses, cluster_));
       const bool needs_node =
@@ -102,21 +110,33 @@ class PathFinder {
     return {};
   }
 
+  void leave_out(const EntryPoint& entry, const std::string& why) {
+    cluster_.not_judged[entry.title() + (entry.path == "/" ? "" : " " + entry.path)] = why;
+  }
+
+  // Returns whether the URL leads through the entry point, and through none with a longer path.
+  [[nodiscard]] bool takes(const OwnUrl& url, const EntryPoint& entry, const std::vector<IpAddress>& addresses) const {
+    const bool has_address = std::ranges::find_first_of(url.addresses, addresses) != url.addresses.end();
+    const auto is_closer = [&](const EntryPoint& other) {
+      return other.host == entry.host && other.path.size() > entry.path.size() && url.path.starts_with(other.path);
+    };
+    return (entry.host.empty() ? has_address : url.host == entry.host) && url.path.starts_with(entry.path) &&
+           std::ranges::none_of(entries_, is_closer);
+  }
+
   Status add_entry(const EntryPoint& entry) {
     const std::vector<IpAddress> addresses = addresses_of_host(entry.address);
     if (!addresses.empty()) ZQ_RETURN_IF_ERROR(declare_balancer(entry.address, addresses, cluster_));
-    for (const auto& [host, resolved] : own_hosts_) {
-      const bool leads_there = std::ranges::find_first_of(resolved, addresses) != resolved.end();
-      if (entry.host.empty() ? leads_there : host == entry.host) return {};
-    }
+    if (std::ranges::any_of(own_urls_, [&](const OwnUrl& url) { return takes(url, entry, addresses); })) return {};
     Result<ServiceSpec> service = choose_request(entry, addresses);
     if (!service) {
-      cluster_.not_judged[entry.title()] = service.error().message;
+      leave_out(entry, service.error().message);
       return {};
     }
     std::vector<std::string> taken = names_of(cluster_.services);
     for (const SignalSpec& signal : cluster_.signals) taken.push_back(signal.name);
-    service->name = service_name_for(lower_case(entry.kind) + "-" + entry.name, taken);
+    service->name =
+        service_name_for(lower_case(entry.kind) + "-" + entry.name + (entry.path == "/" ? "" : entry.path), taken);
     service->position = pod_system(cluster_)->position;
     cluster_.services.push_back(std::move(*service));
     return {};
@@ -208,7 +228,8 @@ class PathFinder {
   const Result<json>& services_;
   Cluster& cluster_;
   const std::set<IpAddress> translated_;
-  std::map<std::string, std::vector<IpAddress>> own_hosts_;  // of the user's URLs
+  std::vector<OwnUrl> own_urls_;
+  std::vector<EntryPoint> entries_;
 };
 
 }  // namespace

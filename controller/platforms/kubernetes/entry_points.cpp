@@ -15,8 +15,6 @@ namespace {
 using namespace fields;
 using nlohmann::json;
 
-constexpr std::size_t kMostRoutesOfHost = 4;  // each gets trial requests
-
 // Returns the addresses in the status of an Ingress, a Service or a Gateway.
 std::vector<std::string> published_addresses(const json& object) {
   std::vector<std::string> all;
@@ -26,9 +24,8 @@ std::vector<std::string> published_addresses(const json& object) {
   return all;
 }
 
-// A path that leads to a Service of the namespace.
 struct Backend {
-  std::string path, service;
+  std::string host, path, service;
 };
 
 struct Listener {
@@ -36,18 +33,28 @@ struct Listener {
   long port = 0;
 };
 
+// An ingress class or a Gateway.
+struct Frontend {
+  std::string name;
+  std::vector<std::string> addresses;
+  std::vector<Listener> listeners = {};  // those for HTTPS first
+};
+
 class EntryFinder {
  public:
-  EntryFinder(const Cluster& cluster, const NamespaceListing& listing) : cluster_(cluster), listing_(listing) {}
+  EntryFinder(const Cluster& cluster, const NamespaceListing& listing)
+      : cluster_(cluster), listing_(listing), workloads_(find_workloads(listing.objects)) {}
 
   std::vector<EntryPoint> find(const EntryObjects& objects) && {
     for (const json& ingress : objects.ingresses) add_ingress(ingress);
     for (const json& route : objects.routes) add_route(route, objects.gateways);
     for (const json& service : listing_.objects.services) {
       if (text_at(service, {"spec", "type"}) != "LoadBalancer") continue;
-      EntryPoint& entry = add("LoadBalancer", service, service);
-      if (auto probe = ServiceRoute(cluster_, listing_, service).probe_from_outside(entry.address))
-        entry.requests.push_back(std::move(*probe));
+      for (const std::string& address : balancers_of(service)) {
+        EntryPoint& entry = add("LoadBalancer", service, address, object_name(service));
+        if (auto probe = ServiceRoute(cluster_, listing_, service).probe_from_outside(address))
+          entry.requests.push_back(std::move(*probe));
+      }
     }
     return std::move(found_);
   }
@@ -61,38 +68,48 @@ class EntryFinder {
     return !rules::is_unroutable(*address) && std::ranges::none_of(cluster_.nodes, has_it);
   }
 
-  EntryPoint& add(const char* kind, const json& object, const json& with_address) {
-    EntryPoint entry{.kind = kind, .name = object_name(object), .accepted = accepted_risk_of(object)};
-    for (const std::string& address : published_addresses(with_address)) {
-      if (entry.address.empty() && is_balancer(address)) entry.address = address;
+  // Returns one empty address if it has none.
+  [[nodiscard]] std::vector<std::string> balancers_of(const json& object) const {
+    std::vector<std::string> all = published_addresses(object);
+    std::erase_if(all, [this](const std::string& address) { return !is_balancer(address); });
+    if (all.empty()) all.emplace_back();
+    return all;
+  }
+
+  [[nodiscard]] std::string accepted_behind(const std::string& service) const {
+    std::string reason;
+    for (const PodWorkload& workload : workloads_) {
+      if (std::ranges::none_of(workload.services, [&](const json* its) { return object_name(*its) == service; }))
+        continue;
+      reason = workload.accepted_risk();
+      if (reason.empty()) break;
     }
+    return reason;
+  }
+
+  EntryPoint& add(const char* kind, const json& object, const std::string& address, const std::string& service) {
+    EntryPoint entry{
+        .kind = kind, .name = object_name(object), .address = address, .accepted = accepted_risk_of(object)};
+    if (entry.accepted.empty()) entry.accepted = accepted_behind(service);
     return found_.emplace_back(std::move(entry));
   }
 
   void add_ingress(const json& ingress) {
-    const auto service_of = [](const json& holder, const char* key) {
-      return text_at(holder, {key, "service", "name"});
-    };
-    std::map<std::string, std::vector<Backend>> by_host;
+    std::vector<Backend> backends;
     for (const json& rule : json_list(ingress, {"spec", "rules"})) {
       for (const json& path : json_list(rule, {"http", "paths"}))
-        by_host[text_at(rule, {"host"})].push_back({text_at(path, {"path"}), service_of(path, "backend")});
+        backends.push_back(
+            {text_at(rule, {"host"}), text_at(path, {"path"}), text_at(path, {"backend", "service", "name"})});
     }
-    if (by_host.empty()) by_host[""] = {{"/", service_of(ingress.value("spec", json()), "defaultBackend")}};
-    for (const auto& [host, backends] : by_host) {
-      EntryPoint& entry = add("Ingress", ingress, ingress);
-      entry.ingress_class = text_at(ingress, {"spec", "ingressClassName"});
-      // A cloud's balancer has its certificate in an annotation, so any Ingress may serve TLS.
-      add_requests(entry, host, {{"https", 443}, {"http", 80}}, backends);
-    }
+    if (backends.empty())
+      backends.push_back({"", "/", text_at(ingress, {"spec", "defaultBackend", "service", "name"})});
+    // A cloud's balancer has its certificate in an annotation, so any Ingress may serve TLS.
+    add_backends(
+        "Ingress", ingress, backends,
+        {text_at(ingress, {"spec", "ingressClassName"}), balancers_of(ingress), {{"https", 443}, {"http", 80}}});
   }
 
   void add_route(const json& route, const json& gateways) {
-    std::vector<Backend> backends;
-    for (const json& rule : json_list(route, {"spec", "rules"})) {
-      backends.push_back({text_at(first_at(rule, {"matches"}), {"path", "value"}),
-                          text_at(first_at(rule, {"backendRefs"}), {"name"})});
-    }
     for (const json& parent : json_list(route, {"spec", "parentRefs"})) {
       if (json_string(parent, {"kind"}).value_or("Gateway") != "Gateway") continue;  // a route inside a mesh
       const auto found = std::ranges::find_if(gateways, [&](const json& gateway) {
@@ -101,51 +118,60 @@ class EntryFinder {
       });
       const json gateway = found == gateways.end() ? json() : *found;
       std::string host = text_at(first_at(route, {"spec", "hostnames"}), {});
-      std::vector<Listener> listeners;
+      Frontend front{text_at(parent, {"name"}), balancers_of(gateway)};
       for (const json& listener : json_list(gateway, {"spec", "listeners"})) {
         const std::string scheme = lower_case(text_at(listener, {"protocol"})), name = text_at(listener, {"name"});
         if (!scheme.starts_with("http") || json_string(parent, {"sectionName"}).value_or(name) != name) continue;
-        listeners.push_back({scheme, static_cast<long>(json_number(listener, {"port"}).value_or(0))});
+        front.listeners.push_back({scheme, static_cast<long>(json_number(listener, {"port"}).value_or(0))});
         if (host.empty()) host = text_at(listener, {"hostname"});
       }
-      EntryPoint& entry = add("HTTPRoute", route, gateway);
-      entry.ingress_class = text_at(parent, {"name"});
-      add_requests(entry, host, listeners, backends);
+      std::ranges::stable_sort(front.listeners, std::greater(), &Listener::scheme);
+      std::vector<Backend> backends;
+      for (const json& rule : json_list(route, {"spec", "rules"})) {
+        backends.push_back({host, text_at(first_at(rule, {"matches"}), {"path", "value"}),
+                            text_at(first_at(rule, {"backendRefs"}), {"name"})});
+      }
+      add_backends("HTTPRoute", route, backends, front);
     }
   }
 
-  // A readiness probe does no work, so it goes first if the route leads to it.
-  [[nodiscard]] std::vector<std::string> paths_of(std::span<const Backend> backends) const {
-    std::vector<std::string> probes, plain;
-    for (const Backend& backend : backends.first(std::min(backends.size(), kMostRoutesOfHost))) {
-      const std::string prefix = escaped_probe_path(backend.path.substr(0, backend.path.find_first_of("*([^$?")));
-      add_once(plain, prefix);
-      for (const json& service : listing_.objects.services) {
-        if (object_name(service) != backend.service) continue;
-        const auto probe = ServiceRoute(cluster_, listing_, service).probe_from_outside("host");
-        if (!probe || probe->protocol != ServiceSpec::Protocol::kPlain) continue;
-        if (const std::string path = parse_http_url(probe->http).path; path.starts_with(prefix)) add_once(probes, path);
+  void add_backends(const char* kind, const json& object, const std::vector<Backend>& backends, const Frontend& front) {
+    std::set<std::string> services;
+    for (const Backend& backend : backends) {
+      if (!services.insert(backend.service).second) continue;
+      for (const std::string& address : front.addresses) {
+        EntryPoint& entry = add(kind, object, address, backend.service);
+        entry.ingress_class = front.name;
+        entry.host = backend.host.starts_with('*') ? "zonequake" + backend.host.substr(1) : backend.host;
+        entry.path = escaped_probe_path(backend.path.substr(0, backend.path.find_first_of("*([^$?")));
+        // A readiness probe does no work, so it goes first if the route leads to it.
+        const std::string probe = probe_path_of(backend.service);
+        if (probe != entry.path && probe.starts_with(entry.path)) add_requests(entry, probe, front.listeners);
+        add_requests(entry, entry.path, front.listeners);
       }
     }
-    for (const std::string& path : plain) add_once(probes, path);
-    return probes;
   }
 
-  void add_requests(EntryPoint& entry, const std::string& host, const std::vector<Listener>& listeners,
-                    const std::vector<Backend>& backends) const {
-    entry.host = host.starts_with('*') ? "zonequake" + host.substr(1) : host;
-    for (const std::string& path : paths_of(backends)) {
-      for (const Listener& listener : listeners) {
-        ServiceSpec& request = entry.requests.emplace_back();
-        request.http = fmt::format("{}://{}{}", listener.scheme, join_host_port(entry.address, listener.port), path);
-        request.access.tls_verify = listener.scheme != "https";  // it sends no secret
-        if (!entry.host.empty()) request.headers["Host"] = entry.host;
-      }
+  [[nodiscard]] std::string probe_path_of(const std::string& name) const {
+    const json& services = listing_.objects.services;
+    const auto service = std::ranges::find(services, name, object_name);
+    if (service == services.end()) return "";
+    const auto probe = ServiceRoute(cluster_, listing_, *service).probe_from_outside("host");
+    return probe && probe->protocol == ServiceSpec::Protocol::kPlain ? parse_http_url(probe->http).path : "";
+  }
+
+  static void add_requests(EntryPoint& entry, const std::string& path, const std::vector<Listener>& listeners) {
+    for (const Listener& listener : listeners) {
+      ServiceSpec& request = entry.requests.emplace_back();
+      request.http = fmt::format("{}://{}{}", listener.scheme, join_host_port(entry.address, listener.port), path);
+      request.access.tls_verify = listener.scheme != "https";  // it sends no secret
+      if (!entry.host.empty()) request.headers["Host"] = entry.host;
     }
   }
 
   const Cluster& cluster_;
   const NamespaceListing& listing_;
+  const std::vector<PodWorkload> workloads_;
   std::vector<EntryPoint> found_;
 };
 

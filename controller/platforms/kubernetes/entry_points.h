@@ -12,13 +12,14 @@ struct EntryObjects {
   nlohmann::json gateways = {};                // the parents of the routes
 };
 
-// One host of an Ingress or an HTTPRoute, or a Service of the type LoadBalancer.
+// The way from one address to one Service: through an Ingress or an HTTPRoute, or as a LoadBalancer.
 struct EntryPoint {
   std::string kind, name;
   std::string host = {};           // empty = any
+  std::string path = "/";          // a prefix
   std::string address = {};        // an IP address or a DNS name; empty if it has none apart from those of nodes
   std::string ingress_class = {};  // or the name of its Gateway
-  std::string accepted = {};       // see accepted_risk_of()
+  std::string accepted = {};       // accepted_risk_of() itself, or of all workloads behind its Service
   // The requests that may show whether it serves, with the most telling first. They have no names.
   std::vector<ServiceSpec> requests = {};
 

@@ -379,6 +379,27 @@ TEST_F(EntryPoints, AnIngressLeadsToTheProbeIfItsPathAllows) {
   EXPECT_THAT(urls(), ElementsAre("https://lb.example:443/api", "http://lb.example:80/api"));
 }
 
+TEST_F(EntryPoints, AreOneForEachAddressAndService) {
+  json& ingress = add_ingress("/api");
+  json& paths = ingress["spec"]["rules"][0]["http"]["paths"];
+  paths.push_back(paths[0]);
+  paths[1]["path"] = "/pay";
+  EXPECT_EQ(entries().size(), 1U);
+  paths[1]["backend"]["service"]["name"] = "payments";
+  ASSERT_EQ(entries().size(), 2U);
+  EXPECT_EQ(entries()[1].path, "/pay");
+  ingress["status"]["loadBalancer"]["ingress"].push_back({{"ip", "10.97.0.93"}});
+  EXPECT_EQ(entries().size(), 4U);
+}
+
+TEST_F(EntryPoints, AreAcceptedWithAllTheirWorkloads) {
+  add_ingress("/");
+  for (json& pod : shop_.objects.pods) pod["metadata"]["annotations"]["zonequake/accept"] = "only for admins";
+  EXPECT_EQ(entries().at(0).accepted, "only for admins");
+  add_pod("StatefulSet", "next", "front");
+  EXPECT_EQ(entries().at(0).accepted, "");
+}
+
 TEST_F(EntryPoints, NeitherANodeNorThisMachineIsABalancer) {
   for (const char* const address : {"10.66.2.1", "127.0.0.1", "169.254.169.254"}) {
     add_ingress("/")["status"] = published({{"ip", address}});
