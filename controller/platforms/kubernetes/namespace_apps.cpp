@@ -150,6 +150,9 @@ class NamespaceReader {
 
   void note_other_work() const {
     const char* const why = "it runs to completion";
+    // find_leases() takes back those of the apps.
+    for (const json& lease : listing_.leases)
+      cluster_.not_judged["Lease " + object_name(lease)] = "its holder is no judged pod";
     std::vector<std::string> schedules;
     for (const json& job : listing_.cron_jobs) {
       if (json_bool(job, {"spec", "suspend"}) != true)
@@ -189,14 +192,20 @@ class NamespaceReader {
     }
   }
 
+  // If several of its pods hold Leases, those may be heartbeats, which no other pod takes over.
   void find_leases(AppSpec& app) const {
+    std::set<std::string> holders;
     for (const json& object : listing_.leases) {
       const LeaseState lease = LeaseState::parse(object);
-      const auto holds = [&](const json* pod) { return object_name(*pod) == lease.holder; };
-      // One that is named after its holder is that member's heartbeat, and no other takes it over.
-      if (std::ranges::any_of(pods_of(app), holds) && lease.name.find(lease.holder) == std::string::npos)
-        app.leases.push_back(lease.name);
+      if (std::ranges::none_of(pods_of(app), [&](const json* pod) { return object_name(*pod) == lease.holder; }))
+        continue;
+      holders.insert(lease.holder);
+      app.leases.push_back(lease.name);
+      cluster_.not_judged.erase("Lease " + lease.name);
     }
+    if (holders.size() < 2) return;
+    app.leases.clear();
+    cluster_.not_judged["the Leases of " + app.name] = "several of its pods hold one";
   }
 
   void find_services(AppSpec& app) const {

@@ -218,9 +218,12 @@ TEST_F(NamespaceApps, InAMeshGetTheProbeThatIstioHasRewritten) {
 TEST_F(NamespaceApps, HaveTheLeasesThatAnotherPodCouldTakeOver) {
   shop_.objects.pods[0]["metadata"]["name"] = "front-5d-x";
   shop_.leases = parse_json(R"([{"metadata": {"name": "manager"}, "spec": {"holderIdentity": "front-5d-x_7f"}},
-    {"metadata": {"name": "alive-front-5d-x"}, "spec": {"holderIdentity": "front-5d-x"}},
-    {"metadata": {"name": "other"}, "spec": {"holderIdentity": "other-pod"}}])");
+    {"metadata": {"name": "other"}, "spec": {"holderIdentity": "a1_7f"}}])");
   EXPECT_THAT(found()->apps.at(0).leases, ElementsAre("manager"));
+  EXPECT_THAT(names_of(found()->not_judged), ElementsAre("Lease other"));
+  shop_.objects.pods[1]["metadata"]["name"] = "a1";
+  EXPECT_TRUE(found()->apps.at(0).leases.empty());
+  EXPECT_THAT(names_of(found()->not_judged), ElementsAre("the Leases of front"));
 }
 
 TEST_F(NamespaceApps, GetNoProbeThroughAServiceThatAPromotionMayEmpty) {
