@@ -123,6 +123,12 @@ Status add_current_workloads(Cluster& cluster, const Testbed* testbed) {
   for (const std::string& name : own) {
     ZQ_TRY(auto listing, list_namespace(client, name));
     ZQ_TRY(listing.client_pods, client_pods_in(cluster, name));
+    if (listing.client_pods && !client.may("create", "batch", "jobs", name).value_or(true)) {
+      return fail(ErrorCode::kRefused,
+                  "cannot run the clients as pods: you may not create Jobs in namespace {}; set the Helm chart's value "
+                  "clientPods",
+                  name);
+    }
     ZQ_RETURN_IF_ERROR(kubernetes::add_namespace(cluster, listing));
     if (contains(kubernetes::pod_system(cluster)->namespaces, name)) tested.push_back(std::move(listing));
   }

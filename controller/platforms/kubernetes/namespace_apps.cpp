@@ -37,6 +37,13 @@ bool is_for_replicas(const json& service, const std::vector<const json*>& pods) 
          !std::ranges::all_of(pods, is_behind);
 }
 
+// Affinities and spread constraints all have a labelSelector.
+bool has_rule_about(const json& part, const LabelMap& labels) {
+  const auto has_it = [&](const json& inner) { return has_rule_about(inner, labels); };
+  return selects(json_at(part, {"labelSelector"}), labels) ||
+         (part.is_structured() && std::ranges::any_of(part, has_it));
+}
+
 const char* describe_obstacle(NoRequests obstacle) {
   if (obstacle == NoRequests::kHeadless) return "is headless; use a Service with a cluster IP";
   if (obstacle == NoRequests::kNotReady) return "has no ready pod; see `kubectl get pods`";
@@ -84,7 +91,8 @@ class NamespaceReader {
     return pods;
   }
 
-  // A Service would send real requests to the clients, and a budget would take them for healthy replicas.
+  // A Service would send real requests to the clients, a budget would take them for healthy replicas, and an
+  // anti-affinity would keep replacements off their nodes.
   Status check_client_labels(const LabelMap& labels) const {
     std::vector<std::string> counting;
     for (const json& service : listing_.objects.services) {
@@ -93,6 +101,10 @@ class NamespaceReader {
     for (const json& budget : listing_.objects.budgets) {
       if (selects(json_at(budget, {"spec", "selector"}), labels))
         counting.push_back("PodDisruptionBudget " + object_name(budget));
+    }
+    for (const PodWorkload& workload : workloads_) {
+      if (has_rule_about(workload.sample().value("spec", json()), labels))
+        counting.push_back("the placement rules of " + workload.name);
     }
     for (const AppSpec& app : cluster_.apps) {
       if (is_here(app) && is_instance_of(app, {}, labels)) counting.push_back("app " + app.name);

@@ -193,8 +193,12 @@ TEST_F(NamespaceApps, RefuseClientPodsThatSomethingWouldCount) {
   EXPECT_THAT(found().error().message, HasSubstr("Service front would count"));
   shop_.client_pods->labels = {{"team", "shop"}};
   EXPECT_TRUE(found());
+  for (json& pod : shop_.objects.pods) {
+    pod["spec"]["affinity"]["podAntiAffinity"][fields::kRequired][0]["labelSelector"]["matchLabels"]["team"] = "shop";
+  }
+  EXPECT_THAT(found().error().message, HasSubstr("the placement rules of front would count"));
   shop_.objects.budgets = parse_json(R"([{"metadata": {"name": "all"}, "spec": {"selector": {}}}])");
-  EXPECT_THAT(found().error().message, HasSubstr("PodDisruptionBudget all would count"));
+  EXPECT_THAT(found().error().message, HasSubstr("PodDisruptionBudget all and"));
 }
 
 TEST_F(NamespaceApps, InAMeshGetTheProbeThatIstioHasRewritten) {
