@@ -111,7 +111,7 @@ class PathFinder {
   }
 
   void leave_out(const EntryPoint& entry, const std::string& why) {
-    cluster_.not_judged[entry.title() + (entry.path == "/" ? "" : " " + entry.path)] = why;
+    cluster_.not_judged[entry.title() + (entry.service == entry.name ? "" : " to " + entry.service)] = why;
   }
 
   // Returns whether the URL leads through the entry point, and through none with a longer path.
@@ -120,6 +120,7 @@ class PathFinder {
     const auto is_closer = [&](const EntryPoint& other) {
       return other.host == entry.host && other.path.size() > entry.path.size() && url.path.starts_with(other.path);
     };
+    if (entry.requests.empty() && entry.kind != "LoadBalancer") return false;
     return (entry.host.empty() ? has_address : url.host == entry.host) && url.path.starts_with(entry.path) &&
            std::ranges::none_of(entries_, is_closer);
   }
@@ -149,10 +150,9 @@ class PathFinder {
     if (entry.address.empty()) return none("it shows no load balancer; pass its URL");
     if (addresses.empty()) return none("this machine cannot resolve " + entry.address);
     if (is_in_pod() && is_translated(addresses)) return none("only a client outside the cluster can test it");
-    if (entry.requests.empty()) return none("no readiness probe uses its ports; pass its URL");
+    if (entry.requests.empty()) return none("no request is known to lead there; pass its URL");
     if (std::ranges::count(cluster_.services, true, &ServiceSpec::is_discovered_entry) == kMostEntryServices)
       return none("there are too many entry points; pass its URL");
-    std::optional<ServiceSpec> best;
     std::string failure;
     std::set<HostPort> silent;
     for (ServiceSpec request : entry.requests) {
@@ -161,16 +161,12 @@ class PathFinder {
       request.rate.reset();
       if (silent.contains(servers_of(request).front())) continue;
       const Result<unsigned> status = try_request(request);
+      // A balancer or a controller may redirect and reject by itself, also while the Service is down.
       if (status && *status < 300) return request;
       if (!status) silent.insert(servers_of(request).front());
       if (status || failure.empty()) failure = status ? fmt::format("status {}", *status) : status.error().message;
-      // A redirect or a rejection still shows that the entry point serves. HTTPS comes first, as a cloud's balancer
-      // redirects to it by itself.
-      request.status = status.value_or(0);
-      if (status && *status < 500 && !best) best = std::move(request);
     }
-    if (best) return *best;
-    return none(fmt::format("{} does not serve this machine: {}", entry.address, failure));
+    return none(fmt::format("{} does not serve this machine: {}; pass a URL that works", entry.address, failure));
   }
 
   // Returns the HTTP status, or 0 for a connection.

@@ -25,8 +25,26 @@ std::vector<std::string> published_addresses(const json& object) {
 }
 
 struct Backend {
-  std::string host, path, service;
+  std::string host;
+  std::optional<std::string> path;  // nothing if a request needs more than a path to get there
+  std::string service;
 };
+
+// Returns the start of a path that is a prefix, also if it is written as a pattern.
+std::optional<std::string> literal_prefix(std::string_view path) {
+  for (const std::string_view rest : {"(.*)", ".*", "*", "(/|$)"}) {
+    if (path.ends_with(rest)) path.remove_suffix(rest.size());
+  }
+  if (path.find_first_of("*+?()[]{}|^$\\") != std::string_view::npos) return std::nullopt;
+  return escaped_probe_path(std::string{path});
+}
+
+std::optional<std::string> path_of_match(const json& match) {
+  if (match.contains("headers") || match.contains("queryParams") ||
+      json_string(match, {"method"}).value_or("GET") != "GET")
+    return std::nullopt;
+  return literal_prefix(text_at(match, {"path", "value"}));
+}
 
 struct Listener {
   std::string scheme;
@@ -88,8 +106,11 @@ class EntryFinder {
   }
 
   EntryPoint& add(const char* kind, const json& object, const std::string& address, const std::string& service) {
-    EntryPoint entry{
-        .kind = kind, .name = object_name(object), .address = address, .accepted = accepted_risk_of(object)};
+    EntryPoint entry{.kind = kind,
+                     .name = object_name(object),
+                     .service = service,
+                     .address = address,
+                     .accepted = accepted_risk_of(object)};
     if (entry.accepted.empty()) entry.accepted = accepted_behind(service);
     return found_.emplace_back(std::move(entry));
   }
@@ -98,8 +119,8 @@ class EntryFinder {
     std::vector<Backend> backends;
     for (const json& rule : json_list(ingress, {"spec", "rules"})) {
       for (const json& path : json_list(rule, {"http", "paths"}))
-        backends.push_back(
-            {text_at(rule, {"host"}), text_at(path, {"path"}), text_at(path, {"backend", "service", "name"})});
+        backends.push_back({text_at(rule, {"host"}), literal_prefix(text_at(path, {"path"})),
+                            text_at(path, {"backend", "service", "name"})});
     }
     if (backends.empty())
       backends.push_back({"", "/", text_at(ingress, {"spec", "defaultBackend", "service", "name"})});
@@ -128,14 +149,15 @@ class EntryFinder {
       std::ranges::stable_sort(front.listeners, std::greater(), &Listener::scheme);
       std::vector<Backend> backends;
       for (const json& rule : json_list(route, {"spec", "rules"})) {
-        backends.push_back({host, text_at(first_at(rule, {"matches"}), {"path", "value"}),
-                            text_at(first_at(rule, {"backendRefs"}), {"name"})});
+        backends.push_back(
+            {host, path_of_match(first_at(rule, {"matches"})), text_at(first_at(rule, {"backendRefs"}), {"name"})});
       }
       add_backends("HTTPRoute", route, backends, front);
     }
   }
 
-  void add_backends(const char* kind, const json& object, const std::vector<Backend>& backends, const Frontend& front) {
+  void add_backends(const char* kind, const json& object, std::vector<Backend> backends, const Frontend& front) {
+    std::ranges::stable_partition(backends, [](const Backend& backend) { return backend.path.has_value(); });
     std::set<std::string> services;
     for (const Backend& backend : backends) {
       if (!services.insert(backend.service).second) continue;
@@ -143,7 +165,8 @@ class EntryFinder {
         EntryPoint& entry = add(kind, object, address, backend.service);
         entry.ingress_class = front.name;
         entry.host = backend.host.starts_with('*') ? "zonequake" + backend.host.substr(1) : backend.host;
-        entry.path = escaped_probe_path(backend.path.substr(0, backend.path.find_first_of("*([^$?")));
+        if (!backend.path) continue;
+        entry.path = *backend.path;
         // A readiness probe does no work, so it goes first if the route leads to it.
         const std::string probe = probe_path_of(backend.service);
         if (probe != entry.path && probe.starts_with(entry.path)) add_requests(entry, probe, front.listeners);

@@ -15,6 +15,7 @@ struct EntryObjects {
 // The way from one address to one Service: through an Ingress or an HTTPRoute, or as a LoadBalancer.
 struct EntryPoint {
   std::string kind, name;
+  std::string service = {};        // to which it leads
   std::string host = {};           // empty = any
   std::string path = "/";          // a prefix
   std::string address = {};        // an IP address or a DNS name; empty if it has none apart from those of nodes

@@ -74,12 +74,15 @@ Status give_up_service(const RunContext& run, Preparation& preparation, const Pl
       run.listener.step(fmt::format("the last response of {}: {}", service.name, failure->detail));
   }
   const std::string why = fmt::format("service '{}' at {} {}{}", service.name, service.target, what, example);
-  const bool is_probe = std::ranges::find(run.cluster.services, service.name, &ServiceSpec::name)->is_probe;
+  const ServiceSpec& spec = *std::ranges::find(run.cluster.services, service.name, &ServiceSpec::name);
+  const char* const remedy = spec.is_discovered_entry
+                                 ? "; if it limits the rate, lower --rate, or give it the annotation zonequake/accept"
+                                 : "";
   const bool others_remain = std::ranges::any_of(preparation.plan.apps, [&](const PlannedApp& app) {
     return !app.is_shared && app.no_requests != NoRequests::kUnanswered && !contains(app.services, service.name);
   });
-  if (!is_probe || !others_remain)
-    return run.log.end_with({FindingCode::kServiceNotReady, why + "; no fault was injected"});
+  if (!spec.is_probe || !others_remain)
+    return run.log.end_with({FindingCode::kServiceNotReady, why + "; no fault was injected" + remedy});
   run.listener.step(why + "; its workloads cannot pass");
   return plan_without_service(run, preparation, service.name, why);
 }

@@ -384,6 +384,8 @@ TEST_F(EntryPoints, AnIngressLeadsToTheProbeIfItsPathAllows) {
   EXPECT_EQ(entries().at(0).requests.at(0).headers.at("Host"), "zonequake.shop.example");
   add_ingress("/api(/|$)(.*)");
   EXPECT_THAT(urls(), ElementsAre("https://lb.example:443/api", "http://lb.example:80/api"));
+  add_ingress("/api/v[0-9]+");
+  EXPECT_TRUE(urls().empty()) << "its start may lead to another Service";
 }
 
 TEST_F(EntryPoints, AreOneForEachAddressAndService) {
@@ -424,6 +426,10 @@ TEST_F(EntryPoints, ARouteUsesTheListenersOfItsGateway) {
     "status": {"addresses": [{"value": "fd66::80"}]}}])");
   EXPECT_THAT(urls(), ElementsAre("https://[fd66::80]:8443/cart"));
   EXPECT_EQ(entries().at(0).host, "shop.example");
+  for (const char* const key : {"headers", "queryParams", "method"}) {
+    objects_.routes[0]["spec"]["rules"][0]["matches"][0] = json::object({{key, "POST"}});
+    EXPECT_TRUE(entries().at(0).requests.empty()) << key;
+  }
 }
 
 TEST_F(EntryPoints, ALoadBalancerGetsOnlyItsProbe) {
