@@ -49,7 +49,7 @@ const char* describe_obstacle(NoRequests obstacle) {
   if (obstacle == NoRequests::kNotReady) return "has no ready pod; see `kubectl get pods`";
   if (obstacle == NoRequests::kNodeLocal) return "serves only the nodes that have one of its pods; use another Service";
   if (obstacle == NoRequests::kNeedsClientPods)
-    return "is behind a NetworkPolicy or a mesh; run the clients as pods, with --client-labels or --client-account";
+    return "is behind a NetworkPolicy or a mesh; pass --client-labels or --client-account that it admits";
   return "is closed to the clients by a NetworkPolicy; let it admit pods with a label, and pass that to "
          "--client-labels";
 }

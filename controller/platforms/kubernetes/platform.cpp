@@ -56,8 +56,8 @@ class KubernetesPlatform final : public Platform {
     for (const AppSpec& app : cluster.apps) {
       if (app.no_requests != NoRequests::kNeedsClientPods) continue;
       cluster.warnings.push_back(
-          fmt::format("cannot send requests to {}: a NetworkPolicy or a mesh admits only pods; pass --client-labels or "
-                      "--client-account to `zonequake survive`",
+          fmt::format("cannot send requests to {}: a NetworkPolicy or a mesh admits only certain pods; pass their "
+                      "--client-labels or --client-account to `zonequake survive`",
                       app.name));
     }
     if (agents == AgentUse::kNone) return {};

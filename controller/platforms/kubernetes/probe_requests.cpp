@@ -199,12 +199,14 @@ std::optional<NoRequests> ServiceRoute::obstacle(const json& port) const {
   if (std::ranges::none_of(pods_, is_pod_ready)) return NoRequests::kNotReady;
   if (text_at(service_, {"spec", "internalTrafficPolicy"}) == "Local" && !has_pod_on_each_client())
     return NoRequests::kNodeLocal;
-  const LabelMap* const client = listing_.client_pods ? &listing_.client_pods->labels : nullptr;
-  const bool admits_pod = admits(port, [&](const json& peers) { return covers_pod(peers, client); });
-  if (client != nullptr)
-    return admits_pod && lets_out(port, *client) ? std::nullopt : std::optional(NoRequests::kNetworkPolicy);
-  if (!is_meshed() && admits(port, std::bind_front(&ServiceRoute::covers_nodes, this))) return std::nullopt;
-  return admits_pod ? NoRequests::kNeedsClientPods : NoRequests::kNetworkPolicy;
+  const auto admits_pod = [&](const LabelMap* labels) {
+    return admits(port, [&](const json& peers) { return covers_pod(peers, labels); });
+  };
+  const auto& pods = listing_.client_pods;
+  const bool clients_get_in = pods ? admits_pod(&pods->labels) && lets_out(port, pods->labels)
+                                   : !is_meshed() && admits(port, std::bind_front(&ServiceRoute::covers_nodes, this));
+  if (clients_get_in) return std::nullopt;
+  return admits_pod(nullptr) ? NoRequests::kNeedsClientPods : NoRequests::kNetworkPolicy;
 }
 
 bool ServiceRoute::is_meshed() const { return std::ranges::any_of(pods_, has_mesh_proxy); }

@@ -35,7 +35,7 @@ const char* why_no_requests(NoRequests why) {
     case NoRequests::kMeshedTcp:
       return "a TCP probe, which its mesh would answer";
     case NoRequests::kNeedsClientPods:
-      return "its Service admits only pods";
+      return "its Service admits only certain pods";
     case NoRequests::kNodeLocal:
       return "a node-local Service";
     case NoRequests::kNetworkPolicy:

@@ -34,8 +34,8 @@ std::string describe_app_outcome(const PlannedApp& app, const AppStage& result) 
     case AppOutcome::kNotDue:
       return describe_shortage(app, result) + " near the end, which came before they were due";
     case AppOutcome::kClosed:
-      return "it got no requests, as a NetworkPolicy or a mesh admits only pods; run the clients as pods, with "
-             "--client-labels or --client-account";
+      return "it got no requests, as a NetworkPolicy or a mesh admits only certain pods; pass "
+             "--client-labels or --client-account that it admits";
     case AppOutcome::kUnsettled:
       return result.restarts > 0 ? "it may have been in a restart loop"
                                  : "its surviving pods failed their probes, but not yet often enough to become "

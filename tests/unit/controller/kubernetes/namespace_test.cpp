@@ -177,13 +177,13 @@ TEST_F(NamespaceApps, GetRequestsFromPodsThatThePoliciesAdmit) {
   EXPECT_EQ(why(), NoRequests::kNeedsClientPods);
   EXPECT_THAT(found({"http://front/"}).error().message, HasSubstr("--client-labels"));
   shop_.client_pods = {"shop", "name", {{"role", "other"}}};
-  EXPECT_EQ(why(), NoRequests::kNetworkPolicy);
+  EXPECT_EQ(why(), NoRequests::kNeedsClientPods) << "wrong labels must not let readiness earn a pass";
   shop_.client_pods->labels["role"] = "caller";
   EXPECT_TRUE(found()->services.at(0).client_pods);
   EXPECT_TRUE(found({"http://front/"})->services.at(0).client_pods);
 
   shop_.policies[0]["spec"]["policyTypes"] = json::array({"Ingress", "Egress"});
-  EXPECT_EQ(why(), NoRequests::kNetworkPolicy);
+  EXPECT_EQ(why(), NoRequests::kNeedsClientPods);
   shop_.policies[0]["spec"]["egress"] = parse_json(R"([{"to": [{"podSelector": {"matchLabels": {"app": "front"}}}]}])");
   EXPECT_EQ(why(), std::nullopt);
 }
