@@ -21,20 +21,27 @@ constexpr Nanos kReachOfStall = std::chrono::seconds(10);
 // A testbed's waits for a CPU are sampled once a second, so a shorter time cannot show that it stalled.
 constexpr Nanos kShortestTestbedStall = std::chrono::seconds(4);
 
-// Stops counting the silent clients whose nodes left the run, if others remain.
+// Stops counting the silent clients whose nodes left the run. Callers may get other answers in each zone, so a zone
+// that still has nodes needs another client.
 void excuse_departed_clients(const RecordedRun& recorded, const PlannedService& service,
                              std::vector<ServiceStage>& stages) {
   const std::set<std::string> departed = findings_in(recorded.events).nodes(FindingCode::kNodeLost);
   if (departed.empty()) return;
+  std::set<std::string> zones_with_nodes;
+  for (const NodeRecord& node : recorded.nodes) {
+    if (!departed.contains(node.name)) zones_with_nodes.insert(node.zone);
+  }
   for (ServiceStage& stage : stages) {
     const StageResult result = judge_stage(service, stage, recorded.requests);
-    if (result.outcome != ObjectiveOutcome::kNotObserved) continue;
-    const auto remains = [&](const PlannedClient& client) {
-      return !departed.contains(client.node) && stage.counts(client.node);
-    };
-    if (std::ranges::none_of(service.clients, remains)) continue;
-    for (const std::string& node : departed) {
-      if (result.unobserved.contains(node)) stage.lost.insert(node);
+    std::set<std::string> zones_with_clients;
+    for (const PlannedClient& client : service.clients) {
+      if (!departed.contains(client.node) && stage.counts(client.node)) zones_with_clients.insert(client.zone);
+    }
+    if (result.outcome != ObjectiveOutcome::kNotObserved || zones_with_clients.empty()) continue;
+    for (const PlannedClient& client : service.clients) {
+      const bool is_needed = zones_with_nodes.contains(client.zone) && !zones_with_clients.contains(client.zone);
+      if (departed.contains(client.node) && result.unobserved.contains(client.node) && !is_needed)
+        stage.lost.insert(client.node);
     }
   }
 }

@@ -307,6 +307,18 @@ TEST_F(ServicesInReports, ASilentClientIsLeftOutOnlyIfItsNodeLeftAndOthersRemain
   EXPECT_THAT(judged(), ElementsAre("inconclusive", "not-observed", "not-observed"));
 }
 
+TEST_F(ServicesInReports, AZoneThatStillHasNodesNeedsAClient) {
+  send(shop_down(0, 0));
+  run_.plan.services[0].clients.push_back({"d1", "d", 5, 5});
+  run_.events.push_back(finding_event(kFault, {FindingCode::kNodeLost, "d1 left", "d1"}));
+  NodeRecord& node = run_.nodes.emplace_back();
+  node.name = "d1";
+  node.zone = "d";
+  EXPECT_THAT(judged(), ElementsAre("passed", "held", "held"));
+  node.name = "d2";
+  EXPECT_THAT(judged(), ElementsAre("inconclusive", "not-observed", "not-observed"));
+}
+
 TEST_F(ServicesInReports, ARunThatJudgedNothingDoesNotPass) {
   run_.plan.services.clear();
   EXPECT_THAT(judged(), ElementsAre("inconclusive"));
