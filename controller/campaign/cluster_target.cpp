@@ -9,7 +9,7 @@
 #include "controller/platforms/registry.h"
 #include "controller/run/abandoned.h"
 #include "controller/run/live_reading.h"
-#include "controller/run/process_steps.h"
+#include "controller/run/processes/process_steps.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
 #include "controller/testbed/files.h"

@@ -11,7 +11,7 @@
 #include "controller/fleet/fleet.h"
 #include "controller/plan/plan.h"
 #include "controller/plan/safety/control_path.h"
-#include "controller/run/process_schedule.h"
+#include "controller/run/processes/process_schedule.h"
 #include "controller/run/runner.h"
 #include "controller/verify/clock.h"
 #include "experiments/format/cluster/cluster.h"

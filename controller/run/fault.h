@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "controller/run/baseline.h"
-#include "controller/run/process_steps.h"
+#include "controller/run/processes/process_steps.h"
 
 namespace zq {
 

@@ -10,7 +10,7 @@
 #include "controller/plan/shortening.h"
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
-#include "controller/run/process_steps.h"
+#include "controller/run/processes/process_steps.h"
 #include "controller/run/service_uses.h"
 #include "controller/run/signals/voter_reader.h"
 #include "experiments/format/refusal.h"

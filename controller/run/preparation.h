@@ -7,7 +7,7 @@
 #include "controller/plan/plan.h"
 #include "controller/run/context.h"
 #include "controller/run/live_reading.h"
-#include "controller/run/process_schedule.h"
+#include "controller/run/processes/process_schedule.h"
 
 namespace zq {
 

@@ -16,7 +16,7 @@
 #include "controller/run/judging.h"
 #include "controller/run/notices/fault_notices.h"
 #include "controller/run/probe_rate.h"
-#include "controller/run/process_steps.h"
+#include "controller/run/processes/process_steps.h"
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
 #include "controller/run/undeclared.h"

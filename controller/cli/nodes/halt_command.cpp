@@ -22,7 +22,7 @@
 #include "controller/fleet/session.h"
 #include "controller/kubernetes/client.h"
 #include "controller/platforms/kubernetes/current_nodes.h"
-#include "controller/run/process_steps.h"
+#include "controller/run/processes/process_steps.h"
 #include "results/records/digest.h"
 
 namespace zq {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "controller/run/context.h"
-#include "controller/run/process_schedule.h"
+#include "controller/run/processes/process_schedule.h"
 #include "controller/verify/process_witness.h"
 
 namespace zq {

@@ -3,7 +3,7 @@
 #include <netinet/in.h>
 
 #include "controller/plan/addresses/pod_tracker.h"
-#include "controller/run/process_schedule.h"
+#include "controller/run/processes/process_schedule.h"
 #include "controller/systems/registry.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"

@@ -8,8 +8,8 @@
 #include <thread>
 
 #include "controller/run/agent_messages.h"
-#include "controller/run/process_schedule.h"
-#include "controller/run/process_steps.h"
+#include "controller/run/processes/process_schedule.h"
+#include "controller/run/processes/process_steps.h"
 #include "controller/systems/files.h"
 #include "tests/support/refusal.h"
 #include "tests/support/zonequake.h"

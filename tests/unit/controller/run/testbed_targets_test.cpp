@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "agent/base/capability.h"
-#include "controller/run/process_schedule.h"
+#include "controller/run/processes/process_schedule.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/recipe.h"
 #include "tests/support/refusal.h"

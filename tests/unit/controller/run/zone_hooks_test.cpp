@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "controller/run/process_steps.h"
+#include "controller/run/processes/process_steps.h"
 #include "controller/systems/files.h"
 #include "tests/support/zonequake.h"
 

@@ -1,4 +1,4 @@
-#include "controller/run/undo_record.h"
+#include "controller/run/processes/undo_record.h"
 
 #include <absl/strings/str_split.h>
 #include <fcntl.h>

@@ -14,8 +14,8 @@
 #include "agent/base/time.h"
 #include "agent/os/unique_fd.h"
 #include "controller/run/clock.h"
-#include "controller/run/process_schedule.h"
-#include "controller/run/undo_record.h"
+#include "controller/run/processes/process_schedule.h"
+#include "controller/run/processes/undo_record.h"
 #include "controller/testbed/spawn.h"
 #include "results/store/store.h"
 

@@ -1,4 +1,4 @@
-#include "controller/run/process_schedule.h"
+#include "controller/run/processes/process_schedule.h"
 
 #include <fmt/ranges.h>
 

@@ -1,4 +1,4 @@
-#include "controller/run/process_steps.h"
+#include "controller/run/processes/process_steps.h"
 
 #include <fmt/ranges.h>
 #include <unistd.h>
