@@ -11,6 +11,7 @@
 #include "controller/platforms/kubernetes/customer_path.h"
 #include "controller/platforms/kubernetes/namespace_apps.h"
 #include "controller/platforms/kubernetes/node_listing.h"
+#include "controller/platforms/kubernetes/service_requests.h"
 #include "controller/systems/common/canary_scheduler.h"
 #include "controller/systems/common/options.h"
 #include "controller/systems/kubernetes/canary.h"

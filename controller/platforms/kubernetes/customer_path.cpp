@@ -11,7 +11,7 @@
 #include "controller/inspect/query_once.h"
 #include "controller/platforms/declarations.h"
 #include "controller/platforms/kubernetes/entry_points.h"
-#include "controller/platforms/kubernetes/namespace_apps.h"
+#include "controller/platforms/kubernetes/service_requests.h"
 #include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "experiments/format/cluster/service_parse.h"
@@ -134,12 +134,8 @@ class PathFinder {
       leave_out(entry, service.error().message);
       return {};
     }
-    std::vector<std::string> taken = names_of(cluster_.services);
-    for (const SignalSpec& signal : cluster_.signals) taken.push_back(signal.name);
-    service->name =
-        service_name_for(lower_case(entry.kind) + "-" + entry.name + (entry.path == "/" ? "" : entry.path), taken);
-    service->position = pod_system(cluster_)->position;
-    cluster_.services.push_back(std::move(*service));
+    add_discovered_service(cluster_, std::move(*service),
+                           lower_case(entry.kind) + "-" + entry.name + (entry.path == "/" ? "" : entry.path));
     return {};
   }
 

@@ -4,38 +4,22 @@
 #include <set>
 
 #include "agent/base/list.h"
-#include "agent/base/url.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
 #include "controller/kubernetes/client.h"
 #include "controller/plan/apps.h"
-#include "controller/run/services/service_clients.h"
+#include "controller/platforms/kubernetes/service_requests.h"
 #include "controller/systems/common/canary_scheduler.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
 #include "controller/systems/kubernetes/redundancy.h"
-#include "experiments/format/cluster/service_parse.h"
 
 namespace zq::kubernetes {
 namespace {
 
 using namespace fields;
 using nlohmann::json;
-
-HostPort server_of_request(const std::string& http, const std::string& tcp) {
-  const Url url = parse_http_url(http);
-  return split_host_port(tcp).value_or(HostPort{url.host, url.port});
-}
-
-// A promotion may empty such a Service, and its endpoints then show whether that was the cause.
-bool is_for_replicas(const json& service, const std::vector<const json*>& pods) {
-  constexpr std::array kRoles{"replica", "secondary", "slave", "standby"};
-  const auto names_role = [&](const auto& label) { return contains(kRoles, label.second); };
-  const auto is_behind = [&](const json* pod) { return service_selects(service, object_labels(*pod)); };
-  return std::ranges::any_of(json_texts(service, {"spec", "selector"}), names_role) &&
-         !std::ranges::all_of(pods, is_behind);
-}
 
 // Affinities and spread constraints all have a labelSelector.
 bool has_rule_about(const json& part, const LabelMap& labels) {
@@ -44,14 +28,33 @@ bool has_rule_about(const json& part, const LabelMap& labels) {
          (part.is_structured() && std::ranges::any_of(part, has_it));
 }
 
-const char* describe_obstacle(NoRequests obstacle) {
-  if (obstacle == NoRequests::kHeadless) return "is headless; use a Service with a cluster IP";
-  if (obstacle == NoRequests::kNotReady) return "has no ready pod; see `kubectl get pods`";
-  if (obstacle == NoRequests::kNodeLocal) return "serves only the nodes that have one of its pods; use another Service";
-  if (obstacle == NoRequests::kNeedsClientPods)
-    return "is behind a NetworkPolicy or a mesh; pass --client-labels or --client-account that it admits";
-  return "is closed to the clients by a NetworkPolicy; let it admit pods with a label, and pass that to "
-         "--client-labels";
+bool is_own_app_in(const NamespaceListing& listing, const AppSpec& app) {
+  return !app.is_canary() && app.name_space == listing.name;
+}
+
+// A Service would send real requests to the clients, a budget would take them for healthy replicas, and an
+// anti-affinity would keep replacements off their nodes.
+Status check_client_labels(const Cluster& cluster, const NamespaceListing& listing) {
+  const LabelMap& labels = listing.client_pods->labels;
+  std::vector<std::string> counting;
+  for (const json& service : listing.objects.services) {
+    if (service_selects(service, labels)) counting.push_back("Service " + object_name(service));
+  }
+  for (const json& budget : listing.objects.budgets) {
+    if (selects(json_at(budget, {"spec", "selector"}), labels))
+      counting.push_back("PodDisruptionBudget " + object_name(budget));
+  }
+  for (const PodWorkload& workload : find_workloads(listing.objects)) {
+    if (has_rule_about(workload.sample().value("spec", json()), labels))
+      counting.push_back("the placement rules of " + workload.name);
+  }
+  for (const AppSpec& app : cluster.apps) {
+    if (is_own_app_in(listing, app) && is_instance_of(app, {}, labels)) counting.push_back("app " + app.name);
+  }
+  if (counting.empty()) return {};
+  return fail(ErrorCode::kInput,
+              "cannot run the clients as pods of namespace {}: {} would count them; choose other labels", listing.name,
+              join_and(counting));
 }
 
 class NamespaceReader {
@@ -60,7 +63,6 @@ class NamespaceReader {
       : cluster_(cluster), listing_(listing), workloads_(find_workloads(listing.objects)) {}
 
   Status read() {
-    if (listing_.client_pods) ZQ_RETURN_IF_ERROR(check_client_labels(listing_.client_pods->labels));
     for (AppSpec& app : cluster_.apps) {
       if (is_here(app)) ZQ_RETURN_IF_ERROR(find_owner(app));
     }
@@ -68,18 +70,19 @@ class NamespaceReader {
     for (AppSpec& app : cluster_.apps) {
       if (is_here(app)) find_services(app);
     }
-    for (ServiceSpec& service : cluster_.services) ZQ_RETURN_IF_ERROR(resolve(service));
+    ServiceRequests requests(cluster_, listing_);
+    for (ServiceSpec& service : cluster_.services) ZQ_RETURN_IF_ERROR(requests.resolve(service));
     for (AppSpec& app : cluster_.apps) {
       if (!is_here(app)) continue;
-      app.no_requests = add_probes(app);
-      find_redundancy(app);
+      app.no_requests = requests.add_probes(app, pods_of(app));
+      find_redundancy(app, requests);
       find_leases(app);
     }
     return {};
   }
 
  private:
-  [[nodiscard]] bool is_here(const AppSpec& app) const { return !app.is_canary() && app.name_space == listing_.name; }
+  [[nodiscard]] bool is_here(const AppSpec& app) const { return is_own_app_in(listing_, app); }
 
   [[nodiscard]] std::vector<const json*> pods_of(const AppSpec& app) const {
     std::vector<const json*> pods;
@@ -89,30 +92,6 @@ class NamespaceReader {
       }
     }
     return pods;
-  }
-
-  // A Service would send real requests to the clients, a budget would take them for healthy replicas, and an
-  // anti-affinity would keep replacements off their nodes.
-  Status check_client_labels(const LabelMap& labels) const {
-    std::vector<std::string> counting;
-    for (const json& service : listing_.objects.services) {
-      if (service_selects(service, labels)) counting.push_back("Service " + object_name(service));
-    }
-    for (const json& budget : listing_.objects.budgets) {
-      if (selects(json_at(budget, {"spec", "selector"}), labels))
-        counting.push_back("PodDisruptionBudget " + object_name(budget));
-    }
-    for (const PodWorkload& workload : workloads_) {
-      if (has_rule_about(workload.sample().value("spec", json()), labels))
-        counting.push_back("the placement rules of " + workload.name);
-    }
-    for (const AppSpec& app : cluster_.apps) {
-      if (is_here(app) && is_instance_of(app, {}, labels)) counting.push_back("app " + app.name);
-    }
-    if (counting.empty()) return {};
-    return fail(ErrorCode::kInput,
-                "cannot run the clients as pods of namespace {}: {} would count them; choose other labels",
-                listing_.name, join_and(counting));
   }
 
   Status find_owner(AppSpec& app) const {
@@ -184,7 +163,7 @@ class NamespaceReader {
     }
   }
 
-  void find_redundancy(AppSpec& app) const {
+  void find_redundancy(AppSpec& app, const ServiceRequests& requests) const {
     const auto workload = std::ranges::find(workloads_, app.owner, &PodWorkload::owner);
     if (workload == workloads_.end()) return;
     for (const PodWorkload& other : workloads_) {
@@ -199,7 +178,7 @@ class NamespaceReader {
     for (const json* service : workload->services) {
       if (ServiceState::parse(*service).is_pinned) continue;  // its ready endpoints show whether it moves
       // With affinity, each of our few clients may stay with a surviving pod.
-      if (measured_.contains(service) && text_at(*service, {"spec", "sessionAffinity"}) != "ClientIP") continue;
+      if (requests.measures(*service) && text_at(*service, {"spec", "sessionAffinity"}) != "ClientIP") continue;
       if (facts.kept_endpoints.contains(object_name(*service))) app.stale_balancers.push_back(object_name(*service));
     }
   }
@@ -228,98 +207,16 @@ class NamespaceReader {
     }
   }
 
-  [[nodiscard]] std::vector<std::string> apps_behind(const json& service) const {
-    std::vector<std::string> names;
-    for (const AppSpec& app : cluster_.apps) {
-      if (is_here(app) && contains(app.services, object_name(service))) names.push_back(app.name);
-    }
-    return names;
-  }
-
-  Status resolve(ServiceSpec& spec) {
-    for (StepSpec* const step : spec.all_steps()) ZQ_RETURN_IF_ERROR(resolve(spec, step->http, "", step->cluster_ip));
-    return resolve(spec, spec.http, spec.tcp, spec.cluster_ip);
-  }
-
-  // Takes the URL or the address of one of the service's requests.
-  Status resolve(ServiceSpec& spec, const std::string& http, const std::string& tcp,
-                 std::optional<IpAddress>& cluster_ip) {
-    const HostPort target = server_of_request(http, tcp);
-    for (const json& service : listing_.objects.services) {
-      const bool is_meant =
-          is_host_of(service, target.host) || (!listing_.is_foreign && target.host == object_name(service));
-      if (!is_meant) continue;
-      const ServiceRoute route(cluster_, listing_, service);
-      if (route.pods().empty() && json_texts(service, {"spec", "selector"}).empty()) continue;  // it leads outside
-      const auto refuse = [&](const std::string& why) {
-        return fail(ErrorCode::kInput, "cannot send requests to {}{}: Service {}/{} {}", http, tcp, listing_.name,
-                    object_name(service), why);
-      };
-      if (cluster_ip) return refuse("is not the only one of that name; write NAME.NAMESPACE");
-      const json& ports = json_list(service, {"spec", "ports"});
-      const auto port =
-          std::ranges::find_if(ports, [&](const json& entry) { return json_number(entry, {"port"}) == target.port; });
-      if (port == ports.end()) return refuse(fmt::format("has no port {}; see `kubectl get services`", target.port));
-      // With `from`, the user has chosen nodes that can use it.
-      if (const auto obstacle = route.obstacle(*port); obstacle && (spec.from.empty() || !route.cluster_ip()))
-        return refuse(describe_obstacle(*obstacle));
-      if (!tcp.empty() && spec.store.empty() && route.is_meshed())
-        return refuse("is in a mesh, whose proxy accepts every connection; use a URL that sends a request");
-      cluster_ip = route.cluster_ip();
-      if (listing_.client_pods) spec.client_pods = listing_.client_pods;
-      measured_.insert(&service);
-      if (spec.apps.empty()) spec.apps = apps_behind(service);
-    }
-    return {};
-  }
-
-  // Returns why the app gets no requests, if it gets none.
-  std::optional<NoRequests> add_probes(const AppSpec& app) {
-    const std::vector<const json*> pods = pods_of(app);
-    if (std::ranges::none_of(pods, is_pod_ready)) return NoRequests::kNotReady;
-    const bool has_port = std::ranges::any_of(lasting_containers(*pods.front()),
-                                              [](const json& container) { return container.contains("ports"); });
-    NoRequests why = has_port ? NoRequests::kNoService : NoRequests::kNoPort;
-    bool is_measured = false;
-    for (const json& service : listing_.objects.services) {
-      if (!contains(app.services, object_name(service))) continue;
-      is_measured |= measured_.contains(&service);
-      // The Service of one member is lost with that member's zone by design.
-      if (measured_.contains(&service) || (ServiceState::parse(service).is_member_address && pods.size() > 1)) continue;
-      auto found = ServiceRoute(cluster_, listing_, service).probe_service();
-      if (ServiceSpec* const spec = std::get_if<ServiceSpec>(&found)) {
-        if (is_for_replicas(service, pods)) continue;
-        add_probe(std::move(*spec), service);
-        is_measured = true;
-      } else if (std::get<NoRequests>(found) != NoRequests::kNotReady) {  // the app has ready pods elsewhere
-        why = std::max(why, std::get<NoRequests>(found));
-      }
-    }
-    // An open Service must not hide that another was not measured.
-    if (is_measured && !closes_service(why)) return std::nullopt;
-    return why;
-  }
-
-  void add_probe(ServiceSpec spec, const json& service) {
-    measured_.insert(&service);
-    std::vector<std::string> taken = names_of(cluster_.services);
-    for (const SignalSpec& signal : cluster_.signals) taken.push_back(signal.name);
-    spec.name = service_name_for(object_name(service), taken);
-    spec.position = pod_system(cluster_)->position;
-    spec.apps = apps_behind(service);
-    cluster_.services.push_back(std::move(spec));
-  }
-
   Cluster& cluster_;
   const NamespaceListing& listing_;
   const std::vector<PodWorkload> workloads_;
-  std::set<const json*> measured_;  // the Services that get requests
 };
 
 }  // namespace
 
 Status add_namespace(Cluster& cluster, const NamespaceListing& listing) {
   add_cluster_ips(listing.objects.services, listing.slices, cluster);
+  if (listing.client_pods) ZQ_RETURN_IF_ERROR(check_client_labels(cluster, listing));
   return NamespaceReader(cluster, listing).read();
 }
 
@@ -336,40 +233,6 @@ void add_cluster_ips(const json& services, const json& slices, Cluster& cluster)
     if (address && (has_selector || has_only_pods[object_namespace(service) + "/" + object_name(service)]))
       cluster.cluster_ips.insert(*address);
   }
-}
-
-std::vector<HostPort> servers_of(const ServiceSpec& service) {
-  std::vector<HostPort> servers{server_of_request(service.http, service.tcp)};
-  for (const StepSpec* const step : service.all_steps()) add_once(servers, server_of_request(step->http, ""));
-  std::erase(servers, HostPort());
-  return servers;
-}
-
-bool is_host_of(const json& service, const std::string& host) {
-  const std::string qualified = object_name(service) + "." + object_namespace(service);
-  return host == qualified || host == qualified + ".svc" || host.starts_with(qualified + ".svc.") ||
-         host == json_string(service, {"spec", "clusterIP"});
-}
-
-std::vector<NodeQuery> trial_queries(const Cluster& cluster, ServiceSpec service) {
-  if (service.protocol == ServiceSpec::Protocol::kGrpcHealth) {  // only a run's clients speak it
-    const Url url = parse_http_url(std::exchange(service.http, ""));
-    service.tcp = join_host_port(url.host, url.port);
-  }
-  std::vector<NodeQuery> trials = ServiceClients(cluster, service, nullptr).queries();
-  for (NodeQuery& trial : trials) {
-    trial.query.set_id(service.name);
-    if (!service.access.tls_verify) trial.query.mutable_http()->set_insecure(true);
-  }
-  return trials;
-}
-
-void remove_unanswered(Cluster& cluster, const std::string& service) {
-  const auto found = std::ranges::find(cluster.services, service, &ServiceSpec::name);
-  for (AppSpec& app : cluster.apps) {
-    if (contains(found->apps, app.name)) app.no_requests = NoRequests::kUnanswered;
-  }
-  cluster.services.erase(found);
 }
 
 }  // namespace zq::kubernetes

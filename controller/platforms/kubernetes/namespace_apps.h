@@ -1,9 +1,7 @@
 // Turns the workloads of a Kubernetes namespace into the apps and services of a cluster. Does no I/O.
 #pragma once
 
-#include "agent/base/url.h"
 #include "controller/platforms/kubernetes/probe_requests.h"
-#include "controller/systems/adapter.h"
 
 namespace zq::kubernetes {
 
@@ -19,16 +17,5 @@ Status add_namespace(Cluster& cluster, const NamespaceListing& listing);
 
 // Adds to Cluster::cluster_ips. Without a selector, a Service counts only if `slices` show that pods are behind it.
 void add_cluster_ips(const nlohmann::json& services, const nlohmann::json& slices, Cluster& cluster);
-
-// Returns the servers of the service's requests.
-[[nodiscard]] std::vector<HostPort> servers_of(const ServiceSpec& service);
-// Returns whether a pod of any namespace would reach the Service under that name or address.
-[[nodiscard]] bool is_host_of(const nlohmann::json& service, const std::string& host);
-
-// Returns a query for each client that tries the service once, with the service's name as its ID.
-[[nodiscard]] std::vector<NodeQuery> trial_queries(const Cluster& cluster, ServiceSpec service);
-
-// Removes a service that repeats a probe. Its apps become NoRequests::kUnanswered.
-void remove_unanswered(Cluster& cluster, const std::string& service);
 
 }  // namespace zq::kubernetes

@@ -3,6 +3,7 @@
 #include "controller/platforms/declarations.h"
 #include "controller/platforms/kubernetes/entry_points.h"
 #include "controller/platforms/kubernetes/namespace_apps.h"
+#include "controller/platforms/kubernetes/service_requests.h"
 #include "controller/run/services/service_clients.h"
 #include "controller/survive/url_services.h"
 #include "tests/unit/controller/kubernetes/recorded.h"
