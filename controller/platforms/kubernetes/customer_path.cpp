@@ -31,38 +31,41 @@ std::vector<IpAddress> addresses_of_host(const std::string& host) {
   return is_host_name(host) ? look_up_names({host}, kLookUpTimeout).front().addresses : std::vector<IpAddress>();
 }
 
+EntryObjects list_entry_objects(const Client& client, const std::string& name_space, Cluster& cluster) {
+  const auto list = [&](const char* api_version, const std::string& resource) {
+    const Result<json> items = client.list(collection_path(api_version, name_space, resource));
+    // A cluster without the Gateway API does not know its kinds.
+    if (!items && items.error().code != ErrorCode::kNotFound)
+      cluster.not_judged["any " + resource] = items.error().message;
+    return items.value_or(json());
+  };
+  EntryObjects objects{list("networking.k8s.io/v1", "ingresses"), list(kGatewayApi, "httproutes")};
+  for (const json& route : objects.routes) {
+    for (const json& parent : json_list(route, {"spec", "parentRefs"})) {
+      const std::string where = json_string(parent, {"namespace"}).value_or(name_space);
+      const std::string path =
+          collection_path(kGatewayApi, where, "gateways/" + percent_encoded(text_at(parent, {"name"})));
+      if (const Result<json> gateway = client.get(path)) objects.gateways.push_back(*gateway);
+    }
+  }
+  return objects;
+}
+
 // A URL of the user that names no Service.
 struct OwnUrl {
   std::string host, path;
   std::vector<IpAddress> addresses;
 };
 
-class PathFinder {
+// Gives each entry point a service, unless a URL of the user leads through it.
+class EntryServices {
  public:
-  PathFinder(const Client& client, const NamespaceListing& listing, const Result<json>& services, Cluster& cluster)
-      : client_(client),
-        listing_(listing),
-        services_(services),
-        cluster_(cluster),
-        translated_(translated_addresses(services ? *services : listing.objects.services)) {}
+  EntryServices(Cluster& cluster, const std::vector<EntryPoint>& entries, const json& services)
+      : cluster_(cluster), entries_(entries), translated_(translated_addresses(services)) {}
 
   Status add_all() {
     ZQ_RETURN_IF_ERROR(redirect_own_urls());
-    entries_ = find_entry_points(cluster_, listing_, list_entry_objects());
-    for (const EntryPoint& entry : entries_) {
-      if (!entry.accepted.empty()) {
-        leave_out(entry, "accepted: " + entry.accepted);
-        continue;
-      }
-      ZQ_RETURN_IF_ERROR(add_entry(entry));
-      if (entry.kind != "LoadBalancer") add_controller(entry);
-    }
-    const Result<json> services =
-        services_ ? services_ : client_.list(collection_path("v1", "kube-system", "services"));
-    if (!services) cluster_.not_judged["the cluster's DNS"] = "you may not list the Services of kube-system";
-    for (const json& service : services.value_or(json())) {
-      if (is_cluster_dns(service)) add_shared_app(service);
-    }
+    for (const EntryPoint& entry : entries_) ZQ_RETURN_IF_ERROR(add_entry(entry));
     return {};
   }
 
@@ -71,27 +74,6 @@ class PathFinder {
   [[nodiscard]] static bool is_in_pod() { return std::getenv("KUBERNETES_SERVICE_HOST") != nullptr; }
   [[nodiscard]] bool is_translated(const std::vector<IpAddress>& addresses) const {
     return std::ranges::find_first_of(addresses, translated_) != addresses.end();
-  }
-
-  json list_kind(const char* api_version, const std::string& resource) {
-    const Result<json> items = client_.list(collection_path(api_version, listing_.name, resource));
-    // A cluster without the Gateway API does not know its kinds.
-    if (!items && items.error().code != ErrorCode::kNotFound)
-      cluster_.not_judged["any " + resource] = items.error().message;
-    return items.value_or(json());
-  }
-
-  EntryObjects list_entry_objects() {
-    EntryObjects objects{list_kind("networking.k8s.io/v1", "ingresses"), list_kind(kGatewayApi, "httproutes")};
-    for (const json& route : objects.routes) {
-      for (const json& parent : json_list(route, {"spec", "parentRefs"})) {
-        const std::string where = json_string(parent, {"namespace"}).value_or(listing_.name);
-        const std::string path =
-            collection_path(kGatewayApi, where, "gateways/" + percent_encoded(text_at(parent, {"name"})));
-        if (const Result<json> gateway = client_.get(path)) objects.gateways.push_back(*gateway);
-      }
-    }
-    return objects;
   }
 
   Status redirect_own_urls() {
@@ -126,6 +108,10 @@ class PathFinder {
   }
 
   Status add_entry(const EntryPoint& entry) {
+    if (!entry.accepted.empty()) {
+      leave_out(entry, "accepted: " + entry.accepted);
+      return {};
+    }
     const std::vector<IpAddress> addresses = addresses_of_host(entry.address);
     if (!addresses.empty()) ZQ_RETURN_IF_ERROR(declare_balancer(entry.address, addresses, cluster_));
     if (std::ranges::any_of(own_urls_, [&](const OwnUrl& url) { return takes(url, entry, addresses); })) return {};
@@ -175,60 +161,71 @@ class PathFinder {
     return fail(ErrorCode::kUnavailable, "{}", to_plain_text(answer->error()));
   }
 
-  void add_controller(const EntryPoint& entry) {
-    const std::string title = "the controller of " + entry.title();
-    const auto controllers = controllers_of(entry, services_ ? *services_ : listing_.objects.services);
-    if (controllers.size() == 1) return add_shared_app(*controllers.front());
-    if (!services_) {
-      cluster_.not_judged[title] = "you may not list the Services of all namespaces";
-    } else if (entry.address.empty() || !controllers.empty()) {
-      cluster_.not_judged[title] = "no one Service shows which it is";
-    }
-  }
-
-  void add_shared_app(const json& service) {
-    const SystemSpec& system = *pod_system(cluster_);
-    std::vector<std::string> labels;
-    for (const auto& [key, value] : json_texts(service, {"spec", "selector"})) labels.push_back(key + "=" + value);
-    AppSpec app;
-    app.name_space = object_namespace(service);
-    app.selector = fmt::to_string(fmt::join(labels, ","));
-    const auto is_same = [&](const AppSpec& other) {
-      return other.name_space == app.name_space && other.selector == app.selector;
-    };
-    if (labels.empty() || contains(system.namespaces, app.name_space) || std::ranges::any_of(cluster_.apps, is_same))
-      return;
-    const Result<json> pods = client_.list(collection_path("v1", app.name_space, "pods?" + pods_query(app)));
-    if (!pods || pods->empty() ||
-        !client_.may("watch", "discovery.k8s.io", "endpointslices", app.name_space).value_or(false)) {
-      cluster_.not_judged[fmt::format("Service {}/{}", app.name_space, object_name(service))] =
-          pods && pods->empty() ? "it has no pods" : "add its namespace to the chart's value appNamespaces";
-      return;
-    }
-    const AppOwner first = owner_of(pods->front());
-    if (std::ranges::all_of(*pods, [&](const json& pod) { return owner_of(pod) == first; })) app.owner = first;
-    const std::string name = app.owner.name.empty() ? object_name(service) : app.owner.name;
-    app.name = unused_name(plain_name(name, NameRule::kPlain), NameRule::kPlain, names_of(cluster_.apps));
-    app.system = system.name;
-    app.position = system.position;
-    app.is_shared = app.is_never_replaced = true;
-    cluster_.apps.push_back(std::move(app));
-  }
-
-  const Client& client_;
-  const NamespaceListing& listing_;
-  const Result<json>& services_;
   Cluster& cluster_;
+  const std::vector<EntryPoint>& entries_;
   const std::set<IpAddress> translated_;
   std::vector<OwnUrl> own_urls_;
-  std::vector<EntryPoint> entries_;
 };
+
+void add_shared_app(const Client& client, const json& service, Cluster& cluster) {
+  const SystemSpec& system = *pod_system(cluster);
+  std::vector<std::string> labels;
+  for (const auto& [key, value] : json_texts(service, {"spec", "selector"})) labels.push_back(key + "=" + value);
+  AppSpec app;
+  app.name_space = object_namespace(service);
+  app.selector = fmt::to_string(fmt::join(labels, ","));
+  const auto is_same = [&](const AppSpec& other) {
+    return other.name_space == app.name_space && other.selector == app.selector;
+  };
+  if (labels.empty() || contains(system.namespaces, app.name_space) || std::ranges::any_of(cluster.apps, is_same))
+    return;
+  const Result<json> pods = client.list(collection_path("v1", app.name_space, "pods?" + pods_query(app)));
+  if (!pods || pods->empty() ||
+      !client.may("watch", "discovery.k8s.io", "endpointslices", app.name_space).value_or(false)) {
+    cluster.not_judged[fmt::format("Service {}/{}", app.name_space, object_name(service))] =
+        pods && pods->empty() ? "it has no pods" : "add its namespace to the chart's value appNamespaces";
+    return;
+  }
+  const AppOwner first = owner_of(pods->front());
+  if (std::ranges::all_of(*pods, [&](const json& pod) { return owner_of(pod) == first; })) app.owner = first;
+  const std::string name = app.owner.name.empty() ? object_name(service) : app.owner.name;
+  app.name = unused_name(plain_name(name, NameRule::kPlain), NameRule::kPlain, names_of(cluster.apps));
+  app.system = system.name;
+  app.position = system.position;
+  app.is_shared = app.is_never_replaced = true;
+  cluster.apps.push_back(std::move(app));
+}
+
+void add_cluster_dns(const Client& client, const Result<json>& all_services, Cluster& cluster) {
+  const Result<json> services =
+      all_services ? all_services : client.list(collection_path("v1", "kube-system", "services"));
+  if (!services) cluster.not_judged["the cluster's DNS"] = "you may not list the Services of kube-system";
+  for (const json& service : services.value_or(json())) {
+    if (is_cluster_dns(service)) add_shared_app(client, service, cluster);
+  }
+}
 
 }  // namespace
 
 Status add_customer_path(const Client& client, const NamespaceListing& listing, const Result<json>& services,
                          Cluster& cluster) {
-  return PathFinder(client, listing, services, cluster).add_all();
+  const json& known = services ? *services : listing.objects.services;
+  const auto entries = find_entry_points(cluster, listing, list_entry_objects(client, listing.name, cluster));
+  ZQ_RETURN_IF_ERROR(EntryServices(cluster, entries, known).add_all());
+  for (const EntryPoint& entry : entries) {
+    if (!entry.accepted.empty() || entry.kind == "LoadBalancer") continue;
+    const std::string title = "the controller of " + entry.title();
+    const auto controllers = controllers_of(entry, known);
+    if (controllers.size() == 1) {
+      add_shared_app(client, *controllers.front(), cluster);
+    } else if (!services) {
+      cluster.not_judged[title] = "you may not list the Services of all namespaces";
+    } else if (entry.address.empty() || !controllers.empty()) {
+      cluster.not_judged[title] = "no one Service shows which it is";
+    }
+  }
+  add_cluster_dns(client, services, cluster);
+  return {};
 }
 
 }  // namespace zq::kubernetes
