@@ -153,16 +153,27 @@ Status check_claims(const Cluster& cluster, const Attribution& reported) {
   for (const OwnedPrefix& claim : list_claims(cluster)) {
     if (widest.find(claim.prefix.address()) == nullptr) widest.set(claim.prefix, claim);
   }
+  std::map<IpPrefix, const External*> placed;
+  for (const External& external : cluster.externals) {
+    for (const IpPrefix& prefix : external.addresses) {
+      if (!external.zone.empty()) placed.emplace(prefix, &external);
+    }
+  }
   std::vector<std::string> wrong;
   for (const OwnedPrefix& held : list_held(cluster, reported)) {
+    const auto external = placed.find(held.prefix);
+    if (external != placed.end() && external->second->zone != cluster.nodes[held.node].zone) {
+      wrong.push_back(fmt::format("{} is listed for external '{}' in zone {}, but is on {}", held.prefix.to_string(),
+                                  external->second->name, external->second->zone, place_of(cluster, held.node)));
+    }
     const OwnedPrefix* const claim = widest.find(held.prefix.address());
     if (claim != nullptr && claim->node != held.node) wrong.push_back(describe_claim(cluster, reported, *claim, held));
   }
   if (wrong.empty()) return {};
   return fail(RefusalCode::kAddressMisplaced,
-              "the cluster file lists addresses for the wrong node: {}; correct it, and omit floating "
+              "the cluster file{} lists addresses for the wrong node: {}; correct it, and omit floating "
               "and shared addresses, which the agents report",
-              join_first(std::move(wrong), kDifferencesShown));
+              cluster.inventory.empty() ? "" : " or its inventory", join_first(std::move(wrong), kDifferencesShown));
 }
 
 SharedAddresses find_shared_addresses(const Cluster& cluster, const Attribution& reported) {

@@ -19,7 +19,8 @@ namespace zq {
 
 // In all functions here, `reported` is the result of attribute_containers().
 
-// Fails with kRefused if the cluster file lists an address for one node and another node has it.
+// Fails with kRefused if the cluster file lists an address for one node and another node has it, or for an external
+// in one zone and a node of another zone has it.
 Status check_claims(const Cluster& cluster, const Attribution& reported);
 
 // The addresses that several nodes have at once, with those nodes. Link-local addresses are excluded.

@@ -168,6 +168,17 @@ TEST(AddressMap, RefusesAFileThatGivesAnAddressToTheWrongNode) {
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
 }
 
+TEST(AddressMap, RefusesAnExternalWhoseAddressANodeOfAnotherZoneHas) {
+  Nodes nodes;
+  nodes.cluster.externals.push_back({.name = "db", .addresses = {*IpPrefix::parse("10.66.9.9")}, .zone = "a"});
+  nodes.had[0].emplace_back("10.66.9.9", "eth0");
+  EXPECT_EQ(nodes.claims(), "");
+  std::swap(nodes.had[0].back(), nodes.had[2].emplace_back("10.66.9.8", "eth0"));
+  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kAddressMisplaced, "'db' in zone a", "b1 (zone b"));
+  nodes.cluster.externals.back().zone.clear();
+  EXPECT_EQ(nodes.claims(), "") << "a floating address";
+}
+
 TEST(AddressMap, DescribesWhatElseIsDifferent) {
   Nodes nodes;
   EXPECT_THAT(nodes.differences({}), IsEmpty());
