@@ -144,11 +144,8 @@ Result<TryReport> try_recorded(const std::string& path, const SystemKind& kind) 
 // Returns the signals, bounds and tables that the experiment needs and the file lacks.
 std::set<std::string> lacking_for(const Experiment& experiment, const described::SystemFile& file) {
   std::set<std::string> names = bounds_of(experiment);
-  std::vector<Expression> conditions = experiment.steady.holds;
-  if (experiment.limits.abort_if) conditions.push_back(*experiment.limits.abort_if);
-  for (const Expectation& expectation : experiment.expectations) conditions.push_back(expectation.condition);
-  for (const Expression& condition : conditions) {
-    for (const std::string& signal : condition.signals()) {
+  for (const Expression* const condition : experiment.conditions()) {
+    for (const std::string& signal : condition->signals()) {
       if (contains(described::signals_of_queries(), signal)) names.insert(signal);
       if (signal == signals::kProcessRestarts) names.insert(signals::kProcessUp);
     }

@@ -6,6 +6,7 @@
 #include "agent/base/list.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/groups.h"
+#include "controller/run/signals/path_signals.h"
 
 namespace zq {
 namespace {
@@ -45,13 +46,9 @@ double choose_probe_rate(const RunOptions& options, const Experiment& experiment
 }  // namespace
 
 bool uses_signal(const Experiment& experiment, const RunOptions& options, const std::string& signal) {
-  const auto uses = [&](const std::optional<Expression>& condition) {
-    return condition && contains(condition->signals(), signal);
-  };
-  return uses(experiment.limits.abort_if) || std::ranges::any_of(experiment.steady.holds, uses) ||
-         std::ranges::any_of(experiment.phases, uses, &Phase::until) ||
-         std::ranges::any_of(experiment.expectations, uses, &Expectation::condition) ||
-         std::ranges::any_of(options.guards, uses, &GameDayGuard::holds);
+  const auto uses = [&](const Expression* condition) { return contains(condition->signals(), signal); };
+  return std::ranges::any_of(experiment.conditions(), uses) ||
+         std::ranges::any_of(options.guards, [&](const GameDayGuard& guard) { return uses(&guard.holds); });
 }
 
 RunOptions with_probe_rate(RunOptions options, const Experiment& experiment, const Cluster& cluster) {

@@ -52,12 +52,7 @@ std::vector<SeriesPoint> with_failure_starts(const std::vector<Sample>& samples,
 }
 
 bool needs_answers_of_apps(const Experiment& experiment, std::vector<Expression> conditions) {
-  conditions.insert(conditions.end(), experiment.steady.holds.begin(), experiment.steady.holds.end());
-  if (experiment.limits.abort_if) conditions.push_back(*experiment.limits.abort_if);
-  for (const Expectation& expectation : experiment.expectations) conditions.push_back(expectation.condition);
-  for (const Phase& phase : experiment.phases) {
-    if (phase.until) conditions.push_back(*phase.until);
-  }
+  for (const Expression* const own : experiment.conditions()) conditions.push_back(*own);
   for (const Expression& condition : conditions) {
     for (const std::string& signal : condition.signals()) {
       if (signal == signals::kAppAnswers || signal == signals::kAppReachable || signal == signals::kAppInstances)

@@ -233,6 +233,17 @@ struct Experiment {
   // What a fault restarts must serve again before the faults end.
   bool expects_restarts = false;
 
+  // Returns every condition that a run evaluates. They point into this object.
+  [[nodiscard]] std::vector<const Expression*> conditions() const {
+    std::vector<const Expression*> all;
+    for (const Expression& condition : steady.holds) all.push_back(&condition);
+    if (limits.abort_if) all.push_back(&*limits.abort_if);
+    for (const Phase& phase : phases) {
+      if (phase.until) all.push_back(&*phase.until);
+    }
+    for (const Expectation& expectation : expectations) all.push_back(&expectation.condition);
+    return all;
+  }
   [[nodiscard]] const Phase* find_phase(const std::string& phase) const {
     const auto found = std::ranges::find(phases, phase, &Phase::name);
     return found == phases.end() ? nullptr : &*found;
