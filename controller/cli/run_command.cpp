@@ -221,6 +221,21 @@ Result<RunOptions> run_options(const RunArguments& arguments) {
   return options;
 }
 
+// The live cluster may have ruled out all that was selected.
+Status check_selected_ran(const RunArguments& arguments, const RunSeries& series) {
+  std::vector<const Experiment*> ran;
+  std::vector<CatalogueEntry> unfit;
+  for (const SeriesEntry& entry : series.entries()) {
+    if (!entry.is_skipped || entry.done > 0) {
+      ran.push_back(&entry.request.experiment);
+      continue;
+    }
+    unfit.emplace_back().experiment = entry.request.experiment;
+    unfit.back().why_not = {entry.why_unfit};
+  }
+  return check_all_selected_run(arguments.select, arguments.clusters, ran, unfit);
+}
+
 std::vector<SeriesEntry> series_entries(const RunArguments& arguments, const std::list<Part>& parts,
                                         const RunOptions& options) {
   std::vector<SeriesEntry> entries;
@@ -284,6 +299,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
     return exit_code_of(verdict);
   }
   screen.show_table();
+  if (ended) ended = check_selected_ran(arguments, series);
   if (series.done() == 0) ZQ_RETURN_IF_ERROR(ended);
   const Status printed = print_series_json(arguments, series, store, nullptr);
   if (ended) ZQ_RETURN_IF_ERROR(printed);  // a store that has failed may be what ended the series

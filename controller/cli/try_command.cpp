@@ -169,7 +169,7 @@ Status compare_with_catalogue(TryReport& tried, const SystemKind& kind) {
   for (const CatalogueEntry& entry : catalogue) {
     const std::vector<std::string>& needs = entry.experiment.needs.systems;
     const auto is_met = [&](const std::string& need) { return meets_need(kind.name, kind.traits, need); };
-    if (!needs.empty() && std::ranges::all_of(needs, is_met) && !uses_predicted_waiting(entry.experiment))
+    if (!needs.empty() && std::ranges::all_of(needs, is_met) && !uses_prediction(entry.experiment))
       tried.lacking[entry.name] = lacking_for(entry.experiment, *kind.file);
   }
   return {};

@@ -318,6 +318,9 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
   const auto section = [&text](std::string_view title, const std::string& body) {
     if (!body.empty()) text += fmt::format("\n{}\n{}", title, body);
   };
+  std::string premises;
+  for (const Premise& premise : experiment.premises) premises += fmt::format("  {}\n", premise.text);
+  section("Premises, without which no fault is injected", premises);
   section("Process faults", describe_processes(plan, cluster));
   section("Services that clients measure during the whole run", describe_planned_services(plan, cluster));
   section("Workloads that are judged one by one", describe_planned_apps(plan));

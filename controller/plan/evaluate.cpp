@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 
+#include "agent/base/list.h"
 #include "results/verdict/expectations/interval.h"
 
 namespace zq {
@@ -86,9 +87,10 @@ std::set<std::string> bounds_of(const Experiment& experiment) {
   return names;
 }
 
-bool uses_predicted_waiting(const Experiment& experiment) {
-  return std::ranges::any_of(experiment.expectations, [](const Expectation& expectation) {
-    return std::ranges::count(expectation.condition.variables(), kPredictedWaiting) > 0;
+bool uses_prediction(const Experiment& experiment) {
+  return std::ranges::any_of(experiment.conditions(), [](const Expression* condition) {
+    const auto names = condition->variables();
+    return contains(names, kPredictedWaiting) || contains(names, kPredictedReplacements);
   });
 }
 

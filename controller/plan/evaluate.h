@@ -32,7 +32,10 @@ struct BoundLookup {
 // The variable for the number of app instances that will find no capacity. A run computes it from the scheduler's
 // facts.
 inline constexpr const char* kPredictedWaiting = "predicted_waiting";
-[[nodiscard]] bool uses_predicted_waiting(const Experiment& experiment);
+// The number of lost instances that the scheduler will try to replace, whether or not they fit.
+inline constexpr const char* kPredictedReplacements = "predicted_replacements";
+// Returns whether a condition has one of those two.
+[[nodiscard]] bool uses_prediction(const Experiment& experiment);
 
 // Fails with kInput, and gives each file position, if `lasts` or `within` uses a name that is not in `variables`.
 Status check_times(const Experiment& experiment, const std::map<std::string, double>& variables);

@@ -23,8 +23,8 @@ constexpr Nanos kCountTimeout = std::chrono::seconds(30);
 constexpr Nanos kFirstProbes = std::chrono::seconds(1);  // longest wait for the first probes
 constexpr Nanos kFirstProbesEach = std::chrono::milliseconds(50);
 constexpr Nanos kSteadyEach = std::chrono::milliseconds(100);
-// An abort condition may be true briefly when the baseline ends, so it gets this long to clear.
-constexpr Nanos kAbortConditionGrace = std::chrono::seconds(5);
+// An abort condition may be true briefly when the baseline ends, or a premise false. They get this long to change.
+constexpr Nanos kConditionGrace = std::chrono::seconds(5);
 constexpr Nanos kObserversTimeout = std::chrono::seconds(15);  // several attempts to connect or write
 constexpr Nanos kResultsTimeout = std::chrono::seconds(30);
 constexpr Nanos kLongestFirstLead = std::chrono::seconds(6);
@@ -131,6 +131,33 @@ Status wait_for_steady_state(const RunContext& run, Watch& watch, const Plan& pl
   if (conditions.empty()) return {};
   run.listener.step("waiting for the steady state");
   return wait_until_well(run, watch, plan, conditions, steady.hold_for, steady.timeout);
+}
+
+// A measured value may dip, so a premise has to be true only once within the grace period.
+Status prove_premises(const RunContext& run, Watch& watch, const Plan& plan) {
+  const MonoTime deadline = run.clock.now() + kConditionGrace;
+  for (const auto& [text, condition] : run.experiment.premises) {
+    while (true) {
+      const MonoTime now = run.clock.now();
+      ZQ_TRY(const std::optional<bool> is,
+             evaluate_condition(condition, run.judge_context(plan), run.hub.series().recent(), now));
+      if (is == true) break;
+      if (now > deadline && !is) {
+        return run.log.end_with(
+            {FindingCode::kNotSteady,
+             fmt::format("cannot tell whether {}: '{}' has no data; no fault was injected", text, condition.text())});
+      }
+      if (now > deadline) {
+        return run.log.end_with(
+            {FindingCode::kExperimentUnfit,
+             fmt::format("the experiment does not apply: it assumes that {}, but '{}' is false; no fault was injected",
+                         text, condition.text())});
+      }
+      ZQ_RETURN_IF_ERROR(watch.wait(now + kSteadyEach, {}));
+    }
+    run.log.event(EventKind::kNote, "the premise holds: " + text);
+  }
+  return {};
 }
 
 // Waits until all queries and clients work. Otherwise their errors would be blamed on the fault.
@@ -288,8 +315,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   report_unlisted(run, preparation);
   ZQ_RETURN_IF_ERROR(require_working_observers(run, watch));
-  ZQ_RETURN_IF_ERROR(
-      wait_until_well(run, watch, preparation.plan, abort_conditions(run), Nanos{0}, kAbortConditionGrace));
+  ZQ_RETURN_IF_ERROR(wait_until_well(run, watch, preparation.plan, abort_conditions(run), Nanos{0}, kConditionGrace));
   ZQ_RETURN_IF_ERROR(look_up_leaders(run, preparation, 1));
   ZQ_RETURN_IF_ERROR(look_up_voters(run, preparation));
   ZQ_RETURN_IF_ERROR(look_up_pods(run, preparation));
@@ -300,6 +326,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(require_quorum(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(require_same_roles(run));
   ZQ_RETURN_IF_ERROR(predict_waiting(run, preparation.plan));
+  ZQ_RETURN_IF_ERROR(prove_premises(run, watch, preparation.plan));
   // A fault that cannot be recorded proves nothing, so it is not injected.
   if (!run.recorder.wait_written(kResultsTimeout)) {
     return run.log.end_with({FindingCode::kStoreFailed, "cannot write to the results store; no fault was injected"});

@@ -24,7 +24,7 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
                               const PlanAssumptions& given = {}) {
   for (const AppSpec& app : cluster.apps) {
     const SystemKind* const kind = find_kind(cluster.find_system(app.system)->kind);
-    if (kind == nullptr || kind->file == nullptr || !uses_predicted_waiting(experiment)) continue;
+    if (kind == nullptr || kind->file == nullptr || !uses_prediction(experiment)) continue;
     return fail(RefusalCode::kNeedsNotMet,
                 "{}: {} needs the capacity of the nodes, which {} cannot report from a system file", experiment.path,
                 kPredictedWaiting, app.system);

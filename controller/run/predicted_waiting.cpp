@@ -25,7 +25,7 @@ bool is_app(const std::string& reported, const AppSpec& app) {
 }  // namespace
 
 Status predict_waiting(const RunContext& run, const Plan& plan) {
-  if (!uses_predicted_waiting(run.experiment)) return {};
+  if (!uses_prediction(run.experiment)) return {};
   Facts facts;
   run.hub.systems().add_facts(facts);
   for (const Platform* const platform : run.platforms)
@@ -51,13 +51,18 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
                 fmt::join(unknown, "; "));
   }
   // Only apps in the cluster file are measured and counted here, although all apps use capacity.
-  unsigned waiting = 0;
+  unsigned waiting = 0, moved = 0;
   for (const auto& [key, app] : prediction.apps) {
     for (const AppSpec& watched : run.cluster.apps) {
-      if (watched.system == key.first && is_app(key.second, watched)) waiting += app.waiting;
+      if (watched.system != key.first || !is_app(key.second, watched)) continue;
+      waiting += app.waiting;
+      moved += app.moved;
     }
   }
-  run.records.update([&](RunRecord& record) { record.variables[kPredictedWaiting] = waiting; });
+  run.records.update([&](RunRecord& record) {
+    record.variables[kPredictedWaiting] = waiting;
+    record.variables[kPredictedReplacements] = waiting + moved;
+  });
   run.log.event(EventKind::kBound, fmt::format("{} = {}: instances in {} that do not fit into the free capacity of the "
                                                "other zones (first-fit decreasing)",
                                                kPredictedWaiting, waiting, fmt::join(zones, ", ")));

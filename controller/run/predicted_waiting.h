@@ -5,8 +5,8 @@
 
 namespace zq {
 
-// Sets the variable `predicted_waiting`, if an expectation uses it, to the number of instances that will find no
-// capacity once the partitioned zones are lost. Fails with kUnavailable if the scheduler's facts are incomplete, or
+// Sets the variables kPredictedWaiting and kPredictedReplacements for the loss of the partitioned zones, if a condition
+// uses one. Fails with kUnavailable if the scheduler's facts are incomplete, or
 // like Platform::add_facts().
 Status predict_waiting(const RunContext& run, const Plan& plan);
 

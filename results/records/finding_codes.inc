@@ -217,8 +217,8 @@ ZQ_FINDING(kStoreFailed, "store-failed", kInvalid, kRun,
   "The results could not be written to the store, or could not be read back and judged.",
   "Check the free space and permissions of the store's file, and that no other program locks it.")
 ZQ_FINDING(kExperimentUnfit, "experiment-unfit", kInvalid, kRun,
-  "The experiment could not be planned for the live cluster. No node was changed.",
-  "Correct what the message names; `zonequake plan --live` checks it without a fault.")
+  "The experiment does not apply to the live cluster: it cannot be planned for it, or its premise is false. No fault was injected.",
+  "Correct what the message names. `zonequake canary deploy` moves canaries back into an empty zone.")
 ZQ_FINDING(kSystemNotReady, "system-not-ready", kInvalid, kRun,
   "A system of the cluster file did not report its version and timeouts, or had no leader, before the run; or a query or a client did not work. No fault was injected.",
   "Check that the system runs, and that its endpoint and login work on its own nodes. `zonequake systems try` shows the answers to a system file.")

@@ -165,6 +165,12 @@ struct Needs {
   Position position{};
 };
 
+// What an experiment's title assumes. On a cluster where it is false, the experiment does not apply.
+struct Premise {
+  std::string text;  // a clause, such as "an instance runs in the isolated zone"
+  Expression condition;
+};
+
 struct SteadyState {
   std::vector<Expression> holds;
   Nanos hold_for = std::chrono::seconds(3);  // key `for`
@@ -221,6 +227,7 @@ struct Experiment {
   std::optional<std::uint32_t> seed = {};
   Limits limits;
   SteadyState steady;
+  std::vector<Premise> premises = {};
   Verification verify;
   std::vector<ExperimentClient> clients;
   std::vector<Phase> phases;  // "baseline" first; "recovery" last; faults only in between
@@ -237,6 +244,7 @@ struct Experiment {
   [[nodiscard]] std::vector<const Expression*> conditions() const {
     std::vector<const Expression*> all;
     for (const Expression& condition : steady.holds) all.push_back(&condition);
+    for (const Premise& premise : premises) all.push_back(&premise.condition);
     if (limits.abort_if) all.push_back(&*limits.abort_if);
     for (const Phase& phase : phases) {
       if (phase.until) all.push_back(&*phase.until);

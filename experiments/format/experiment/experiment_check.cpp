@@ -49,6 +49,7 @@ class Checker {
       for (const Fault& fault : phase.faults) check_fault(fault);
     }
     for (const Expression& condition : experiment_.steady.holds) check_expression(condition);
+    for (const Premise& premise : experiment_.premises) check_expression(premise.condition);
     if (experiment_.limits.abort_if) check_expression(*experiment_.limits.abort_if);
     for (const Expectation& expectation : experiment_.expectations) {
       check_expression(expectation.condition);

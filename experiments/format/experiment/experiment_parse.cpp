@@ -80,6 +80,7 @@ class ExperimentReader {
     read_select(root);
     read_limits(root);
     read_steady(root);
+    read_premises(root);
     read_verify(root);
     experiment_.clients = read_clients(root, selections_);
     check_throughput(root);
@@ -154,6 +155,18 @@ class ExperimentReader {
       limits.abort_if = read_condition(*text, report_);
     }
     table->finish();
+  }
+
+  void read_premises(TomlTable& root) {
+    auto table = root.table("premise");
+    if (!table) return;
+    for (const auto& [clause, text] : table->named_strings()) {
+      auto condition = read_condition(text, report_);
+      if (!condition) continue;
+      if (condition->uses_baseline())
+        report_.add(text.position, "[premise] cannot use 'baseline'; compare with numbers or replicas");
+      experiment_.premises.push_back({clause.value, std::move(*condition)});
+    }
   }
 
   void read_steady(TomlTable& root) {

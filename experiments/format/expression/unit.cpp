@@ -15,7 +15,7 @@ namespace {
 constexpr double kMillisecondsPerSecond = 1000;
 
 // These variables of expressions are counts. All others are time limits (bounds), in seconds.
-constexpr std::array<std::string_view, 2> kCounts{"replicas", "predicted_waiting"};
+constexpr std::array<std::string_view, 3> kCounts{"replicas", "predicted_waiting", "predicted_replacements"};
 
 struct ExprWithUnit {
   ExprPtr node;

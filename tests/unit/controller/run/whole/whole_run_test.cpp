@@ -1479,6 +1479,27 @@ TEST(WholeRun, CanBeStoppedDuringTheRecovery) {
   EXPECT_EQ(s.record.end_cause, kStopped);
 }
 
+TEST(WholeRun, InjectsItsFaultOnlyIfThePremiseIsTrue) {
+  const auto with_premise = [](Scenario& s, const std::string& condition) {
+    s.settings =
+        "[steady]\nholds = ['min(shop.ok) == 1']\ntimeout = '10m'\n[premise]\n'zone b leads' = '" + condition + "'";
+    s.run();
+  };
+  Scenario holds, is_false, is_unknown;
+  holds.does.leader = Misbehaviour::kVictim;
+  ASSERT_NO_FATAL_FAILURE(with_premise(holds, "max(coordinator.leads{zone=b}) == 1"));
+  EXPECT_EQ(holds.outcome.verdict, RunVerdict::kPassed) << holds.outcome.reason;
+
+  ASSERT_NO_FATAL_FAILURE(with_premise(is_false, "max(coordinator.leads{zone=b}) == 1"));
+  EXPECT_TRUE(is_false.outcome.unfit);
+  EXPECT_THAT(is_false.outcome.reason, testing::HasSubstr("assumes that zone b leads"));
+  EXPECT_FALSE(is_false.record.fault_mono_ns);
+
+  ASSERT_NO_FATAL_FAILURE(with_premise(is_unknown, "max(member.voters{zone=b}) == 1"));
+  EXPECT_EQ(is_unknown.record.end_cause, kNotSteady) << "missing data must not skip an experiment";
+  EXPECT_FALSE(is_unknown.record.fault_mono_ns);
+}
+
 TEST(WholeRun, ReportsWhatKeptItsFaultsFromStarting) {
   Scenario guarded;
   guarded.add_guard();
