@@ -30,7 +30,7 @@ bool is_pass_without_evidence(const Store& store, const RunRecord& run) {
 Result<RunOutcome> Campaign::run(const RunRequest& request, RunListener* listener) {
   if (context_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
   ZQ_RETURN_IF_ERROR(restore());
-  ZQ_RETURN_IF_ERROR(prepare(request.target, listener == nullptr));
+  ZQ_RETURN_IF_ERROR(prepare(request, listener == nullptr));
   RunOptions options = request.options;
   options.setup = whole_setup(request);
   RunListener silent;
@@ -40,12 +40,13 @@ Result<RunOutcome> Campaign::run(const RunRequest& request, RunListener* listene
   return outcome;
 }
 
-Status Campaign::prepare(RunTarget& target, bool is_silent) {
+Status Campaign::prepare(const RunRequest& request, bool is_silent) {
+  RunTarget& target = request.target;
   if (last_ != &target) ZQ_RETURN_IF_ERROR(release());
   last_ = &target;
   ZQ_RETURN_IF_ERROR(target.start(context_));
   const CampaignContext silent{context_.store, context_.stop, [](const std::string&) {}};
-  Status prepared = target.prepare(is_silent ? silent : context_);
+  Status prepared = target.prepare(is_silent ? silent : context_, request.experiment);
   constexpr std::array kFinal{ErrorCode::kInput, ErrorCode::kExists, ErrorCode::kCancelled};
   if (prepared || contains(kFinal, prepared.error().code)) return prepared;
   // The cluster may be unhealthy. The run's check of the steady state decides that, and records it.

@@ -50,7 +50,7 @@ class Campaign {
     std::string log_folder;
   };
 
-  Status prepare(RunTarget& target, bool is_silent);
+  Status prepare(const RunRequest& request, bool is_silent);
   [[nodiscard]] Status check_may_go_on(const LastRun& last, const Aftermath& left) const;
   Status replace_testbed(const LastRun& last, const std::string& damage);
 

@@ -12,6 +12,7 @@
 #include "controller/run/processes/process_steps.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
+#include "controller/testbed/arrangement.h"
 #include "controller/testbed/files.h"
 #include "controller/testbed/layout.h"
 #include "controller/testbed/setup.h"
@@ -130,10 +131,17 @@ Status ClusterTarget::start(const CampaignContext& context) {
   return {};
 }
 
-Status ClusterTarget::prepare(const CampaignContext& context) {
+Status ClusterTarget::prepare(const CampaignContext& context, const Experiment& experiment) {
   if (!testbed_) return {};
-  ZQ_RETURN_IF_ERROR(testbed_->prepare_run(configured_, options_with(context.print, context.stop)));
-  spread_testbed_canaries(configured_, *testbed_, context.stop, context.print);
+  const bool arranges = experiment.arrangement != Arrangement::kSpread && is_disposable() && configured_.has_recipe();
+  if (arranges) {
+    const TestbedSpec& spec = *configured_.testbed;
+    ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(spec.recipe, spec.parameters));
+    current_.apps = testbed::arrange_apps(configured_, recipe, experiment.arrangement);
+  }
+  ZQ_RETURN_IF_ERROR(
+      testbed_->prepare_run(arranges ? current_ : configured_, options_with(context.print, context.stop)));
+  if (!arranges) spread_testbed_canaries(configured_, *testbed_, context.stop, context.print);
   return {};
 }
 

@@ -28,7 +28,7 @@ class ClusterTarget final : public RunTarget {
   [[nodiscard]] bool is_disposable() const override { return lifetime_ != Lifetime::kExisting; }
   void set_recovery_times(const std::string& service, const Objective& objective) override;
   Status start(const CampaignContext& context) override;
-  Status prepare(const CampaignContext& context) override;
+  Status prepare(const CampaignContext& context, const Experiment& experiment) override;
   Result<RunOutcome> run(const CampaignContext& context, const Experiment& experiment, const RunOptions& options,
                          RunListener& listener) override;
   void save_logs(const std::string& folder) const override;

@@ -36,8 +36,9 @@ class RunTarget {
 
   // Creates a disposable testbed unless it is up, lists the current nodes, and heals what a dead controller has left.
   virtual Status start(const CampaignContext& context) = 0;
-  // Works like Testbed::prepare_run(), and then spreads the canaries. Does nothing on a real cluster.
-  virtual Status prepare(const CampaignContext& context) = 0;
+  // Works like Testbed::prepare_run(), and then spreads the canaries. A disposable testbed arranges them as the
+  // experiment says, until the next start(). Does nothing on a real cluster.
+  virtual Status prepare(const CampaignContext& context, const Experiment& experiment) = 0;
   // Works like run_experiment().
   virtual Result<RunOutcome> run(const CampaignContext& context, const Experiment& experiment,
                                  const RunOptions& options, RunListener& listener) = 0;

@@ -171,6 +171,13 @@ struct Premise {
   Expression condition;
 };
 
+// How a testbed places its canaries for a run, so that the premises hold.
+enum class Arrangement {
+  kSpread,   // over all zones, with room for all after any loss
+  kCrowded,  // on every agent, with room for only one more
+  kTied,     // in the first zone without masters, where the scheduler waits for them
+};
+
 struct SteadyState {
   std::vector<Expression> holds;
   Nanos hold_for = std::chrono::seconds(3);  // key `for`
@@ -228,6 +235,7 @@ struct Experiment {
   Limits limits;
   SteadyState steady;
   std::vector<Premise> premises = {};
+  Arrangement arrangement = Arrangement::kSpread;  // key `canaries`
   Verification verify;
   std::vector<ExperimentClient> clients;
   std::vector<Phase> phases;  // "baseline" first; "recovery" last; faults only in between

@@ -81,6 +81,7 @@ class ExperimentReader {
     read_limits(root);
     read_steady(root);
     read_premises(root);
+    read_arrangement(root);
     read_verify(root);
     experiment_.clients = read_clients(root, selections_);
     check_throughput(root);
@@ -155,6 +156,14 @@ class ExperimentReader {
       limits.abort_if = read_condition(*text, report_);
     }
     table->finish();
+  }
+
+  void read_arrangement(TomlTable& root) {
+    const auto canaries = root.string("canaries");
+    if (!canaries) return;
+    check_choice(*canaries, {"spread", "crowded", "tied"}, "arrangement of canaries", report_);
+    if (canaries->value == "crowded") experiment_.arrangement = Arrangement::kCrowded;
+    if (canaries->value == "tied") experiment_.arrangement = Arrangement::kTied;
   }
 
   void read_premises(TomlTable& root) {

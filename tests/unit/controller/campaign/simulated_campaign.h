@@ -33,7 +33,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
       if (disposable && !std::exchange(is_up_, true)) test_.log_ += "(";
       return {};
     }
-    Status prepare(const CampaignContext&) override { return prepared; }
+    Status prepare(const CampaignContext&, const Experiment&) override { return prepared; }
     Result<RunOutcome> run(const CampaignContext&, const Experiment& experiment, const RunOptions& options,
                            RunListener&) override {
       if (before_run) before_run();
