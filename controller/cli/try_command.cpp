@@ -144,6 +144,7 @@ Result<TryReport> try_recorded(const std::string& path, const SystemKind& kind) 
 // Returns the signals, bounds and tables that the experiment needs and the file lacks.
 std::set<std::string> lacking_for(const Experiment& experiment, const described::SystemFile& file) {
   std::set<std::string> names = bounds_of(experiment);
+  if (uses_predicted_counts(experiment)) names.insert(signals::kAppRoom);
   for (const Expression* const condition : experiment.conditions()) {
     for (const std::string& signal : condition->signals()) {
       if (contains(described::signals_of_queries(), signal)) names.insert(signal);
@@ -169,7 +170,7 @@ Status compare_with_catalogue(TryReport& tried, const SystemKind& kind) {
   for (const CatalogueEntry& entry : catalogue) {
     const std::vector<std::string>& needs = entry.experiment.needs.systems;
     const auto is_met = [&](const std::string& need) { return meets_need(kind.name, kind.traits, need); };
-    if (!needs.empty() && std::ranges::all_of(needs, is_met) && !uses_prediction(entry.experiment))
+    if (!needs.empty() && std::ranges::all_of(needs, is_met))
       tried.lacking[entry.name] = lacking_for(entry.experiment, *kind.file);
   }
   return {};

@@ -87,7 +87,7 @@ std::set<std::string> bounds_of(const Experiment& experiment) {
   return names;
 }
 
-bool uses_prediction(const Experiment& experiment) {
+bool uses_predicted_counts(const Experiment& experiment) {
   return std::ranges::any_of(experiment.conditions(), [](const Expression* condition) {
     const auto names = condition->variables();
     return contains(names, kPredictedWaiting) || contains(names, kPredictedReplacements);

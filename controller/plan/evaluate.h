@@ -35,7 +35,7 @@ inline constexpr const char* kPredictedWaiting = "predicted_waiting";
 // The number of lost instances that the scheduler will try to replace, whether or not they fit.
 inline constexpr const char* kPredictedReplacements = "predicted_replacements";
 // Returns whether a condition has one of those two.
-[[nodiscard]] bool uses_prediction(const Experiment& experiment);
+[[nodiscard]] bool uses_predicted_counts(const Experiment& experiment);
 
 // Fails with kInput, and gives each file position, if `lasts` or `within` uses a name that is not in `variables`.
 Status check_times(const Experiment& experiment, const std::map<std::string, double>& variables);

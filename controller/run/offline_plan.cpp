@@ -11,6 +11,7 @@
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/signal_hub.h"
+#include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
 #include "experiments/format/refusal.h"
 
@@ -24,10 +25,11 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
                               const PlanAssumptions& given = {}) {
   for (const AppSpec& app : cluster.apps) {
     const SystemKind* const kind = find_kind(cluster.find_system(app.system)->kind);
-    if (kind == nullptr || kind->file == nullptr || !uses_prediction(experiment)) continue;
-    return fail(RefusalCode::kNeedsNotMet,
-                "{}: {} needs the capacity of the nodes, which {} cannot report from a system file", experiment.path,
-                kPredictedWaiting, app.system);
+    if (kind == nullptr || kind->file == nullptr || kind->file->has_signal(signals::kAppRoom) ||
+        !uses_predicted_counts(experiment))
+      continue;
+    return fail(RefusalCode::kNeedsNotMet, "{}: {} needs the capacity of the nodes, but the system file of {} lacks {}",
+                experiment.path, kPredictedWaiting, app.system, signals::kAppRoom);
   }
   OfflinePlan result;
   // `replicas` is the total of all apps. Set it first, because the loop below sets unknown variables to kAssumedBound.

@@ -3,10 +3,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "controller/check/placement_model.h"
 #include "controller/plan/evaluate.h"
 #include "controller/systems/kubernetes/canary.h"
+#include "controller/systems/registry.h"
 
 namespace zq {
 namespace {
@@ -22,10 +24,7 @@ bool is_app(const std::string& reported, const AppSpec& app) {
   return reported == app.name || reported.ends_with("/" + app.name);
 }
 
-}  // namespace
-
-Status predict_waiting(const RunContext& run, const Plan& plan) {
-  if (!uses_prediction(run.experiment)) return {};
+Result<AppPrediction> predict_from_facts(const RunContext& run, const std::set<std::string>& zones) {
   Facts facts;
   run.hub.systems().add_facts(facts);
   for (const Platform* const platform : run.platforms)
@@ -40,32 +39,64 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
       for (const std::string& why : found->unknown) facts.missing.push_back(fmt::format("{}: {}", app.name, why));
     }
   }
-  const std::set<std::string> zones(plan.blast.zones_cut.begin(), plan.blast.zones_cut.end());
   const Prediction prediction = predict_loss(run.cluster, facts, zones);
   std::vector<std::string> unknown = facts.missing;
   unknown.insert(unknown.end(), prediction.unknown.begin(), prediction.unknown.end());
-  if (!unknown.empty()) {
-    return fail(ErrorCode::kUnavailable,
-                "cannot compute predicted_waiting (the app instances that will not fit into the remaining zones): {}; "
-                "no fault was injected",
-                fmt::join(unknown, "; "));
-  }
+  if (!unknown.empty()) return fail(ErrorCode::kUnavailable, "{}", fmt::join(unknown, "; "));
   // Only apps in the cluster file are measured and counted here, although all apps use capacity.
-  unsigned waiting = 0, moved = 0;
+  AppPrediction total;
   for (const auto& [key, app] : prediction.apps) {
     for (const AppSpec& watched : run.cluster.apps) {
       if (watched.system != key.first || !is_app(key.second, watched)) continue;
-      waiting += app.waiting;
-      moved += app.moved;
+      total.waiting += app.waiting;
+      total.moved += app.moved;
     }
   }
+  return total;
+}
+
+// A system file reports no resources, but how many instances fit.
+Result<AppPrediction> predict_from_room(const RunContext& run, const std::set<std::string>& zones) {
+  double lost = 0;
+  std::map<std::string, double> room;  // by the node that reports it
+  for (const Series& series : run.hub.series().recent()) {
+    const std::optional<double> value = series.at(run.clock.now());
+    if (!value) continue;
+    const bool is_lost = zones.contains(label_of(series, "zone"));
+    if (series.signal == signals::kAppAnswers && is_lost) lost += *value;
+    if (series.signal == signals::kAppRoom && !is_lost) room[label_of(series, "seen_by")] += *value;
+  }
+  if (room.empty())
+    return fail(ErrorCode::kUnavailable, "{} has no data, as when other apps share the nodes", signals::kAppRoom);
+  AppPrediction total;
+  total.moved = static_cast<unsigned>(std::min(lost, std::ranges::min(std::views::values(room))));
+  total.waiting = static_cast<unsigned>(lost) - total.moved;
+  return total;
+}
+
+}  // namespace
+
+Status predict_waiting(const RunContext& run, const Plan& plan) {
+  if (!uses_predicted_counts(run.experiment)) return {};
+  const std::set<std::string> zones(plan.blast.zones_cut.begin(), plan.blast.zones_cut.end());
+  const bool has_system_file = std::ranges::any_of(run.cluster.apps, [&](const AppSpec& app) {
+    const SystemKind* const kind = find_kind(run.cluster.find_system(app.system)->kind);
+    return kind != nullptr && kind->file != nullptr;
+  });
+  const Result<AppPrediction> total = has_system_file ? predict_from_room(run, zones) : predict_from_facts(run, zones);
+  if (!total) {
+    return fail(total.error().code,
+                "cannot compute predicted_waiting (the app instances that will not fit into the remaining zones): {}; "
+                "no fault was injected",
+                total.error().message);
+  }
   run.records.update([&](RunRecord& record) {
-    record.variables[kPredictedWaiting] = waiting;
-    record.variables[kPredictedReplacements] = waiting + moved;
+    record.variables[kPredictedWaiting] = total->waiting;
+    record.variables[kPredictedReplacements] = total->waiting + total->moved;
   });
   run.log.event(EventKind::kBound, fmt::format("{} = {}: instances in {} that do not fit into the free capacity of the "
                                                "other zones (first-fit decreasing)",
-                                               kPredictedWaiting, waiting, fmt::join(zones, ", ")));
+                                               kPredictedWaiting, total->waiting, fmt::join(zones, ", ")));
   return {};
 }
 

@@ -408,6 +408,11 @@ class SystemFileReader {
 
 }  // namespace
 
+bool SystemFile::has_signal(std::string_view name) const {
+  return std::ranges::any_of(
+      queries, [&](const QuerySpec& query) { return std::ranges::count(query.readings, name, &Reading::name) > 0; });
+}
+
 Names signals_of_queries() {
   Names names;
   for (const SignalInfo& signal : known_signals()) {

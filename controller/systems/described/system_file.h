@@ -70,6 +70,8 @@ struct SystemFile {
   SystemFile(const SystemFile&) = delete;  // `kind` points into the object
   SystemFile& operator=(const SystemFile&) = delete;
 
+  [[nodiscard]] bool has_signal(std::string_view name) const;
+
   std::string path, text;
   SystemKind kind{};
   bool has_tls = true;

@@ -66,6 +66,9 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
      "instances that ended"},
     {signals::kAppWaiting, kAppWaitingLabels,
      "number of the app's instances that the scheduler cannot place, as reported by node seen_by"},
+    {signals::kAppRoom, kEndpointLabels,
+     "number of further instances of the app that fit into the zone, as reported by node seen_by; only system files "
+     "have it"},
     {signals::kAppBlocked, kAppWaitingLabels,
      "1 while the creation of the app's pods is rejected, for example by a webhook or a quota, as "
      "reported by node seen_by, else 0",

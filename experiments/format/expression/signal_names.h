@@ -22,6 +22,7 @@ inline constexpr const char* kAppLease = "app.lease";
 inline constexpr const char* kAppStarting = "app.starting";
 inline constexpr const char* kAppDesired = "app.desired";
 inline constexpr const char* kAppRestarts = "app.restarts";
+inline constexpr const char* kAppRoom = "app.room";
 inline constexpr const char* kAppWaiting = "app.waiting";
 inline constexpr const char* kAppBlocked = "app.blocked";
 inline constexpr const char* kAppEndpoints = "app.endpoints";
