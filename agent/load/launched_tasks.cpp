@@ -19,6 +19,9 @@ constexpr Nanos kFresh = std::chrono::seconds(5);  // maximum age of a Mesos age
 // A launched task that no Mesos agent reports within this time is assumed never to start.
 constexpr Nanos kForget = std::chrono::minutes(5);
 
+// A launch or a kill that has had no effect after this time has been lost.
+constexpr Nanos kCallTakes = std::chrono::seconds(10);
+
 // States that prove that a master tracks the task. The states of tasks on a lost agent are excluded, because a master
 // also reports those for unknown tasks.
 constexpr std::array<std::string_view, 4> kHeld{"TASK_STAGING", "TASK_STARTING", "TASK_RUNNING", "TASK_KILLING"};
@@ -30,6 +33,11 @@ const json& list_of(const json& object, const char* name) {
 }
 
 }  // namespace
+
+std::size_t task_limit(double free_cpus, double free_memory_mib, std::size_t held) {
+  const double places = std::min(free_cpus / kTaskCpus, free_memory_mib / kTaskMemoryMib) + static_cast<double>(held);
+  return static_cast<std::size_t>(std::clamp(kLaunchShare * places, 0.0, static_cast<double>(kMostTasksOnAgent)));
+}
 
 void LaunchedTasks::add(const std::string& id, std::size_t agent, const std::string& agent_id, MonoTime now) {
   std::erase_if(tasks_,
@@ -64,6 +72,29 @@ json LaunchedTasks::to_reconcile(MonoTime now) const {
       tasks.push_back({{"task_id", {{"value", id}}}, {"agent_id", {{"value", task.agent_id}}}});
   }
   return tasks;
+}
+
+std::size_t LaunchedTasks::held_on(std::size_t agent, MonoTime now) const {
+  return static_cast<std::size_t>(std::ranges::count_if(tasks_, [&](const auto& entry) {
+    const Task& task = entry.second;
+    return task.agent == agent && (task.runs || (!task.started && now - task.launched < kCallTakes));
+  }));
+}
+
+json LaunchedTasks::take_oldest(std::size_t agent, std::size_t kept, MonoTime now) {
+  std::multimap<MonoTime, std::string> running;
+  for (const auto& [id, task] : tasks_) {
+    if (task.agent == agent && task.runs) running.emplace(task.launched, id);
+  }
+  json oldest = json::array();
+  for (; running.size() > kept; running.erase(running.begin())) {
+    const std::string& id = running.begin()->second;
+    Task& task = tasks_.at(id);
+    if (now < task.kill_at) continue;
+    task.kill_at = now + kCallTakes;
+    oldest.push_back({{"task_id", {{"value", id}}}, {"agent_id", {{"value", task.agent_id}}}});
+  }
+  return oldest;
 }
 
 std::optional<std::uint64_t> LaunchedTasks::untracked(MonoTime now) const {

@@ -9,9 +9,13 @@
 #include <string>
 #include <vector>
 
+#include "agent/base/launch_limits.h"
 #include "agent/base/time.h"
 
 namespace zq {
+
+// Returns how many tasks an agent may have, if it offers these resources while it has `held` of them.
+[[nodiscard]] std::size_t task_limit(double free_cpus, double free_memory_mib, std::size_t held);
 
 class LaunchedTasks {
  public:
@@ -26,6 +30,11 @@ class LaunchedTasks {
 
   // Returns {"task_id", "agent_id"} for each running task without a recent status from the master.
   [[nodiscard]] nlohmann::json to_reconcile(MonoTime now) const;
+  // Returns the number of tasks that run on the agent or are about to start there.
+  [[nodiscard]] std::size_t held_on(std::size_t agent, MonoTime now) const;
+  // Returns {"task_id", "agent_id"} for each running task on the agent but the `kept` newest. It returns a task again
+  // if that still runs some seconds later.
+  [[nodiscard]] nlohmann::json take_oldest(std::size_t agent, std::size_t kept, MonoTime now);
   [[nodiscard]] std::uint64_t started() const { return started_; }
   // Returns the number of untracked tasks, or nullopt while an agent with tasks does not report its state.
   [[nodiscard]] std::optional<std::uint64_t> untracked(MonoTime now) const;
@@ -38,6 +47,7 @@ class LaunchedTasks {
     MonoTime known;  // when a master last confirmed the task
     bool started = false;
     bool runs = false;
+    MonoTime kill_at{};  // when it may be killed again
   };
   std::map<std::string, Task> tasks_;
   std::vector<MonoTime> reported_;  // for each agent, when it last reported its state

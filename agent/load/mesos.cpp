@@ -32,8 +32,7 @@ constexpr std::uint32_t kSilenceMs = 45'000;  // three heartbeats
 // How long a master keeps a disconnected framework and its tasks. Must exceed the time of a leader election.
 constexpr double kFailoverSeconds = 60;
 constexpr double kRefuseOthers = 30;  // seconds to refuse offers of non-target Mesos agents
-// The resources of one task: the smallest CPU share that Mesos accepts. The executor has its own allowance.
-constexpr std::pair<const char*, double> kNeeds[] = {{"cpus", 0.01}, {"mem", 16}};
+constexpr std::pair<const char*, double> kNeeds[] = {{"cpus", kTaskCpus}, {"mem", kTaskMemoryMib}};
 constexpr const char* kStreamId = "Mesos-Stream-Id";
 constexpr const char* kLocation = "Location";
 
@@ -84,6 +83,15 @@ std::optional<json> take_share(const json& offer) {
   }
   if (share.size() < std::size(kNeeds)) return std::nullopt;
   return share;
+}
+
+double offered_amount(const json& offer, const char* name) {
+  double total = 0;
+  for (const json& resource : offer.at("resources")) {
+    if (resource.value("name", "") == name && resource.contains("scalar"))
+      total += resource["scalar"].value("value", 0.0);
+  }
+  return total;
 }
 
 class LaunchClient : public RunningClient {
@@ -267,7 +275,7 @@ class LaunchClient : public RunningClient {
     json others = json::array();
     for (const json& offer : offers) {
       const auto agent = agent_of(offer);
-      const auto share = agent && now >= launch_at_ ? take_share(offer) : std::nullopt;
+      const auto share = agent && make_room(offer, *agent, now) && now >= launch_at_ ? take_share(offer) : std::nullopt;
       if (share) {
         launch(offer, *agent, *share, now);
       } else {
@@ -276,6 +284,16 @@ class LaunchClient : public RunningClient {
     }
     decline(early, seconds_of(std::max(launch_at_ - now, options_.interval / 2)));
     decline(others, kRefuseOthers);
+  }
+
+  // Returns whether the agent may have another task. Only the newest tasks stay, so that launches need not pause for
+  // those that are starting or ending.
+  bool make_room(const json& offer, std::size_t agent, MonoTime now) {
+    const std::size_t held = tasks_.held_on(agent, now);
+    const std::size_t limit = task_limit(offered_amount(offer, "cpus"), offered_amount(offer, "mem"), held);
+    for (json& task : tasks_.take_oldest(agent, limit / 3, now)) call("KILL", "kill", std::move(task));
+    if (limit == 0) last_error_ = "the agents have too little room for tasks";
+    return held < limit;
   }
 
   [[nodiscard]] std::optional<std::size_t> agent_of(const json& offer) const {

@@ -2,7 +2,7 @@
 // master names. It shows what a partitioned leader still does. The report has "subscribed", "accepts" (a master
 // recently accepted a launch), "started" (tasks that agents have started), "untracked" (running tasks that no master
 // has confirmed for some seconds; null while an agent does not respond) and "last_error". The framework and its tasks
-// end with the client.
+// end with the client. It kills its oldest tasks to stay within task_limit().
 #pragma once
 
 #include <chrono>

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "agent/base/launch_limits.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/wan_links.h"
@@ -213,6 +214,9 @@ std::string describe_clients(const Cluster& cluster, const Experiment& experimen
     text += fmt::format("  one every {} {} {} from each of {}\n", format_duration(client.every),
                         kind == LoadKind::kWrites ? "into" : "through", (*system)->name,
                         list_nodes(cluster, {nodes->begin(), nodes->end()}, kNodesShown));
+    if (kind != LoadKind::kLaunches) continue;
+    text += fmt::format("  each keeps at most {} tasks of {:g} MiB on an agent, and {:g} % of its free room\n",
+                        kMostTasksOnAgent, kTaskMemoryMib, 100 * kLaunchShare);
   }
   return text;
 }

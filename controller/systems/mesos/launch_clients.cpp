@@ -14,7 +14,8 @@ using namespace std::chrono_literals;
 
 constexpr auto kLaunchTimeout = 2s;
 constexpr const char* kName = "zonequake-launch";
-// Tasks must run longer than a partitioned leader takes to exit, so that their agent reports them to the new leader.
+// The last tasks must run longer than a partitioned leader takes to exit, so that their agent reports them to the new
+// leader.
 constexpr std::uint32_t kTaskSeconds = 60;
 constexpr int kMostAgents = 8;  // Mesos agents used per zone; each is polled once a second
 

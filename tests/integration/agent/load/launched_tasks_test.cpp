@@ -55,6 +55,26 @@ TEST_F(LaunchedTasksTest, UntrackedIsWhatRunsAndNoMasterOwnsUpTo) {
   EXPECT_EQ(tasks_.untracked(kStart + 20s), 0U) << "it has ended";
 }
 
+TEST(TaskLimit, IsAQuarterOfTheRoomThatTheAgentWouldHaveWithoutOurTasks) {
+  EXPECT_EQ(task_limit(2, 416, 0), 6U);
+  EXPECT_EQ(task_limit(2, 416 - 5 * kTaskMemoryMib, 5), 6U);
+  EXPECT_EQ(task_limit(64, 1e6, 0), kMostTasksOnAgent);
+  EXPECT_EQ(task_limit(0.03, 1e6, 0), 0U);
+}
+
+TEST_F(LaunchedTasksTest, TheOldestAreKilledOnceUnlessTheyRunOn) {
+  tasks_.add("t-9", 0, "S1", kStart);
+  tasks_.add("t-10", 0, "S1", kStart + 1s);
+  tasks_.add("lost", 0, "S1", kStart + 2s);
+  tasks_.take_state(0, state_with({"t-9", "t-10"}), kStart + 3s);
+  EXPECT_EQ(tasks_.held_on(0, kStart + 3s), 3U);
+  EXPECT_EQ(tasks_.take_oldest(0, 1, kStart + 3s),
+            json::parse(R"([{"task_id":{"value":"t-9"},"agent_id":{"value":"S1"}}])"));
+  EXPECT_TRUE(tasks_.take_oldest(0, 1, kStart + 4s).empty());
+  EXPECT_EQ(tasks_.take_oldest(0, 1, kStart + 20s).size(), 1U);
+  EXPECT_EQ(tasks_.held_on(0, kStart + 20s), 2U) << "a launch that never arrived must not keep its place";
+}
+
 TEST_F(LaunchedTasksTest, TasksOfASilentAgentAreUnknown) {
   EXPECT_EQ(tasks_.untracked(kStart + 1h), 0U) << "nothing was launched there";
   tasks_.add("t-1", 0, "S1", kStart);

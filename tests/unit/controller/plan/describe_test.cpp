@@ -128,7 +128,9 @@ TEST(DescribePlan, DescribesWhatTheRunWritesAndLaunches) {
   const std::string text = describe_plan(it.plan, it.cluster, it.experiment);
   EXPECT_THAT(text, testing::HasSubstr("\nValues that the run writes, reads back after the heal, and removes\n"
                                        "  one every 100ms into zk from each of a1, b1, c1\n\n"));
-  EXPECT_THAT(text, testing::HasSubstr("  one every 1s through zk from each of b1, b2\n\n"));
+  EXPECT_THAT(text,
+              testing::HasSubstr("  one every 1s through zk from each of b1, b2\n"
+                                 "  each keeps at most 8 tasks of 16 MiB on an agent, and 25 % of its free room\n\n"));
 }
 
 TEST(DescribePlan, NamesBoundsThatEndAfterTheRecord) {
