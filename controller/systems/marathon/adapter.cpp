@@ -96,10 +96,10 @@ class MarathonAdapter final : public SystemAdapter {
                        system_, node->name)}};
     }
     if (updated_endpoints_.empty() || !updated_path_.empty() || watched_.size() < apps_.apps().size()) return {};
-    return {
-        {fmt::format("cannot store updates in system '{}': it runs no canary of the cluster file with the label {}={}; "
-                     "run `zonequake canary deploy`, or remove the option store_updates",
-                     system_, kCanaryLabel, kCanaryLabelValue)}};
+    return {{fmt::format(
+        "cannot store updates in system '{}': it runs no canary of the cluster file with the label {}={} and no env; "
+        "run `zonequake canary deploy`, or remove the option store_updates",
+        system_, kCanaryLabel, kCanaryLabelValue)}};
   }
 
   std::map<std::string, Bound> bounds() const override {
@@ -266,7 +266,7 @@ class MarathonAdapter final : public SystemAdapter {
       const auto found = watched_.find(request.apps.begin()->second);
       if (request.kind != AppRequest::Kind::kCanary || found == watched_.end()) continue;
       const std::optional<MarathonApp>& app = found->second;
-      if (path.empty() && app && has_canary_label(*app)) path = app->path;
+      if (path.empty() && app && may_update(*app)) path = app->path;
     }
     if (std::exchange(updated_path_, path) == path) return;
     for (const auto& [node, endpoint] : updated_endpoints_) {

@@ -157,6 +157,7 @@ MarathonApp read_run_spec(const json& definition, std::optional<unsigned> instan
   app.malformed = app.path.empty() || !instances;
   app.role = text_at(definition, {"role"});
   app.labels = json_texts(definition, {"labels"});
+  app.has_env = definition.contains("env") && !definition["env"].empty();
   return app;
 }
 

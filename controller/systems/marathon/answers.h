@@ -82,6 +82,7 @@ struct MarathonApp {
   bool resident = false;          // has persistent volumes, for which Marathon reserves the node
   bool external_volumes = false;  // has volumes that a driver attaches
   std::map<std::string, std::string> labels;
+  bool has_env = false;
   std::vector<std::uint16_t> fixed_ports;  // those host ports for which no other number will do
   std::uint16_t port = 0;                  // TCP port at the tasks' own addresses; 0 if unknown
   std::vector<MarathonHealthCheck> health_checks;

@@ -16,9 +16,9 @@ constexpr std::size_t kMostAppLists = 8;  // with more top-level groups, one lis
 
 using NamesByPath = std::map<std::string, std::string>;
 
-zonequake::HttpQuery put_only_id(const HttpEndpoint& endpoint, const std::string& path, const std::string& id) {
+zonequake::HttpQuery put_request(const HttpEndpoint& endpoint, const std::string& path, const nlohmann::json& body) {
   zonequake::HttpQuery request = api_request(endpoint, path);
-  post_json(request, nlohmann::json{{"id", id}}.dump());
+  post_json(request, body.dump());
   request.set_method("PUT");
   return request;
 }
@@ -42,16 +42,17 @@ zonequake::HttpQuery api_request(const HttpEndpoint& endpoint, std::string_view 
 bool is_proxied(const zonequake::Observation& seen) { return seen.headers().contains(kViaHeader); }
 
 zonequake::HttpQuery dry_run_request(const HttpEndpoint& endpoint, const std::string& group) {
-  return put_only_id(endpoint, "/v2/groups" + group + "?dryRun=true", group);
+  return put_request(endpoint, "/v2/groups" + group + "?dryRun=true", {{"id", group}});
 }
 
 zonequake::HttpQuery update_request(const HttpEndpoint& endpoint, const std::string& app) {
-  return put_only_id(endpoint, "/v2/apps" + app, app);
+  // Without `env`, Marathon 1.8 wraps the app's old one in further lazy views, until its stack overflows.
+  return put_request(endpoint, "/v2/apps" + app, {{"id", app}, {"env", nlohmann::json::object()}});
 }
 
-bool has_canary_label(const MarathonApp& app) {
+bool may_update(const MarathonApp& app) {
   const auto label = app.labels.find(kCanaryLabel);
-  return label != app.labels.end() && label->second == kCanaryLabelValue;
+  return label != app.labels.end() && label->second == kCanaryLabelValue && !app.has_env;
 }
 
 std::string describe_stored_updates(const Cluster& cluster, const SystemSpec& system) {

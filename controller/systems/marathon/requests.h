@@ -32,7 +32,8 @@ inline constexpr const char* kDryRunGroup = "zonequake-dry-run";
 [[nodiscard]] zonequake::HttpQuery dry_run_request(const HttpEndpoint& endpoint, const std::string& group);
 // This request neither changes nor creates the app, but is stored as a deployment and a version of the root group.
 [[nodiscard]] zonequake::HttpQuery update_request(const HttpEndpoint& endpoint, const std::string& app);
-[[nodiscard]] bool has_canary_label(const MarathonApp& app);
+// Returns whether the app is our canary, and has no environment variables, which that request would remove.
+[[nodiscard]] bool may_update(const MarathonApp& app);
 // See SystemKind::side_effect.
 [[nodiscard]] std::string describe_stored_updates(const Cluster& cluster, const SystemSpec& system);
 

@@ -29,6 +29,8 @@ HttpReply changed(const Scheduler& scheduler, const Result<std::string>& deploym
       return error(404, deployment.error().message);
     case ErrorCode::kRefused:
       return error(409, deployment.error().message);
+    case ErrorCode::kInternal:
+      return error(500, deployment.error().message);
     default:
       return error(503, deployment.error().message);
   }

@@ -418,8 +418,12 @@ Result<std::string> Scheduler::put_app(const std::string& id, const json& change
   const bool is_new = found == before.apps.end();
   json definition = is_new ? json::object() : found->second.definition;
   if (!changes.is_object()) return fail(ErrorCode::kInput, "an object is needed");
+  unsigned& wrapped = updates_without_env_[id];
+  if (wrapped == kMostUpdatesWithoutEnv && !is_new) return fail(ErrorCode::kInternal, "Boxed Error");
+  wrapped = is_new || changes.contains("env") ? 0 : wrapped + 1;
   definition.update(changes);
   definition["id"] = id;
+  if (definition.contains("env") && definition["env"].empty()) definition.erase("env");
   ZQ_TRY(App app, parse_app(definition));
   if (is_new) return deploy(std::move(app), before);
   app.version = found->second.version;

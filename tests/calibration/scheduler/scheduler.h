@@ -134,6 +134,9 @@ class Scheduler {
   std::function<Now()> now_;
 
   State state_;
+  // Each partial update wraps an app's `env` once more. A real Marathon 1.8 overflowed its stack after so many.
+  static constexpr unsigned kMostUpdatesWithoutEnv = 1168;
+  std::map<std::string, unsigned> updates_without_env_;  // by app
   Nodes stored_;
   std::vector<nlohmann::json> calls_, events_;
 

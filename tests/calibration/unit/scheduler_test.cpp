@@ -9,6 +9,7 @@
 #include <set>
 
 #include "controller/systems/marathon/answers.h"
+#include "controller/systems/marathon/requests.h"
 #include "tests/calibration/scheduler/options.h"
 #include "tests/calibration/scheduler/rest.h"
 
@@ -566,6 +567,24 @@ TEST(Scheduler, TakesTheFlagsThatTheRecipeGivesMarathon) {
   EXPECT_EQ(options.about.address(), "10.66.1.5:8080");
   EXPECT_EQ(options.about.zk_session_timeout, seconds(10));
   EXPECT_EQ(options.master.hosts, "10.66.1.1:2181");
+}
+
+TEST(CalibrationScheduler, IsWornOutByPartialUpdatesButNotByOurProbe) {
+  Harness harness;
+  harness.deploy(1);
+  const json probe = json::parse(marathon::update_request({}, "/web").body());
+  const auto count_accepted = [&](const json& update) {
+    int accepted = 0;
+    for (; accepted < 5000 && harness.request("PUT", "/v2/apps/web", update).status == 200; ++accepted)
+      harness.pass(seconds(1));
+    return accepted;
+  };
+  EXPECT_EQ(count_accepted(probe), 5000);
+  EXPECT_THAT(
+      harness.calls,
+      testing::Not(testing::Contains(testing::Truly([](const json& call) { return call.at("type") == "KILL"; }))));
+  EXPECT_EQ(count_accepted({{"id", "/web"}}), 1168);
+  EXPECT_EQ(harness.request("PUT", "/v2/apps/web", probe).status, 500);
 }
 
 }  // namespace

@@ -221,6 +221,9 @@ TEST_F(MarathonTest, UpdatesOnlyOurCanaryAndOnlyWithPermission) {
   EXPECT_TRUE(stores_after(ours.dump()));
   EXPECT_EQ(url_of(kM2, "update"), "http://10.77.0.22:8080/v2/apps/web");
   EXPECT_TRUE(adapter_->problems().empty());
+  nlohmann::json edited = ours;
+  edited["app"]["env"]["A"] = "b";
+  EXPECT_FALSE(stores_after(edited.dump())) << "the update would remove the variable";
   EXPECT_FALSE(stores_after(app_with(kAtOnce))) << "another app has taken its name";
   EXPECT_EQ(adapter_->problems().size(), 1U);
 
