@@ -12,6 +12,7 @@
 #include "controller/run/monitors/quorum_guard.h"
 #include "controller/run/predicted_waiting.h"
 #include "controller/run/services/service_progress.h"
+#include "controller/run/signals/unmet_condition.h"
 #include "controller/run/undeclared.h"
 #include "controller/systems/topology_labels.h"
 #include "controller/verify/never_lost.h"
@@ -98,7 +99,11 @@ Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan, co
       // Before a fault, an `abort_if` may have no data yet. That is an error only for user-defined signals.
       const bool natural = !is && !condition.wanted && silent_own_signals(condition.text, context, series, now).empty();
       if (is == condition.wanted || natural) continue;
-      missing = fmt::format("{}'{}' is {}{}", condition.wanted ? "" : "abort_if = ", condition.text.text(),
+      const std::string words = now - started > timeout && condition.wanted
+                                    ? describe_unmet(condition.text, context, series, now, run.hub.series().errors())
+                                    : "";
+      missing = fmt::format("{}{}'{}' is {}{}", words.empty() ? "" : words + ", so ",
+                            condition.wanted ? "" : "abort_if = ", condition.text.text(),
                             !is   ? "unknown, because its signals have no data"
                             : *is ? "true"
                                   : "false",

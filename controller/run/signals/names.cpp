@@ -49,7 +49,10 @@ std::vector<std::string> hosts_of(const NodeQuery& node_query) {
 std::string trouble_in(const zonequake::Observation& observation) {
   constexpr int kFirstError = 400;
   if (observation.error().empty() && observation.status() >= kFirstError) {
-    return fmt::format("HTTP status {}", observation.status());
+    // A JSON error is short and says why, unlike the start of a page.
+    const std::string& body = observation.body();
+    return fmt::format("HTTP status {}{}", observation.status(),
+                       body.starts_with('{') ? ": " + to_plain_text(first_line(body)) : "");
   }
   return observation.error().substr(0, observation.error().find('\n'));
 }

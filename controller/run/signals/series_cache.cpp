@@ -27,6 +27,16 @@ void SeriesCache::add(std::span<const SeriesPoint> points) {
   arrived_.points.insert(arrived_.points.end(), points.begin(), points.end());
 }
 
+void SeriesCache::set_error(std::span<const SeriesPoint> points, const std::string& error) {
+  const MutexLock lock(mutex_);
+  for (const SeriesPoint& point : points) errors_[point.series] = error;
+}
+
+std::map<std::size_t, std::string> SeriesCache::errors() {
+  const MutexLock lock(mutex_);
+  return errors_;
+}
+
 SampleBatch SeriesCache::take_samples() {
   updated();
   return std::exchange(unstored_, {});

@@ -1,7 +1,8 @@
 // Keeps the time series that experiment conditions need during a run, and buffers samples for storage.
-// Threading: any thread may call intern() and add(). Call everything else from one thread.
+// Threading: any thread may call intern(), add() and set_error(). Call everything else from one thread.
 #pragma once
 
+#include <map>
 #include <unordered_map>
 
 #include "agent/base/mutex.h"
@@ -19,6 +20,10 @@ class SeriesCache {
   // `stale_after`.
   [[nodiscard]] std::vector<SeriesPoint> intern(std::span<const Sample> samples, Nanos stale_after);
   void add(std::span<const SeriesPoint> points);
+  // Notes the error, or an empty string, of the latest query behind the points.
+  void set_error(std::span<const SeriesPoint> points, const std::string& error);
+  // Returns those errors by the position of their series in recent(). They are not redacted.
+  [[nodiscard]] std::map<std::size_t, std::string> errors();
   // Returns the samples that have arrived since the last call, for the store.
   SampleBatch take_samples();
   // See SeriesMemory::keep(), at() and all(). history() returns null once part of the history has been discarded. The
@@ -40,6 +45,7 @@ class SeriesCache {
   Mutex mutex_;
   std::unordered_map<std::string, std::size_t> numbers_ ZQ_GUARDED_BY(mutex_);
   SampleBatch arrived_ ZQ_GUARDED_BY(mutex_);
+  std::map<std::size_t, std::string> errors_ ZQ_GUARDED_BY(mutex_);
 
   SeriesMemory memory_;
   SlowQueries slow_;

@@ -363,12 +363,13 @@ void SignalHub::answer_locked(QueryState& state, const Answer& answer) {
   }
   const MonoTime began = answer.at - Nanos{state.is_stream ? 0 : answer.observation.took_ns()};
   for (Sample& sample : samples) sample.took = std::max(sample.at - began, sample.took);
-  state.trouble = trouble_in(answer.observation);
+  const std::string earlier = std::exchange(state.trouble, trouble_in(answer.observation));
   state.addresses.insert(answer.observation.addresses().begin(), answer.observation.addresses().end());
   const Nanos took{answer.observation.took_ns()};
   state.has_latency = state.latency && took > Nanos{0};
   if (state.has_latency) samples.push_back({signals::kProbeLatency, *state.latency, answer.at, latency_ms(took)});
   state.newest = series_.intern(samples, state.stale_after);
+  if (!earlier.empty() || !state.trouble.empty()) series_.set_error(state.newest, state.trouble);
   series_.add(with_failure_starts(samples, state.newest, faults_));
 }
 

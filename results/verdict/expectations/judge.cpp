@@ -367,6 +367,11 @@ Result<std::optional<bool>> evaluate_condition(const Expression& condition, cons
   return std::optional<bool>{truth == Truth::kTrue};
 }
 
+std::vector<const Series*> selected_series(const AggregateExpr& aggregate, const JudgeContext& context,
+                                           std::span<const Series> series) {
+  return matching_series(aggregate, context, refs_to(series));
+}
+
 std::vector<std::string> silent_own_signals(const Expression& condition, const JudgeContext& context,
                                             std::span<const Series> series, MonoTime at) {
   std::vector<std::string> silent;

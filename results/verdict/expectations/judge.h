@@ -142,6 +142,10 @@ std::vector<Verdict> judge_all(const Experiment& experiment, const JudgeContext&
 Result<std::optional<bool>> evaluate_condition(const Expression& condition, const JudgeContext& context,
                                                std::span<const Series> series, MonoTime at);
 
+// Returns the series that an aggregate of a condition selects. They point into `series`.
+[[nodiscard]] std::vector<const Series*> selected_series(const AggregateExpr& aggregate, const JudgeContext& context,
+                                                         std::span<const Series> series);
+
 // Returns the series of user-defined signals that the condition uses and that have no data at that instant, such as
 // "shop.ok{node=b1,zone=b}". For an aggregate that matches no series, it returns the aggregate's text.
 std::vector<std::string> silent_own_signals(const Expression& condition, const JudgeContext& context,

@@ -1479,6 +1479,21 @@ TEST(WholeRun, CanBeStoppedDuringTheRecovery) {
   EXPECT_EQ(s.record.end_cause, kStopped);
 }
 
+TEST(WholeRun, SaysInWordsWhyTheClusterIsNotSteady) {
+  Scenario s;
+  s.settings = "[steady]\nholds = ['min(coordinator.serves) == 1']\ntimeout = '5s'";
+  s.does.edit_answer = [](std::size_t node, zonequake::Observation& answer) {
+    if (node != Misbehaviour::kVictim || answer.query() != "etcd/health") return;
+    answer.set_status(500);
+    answer.set_body(R"({"message":"Boxed Error"})");
+  };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.record.end_cause, kNotSteady);
+  EXPECT_THAT(
+      s.outcome.reason,
+      testing::HasSubstr(R"(the coordinator on b1 does not serve (b1: HTTP status 500: {"message":"Boxed Error"}))"));
+}
+
 TEST(WholeRun, InjectsItsFaultOnlyIfThePremiseIsTrue) {
   const auto with_premise = [](Scenario& s, const std::string& condition) {
     s.settings =
