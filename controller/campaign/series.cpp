@@ -253,14 +253,17 @@ Result<bool> RunSeries::end_run(Worker& worker, SeriesListener& listener) {
   const bool is_undecided = outcome.verdict == RunVerdict::kInconclusive || outcome.verdict == RunVerdict::kInvalid;
   if (plan_.retries_if_busy && worker.turn.tries < kMostTries && is_undecided && worker.target().is_replaceable()) {
     ZQ_TRY(const RunReport report, RunReport::load(campaign_.store(), outcome.id));
-    run.is_retried = was_machine_busy(report);
+    if (was_machine_busy(report)) run.retry = SeriesRun::Retry::kBusyMachine;
     passed.merge(proven_verdicts(report));
   }
-  if (run.is_retried) {
+  if (record->end_cause == FindingCode::kNotSteady && outcome.guard.empty() && worker.turn.tries == 1 &&
+      worker.target().is_replaceable())
+    run.retry = SeriesRun::Retry::kNotSteady;
+  if (run.retry != SeriesRun::Retry::kNone) {
     ZQ_RETURN_IF_ERROR(listener.ended(entry, run));
-    // This try has moved leaders and connections out of the zone, so that losing it again would test nothing.
+    // A fault has moved leaders and connections out of the zone, so that losing it again would test nothing.
     ZQ_RETURN_IF_ERROR(worker.target().discard());
-    return true;
+    return run.retry == SeriesRun::Retry::kBusyMachine;
   }
   passed.clear();
   entry.is_skipped = outcome.unfit && entry.is_optional;

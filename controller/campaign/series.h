@@ -44,7 +44,9 @@ struct SeriesRun {
   Nanos took{};
   std::string left_out = {};  // why `compare` would not use it; empty if it would
   bool short_of_cpu = false;
-  bool is_retried = false;  // see SeriesPlan::retries_if_busy; its entry does not keep it
+  // Why it is repeated on a new testbed. Its entry then does not keep it.
+  enum class Retry { kNone, kBusyMachine, kNotSteady };
+  Retry retry = Retry::kNone;
 };
 
 // One experiment on one side, which is a cluster or a variant.

@@ -76,8 +76,10 @@ Status SeriesScreen::ended(const SeriesEntry& entry, const SeriesRun& run) {
   if (live_) live_->over(run.outcome);
   live_.reset();
   terminal_.reset();
-  if (run.is_retried) {
-    print(fmt::format("run {}: the machine was too busy to decide it; repeating it on a new testbed", id));
+  if (run.retry != SeriesRun::Retry::kNone) {
+    const bool was_busy = run.retry == SeriesRun::Retry::kBusyMachine;
+    print(fmt::format("run {}: {}; repeating it on a new testbed", id,
+                      was_busy ? "the machine was too busy to decide it" : run.outcome.reason));
     return {};
   }
   if (outputs_.at_once > 1) {

@@ -81,6 +81,17 @@ TEST_F(Campaigns, ReplaceOnlyADamagedTestbed) {
   EXPECT_EQ(log_, "(AA)(AA)(A)");
 }
 
+TEST_F(Campaigns, RebuildTheirOwnTestbedOnceIfItIsNotSteady) {
+  for (const RunId id : {1, 2, 3})
+    special_[id] = {.verdict = RunVerdict::kInvalid, .end_cause = FindingCode::kNotSteady};
+  targets_[0].disposable = true;
+  ASSERT_TRUE(series_of({}, 1, 1).run(*this));
+  EXPECT_EQ(log_, "(A)(A)");
+  targets_[0].disposable = false;
+  ASSERT_TRUE(series_of({}, 1, 1).run(*this));
+  EXPECT_EQ(log_, "A");
+}
+
 TEST(AftermathOfRun, HasAServiceThatStaysDownUnlessTheRunOverloadedIt) {
   RecordedRun run;
   run.result.services.push_back({{.name = "shop"}, {StageResult{.stage = {}, .miss = ObjectiveMiss::kLate}}});
