@@ -69,6 +69,7 @@ nav:
       - What has been tested: explanation/tested.md
       - explanation/guide.md
       - explanation/forgotten-replacement.md
+      - explanation/orphaned-tasks.md
       - Other fault mechanisms: explanation/rivals.md
   - Development:
       - CONTRIBUTING.md

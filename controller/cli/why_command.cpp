@@ -24,6 +24,7 @@
 #include "controller/systems/trusted_files.h"
 #include "results/report/services/write_summary.h"
 #include "results/report/table.h"
+#include "results/verdict/invariants/surplus.h"
 
 namespace zq {
 namespace {
@@ -44,6 +45,14 @@ Result<std::string> run_to_explain(const WhyArguments& arguments) {
     if (run.verdict == RunVerdict::kFailed && !run.labels.contains(kRepeatsLabel)) return std::to_string(run.id);
   }
   return fail(ErrorCode::kNotFound, "cannot choose a run to explain: none has failed; `zonequake runs` lists them");
+}
+
+std::string render_surplus(const Surplus& surplus, std::size_t width, bool color) {
+  std::string text = hanging("", "Surplus instances: " + summarize_surplus(surplus), width);
+  text = styled(text, Style::kBad, color);
+  if (surplus.among.size() > surplus.count) text += "  They are among these:\n";
+  for (const auto& [id, node] : surplus.among) text += fmt::format("  {}  {}\n", node, to_plain_text(id));
+  return text + hanging("  ", remedy_of_surplus(surplus), width);
 }
 
 class WhyCommand {
@@ -91,6 +100,7 @@ class WhyCommand {
       if (!result.writes.wrong.empty() && (arguments_.service.empty() || arguments_.service == result.service.name))
         with_wrong_writes_.push_back(&result);
     }
+    if (arguments_.service.empty()) surplus_ = find_surplus(original_);
     if (!inquiries_.empty() || !with_wrong_writes_.empty() || (arguments_.service.empty() && arguments_.suspect == 0))
       return {};
     return fail(ErrorCode::kInput,
@@ -184,12 +194,16 @@ class WhyCommand {
         for (nlohmann::json& write : wrong_writes_json(original_, *result))
           document["wrong_writes"].push_back(std::move(write));
       }
+      document["surplus"] = nlohmann::json::array();
+      for (const Surplus& part : surplus_) document["surplus"].push_back(surplus_json(part));
       fmt::print("{}\n", json_indented(document));
       return;
     }
     for (const ServiceResult* const result : with_wrong_writes_)
       fmt::print("{}\n", render_wrong_writes(original_, *result, terminal_width(), wants_color(STDOUT_FILENO)));
-    if (inquiries_.empty() && with_wrong_writes_.empty()) {
+    for (const Surplus& part : surplus_)
+      fmt::print("{}\n", render_surplus(part, terminal_width(), wants_color(STDOUT_FILENO)));
+    if (inquiries_.empty() && with_wrong_writes_.empty() && surplus_.empty()) {
       print_paragraph(
           fmt::format("Run {} ({}) has no failed service or workload to explain, and no evidence of why an expectation "
                       "missed instances.",
@@ -240,6 +254,7 @@ class WhyCommand {
   RecordedRun original_;
   std::vector<Inquiry> inquiries_;  // into `original_`
   std::vector<const ServiceResult*> with_wrong_writes_;
+  std::vector<Surplus> surplus_;
 };
 
 Result<int> run_why(const WhyArguments& arguments) { return WhyCommand(arguments).run(); }

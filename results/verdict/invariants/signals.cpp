@@ -12,6 +12,7 @@
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "results/records/rounded.h"
+#include "results/verdict/invariants/surplus.h"
 
 namespace zq::invariants {
 namespace {
@@ -98,11 +99,11 @@ class SignalChecks {
         replicas != run_.recorded.run.variables.end() ? replicas->second : everywhere.at(run_.faulty.from - 1ms).sum;
     const Tally last = everywhere.at(run_.whole.until - 10ms);
     const bool is_known = has_end_ && !all.empty() && last.unknown == 0;
-    if (is_known && last.sum != wanted) {
-      run_.add(Invariant::kInstancesAtEnd,
-               fmt::format("At the end {:.0f} of {:.0f} requested instances answered", last.sum, wanted),
-               {{run_.faulty.until, run_.whole.until}});
-    }
+    std::string text = fmt::format("At the end {:.0f} of {:.0f} requested instances answered", last.sum, wanted);
+    const std::vector<Surplus> surplus = is_known ? find_surplus(run_.recorded) : std::vector<Surplus>();
+    for (const Surplus& part : surplus) text += "; " + summarize_surplus(part);
+    if (is_known && (last.sum != wanted || !surplus.empty()))
+      run_.add(Invariant::kInstancesAtEnd, text, {{run_.faulty.until, run_.whole.until}});
     run_.observed(Invariant::kInstancesAtEnd, !all.empty() && last.unknown == 0 && last.sum == wanted);
   }
 
