@@ -296,7 +296,7 @@ Result<int> halt_or_lift(const HaltArguments& arguments) {
     ZQ_TRY(const std::unique_ptr<Testbed> testbed, testbed_to_halt(cluster));
     return lift_halt(arguments, with_listed_nodes(cluster, {}), testbed.get());
   }
-  const Result<int> halted = testbed_to_halt(cluster).and_then(
+  Result<int> halted = testbed_to_halt(cluster).and_then(
       [&](const std::unique_ptr<Testbed>& testbed) { return halt(arguments, cluster, testbed.get()); });
   std::fflush(stdout);
   // A hook's fault stays even if no agent answers. A controller that is alive undoes its own hooks.

@@ -244,7 +244,7 @@ std::variant<ServiceSpec, NoRequests> ServiceRoute::probe_service() const {
 std::optional<ServiceSpec> ServiceRoute::probe_from_outside(const std::string& host) const {
   for (const json& port : pods_.empty() ? json() : json_list(service_, {"spec", "ports"})) {
     const ExposedProbe probe = exposed_probe(*pods_.front(), port);
-    const ServiceSpec service =
+    ServiceSpec service =
         request_of_probe(probe, join_host_port(host, static_cast<long>(json_number(port, {"port"}).value_or(0))));
     if (!probe.kind.empty() && !involves_secret(service)) return service;
   }
