@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "agent/base/launch_limits.h"
+#include "agent/api/launch_limits.h"
 #include "agent/base/time.h"
 
 namespace zq {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "agent/base/launch_limits.h"
+#include "agent/api/launch_limits.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/wan_links.h"
