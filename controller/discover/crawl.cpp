@@ -15,9 +15,9 @@
 namespace zq {
 namespace {
 
-// Returns the endpoint's host, which may be a placeholder, or "" for a Unix socket or a command.
+// Returns the endpoint's host, which may be a placeholder, or "" for a Unix socket.
 std::string endpoint_host(const std::string& endpoint) {
-  return endpoint.starts_with("unix:") || endpoint.starts_with("exec:") ? "" : host_of_address(endpoint);
+  return endpoint.starts_with("unix:") ? "" : host_of_address(endpoint);
 }
 
 std::string endpoint_at(std::string endpoint, const std::string& host) {

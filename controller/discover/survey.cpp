@@ -35,10 +35,8 @@ constexpr const char* kUnnamed = "the node";
 // Placeholder for a machine whose address is unknown, from the documentation range of RFC 5737.
 constexpr const char* kNoAddress = "192.0.2.1";
 
-// Returns whether the endpoint is local to each node: a Unix socket or a command.
-bool is_on_node(const SystemSource& source) {
-  return source.endpoint.starts_with("unix:") || source.endpoint.starts_with("exec:");
-}
+// Returns whether the endpoint is a Unix socket, which is local to each node.
+bool is_on_node(const SystemSource& source) { return source.endpoint.starts_with("unix:"); }
 
 // Builds a minimal cluster for querying a system: all nodes are in one zone and have every role.
 Result<Cluster> cluster_for_query(const std::vector<AgentNode>& nodes, const SystemSource& system) {
@@ -185,10 +183,9 @@ Result<RollCall> query_system(const SystemSource& source, const std::optional<Ip
               source.kind, source.endpoint);
 }
 
-// Returns the endpoint's TCP port or the path of its Unix socket, or "" if it is a command.
+// Returns the endpoint's TCP port or the path of its Unix socket.
 std::string socket_of_endpoint(std::string endpoint) {
   if (const auto path = unix_path(endpoint)) return std::filesystem::path(*path).lexically_normal();
-  if (endpoint.starts_with("exec:")) return "";
   for (const char* const placeholder : {"{ip}", "{name}"}) replace_all(endpoint, placeholder, "localhost");
   return std::to_string(parse_url(endpoint).port);
 }

@@ -16,8 +16,6 @@
   SYSTEM(kubernetes)       \
   SYSTEM(marathon)         \
   SYSTEM(mesos)            \
-  SYSTEM(pacemaker)        \
-  SYSTEM(slurm)            \
   SYSTEM(swarm)            \
   SYSTEM(zookeeper)
 

@@ -26,7 +26,6 @@ node = [{ name = "b1", roles = ["agent"], addresses = ["10.66.2.1"], agent = "un
 )";
 
 std::string endpoint_of(std::string_view kind) {
-  if (kind == "pacemaker" || kind == "slurm") return "exec:/bin/true";
   if (kind == "zookeeper" || kind == "redis-sentinel") return "{ip}:2181";
   return "http://{ip}:80";
 }

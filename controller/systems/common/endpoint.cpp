@@ -54,18 +54,6 @@ Result<HttpEndpoint> parse_http_endpoint(const SystemSpec& system, const std::st
   return result;
 }
 
-Result<CommandEndpoint> parse_command_endpoint(const SystemSpec& system, const std::string& endpoint) {
-  constexpr std::string_view kScheme = "exec:";
-  if (endpoint.starts_with(kScheme)) {
-    CommandEndpoint parsed{endpoint.substr(kScheme.size())};
-    if (parsed.through.empty() || parsed.through.starts_with('/')) return parsed;
-  }
-  return fail(ErrorCode::kInput,
-              "{}: the endpoint of system '{}' is '{}'; expected \"exec:\", or \"exec:/path\" with "
-              "a wrapper program that runs its arguments in the system's environment",
-              system.position.to_string(), system.name, endpoint);
-}
-
 Status refuse_tls(const SystemSpec& system) {
   const AccessSpec& access = system.access;
   if (access.ca.empty() && access.cert.empty() && access.tls_verify) return {};

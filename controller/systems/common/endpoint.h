@@ -23,13 +23,6 @@ struct HttpEndpoint {
 };
 Result<HttpEndpoint> parse_http_endpoint(const SystemSpec& system, const std::string& endpoint);
 
-// The endpoint of a system that is queried by running its commands on the node: "exec:" or "exec:PATH". PATH is a
-// wrapper program that receives the command as its arguments, for example to enter a container or namespace.
-struct CommandEndpoint {
-  std::string through;  // the PATH of "exec:PATH"; empty if commands are run directly
-};
-Result<CommandEndpoint> parse_command_endpoint(const SystemSpec& system, const std::string& endpoint);
-
 // Fails with the refusal kTlsUnsupported if the system has a TLS setting. For kinds whose clients have no TLS.
 Status refuse_tls(const SystemSpec& system);
 

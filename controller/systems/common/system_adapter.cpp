@@ -153,8 +153,7 @@ zonequake::HttpQuery& set_http_request(zonequake::Query& query, const HttpEndpoi
   return address_to(*query.mutable_http(), endpoint, path);
 }
 
-void set_command(zonequake::Query& query, const std::vector<std::string>& arguments, const CommandEndpoint& endpoint) {
-  if (!endpoint.through.empty()) query.mutable_exec()->add_argv(endpoint.through);
+void set_command(zonequake::Query& query, const std::vector<std::string>& arguments) {
   for (const std::string& word : arguments) query.mutable_exec()->add_argv(word);
 }
 

@@ -118,9 +118,8 @@ class SystemAdapter : public Adapter {
 zonequake::HttpQuery& address_to(zonequake::HttpQuery& request, const HttpEndpoint& endpoint, std::string_view path);
 // Configures `query` to send an HTTP request for `path` to the endpoint.
 zonequake::HttpQuery& set_http_request(zonequake::Query& query, const HttpEndpoint& endpoint, std::string_view path);
-// Configures `query` to run a command. With an endpoint "exec:PATH", it runs PATH with the command as arguments.
-void set_command(zonequake::Query& query, const std::vector<std::string>& arguments,
-                 const CommandEndpoint& endpoint = {});
+// Configures `query` to run a command.
+void set_command(zonequake::Query& query, const std::vector<std::string>& arguments);
 // Configures the request as a POST that sends and accepts JSON.
 void post_json(zonequake::HttpQuery& request, std::string_view body);
 

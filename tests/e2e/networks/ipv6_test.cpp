@@ -61,8 +61,6 @@ INSTANTIATE_TEST_SUITE_P(Clusters, Ipv6Alone,
                                            Ipv6Case{"Zookeeper", "zookeeper-3.toml", "zookeeper"},
                                            Ipv6Case{"Redis", "redis-sentinel-3.toml", "redis"},
                                            Ipv6Case{"Patroni", "patroni-3.toml", "patroni"},
-                                           Ipv6Case{"Slurm", "slurm-one-zone.toml", nullptr},
-                                           Ipv6Case{"Pacemaker", "pacemaker-3.toml", nullptr},
                                            Ipv6Case{"Swarm", "swarm-one-zone.toml", nullptr}),
                          [](const auto& instance) { return std::string(instance.param.name); });
 

@@ -65,31 +65,6 @@ TEST(MoreSystems, PatroniTakesAKilledServerBack) {
   expect_gone(*testbed, name);
 }
 
-TEST(MoreSystems, PacemakerRunsItsCanariesInEveryZone) {
-  const std::string name = unique_cluster_name("pacemaker");
-  const TakenDown cleanup(name);
-  auto testbed = Testbed::up(shipped_cluster("pacemaker-3.toml", name), quiet_options());
-  ASSERT_TRUE(testbed) << testbed.error().message;
-  for (const char* node : {"p1", "p2", "p3"}) {
-    EXPECT_TRUE(has_canary(*testbed, node)) << node;
-  }
-  EXPECT_FALSE(std::filesystem::exists("/var/lib/pacemaker/cib/cib.xml")) << "what the daemons write must stay inside";
-  expect_gone(*testbed, name);
-}
-
-TEST(MoreSystems, SlurmRunsItsCanariesInEveryZone) {
-  const std::string name = unique_cluster_name("slurm");
-  const TakenDown cleanup(name);
-  auto testbed = Testbed::up(shipped_cluster("slurm-cross-zone.toml", name), quiet_options());
-  ASSERT_TRUE(testbed) << testbed.error().message;
-  for (const char* node : {"a1", "b1", "c1"}) {
-    EXPECT_TRUE(has_canary(*testbed, node)) << node;
-  }
-  EXPECT_THAT(output(*testbed, "m3", "$ZQ_DIR/in-node /usr/bin/scontrol ping"),
-              HasSubstr("Slurmctld(primary) at m1 is UP"));
-  expect_gone(*testbed, name);
-}
-
 TEST(MoreSystems, MesosRecipeBringsUpStandIns) {
   const std::string name = unique_cluster_name("mesos");
   const TakenDown cleanup(name);

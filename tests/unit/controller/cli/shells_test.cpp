@@ -19,7 +19,7 @@ constexpr std::array<std::pair<const char*, const char*>, 11> kCompletions{{
     {"run --probe", "--probe-rate"},
     {"testbed down --fo", "--force"},
     {"run --testbed t2-c6-coordinator-leader-zon", "t2-c6-coordinator-leader-zone"},
-    {"run -c pacem", "pacemaker-3"},
+    {"run -c galle", "gallery"},
     {"run --db my", "my-file.toml"},
     {"run -c run my", "my-file.toml"},
     {"compare --fail-on r", "regression"},

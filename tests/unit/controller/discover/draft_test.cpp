@@ -155,7 +155,7 @@ TEST(Draft, TheSameNameAtAnotherAddressIsAnotherNode) {
   const std::vector<ListedSystem> listed{
       {source("swarm=unix:/run/docker.sock"),
        {member("debian", "10.1.0.50", {"agent"}, "a", "r"), member("debian", "10.2.0.50", {"agent"}, "b", "r")}},
-      {source("slurm=exec:"), {member("m1", "", {"master"}), member("b1", "10.9.9.9", {"agent"})}}};
+      {source("nomad=unix:/run/nomad.sock"), {member("m1", "", {"master"}), member("b1", "10.9.9.9", {"agent"})}}};
   const Draft draft = make_draft(agents(), listed, {});
   std::map<std::string, std::string> zones;
   for (const DraftNode& node : draft.nodes) {
@@ -218,7 +218,7 @@ TEST(Draft, AnAddressThatMayBeVirtualIsFilledIn) {
   }
   const AgentNode node = agent_node("a1", "unix:/a1.sock", inventory, {"eth0"});
   EXPECT_EQ(node.addresses.front(), ip("10.1.0.5"));
-  const ListedSystem by_name{source("slurm=exec:"), {member("a1", "", {"agent"}, "a", "r")}};
+  const ListedSystem by_name{source("swarm=unix:/run/docker.sock"), {member("a1", "", {"agent"}, "a", "r")}};
   const std::string text = cluster_text(make_draft({node}, {by_name}, {}), "x", "a test");
   EXPECT_THAT(text, AllOf(HasSubstr("addresses = [\"?\"]"), HasSubstr("# its own address is 10.1.0.5 or 10.1.0.9\n")));
   const auto refused = parse_cluster(text, "x.toml");

@@ -34,15 +34,6 @@ std::set<std::string> bounds_of(const std::string& kind) {
     adapter = adapter_of(coordinator_cluster(kind, "{ip}:26379"));
     adapter->interpret(answer(0, "redis-sentinel/master", fixture("redis-sentinel-master.json"), 0));
     adapter->interpret(answer(0, "redis-sentinel/tcp", "1000\n", 0));
-  } else if (kind == "pacemaker") {
-    Cluster cluster = swarm_cluster();
-    cluster.systems[0].name = cluster.systems[0].kind = cluster.apps[0].system = kind;
-    cluster.systems[0].endpoint = "exec:";
-    adapter = adapter_of(cluster);
-    adapter->interpret(answer(0, "pacemaker/totem",
-                              "runtime.config.totem.consensus (u32) = 1980\n"
-                              "runtime.config.totem.token (u32) = 1650\n",
-                              0));
   } else if (kind == "patroni") {
     adapter = adapter_of(coordinator_cluster(kind, "http://{ip}:8008"));
     adapter->interpret(answer(0, "patroni/config", fixture("patroni-config.json")));
@@ -64,10 +55,7 @@ class CatalogueTest : public ::testing::TestWithParam<std::string> {};
 // Returns the kinds that meet all needs of the experiment by themselves.
 std::vector<std::string> kinds_for(const Experiment& experiment) {
   std::vector<std::string> kinds;
-  for (const char* kind : {"swarm", "zookeeper", "etcd", "redis-sentinel", "pacemaker", "patroni"}) {
-    // Each node of Pacemaker is a master, so that no zone is without them.
-    const std::string masters_in = experiment.needs.masters_in.value_or("");
-    if (kind == std::string("pacemaker") && masters_in.starts_with("one ")) continue;
+  for (const char* kind : {"swarm", "zookeeper", "etcd", "redis-sentinel", "patroni"}) {
     if (std::ranges::all_of(experiment.needs.systems,
                             [&](const std::string& need) { return meets_need(kind, known_kinds().at(kind), need); })) {
       kinds.emplace_back(kind);

@@ -86,17 +86,6 @@ TEST(VotersNeeded, FollowZooKeepersGroupsAndWeights) {
   EXPECT_EQ(needed(9, "group.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9"), 6U);
 }
 
-TEST(VotersNeeded, FollowCorosyncsVotes) {
-  const auto needed = [](std::string keys) {
-    keys += "\nruntime.config.totem.token (u32) = 1650\nruntime.config.totem.consensus (u32) = 1980\n";
-    for (int i = 0; i < 3; ++i) keys += fmt::format("nodelist.node.{}.nodeid (u32) = {}\n", i, i + 1);
-    return needed_after("pacemaker", "exec:", {{"totem", keys}, {"state", fixture("pacemaker-crm-mon.xml")}});
-  };
-  EXPECT_EQ(needed("runtime.votequorum.ev_barrier (u32) = 3"), 2U);
-  EXPECT_EQ(needed("runtime.votequorum.ev_barrier (u32) = 5"), 3U);
-  EXPECT_EQ(needed("nodelist.node.1.quorum_votes (u32) = 2"), 3U);
-}
-
 TEST(VotersNeeded, FollowTheLeastReplicatedStreamOfNats) {
   const auto needed = [](const std::string& streams) {
     const std::string state =

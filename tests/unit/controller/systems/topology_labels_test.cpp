@@ -264,22 +264,6 @@ TEST(Members, AreTheNodesThatTheyAnswerOnWhateverTheyAreCalled) {
   EXPECT_THAT(voters_reported_by(*etcd), ElementsAre(0, 1));
 }
 
-TEST(Members, OfClusterManagersAreKnownByName) {
-  const auto pacemaker = adapter_of(coordinator_cluster("pacemaker", "exec:"));
-  pacemaker->interpret(answer(0, "pacemaker/state", fixture("pacemaker-crm-mon.xml"), 0));
-  EXPECT_THAT(described(pacemaker->members()),
-              ElementsAre("p1 master scheduler agent", "p2 master scheduler agent", "p3 master scheduler agent"));
-  Cluster cluster = swarm_cluster();
-  cluster.systems[0].name = cluster.systems[0].kind = "slurm";
-  cluster.systems[0].endpoint = "exec:";
-  const auto slurm = adapter_of(cluster);
-  slurm->interpret(answer(0, "slurm/config", fixture("slurm-config.txt"), 0));
-  slurm->interpret(answer(0, "slurm/view", fixture("slurm-view.txt"), 0));
-  EXPECT_THAT(described(slurm->members()),
-              ElementsAre("m1 10.66.1.1 master scheduler", "m2 10.66.2.1 master scheduler",
-                          "m3 10.66.3.1 master scheduler", "a1 agent", "b1 agent", "c1 agent"));
-}
-
 // The queries that are named for it exist, and read only.
 TEST(Members, AreReportedByQueriesThatExist) {
   for (const SystemKind* const kind : system_kinds()) {
@@ -288,9 +272,8 @@ TEST(Members, AreReportedByQueriesThatExist) {
     for (Node& node : cluster.nodes) node.roles = {"master", "scheduler", "coordinator", "agent"};
     SystemSpec& system = cluster.systems[0];
     system.name = system.kind = kind->name;
-    const bool by_command = kind->endpoint.find("exec:") != std::string_view::npos;
     const bool by_port = kind->endpoint.find("\"{ip}:") != std::string_view::npos;
-    system.endpoint = by_command ? "exec:" : by_port ? "{ip}:1" : "http://{ip}:1";
+    system.endpoint = by_port ? "{ip}:1" : "http://{ip}:1";
     std::set<std::string> ids;
     for (const NodeQuery& query : adapter_of(cluster)->queries()) ids.insert(query.query.id());
     for (const auto names : {kind->member_queries, kind->liveness_queries}) {

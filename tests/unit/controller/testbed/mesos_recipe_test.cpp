@@ -174,9 +174,7 @@ TEST_F(MesosPrograms, AndThoseOfEveryOtherRecipeComeFromTheBinDir) {
                                                           {"etcd-3-no-prevote", "etcd"},
                                                           {"patroni-3", "patroni"},
                                                           {"patroni-3", "postgres"},
-                                                          {"pacemaker-3", "corosync"},
                                                           {"redis-sentinel-3", "redis-server"},
-                                                          {"slurm-one-zone", "slurmd"},
                                                           {"redis-sentinel-3", "valkey-server"},
                                                           {"swarm-one-zone", "dockerd"},
                                                           {"zookeeper-3", "zookeeper.jar"}};
