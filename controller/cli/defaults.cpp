@@ -9,6 +9,7 @@
 #include "agent/base/text.h"
 #include "agent/toml/toml_reader.h"
 #include "controller/cli/inputs.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/registry.h"
 #include "controller/systems/trusted_files.h"
 #include "results/server/server.h"
@@ -59,10 +60,7 @@ Result<Defaults> read_defaults() {
   ZQ_RETURN_IF_ERROR(report.status());
   for (const TomlString& folder : folders) ZQ_RETURN_IF_ERROR(add_trusted_systems(file.parent_path() / folder.value));
   if (!found.db.empty() && !ResultsServer::is_address(found.db)) found.db = file.parent_path() / found.db;
-  const auto built_in = shipped_files("clusters");
-  if (built_in.contains(found.cluster)) {
-    found.cluster = built_in.at(found.cluster);
-  } else if (!found.cluster.empty()) {
+  if (!found.cluster.empty() && !built_in_clusters().contains(found.cluster)) {
     found.cluster = file.parent_path() / found.cluster;
     if (!names_a_file(found.cluster)) found.cluster.insert(0, "./");
   }

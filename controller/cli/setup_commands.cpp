@@ -15,6 +15,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/results_access.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/trusted_files.h"
 
 namespace zq {
@@ -121,9 +122,10 @@ Result<int> print_candidates(const SetupArguments& arguments) {
   }
   if (value_of == nullptr || current.starts_with('-')) return 1;
   const std::string& name = value_of->get_single_name();
-  if (name == "cluster" || name == "experiment") {
-    for (const auto& file : shipped_files(name == "cluster" ? "clusters" : "catalogue"))
-      offer(file.first, "built-in " + name);
+  if (name == "cluster") {
+    for (const std::string& cluster : built_in_clusters()) offer(cluster, "built-in cluster");
+  } else if (name == "experiment") {
+    for (const auto& file : shipped_files("catalogue")) offer(file.first, "built-in experiment");
   }
   for (const std::string& choice : choices_of(*value_of)) offer(choice, "");
   return value_of->get_type_name().starts_with("TEXT") && choices_of(*value_of).empty() ? 0 : 1;

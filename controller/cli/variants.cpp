@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "agent/base/text.h"
+#include "controller/systems/built_in_clusters.h"
 
 namespace zq {
 namespace {
@@ -14,7 +15,7 @@ Status add_to_variant(Variant& variant, const std::string& what) {
   const bool exists = std::filesystem::exists(what, error);
   const bool is_directory = std::filesystem::is_directory(what, error);
   const bool is_parameter = !exists && what.find('=') != std::string::npos;
-  if (!exists && !is_parameter && !shipped_files("clusters").contains(what)) {
+  if (!exists && !is_parameter && !built_in_clusters().contains(what)) {
     return fail(ErrorCode::kInput, "'{}' does not exist; give a directory of programs, a cluster file or KEY=VALUE",
                 what);
   }

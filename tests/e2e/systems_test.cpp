@@ -110,11 +110,11 @@ INSTANTIATE_TEST_SUITE_P(
                       Case{"SwarmAgentZonePartitioned", "t1-c2-agent-zone-partitioned", "swarm-one-zone.toml"},
                       Case{"SwarmAgentZoneFails", "t1-c1-agent-zone-fails", "swarm-one-zone.toml"},
                       Case{"SwarmMastersZoneFails", "t1-c3-masters-zone-fails", "swarm-one-zone.toml"},
-                      Case{"SwarmAcrossZonesControl", "control-scheduler", "swarm-cross-zone.toml"},
+                      Case{"SwarmAcrossZonesControl", "control-scheduler", "swarm-t2"},
                       Case{"ZookeeperControl", "control-coordinator", "zookeeper-3.toml"},
                       Case{"ZookeeperLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-3.toml"},
                       Case{"ZookeeperFiveLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-5.toml"},
-                      Case{"ZookeeperSharedAddress", "t2-x5-shared-address", "zookeeper-shared-address.toml"},
+                      Case{"ZookeeperSharedAddress", "t2-x5-shared-address", "zookeeper-t2"},
                       Case{"EtcdControl", "control-coordinator", "etcd-3.toml"},
                       Case{"EtcdLeaderZone", "t2-c6-coordinator-leader-zone", "etcd-3.toml"}),
     [](const auto& instance) { return std::string(instance.param.name); });

@@ -164,9 +164,17 @@ Workspace::Workspace(const std::string& cluster, const std::function<void(std::s
       name_(unique_name()),
       dir_((fs::temp_directory_path() / ("zq-e2e-" + name_)).string()) {
   fs::create_directories(dir_);
-  const fs::path path =
+  fs::path path =
       fs::path(source_dir()) / (cluster.find('/') == std::string::npos ? "experiments/clusters" : "") / cluster;
-  std::string text = text_of(path);
+  std::string text;
+  if (path.has_extension()) {
+    text = text_of(path);
+  } else {
+    const fs::path topologies = fs::path(source_dir()) / "experiments/topologies";
+    const std::size_t dash = cluster.rfind('-');
+    path = topologies / "systems" / (cluster.substr(0, dash) + ".toml");
+    text = "name = \"joined\"\n" + text_of(path) + text_of(topologies / (cluster.substr(dash + 1) + ".toml"));
+  }
   text = std::regex_replace(text, std::regex("name = \"[^\"]+\""), "name = \"" + name_ + "\"",
                             std::regex_constants::format_first_only);
   replace_first(text, "\"../", "\"" + path.parent_path().parent_path().string() + "/");

@@ -53,8 +53,8 @@ std::string source_dir();
 // verdicts of its runs, which decide whether a failed test is repeated.
 class Workspace {
  public:
-  // `cluster` is a file of experiments/clusters, or with folders one of the sources; it is copied
-  // under a unique name. `edit` may change the text before it is written.
+  // `cluster` is a file of experiments/clusters, with folders one of the sources, or a system in a topology
+  // ("etcd-t4"); it is copied under a unique name. `edit` may change the text before it is written.
   explicit Workspace(const std::string& cluster, const std::function<void(std::string&)>& edit = nullptr);
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;

@@ -61,7 +61,7 @@ class KubernetesPlatform final : public Platform {
                       app.name));
     }
     if (agents == AgentUse::kNone) return {};
-    if (!cluster.has_file) ZQ_RETURN_IF_ERROR(require_chart(cluster));
+    if (cluster.path.starts_with(kContextPrefix)) ZQ_RETURN_IF_ERROR(require_chart(cluster));
     for (std::string& warning : remove_unanswered_probes(cluster, testbed))
       cluster.warnings.push_back(std::move(warning));
     return {};

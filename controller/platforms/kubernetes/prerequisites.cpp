@@ -40,7 +40,8 @@ std::vector<std::string> find_missing_prerequisites(const Cluster& cluster, cons
   const Result<Client> client = Client::connect(cluster, testbed);
   if (!client) return {client.error().message};
   std::vector<std::string> problems;
-  for (const Status& checked : {require_zones(cluster), cluster.has_file ? Status() : require_chart(cluster)}) {
+  const bool needs_chart = cluster.path.starts_with(kContextPrefix);
+  for (const Status& checked : {require_zones(cluster), needs_chart ? require_chart(cluster) : Status()}) {
     if (!checked) problems.push_back(checked.error().message);
   }
   std::map<std::string, std::vector<std::string>> denied;  // by the chart's value

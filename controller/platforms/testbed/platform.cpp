@@ -2,10 +2,8 @@
 
 #include <filesystem>
 
-#include "agent/base/list.h"
-#include "agent/toml/hint.h"
 #include "controller/platforms/registry.h"
-#include "controller/systems/files.h"
+#include "controller/systems/built_in_clusters.h"
 
 namespace zq::testbed {
 namespace {
@@ -15,13 +13,10 @@ class TestbedPlatform final : public Platform {
   Result<std::optional<Cluster>> read(const ClusterChoice& choice, const std::string& /*text*/) const override {
     const std::string& name = choice.cluster;
     if (names_a_file(name)) return std::nullopt;
-    const auto known = shipped_files("clusters");
-    if (const auto shipped = known.find(name); shipped != known.end()) return load_cluster(shipped->second);
-    if (std::error_code error; std::filesystem::is_regular_file(name, error))
+    if (std::error_code error; !built_in_clusters().contains(name) && std::filesystem::is_regular_file(name, error))
       return fail(ErrorCode::kInput, "there is no built-in cluster '{0}'; for the file of that name, write ./{0}",
                   name);
-    return fail(ErrorCode::kInput, "'{}' is neither a cluster file nor the name of one in {}/clusters{}", name,
-                data_dir(), nearest_hint(name, names_of(known), "built-in clusters"));
+    return load_built_in_cluster(name);
   }
 
   Status choose(const ClusterChoice& choice, Cluster& cluster) const override {

@@ -162,7 +162,7 @@ TEST(Check, RefusesWhatItCannotDo) {
 }
 
 TEST(Check, PassesTheLinksOfAShippedCluster) {
-  const Workspace work("zookeeper-3-regions.toml");
+  const Workspace work("zookeeper-t4");
   const Up up(work);
   const Checked all = check(work, {"--only", "P-12"});
   EXPECT_EQ(all.exit_code, 0) << all.text;

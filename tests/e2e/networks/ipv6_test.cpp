@@ -66,7 +66,9 @@ INSTANTIATE_TEST_SUITE_P(Clusters, Ipv6Alone,
 
 // The run is refused before anything is started, and with the reason.
 TEST(Ipv6, IsRefusedWhereTheSoftwareKnowsNone) {
-  Workspace work("mesos-t1.toml", remove_ipv4);
+  Workspace work("mesos-t1", [](std::string& text) {
+    text = std::regex_replace(text, std::regex(R"(10\.66\.(\d)\.(\d))"), "fd66:$1::$2");
+  });
   const auto refused = run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
   EXPECT_EQ(refused.exit_code, 64) << refused.out << refused.err;
   EXPECT_THAT(refused.err, testing::HasSubstr("has no IPv4 address: Apache Mesos listens on IPv4"));

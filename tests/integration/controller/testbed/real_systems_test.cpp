@@ -1,5 +1,6 @@
 // Starts and removes more of the shipped recipes with the real software, and the Mesos recipe with stand-ins for the
 // programs that Debian lacks.
+#include "controller/systems/built_in_clusters.h"
 #include "tests/integration/controller/testbed/testbed_fixture.h"
 
 namespace zq::test {
@@ -14,13 +15,6 @@ std::string output(const Testbed& testbed, const std::string& node, const std::s
   EXPECT_TRUE(code);
   std::ifstream in(file);
   return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-}
-
-// Waits: a job runs before its server listens.
-bool has_canary(const Testbed& testbed, const std::string& node) {
-  return eventually([&] {
-    return output(testbed, node, "curl -s -m 3 http://127.0.0.1:18080/whoami").find("\"web\"") != std::string::npos;
-  });
 }
 
 void expect_gone(Testbed& testbed, const std::string& name) {
@@ -83,8 +77,8 @@ TEST(MoreSystems, MesosRecipeBringsUpStandIns) {
     std::filesystem::permissions(bin.write(program, answer + "\n"), std::filesystem::perms::owner_all);
   }
   std::filesystem::permissions(bin.path() + "/answer", std::filesystem::perms::owner_all);
-  Cluster cluster = shipped_cluster("mesos-t2.toml", name);
-  cluster.testbed->links.clear();  // the links have tests of their own
+  Cluster cluster = load_built_in_cluster("mesos-t2").value();
+  cluster.name = name;
   TestbedOptions options = quiet_options();
   options.bin_dir = bin.path();
   auto testbed = Testbed::up(cluster, options);

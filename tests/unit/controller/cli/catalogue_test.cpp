@@ -12,6 +12,7 @@
 #include "controller/plan/describe.h"
 #include "controller/plan/evaluate.h"
 #include "controller/run/offline_plan.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/files.h"
 
 namespace zq {
@@ -22,12 +23,10 @@ using testing::Contains;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-const fs::path kShipped = ZQ_SOURCE_DIR "/experiments/clusters";
 const fs::path kOurs = ZQ_SOURCE_DIR "/tests/unit/controller/cli/clusters";
 const fs::path kCalibration = ZQ_SOURCE_DIR "/tests/calibration/clusters";
 
-std::vector<CatalogueEntry> catalogue_on(const fs::path& file) {
-  const auto cluster = load_cluster(file.string());
+std::vector<CatalogueEntry> catalogue_on(const Result<Cluster>& cluster) {
   if (!cluster) {
     ADD_FAILURE() << cluster.error().message;
     return {};
@@ -37,9 +36,9 @@ std::vector<CatalogueEntry> catalogue_on(const fs::path& file) {
   return entries.value_or(std::vector<CatalogueEntry>{});
 }
 
-std::set<std::string> names_that_run(const fs::path& file) {
+std::set<std::string> names_that_run(const Result<Cluster>& cluster) {
   std::set<std::string> names;
-  for (const CatalogueEntry& entry : catalogue_on(file)) {
+  for (const CatalogueEntry& entry : catalogue_on(cluster)) {
     if (entry.blast) names.insert(entry.name);
   }
   return names;
@@ -47,7 +46,8 @@ std::set<std::string> names_that_run(const fs::path& file) {
 
 TEST(Catalogue, EachExperimentIsPlannedOnAClusterOfOurs) {
   std::vector<Cluster> clusters;
-  for (const fs::path& folder : {kShipped, kOurs, kCalibration}) {
+  for (const std::string& name : built_in_clusters()) clusters.push_back(load_built_in_cluster(name).value());
+  for (const fs::path& folder : {kOurs, kCalibration}) {
     for (const auto& file : fs::directory_iterator(folder)) {
       auto cluster = load_cluster(file.path().string());
       ASSERT_TRUE(cluster) << cluster.error().message;
@@ -69,12 +69,12 @@ TEST(Catalogue, EachExperimentIsPlannedOnAClusterOfOurs) {
 }
 
 TEST(Catalogue, SameFilesRunOnMesosAndOnSwarm) {
-  const auto one_zone = names_that_run(kShipped / "swarm-one-zone.toml");
-  const auto cross_zone = names_that_run(kShipped / "swarm-cross-zone.toml");
+  const auto one_zone = names_that_run(load_built_in_cluster("swarm-t1"));
+  const auto cross_zone = names_that_run(load_built_in_cluster("swarm-t2"));
   EXPECT_GT(one_zone.size(), 10U);
   EXPECT_GT(cross_zone.size(), 5U);
-  const auto mesos_one_zone = names_that_run(kOurs / "mesos-one-zone.toml");
-  const auto mesos_cross_zone = names_that_run(kOurs / "mesos-cross-zone.toml");
+  const auto mesos_one_zone = names_that_run(load_cluster(kOurs / "mesos-one-zone.toml"));
+  const auto mesos_cross_zone = names_that_run(load_cluster(kOurs / "mesos-cross-zone.toml"));
   EXPECT_TRUE(std::ranges::includes(mesos_one_zone, one_zone));
   EXPECT_TRUE(std::ranges::includes(mesos_cross_zone, cross_zone));
 }
@@ -82,7 +82,7 @@ TEST(Catalogue, SameFilesRunOnMesosAndOnSwarm) {
 TEST(Catalogue, OffersAStallOnlyIfTheRecipeHasDisks) {
   const Experiment stall =
       load_experiment(ZQ_SOURCE_DIR "/experiments/catalogue/t2-r3-leader-disk-stalls.toml").value();
-  Cluster cluster = load_cluster((kShipped / "etcd-3.toml").string()).value();
+  Cluster cluster = load_built_in_cluster("etcd-3").value();
   EXPECT_TRUE(plan_entry(stall, cluster));
   cluster.testbed->recipe = ZQ_SOURCE_DIR "/experiments/recipes/bare.toml";
   EXPECT_FALSE(plan_entry(stall, cluster));
@@ -123,7 +123,7 @@ TEST(Catalogue, IsSelectedByItsTags) {
 }
 
 TEST(Catalogue, SaysShortlyWhatAClusterLacks) {
-  for (const CatalogueEntry& entry : catalogue_on(kShipped / "etcd-3.toml")) {
+  for (const CatalogueEntry& entry : catalogue_on(load_built_in_cluster("etcd-3"))) {
     if (entry.name != "t1-c2-agent-zone-partitioned") continue;
     EXPECT_FALSE(entry.blast);
     EXPECT_THAT(entry.why_not, Contains(HasSubstr("the experiment needs a system of kind")));
@@ -133,7 +133,7 @@ TEST(Catalogue, SaysShortlyWhatAClusterLacks) {
 
 TEST(Catalogue, SaysOnAClusterWhatIsDoneWhereAndWhatThatDependsOn) {
   std::map<std::string, std::string> said;
-  for (const CatalogueEntry& entry : catalogue_on(kShipped / "zookeeper-3.toml")) {
+  for (const CatalogueEntry& entry : catalogue_on(load_built_in_cluster("zookeeper-3"))) {
     if (entry.blast) said[entry.name] = describe_blast(entry);
   }
   EXPECT_EQ(said["t2-c5-coordinator-leader-zone-dies"], "3 nodes, partitions a if z1 leads, kills");
@@ -161,9 +161,9 @@ TEST(Catalogue, CostsFollowTheTimersThatAreGiven) {
 }
 
 TEST(Catalogue, EveryBoundCanBeMissedWithinTheRecord) {
-  for (const CatalogueEntry& entry : catalogue_on(kShipped / "swarm-one-zone.toml")) {
+  const Cluster cluster = load_built_in_cluster("swarm-t1").value();
+  for (const CatalogueEntry& entry : catalogue_on(cluster)) {
     if (!entry.blast) continue;
-    const Cluster cluster = *load_cluster((kShipped / "swarm-one-zone.toml").string());
     std::map<std::string, double> timers;
     for (const std::string& name : bounds_of(entry.experiment)) timers[name] = kAssumedBound;
     const auto planned = plan_for_any_leader(entry.experiment, cluster, timers);

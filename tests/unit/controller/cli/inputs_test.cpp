@@ -26,6 +26,16 @@ TEST(Inputs, ClusterIsAFileOrOneThatComesWithZonequake) {
   EXPECT_EQ(file->name, "etcd-3");
 }
 
+TEST(Inputs, ClusterIsASystemInATopology) {
+  const Cluster cluster = find_cluster("etcd-t4").value();
+  EXPECT_EQ(cluster.name, "etcd-t4");
+  EXPECT_EQ(cluster.regions.size(), 3U);
+  EXPECT_EQ(cluster.systems.at(0).kind, "etcd");
+  EXPECT_THAT(cluster.testbed->recipe, testing::EndsWith("/experiments/recipes/etcd.toml"));
+  EXPECT_EQ(find_cluster(cluster.path).value().text, cluster.text) << "commands that are printed have its path";
+  EXPECT_FALSE(find_cluster("etcd-t5"));
+}
+
 TEST(Inputs, UnknownClusterIsNamedWithThoseThatAreKnown) {
   const auto unknown = find_cluster("swarm-no-zone");
   ASSERT_FALSE(unknown);

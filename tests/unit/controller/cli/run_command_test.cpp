@@ -8,6 +8,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/series_screen.h"
 #include "controller/run/judging.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/files.h"
 #include "controller/systems/registry.h"
 #include "results/report/table.h"
@@ -28,7 +29,7 @@ Experiment experiment_of(const std::string& name) {
 }
 
 Cluster swarm() {
-  auto cluster = load_cluster(ZQ_SOURCE_DIR "/experiments/clusters/swarm-cross-zone.toml");
+  auto cluster = load_built_in_cluster("swarm-t2");
   if (!cluster) ADD_FAILURE() << cluster.error().message;
   return cluster.value_or(Cluster{});
 }

@@ -63,7 +63,7 @@ class SurviveSteps : public testing::Test {
 };
 
 TEST_F(SurviveSteps, CanBePlannedForEveryFaultAndPlace) {
-  for (const std::string name : {"shop", "gallery", "bare-2-regions", "swarm-3-regions", "kubernetes-t2"}) {
+  for (const std::string name : {"shop", "gallery", "bare-2-regions", "swarm-t4", "kubernetes-t2"}) {
     cluster_ = find_cluster(name).value();
     cluster_.services = services_for_urls(cluster_, {"http://shop.internal/"}).value();
     declare("balancer", "10.99.9.9");

@@ -14,6 +14,7 @@
 #include "controller/explore/summary.h"
 #include "controller/plan/evaluate.h"
 #include "controller/run/offline_plan.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/files.h"
 #include "controller/verify/path_measure.h"
 #include "experiments/format/experiment/experiment_check.h"
@@ -31,8 +32,7 @@ using testing::IsEmpty;
 class SimulatedLab : public Lab {
  public:
   explicit SimulatedLab(const std::string& name = "zookeeper-5")
-      : cluster(load_cluster(shipped_files("clusters").at(name)).value()),
-        subject(choose_subject(cluster, "").value()) {
+      : cluster(load_built_in_cluster(name).value()), subject(choose_subject(cluster, "").value()) {
     const std::map<std::string, double> of_system{{"election_max", 5}, {"reregister_max", 11}};
     EXPECT_TRUE(take_survey(subject, subject.is_services() ? decltype(of_system){{"recover_max", 10}} : of_system, {}));
   }
@@ -100,7 +100,7 @@ class SimulatedLab : public Lab {
 bool has_shape(const Trial& trial, const char* shape) { return std::ranges::count(trial, shape, &Step::shape) > 0; }
 
 TEST(Explore, EveryTrialIsAnExperimentThatCanBePlanned) {
-  for (const char* name : {"etcd-3", "zookeeper-5", "swarm-cross-zone", "etcd-1"}) {
+  for (const char* name : {"etcd-3", "zookeeper-5", "swarm-t2", "etcd-1"}) {
     SimulatedLab lab(name);
     lab.subject.ports = {2379};
     const std::vector<Trial> order = search_order(lab.subject, 1);

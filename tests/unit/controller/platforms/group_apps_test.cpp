@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "agent/base/list.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/files.h"
 
 namespace zq::test::group_apps {
@@ -18,7 +19,7 @@ class GroupApps : public testing::Test {
     });
   }
 
-  Cluster cluster_ = load_cluster(ZQ_SOURCE_DIR "/experiments/clusters/mesos-t1.toml").value();  // has the canary /web
+  Cluster cluster_ = load_built_in_cluster("mesos-t1").value();  // has the canary /web
   std::string apps_ = R"({"apps":[{"id":"/web","instances":6,"tasks":[]},{"id":"/shopping","instances":1,"tasks":[]},
     {"id":"/shop/off","instances":0,"tasks":[]},
     {"id":"/shop/web","instances":2,"tasks":[{}],"healthChecks":[{"protocol":"HTTP"}]},

@@ -5,7 +5,7 @@
 
 #include "agent/base/capability.h"
 #include "controller/run/processes/process_schedule.h"
-#include "controller/systems/files.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/testbed/recipe.h"
 #include "tests/support/refusal.h"
 
@@ -17,8 +17,8 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
-Cluster read_cluster(const fs::path& file) {
-  auto cluster = load_cluster(file);
+Cluster read_cluster(const std::string& name) {
+  auto cluster = load_built_in_cluster(name);
   if (!cluster) ADD_FAILURE() << cluster.error().message;
   return cluster.value_or(Cluster{});
 }
@@ -46,9 +46,9 @@ std::vector<std::set<std::string>> all_can_freeze(const Cluster& cluster) {
 
 TEST(TestbedTargets, ReachEverySystemOfEveryClusterThatIsShipped) {
   int checked = 0;
-  for (const auto& entry : fs::directory_iterator(ZQ_SOURCE_DIR "/experiments/clusters")) {
-    SCOPED_TRACE(entry.path().string());
-    const Cluster cluster = read_cluster(entry.path());
+  for (const std::string& name : built_in_clusters()) {
+    SCOPED_TRACE(name);
+    const Cluster cluster = read_cluster(name);
     if (!cluster.testbed) continue;
     const auto capabilities = all_can_freeze(cluster);
     const FindTargets find = targets_of_testbed(cluster, processes_of(cluster), capabilities);
@@ -67,7 +67,7 @@ TEST(TestbedTargets, ReachEverySystemOfEveryClusterThatIsShipped) {
 }
 
 TEST(TestbedTargets, AreTheProcessesOfTheSystemAlone) {
-  const Cluster cluster = read_cluster(ZQ_SOURCE_DIR "/experiments/clusters/mesos-t1.toml");
+  const Cluster cluster = read_cluster("mesos-t1");
   const auto capabilities = all_can_freeze(cluster);
   const FindTargets find = targets_of_testbed(cluster, processes_of(cluster), capabilities);
   const auto reached = [&](const char* system) {
@@ -88,7 +88,7 @@ TEST(TestbedTargets, AreTheProcessesOfTheSystemAlone) {
 
 // A fault of all processes would pass for one of the system's.
 TEST(TestbedTargets, AreNotGuessed) {
-  const Cluster cluster = read_cluster(ZQ_SOURCE_DIR "/experiments/clusters/zookeeper-3.toml");
+  const Cluster cluster = read_cluster("zookeeper-3");
   const auto capabilities = all_can_freeze(cluster);
   const FindTargets find = targets_of_testbed(cluster, {{cluster.nodes[0].name, "server", "server"}}, capabilities);
   const auto unknown = find(0, "zookeeper");

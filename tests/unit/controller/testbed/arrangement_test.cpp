@@ -2,22 +2,22 @@
 
 #include <gmock/gmock.h>
 
-#include "controller/systems/files.h"
+#include "controller/systems/built_in_clusters.h"
 
 namespace zq::testbed {
 namespace {
 
 std::vector<AppSpec> arranged_apps(const std::string& name, Arrangement arrangement, bool deploys_anew = true) {
-  const Cluster cluster = load_cluster(ZQ_SOURCE_DIR "/experiments/clusters/" + name + ".toml").value();
+  const Cluster cluster = load_built_in_cluster(name).value();
   Recipe recipe = load_recipe(cluster.testbed->recipe, cluster.testbed->parameters).value();
   if (!deploys_anew) recipe.before_run.clear();
   return arrange_apps(cluster, recipe, arrangement);
 }
 
 TEST(Arrangement, CrowdedCanariesLeaveOnePlaceFree) {
-  const AppSpec on_five_agents = arranged_apps("mesos-t1", Arrangement::kCrowded).front();
-  EXPECT_EQ(on_five_agents.replicas, 9U);
-  EXPECT_EQ(on_five_agents.labels.at("share"), "40");
+  const AppSpec on_four_agents = arranged_apps("mesos-t1", Arrangement::kCrowded).front();
+  EXPECT_EQ(on_four_agents.replicas, 7U);
+  EXPECT_EQ(on_four_agents.labels.at("share"), "40");
   const std::vector<AppSpec> pods = arranged_apps("kubernetes-apps", Arrangement::kCrowded);
   EXPECT_THAT(pods.at(0).options.at("cpu"), testing::EndsWith("00m"));
   EXPECT_FALSE(pods.at(1).options.contains("cpu"));

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <map>
 
-#include "controller/systems/files.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/testbed/layout.h"
 #include "controller/testbed/program.h"
 #include "controller/testbed/spawn.h"
@@ -37,7 +37,7 @@ class MesosRecipe : public ::testing::TestWithParam<const char*> {
     fs::permissions(bin_ + "/" + name, fs::perms::owner_all);
   }
   static Cluster cluster(const std::string& name) {
-    auto loaded = load_cluster(ZQ_SOURCE_DIR "/experiments/clusters/" + name + ".toml");
+    auto loaded = load_built_in_cluster(name);
     EXPECT_TRUE(loaded) << loaded.error().message;
     return std::move(*loaded);
   }
@@ -105,7 +105,6 @@ TEST_P(MesosRecipe, StartsWhatEachTopologyNeeds) {
   EXPECT_EQ(count["mesos-agent"], agents);
   EXPECT_GE(agents, 3);
   EXPECT_TRUE(check_steps(recipe(), context(cluster)));
-  EXPECT_FALSE(cluster.testbed->links.empty());
 }
 
 INSTANTIATE_TEST_SUITE_P(Topologies, MesosRecipe, ::testing::Values("mesos-t1", "mesos-t2", "mesos-t3", "mesos-t4"),

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/program.h"
 #include "tests/unit/controller/testbed/clusters.h"
@@ -304,9 +305,8 @@ class StandIns {
   const std::string path_ = "/tmp/zq-stand-ins-" + std::to_string(::getpid());
 };
 
-// Returns whether a cluster file has a recipe, which must then fit it.
-bool recipe_fits(const std::string& path, const std::string& bin_dir) {
-  const auto cluster = load_cluster(path);
+// Returns whether a cluster has a recipe, which must then fit it.
+bool recipe_fits(const Result<Cluster>& cluster, const std::string& bin_dir) {
   EXPECT_TRUE(cluster) << cluster.error().message;
   if (!cluster || !cluster->testbed) return false;
   TemplateContext context;
@@ -317,21 +317,11 @@ bool recipe_fits(const std::string& path, const std::string& bin_dir) {
   EXPECT_TRUE(recipe) << recipe.error().message;
   if (!recipe) return false;
   const Status steps = check_steps(*recipe, context);
-  EXPECT_TRUE(steps) << path << ": " << steps.error().message;
-  EXPECT_TRUE(plan_launches(*recipe, context)) << path;
+  EXPECT_TRUE(steps) << cluster->name << ": " << steps.error().message;
+  EXPECT_TRUE(plan_launches(*recipe, context)) << cluster->name;
   return true;
 }
 
-int fitting_clusters(const std::string& folder) {
-  const StandIns programs;
-  int clusters = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(std::string(ZQ_SOURCE_DIR) + folder)) {
-    clusters += recipe_fits(entry.path(), programs.path()) ? 1 : 0;
-  }
-  return clusters;
-}
-
-// Each shipped recipe must work for every cluster that comes with it.
 // Shorter timeouts in the kernel would hide that a client has none.
 TEST(ShippedRecipes, UseStockTcp) {
   for (const auto& [name, path] : shipped_files("recipes")) {
@@ -341,9 +331,17 @@ TEST(ShippedRecipes, UseStockTcp) {
   }
 }
 
-TEST(ShippedRecipes, FitTheirClusters) { EXPECT_GE(fitting_clusters("/experiments/clusters"), 6); }
+TEST(ShippedRecipes, FitTheirClustersInEveryTopology) {
+  const StandIns programs;
+  for (const std::string& name : built_in_clusters())
+    EXPECT_EQ(recipe_fits(load_built_in_cluster(name), programs.path()), name != "dcos-one-zone") << name;
+}
 
-TEST(ShippedRecipes, FitTheCalibrationCluster) { EXPECT_GE(fitting_clusters("/tests/calibration/clusters"), 2); }
+TEST(ShippedRecipes, FitTheCalibrationClusters) {
+  const StandIns programs;
+  for (const auto& file : std::filesystem::directory_iterator(ZQ_SOURCE_DIR "/tests/calibration/clusters"))
+    EXPECT_TRUE(recipe_fits(load_cluster(file.path()), programs.path())) << file;
+}
 
 }  // namespace
 }  // namespace zq::testbed

@@ -129,7 +129,7 @@ TEST_F(GameDayCommand, WarnsOfAGuardThatItsOwnCutsBreak) {
 
 TEST_F(GameDayCommand, WarnsWhicheverZoneLeads) {
   const std::string path = folder_.file("leaders.toml");
-  std::ofstream(path) << "title = \"Mine\"\ncluster = \"swarm-cross-zone\"\ntimezone = \"UTC\"\n"
+  std::ofstream(path) << "title = \"Mine\"\ncluster = \"swarm-t2\"\ntimezone = \"UTC\"\n"
                          "[[guard]]\nholds = \"min(net.reachable) == 1\"\n"
                          "[[guard]]\nholds = \"min(net.reachable{from_zone=b, to_zone=c}) == 1\"\n"
                          "[[experiment]]\nrun = \"t2-c5-follower-zone\"\n";

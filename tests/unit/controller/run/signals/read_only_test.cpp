@@ -4,6 +4,7 @@
 
 #include "agent/os/file.h"
 #include "controller/run/signals/signal_hub.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/files.h"
 
 namespace zq {
@@ -48,8 +49,8 @@ std::set<std::string> writing_queries(const SignalHub& hub) {
 
 TEST(ReadOnlyCommands, SendNoWriteToAnySystem) {
   std::set<std::string> kinds, written_in_runs;
-  for (const auto& [name, path] : shipped_files("clusters")) {
-    Cluster cluster = parse_cluster_offline(read_file(path).value(), path).value();
+  for (const std::string& name : built_in_clusters()) {
+    Cluster cluster = load_built_in_cluster(name).value();
     bool has_new_kind = false;
     for (SystemSpec& system : cluster.systems) {
       has_new_kind |= kinds.insert(system.kind).second;

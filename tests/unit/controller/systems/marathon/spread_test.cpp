@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "controller/systems/files.h"
+#include "controller/systems/built_in_clusters.h"
 #include "controller/systems/marathon/deploy.h"
 
 namespace zq {
@@ -20,8 +20,11 @@ using testing::IsEmpty;
 using testing::Pair;
 using testing::SizeIs;
 
-Cluster mesos_topology(const std::string& name) {
-  return load_cluster(ZQ_SOURCE_DIR "/experiments/clusters/mesos-" + name + ".toml").value();
+// Zones a to c are in the region east, and d is in west.
+Cluster with_agents_in_four_zones() {
+  Cluster cluster = load_built_in_cluster("mesos-t3").value();
+  std::ranges::find(cluster.nodes, "m3", &Node::name)->roles.emplace_back("agent");
+  return cluster;
 }
 
 // A Marathon that always fills the first zone with room, so that a killed instance returns to its zone.
@@ -73,7 +76,7 @@ class CanarySpread : public testing::Test {
     return {{"app", app}};
   }
 
-  const Cluster cluster_ = mesos_topology("t1");
+  const Cluster cluster_ = load_built_in_cluster("mesos-t1").value();
   std::string constraints_ = R"([["@zone", "MAX_PER", "3"]])";
   std::map<std::string, std::size_t> room_{{"a", 3}, {"b", 3}, {"c", 3}};
   CanariesByZone placed_;
@@ -140,7 +143,7 @@ TEST_F(CanarySpread, KillsNoTaskOfAnotherApp) {
 }
 
 TEST_F(CanarySpread, MissesOnlyZonesThatTheAppMayUse) {
-  const Cluster regions = mesos_topology("t3");
+  const Cluster regions = with_agents_in_four_zones();
   place();
   MarathonApp app;
   app.tasks.emplace_back().region = "east";
@@ -152,7 +155,7 @@ TEST_F(CanarySpread, MissesOnlyZonesThatTheAppMayUse) {
 
 TEST_F(CanarySpread, LeavesRoomForTheInstancesOfALostZoneOrRegion) {
   EXPECT_EQ(marathon::most_per_zone(cluster_, 6), 3U);
-  Cluster regions = mesos_topology("t3");
+  Cluster regions = with_agents_in_four_zones();
   EXPECT_EQ(marathon::most_per_zone(regions, 6), 2U);
   for (Node& node : regions.nodes) {
     if (node.zone == "c") node.region = "west";
