@@ -5,6 +5,7 @@
 #include <set>
 
 #include "agent/base/list.h"
+#include "controller/systems/common/bounds.h"
 #include "controller/systems/files.h"
 #include "experiments/format/expression/signal.h"
 #include "results/store/inventory.h"
@@ -42,6 +43,15 @@ bool has_settled(Expectation expectation, const std::string& phase, const JudgeC
   const bool holds_on = expectation.temporal == Temporal::kEventually && is_about(expectation, phase);
   if (holds_on) expectation.hold = std::max(expectation.hold, kEarlyEndHold);
   return judge_expectation(expectation, context, series).kind == VerdictKind::kConfirmed;
+}
+
+// A system reacts to a silence within unreachable_max. TCP doubles its pause with each retransmission, so it delivers
+// what was sent during the faults at most as long after the heal as they lasted.
+bool timers_have_expired(const JudgeContext& context, const RecoveryProgress& progress) {
+  const auto reaction = context.variables.find("unreachable_max");
+  return reaction != context.variables.end() &&
+         progress.steady_for >= std::max(from_seconds(reaction->second), kEarlyEndHold) &&
+         progress.since_heal >= std::min(progress.faults_lasted, from_seconds(kTcpRtoMax));
 }
 
 // Builds the context for evaluating the expectations of a running run, without loading its history.
@@ -174,13 +184,14 @@ Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run, const 
 }
 
 bool all_is_decided(const Experiment& experiment, const JudgeContext& context, std::span<const Series> series,
-                    bool writes_are_read_back) {
+                    const RecoveryProgress& progress) {
   const std::string& recovery = context.phases.back().name;
-  return writes_are_read_back && std::ranges::all_of(experiment.expectations, [&](const Expectation& expectation) {
-           if (!is_about(expectation, recovery) || !applies_to_run(expectation, context, series)) return true;
-           return expectation.has_bound() ? has_settled(expectation, recovery, context, series)
-                                          : is_about_writes(expectation);
-         });
+  const auto is_decided = [&](const Expectation& expectation) {
+    if (!is_about(expectation, recovery) || !applies_to_run(expectation, context, series)) return true;
+    if (expectation.has_bound()) return has_settled(expectation, recovery, context, series);
+    return is_about_writes(expectation) || timers_have_expired(context, progress);
+  };
+  return progress.writes_are_read_back && std::ranges::all_of(experiment.expectations, is_decided);
 }
 
 bool needs_longer_recovery(const Experiment& experiment, const JudgeContext& context, std::span<const Series> series) {

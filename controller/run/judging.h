@@ -44,11 +44,17 @@ Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record, const
 // A phase ends early only when each of its `eventually` conditions has held for this long, or for its `for`.
 inline constexpr Nanos kEarlyEndHold = std::chrono::seconds(10);
 
-// Returns whether a recovery may end now: each `once` of it is confirmed, each `eventually` has held for
-// kEarlyEndHold, and nothing has to hold throughout it, except for conditions about writes (write.*), which do not
-// change once all are read back. `context` has the recovery up to now as its last phase.
+struct RecoveryProgress {
+  bool writes_are_read_back = false;
+  Nanos faults_lasted{}, since_heal{};
+  Nanos steady_for{};  // for how long [steady] has held without a break
+};
+
+// Returns whether a recovery may end now: all writes are read back, each `once` of it is confirmed, and each
+// `eventually` has held for kEarlyEndHold. A condition that has to hold throughout it, and is not about writes, also
+// needs all timers that the faults may have started to expire. `context` has the recovery up to now as its last phase.
 [[nodiscard]] bool all_is_decided(const Experiment& experiment, const JudgeContext& context,
-                                  std::span<const Series> series, bool writes_are_read_back);
+                                  std::span<const Series> series, const RecoveryProgress& progress);
 
 // Returns whether an expectation of the recovery is inconclusive only because that phase has not lasted long enough.
 // `context` is as for all_is_decided().

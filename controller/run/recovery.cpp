@@ -31,13 +31,17 @@ constexpr Nanos kCallTimeout = std::chrono::seconds(2);
 constexpr Nanos kLongestWait = std::chrono::minutes(1);
 
 // Returns whether the expectations of the recovery have held for long enough to end it.
-bool is_decided(const RunContext& run, Watch& watch, const Plan& plan) {
+bool is_decided(const RunContext& run, Watch& watch, const Plan& plan, MonoTime healed, Nanos steady_for) {
   const JudgeContext context = run.judge_context_so_far(plan, plan.phases.back().name);
   // No verdict is decided until the disconnected agents have delivered their buffered observations.
   if (!watch.disconnected().take_in()) return false;
   const auto* const history = run.hub.series().history();
   // In a very long run the signal history in memory is incomplete, and the recovery phase then lasts as planned.
-  return history && all_is_decided(run.experiment, context, *history, run.hub.summary().clients_complete);
+  return history && all_is_decided(run.experiment, context, *history,
+                                   {.writes_are_read_back = run.hub.summary().clients_complete,
+                                    .faults_lasted = plan.fault_end(),
+                                    .since_heal = run.clock.now() - healed,
+                                    .steady_for = steady_for});
 }
 
 // Returns whether a server that has been up is down on a node that had a process fault. It may still be starting.
@@ -81,19 +85,19 @@ bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
 }
 
 // Returns a check that stops the writers when they are served and the cluster is steady again. From `latest` on, only
-// the former is needed, and at `end` neither. It keeps `is_steady_again` true while the cluster has been steady for
-// long enough.
+// the former is needed, and at `end` neither. It keeps `steady_for` at the time for which the cluster has been
+// steady.
 auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, MonoTime drained, MonoTime latest,
-                     MonoTime end, bool& is_steady_again) {
-  return [&run, &watch, &plan, &is_steady_again, drained, latest, end, unsteady_at = drained,
+                     MonoTime end, Nanos& steady_for) {
+  return [&run, &watch, &plan, &steady_for, drained, latest, end, unsteady_at = drained,
           stopped = run.hub.summary().clients_complete](const Watch::Turn&) mutable -> Status {
     const MonoTime now = run.clock.now();
     const RunPace& pace = run.options.pace;
-    if (stopped && run.experiment.invariants.empty()) return {};
+    if (stopped && !run.experiment.phases.back().until_steady) return {};
     const bool steady = is_steady(run, plan, drained);
     if (!steady) unsteady_at = now;
-    is_steady_again = now - unsteady_at >= pace.steady_again;
-    if (stopped || (!is_steady_again && now < latest)) return {};
+    steady_for = now - unsteady_at;
+    if (stopped || (steady_for < pace.steady_again && now < latest)) return {};
     const std::set<std::string> unserved = unserved_writers(run.hub.series().recent(), drained, pace.served_again);
     if (!unserved.empty() && now < end) return {};
     stopped = true;
@@ -141,12 +145,11 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
       std::max(healed.drained + kReadBackAfter, until - std::max(kTimeToReadBack, (until - from) / 4));
   const Watch::Progress progress{phase.name, from, phase.until - phase.from};
   const RunPace& pace = run.options.pace;
-  bool is_steady_again = false;
+  Nanos steady_for{};
   const Watch::During monitors(
-      watch,
-      {{.check = [&](const Watch::Turn& turn) { return fault.steps->take_due(turn.now); }},
-       {.check = awaiting_steady(run, watch, preparation.plan, healed.drained, last_write, until, is_steady_again),
-        .every = pace.recheck / 4}});
+      watch, {{.check = [&](const Watch::Turn& turn) { return fault.steps->take_due(turn.now); }},
+              {.check = awaiting_steady(run, watch, preparation.plan, healed.drained, last_write, until, steady_for),
+               .every = pace.recheck / 4}});
   // Packets that were delayed when the faults ended are in flight until `drained`.
   ZQ_RETURN_IF_ERROR(watch.wait(healed.drained + kSettle, progress));
   MonoTime whole = healed.drained;  // from when all paths must work
@@ -164,7 +167,8 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
         !services_have_settled(run, preparation.plan, {.from = from, .until = until}))
       return false;
     // An expected invariant may be violated until the cluster is steady.
-    return (is_steady_again || run.experiment.invariants.empty()) && is_decided(run, watch, preparation.plan);
+    if (steady_for < pace.steady_again && !run.experiment.invariants.empty()) return false;
+    return is_decided(run, watch, preparation.plan, healed.drained, steady_for);
   };
   while (run.clock.now() < until - kSettle && !may_end()) {
     ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.recheck), progress));

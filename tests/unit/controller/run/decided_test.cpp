@@ -10,7 +10,10 @@ class Decided : public ::testing::Test {
   bool at_second(double now, bool read_back = true) {
     JudgeContext around = context();
     around.phases.back().until = at(now);
-    return all_is_decided(experiment_, around, series_, read_back);
+    if (unreachable_max_) around.variables["unreachable_max"] = *unreachable_max_;
+    return all_is_decided(
+        experiment_, around, series_,
+        {read_back, from_seconds(faults_lasted_), from_seconds(now - 50), from_seconds(now - steady_from_)});
   }
   void expect(Expectation expectation, const std::string& during) {
     expectation.during = during;
@@ -18,6 +21,8 @@ class Decided : public ::testing::Test {
   }
 
   Experiment experiment_;
+  std::optional<double> unreachable_max_;
+  double faults_lasted_ = 40, steady_from_ = 55;
   std::vector<Series> series_{series("master.leads", {{"node", "a1"}}, {{0, 0}, {55, 1}}),
                               series("write.lost", {{"node", "a1"}}, {{0, 0}})};
 };
@@ -54,9 +59,18 @@ TEST_F(Decided, ARecoveryGoesOnUntilAHoldIsLongEnoughOrABoundHasPassed) {
   EXPECT_FALSE(goes_on(70));
 }
 
-TEST_F(Decided, WhatMustHoldThroughoutTakesTheWholeRecovery) {
+TEST_F(Decided, WhatMustHoldThroughoutWaitsForTheTimersOfTheSystemAndOfTcp) {
   expect(always("max(master.leads) <= 1"), "recovery");
-  EXPECT_FALSE(at_second(90));
+  EXPECT_FALSE(at_second(900)) << "the system's timers are unknown";
+  unreachable_max_ = 20;
+  EXPECT_FALSE(at_second(89));
+  EXPECT_TRUE(at_second(90));
+  steady_from_ = 80;
+  EXPECT_FALSE(at_second(99));
+  EXPECT_TRUE(at_second(100));
+  faults_lasted_ = 3600;
+  EXPECT_FALSE(at_second(169));
+  EXPECT_TRUE(at_second(170));
 }
 
 TEST_F(Decided, WritesAreDecidedWhenTheyAreReadBack) {
