@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "agent/base/list.h"
 #include "controller/plan/addresses/attribution.h"
 #include "controller/plan/safety/bystanders.h"
 #include "controller/plan/safety/limits.h"
@@ -20,6 +21,7 @@
 namespace zq {
 namespace {
 
+constexpr const char* kQuorumWrites = "quorum_writes";
 constexpr Nanos kCountTimeout = std::chrono::seconds(30);
 constexpr Nanos kFirstProbes = std::chrono::seconds(1);  // longest wait for the first probes
 constexpr Nanos kFirstProbesEach = std::chrono::milliseconds(50);
@@ -136,6 +138,15 @@ Status wait_for_steady_state(const RunContext& run, Watch& watch, const Plan& pl
   if (conditions.empty()) return {};
   run.listener.step("waiting for the steady state");
   return wait_until_well(run, watch, plan, conditions, steady.hold_for, steady.timeout);
+}
+
+// Sets the variable of that name, if a condition has it.
+void set_quorum_writes(const RunContext& run, const LiveReading& live) {
+  const auto uses_it = [](const Expression* condition) { return contains(condition->variables(), kQuorumWrites); };
+  if (std::ranges::none_of(run.experiment.conditions(), uses_it)) return;
+  const bool of_all = std::ranges::all_of(run.cluster.systems,
+                                          [&](const SystemSpec& system) { return has_quorum_writes(system, live); });
+  run.records.update([&](RunRecord& record) { record.variables[kQuorumWrites] = of_all ? 1 : 0; });
 }
 
 // A measured value may dip, so a premise has to be true only once within the grace period.
@@ -278,6 +289,15 @@ void report_unlisted(const RunContext& run, const Preparation& preparation) {
 
 }  // namespace
 
+bool has_quorum_writes(const SystemSpec& system, const LiveReading& live) {
+  const std::string version = live.versions.contains(system.name) ? live.versions.at(system.name) : "";
+  return std::ranges::none_of(system.traits.promises.documented, [&](const DocumentedWeakness& weakness) {
+    return weakness.invariant == Invariant::kWritesLost && weakness.when == DocumentedWhen::kIsolatedLeader &&
+           (weakness.versions.ranges.empty() || weakness.versions.contains(version)) &&
+           weakness.condition.is_met(live.settings, system.name);
+  });
+}
+
 Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparation& preparation) {
   // Checks that faults are allowed from now until their planned end. `before` is the time left until they start.
   const auto check_time = [&](Nanos before) -> Status {
@@ -331,6 +351,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(require_quorum(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(require_same_roles(run));
   ZQ_RETURN_IF_ERROR(predict_waiting(run, preparation.plan));
+  set_quorum_writes(run, preparation);
   ZQ_RETURN_IF_ERROR(prove_premises(run, watch, preparation.plan));
   // A fault that cannot be recorded proves nothing, so it is not injected.
   if (!run.recorder.wait_written(kResultsTimeout)) {

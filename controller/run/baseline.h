@@ -21,4 +21,8 @@ struct Baseline {
 // Arms the nodes, measures the paths and looks up the leaders again. If it fails, no fault has been injected.
 Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparation& preparation);
 
+// Returns false if the system's manual admits, for its version and mode, that a failover loses writes. It has then
+// acknowledged them before a majority had them. The variable `quorum_writes` is 1 if this is true of all systems.
+[[nodiscard]] bool has_quorum_writes(const SystemSpec& system, const LiveReading& live);
+
 }  // namespace zq

@@ -102,7 +102,8 @@ class LabelChecker {
     // Other names are bounds (time limits). System-specific ones are known only at run time, but none resembles a
     // bound that all systems provide, so a near match to one of those is a typo.
     static const std::vector<std::string> kWords = [] {
-      std::vector<std::string> words{"baseline", "replicas", "predicted_waiting", "predicted_replacements"};
+      std::vector<std::string> words{"baseline", "replicas", "predicted_waiting", "predicted_replacements",
+                                     "quorum_writes"};
       for (const BoundInfo& bound : kCommonBounds) words.emplace_back(bound.name);
       return words;
     }();

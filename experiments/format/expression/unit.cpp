@@ -15,7 +15,8 @@ namespace {
 constexpr double kMillisecondsPerSecond = 1000;
 
 // These variables of expressions are counts. All others are time limits (bounds), in seconds.
-constexpr std::array<std::string_view, 3> kCounts{"replicas", "predicted_waiting", "predicted_replacements"};
+constexpr std::array<std::string_view, 4> kCounts{"replicas", "predicted_waiting", "predicted_replacements",
+                                                  "quorum_writes"};
 
 struct ExprWithUnit {
   ExprPtr node;
