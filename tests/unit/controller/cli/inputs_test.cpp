@@ -95,7 +95,7 @@ TEST(Inputs, UnknownExperimentIsNamedWithTheNearest) {
   };
   EXPECT_THAT(message("t1-c2-blinks"), HasSubstr("t1-c2-blinks.toml"));
   EXPECT_THAT(message("t1-c2-blnks"), HasSubstr("did you mean 't1-c2-blinks'?"));
-  EXPECT_THAT(message("t4-r"), HasSubstr("candidates: t4-r1-quorum-write-latency or t4-r2"));
+  EXPECT_THAT(message("t4-c6"), HasSubstr("candidates: t4-c6-leader-region or t4-c6-master"));
   EXPECT_THAT(message("weather"), HasSubstr("`zonequake catalogue` lists them"));
 
   const test::TemporaryDirectory folder;
