@@ -10,6 +10,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/campaign/catalogue.h"
+#include "controller/campaign/selection.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -120,26 +121,6 @@ Result<std::vector<CatalogueEntry>> load_catalogue(const RunArguments& arguments
   return experiments;
 }
 
-// Fails with kInput if `chosen` is empty or a --select value matches none of it, so that a CI job cannot pass without
-// running what it selected. The message says why the matching experiments in `unfit` cannot run on `clusters`.
-Status check_all_selected_run(const std::vector<std::string>& selection, const std::vector<std::string>& clusters,
-                              const std::vector<const Experiment*>& chosen, const std::vector<CatalogueEntry>& unfit) {
-  // An empty selection matches every experiment.
-  const auto check = [&](const std::vector<std::string>& word) -> Status {
-    const auto is_meant = [&](const Experiment* experiment) { return is_selected(*experiment, word); };
-    if (std::ranges::any_of(chosen, is_meant)) return {};
-    std::vector<std::string> lacks;
-    for (const CatalogueEntry& entry : unfit) {
-      if (is_meant(&entry.experiment)) add_once(lacks, entry.why_not.front());
-    }
-    return fail(ErrorCode::kInput, "{}no selected experiment can run on {}{}{}",
-                word.empty() ? "" : fmt::format("--select {}: ", word.front()), fmt::join(clusters, " or "),
-                lacks.empty() ? "" : ": ", fmt::join(lacks, "; "));
-  };
-  for (const std::string& word : selection) ZQ_RETURN_IF_ERROR(check({word}));
-  return check({});
-}
-
 Status check_arguments(const RunArguments& arguments) {
   if (arguments.all ? !arguments.experiments.empty() : arguments.experiments.empty() && arguments.select.empty()) {
     return fail(ErrorCode::kInput, "cannot determine what to run; pass either experiment names, --select or --all");
@@ -221,21 +202,6 @@ Result<RunOptions> run_options(const RunArguments& arguments) {
   return options;
 }
 
-// The live cluster may have ruled out all that was selected.
-Status check_selected_ran(const RunArguments& arguments, const RunSeries& series) {
-  std::vector<const Experiment*> ran;
-  std::vector<CatalogueEntry> unfit;
-  for (const SeriesEntry& entry : series.entries()) {
-    if (!entry.is_skipped || entry.done > 0) {
-      ran.push_back(&entry.request.experiment);
-      continue;
-    }
-    unfit.emplace_back().experiment = entry.request.experiment;
-    unfit.back().why_not = {entry.why_unfit};
-  }
-  return check_all_selected_run(arguments.select, arguments.clusters, ran, unfit);
-}
-
 std::vector<SeriesEntry> series_entries(const RunArguments& arguments, const std::list<Part>& parts,
                                         const RunOptions& options) {
   std::vector<SeriesEntry> entries;
@@ -299,7 +265,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
     return exit_code_of(verdict);
   }
   screen.show_table();
-  if (ended) ended = check_selected_ran(arguments, series);
+  if (ended) ended = check_selected_ran(arguments.select, arguments.clusters, series);
   if (series.done() == 0) ZQ_RETURN_IF_ERROR(ended);
   const Status printed = print_series_json(arguments, series, store, nullptr);
   if (ended) ZQ_RETURN_IF_ERROR(printed);  // a store that has failed may be what ended the series

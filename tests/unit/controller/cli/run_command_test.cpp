@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "agent/os/file.h"
+#include "controller/campaign/selection.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/series_screen.h"
@@ -123,6 +124,21 @@ TEST_F(SeriesTable, AccountsForEveryRun) {
               AllOf(HasSubstr("passed, failed"), HasSubstr("2 of 3"), HasSubstr("3m35s"), HasSubstr("not run: 1"),
                     HasSubstr("CPU: 1 (run 3)"), HasSubstr("skipped: second")));
   EXPECT_EQ(series_table(series_of({}, 1, 1), seconds(1), kWholeLines, false), "");
+}
+
+using Selection = test::SimulatedCampaign;
+
+TEST_F(Selection, FailsIfTheLiveClusterRulesOutAllThatAValueSelects) {
+  special_[2].end_cause = FindingCode::kExperimentUnfit;
+  are_optional_ = true;
+  for (Experiment& experiment : experiments_) experiment.tags = {experiment.path};
+  RunSeries series = series_of({}, 1, 2);
+  ASSERT_TRUE(series.run(*this));
+  EXPECT_TRUE(check_selected_ran({}, {"c"}, series));
+  EXPECT_TRUE(check_selected_ran({"first"}, {"c"}, series));
+  const Status skipped = check_selected_ran({"first", "second"}, {"c"}, series);
+  ASSERT_FALSE(skipped);
+  EXPECT_THAT(skipped.error().message, HasSubstr("--select second: "));
 }
 
 TEST(RunCommand, SaysWhatTheClusterLacksForAllThatIsSelected) {
