@@ -10,6 +10,7 @@
 #include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "controller/campaign/catalogue.h"
+#include "controller/campaign/overview.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -94,7 +95,7 @@ nlohmann::json as_json(const GuideStatement& statement) {
 }
 
 Result<int> print_guide(const CatalogueArguments& arguments) {
-  ZQ_TRY(const GuideIndex guide, load_guide((std::filesystem::path(data_dir()) / "guide" / "guide.toml").string()));
+  ZQ_TRY(const GuideIndex guide, load_built_in_guide());
   auto document = nlohmann::json::array();
   Table table;
   for (const GuideStatement& statement : guide.statements) {

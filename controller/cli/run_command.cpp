@@ -240,6 +240,7 @@ Status print_series_json(const RunArguments& arguments, const RunSeries& series,
 Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   ZQ_TRY(const RunOptions options, run_options(arguments));
   ZQ_TRY(const std::list<Part> parts, plan_parts(arguments));
+  ZQ_TRY(const GuideIndex guide, arguments.all ? load_built_in_guide() : GuideIndex());
   ZQ_RETURN_IF_ERROR(obtain_series_consent(arguments, parts));
   ZQ_TRY(Store store, open_store(arguments.db));
   // It must be destroyed before the experiments in `parts`.
@@ -265,6 +266,10 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
     return exit_code_of(verdict);
   }
   screen.show_table();
+  if (arguments.all && series.done() > 0) {
+    const Status shown = screen.show_overview(guide.overview);
+    if (ended) ended = shown;
+  }
   if (ended) ended = check_selected_ran(arguments.select, arguments.clusters, series);
   if (series.done() == 0) ZQ_RETURN_IF_ERROR(ended);
   const Status printed = print_series_json(arguments, series, store, nullptr);
@@ -305,7 +310,8 @@ void add_run_command(CLI::App& app, int& exit_code) {
   add_context_option(*run);
   add_workload_options(*run, arguments->name_space, arguments->group);
   run->add_flag("--all", arguments->all,
-                "Run the whole catalogue, each experiment on the first cluster that supports it");
+                "Run the whole catalogue, each experiment on the first cluster that supports it, and sum up the "
+                "results by the caveats of the DC/OS guide");
   run->add_option(
          "--select", arguments->select,
          "Only experiments with this topology (T2), caveat of the DC/OS guide (T2-C6) or tag. May be repeated; each "

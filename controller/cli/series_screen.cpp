@@ -110,6 +110,12 @@ void SeriesScreen::show_table() const {
   print_now(outputs_.terminal, series_table(series_, mono_now() - began_, terminal_width(fd_), wants_color(fd_)));
 }
 
+Status SeriesScreen::show_overview(std::span<const OverviewRow> rows) const {
+  ZQ_TRY(const Table table, overview_table(rows, series_, store_));
+  print_now(outputs_.terminal, "\n" + table.render(terminal_width(fd_), wants_color(fd_)));
+  return {};
+}
+
 void SeriesScreen::show_comparison(const ComparedVariants& compared, RunVerdict verdict) {
   constexpr std::size_t kWidthInFiles = 100;
   outputs_.files.add_comparison(verdict, render_comparison(compared.comparison, kWidthInFiles, false));

@@ -1,6 +1,7 @@
 // Shows the runs of a series on the terminal, on the live page and in the result files.
 #pragma once
 
+#include "controller/campaign/overview.h"
 #include "controller/campaign/series.h"
 #include "controller/cli/live/runs.h"
 #include "controller/cli/result_files.h"
@@ -31,6 +32,8 @@ class SeriesScreen final : public SeriesListener {
   Status ended(const SeriesEntry& entry, const SeriesRun& run) override;
   // Prints series_table().
   void show_table() const;
+  // Prints overview_table(), and fails like it.
+  Status show_overview(std::span<const OverviewRow> rows) const;
   // Shows the comparison, its verdict and the command for its web page.
   void show_comparison(const ComparedVariants& compared, RunVerdict verdict);
 

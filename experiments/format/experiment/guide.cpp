@@ -47,6 +47,16 @@ GuideStatement read_statement(TomlTable& table, UniqueNames& ids) {
   return statement;
 }
 
+OverviewRow read_overview_row(TomlTable& table) {
+  OverviewRow row;
+  row.title = table.required_text("title", "the fault, in few words");
+  for (const TomlString& caveat : table.strings("caveats")) row.caveats.push_back(caveat.value);
+  row.time = table.optional_text("time", "an event");
+  for (const TomlString& source : table.strings("measured_by")) row.measured_by.push_back(source.value);
+  table.finish();
+  return row;
+}
+
 }  // namespace
 
 Result<GuideIndex> parse_guide(const std::string& text, const std::string& path) {
@@ -62,6 +72,7 @@ Result<GuideIndex> parse_guide(const std::string& text, const std::string& path)
     guide.other.push_back(table.required_text("text", "the sentence, verbatim"));
     table.finish();
   }
+  for (TomlTable& table : root.tables("overview")) guide.overview.push_back(read_overview_row(table));
   root.finish();
   ZQ_RETURN_IF_ERROR(report.status());
   return guide;

@@ -11,6 +11,11 @@
 //   note        = "not built: ..."      # optional
 //   [[other]]                           # neither a caveat nor a recommendation
 //   text        = "..."
+//   [[overview]]                        # a row of the table that ends `run --all`, and of docs/explanation/guide.md
+//   title       = "An agent zone fails"
+//   caveats     = ["T1-C1"]             # the `caveat` of its experiments
+//   time        = "apps run elsewhere"  # optional: the event whose time is shown
+//   measured_by = ["t1-c1-agent-zone-fails/rescheduled-elsewhere"]  # EXPERIMENT/EXPECTATION; the first that ran counts
 #pragma once
 
 #include <string>
@@ -32,9 +37,17 @@ struct GuideStatement {
   Position position;
 };
 
+struct OverviewRow {
+  std::string title;
+  std::vector<std::string> caveats;
+  std::string time;
+  std::vector<std::string> measured_by;
+};
+
 struct GuideIndex {
   std::vector<GuideStatement> statements;  // in the order of the guide
   std::vector<std::string> other;
+  std::vector<OverviewRow> overview;
 };
 
 // Both read guide.toml. The error lists every problem, one "FILE:LINE:COLUMN: message" per line. A statement without

@@ -63,6 +63,8 @@ name = "b"
 node = [{ name = "b1", addresses = ["10.66.1.1"], agent = "unix:/nonexistent/b1" }]
 )";
     std::filesystem::create_directory(data_.file("catalogue"));
+    std::filesystem::create_directory(data_.file("guide"));
+    std::ofstream(data_.file("guide/guide.toml")) << R"(overview = [{ title = "Apart", caveats = ["T1-C2"] }])";
     std::ofstream(data_.file("catalogue/any.toml")) << R"toml(title = "Any node"
 caveat = "T1-C2"
 select = { cut = "random(1, zone:a)" }
@@ -92,6 +94,10 @@ TEST_F(RunWithoutAgents, GivesTheSeedToTheCatalogueAndResumesOnlyWithIt) {
   EXPECT_EQ(run_catalogue({"--seed", "7", "--resume", "--junit", junit}).exit_code, kExitFailed);
   EXPECT_THAT(read_file(junit).value_or(""), HasSubstr("<testsuite "));
   EXPECT_EQ(store().runs({}).value().size(), 2U);
+}
+
+TEST_F(RunWithoutAgents, EndsWithTheCaveatsOfTheGuide) {
+  EXPECT_THAT(run_catalogue({}).out, testing::ContainsRegex("Apart +1 undecided"));
 }
 
 TEST_F(RunWithoutAgents, IsNotRepeatedFromResultsThatOthersCanWrite) {
@@ -124,6 +130,28 @@ TEST_F(SeriesTable, AccountsForEveryRun) {
               AllOf(HasSubstr("passed, failed"), HasSubstr("2 of 3"), HasSubstr("3m35s"), HasSubstr("not run: 1"),
                     HasSubstr("CPU: 1 (run 3)"), HasSubstr("skipped: second")));
   EXPECT_EQ(series_table(series_of({}, 1, 1), seconds(1), kWholeLines, false), "");
+}
+
+TEST_F(SeriesTable, CountsOnlyAPlainPassAsPassedForACaveat) {
+  experiments_[0].caveat = experiments_[1].caveat = "T2-C6";
+  const auto elected = [](const char* verdict, double measured) {
+    VerdictRecord record{};
+    record.expectation = "elected";
+    record.verdict = verdict;
+    record.measured = measured;
+    return std::vector{record};
+  };
+  verdicts_ = {{1, elected("confirmed", 1.5)}, {2, elected("known-deviation", 9)}, {3, elected("refuted", 30)}};
+  special_[3].verdict = RunVerdict::kFailed;
+  special_[4].verdict = RunVerdict::kInconclusive;
+  keeps_going_ = true;
+  RunSeries series = series_of({.repeat = 2}, 1, 2);
+  ASSERT_TRUE(series.run(*this));
+  const std::vector<OverviewRow> rows{{"Split", {"T2-C6"}, "one leads", {"other/elected", "first/elected"}},
+                                      {"Far", {"T3-C7"}, "", {}}};
+  EXPECT_THAT(overview_table(rows, series, store()).value().render(kWholeLines, false),
+              AllOf(testing::ContainsRegex("Split +1 failed, 1 undecided, 1 deviated, 1 passed +1.5 s until one leads"),
+                    testing::ContainsRegex("Far +not run")));
 }
 
 using Selection = test::SimulatedCampaign;

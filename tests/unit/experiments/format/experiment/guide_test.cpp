@@ -121,6 +121,26 @@ TEST(GuideIndex, ExperimentsThatItNamesQuoteTheSentence) {
   }
 }
 
+TEST(GuideIndex, OverviewHasEachCaveatAndMeasuresExpectationsThatExist) {
+  const GuideIndex guide = shipped_guide();
+  std::set<std::string> caveats, shown;
+  for (const GuideStatement& statement : guide.statements) {
+    if (statement.kind == "caveat") caveats.insert(statement.id.substr(0, std::string_view("T1-C1").size()));
+  }
+  for (const OverviewRow& row : guide.overview) {
+    shown.insert(row.caveats.begin(), row.caveats.end());
+    for (const fs::path source : row.measured_by) {
+      const Experiment experiment =
+          load_experiment(kExperiments / "catalogue" / source.parent_path() += ".toml").value();
+      EXPECT_THAT(row.caveats, testing::Contains(experiment.caveat)) << source;
+      EXPECT_THAT(experiment.expectations,
+                  testing::Contains(testing::Field(&Expectation::id, source.filename().string())))
+          << source;
+    }
+  }
+  EXPECT_EQ(shown, caveats);
+}
+
 TEST(GuideIndex, EveryExperimentButTheControlsTriesSomethingAndQuotesVerbatim) {
   std::set<std::string> named;
   for (const GuideStatement& statement : shipped_guide().statements) {
