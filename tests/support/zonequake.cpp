@@ -171,7 +171,7 @@ Workspace::Workspace(const std::string& cluster, const std::function<void(std::s
     text = text_of(path);
   } else {
     const fs::path topologies = fs::path(source_dir()) / "experiments/topologies";
-    const std::size_t dash = cluster.rfind('-');
+    const std::size_t dash = cluster.find('-');
     path = topologies / "systems" / (cluster.substr(0, dash) + ".toml");
     text = "name = \"joined\"\n" + text_of(path) + text_of(topologies / (cluster.substr(dash + 1) + ".toml"));
   }
