@@ -114,7 +114,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Case{"ZookeeperControl", "control-coordinator", "zookeeper-3.toml"},
                       Case{"ZookeeperLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-3.toml"},
                       Case{"ZookeeperFiveLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-5.toml"},
-                      Case{"ZookeeperSharedAddress", "t2-x5-shared-address", "zookeeper-shared-address"},
+                      Case{"ZookeeperSharedAddress", "t2-x5-shared-address", "zookeeper-same-ip"},
                       Case{"EtcdControl", "control-coordinator", "etcd-3.toml"},
                       Case{"EtcdLeaderZone", "t2-c6-coordinator-leader-zone", "etcd-3.toml"}),
     [](const auto& instance) { return std::string(instance.param.name); });

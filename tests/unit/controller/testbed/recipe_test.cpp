@@ -9,6 +9,7 @@
 
 #include "controller/systems/built_in_clusters.h"
 #include "controller/systems/files.h"
+#include "controller/testbed/layout.h"
 #include "controller/testbed/program.h"
 #include "tests/unit/controller/testbed/clusters.h"
 
@@ -309,6 +310,7 @@ class StandIns {
 bool recipe_fits(const Result<Cluster>& cluster, const std::string& bin_dir) {
   EXPECT_TRUE(cluster) << cluster.error().message;
   if (!cluster || !cluster->testbed) return false;
+  EXPECT_TRUE(check_names(*cluster)) << cluster->name;
   TemplateContext context;
   context.cluster = &*cluster;
   context.agent_binary = "/usr/bin/zonequake-agent";
