@@ -68,6 +68,7 @@ nav:
       - explanation/churn.md
       - What has been tested: explanation/tested.md
       - explanation/guide.md
+      - explanation/guide-runs.md
       - explanation/forgotten-replacement.md
       - explanation/orphaned-tasks.md
       - Other fault mechanisms: explanation/rivals.md
