@@ -189,7 +189,9 @@ bool all_is_decided(const Experiment& experiment, const JudgeContext& context, s
   const auto is_decided = [&](const Expectation& expectation) {
     if (!is_about(expectation, recovery) || !applies_to_run(expectation, context, series)) return true;
     if (expectation.has_bound()) return has_settled(expectation, recovery, context, series);
-    return is_about_writes(expectation) || timers_have_expired(context, progress);
+    if (is_about_writes(expectation)) return true;
+    // A violation that is tolerated so far may go on, and only the whole phase shows that.
+    return timers_have_expired(context, progress) && judge_expectation(expectation, context, series).violations == 0;
   };
   return progress.writes_are_read_back && std::ranges::all_of(experiment.expectations, is_decided);
 }

@@ -51,8 +51,8 @@ struct RecoveryProgress {
 };
 
 // Returns whether a recovery may end now: all writes are read back, each `once` of it is confirmed, and each
-// `eventually` has held for kEarlyEndHold. A condition that has to hold throughout it, and is not about writes, also
-// needs all timers that the faults may have started to expire. `context` has the recovery up to now as its last phase.
+// `eventually` has held for kEarlyEndHold. A condition that has to hold throughout it, and is not about writes, must
+// have had no violation, and the faults' timers must have expired. `context` has the recovery so far as its last phase.
 [[nodiscard]] bool all_is_decided(const Experiment& experiment, const JudgeContext& context,
                                   std::span<const Series> series, const RecoveryProgress& progress);
 

@@ -73,6 +73,16 @@ TEST_F(Decided, WhatMustHoldThroughoutWaitsForTheTimersOfTheSystemAndOfTcp) {
   EXPECT_TRUE(at_second(170));
 }
 
+TEST_F(Decided, AViolationThatIsToleratedSoFarMayGoOn) {
+  unreachable_max_ = 20;
+  expect(always("max(master.leads) == 1"), "recovery");
+  experiment_.expectations.back().tolerate.share = 0.5;
+  series_[0] = series("master.leads", {{"node", "a1"}}, {{0, 1}});
+  EXPECT_TRUE(at_second(90));
+  series_[0] = series("master.leads", {{"node", "a1"}}, {{0, 1}, {88, 0}});
+  EXPECT_FALSE(at_second(90));
+}
+
 TEST_F(Decided, WritesAreDecidedWhenTheyAreReadBack) {
   expect(never("sum(write.lost) > 0"), "recovery");
   EXPECT_FALSE(at_second(60, false));
