@@ -293,8 +293,7 @@ bool has_quorum_writes(const SystemSpec& system, const LiveReading& live) {
   const std::string version = live.versions.contains(system.name) ? live.versions.at(system.name) : "";
   return std::ranges::none_of(system.traits.promises.documented, [&](const DocumentedWeakness& weakness) {
     return weakness.invariant == Invariant::kWritesLost && weakness.when == DocumentedWhen::kIsolatedLeader &&
-           (weakness.versions.ranges.empty() || weakness.versions.contains(version)) &&
-           weakness.condition.is_met(live.settings, system.name);
+           weakness.affects(version) && weakness.condition.is_met(live.settings, system.name);
   });
 }
 

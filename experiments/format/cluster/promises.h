@@ -80,6 +80,9 @@ struct DocumentedWeakness {
   std::optional<std::size_t> max_writes = {};  // kWritesLost: how many in one run
   std::optional<Nanos> max_time = {};          // an outage's total length
 
+  [[nodiscard]] bool affects(const std::string& version) const {
+    return versions.ranges.empty() || versions.contains(version);
+  }
   // Returns whether the condition can explain a violation of the invariant.
   [[nodiscard]] bool condition_fits() const;
 };

@@ -142,8 +142,7 @@ std::vector<DocumentedWeakness> weaknesses_for(const Evaluation& run, const Reco
   const std::string version = versions.contains(system.name) ? versions.at(system.name) : "";
   std::vector<DocumentedWeakness> all;
   std::ranges::copy_if(system.documented, std::back_inserter(all), [&](const DocumentedWeakness& weakness) {
-    return weakness.invariant == violation.code &&
-           (weakness.versions.ranges.empty() || weakness.versions.contains(version)) &&
+    return weakness.invariant == violation.code && weakness.affects(version) &&
            violation.count <= weakness.max_writes.value_or(violation.count) &&
            violation.lasted <= weakness.max_time.value_or(violation.lasted);
   });
