@@ -29,6 +29,8 @@ class RowResults {
     }
   }
 
+  void add_without_run() { ++not_run_; }
+
   [[nodiscard]] Table::Cell counts() const {
     std::vector<std::string> parts;
     for (const auto& [count, word] : {std::pair{failed_, "failed"}, std::pair{undecided_, "undecided"},
@@ -36,6 +38,7 @@ class RowResults {
       if (count > 0) parts.push_back(fmt::format("{} {}", count, word));
     }
     if (parts.empty()) return {"runs", "not run", Style::kFaint};
+    if (not_run_ > 0) parts.push_back(fmt::format("{} not run", not_run_));
     const Style style = failed_ > 0 ? Style::kBad : undecided_ + deviated_ > 0 ? Style::kWarning : Style::kGood;
     return {"runs", fmt::to_string(fmt::join(parts, ", ")), style};
   }
@@ -48,7 +51,7 @@ class RowResults {
   }
 
  private:
-  unsigned failed_ = 0, undecided_ = 0, deviated_ = 0, passed_ = 0;
+  unsigned failed_ = 0, undecided_ = 0, deviated_ = 0, passed_ = 0, not_run_ = 0;
   std::map<std::string, double> seconds_;  // by EXPERIMENT/EXPECTATION
 };
 
@@ -65,6 +68,7 @@ Result<Table> overview_table(std::span<const OverviewRow> rows, const RunSeries&
     for (const SeriesEntry& entry : series.entries()) {
       const Experiment& experiment = entry.request.experiment;
       if (!contains(row.caveats, experiment.caveat)) continue;
+      if (entry.runs.empty()) results.add_without_run();
       for (const SeriesRun& run : entry.runs) {
         ZQ_TRY(const std::vector<VerdictRecord> verdicts, store.verdicts(run.outcome.id));
         results.add(std::filesystem::path(experiment.path).stem(), run.outcome, verdicts);

@@ -154,6 +154,17 @@ TEST_F(SeriesTable, CountsOnlyAPlainPassAsPassedForACaveat) {
                     testing::ContainsRegex("Far +not run")));
 }
 
+TEST_F(SeriesTable, SaysThatAnExperimentOfACaveatHasNotRun) {
+  experiments_[0].caveat = experiments_[1].caveat = "T2-C6";
+  special_[2].end_cause = FindingCode::kExperimentUnfit;
+  are_optional_ = true;
+  RunSeries series = series_of({}, 1, 2);
+  ASSERT_TRUE(series.run(*this));
+  const std::vector<OverviewRow> rows{{"Split", {"T2-C6"}, "", {}}};
+  EXPECT_THAT(overview_table(rows, series, store()).value().render(kWholeLines, false),
+              HasSubstr("1 passed, 1 not run"));
+}
+
 using Selection = test::SimulatedCampaign;
 
 TEST_F(Selection, FailsIfTheLiveClusterRulesOutAllThatAValueSelects) {
