@@ -3,6 +3,9 @@
 #include <filesystem>
 #include <set>
 
+#include "agent/base/list.h"
+#include "agent/os/file.h"
+#include "controller/systems/described/system_file.h"
 #include "experiments/format/experiment/experiment.h"
 #include "tests/unit/controller/systems/support.h"
 
@@ -52,14 +55,16 @@ std::set<std::string> bounds_of(const std::string& kind) {
 
 class CatalogueTest : public ::testing::TestWithParam<std::string> {};
 
+bool meets_all_needs(const std::string& kind, const Experiment& experiment) {
+  return std::ranges::all_of(experiment.needs.systems,
+                             [&](const std::string& need) { return meets_need(kind, known_kinds().at(kind), need); });
+}
+
 // Returns the kinds that meet all needs of the experiment by themselves.
 std::vector<std::string> kinds_for(const Experiment& experiment) {
   std::vector<std::string> kinds;
   for (const char* kind : {"swarm", "zookeeper", "etcd", "redis-sentinel", "patroni"}) {
-    if (std::ranges::all_of(experiment.needs.systems,
-                            [&](const std::string& need) { return meets_need(kind, known_kinds().at(kind), need); })) {
-      kinds.emplace_back(kind);
-    }
+    if (meets_all_needs(kind, experiment)) kinds.emplace_back(kind);
   }
   return kinds;
 }
@@ -84,6 +89,24 @@ TEST_P(CatalogueTest, IsReadableAndOwesNoTimer) {
             << expression.position().to_string() << ": no " << kind << " provides '" << name << "'";
       }
     }
+  }
+}
+
+// Nomad reports less than the other schedulers, and an experiment that asks for more could never pass on it.
+TEST_P(CatalogueTest, AsksNomadOnlyWhatItReports) {
+  const Experiment experiment = load_experiment(GetParam()).value();
+  if (!meets_all_needs("nomad", experiment)) return;
+  const std::string path = ZQ_SOURCE_DIR "/experiments/systems/nomad.toml";
+  const auto nomad = described::parse_system_file(read_file(path).value(), path).value();
+  for (const Expectation& expectation : experiment.expectations) {
+    for_each_node(expectation.condition.root(), [&](const ExprNode& node) {
+      const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
+      if (!aggregate || !zq::contains(described::signals_of_queries(), aggregate->signal)) return;
+      EXPECT_TRUE(nomad->has_signal(aggregate->signal)) << expectation.id << " needs " << aggregate->signal;
+      for (const LabelMatcher& matcher : aggregate->matchers) {
+        EXPECT_FALSE(matcher.label == "source" && matcher.value == "node") << expectation.id << " asks the clients";
+      }
+    });
   }
 }
 
