@@ -22,8 +22,14 @@ std::vector<std::string> catalogue() {
   return files;
 }
 
+std::shared_ptr<const described::SystemFile> system_file(const std::string& kind) {
+  const std::string path = ZQ_SOURCE_DIR "/experiments/systems/" + kind + ".toml";
+  return described::parse_system_file(read_file(path).value(), path).value();
+}
+
 // Returns the names of the bounds of a healthy system of the kind.
 std::set<std::string> bounds_of(const std::string& kind) {
+  std::set<std::string> names;
   std::unique_ptr<Adapter> adapter;
   if (kind == "swarm") {
     adapter = adapter_of(swarm_cluster());
@@ -33,18 +39,11 @@ std::set<std::string> bounds_of(const std::string& kind) {
     adapter = adapter_of(coordinator_cluster(kind, "{ip}:2181"));
     adapter->interpret(answer(0, "zookeeper/conf", fixture("zookeeper-conf.txt"), 0));
     adapter->interpret(answer(0, "zookeeper/tcp", "1000\n", 0));
-  } else if (kind == "redis-sentinel") {
-    adapter = adapter_of(coordinator_cluster(kind, "{ip}:26379"));
-    adapter->interpret(answer(0, "redis-sentinel/master", fixture("redis-sentinel-master.json"), 0));
-    adapter->interpret(answer(0, "redis-sentinel/tcp", "1000\n", 0));
-  } else if (kind == "patroni") {
-    adapter = adapter_of(coordinator_cluster(kind, "http://{ip}:8008"));
-    adapter->interpret(answer(0, "patroni/config", fixture("patroni-config.json")));
-    adapter->interpret(answer(0, "patroni/tcp", "1000\n", 0));
   } else {
-    adapter = adapter_of(coordinator_cluster(kind, "http://{ip}:2379"));
+    const auto file = system_file(kind);
+    for (const described::BoundSpec& bound : file->bounds) names.insert(bound.name);
+    return names;
   }
-  std::set<std::string> names;
   for (const auto& [name, bound] : adapter->bounds()) {
     EXPECT_GT(bound.seconds, 0) << name;
     EXPECT_FALSE(bound.derivation.empty()) << name;
@@ -63,7 +62,8 @@ bool meets_all_needs(const std::string& kind, const Experiment& experiment) {
 // Returns the kinds that meet all needs of the experiment by themselves.
 std::vector<std::string> kinds_for(const Experiment& experiment) {
   std::vector<std::string> kinds;
-  for (const char* kind : {"swarm", "zookeeper", "etcd", "redis-sentinel", "patroni"}) {
+  for (const char* kind :
+       {"swarm", "zookeeper", "consul", "etcd", "mongodb", "nats", "nomad", "patroni", "rabbitmq", "redis-sentinel"}) {
     if (meets_all_needs(kind, experiment)) kinds.emplace_back(kind);
   }
   return kinds;
@@ -96,8 +96,7 @@ TEST_P(CatalogueTest, IsReadableAndOwesNoTimer) {
 TEST_P(CatalogueTest, AsksNomadOnlyWhatItReports) {
   const Experiment experiment = load_experiment(GetParam()).value();
   if (!meets_all_needs("nomad", experiment)) return;
-  const std::string path = ZQ_SOURCE_DIR "/experiments/systems/nomad.toml";
-  const auto nomad = described::parse_system_file(read_file(path).value(), path).value();
+  const auto nomad = system_file("nomad");
   for (const Expectation& expectation : experiment.expectations) {
     for_each_node(expectation.condition.root(), [&](const ExprNode& node) {
       const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
