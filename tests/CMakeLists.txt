@@ -206,7 +206,7 @@ zq_whole_runs(short medium Apps/*/shop_pool)
 zq_whole_runs(short alone OwnSystem.PassesOnlyWhileAllItsExpressionsEnd Exploration.* Churn.*)
 zq_whole_runs(systems medium ShopOrders.* Apps/*/shop_* Apps/*/pool_hangs Apps/*/retry_storm Files/*/Consul Files/*/Nats)
 zq_whole_runs(systems light Apps/*)
-zq_whole_runs(systems alone Files/* Mongodb.* Rabbitmq.* Nomad.*)
+zq_whole_runs(systems alone Files/* Consul.* Mongodb.* Rabbitmq.* Nomad.*)
 # Every crash at every step takes hours of waiting: `scripts/test --all crashes` runs them all.
 zq_whole_runs(clusters alone Cell/Crashes.*_Agent_Fault Cell/Crashes.*/Kill_*_Arming Seed/Deaths.*/1)
 zq_whole_runs(crashes light Cell/Crashes.* Seed/Deaths.*)

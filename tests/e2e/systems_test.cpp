@@ -28,6 +28,7 @@ TEST_P(Systems, BehaveAsPredicted) {
   Workspace work(GetParam().cluster);
   const auto done = run_to_end(work.run_command(GetParam().experiment), seconds(420));
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
+  EXPECT_THAT(done.out, testing::Not(testing::HasSubstr("[keys-left]")));
   const Store store = work.store();
   const RunRecord run = value_of(store.run(1));
   EXPECT_EQ(run.verdict, RunVerdict::kPassed) << run.reason;
@@ -114,8 +115,9 @@ INSTANTIATE_TEST_SUITE_P(
                       Case{"ZookeeperControl", "control-coordinator", "zookeeper-3.toml"},
                       Case{"ZookeeperLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-3.toml"},
                       Case{"ZookeeperFiveLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-5.toml"},
-                      Case{"ZookeeperSharedAddress", "t2-x5-shared-address", "zookeeper-same-ip"},
                       Case{"EtcdControl", "control-coordinator", "etcd-3.toml"},
+                      Case{"EtcdSharedAddress", "t2-x5-shared-address", "etcd-same-ip"},
+                      Case{"EtcdPeerPortBesideOtherNodes", "t2-c6-etcd-peer-port", "etcd-t2"},
                       Case{"EtcdLeaderZone", "t2-c6-coordinator-leader-zone", "etcd-3.toml"}),
     [](const auto& instance) { return std::string(instance.param.name); });
 
@@ -125,6 +127,15 @@ INSTANTIATE_TEST_SUITE_P(Files, Systems,
                                            Case{"NatsLatency", "t2-x1-coordinator-latency", "nats-3.toml"},
                                            Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"}),
                          [](const auto& instance) { return std::string(instance.param.name); });
+
+// A server that was killed returns without a vote. Until it has one again, a fault on another would cost the quorum.
+TEST(Consul, ItsTestbedTakesAFaultRightAfterAServerHasReturned) {
+  Workspace work("consul-t2");
+  const auto done =
+      run_to_end(work.run_command("t2-c5-coordinator-leader-zone-dies", {"t2-c6-leader-paused"}), seconds(420));
+  EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
+  EXPECT_EQ(value_of(work.store().run(2)).verdict, RunVerdict::kPassed);
+}
 
 // After an election, a secondary of MongoDB 5.0.3 tries for 30 s to connect to the lost member before it replicates.
 TEST(Mongodb, AcknowledgesNoWriteLongAfterTheElection) {
