@@ -103,7 +103,8 @@ TEST_P(CatalogueTest, AsksNomadOnlyWhatItReports) {
       if (!aggregate || !zq::contains(described::signals_of_queries(), aggregate->signal)) return;
       EXPECT_TRUE(nomad->has_signal(aggregate->signal)) << expectation.id << " needs " << aggregate->signal;
       for (const LabelMatcher& matcher : aggregate->matchers) {
-        EXPECT_FALSE(matcher.label == "source" && matcher.value == "node") << expectation.id << " asks the clients";
+        EXPECT_FALSE(matcher.label == "source" && matcher.op == MatchOp::kEqual && matcher.value == "node")
+            << expectation.id << " asks the clients";
       }
     });
   }
