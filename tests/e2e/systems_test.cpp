@@ -125,7 +125,8 @@ INSTANTIATE_TEST_SUITE_P(
 INSTANTIATE_TEST_SUITE_P(Files, Systems,
                          ::testing::Values(Case{"Consul", "t2-c6-coordinator-leader-zone", "consul-3.toml"},
                                            Case{"NatsLatency", "t2-x1-coordinator-latency", "nats-3.toml"},
-                                           Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"}),
+                                           Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"},
+                                           Case{"Patroni", "t1-c3-coordinators-return-in-steps", "patroni-t1"}),
                          [](const auto& instance) { return std::string(instance.param.name); });
 
 // A server that was killed returns without a vote. Until it has one again, a fault on another would cost the quorum.
