@@ -33,6 +33,8 @@ constexpr auto kHealthInterval = 1s;
 constexpr auto kUpdateInterval = 2s;
 constexpr auto kConfigInterval = 5s;
 constexpr auto kTimeout = 2s;
+// A component that has lost its lease restarts, and then accepts connections up to 3.5 s before it answers (measured).
+constexpr auto kRoleTimeout = 5s;
 constexpr auto kListTimeout = 10s;
 constexpr std::chrono::milliseconds kWatchSilence = 150s;  // a bookmark comes about once a minute
 // Above this many nodes, a node's unchanged values are repeated only with every fourth read of the state.
@@ -290,8 +292,9 @@ class KubernetesAdapter final : public SystemAdapter {
 
   void add_component_queries(Server& server) {
     for (const ElectedComponent* const component : {&kManager, &kScheduler}) {
-      const auto get = [&](const char* suffix, const char* path, Nanos interval, auto take) -> zonequake::HttpQuery& {
-        auto& query = poll(server.node, fmt::format("{}{}", component->name, suffix), interval, kTimeout,
+      const auto get = [&](const char* suffix, const char* path, Nanos interval, Nanos timeout,
+                           auto take) -> zonequake::HttpQuery& {
+        auto& query = poll(server.node, fmt::format("{}{}", component->name, suffix), interval, timeout,
                            std::bind_front(take, this, std::ref(server), std::cref(*component)));
         query.set_timed(true);
         query.mutable_http()->set_url(fmt::format("{}{}", component->url, path));
@@ -299,10 +302,11 @@ class KubernetesAdapter final : public SystemAdapter {
         return *query.mutable_http();
       };
       // Without credentials, a component answers without consulting an API server.
-      (*get("", "/healthz", kHealthInterval, &KubernetesAdapter::take_health).mutable_headers())["Authorization"] = "";
-      get("-leads", "/metrics", kHealthInterval, &KubernetesAdapter::take_belief)
+      auto& health = get("", "/healthz", kHealthInterval, kTimeout, &KubernetesAdapter::take_health);
+      (*health.mutable_headers())["Authorization"] = "";
+      get("-leads", "/metrics", kHealthInterval, kRoleTimeout, &KubernetesAdapter::take_belief)
           .set_look_for(fmt::format("leader_election_master_status{{name=\"kube-{}\"}} 1", component->name));
-      get("-config", "/configz", kConfigInterval, &KubernetesAdapter::take_config);
+      get("-config", "/configz", kConfigInterval, kTimeout, &KubernetesAdapter::take_config);
     }
   }
 
