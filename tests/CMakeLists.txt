@@ -240,12 +240,14 @@ if(NOT ZQ_SANITIZE)
                        REQUIRED_FILES ${PROJECT_SOURCE_DIR}/docs/tutorial.md)
 endif()
 
-# The experiments about Kubernetes itself, each as EXPERIMENT:CLUSTER. They need `scripts/setup kubernetes`.
+# The experiments about Kubernetes itself, and one in which its leader restarts, each as EXPERIMENT:CLUSTER.
+# They need `scripts/setup kubernetes`.
 foreach(run k1-eviction-rate:large-zone k2-partial-zone:large-zone k3-all-workers-lost:small k3-all-workers-lost:kubeadm
             k4-statefulset:apps k4-out-of-service:apps k5-disruption-budget:apps k6-spread-constraint:apps
             k7-dead-endpoints:small k8-api-server-loses-etcd:t2 k9-webhook-deadlock:webhook k10-dns:dns
-            k11-controller-killed:t2 k11-controller-paused:t2 k12-kubelet-restarts:small)
-  string(REPLACE ":" ";kubernetes-" arguments kubernetes-${run})
+            k11-controller-killed:t2 k11-controller-paused:t2 k12-kubelet-restarts:small t2-x2-all-zones-apart:t2)
+  string(REPLACE ":" ";kubernetes-" arguments ${run})
+  string(REGEX REPLACE "^k" "kubernetes-k" arguments "${arguments}")
   add_test(NAME kubernetes.${run}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/experiment_test ${CMAKE_BINARY_DIR} ${arguments})
   set_tests_properties(kubernetes.${run} PROPERTIES LABELS kubernetes TIMEOUT 900 RUN_SERIAL ON ENVIRONMENT "${audit}")
