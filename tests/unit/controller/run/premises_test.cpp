@@ -30,19 +30,21 @@ TEST(QuorumWrites, AreExpectedUnlessTheSystemsFileDocumentsLostWrites) {
 TEST(Premises, OfTheQuorumInAnotherZoneNeedsSuchAZone) {
   const Experiment experiment =
       load_experiment(ZQ_SOURCE_DIR "/experiments/catalogue/t2-r4-quorum-in-another-zone.toml").value();
-  const auto holds_in = [&](const std::vector<std::string>& zones) {
+  const auto holds_in = [&](const std::vector<std::string>& zones, std::size_t observers = 0) {
+    JudgeContext around = context();
+    around.selected_zones["heavy"] = {"a"};
     std::vector<Series> members;
     for (const std::string& zone : zones) {
       const std::string node = fmt::format("m{}", members.size());
+      if (members.size() >= observers) around.selected_nodes["voters"].insert(node);
       members.push_back(series("coordinator.serves", {{"node", node}, {"zone", zone}}, {{0, 1}}));
     }
-    JudgeContext around = context();
-    around.selected_zones["heavy"] = {"a"};
     return evaluate_condition(experiment.premises.at(0).condition, around, members, at(5)).value();
   };
   EXPECT_EQ(holds_in({"a", "a", "b"}), true);
   EXPECT_EQ(holds_in({"a", "b", "c"}), false);
   EXPECT_EQ(holds_in({"a", "a", "b", "c"}), false);
+  EXPECT_EQ(holds_in({"a", "a", "a", "b", "c"}, 2), false) << "the first two are observers";
 }
 
 }  // namespace
