@@ -234,7 +234,18 @@ class Resolver {
     std::vector<NodeId> voters(assumed.begin(), assumed.end());
     if (live_ != nullptr && live_->voters.contains(spec->name)) voters = live_->voters.at(spec->name);
     if (voters.empty()) return NodeSet{};
-    const auto boundary = std::ranges::upper_bound(voters, voters[voters.size() / 2]);
+    std::map<std::string, unsigned> in_region;
+    std::map<std::string, unsigned> in_zone;
+    for (const NodeId id : voters) {
+      ++in_region[cluster_.nodes[id].region];
+      ++in_zone[cluster_.nodes[id].zone];
+    }
+    // If a region or a zone holds a quorum, the majority must be there, in whichever order the file lists them.
+    std::ranges::stable_sort(voters, std::greater{}, [&](NodeId id) {
+      return std::pair(in_region.at(cluster_.nodes[id].region), in_zone.at(cluster_.nodes[id].zone));
+    });
+    const NodeId middle = voters[voters.size() / 2];
+    const auto boundary = std::find(voters.rbegin(), voters.rend(), middle).base();  // a node may have several votes
     return term.kind == Kind::kMajority ? NodeSet(voters.begin(), boundary) : NodeSet(boundary, voters.end());
   }
 

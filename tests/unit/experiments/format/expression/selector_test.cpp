@@ -88,6 +88,21 @@ TEST_F(SelectorTest, MinorityNeverTakesTheQuorumAway) {
   }
 }
 
+TEST_F(SelectorTest, TheMajorityIsInTheZoneOrRegionThatHoldsAQuorum) {
+  // Every set of voters among the nodes, which are in zones of 3, 2 and 2, and in regions of 5 and 2.
+  for (unsigned chosen = 1; chosen < 1U << cluster_.nodes.size(); ++chosen) {
+    std::vector<NodeId> voters;
+    for (NodeId id = 0; id < cluster_.nodes.size(); ++id) {
+      if ((chosen >> id & 1U) != 0) voters.push_back(id);
+    }
+    const LiveCluster live{.leader = nullptr, .voters = {{"zk", voters}}};
+    for (const std::string place : {"zone:a", "zone:b", "zone:c", "region:west", "region:east"}) {
+      const bool holds_quorum = 2 * nodes("(majority(zk) | minority(zk)) & " + place, &live).size() > voters.size();
+      EXPECT_EQ(nodes("majority(zk) & !" + place, &live).empty(), holds_quorum) << place << ", voters " << chosen;
+    }
+  }
+}
+
 TEST_F(SelectorTest, TheLeaderComesFromTheLiveCluster) {
   std::string requested;
   const LiveCluster live{[&](const std::string& system) -> Result<std::uint32_t> {
