@@ -27,24 +27,39 @@ TEST(QuorumWrites, AreExpectedUnlessTheSystemsFileDocumentsLostWrites) {
   EXPECT_TRUE(has_quorum_writes("mongodb-t2", "5.0.3", mode("majority_writes", false)));
 }
 
+// Evaluates the first premise of an experiment for members in `zones`, of which the first `observers` have no vote.
+std::optional<bool> holds(const std::string& name, const std::vector<std::string>& zones, std::size_t observers = 0) {
+  const Experiment experiment = load_experiment(ZQ_SOURCE_DIR "/experiments/catalogue/" + name + ".toml").value();
+  JudgeContext around = context();
+  around.selected_zones["heavy"] = around.selected_zones["one-side"] = {"a"};
+  around.selected_zones["third-side"] = {"c", "d", "e"};
+  std::vector<Series> members;
+  for (const std::string& zone : zones) {
+    const std::string node = fmt::format("m{}", members.size());
+    if (members.size() >= observers) around.selected_nodes["voters"].insert(node);
+    members.push_back(series("coordinator.serves", {{"node", node}, {"zone", zone}}, {{0, 1}}));
+  }
+  return evaluate_condition(experiment.premises.at(0).condition, around, members, at(5)).value();
+}
+
 TEST(Premises, OfTheQuorumInAnotherZoneNeedsSuchAZone) {
-  const Experiment experiment =
-      load_experiment(ZQ_SOURCE_DIR "/experiments/catalogue/t2-r4-quorum-in-another-zone.toml").value();
-  const auto holds_in = [&](const std::vector<std::string>& zones, std::size_t observers = 0) {
-    JudgeContext around = context();
-    around.selected_zones["heavy"] = {"a"};
-    std::vector<Series> members;
-    for (const std::string& zone : zones) {
-      const std::string node = fmt::format("m{}", members.size());
-      if (members.size() >= observers) around.selected_nodes["voters"].insert(node);
-      members.push_back(series("coordinator.serves", {{"node", node}, {"zone", zone}}, {{0, 1}}));
-    }
-    return evaluate_condition(experiment.premises.at(0).condition, around, members, at(5)).value();
-  };
-  EXPECT_EQ(holds_in({"a", "a", "b"}), true);
-  EXPECT_EQ(holds_in({"a", "b", "c"}), false);
-  EXPECT_EQ(holds_in({"a", "a", "b", "c"}), false);
-  EXPECT_EQ(holds_in({"a", "a", "a", "b", "c"}, 2), false) << "the first two are observers";
+  const std::string name = "t2-r4-quorum-in-another-zone";
+  EXPECT_EQ(holds(name, {"a", "a", "b"}), true);
+  EXPECT_EQ(holds(name, {"a", "b", "c"}), false);
+  EXPECT_EQ(holds(name, {"a", "a", "b", "c"}), false);
+  EXPECT_EQ(holds(name, {"a", "a", "a", "b", "c"}, 2), false) << "the first two are observers";
+}
+
+TEST(Premises, OfFaultsBetweenThreeSidesNeedAQuorumThatCrossesThem) {
+  for (const char* const name : {"t2-x1-coordinator-latency", "t2-x2-coordinator-zones-apart", "t2-x3-rolling-cut",
+                                 "t4-r1-quorum-write-latency"}) {
+    SCOPED_TRACE(name);
+    EXPECT_EQ(holds(name, {"a", "b", "c"}), true);
+    EXPECT_EQ(holds(name, {"a", "a", "b", "b", "c"}), true);
+    EXPECT_EQ(holds(name, {"a", "a", "a", "b", "c"}, 2), true) << "the first two are observers";
+    EXPECT_EQ(holds(name, {"a", "a", "a", "b", "c"}), false);
+    EXPECT_EQ(holds(name, {"a", "b", "c", "d", "e"}), false) << "the third side holds a quorum";
+  }
 }
 
 }  // namespace
