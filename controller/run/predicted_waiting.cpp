@@ -66,8 +66,10 @@ Result<AppPrediction> predict_from_room(const RunContext& run, const std::set<st
     if (series.signal == signals::kAppAnswers && is_lost) lost += *value;
     if (series.signal == signals::kAppRoom && !is_lost) room[label_of(series, "seen_by")] += *value;
   }
-  if (room.empty())
-    return fail(ErrorCode::kUnavailable, "{} has no data, as when other apps share the nodes", signals::kAppRoom);
+  if (room.empty()) {
+    return fail(ErrorCode::kUnavailable, "{} has no data, as when the app has constraints or shares its nodes",
+                signals::kAppRoom);
+  }
   AppPrediction total;
   total.moved = static_cast<unsigned>(std::min(lost, std::ranges::min(std::views::values(room))));
   total.waiting = static_cast<unsigned>(lost) - total.moved;
