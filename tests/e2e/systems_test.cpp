@@ -138,6 +138,12 @@ TEST(Consul, ItsTestbedTakesAFaultRightAfterAServerHasReturned) {
   EXPECT_EQ(value_of(work.store().run(2)).verdict, RunVerdict::kPassed);
 }
 
+TEST(Nomad, ItsTestbedTakesAFaultRightAfterAServerHasReturned) {
+  Workspace work("nomad-3.toml");
+  const auto done = run_to_end(work.run_command("t2-c5-leader-zone-dies", {"t2-c5-follower-zone"}), seconds(600));
+  EXPECT_NE(value_of(work.store().run(2)).verdict, RunVerdict::kInvalid) << done.out << done.err;
+}
+
 // After an election, a secondary of MongoDB 5.0.3 tries for 30 s to connect to the lost member before it replicates.
 TEST(Mongodb, AcknowledgesNoWriteLongAfterTheElection) {
   Workspace work("mongodb-3.toml");
