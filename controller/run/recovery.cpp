@@ -372,4 +372,11 @@ void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const H
   run.records.put_phase(phase, healed.at, run.clock.now());
 }
 
+void remove_keys(const RunContext& run, Watch& watch) {
+  if (run.hub.summary().keys_left.all().empty()) return;
+  watch.read_back(ReadBackScope::kOwnWrites);
+  const MonoTime deadline = run.clock.now() + kTimeToReadBack;
+  while (!run.hub.summary().clients_complete && run.clock.now() < deadline) watch.pause(run.clock.now() + kPause);
+}
+
 }  // namespace zq

@@ -28,4 +28,7 @@ Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& pr
 // Replaces watch_recovery() when the run ended early: verifies that traffic flows, without waiting for the cluster.
 void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const HealResult& healed);
 
+// Replaces both when the run ended before its fault: gives the write clients a few seconds to delete their keys.
+void remove_keys(const RunContext& run, Watch& watch);
+
 }  // namespace zq

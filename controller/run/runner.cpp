@@ -109,9 +109,11 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     notices.healed(preparation->plan, fault->at, healed.at, state_after(run, healed, !sustained));
   };
   notify_end();
-  if (fault && early) {
+  if (!fault) {
+    remove_keys(run, watch);
+  } else if (early) {
     prove_healed(run, watch, preparation->plan, healed);
-  } else if (fault) {
+  } else {
     const Status recovered = catch_exceptions([&] { return watch_recovery(run, watch, *preparation, *fault, healed); });
     if (!recovered) early = end_early(run, recovered.error(), true, true);
   }

@@ -129,6 +129,13 @@ INSTANTIATE_TEST_SUITE_P(Files, Systems,
                                            Case{"Patroni", "t1-c3-coordinators-return-in-steps", "patroni-t1"}),
                          [](const auto& instance) { return std::string(instance.param.name); });
 
+TEST(Etcd, KeepsNoKeysOfAnExperimentThatDoesNotApply) {
+  Workspace work("etcd-3.toml");
+  const auto done = run_to_end(work.run_command("t2-r4-quorum-in-another-zone"), seconds(120));
+  EXPECT_EQ(value_of(work.store().run(1)).end_cause, FindingCode::kExperimentUnfit) << done.out << done.err;
+  EXPECT_THAT(done.out, testing::Not(testing::HasSubstr("[keys-left]")));
+}
+
 // A server that was killed returns without a vote. Until it has one again, a fault on another would cost the quorum.
 TEST(Consul, ItsTestbedTakesAFaultRightAfterAServerHasReturned) {
   Workspace work("consul-t2");
