@@ -166,8 +166,7 @@ Status prove_premises(const RunContext& run, Watch& watch, const Plan& plan) {
       if (now > deadline) {
         return run.log.end_with(
             {FindingCode::kExperimentUnfit,
-             fmt::format("the experiment does not apply: it assumes that {}, but '{}' is false; no fault was injected",
-                         text, condition.text())});
+             fmt::format("the experiment does not apply: it assumes that {}; no fault was injected", text)});
       }
       ZQ_RETURN_IF_ERROR(watch.wait(now + kSteadyEach, {}));
     }
