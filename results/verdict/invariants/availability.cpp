@@ -116,15 +116,17 @@ class Availability {
     const Stretches none =
         line.where_certain([](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period, {},
                            run_.uncertainty());
-    const auto unproven = [&](const TallyLine& tallied) {
-      return period.length() - total(tallied.where(is_up, period, {}));
+    const bool must_end_served = ends_short_faults(period, election);
+    const auto is_proven = [&](const TallyLine& tallied) {
+      return period.length() - total(tallied.where(is_up, period, {})) <= election &&
+             (!must_end_served || is_up(tallied.at(period.until - 1ms)));
     };
-    run_.observed(Invariant::kNeedlessOutage, unproven(line) <= election);
+    run_.observed(Invariant::kNeedlessOutage, is_proven(line));
     if (total(none) > election) note({Invariant::kNeedlessOutage, "", none});
     const Stretches unserved = line.where(std::not_fn(is_up), period, {});
     for (const Series* series : all_serve ? due : Group()) {
       const std::string node = label_of(*series, "node");
-      run_.observed(Invariant::kMemberNotServed, unproven(TallyLine({series}, false)) <= election);
+      run_.observed(Invariant::kMemberNotServed, is_proven(TallyLine({series}, false)));
       Stretches alone = where(*series, is_down, period);
       for (const Stretch& shared : unserved) alone = without(alone, shared);
       if (total(alone) > election) note({Invariant::kMemberNotServed, node, alone});
@@ -134,7 +136,9 @@ class Availability {
   void check_clients(const StoreClients& clients) {
     Nanos owed{};
     std::size_t acknowledged = 0;
+    bool was_cut_short = false;
     for (Stretch period : periods()) {
+      if (ends_short_faults(period, clients.recover_within())) was_cut_short = fails_to_the_end(clients, period);
       period.until = std::min(period.until, clients.end());  // from then on, the invariant not-recovered applies
       if (period.length() <= clients.recover_within()) continue;
       const std::size_t served = check_period(clients, period);
@@ -143,7 +147,23 @@ class Availability {
       acknowledged += served;
     }
     for (const Invariant code : {Invariant::kNeedlessOutage, Invariant::kMemberNotServed, Invariant::kSlowService})
-      run_.observed(code, acknowledged >= clients.writes_needed(owed));
+      run_.observed(code, !was_cut_short && acknowledged >= clients.writes_needed(owed));
+  }
+
+  // Returns whether the faults end with this period, and never stayed the same for longer than the time to recover.
+  // They cannot show whether a node that is still failing would have recovered.
+  [[nodiscard]] bool ends_short_faults(Stretch period, Nanos recover_within) const {
+    if (period.until != run_.faulty.until) return false;
+    return std::ranges::none_of(
+        periods(), [&](Stretch other) { return other.until <= period.until && other.length() > recover_within; });
+  }
+
+  // Returns whether the last write of the period failed on a node that has a quorum.
+  [[nodiscard]] bool fails_to_the_end(const StoreClients& clients, Stretch period) const {
+    return std::ranges::any_of(clients.by_kind().at(kSteadyWrites), [&](const auto& writer) {
+      const auto& [node, traffic] = writer;
+      return has_quorum(node, period) && clients.judge_availability(traffic, period).failing.until == period.until;
+    });
   }
 
   // Judges each kind of operation on each node that has a quorum. Returns how many writes those acknowledged.

@@ -183,6 +183,17 @@ TEST_F(InvariantsTest, AMajorityMayFailForOneElectionInTotal) {
   EXPECT_EQ(state_of(kNeedlessOutage), "held");
 }
 
+TEST_F(InvariantsTest, AFaultThatEndsBeforeTheRecoveryIsDueProvesOnlyWhatItSaw) {
+  fault("partition", {{"a"}, {"b", "c"}}, 0, 3);
+  set(kServes, "abc", 1, {{0, 0}, {2, 1}});
+  EXPECT_EQ(state_of(kMemberNotServed), "held");
+  set(kServes, "abc", 1, {{0, 0}, {3.5, 1}});
+  EXPECT_EQ(state_of(kMemberNotServed), "undecided");
+  EXPECT_EQ(state_of(kNeedlessOutage), "undecided");
+  EXPECT_EQ(state_of_outage(0, 2), "held");
+  EXPECT_EQ(state_of_outage(0, 3.5), "undecided");
+}
+
 TEST_F(InvariantsTest, AVoterThatWasNotSeenMakesNoMajority) {
   fault("partition", {{"a"}, {"b", "c"}});
   set(kServes, "abc", 1, {{0, 0}, {31, 1}});
