@@ -90,7 +90,7 @@ json LaunchedTasks::take_oldest(std::size_t agent, std::size_t kept, MonoTime no
   for (; running.size() > kept; running.erase(running.begin())) {
     const std::string& id = running.begin()->second;
     Task& task = tasks_.at(id);
-    if (now < task.kill_at) continue;
+    if (now < task.kill_at || now - task.known > kUntrackedAfter) continue;
     task.kill_at = now + kCallTakes;
     oldest.push_back({{"task_id", {{"value", id}}}, {"agent_id", {{"value", task.agent_id}}}});
   }

@@ -33,7 +33,7 @@ class LaunchedTasks {
   // Returns the number of tasks that run on the agent or are about to start there.
   [[nodiscard]] std::size_t held_on(std::size_t agent, MonoTime now) const;
   // Returns {"task_id", "agent_id"} for each running task on the agent but the `kept` newest. It returns a task again
-  // if that still runs some seconds later.
+  // if that still runs some seconds later, and never an untracked one, which is evidence.
   [[nodiscard]] nlohmann::json take_oldest(std::size_t agent, std::size_t kept, MonoTime now);
   [[nodiscard]] std::uint64_t started() const { return started_; }
   // Returns the number of untracked tasks, or nullopt while an agent with tasks does not report its state.

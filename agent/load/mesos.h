@@ -30,11 +30,12 @@ struct LaunchOptions {
     std::vector<std::string> hosts;
     zonequake::HttpQuery base;  // URL
   };
-  std::vector<Agent> agents;        // where tasks are launched
-  std::vector<Master> masters;      // polled in turn until one names a leader
-  PinnedNames names;                // addresses to use instead of DNS
-  std::string name;                 // framework name and prefix of task IDs
-  std::uint32_t task_seconds = 60;  // how long each task runs
+  std::vector<Agent> agents;    // where tasks are launched
+  std::vector<Master> masters;  // polled in turn until one names a leader
+  PinnedNames names;            // addresses to use instead of DNS
+  std::string name;             // framework name and prefix of task IDs
+  // How long a task runs unless the client kills it. One that the masters forget must outlast the experiment.
+  std::uint32_t task_seconds = 1800;
   Nanos interval = std::chrono::seconds(1);
 };
 

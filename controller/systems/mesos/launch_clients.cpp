@@ -14,9 +14,6 @@ using namespace std::chrono_literals;
 
 constexpr auto kLaunchTimeout = 2s;
 constexpr const char* kName = "zonequake-launch";
-// The last tasks must run longer than a partitioned leader takes to exit, so that their agent reports them to the new
-// leader.
-constexpr std::uint32_t kTaskSeconds = 60;
 constexpr int kMostAgents = 8;  // Mesos agents used per zone; each is polled once a second
 
 class MesosLaunches final : public QuerySource {
@@ -36,7 +33,6 @@ class MesosLaunches final : public QuerySource {
       NodeQuery& query = queries.emplace_back(new_query(launcher, system_ + "/launch", every_, kLaunchTimeout));
       zonequake::LoadClient& launch = *query.query.mutable_load();
       const std::vector<std::string> arguments{"launch", fmt::format("--name={}", kName),
-                                               fmt::format("--task-seconds={}", kTaskSeconds),
                                                fmt::format("--interval-ms={}", query.query.interval_ms())};
       *launch.mutable_arguments() = {arguments.begin(), arguments.end()};
       const auto hosts_of = [](const SystemNode& node) {

@@ -71,6 +71,8 @@ TEST_F(LaunchedTasksTest, TheOldestAreKilledOnceUnlessTheyRunOn) {
   EXPECT_EQ(tasks_.take_oldest(0, 1, kStart + 3s),
             json::parse(R"([{"task_id":{"value":"t-9"},"agent_id":{"value":"S1"}}])"));
   EXPECT_TRUE(tasks_.take_oldest(0, 1, kStart + 4s).empty());
+  EXPECT_TRUE(tasks_.take_oldest(0, 1, kStart + 20s).empty()) << "killing an untracked task would hide it";
+  tasks_.take_status(status("t-9", "TASK_RUNNING"), kStart + 20s);
   EXPECT_EQ(tasks_.take_oldest(0, 1, kStart + 20s).size(), 1U);
   EXPECT_EQ(tasks_.held_on(0, kStart + 20s), 2U) << "a launch that never arrived must not keep its place";
 }

@@ -29,9 +29,8 @@ TEST_F(LaunchClientTest, StaysInTheNodesZoneAndAsksTheNearestMasterFirst) {
   EXPECT_EQ(queries[1].query.interval_ms(), 1000U);
   const zonequake::LoadClient& launch = queries[1].query.load();
   EXPECT_THAT(launch.arguments(),
-              testing::ElementsAre("launch", "--name=zonequake-launch", "--task-seconds=60", "--interval-ms=1000",
-                                   "--agent=a2,10.77.0.32", "--master=m2,10.77.0.22", "--master=m1,10.77.0.21",
-                                   HasSubstr("--master=m3,")));
+              testing::ElementsAre("launch", "--name=zonequake-launch", "--interval-ms=1000", "--agent=a2,10.77.0.32",
+                                   "--master=m2,10.77.0.22", "--master=m1,10.77.0.21", HasSubstr("--master=m3,")));
   ASSERT_EQ(launch.requests_size(), 4) << "the agent's state, and three masters";
   EXPECT_EQ(launch.requests(0).url(), "http://10.77.0.32:5051/api/v1");
   EXPECT_EQ(launch.requests(0).body(), R"({"type":"GET_TASKS"})");
