@@ -55,7 +55,8 @@ std::optional<SwarmService> read_service(const json& service) {
   const auto name = json_string(service, {"Spec", "Name"});
   if (!id || !name) return std::nullopt;
   return SwarmService{*id, *name, nanoseconds(service, {"Spec", "TaskTemplate", "RestartPolicy", "Delay"}),
-                      nanoseconds(service, {"Spec", "TaskTemplate", "ContainerSpec", "StopGracePeriod"})};
+                      nanoseconds(service, {"Spec", "TaskTemplate", "ContainerSpec", "StopGracePeriod"}),
+                      json_at(service, {"Spec", "Mode", "Global"}) != nullptr};
 }
 
 std::optional<SwarmContainer> read_container(const json& container) {

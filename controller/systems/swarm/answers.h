@@ -32,6 +32,7 @@ std::optional<std::vector<SwarmTask>> parse_swarm_tasks(const std::string& body)
 struct SwarmService {
   std::string id, name;
   std::optional<double> restart_delay, stop_grace;  // seconds; unset means swarmkit's default
+  bool is_global = false;                           // one task on each node, which never moves
 };
 std::optional<std::vector<SwarmService>> parse_swarm_services(const std::string& body);
 

@@ -75,9 +75,12 @@ void add_service_bounds(Bounds& bounds, const std::vector<SwarmService>& service
   }
   bounds["restart_delay"] = {delay, "longest RestartPolicy.Delay of the cluster file's apps"};
   bounds["stop_grace"] = {grace, "longest StopGracePeriod of the cluster file's apps"};
-  bounds["reschedule_max"] = bounds["reschedule_new_leader_max"] =
-      sum_of("restart delay {} + the scheduler's batching delay {} + allowance for a container's start {}", delay,
-             kSchedulerDebounce, kContainerStart);
+  // Without these bounds, the experiments that wait for a copy do not apply.
+  if (std::ranges::none_of(services, &SwarmService::is_global)) {
+    bounds["reschedule_max"] = bounds["reschedule_new_leader_max"] =
+        sum_of("restart delay {} + the scheduler's batching delay {} + allowance for a container's start {}", delay,
+               kSchedulerDebounce, kContainerStart);
+  }
   bounds["reregister_max"] = sum_of(
       "a worker's attempt to reconnect that is in progress at the heal (backoff {} and timeout {}) + the next "
       "backoff {} + stop grace period {} + allowance for a container's stop {} + {} polling delay",

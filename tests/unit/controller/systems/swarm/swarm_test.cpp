@@ -300,6 +300,14 @@ TEST_F(SwarmTest, BoundsFollowTheLiveConfiguration) {
   EXPECT_DOUBLE_EQ(adapter_->bounds()["unreachable_max"].seconds, 3 * 5.5 + 3);
 }
 
+TEST_F(SwarmTest, AGlobalServiceIsNotRescheduled) {
+  json services = json::parse(fixture("swarm-services.json"));
+  for (json& service : services) service["Spec"]["Mode"] = {{"Global", json::object()}};
+  adapter_->interpret(answer(kSwarmM1, "swarm/services", services.dump()));
+  EXPECT_TRUE(adapter_->bounds().contains("reregister_max"));
+  EXPECT_FALSE(adapter_->bounds().contains("reschedule_max"));
+}
+
 // A manager without a quorum still says "ControlAvailable", and shows a spec of zeros.
 TEST_F(SwarmTest, ALostQuorumDoesNotBecomeZeroTimeouts) {
   const json info = json::parse(fixture("swarm-info-no-leader.json"));
