@@ -37,7 +37,8 @@ std::optional<bool> holds(const std::string& name, const std::vector<std::string
   for (const std::string& zone : zones) {
     const std::string node = fmt::format("m{}", members.size());
     if (members.size() >= observers) around.selected_nodes["voters"].insert(node);
-    members.push_back(series("coordinator.serves", {{"node", node}, {"zone", zone}}, {{0, 1}}));
+    for (const char* const signal : {"coordinator.serves", "master.serves"})
+      members.push_back(series(signal, {{"node", node}, {"zone", zone}}, {{0, 1}}));
   }
   return evaluate_condition(experiment.premises.at(0).condition, around, members, at(5)).value();
 }
@@ -60,6 +61,8 @@ TEST(Premises, OfFaultsBetweenThreeSidesNeedAQuorumThatCrossesThem) {
     EXPECT_EQ(holds(name, {"a", "a", "a", "b", "c"}), false);
     EXPECT_EQ(holds(name, {"a", "b", "c", "d", "e"}), false) << "the third side holds a quorum";
   }
+  EXPECT_EQ(holds("t2-x2-all-zones-apart", {"a", "b", "c"}), true);
+  EXPECT_EQ(holds("t2-x2-all-zones-apart", {"a", "b", "c", "d", "e"}), false);
 }
 
 }  // namespace
