@@ -69,8 +69,8 @@ TEST_F(SelectorTest, OneIsTheFirstInFileOrder) {
 TEST_F(SelectorTest, MajorityAndMinorityAreTheTwoPartsOfTheVoters) {
   EXPECT_THAT(nodes("majority(swarm)"), UnorderedElementsAre("m1", "m2"));
   EXPECT_THAT(nodes("minority(swarm)"), UnorderedElementsAre("m3"));
-  EXPECT_THAT(nodes("majority(zookeeper)"), UnorderedElementsAre("b1", "c1"));
-  EXPECT_THAT(nodes("minority(zk)"), UnorderedElementsAre("c2.example"));
+  EXPECT_THAT(nodes("majority(zookeeper)"), UnorderedElementsAre("c1", "c2.example"));
+  EXPECT_THAT(nodes("minority(zk)"), UnorderedElementsAre("b1"));
 }
 
 TEST_F(SelectorTest, MinorityNeverTakesTheQuorumAway) {
