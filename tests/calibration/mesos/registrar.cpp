@@ -101,7 +101,7 @@ bool Registrar::ask(const std::string& path, const json& body, Nanos timeout,
     {
       std::unique_lock lock(round->mutex);
       // A peer that did not answer is asked again once the whole round is over.
-      if (round->open == 0 && round->granted.size() < quorum) {
+      if (round->open == 0) {
         for (const auto& peer : peers_()) {
           if (round->granted.contains(peer)) continue;
           ++round->open;
