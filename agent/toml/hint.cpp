@@ -51,16 +51,19 @@ std::string without_middle(std::string_view text, std::size_t longest) {
 }  // namespace
 
 std::string_view nearest_name(std::string_view word, std::span<const std::string> candidates) {
-  static const std::map<std::string_view, std::string_view> kRenamedKeys{
+  static const std::map<std::string_view, std::string_view> kRenamed{
       {"workload", "client"},  // former name
       {"clients", "also"},     // former name
       {"probe", "query"},      // former name
+      {"--between", "--regions"}, {"--each-node", "--all"}, {"--full", "--all"},
+      {"--keep-last", "--keep"},  {"--kinds", "--fault"},   {"--longest-fault", "--max-fault-length"},
+      {"--out", "--output"},
   };
   std::string_view best;
   if (word.empty() || word.size() > kLongestName) return best;
   std::size_t best_distance = kLongestName;
   for (const std::string_view candidate : candidates) {
-    if (kRenamedKeys.contains(word) && kRenamedKeys.at(word) == candidate) return candidate;
+    if (kRenamed.contains(word) && kRenamed.at(word) == candidate) return candidate;
     if (candidate.size() > kLongestName) continue;
     const std::size_t longest = std::max(word.size(), candidate.size());
     const std::size_t distance = edit_distance(word, candidate);

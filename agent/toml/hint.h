@@ -11,7 +11,7 @@
 namespace zq {
 
 // Returns the candidate with the smallest edit distance (swapping neighbours counts as one edit), or "" if none is
-// close enough to be a typo. The first candidate wins a tie. A renamed key is nearest to its new name.
+// close enough to be a typo. The first candidate wins a tie. A renamed key or option is nearest to its new name.
 [[nodiscard]] std::string_view nearest_name(std::string_view word, std::span<const std::string> candidates);
 
 // Returns "; did you mean 'x'?" for a close candidate, otherwise "; CHOICE: a, b, c", or "" without candidates.

@@ -70,7 +70,7 @@ Result<std::vector<RunRecord>> runs_to_remove(const Store& store, const StoreArg
   }
   const std::string keep = arguments.keep_last.value_or("0");
   const auto keep_last = parse_integer<std::size_t>(keep);
-  if (!keep_last) return fail(ErrorCode::kInput, "--keep-last: '{}' is not a number of runs", keep);
+  if (!keep_last) return fail(ErrorCode::kInput, "--keep: '{}' is not a number of runs", keep);
   const std::size_t kept = std::min(runs.size(), *keep_last);
   runs.erase(runs.begin(), runs.begin() + static_cast<std::ptrdiff_t>(kept));
   if (arguments.older_than) {
@@ -99,7 +99,7 @@ Status check_idle(const Store& store) {
 
 Result<int> prune(const StoreArguments& arguments) {
   if (arguments.runs.empty() && !arguments.older_than && !arguments.keep_last) {
-    return fail(ErrorCode::kInput, "no runs selected; name them, or pass --older-than or --keep-last");
+    return fail(ErrorCode::kInput, "no runs selected; name them, or pass --older-than or --keep");
   }
   std::vector<RunRecord> runs;
   {
@@ -190,7 +190,8 @@ Result<int> merge(const StoreArguments& arguments) {
 
 Result<int> push(const StoreArguments& arguments) {
   if (!ResultsServer::is_address(arguments.server)) {
-    return fail(ErrorCode::kInput, "--to takes an address like postgresql://USER@HOST/DATABASE");
+    return fail(ErrorCode::kInput,
+                "cannot push: the first argument must be an address like postgresql://USER@HOST/DATABASE");
   }
   ZQ_TRY(const Store store, open_file(arguments.database));
   ZQ_TRY(std::vector<RunIdentity> runs, identify_runs(store));
@@ -226,7 +227,7 @@ CLI::App* add_prune(CLI::App& app, const std::shared_ptr<StoreArguments>& argume
       "arguments remove fewer runs. While a run is in progress and writes to the file, nothing is removed; try "
       "again later.\n\n"
       "Examples:\n"
-      "zonequake db prune --older-than 90d --keep-last 20\n"
+      "zonequake db prune --older-than 90d --keep 20\n"
       "zonequake db prune 3,5,7..9\n"
       "zonequake db prune release=6 --dry-run");
   command->add_option("runs", arguments->runs, "Only these runs")->option_text("RUNS...");
@@ -235,7 +236,7 @@ CLI::App* add_prune(CLI::App& app, const std::shared_ptr<StoreArguments>& argume
       "Only runs that began longer ago than this, like 90d or 12h");
   command
       ->add_option_function<std::string>(
-          "--keep-last", [arguments](const std::string& text) { arguments->keep_last = text; },
+          "--keep", [arguments](const std::string& text) { arguments->keep_last = text; },
           "Keep this many of the newest selected runs")
       ->type_name("UINT");
   command->add_flag("--dry-run", arguments->dry_run, "Only list what would be removed");
@@ -274,11 +275,11 @@ CLI::App* add_push(CLI::App& app, const std::shared_ptr<StoreArguments>& argumen
       "SQL queries, use the table zonequake_runs. Passwords come from ~/.pgpass, $PGPASSWORD or a service "
       "file.\n\n"
       "Examples:\n"
-      "zonequake db push --to postgresql://quake@db.example/results\n"
+      "zonequake db push postgresql://quake@db.example/results\n"
       "zonequake compare release=6 release=7 --db postgresql://quake@db.example/results");
+  command->add_option("server", arguments->server, "postgresql://USER@HOST/DATABASE")->required();
   command->add_option("runs", arguments->runs, "Only these runs, selected as for prune; default: all")
       ->option_text("RUNS...");
-  command->add_option("--to", arguments->server, "postgresql://USER@HOST/DATABASE")->required();
   return command;
 }
 

@@ -298,7 +298,7 @@ void add_try_command(CLI::App& systems, int& exit_code) {
       "Save the answers and their results in this file, as a test case. Only the cluster file's secrets are masked");
   command->add_option("--answers", arguments->answers, "Replay this test case, and compare the results")
       ->excludes(cluster, write);
-  command->add_flag("--full", arguments->full, "Do not shorten answers and results");
+  command->add_flag("--all", arguments->full, "Do not shorten answers and results");
   command->add_flag("--json", arguments->json, "Print as JSON");
   on_call(command, arguments, exit_code, try_system);
 }

@@ -28,7 +28,7 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
   const std::vector<std::string> kinds = explore::kinds_of(session.subject());
   for (const std::string& kind : arguments.kinds) {
     if (!contains(kinds, kind))
-      return fail(ErrorCode::kInput, "cannot use --kinds {}{}", kind, nearest_hint(kind, kinds, "there are"));
+      return fail(ErrorCode::kInput, "cannot use --fault {}{}", kind, nearest_hint(kind, kinds, "there are"));
   }
   session.subject().allowed.kinds = arguments.kinds;
   const std::vector<std::string_view> until = split(arguments.until, '/');
@@ -64,11 +64,11 @@ std::string describe_search(const ExploreArguments& arguments, const explore::Su
     faults = explore::kinds_of(subject);
     std::erase_if(faults, [&](const std::string& kind) { return !explore::applies(subject, any, kind); });
   }
-  const std::string& longest = arguments.lab.longest_fault;
+  const Nanos longest = subject.allowed.longest_fault;
   return fmt::format(
       "For {}, the search injects these faults into {}, as far as the limits allow: {}. Each lasts {}.\n",
       arguments.time, subject.system, fmt::join(faults, ", "),
-      longest.empty() ? "as long as the system's timeouts require" : "at most " + longest);
+      longest == Nanos::max() ? "as long as the system's timeouts require" : "at most " + format_duration(longest));
 }
 
 Result<int> run_exploration(const ExploreArguments& arguments) {
@@ -113,7 +113,7 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       ->option_text("DURATION")
       ->capture_default_str();
   arguments->lab.add_options(*command);
-  command->add_option("--kinds", arguments->kinds, "Kinds of faults to use, separated by commas (default: all)")
+  command->add_option("--fault", arguments->kinds, "Kinds of faults to use, separated by commas (default: all)")
       ->delimiter(',')
       ->option_text("KINDS");
   command->add_option("--seed", arguments->seed, "Seed for the order of the later trials")->capture_default_str();

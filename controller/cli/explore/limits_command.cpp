@@ -20,7 +20,7 @@ namespace {
 struct LimitsArguments {
   LabArguments lab;
   std::vector<std::string> of;  // empty = all that apply
-  std::string between;
+  bool regions = false;
   std::optional<double> max_rate;
 
   [[nodiscard]] bool asks_for_rate() const { return max_rate || contains(of, explore::kRateDimension); }
@@ -47,10 +47,9 @@ Status plan_impairments(const Cluster& cluster, const explore::Subject& subject,
 
 Result<LimitsPlan> plan_limits(const LimitsArguments& arguments, SearchSession& session) {
   const Cluster& cluster = session.cluster();
-  LimitsPlan plan{!arguments.between.empty() ? arguments.between : cluster.regions.size() > 1 ? "regions" : "zones"};
+  LimitsPlan plan{arguments.regions ? "regions" : "zones"};
   if (arguments.asks_for_rate() || (arguments.of.empty() && session.subject().is_services())) {
-    auto capacity =
-        explore::CapacitySearch::plan(cluster, arguments.lab.system, arguments.max_rate, plan.between == "regions");
+    auto capacity = explore::CapacitySearch::plan(cluster, arguments.lab.system, arguments.max_rate, arguments.regions);
     if (capacity || arguments.asks_for_rate()) {
       ZQ_TRY(plan.capacity, std::move(capacity));
     } else {
@@ -72,14 +71,14 @@ Status start_limits(const LimitsPlan& plan, SearchSession& session) {
     intent += fmt::format("The search worsens the {} of all links between the {} until {} serves no clients.\n",
                           fmt::join(names_of(plan.impairments), ", "), plan.between, subject.system);
   }
-  RunSetup setup{SetupPart{SetupKind::kOption, "--between", plan.between}};
+  RunSetup setup{SetupPart{SetupKind::kOption, "between", plan.between}};
   if (plan.capacity) setup.insert({SetupKind::kOption, "service", plan.capacity->service.name});
   ZQ_RETURN_IF_ERROR(session.start(intent, std::move(setup)));
   if (subject.serves.empty() && !subject.is_services())
     return fail(ErrorCode::kInput, "cannot tell whether {} serves clients; add a [client] to its system file",
                 subject.system);
   if (const Nanos length = rung_length(subject); length > subject.allowed.longest_fault)
-    return fail(ErrorCode::kInput, "cannot keep to --longest-fault: each measurement needs {}",
+    return fail(ErrorCode::kInput, "cannot keep to max_fault_length: each measurement needs {}",
                 format_duration(length));
   return {};
 }
@@ -145,22 +144,15 @@ void add_limits_command(CLI::App& parent, int& exit_code) {
       "clusters. See `zonequake help explore`.\n"
       "Exit code: 0 measured; 1 a run violated safety; 2 undecided; 3 stopped; 64 bad input.\n\n"
       "Examples:\nzonequake explore limits -c staging.toml --max-rate 500\n"
-      "sudo zonequake explore limits -c cluster.toml --testbed --of latency");
+      "sudo zonequake explore limits latency -c cluster.toml --testbed");
   std::vector<std::string> names = names_of(explore::dimensions());
   names.emplace_back(explore::kRateDimension);
-  command
-      ->add_option(
-          "--of", arguments->of,
-          "Any of rate, latency, loss and bandwidth, separated by commas (default: all; with --max-rate, rate)")
-      ->delimiter(',')
-      ->check(CLI::IsMember(names))
-      ->option_text("LIST");
+  command->add_option("what", arguments->of, "What to vary (default: all; with --max-rate, rate)")
+      ->check(CLI::IsMember(names));
   command->add_option("--max-rate", arguments->max_rate, "The most requests a second to try; a real cluster needs it")
       ->check(CLI::Range(1.0, kMostRequestRate))
       ->option_text("N");
-  command->add_option("--between", arguments->between, "zones or regions (default: regions, if there are several)")
-      ->check(CLI::IsMember({"zones", "regions"}))
-      ->option_text("SITES");
+  command->add_flag("--regions", arguments->regions, "Lose and impair whole regions instead of zones");
   arguments->lab.add_options(*command);
   // An option before the word "limits", such as a guard, would be ignored.
   for (CLI::Option* option : parent.get_options()) command->excludes(option);

@@ -49,11 +49,10 @@ void LabArguments::add_options(CLI::App& command) {
   command.add_option("--db", db, kDbHelp);
   command.add_option("--name", name, "Name of the search (default: the cluster's name). The same name resumes it");
   add_list("--label,-l", labels, "KEY=VALUE label for all its runs");
-  command.add_option("--out,-o", out, "Directory for the result files (default: COMMAND-NAME)");
+  command.add_option("--output,-o", out, "Directory for the result files (default: COMMAND-NAME)");
   command.add_option("--timeout", timeout, "Timeout of each operation of a client")
       ->option_text("DURATION")
       ->capture_default_str();
-  command.add_option("--longest-fault", longest_fault, "Longest time of faults in one trial")->option_text("DURATION");
   command.add_flag("--no-writes", no_writes, "Run no clients; lost writes and stale reads then go unnoticed");
   safety.add_options(command);
   add_list("--guard", guards, "A condition that ends the search when it is false, like 'min(shop.ok) == 1 for 5s'");
@@ -72,9 +71,7 @@ Status SearchSession::prepare(bool only_services) {
          only_services ? explore::subject_of_services(cluster_) : explore::choose_subject(cluster_, arguments_.system));
   if (arguments_.no_writes) subject_.traits.writes = false;
   if (cluster_.is_real()) subject_.steady_for = kSteadyForReal;
-  if (!arguments_.longest_fault.empty()) {
-    ZQ_TRY(subject_.allowed.longest_fault, parse_duration_of("--longest-fault", arguments_.longest_fault));
-  }
+  subject_.allowed.longest_fault = cluster_.limits.max_fault_length.value_or(Nanos::max());
   ZQ_TRY(subject_.client_timeout, parse_duration_of("--timeout", arguments_.timeout));
   ZQ_TRY(Experiment guarded, parse_experiment(explore::survey_file(), "survey"));
   for (const std::string& text : arguments_.guards) {
@@ -102,7 +99,7 @@ Status SearchSession::start(const std::string& intent, RunSetup options) {
   ZQ_RETURN_IF_ERROR(arguments_.safety.obtain_consent(cluster_, intent + explore::describe_writes(subject_), out()));
   std::error_code error;
   if (std::filesystem::create_directories(folder(), error); error)
-    return fail(ErrorCode::kInput, "cannot create {}: {}; choose another --out", folder(), error.message());
+    return fail(ErrorCode::kInput, "cannot create {}: {}; choose another --output", folder(), error.message());
   ZQ_TRY(store_, open_store(arguments_.db));
   options_.setup = std::move(options);
   if (arguments_.no_writes) options_.setup.insert({SetupKind::kOption, "--no-writes", "true"});

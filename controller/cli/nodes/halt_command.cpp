@@ -59,7 +59,7 @@ int name_silent(const Cluster& cluster, const Digest& digest, const PerAgent<Rep
   const std::vector<std::string> texts = digest.texts(errors);
   for (const std::string& text : texts) fmt::print(stderr, "zonequake: {}\n", text);
   if (texts.size() < errors.size())
-    fmt::print(stderr, "zonequake: to list all {} nodes, repeat this with --each-node\n", errors.size());
+    fmt::print(stderr, "zonequake: to list all {} nodes, repeat this with --all\n", errors.size());
   return errors.empty() ? kExitPassed : kExitUndecided;
 }
 
@@ -328,7 +328,7 @@ void add_halt_command(CLI::App& app, int& exit_code) {
                       "Reason shown to anyone who starts a run; with --lift, why runs are safe again");
   command->add_flag("--lift", arguments->lift,
                     "Allow runs again; needs a reason for the nodes' audit logs, and prompts for it on a terminal");
-  command->add_flag("--each-node", arguments->each_node, "Print a line for each node, even in a large cluster");
+  command->add_flag("--all", arguments->each_node, "Print a line for each node, even in a large cluster");
   on_call(command, arguments, exit_code, halt_or_lift);
 }
 

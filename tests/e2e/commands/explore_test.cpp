@@ -22,7 +22,8 @@ TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
     replace_all(cluster, "options = {", "options = { serializable = true,");
   });
   const std::string out = stale.db() + ".out";
-  const Finished found = call_on_testbed(stale, {"explore", "--only", "leader/drop/10s", "--for", "12s", "--out", out});
+  const Finished found =
+      call_on_testbed(stale, {"explore", "--only", "leader/drop/10s", "--for", "12s", "--output", out});
   const auto findings = nlohmann::json::parse(found.out).at("findings");
   const auto match = std::find_if(findings.begin(), findings.end(), [](const nlohmann::json& any) {
     return any.at("signature") == "etcd-not-linearizable";
@@ -40,7 +41,7 @@ TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
   const auto report_on = [&](const std::string& cluster) {
     const std::string name = value_of(stale.store().run(1)).cluster_name;
     return run_to_end(
-        {zonequake(), "explore", "--report", "-c", cluster, "--name", name, "--db", stale.db(), "--out", out},
+        {zonequake(), "explore", "--report", "-c", cluster, "--name", name, "--db", stale.db(), "--output", out},
         std::chrono::seconds(60));
   };
   EXPECT_THAT(report_on(stale.cluster_file()).out, testing::HasSubstr("etcd-not-linearizable"));
@@ -82,8 +83,8 @@ class SoundStores : public ::testing::TestWithParam<std::string> {};
 
 TEST_P(SoundStores, GiveNoFindingWhenAllNodesLosePower) {
   const Workspace work(GetParam() + "-3.toml");
-  const Finished done =
-      call_on_testbed(work, {"explore", "--only", "cluster/power/brief", "--for", "30s", "--out", work.db() + ".out"});
+  const Finished done = call_on_testbed(
+      work, {"explore", "--only", "cluster/power/brief", "--for", "30s", "--output", work.db() + ".out"});
   const auto search = nlohmann::json::parse(done.out);
   EXPECT_GT(search.at("trials"), search.at("unusable")) << done.err;
   EXPECT_TRUE(search.at("findings").empty()) << done.err;

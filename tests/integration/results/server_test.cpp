@@ -83,7 +83,7 @@ class Server : public test::WholeRun {
     return PQntuples(rows.get()) == 0 ? "no rows" : PQgetvalue(rows.get(), 0, 0);
   }
   [[nodiscard]] Called push(const std::string& user = "quake") const {
-    return call_command(add_db_command, {"db", "push", "--to", postgres_.address(user), "--db", path()});
+    return call_command(add_db_command, {"db", "push", postgres_.address(user), "--db", path()});
   }
   Postgres postgres_;
 };

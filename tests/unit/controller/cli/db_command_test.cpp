@@ -35,12 +35,12 @@ class DbCommand : public test::WholeRun {
 
 TEST_F(DbCommand, PruneRemovesWhatItIsReportedAndNothingElse) {
   for (int i = 0; i < 5; ++i) recorded();
-  const Called dry = call({"prune", "--keep-last", "2", "--dry-run"});
+  const Called dry = call({"prune", "--keep", "2", "--dry-run"});
   EXPECT_EQ(dry.exit_code, kExitPassed) << dry.err;
   EXPECT_THAT(dry.out, HasSubstr("3 runs would be removed"));
   EXPECT_THAT(numbers(path()), ElementsAre(5, 4, 3, 2, 1));
 
-  const Called done = call({"prune", "1..3", "--keep-last", "1", "--yes"});
+  const Called done = call({"prune", "1..3", "--keep", "1", "--yes"});
   EXPECT_EQ(done.exit_code, kExitPassed) << done.err;
   EXPECT_THAT(done.out, HasSubstr("2 runs removed\n"));
   EXPECT_THAT(done.out, HasSubstr("of disk space"));
@@ -83,15 +83,15 @@ TEST_F(DbCommand, PruneRejectsMissingAndInvalidArguments) {
   EXPECT_THAT(numbers(path()), ElementsAre(1));
 }
 
-// As in `--keep-last "$KEPT"`, when the variable is not set.
+// As in `--keep "$KEPT"`, when the variable is not set.
 TEST_F(DbCommand, PruneTakesNoConditionForAnotherThanWasWritten) {
   for (int i = 0; i < 10; ++i) recorded();
-  for (const char* const option : {"--keep-last", "--older-than"}) {
+  for (const char* const option : {"--keep", "--older-than"}) {
     for (const char* const text : {"", " ", "0x2", "2 runs"}) {
       EXPECT_EQ(call({"prune", "1..10", option, text, "--yes"}).exit_code, kExitBadInput) << option << text;
     }
   }
-  EXPECT_THAT(call({"prune", "--keep-last", "010", "--yes"}).out, HasSubstr("nothing to remove"));
+  EXPECT_THAT(call({"prune", "--keep", "010", "--yes"}).out, HasSubstr("nothing to remove"));
   EXPECT_EQ(numbers(path()).size(), 10U);
 }
 

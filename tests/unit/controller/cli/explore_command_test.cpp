@@ -15,7 +15,7 @@ void add_explore_with_defaults(CLI::App& app, int& exit_code) {
 
 TEST(ExploreLimits, RunsInsteadOfTheSearch) {
   const test::Called called =
-      test::call_command(add_explore_with_defaults, {"explore", "limits", "-c", "etcd-3", "--between", "regions"});
+      test::call_command(add_explore_with_defaults, {"explore", "limits", "-c", "etcd-3", "--regions"});
   EXPECT_EQ(called.exit_code, kExitBadInput);
   EXPECT_THAT(called.err, testing::HasSubstr("regions"));
   EXPECT_EQ(std::ranges::count(called.err, '\n'), 1) << called.err;
