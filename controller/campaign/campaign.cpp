@@ -107,7 +107,7 @@ Status Campaign::replace_testbed(const LastRun& last, const std::string& damage)
 
 Result<std::vector<RunRecord>> Campaign::recorded(const RunRequest& request) {
   const std::string hash = setup_hash(whole_setup(request));
-  ZQ_TRY(std::vector<RunRecord> runs, context_.store.runs({request.options.labels, {}, RunFilter::kAll}));
+  ZQ_TRY(std::vector<RunRecord> runs, context_.store.runs({request.options.labels, RunFilter::kAll}));
   std::erase_if(runs, [&](const RunRecord& run) { return run.setup_hash != hash; });
   std::erase_if(runs, [&](const RunRecord& run) { return is_pass_without_evidence(context_.store, run); });
   if (runs.empty()) return runs;

@@ -303,7 +303,7 @@ Result<ComparedVariants> RunSeries::compare() const {
     const std::string& name = variant_of(*std::ranges::find(entries_, side, &SeriesEntry::side));
     names.push_back(fmt::format("{}={}", kVariantLabel, name));
     // Other commands may have used the same name for other programs.
-    const RunFilter filter{.labels = {{kVariantLabel, name}}, .caveat = {}, .limit = RunFilter::kAll};
+    const RunFilter filter{.labels = {{kVariantLabel, name}}, .limit = RunFilter::kAll};
     ZQ_TRY(const std::vector<RunRecord> named, campaign_.store().runs(filter));
     selectors.push_back(named.size() == runs[side].size() ? names.back() : fmt::to_string(fmt::join(runs[side], ",")));
   }

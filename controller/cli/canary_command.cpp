@@ -213,8 +213,6 @@ void add_canary_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   make->add_option("--zone-field", arguments->deploy.zone_field,
                    "What to spread the canaries over: @zone, a node attribute, or none; default: what the nodes have");
-  make->add_option("--constraint", arguments->deploy.constraint,
-                   "Placement constraint FIELD:OPERATOR[:VALUE], such as @zone:MAX_PER:2; default: spread over zones");
   make->add_option("--image", arguments->deploy.image,
                    "Container image for the canaries; the nodes must be able to pull it");
   make->add_option("--wait", arguments->wait, "How long to wait until all canaries respond")->capture_default_str();

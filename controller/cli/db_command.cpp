@@ -58,7 +58,7 @@ Result<std::set<RunId>> named_runs(const std::vector<std::string>& arguments, co
 }
 
 Result<std::vector<RunRecord>> all_runs(const Store& store) {
-  return store.runs({.labels = {}, .caveat = {}, .limit = RunFilter::kAll});
+  return store.runs({.labels = {}, .limit = RunFilter::kAll});
 }
 
 // Returns the runs that match all conditions and are not running, newest first.

@@ -68,10 +68,6 @@ Result<Store> open_file_to_read(const std::string& path) {
   return store;
 }
 
-bool matches(const RunRecord& run, const RunFilter& filter) {
-  return run.caveat == filter.caveat.value_or(run.caveat) && std::ranges::includes(run.labels, filter.labels);
-}
-
 }  // namespace
 
 Result<Store> open_store(const std::string& path) {
@@ -102,14 +98,14 @@ Result<std::vector<RunRecord>> list_runs(const std::string& db, const RunFilter&
   }
   ZQ_TRY(ResultsServer server, ResultsServer::connect(db));
   ZQ_TRY(std::vector<RunRecord> runs, server.runs());
-  std::erase_if(runs, [&](const RunRecord& run) { return !matches(run, filter); });
+  std::erase_if(runs, [&](const RunRecord& run) { return !std::ranges::includes(run.labels, filter.labels); });
   if (runs.size() > filter.limit) runs.resize(filter.limit);
   return runs;
 }
 
 Result<RunId> parse_run_id(const Store& store, const std::string& text) {
   if (text == "last") {
-    ZQ_TRY(const auto runs, store.runs({.labels = {}, .caveat = {}, .limit = 1}));
+    ZQ_TRY(const auto runs, store.runs({.labels = {}, .limit = 1}));
     if (runs.empty()) return fail(ErrorCode::kNotFound, "the results contain no run yet");
     return runs.front().id;
   }

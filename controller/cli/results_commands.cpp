@@ -33,7 +33,6 @@ struct ResultsArguments {
   std::string experiment;  // if set, judge by this experiment, not the run's own
   bool save = false;       // store the new verdict
   std::vector<std::string> labels;
-  std::string caveat;
   std::size_t limit = 50;
   std::set<Section> sections;
   bool json = false, junit = false, markdown = false;
@@ -48,7 +47,6 @@ std::string sha256(std::string_view text) {
 Result<int> print_runs(const ResultsArguments& arguments) {
   RunFilter filter;
   filter.limit = arguments.limit;
-  if (!arguments.caveat.empty()) filter.caveat = arguments.caveat;
   ZQ_TRY(filter.labels, parse_pairs(arguments.labels, "--label"));
   ZQ_TRY(const std::vector<RunRecord> runs, list_runs(arguments.database, filter));
   fmt::print("{}", arguments.json ? runs_json(runs) : render_runs(runs, wants_color(STDOUT_FILENO)));
@@ -193,7 +191,6 @@ void add_results_commands(CLI::App& app, int& exit_code) {
   runs->footer("Clusters and labels are shown if the terminal is wide enough; --json always includes them.");
   runs->add_option("--label,-l", arguments->labels, "KEY=VALUE: only runs with this label; several must all match")
       ->allow_extra_args(false);
-  runs->add_option("--caveat", arguments->caveat, "Only runs that test this caveat of the DC/OS guide, such as T1-C2");
   runs->add_option("--limit", arguments->limit, "Maximum number of runs to list")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();

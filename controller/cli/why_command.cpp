@@ -39,7 +39,7 @@ struct WhyArguments {
 
 Result<std::string> run_to_explain(const WhyArguments& arguments) {
   if (!arguments.run.empty()) return arguments.run;
-  const RunFilter all{.labels = {}, .caveat = {}, .limit = RunFilter::kAll};
+  const RunFilter all{.labels = {}, .limit = RunFilter::kAll};
   ZQ_TRY(const std::vector<RunRecord> runs, list_runs(arguments.db, all));
   for (const RunRecord& run : runs) {
     if (run.verdict == RunVerdict::kFailed && !run.labels.contains(kRepeatsLabel)) return std::to_string(run.id);

@@ -97,7 +97,7 @@ Result<RecordedRun> load_for_inquiry(const Store& store, RunId run) {
 }
 
 Result<std::vector<RunRecord>> recorded_repeats(const Store& store, const RunRecord& original) {
-  const RunFilter filter{.labels = {{kRepeatsLabel, original.session}}, .caveat = {}, .limit = RunFilter::kAll};
+  const RunFilter filter{.labels = {{kRepeatsLabel, original.session}}, .limit = RunFilter::kAll};
   ZQ_TRY(std::vector<RunRecord> runs, store.runs(filter));
   const std::string hash = runs.empty() ? "" : runs.front().setup_hash;
   std::erase_if(runs, [&](const RunRecord& run) { return run.setup_hash != hash; });

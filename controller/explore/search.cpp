@@ -104,8 +104,7 @@ class Search {
 
   // Confirms all findings before it shrinks any. Each gets an equal share of the remaining time for the latter.
   Status follow_up_all() {
-    if (!options_.follows_up) is_done_ = options_.until && !open_findings().empty();
-    if (!options_.follows_up || is_done_) return {};
+    if (is_done_) return {};
     for (const Discovery& finding : open_findings()) {
       if (finding.certainty == Certainty::kUnconfirmed) ZQ_RETURN_IF_ERROR(confirm(finding));
     }

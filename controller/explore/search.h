@@ -15,7 +15,6 @@ struct SearchOptions {
   std::optional<Invariant> until = {};  // follow up only this, as soon as it is seen, and then end
   bool may_damage = true;               // violations of safety and lasting damage may be repeated
   std::string until_family = {};        // `until` counts only if it needs this StepKind::family; empty = any
-  bool follows_up = true;               // if not, `until` ends the search at its first occurrence
 };
 
 // Fails with the reason if the subject's allowance or the cluster rules the trial out.

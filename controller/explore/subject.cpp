@@ -102,7 +102,7 @@ Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::
   for (const std::string& signal : signals) {
     if (signals::is_health_check(signal)) steady.push_back(fmt::format("min({}) == 1", signal));
   }
-  if (subject.steady.empty()) subject.steady = std::move(steady);
+  subject.steady = std::move(steady);
   return {};
 }
 

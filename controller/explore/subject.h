@@ -58,8 +58,7 @@ Result<Subject> subject_of_services(const Cluster& cluster);
 // if possible. It chooses the services if that has fewer than two voters, or if `system` is the name of a service or of
 // the cluster. Only a testbed can be searched with one voter. Fails with kInput if there is nothing to search.
 Result<Subject> choose_subject(const Cluster& cluster, const std::string& system);
-// Completes the subject from the survey. It keeps conditions that are already in `steady`. Fails with kInput if the
-// system lacks a necessary bound.
+// Completes the subject from the survey. Fails with kInput if the system lacks a necessary bound.
 Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::span<const Series> series);
 // Replaces the voters that the cluster file suggests with those in the plan of a recorded run.
 void take_voters(Subject& subject, const std::string& plan_json);

@@ -57,7 +57,7 @@ Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std
     ZQ_TRY(site.runs_, site.server_->runs());
   } else {
     ZQ_TRY(site.store_, Store::open_to_read(db));
-    ZQ_TRY(site.runs_, site.store_->runs({{}, {}, RunFilter::kAll}));
+    ZQ_TRY(site.runs_, site.store_->runs({{}, RunFilter::kAll}));
     ZQ_TRY(site.days_, game_days(*site.store_, site.runs_));
   }
   if (!selections.empty()) {

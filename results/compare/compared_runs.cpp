@@ -272,7 +272,7 @@ RunVerdict Comparison::verdict(bool with_failures) const {
 }
 
 Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, bool strict) {
-  ZQ_TRY(const std::vector<RunRecord> all, store.runs({{}, {}, RunFilter::kAll}));
+  ZQ_TRY(const std::vector<RunRecord> all, store.runs({{}, RunFilter::kAll}));
   std::vector<std::vector<RunRecord>> selected;
   for (const std::string& argument : arguments) {
     ZQ_TRY(std::vector<RunRecord> runs, select_runs(argument, all));

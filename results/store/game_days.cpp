@@ -142,7 +142,7 @@ Status put_game_day(Store& store, const GameDayRecord& record) {
 }
 
 Result<std::vector<GameDayRecord>> game_days(const Store& store) {
-  ZQ_TRY(const std::vector<RunRecord> runs, store.runs({{}, {}, RunFilter::kAll}));
+  ZQ_TRY(const std::vector<RunRecord> runs, store.runs({{}, RunFilter::kAll}));
   return game_days(store, runs);
 }
 
@@ -151,7 +151,7 @@ Result<std::vector<GameDayRecord>> game_days(const Store& store, std::span<const
          guarded("cannot read the game days",
                  [&]() -> Result<std::vector<GameDayRecord>> { return read_days(store.database()); }));
   // Every read of a Store detects a concurrent write to the file.
-  ZQ_RETURN_IF_ERROR(store.runs({{}, {}, 0}));
+  ZQ_RETURN_IF_ERROR(store.runs({{}, 0}));
   for (GameDayRecord& day : days) complete(day, runs);
   return days;
 }

@@ -329,7 +329,6 @@ Result<RunRecord> Store::run(RunId run) const {
 Result<std::vector<RunRecord>> Store::runs(const RunFilter& filter) const {
   return impl_->read_checked([&]() -> Result<std::vector<RunRecord>> {
     std::string sql = fmt::format("SELECT {} FROM runs WHERE 1", kHeaderColumns);
-    if (filter.caveat) sql += " AND caveat = ?";
     for (std::size_t i = 0; i < filter.labels.size(); ++i) {
       sql +=
           " AND EXISTS (SELECT 1 FROM run_labels WHERE run = runs.id AND name = ? "
@@ -339,7 +338,6 @@ Result<std::vector<RunRecord>> Store::runs(const RunFilter& filter) const {
     sql += " ORDER BY started_wall_ns DESC, id DESC LIMIT ?";
     SQLite::Statement statement(*impl_->database, sql);
     int index = 0;
-    if (filter.caveat) bind_one(statement, ++index, *filter.caveat);
     for (const auto& [name, value] : filter.labels) {
       bind_one(statement, ++index, name);
       bind_one(statement, ++index, value);

@@ -112,7 +112,6 @@ struct VerdictRecord {
 
 struct RunFilter {
   std::map<std::string, std::string> labels;  // all must match
-  std::optional<std::string> caveat;
   static constexpr std::size_t kAll = 1'000'000'000;
   std::size_t limit = 50;
 };

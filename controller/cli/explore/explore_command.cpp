@@ -21,7 +21,7 @@ struct ExploreArguments {
   std::string time = "30m", shard = "1/1", until;
   std::vector<std::string> only, kinds;
   std::uint32_t seed = 1;
-  bool report = false, no_confirm = false;
+  bool report = false;
 };
 
 Result<explore::SearchOptions> search_options(const ExploreArguments& arguments, SearchSession& session) {
@@ -35,8 +35,7 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
   explore::SearchOptions options{.seed = arguments.seed,
                                  .until = find_invariant(until.front()),
                                  .may_damage = !session.cluster().is_real() || arguments.lab.safety.keep_going,
-                                 .until_family = std::string(until.size() == 2 ? until.back() : ""),
-                                 .follows_up = !arguments.no_confirm};
+                                 .until_family = std::string(until.size() == 2 ? until.back() : "")};
   const bool has_family = std::ranges::any_of(
       kinds, [&](const std::string& kind) { return explore::step_kind(kind).family == options.until_family; });
   if (!arguments.until.empty() && (!options.until || (until.size() > 1 && !has_family)))
@@ -125,8 +124,6 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       ->option_text("TRIAL");
   command->add_option("--until", arguments->until, "End once a violation of this invariant is confirmed and shrunk")
       ->option_text("CODE[/FAMILY]");
-  command->add_flag("--no-confirm", arguments->no_confirm,
-                    "Neither confirm nor shrink findings; --until then ends at the first occurrence");
   command->add_flag("--report", arguments->report, "Only report the recorded trials, such as those of merged shards");
   add_limits_command(*command, exit_code);
   on_call(command, arguments, exit_code, run_exploration);

@@ -26,9 +26,9 @@ using namespace std::chrono_literals;
 // Damage may show only some time after a cluster has first looked healthy again.
 constexpr Nanos kSteadyForReal = 15s;
 
-Result<GameDayGuard> parse_guard(const std::string& option, const std::string& condition) {
+Result<GameDayGuard> parse_guard(const std::string& condition) {
   TomlReport report(condition);
-  TomlString text{condition, {option, 1, 1}};
+  TomlString text{condition, {"--guard", 1, 1}};
   const Nanos tolerated = take_for(text, report);
   const auto holds = read_condition(text, report);
   ZQ_RETURN_IF_ERROR(report.status());
@@ -56,7 +56,6 @@ void LabArguments::add_options(CLI::App& command) {
   command.add_flag("--no-writes", no_writes, "Run no clients; lost writes and stale reads then go unnoticed");
   safety.add_options(command);
   add_list("--guard", guards, "A condition that ends the search when it is false, like 'min(shop.ok) == 1 for 5s'");
-  add_list("--steady", steady, "A condition of a healthy cluster, instead of the derived ones");
   command.add_flag("--json", json, "Print the result as JSON on stdout, progress on stderr");
 }
 
@@ -75,16 +74,10 @@ Status SearchSession::prepare(bool only_services) {
   ZQ_TRY(subject_.client_timeout, parse_duration_of("--timeout", arguments_.timeout));
   ZQ_TRY(Experiment guarded, parse_experiment(explore::survey_file(), "survey"));
   for (const std::string& text : arguments_.guards) {
-    ZQ_TRY(options_.guards.emplace_back(), parse_guard("--guard", text));
+    ZQ_TRY(options_.guards.emplace_back(), parse_guard(text));
     guarded.steady.holds.push_back(options_.guards.back().holds);
   }
   ZQ_RETURN_IF_ERROR(check_against(guarded, cluster_));
-  for (const std::string& text : arguments_.steady) {
-    ZQ_TRY(const GameDayGuard steady, parse_guard("--steady", text));
-    if (steady.for_ > Nanos{0})
-      return fail(ErrorCode::kInput, "cannot use --steady '{}': only a --guard takes 'for'; remove it", text);
-  }
-  subject_.steady = arguments_.steady;
   ZQ_TRY(options_.labels, parse_pairs(arguments_.labels, "--label"));
   for (const char* own : {"purpose", "trial", "signature", explore::kSubjectLabel}) {
     if (options_.labels.contains(own))
@@ -117,7 +110,7 @@ Status SearchSession::start(const std::string& intent, RunSetup options) {
 Status SearchSession::load_recorded() {
   const std::string selection = fmt::format("{}={}", command_, options_.labels[command_]);
   ZQ_TRY(store_, open_results(arguments_.db, std::span(&selection, 1)));
-  ZQ_TRY(auto runs, store_->runs({options_.labels, {}, RunFilter::kAll}));
+  ZQ_TRY(auto runs, store_->runs({options_.labels, RunFilter::kAll}));
   std::erase_if(runs, [&](const RunRecord& run) {
     const auto system = run.labels.find(explore::kSubjectLabel);  // early builds of 0.2 did not store it
     return !explore::is_trial(run) || (system != run.labels.end() && system->second != subject_.system);

@@ -15,7 +15,7 @@ struct LabArguments {
   std::string cluster, testbed_name, system, name, out;
   std::string db = default_db(), timeout = "1s";
   TestbedArguments testbed;
-  std::vector<std::string> labels, guards, steady;
+  std::vector<std::string> labels, guards;
   SafetyArguments safety;
   bool no_writes = false, json = false;
 

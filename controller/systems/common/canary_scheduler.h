@@ -22,7 +22,6 @@ inline constexpr const char* kCanaryLabelValue = "canary";
 struct DeployOptions {
   std::string load_program = "/usr/bin/zonequake-load";  // path on the nodes
   std::string zone_field{};                              // Marathon: field to spread by, or "none"; empty to choose
-  std::string constraint{};                              // Marathon: "FIELD:OPERATOR[:VALUE]"; overrides zone_field
   std::string image{};                                   // Swarm: if empty, all nodes import a minimal image
   std::vector<TopologyClaim> topology{};                 // the zones that the systems report for their nodes
 };

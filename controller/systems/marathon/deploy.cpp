@@ -147,7 +147,7 @@ class MarathonScheduler final : public Scheduler {
 
   static std::string describe_spread(const Placed& placed, const std::string& cause) {
     if (placed.shortage.zones.empty()) return cause;
-    return fmt::format("too few canaries run in zone {}: {}; check the agents there, or choose another constraint",
+    return fmt::format("too few canaries run in zone {}: {}; check the agents there, or choose another --zone-field",
                        fmt::join(placed.shortage.zones, ", "), cause);
   }
 
@@ -174,17 +174,6 @@ class MarathonScheduler final : public Scheduler {
   }
 
   Result<json> constraints_of(const AppSpec& app, const DeployOptions& options) const {
-    if (!options.constraint.empty()) {
-      json constraint = json::array();
-      std::string rest = options.constraint;
-      for (std::size_t colon = rest.find(':'); colon != std::string::npos && constraint.size() < 2;
-           colon = rest.find(':')) {
-        constraint.push_back(rest.substr(0, colon));
-        rest.erase(0, colon + 1);
-      }
-      constraint.push_back(rest);
-      return json::array({constraint});
-    }
     std::string field = options.zone_field;
     if (field.empty()) {
       ZQ_TRY(field, choose_zone_field(options.topology));

@@ -206,12 +206,12 @@ TEST(Explore, ConfirmsAKnownWeaknessOnlyOnRequest) {
   EXPECT_EQ(lab.explore({.until = lab.code}).at(0).certainty, Certainty::kConfirmed);
 }
 
-TEST(Explore, CanEndAtTheFirstSightOfOneCause) {
+TEST(Explore, CanFollowUpOnlyOneCause) {
   SimulatedLab lab;
   lab.breaks = [](const Trial& trial) { return !trial.empty(); };
-  lab.explore({.until = lab.code, .until_family = "power", .follows_up = false});
-  EXPECT_EQ(lab.all.back().key.trial, "cluster/power/brief");
-  EXPECT_THAT(lab.trials(Purpose::kConfirm), IsEmpty());
+  lab.explore({.until = lab.code, .until_family = "power"});
+  EXPECT_THAT(lab.trials(Purpose::kConfirm),
+              testing::AllOf(testing::Not(IsEmpty()), testing::Each(HasSubstr("/power/"))));
 }
 
 TEST(Explore, ATrialDefinesOnlyTheSelectionsThatItNeeds) {
@@ -442,9 +442,9 @@ void keep_only_services(SimulatedLab& lab) {
   lab.cluster.systems.clear();
   lab.cluster.externals.push_back({"balancer", {*IpPrefix::parse("10.66.9.9")}});
   lab.subject = choose_subject(lab.cluster, "").value();
-  lab.subject.steady = {"min(shop.ok) == 1"};
   lab.code = Invariant::kServiceOutage;
   EXPECT_TRUE(take_survey(lab.subject, {{"recover_max", 12}}, {}));
+  lab.subject.steady = {"min(shop.ok) == 1"};
 }
 
 TEST(ExploreServices, PlansEveryTrialAndConfirmsAFinding) {

@@ -197,7 +197,6 @@ TEST_F(ResultsTest, WhatIsWrittenAtOnceIsThereAsAWholeOrNotAtAll) {
 
 TEST_F(ResultsTest, RunsAreFilteredNewestFirst) {
   RunRecord other = record();
-  other.caveat = "control";
   other.labels = {{"release", "8"}};
   const RunId first = begin();
   const auto second = store().begin_run(other);
@@ -213,10 +212,9 @@ TEST_F(ResultsTest, RunsAreFilteredNewestFirst) {
     return result;
   };
   EXPECT_THAT(ids({}), ElementsAre(*second, first));
-  EXPECT_THAT(ids({.labels = {}, .caveat = {}, .limit = 1}), ElementsAre(*second));
-  EXPECT_THAT(ids({.labels = {}, .caveat = "T1-C2"}), ElementsAre(first));
-  EXPECT_THAT(ids({.labels = {{"release", "7"}, {"team", "platform"}}, .caveat = {}}), ElementsAre(first));
-  EXPECT_THAT(ids({.labels = {{"release", "8"}, {"team", "platform"}}, .caveat = {}}), IsEmpty());
+  EXPECT_THAT(ids({.labels = {}, .limit = 1}), ElementsAre(*second));
+  EXPECT_THAT(ids({.labels = {{"release", "7"}, {"team", "platform"}}}), ElementsAre(first));
+  EXPECT_THAT(ids({.labels = {{"release", "8"}, {"team", "platform"}}}), IsEmpty());
 }
 
 TEST_F(ResultsTest, OnlyRunsWhoseControllerIsGoneAreInterrupted) {

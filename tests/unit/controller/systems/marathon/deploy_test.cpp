@@ -122,8 +122,6 @@ TEST_F(MarathonCanaries, SpreadOverTheFieldThatTheAgentsHave) {
 TEST_F(MarathonCanaries, SpreadAsTheUserRequests) {
   ASSERT_TRUE(scheduler_->deploy(app(), {.zone_field = "rack"}));
   EXPECT_EQ(marathon_.apps.at("/web").at("constraints").dump(), R"([["rack","MAX_PER","2"]])");
-  ASSERT_TRUE(scheduler_->deploy(app(), {.constraint = "@zone:MAX_PER:2"}));
-  EXPECT_EQ(marathon_.apps.at("/web").at("constraints").dump(), R"([["@zone","MAX_PER","2"]])");
   ASSERT_TRUE(scheduler_->deploy(app(), {.zone_field = "none"}));
   EXPECT_EQ(marathon_.apps.at("/web").at("constraints"), json::array());
 }
