@@ -55,9 +55,12 @@ std::string_view nearest_name(std::string_view word, std::span<const std::string
       {"workload", "client"},  // former name
       {"clients", "also"},     // former name
       {"probe", "query"},      // former name
-      {"--between", "--regions"}, {"--each-node", "--all"}, {"--full", "--all"},
-      {"--keep-last", "--keep"},  {"--kinds", "--fault"},   {"--longest-fault", "--max-fault-length"},
-      {"--out", "--output"},
+      {"--between", "--regions"},   {"--bystanders", "--allow"},
+      {"--each-node", "--all"},     {"--evictions", "--allow"},
+      {"--full", "--all"},          {"--keep-last", "--keep"},
+      {"--kinds", "--fault"},       {"--longest-fault", "--max-fault-length"},
+      {"--node-kills", "--allow"},  {"--out", "--output"},
+      {"--quorum-loss", "--allow"}, {"--sparing", "--allow"},
   };
   std::string_view best;
   if (word.empty() || word.size() > kLongestName) return best;

@@ -1,5 +1,7 @@
 #include "controller/cli/safety_arguments.h"
 
+#include <map>
+
 #include "controller/cli/inputs.h"
 #include "controller/cli/terminal.h"
 #include "controller/plan/safety/limits.h"
@@ -9,17 +11,27 @@ namespace zq {
 
 void add_limit_options(CLI::App& command, ClusterLimits& flags) {
   constexpr const char* kGroup = "Limits, where the cluster file sets none";
-  const auto add_permission = [&](const char* name, std::optional<bool>& flag, const char* help) {
-    command.add_flag_callback(name, [&flag] { flag = true; }, help)->group(kGroup);
+  static const std::map<std::string, std::optional<bool> ClusterLimits::*> kPermissions{
+      {"quorum_loss", &ClusterLimits::quorum_loss},
+      {"node_kills", &ClusterLimits::node_kills},
+      {"evictions", &ClusterLimits::evictions},
+      {"bystanders", &ClusterLimits::bystanders},
+      {"sparing", &ClusterLimits::sparing}};
+  const auto allow = [&flags](const std::vector<std::string>& keys) {
+    for (const std::string& key : keys) flags.*kPermissions.at(key) = true;
   };
+  command
+      .add_option_function<std::vector<std::string>>(
+          "--allow", allow, "Keys of [limits] to set, separated by commas; see `zonequake help cluster`")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(CLI::IsMember(kPermissions))
+      ->option_text("KEYS")
+      ->group(kGroup);
   command
       .add_option("--max-zones-cut", flags.max_zones_cut,
                   "Most zones that a run may cut off (default on a real cluster: 1)")
       ->group(kGroup);
-  add_permission("--quorum-loss", flags.quorum_loss, "Allow faults that leave no working majority");
-  add_permission("--node-kills", flags.node_kills, "Allow faults that take whole nodes down");
-  add_permission("--evictions", flags.evictions, "Allow faults that last until pods are evicted");
-  add_permission("--bystanders", flags.bystanders, "Allow faults that take down other replicated workloads, or DNS");
   command
       .add_option_function<std::string>(
           "--max-fault-length",

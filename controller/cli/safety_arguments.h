@@ -8,7 +8,7 @@
 
 namespace zq {
 
-// Adds a flag for each limit. `flags` must outlive the command.
+// Adds the options that set limits. `flags` must outlive the command.
 void add_limit_options(CLI::App& command, ClusterLimits& flags);
 // Works like find_cluster(), add_limit_flags() and add_workloads().
 Result<Cluster> find_limited_cluster(const ClusterChoice& arguments, const ClusterLimits& flags,

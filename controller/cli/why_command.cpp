@@ -279,11 +279,6 @@ void add_why_command(CLI::App& app, int& exit_code) {
       command->add_flag("--confirm", arguments->confirms, "Repeat the fault with suspects spared, and then with none");
   command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required()->needs(confirms);
   add_context_option(*command);
-  command
-      ->add_flag_callback(
-          "--sparing", [arguments] { arguments->safety.limits.sparing = true; },
-          "Allow sparing on a real cluster that has no cluster file")
-      ->needs(confirms);
   command->add_option("--suspect", arguments->suspect, "Spare only the suspect with this number")
       ->check(CLI::Range(std::size_t{1}, kMaxSuspects))
       ->needs(confirms);

@@ -63,13 +63,13 @@ std::string options_to_repeat(const RunRecord& original, const std::string& clus
     const bool has_recipe = std::ranges::count(original.setup, SetupKind::kRecipe, &SetupPart::kind) > 0;
     return has_recipe ? options + " --testbed" : options;
   }
-  if (!cluster->has_file) options += " --sparing";
+  if (!cluster->has_file) options += " --allow sparing";
   const nlohmann::json plan = parse_json(original.plan_json);
   const auto count = [&](const char* harm) { return json_list(plan, {"blast", harm}).size(); };
   if (count("zones_cut") > 1) options += fmt::format(" --max-zones-cut {}", count("zones_cut"));
-  if (count("quorum_at_risk") > 0) options += " --quorum-loss";
-  if (count("nodes_killed") > 0) options += " --node-kills";
-  if (count("evicting") > 0) options += " --evictions";
+  if (count("quorum_at_risk") > 0) options += " --allow quorum_loss";
+  if (count("nodes_killed") > 0) options += " --allow node_kills";
+  if (count("evicting") > 0) options += " --allow evictions";
   return options;
 }
 

@@ -267,7 +267,7 @@ Result<std::map<std::string, Nanos>> shorten_before_evictions(const PlanInput& i
   return fail(RefusalCode::kEvictionsForbidden,
               "the faults must last {} for a verdict, but {}; {}, or allow evictions {}",
               format_duration(outlook.lost_for), describe_eviction(outlook), how_to_avoid_evictions(outlook),
-              allowed.has_value() ? "in [limits] of " + input.cluster.path : "with --evictions");
+              allowed.has_value() ? "in [limits] of " + input.cluster.path : "with --allow evictions");
 }
 
 std::string describe_eviction(const EvictionOutlook& outlook) {

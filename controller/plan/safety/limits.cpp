@@ -28,7 +28,7 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
   if (!allowed.quorum_loss && !blast.quorum_at_risk.empty()) {
     exceeded.push_back({RefusalCode::kQuorumAtRisk,
                         fmt::format("take the quorum of {}", fmt::join(blast.quorum_at_risk, ", ")),
-                        "quorum_loss = true", "--quorum-loss", given.quorum_loss.has_value()});
+                        "quorum_loss = true", "--allow quorum_loss", given.quorum_loss.has_value()});
   }
   if (const std::size_t zones = blast.zones_cut.size(); zones > allowed.max_zones_cut) {
     exceeded.push_back({RefusalCode::kTooManyZones,
@@ -39,7 +39,7 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
   if (!allowed.node_kills && !blast.nodes_killed.empty()) {
     exceeded.push_back({RefusalCode::kNodeKillsForbidden,
                         fmt::format("can kill whole nodes ({})", list_nodes(cluster, blast.nodes_killed, kNodesShown)),
-                        "node_kills = true", "--node-kills", given.node_kills.has_value()});
+                        "node_kills = true", "--allow node_kills", given.node_kills.has_value()});
   }
   if (!allowed.evictions && !blast.evicting.empty()) {
     // The numbers of an offline plan are only assumed.
@@ -48,21 +48,21 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
     exceeded.push_back({RefusalCode::kEvictionsForbidden,
                         fmt::format("last until {} evicts {}s{}", fmt::join(blast.evicting, ", "), blast.workloads.unit,
                                     is_read ? " (" + describe_eviction(*blast.eviction) + ")" : ""),
-                        "evictions = true", "--evictions", given.evictions.has_value()});
+                        "evictions = true", "--allow evictions", given.evictions.has_value()});
   }
   if (!allowed.node_kills && blast.nodes_killed.empty() && blast.takes_nodes &&
       blast.lasts >= blast.workloads.repairs_nodes_after) {
     exceeded.push_back({RefusalCode::kNodeKillsForbidden,
                         fmt::format("last {}, and node repair may reboot or replace a node after {}",
                                     format_duration(blast.lasts), format_duration(blast.workloads.repairs_nodes_after)),
-                        "node_kills = true", "--node-kills", given.node_kills.has_value()});
+                        "node_kills = true", "--allow node_kills", given.node_kills.has_value()});
   }
   if (const std::vector<std::string> names = blast.bystanders(); !allowed.bystanders && !names.empty()) {
     const char* const advice =
         blast.name_servers.empty() ? "" : " (declare a regional one as an [[external]] without a zone)";
     exceeded.push_back({RefusalCode::kBystandersForbidden,
                         "also take down " + join_and(names, kBystandersShown) + advice, "bystanders = true",
-                        "--bystanders", given.bystanders.has_value()});
+                        "--allow bystanders", given.bystanders.has_value()});
   }
   if (blast.lasts > allowed.max_fault_length) {
     const std::string length = format_duration(std::chrono::ceil<std::chrono::minutes>(blast.lasts));
@@ -162,7 +162,7 @@ Status check_sparing_allowed(const Cluster& cluster) {
   return fail(RefusalCode::kSparingForbidden,
               "cannot spare a suspect on {}: an isolated primary could accept real writes and lose them; that needs "
               "{}",
-              cluster.name, cluster.has_file ? "sparing = true in [limits] of " + cluster.path : "--sparing");
+              cluster.name, cluster.has_file ? "sparing = true in [limits] of " + cluster.path : "--allow sparing");
 }
 
 }  // namespace zq

@@ -95,7 +95,7 @@ phase = [{{ name = "baseline", lasts = "3s" }},
 expect = [{{ id = "back", during = "recovery", eventually = "min(net.reachable) == 1", within = "35s" }}]
 )",
                                                lasts);
-    return on_first({"run", file("power.toml", experiment), "--node-kills", "--cluster",
+    return on_first({"run", file("power.toml", experiment), "--allow=node_kills", "--cluster",
                      file("hooked.toml", test::read_file(cluster_) + hook), "--db", file("results.db")});
   }
   [[nodiscard]] bool await_hook(bool is_off) const {

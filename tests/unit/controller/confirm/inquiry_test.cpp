@@ -100,7 +100,7 @@ node = [{ name = "a1", roles = ["agent"], addresses = ["10.66.1.1"], agent = "10
   EXPECT_EQ(options_to_repeat(run, "prod"), "-c prod");
   run.cluster_path = "context:prod";
   run.plan_json = R"({"blast": {"zones_cut": ["a"], "evicting": ["kubernetes"], "quorum_at_risk": []}})";
-  EXPECT_EQ(options_to_repeat(run, "prod"), "-c prod --sparing --evictions");
+  EXPECT_EQ(options_to_repeat(run, "prod"), "-c prod --allow sparing --allow evictions");
 }
 
 TEST(SparingFlag, CountsOnlyWithoutAClusterFile) {
