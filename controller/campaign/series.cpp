@@ -307,7 +307,7 @@ Result<ComparedVariants> RunSeries::compare() const {
     ZQ_TRY(const std::vector<RunRecord> named, campaign_.store().runs(filter));
     selectors.push_back(named.size() == runs[side].size() ? names.back() : fmt::to_string(fmt::join(runs[side], ",")));
   }
-  ZQ_TRY(comparison::Comparison found, comparison::compare_runs(campaign_.store(), selectors, false));
+  ZQ_TRY(comparison::Comparison found, comparison::compare_runs(campaign_.store(), selectors));
   found.arguments = std::move(names);
   found.incomplete = abandoned_;
   return ComparedVariants{std::move(found), std::move(selectors)};

@@ -15,13 +15,12 @@ struct CompareArguments {
   std::string database = default_db();
   std::vector<std::string> sides;
   std::string fail_on;
-  bool strict = false;
   bool json = false;
 };
 
 Result<int> compare(const CompareArguments& arguments) {
   ZQ_TRY(const Store store, open_results(arguments.database, arguments.sides));
-  ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, arguments.sides, arguments.strict));
+  ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, arguments.sides));
   fmt::print("{}", arguments.json ? comparison::comparison_json(found)
                                   : comparison::render_comparison(found, terminal_width(), wants_color(STDOUT_FILENO)));
   if (arguments.fail_on.empty()) return kExitPassed;
@@ -65,8 +64,6 @@ void add_compare_command(CLI::App& app, int& exit_code) {
       ->add_option("--fail-on", arguments->fail_on,
                    "Exit with 1 on a regression; with 'failure', also if a run of the last group failed")
       ->check(CLI::IsMember({"regression", "failure"}));
-  command->add_flag("--strict", arguments->strict,
-                    "Report only differences that are proven to exceed 10 %; needs twice as many runs");
   command->add_option("--db", arguments->database, kResultsHelp);
   command->add_flag("--json", arguments->json, "Print as JSON, with the values of every run");
   on_call(command, arguments, exit_code, compare, report_results_error);

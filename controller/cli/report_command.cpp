@@ -71,7 +71,7 @@ Result<int> write_comparison_report(const ReportArguments& arguments, const Stor
                 arguments.format);
   }
   const std::vector<std::string>& sides = arguments.runs;
-  ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, sides, false));
+  ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, sides));
   const std::string page = html_page(without_machine_paths(comparison::comparison_json(found)));
   if (sides.size() == 1) return write_output(arguments, "zonequake-series.html", "the series " + sides.front(), page);
   const std::string what = fmt::format("the comparison of {}", fmt::join(sides, " and "));

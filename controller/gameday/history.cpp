@@ -51,7 +51,7 @@ std::optional<std::string> difference(const Quantity& quantity, const Value& bef
 
 std::vector<std::string> changes_between_runs(const Store& store, RunId before, RunId after) {
   const std::array sides{std::to_string(before), std::to_string(after)};
-  const auto compared = comparison::compare_runs(store, sides, false);
+  const auto compared = comparison::compare_runs(store, sides);
   if (!compared) return {compared.error().message};
   if (compared->experiments.empty()) {
     return {compared->not_compared.size() > 1 ? "the experiment file changed, so the last two runs cannot be compared"

@@ -189,7 +189,7 @@ Result<json> ResultsSite::exploration_page(const Runs& trials) {
 Result<json> ResultsSite::comparison(const std::vector<std::string>& selections) {
   ZQ_TRY(const Runs runs, comparison::select_any(selections, runs_));
   ZQ_TRY(const Store* store, store_with(runs));
-  ZQ_TRY(const auto found, comparison::compare_runs(*store, selections, /*strict=*/false));
+  ZQ_TRY(const auto found, comparison::compare_runs(*store, selections));
   return parse_json(comparison::comparison_json(found));
 }
 

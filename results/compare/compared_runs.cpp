@@ -271,7 +271,7 @@ RunVerdict Comparison::verdict(bool with_failures) const {
   return is_conclusive() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
 }
 
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, bool strict) {
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments) {
   ZQ_TRY(const std::vector<RunRecord> all, store.runs({{}, RunFilter::kAll}));
   std::vector<std::vector<RunRecord>> selected;
   for (const std::string& argument : arguments) {
@@ -280,7 +280,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
   }
   ZQ_RETURN_IF_ERROR(refuse_shared_runs(arguments, selected));
 
-  Comparison comparison{.arguments = {arguments.begin(), arguments.end()}, .strict = strict};
+  Comparison comparison{.arguments = {arguments.begin(), arguments.end()}};
   ZQ_TRY(std::vector<Candidates> groups, group(store, selected));
   for (Candidates& candidates : groups) {
     ComparedExperiment experiment{
@@ -308,7 +308,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
       continue;
     }
     for (QuantityValues& quantity : quantities_of(measured)) {
-      experiment.quantities.push_back(compare_sides(std::move(quantity), strict));
+      experiment.quantities.push_back(compare_sides(std::move(quantity)));
     }
     find_setup_differences(experiment.sides);
     experiment.judged_differently = judged_differently(measured);

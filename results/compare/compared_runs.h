@@ -65,7 +65,6 @@ struct SkippedExperiment {
 
 struct Comparison {
   std::vector<std::string> arguments;  // each selects one group of runs, like "version=1.2"
-  bool strict = false;
   std::vector<ComparedExperiment> experiments = {};
   std::vector<SkippedExperiment> not_compared = {};
   Family family = {};
@@ -92,6 +91,6 @@ Result<std::string> why_left_out(const Store& store, const RunRecord& run);
 
 // Compares the runs that `arguments` select (see select_runs()), with the baseline first. With one argument, it only
 // measures the runs. Returns kInput if an argument selects no run, or two select the same run.
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, bool strict);
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments);
 
 }  // namespace zq::comparison

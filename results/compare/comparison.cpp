@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <limits>
 #include <ranges>
 
 #include "agent/base/text.h"
@@ -19,7 +18,6 @@ using Groups = std::vector<std::vector<double>>;
 struct CappedTimes {
   Groups sides;
   Groups later;  // `sides` with capped times doubled, to find estimates that depend on the cap
-  double limit = std::numeric_limits<double>::infinity();
 };
 
 bool has_result(const Value& value, bool with_ended) {
@@ -36,7 +34,6 @@ CappedTimes cap(ComparedQuantity& compared) {
     compared.limit = std::min(*value.not_within, compared.limit.value_or(*value.not_within));
   }
   CappedTimes capped;
-  if (compared.limit) capped.limit = *compared.limit;
   for (const std::vector<Value>& side : compared.sides) {
     std::vector<double>& values = capped.sides.emplace_back();
     std::vector<double>& later = capped.later.emplace_back();
@@ -74,21 +71,11 @@ bool matters(const Quantity& quantity, const std::vector<double>& baseline, cons
   return size >= smallest_relevant(quantity, baseline);
 }
 
-// Returns the values increased by the smallest relevant difference.
-std::vector<double> moved(const Quantity& quantity, std::vector<double> values, double limit) {
-  for (double& value : values) {
-    value = std::max(value * (1 + quantity.relative), value + quantity.absolute);
-    value = std::min(value, limit);
-  }
-  return values;
-}
-
 Share refuted(const std::vector<double>& values) {
   return {static_cast<std::size_t>(std::ranges::count(values, 1.0)), values.size()};
 }
 
-Difference compare_two(const Quantity& quantity, const CappedTimes& capped, std::size_t from, std::size_t to,
-                       bool strict) {
+Difference compare_two(const Quantity& quantity, const CappedTimes& capped, std::size_t from, std::size_t to) {
   Difference difference{.from = from, .to = to};
   const std::vector<double>&a = capped.sides[from], &b = capped.sides[to];
   if (a.empty() || b.empty()) return difference;
@@ -98,22 +85,17 @@ Difference compare_two(const Quantity& quantity, const CappedTimes& capped, std:
     difference.shift = share_difference(refuted(a), refuted(b));
     return difference;
   }
-  if (strict) {
-    difference.probability = {.above = rank_sum(moved(quantity, a, capped.limit), b).above,
-                              .below = rank_sum(moved(quantity, b, capped.limit), a).above};
-  }
   difference.shift = shift(a, b);
   const Shift later = shift(capped.later[from], capped.later[to]);
   difference.at_least = {.median = later.median != difference.shift.median,
                          .low = later.low != difference.shift.low,
                          .high = later.high != difference.shift.high};
-  const bool counts = strict || matters(quantity, a, difference.shift);
-  difference.p = counts ? difference.probability.either() : 1;
+  difference.p = matters(quantity, a, difference.shift) ? difference.probability.either() : 1;
   return difference;
 }
 
 Difference compare_all(const Quantity& quantity, const CappedTimes& capped, const std::vector<std::size_t>& filled) {
-  Difference difference = compare_two(quantity, capped, filled.front(), filled.back(), false);
+  Difference difference = compare_two(quantity, capped, filled.front(), filled.back());
   difference.trend = true;
   Groups groups;
   for (const std::size_t side : filled) groups.push_back(capped.sides[side]);
@@ -193,7 +175,7 @@ bool ComparedQuantity::is_lost() const {
   return std::any_of(measured, summaries.end(), silent);
 }
 
-ComparedQuantity compare_sides(QuantityValues values, bool strict) {
+ComparedQuantity compare_sides(QuantityValues values) {
   ComparedQuantity compared{.quantity = std::move(values.quantity), .sides = std::move(values.sides)};
   const CappedTimes capped = cap(compared);
   std::vector<std::size_t> filled;
@@ -201,11 +183,9 @@ ComparedQuantity compare_sides(QuantityValues values, bool strict) {
     if (!capped.sides[side].empty()) filled.push_back(side);
   }
   for (std::size_t i = 1; i < filled.size(); ++i) {
-    compared.differences.push_back(compare_two(compared.quantity, capped, filled[i - 1], filled[i], strict));
+    compared.differences.push_back(compare_two(compared.quantity, capped, filled[i - 1], filled[i]));
   }
-  if (filled.size() > 2 && !strict) {
-    compared.differences.push_back(compare_all(compared.quantity, capped, filled));
-  }
+  if (filled.size() > 2) compared.differences.push_back(compare_all(compared.quantity, capped, filled));
   return compared;
 }
 

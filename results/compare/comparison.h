@@ -69,9 +69,8 @@ struct Family {
   std::size_t significant = 0;
 };
 
-// Computes the differences; classify_differences() classifies them. With `strict`, a difference must be shown to exceed
-// the smallest relevant one, which takes about twice the runs, and no trends are computed.
-[[nodiscard]] ComparedQuantity compare_sides(QuantityValues values, bool strict);
+// Computes the differences; classify_differences() classifies them.
+[[nodiscard]] ComparedQuantity compare_sides(QuantityValues values);
 
 // Sets the `word` of every difference of a report to its class, such as regression or improvement.
 Family classify_differences(std::span<ComparedQuantity* const> report);

@@ -130,7 +130,6 @@ std::string comparison_json(const Comparison& comparison) {
   const json document = {{"format", "zonequake-comparison"},
                          {"zonequake_version", ZQ_VERSION},
                          {"sides", std::move(sides)},
-                         {"strict", comparison.strict},
                          {"failures", std::move(failures)},
                          {"comparisons", comparison.family.comparisons},
                          {"tested", comparison.family.tested},

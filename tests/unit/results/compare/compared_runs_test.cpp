@@ -23,7 +23,7 @@ using testing::SizeIs;
 class ComparedRuns : public RecordedSeries {
  protected:
   Comparison compare(const std::vector<std::string>& arguments) {
-    auto comparison = compare_runs(store(), arguments, false);
+    auto comparison = compare_runs(store(), arguments);
     if (comparison) return std::move(*comparison);
     ADD_FAILURE() << comparison.error().message;
     return {};
@@ -327,7 +327,7 @@ TEST_F(ComparedRuns, DriftWithinASideIsSaidOfWhatIsNamed) {
 TEST_F(ComparedRuns, ARunCannotBeOnBothSides) {
   record({.release = "1"});
   record({.release = "2"});
-  const auto refused = compare_runs(store(), std::vector<std::string>{"1..2", "release=2"}, false);
+  const auto refused = compare_runs(store(), std::vector<std::string>{"1..2", "release=2"});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().message, "cannot compare: run 2 is selected by both '1..2' and 'release=2'");
 }

@@ -44,8 +44,7 @@ TEST(Comparison, TwoSidesCompareAsInR) {
     const auto& relevance = test_case.at("relevance");
     const ComparedQuantity compared =
         compare_sides({time(relevance[0], relevance[1]),
-                       {read_values(test_case.at("a"), limits[0]), read_values(test_case.at("b"), limits[1])}},
-                      false);
+                       {read_values(test_case.at("a"), limits[0]), read_values(test_case.at("b"), limits[1])}});
     const Difference& difference = compared.differences.at(0);
     const double up = test_case.at("up"), down = test_case.at("down"), counts = relevance[2];
     EXPECT_NEAR(difference.probability.above, up, 1e-6 * up);
@@ -64,28 +63,14 @@ TEST(Comparison, TwoSidesCompareAsInR) {
   }
 }
 
-TEST(Comparison, StrictlyOnlyWhatIsBeyondTheMarginCounts) {
-  for (const json& test_case : vectors().at("strict")) {
-    SCOPED_TRACE(test_case.at("name"));
-    const json& limit = test_case.at("limit_a");
-    const ComparedQuantity compared =
-        compare_sides({time(test_case.at("relative"), test_case.at("absolute")),
-                       {read_values(test_case.at("a"), limit), read_values(test_case.at("b"), limit)}},
-                      true);
-    const Probability& probability = compared.differences.at(0).probability;
-    EXPECT_NEAR(probability.above, test_case.at("p_up"), 1e-6);
-    EXPECT_NEAR(probability.below, test_case.at("p_down"), 1e-6);
-  }
-}
-
 TEST(Comparison, WholeReportsGetTheirWords) {
   for (const json& report : vectors().at("report")) {
     std::vector<ComparedQuantity> all;
     for (const json& compared : report.at("quantities")) {
       Quantity quantity = time(compared.at("relative"), compared.at("absolute"));
       quantity.more_is_worse = compared.at("bad") == "larger";
-      all.push_back(compare_sides(
-          {quantity, {read_values(compared.at("a"), nullptr), read_values(compared.at("b"), nullptr)}}, false));
+      all.push_back(
+          compare_sides({quantity, {read_values(compared.at("a"), nullptr), read_values(compared.at("b"), nullptr)}}));
     }
     std::vector<ComparedQuantity*> pointers;
     for (ComparedQuantity& quantity : all) pointers.push_back(&quantity);
@@ -131,7 +116,7 @@ TEST(Comparison, HalvesOfEqualRunsDifferInAtMostFivePercent) {
       std::vector<Values> sides(2);
       for (unsigned run = 0; run < 10; ++run) sides[chosen >> run & 1U].push_back(values[run]);
       ++halves;
-      const DifferenceClass word = difference_of(compare_sides({time(), sides}, false)).word;
+      const DifferenceClass word = difference_of(compare_sides({time(), sides})).word;
       significant += word == DifferenceClass::kRegression || word == DifferenceClass::kImprovement ? 1 : 0;
     }
     EXPECT_EQ(halves, 252);
@@ -141,12 +126,12 @@ TEST(Comparison, HalvesOfEqualRunsDifferInAtMostFivePercent) {
 
 TEST(Comparison, OneRecordThatEndedEarlyIsLeftOut) {
   const Value ended{.not_within = 9, .record_ended = true};
-  const ComparedQuantity quantity = compare_sides({time(), {{{.value = 10}, ended}, plain({10, 11})}}, false);
+  const ComparedQuantity quantity = compare_sides({time(), {{{.value = 10}, ended}, plain({10, 11})}});
   EXPECT_EQ(quantity.summaries[0].runs, 1U);
   EXPECT_EQ(quantity.summaries[0].unknown, 1U);
   EXPECT_FALSE(quantity.limit);
   // The shortest of several early ends is the limit for all.
-  const ComparedQuantity two = compare_sides({time(), {{{.value = 8}, ended}, {{.value = 10}, ended}}}, false);
+  const ComparedQuantity two = compare_sides({time(), {{{.value = 8}, ended}, {{.value = 10}, ended}}});
   EXPECT_EQ(two.limit, 9);
   EXPECT_EQ(two.summaries[0].not_within, 1U);
   EXPECT_EQ(two.summaries[1].not_within, 2U);
@@ -154,7 +139,7 @@ TEST(Comparison, OneRecordThatEndedEarlyIsLeftOut) {
 
 TEST(Comparison, ASeriesIsComparedByNeighboursAndAsAWhole) {
   ComparedQuantity rising =
-      compare_sides({time(), {plain({1, 2, 3, 4}), {}, plain({5, 6, 7, 8}), plain({9, 10, 11, 12})}}, false);
+      compare_sides({time(), {plain({1, 2, 3, 4}), {}, plain({5, 6, 7, 8}), plain({9, 10, 11, 12})}});
   classify_differences(std::vector{&rising});
   ASSERT_EQ(rising.differences.size(), 3U);
   const auto ends = [&](std::size_t i) { return std::pair(rising.differences[i].from, rising.differences[i].to); };
@@ -169,9 +154,7 @@ TEST(Comparison, ASeriesIsComparedByNeighboursAndAsAWhole) {
 
 TEST(Comparison, TheSameMustBeShown) {
   const Values usual = plain({3, 3.05, 3.1, 3.15, 3.2, 3.25, 3.3, 3.35});
-  const auto against = [&](const Values& other) {
-    return difference_of(compare_sides({time(), {usual, other}}, false));
-  };
+  const auto against = [&](const Values& other) { return difference_of(compare_sides({time(), {usual, other}})); };
   EXPECT_EQ(against(usual).word, DifferenceClass::kSame);
   EXPECT_DOUBLE_EQ(against(usual).within, 0.2);
   EXPECT_EQ(against(plain({3.2})).word, DifferenceClass::kTooFewRuns);
@@ -188,7 +171,7 @@ TEST(Comparison, LessThroughputIsWorse) {
   Quantity throughput = time();
   throughput.more_is_worse = false;
   const QuantityValues values{throughput, {plain({90, 91, 92, 93, 94}), plain({70, 71, 72, 73, 74})}};
-  EXPECT_EQ(difference_of(compare_sides(values, false)).word, DifferenceClass::kRegression);
+  EXPECT_EQ(difference_of(compare_sides(values)).word, DifferenceClass::kRegression);
 }
 
 }  // namespace
