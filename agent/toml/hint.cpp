@@ -61,6 +61,8 @@ std::string_view nearest_name(std::string_view word, std::span<const std::string
       {"--kinds", "--fault"},       {"--longest-fault", "--max-fault-length"},
       {"--node-kills", "--allow"},  {"--out", "--output"},
       {"--quorum-loss", "--allow"}, {"--sparing", "--allow"},
+      {"--days", "--for"},          {"--overdue", "--older-than"},
+      {"--site", "--format"},
   };
   std::string_view best;
   if (word.empty() || word.size() > kLongestName) return best;

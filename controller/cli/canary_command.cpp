@@ -190,7 +190,7 @@ void add_canary_command(CLI::App& app, int& exit_code) {
       "changed or removed.");
   const auto runs = [&](CLI::App* command, Result<int> (*work)(const CanaryArguments&)) {
     command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
-    command->add_option("--app", arguments->app, "Only this [[app]] (default: all)");
+    command->add_option("app", arguments->app, "Only this [[app]] (default: all)");
     command->add_flag("--json", arguments->json, "Print as JSON");
     on_call(command, arguments, exit_code, work);
   };

@@ -24,7 +24,6 @@ namespace {
 struct ReportArguments {
   std::string database = default_db();
   std::vector<std::string> runs;
-  std::string site;  // output directory
   std::string format = "html";
   std::string output;  // if empty, the default of the format
   bool no_logs = false;
@@ -80,6 +79,8 @@ Result<int> write_comparison_report(const ReportArguments& arguments, const Stor
 
 Result<int> write_site(const ReportArguments& arguments) {
   constexpr std::size_t kProgressEach = 100;  // pages
+  const std::string folder = arguments.output.empty() ? "zonequake-site" : arguments.output;
+  if (folder == "-") return fail(ErrorCode::kInput, "cannot print a site: it is several files; pass --output DIR");
   ZQ_RETURN_IF_ERROR(list_runs(arguments.database, {}));
   ZQ_TRY(ResultsSite site, ResultsSite::open(arguments.database, arguments.runs));
   if (arguments.no_logs) site.leave_out_logs();
@@ -95,15 +96,15 @@ Result<int> write_site(const ReportArguments& arguments) {
       page = error_page(page.error());
     }
     (*page)["has_comparison"] = compares;
-    ZQ_RETURN_IF_ERROR(write_results(arguments.site + "/" + name, site_html(std::move(*page), /*is_served=*/false)));
+    ZQ_RETURN_IF_ERROR(write_results(folder + "/" + name, site_html(std::move(*page), /*is_served=*/false)));
     if (++done % kProgressEach == 0) fmt::print(stderr, "  {} of {} pages\n", done, names.size());
   }
-  fmt::print("wrote {} pages; open {}/index.html in a browser\n", names.size(), arguments.site);
+  fmt::print("wrote {} pages; open {}/index.html in a browser\n", names.size(), folder);
   return code;
 }
 
 Result<int> write_report(const ReportArguments& arguments) {
-  if (!arguments.site.empty()) return write_site(arguments);
+  if (arguments.format == "site") return write_site(arguments);
   const auto runs = arguments.runs.empty() ? std::vector<std::string>{"last"} : arguments.runs;
   ZQ_TRY(Store store, open_results(arguments.database, runs));
   if (arguments.no_logs) ZQ_RETURN_IF_ERROR(hide_logs(store));
@@ -132,25 +133,22 @@ void add_report_command(CLI::App& app, int& exit_code) {
       "zonequake report last --format csv     tables for a spreadsheet\n"
       "zonequake report last:10               a series: variation between runs\n"
       "zonequake report release=6 release=7   a comparison\n"
-      "zonequake report --site public         all runs, as linked pages");
+      "zonequake report --format site         all runs, as linked pages");
   command
       ->add_option("runs", arguments->runs, "A run number or 'last'; or the groups of runs to compare, baseline first")
       ->expected(-1)
       ->option_text("RUN | A [B]...");
-  command->add_option("--format", arguments->format, "Output format")
-      ->check(CLI::IsMember({"html", "json", "csv"}))
+  command
+      ->add_option("--format", arguments->format,
+                   "Output format; a site has all runs, or the given groups with their comparison")
+      ->check(CLI::IsMember({"html", "json", "csv", "site"}))
       ->capture_default_str();
   command
-      ->add_option("--output,-o", arguments->output,
-                   "File to write, - for stdout, or for csv a directory; default: stdout for json, else zonequake-* in "
-                   "the current directory")
+      ->add_option(
+          "--output,-o", arguments->output,
+          "File to write, - for stdout, or for csv and site a directory; default: stdout for json, else zonequake-* in "
+          "the current directory")
       ->option_text("PATH");
-  command
-      ->add_option("--site", arguments->site,
-                   "Write the site of `zonequake serve` into this directory: all runs, or the given groups with their "
-                   "comparison")
-      ->excludes("--format", "--output")
-      ->option_text("DIR");
   command->add_flag("--no-logs", arguments->no_logs, "Leave out log lines and responses, which may be private");
   command->add_option("--db", arguments->database, kResultsHelp);
   on_call(command, arguments, exit_code, write_report, report_results_error);

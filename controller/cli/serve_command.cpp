@@ -28,7 +28,7 @@ void add_serve_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("serve", "Browse, compare and watch runs in a browser");
   command->footer(
       "The site is read-only. It lists runs, game days and explorations, shows the verdicts by version, compares "
-      "groups of runs, and follows the run in progress. `zonequake report --site DIR` writes it as files. See "
+      "groups of runs, and follows the run in progress. `zonequake report --format site` writes it as files. See "
       "`zonequake help results`.");
   command->add_option("--db", arguments->db, kResultsHelp);
   command

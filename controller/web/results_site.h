@@ -1,4 +1,4 @@
-// The web site over a results store, which `zonequake serve` serves and `zonequake report --site` writes.
+// The web site over a results store, which `zonequake serve` serves and `zonequake report --format site` writes.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

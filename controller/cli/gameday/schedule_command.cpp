@@ -84,13 +84,11 @@ std::string last_start(const GameDay& day, const std::string& path, const std::v
   return description + (unit_state(path, "service") == "active" ? "running" : "interrupted");
 }
 
-// Prints the next start and the last result of each game day that has a systemd timer. If `only` is not empty, prints
-// only the game day with that game_day_path().
-Result<int> list_scheduled(const std::string& only, bool as_json) {
+// Prints the next start and the last result of each game day that has a systemd timer.
+Result<int> list_scheduled(bool as_json) {
   std::string text;
   nlohmann::json all = nlohmann::json::array();
   for (const std::string& path : scheduled_game_days()) {
-    if (!only.empty() && path != only) continue;
     ZQ_TRY(const std::vector<StartRecord> before, recorded_starts(timer_database(path), path));
     const auto day = read_trusted_game_day(path);
     const NextStart next = day ? next_start(*day, path, before) : NextStart{{}, "never: " + day.error().message};
@@ -119,7 +117,7 @@ namespace fs = std::filesystem;
 
 struct ScheduleArguments {
   std::string file, database = default_db(), environment_file;
-  bool remove = false, list = false, dry_run = false, json = false;
+  bool remove = false, dry_run = false, json = false;
   bool due = false, ended = false;  // called by the service
   bool connect = false;             // called by check_service_access()
 };
@@ -232,12 +230,8 @@ Result<int> unschedule_game_day(const ScheduleArguments& arguments, const std::s
 }
 
 Result<int> work_on_schedule(const ScheduleArguments& arguments) {
-  const std::string path = arguments.file.empty() ? "" : game_day_path(arguments.file);
-  if (arguments.list) return list_scheduled(path, arguments.json);
-  if (path.empty()) {
-    return fail(ErrorCode::kInput, "no game day file given; run 'zonequake gameday schedule {}FILE', or use --list",
-                arguments.remove ? "--remove " : "");
-  }
+  if (arguments.file.empty()) return list_scheduled(arguments.json);
+  const std::string path = game_day_path(arguments.file);
   if (arguments.connect) return connect_as_service(path);
   if (arguments.due) return begin_scheduled(path);
   if (arguments.ended) return end_scheduled(path);
@@ -257,21 +251,22 @@ void add_schedule_command(CLI::App& gameday, int& exit_code) {
       "Exit code: 0 done, 2 the service would not reach an agent, or systemd is not running, 64 bad input.\n\n"
       "Examples:\n"
       "zonequake gameday schedule quarterly.toml\n"
-      "zonequake gameday schedule --list");
-  command->add_option("file", arguments->file, "The game day's file");
+      "zonequake gameday schedule");
+  CLI::Option* const file =
+      command->add_option("file", arguments->file,
+                          "The game day's file; without it, list the scheduled ones with their next and last start");
   command->add_option("--db", arguments->database, kDbHelp);
   command
       ->add_option("--environment-file", arguments->environment_file,
                    "File with NAME=VALUE lines, for secrets that the files refer to as env:NAME")
-      ->check(CLI::ExistingFile);
-  CLI::Option* const remove = command->add_flag("--remove", arguments->remove, "Remove the timer and the service");
-  CLI::Option* const listed =
-      command->add_flag("--list", arguments->list, "List scheduled game days with their next start and last result");
-  CLI::Option* const dry =
-      command->add_flag("--dry-run", arguments->dry_run, "Print the unit files without installing them");
-  command->add_flag("--json", arguments->json, "With --list: as JSON")->needs(listed);
-  remove->excludes(listed, dry);
-  listed->excludes(dry);
+      ->check(CLI::ExistingFile)
+      ->needs(file);
+  CLI::Option* const remove =
+      command->add_flag("--remove", arguments->remove, "Remove the timer and the service")->needs(file);
+  command->add_flag("--dry-run", arguments->dry_run, "Print the unit files without installing them")
+      ->needs(file)
+      ->excludes(remove);
+  command->add_flag("--json", arguments->json, "Print the list as JSON")->excludes(file);
   // Hidden options that the systemd service passes before and after a game day.
   command->add_flag("--due", arguments->due)->group("");
   command->add_flag("--ended", arguments->ended)->group("");

@@ -21,7 +21,7 @@ struct PkiArguments {
   std::string role;
   std::vector<std::string> names;
   std::string cluster;
-  unsigned days = 365;
+  std::chrono::days valid_for{365};
   bool drop_old = false;
 };
 
@@ -40,7 +40,7 @@ void print_issued(const std::vector<Authority::IssuedIdentity>& all) {
 
 Result<int> init(const PkiArguments& arguments) {
   ZQ_TRY(const Authority authority, Authority::create(arguments.folder));
-  ZQ_TRY(const auto own, authority.issue({Role::kOperator, own_identity_name()}, std::chrono::days(arguments.days)));
+  ZQ_TRY(const auto own, authority.issue({Role::kOperator, own_identity_name()}, arguments.valid_for));
   fmt::print(
       "Created a certificate authority in {}. Back it up and keep it private: anyone who can read it controls "
       "every agent.\n",
@@ -76,7 +76,7 @@ Result<int> issue(const PkiArguments& arguments) {
   ZQ_TRY(const Authority authority, Authority::open(arguments.folder));
   std::vector<Authority::IssuedIdentity> all;
   for (const std::string& name : names) {
-    ZQ_TRY(auto issued, authority.issue({*role, name}, std::chrono::days(arguments.days)));
+    ZQ_TRY(auto issued, authority.issue({*role, name}, arguments.valid_for));
     all.push_back(std::move(issued));
   }
   print_issued(all);
@@ -102,7 +102,7 @@ Result<int> rotate(const PkiArguments& arguments) {
   ZQ_RETURN_IF_ERROR(authority.rotate(arguments.drop_old ? Authority::Old::kDropped : Authority::Old::kTrusted));
   std::vector<Authority::IssuedIdentity> all;
   for (const auto& old : before) {
-    ZQ_TRY(auto issued, authority.issue(old.certificate.identity, std::chrono::days(arguments.days)));
+    ZQ_TRY(auto issued, authority.issue(old.certificate.identity, arguments.valid_for));
     all.push_back(std::move(issued));
   }
   print_issued(all);
@@ -137,12 +137,16 @@ void add_pki_command(CLI::App& app, int& exit_code) {
     on_call(command, arguments, exit_code, work);
     return command;
   };
-  const auto add_days = [&](CLI::App* command) {
-    command->add_option("--days", arguments->days, "How long certificates are valid")
-        ->check(CLI::Range(1, 3650))
-        ->capture_default_str();
+  const auto set_validity = [arguments](const std::string& text) {
+    arguments->valid_for = std::chrono::ceil<std::chrono::days>(parse_age_of("--for", text).value_or(Nanos{}));
+    if (arguments->valid_for.count() < 1 || arguments->valid_for.count() > 3650)
+      throw CLI::ValidationError("--for", "expected from 1d to 3650d");
   };
-  add_days(add("init", "Create a certificate authority and your own operator certificate", init));
+  const auto add_validity = [&](CLI::App* command) {
+    command->add_option_function<std::string>("--for", set_validity, "How long certificates are valid (default: 365d)")
+        ->option_text("TIME");
+  };
+  add_validity(add("init", "Create a certificate authority and your own operator certificate", init));
   CLI::App* issue_command = add("issue", "Issue a certificate and key for an agent, an observer or an operator", issue);
   issue_command->add_option("role", arguments->role, "agent, observer or operator")->required();
   issue_command
@@ -150,12 +154,12 @@ void add_pki_command(CLI::App& app, int& exit_code) {
       ->option_text("NAMES...");
   issue_command->add_option("--cluster,-c", arguments->cluster,
                             "Issue for every node in this cluster file that has an agent");
-  add_days(issue_command);
+  add_validity(issue_command);
   add("list", "List the issued certificates and when they expire", list);
   CLI::App* rotate_command = add("rotate", "Generate a new authority key and reissue every certificate", rotate);
   rotate_command->add_flag("--drop-old", arguments->drop_old,
                            "Stop trusting certificates signed by the old key; use this if it is compromised");
-  add_days(rotate_command);
+  add_validity(rotate_command);
 }
 
 }  // namespace zq

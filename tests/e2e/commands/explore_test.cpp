@@ -33,7 +33,7 @@ TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
   const nlohmann::json& finding = *match;
   EXPECT_NE(finding["documented"], "");
   EXPECT_GE(finding["witness"].size(), 2U);
-  const std::string search_site = R"("$0" report --db "$1" --site "$2" &&
+  const std::string search_site = R"("$0" report --db "$1" --format site -o "$2" &&
       grep -q etcd-not-linearizable "$2"/explore-*.html && grep -q '"page":"explore-' "$2"/run-2.html)";
   const Finished site =
       run_to_end({"/bin/sh", "-c", search_site, zonequake(), stale.db(), out}, std::chrono::seconds(60));

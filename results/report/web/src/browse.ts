@@ -175,7 +175,7 @@ function filtered(view: string, query: URLSearchParams, all: Listed[]): HTMLElem
 function compareForm(runs: Listed[], served: boolean): HTMLElement[] {
   if (!served)
     return [
-      paragraph('To add a comparison, name two groups of runs: ', h('code', {}, 'zonequake report --site DIR A B')),
+      paragraph('To add a comparison, name two groups of runs: ', h('code', {}, 'zonequake report --format site A B')),
     ];
   const side = (name: string, text: string) =>
     h(

@@ -41,7 +41,7 @@ class ScheduledGameDay : public testing::Test {
     return call(words);
   }
   [[nodiscard]] nlohmann::json listed() const {
-    const Finished list = schedule({"--list", "--json"});
+    const Finished list = call({e2e::zonequake(), "gameday", "schedule", "--json"});
     return list.exit_code == 0 ? nlohmann::json::parse(list.out) : nlohmann::json(list.err);
   }
   [[nodiscard]] std::ptrdiff_t count_in_log(StartEvent event) const {

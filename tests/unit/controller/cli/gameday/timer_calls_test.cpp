@@ -79,6 +79,7 @@ class TimerCalls : public testing::Test {
     words.insert(words.end(), more.begin(), more.end());
     return test::call_command(add_schedule_command, words);
   }
+  static std::string list_as_json() { return test::call_command(add_schedule_command, {"schedule", "--json"}).out; }
   // Returns a file that says something else now than when its timer was set, some hours ago.
   std::string edited_day(const std::string& from, const std::string& to) const {
     const std::string path = game_day("", from);
@@ -138,7 +139,7 @@ TEST_F(TimerCalls, TheEndOfAGameDayThatWasScheduledAgainMeanwhileIsRecorded) {
   set("EXIT_STATUS", "1");
   EXPECT_EQ(end_scheduled(path), 0);
   EXPECT_EQ(records(path).back().event, StartEvent::kEnded);
-  const auto listed = parse_json(schedule(path, {"--list", "--json"}).out);
+  const auto listed = parse_json(list_as_json());
   ASSERT_THAT(listed, SizeIs(1));
   EXPECT_THAT(listed[0]["last_text"].dump(), HasSubstr(": failed"));
 }
@@ -202,7 +203,7 @@ TEST_F(TimerCalls, AStartWhileItIsRunningIsSkippedOrPostponed) {
 // Its timer starts it on days that the file no longer has.
 TEST_F(TimerCalls, AnEditedScheduleBeginsNothingBeforeItsTimerHasIt) {
   const std::string path = edited_day("*:*", kMuchLater);
-  const auto listed = parse_json(schedule(path, {"--list", "--json"}).out);
+  const auto listed = parse_json(list_as_json());
   ASSERT_THAT(listed, SizeIs(1));
   EXPECT_TRUE(listed[0]["next"].is_null());
   EXPECT_THAT(listed[0]["next_text"].dump(), HasSubstr("timer still has '*:* UTC'"));
@@ -349,7 +350,7 @@ TEST_F(TimerCalls, AreListedFromTheResultsFileOfTheirTimer) {
   const std::string path = game_day(""), db = folder_.path() / "other.db";
   ASSERT_EQ(schedule(path, {"--db", db}).exit_code, 0);
   ASSERT_TRUE(record_start(db, {.path = path, .event = StartEvent::kSkipped, .at = hours_ago(), .why = "holidays"}));
-  EXPECT_THAT(schedule(path, {"--list", "--json"}).out, HasSubstr("skipped, holidays"));
+  EXPECT_THAT(list_as_json(), HasSubstr("skipped, holidays"));
   EXPECT_THAT(records(path), IsEmpty());
 }
 

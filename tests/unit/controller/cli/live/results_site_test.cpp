@@ -65,7 +65,8 @@ TEST_F(ResultsSiteTest, WritesOnlyTheSelectedRunsAndTheirComparison) {
   recorded();
   recorded();
   const std::string folder = path() + ".site";
-  const auto called = test::call_command(add_report_command, {"report", "2", "3", "--site", folder, "--db", path()});
+  const auto called =
+      test::call_command(add_report_command, {"report", "2", "3", "--format=site", "-o", folder, "--db", path()});
   ASSERT_EQ(called.exit_code, 0) << called.err;
   std::set<std::string> names;
   for (const auto& file : std::filesystem::directory_iterator(folder)) names.insert(file.path().filename());
