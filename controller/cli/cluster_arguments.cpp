@@ -42,9 +42,7 @@ void add_context_option(CLI::App& command) {
 }
 
 void add_workload_options(CLI::App& command, std::string& name_space, std::string& group) {
-  command
-      .add_option("--namespace,-n", name_space,
-                  "The workloads of this Kubernetes namespace; without a cluster file, in kubectl's current context")
+  command.add_option("--namespace,-n", name_space, "The workloads of this Kubernetes namespace")
       ->option_text("NAME")
       ->check([](const std::string& name) -> std::string {
         return is_namespace_name(name) ? "" : "expected lower-case letters, digits and '-'";
@@ -56,7 +54,7 @@ void ComposeArguments::add_options(CLI::App& command) {
   const auto add = [&](const char* name, std::vector<std::string>& values, const char* value, const char* help) {
     return command.add_option(name, values, help)->option_text(value)->allow_extra_args(false);
   };
-  add("--compose", files, "FILE", "Test this Compose project; may be repeated, like `docker compose -f`; requires root")
+  add("--compose", files, "FILE", "A Compose project; may be repeated; requires root")
       ->excludes("--cluster")
       ->excludes("--context")
       ->excludes("--namespace")

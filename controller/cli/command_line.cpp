@@ -36,6 +36,12 @@ void add_commands(CLI::App& app, int& exit_code) {
   app.group("Commands");
 }
 
+// CLI11 does not pass a hidden flag on to the subcommands.
+void add_help_all(CLI::App& command) {
+  command.set_help_all_flag("--help-all")->group("");
+  for (CLI::App* inner : command.get_subcommands({})) add_help_all(*inner);
+}
+
 }  // namespace
 
 int run_command_line(int argc, char** argv) try {
@@ -44,13 +50,13 @@ int run_command_line(int argc, char** argv) try {
       "whether the cluster behaved as expected",
       "zonequake");
   app.set_help_flag("-h,--help", "Print this help");
-  app.set_help_all_flag("--help-all", "Print the help of every command")->group("");
   app.set_version_flag("--version", "zonequake " ZQ_VERSION, "Print the version");
   app.formatter(std::make_shared<HelpFormatter>());
   app.failure_message(describe_mistake);
   app.require_subcommand(1);
   int exit_code = kExitPassed;
   add_commands(app, exit_code);
+  add_help_all(app);
   // Set the help's footer after adding the subcommands, which would otherwise inherit it.
   app.footer(
       "To get started, run 'zonequake init' in an empty directory.\n"

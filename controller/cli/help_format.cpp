@@ -15,11 +15,21 @@ namespace {
 constexpr std::size_t kHelpWidth = 80;
 constexpr std::size_t kWidestTerm = 22;  // a longer option or command name gets its own line
 
+void keep_only_usual_options(Usage& usage) {
+  const auto usual = std::ranges::find(usage.sections, kUsualOptions, &Usage::Section::title);
+  if (usual == usage.sections.end()) return;
+  usual->entries.push_back({"--help-all", "Print all options"});
+  std::erase_if(usage.sections, [](const Usage::Section& section) {
+    return section.title != kUsualOptions && section.title != "Arguments";
+  });
+}
+
 }  // namespace
 
 std::string HelpFormatter::make_help(const CLI::App* command, std::string /*name*/, CLI::AppFormatMode mode) const {
   const std::size_t width = std::min(terminal_width(), kHelpWidth);
-  const Usage usage = usage_of(*command);
+  Usage usage = usage_of(*command);
+  if (mode != CLI::AppFormatMode::All) keep_only_usual_options(usage);
   std::size_t column = 0;
   for (const Usage::Section& section : usage.sections) {
     for (const Usage::Entry& entry : section.entries) column = std::clamp(entry.term.size(), column, kWidestTerm);

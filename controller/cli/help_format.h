@@ -6,6 +6,9 @@
 
 namespace zq {
 
+// If a command has options in this group, its --help shows only those, and --help-all has the others.
+inline constexpr const char* kUsualOptions = "Usual options";
+
 // Wraps the help to 80 columns, or to the terminal's width if that is less.
 class HelpFormatter : public CLI::FormatterBase {
  public:

@@ -291,8 +291,8 @@ void add_service_options(CLI::App& command, std::map<std::string, std::string>& 
             name, [&given, name](const std::string& value) { given[name] = value; }, help)
         ->option_text(kind);
   };
-  add(kRateOption, "N", "Requests a second to each service, also while a zone is lost (default: 30)");
-  add(kRecoverOption, "TIME", "The time in which clients must be served again (default: 30s)");
+  add(kRateOption, "N", "Requests a second to each service (default: 30)");
+  add(kRecoverOption, "TIME", "Time until clients must be served again (default: 30s)");
   add(kClientLabelsOption, "K=V,...",
       "Run the clients as pods of the namespace with these labels, for a NetworkPolicy");
   add(kClientAccountOption, "NAME", "Likewise with this service account, for a mesh");
@@ -309,27 +309,17 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<SurviveArguments>();
   CLI::App* command = app.add_subcommand("survive", "Test whether a service survives the loss of each zone");
   command->footer(
-      "It takes away one zone after another, while clients send requests. By default they must recover "
-      "within 30 s, and 99% of their requests must then succeed within 1 s. A [[service]] in the cluster file sets "
-      "other requests and objectives, and steps that also check the data. See `zonequake help survive` and `zonequake "
-      "help steps`.\n"
-      "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 bad input or beyond the limits.\n\n"
-      "Examples:\nzonequake survive --namespace shop\nzonequake survive --cluster prod.toml --group /shop\nsudo "
-      "zonequake survive --compose compose.yaml "
-      "http://proxy:8080/\n"
-      "sudo zonequake survive --cluster shop --testbed --zone a");
-  command->add_option(
-      "url", arguments->urls,
-      "http, grpc, tcp, postgres or redis URLs, or .toml files of services (default: the cluster file's services)");
-  command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+      "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 refused.\n"
+      "The rules are in `zonequake help survive`. Examples:\n"
+      "zonequake survive --namespace shop\n"
+      "sudo zonequake survive --compose compose.yaml http://proxy:8080/");
+  command->add_option("url", arguments->urls, "URLs or files of steps (default: the cluster's services)");
+  command->add_option("--cluster,-c", arguments->cluster, "Cluster file")->required();
   add_context_option(*command);
   add_workload_options(*command, arguments->name_space, arguments->group);
   command->add_option("--zone", arguments->spec.zones, "Lose only this zone; may be repeated")->allow_extra_args(false);
   command->add_flag("--regions", arguments->spec.regions, "Lose whole regions: each, or those of the --zone options");
-  command
-      ->add_option("--fault", arguments->spec.faults,
-                   "isolate (default), all, a .toml file, or a list of lossy, gray, link, flap, dns, restart, one-way, "
-                   "slow, blip and down; see `zonequake help zone-faults`")
+  command->add_option("--fault", arguments->spec.faults, "isolate (default), all, or see `help zone-faults`")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->option_text("LIST");
@@ -364,6 +354,9 @@ void add_survive_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   command->add_flag("--resume", arguments->resume, "Continue an unfinished command with the same setup");
   arguments->variants.add_options(*command);
+
+  for (const char* name : {"--cluster", "--namespace", "--compose", "--zone", "--fault", kRateOption, kRecoverOption})
+    command->get_option(name)->group(kUsualOptions);
   on_call(command, arguments, exit_code, run_survive);
 }
 

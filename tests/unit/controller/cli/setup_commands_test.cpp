@@ -24,6 +24,13 @@ TEST_F(FirstUse, GoldenHelp) {
   test::expect_golden("help-run.txt", shell("zonequake run --help").out);
 }
 
+TEST_F(FirstUse, GoldenUsualOptionsOfSurviveFitOnOneScreen) {
+  const std::string usual = shell("zonequake survive --help").out;
+  test::expect_golden("help-survive.txt", usual);
+  EXPECT_LT(std::ranges::count(usual, '\n'), 24);
+  EXPECT_THAT(shell("zonequake survive --help-all").out, HasSubstr("--junit"));
+}
+
 TEST_F(FirstUse, AllHelpFitsEightyColumnsAndIsTheSameOnEveryMachine) {
   const std::string all = shell("zonequake --help-all").out;
   EXPECT_THAT(all, HasSubstr("Usage: zonequake testbed up "));
