@@ -63,9 +63,9 @@ std::string find_damage(const Findings& findings, const Invariants& invariants) 
     if (violation.code == Invariant::kProcessCrashed || type_of(violation.code).of == InvariantClass::kDamage)
       return violation.text;
   }
-  return text_of_first(findings, {FindingCode::kNotSteady, FindingCode::kSystemNotReady, FindingCode::kHealFailed,
-                                  FindingCode::kNotRestored, FindingCode::kAgentLost, FindingCode::kWritersStoppedEarly,
-                                  FindingCode::kQuorumNotSeen, FindingCode::kServiceNotReady});
+  return text_of_first(
+      findings, {FindingCode::kNotSteady, FindingCode::kNotReady, FindingCode::kHealFailed, FindingCode::kNotRestored,
+                 FindingCode::kAgentLost, FindingCode::kWritersStoppedEarly});
 }
 
 bool was_machine_busy(const RecordedRun& recorded) {

@@ -120,7 +120,7 @@ void add_help_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<HelpArguments>(HelpArguments{app});
   CLI::App* help = app.add_subcommand("help", "Explain the file formats, the signals, or a code in a report");
   help->add_option("topic", arguments->topic,
-                   "A topic that 'zonequake help' lists, a command, or a code such as probe-leak");
+                   "A topic that 'zonequake help' lists, a command, or a code such as partition-leak");
   help->add_flag("--json", arguments->json, "Print 'signals', 'codes' or one code as JSON");
   on_call(help, arguments, exit_code, print_help);
 }

@@ -13,6 +13,7 @@
 #include "controller/check/workload_losses.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
+#include "controller/cli/help_format.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
 #include "controller/cli/results_access.h"

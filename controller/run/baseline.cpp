@@ -182,7 +182,7 @@ Status require_working_observers(const RunContext& run, Watch& watch) {
     const std::vector<ObserverProblem> problems = run.hub.summary().problems;
     if (problems.empty()) return {};
     if (run.clock.now() > deadline)
-      return run.log.end_with({FindingCode::kSystemNotReady, problems.front().text + "; no fault was injected"});
+      return run.log.end_with({FindingCode::kNotReady, problems.front().text + "; no fault was injected"});
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSteadyEach, {}));
   }
 }

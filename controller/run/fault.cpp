@@ -211,7 +211,7 @@ class FaultPhases {
       if (status) continue;
       run_.log.blame({.guard = limit.title()});
       if (status.error().code != ErrorCode::kRefused) return status;
-      return run_.log.end_with({limit.title().empty() ? FindingCode::kAbortLimit : FindingCode::kGuardBroken,
+      return run_.log.end_with({FindingCode::kAbortLimit,
                                 status.error().message + run_.hub.own_troubles(limit.condition(), context, series)});
     }
     return {};

@@ -147,11 +147,10 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
                       fmt::join(missing, ", "), format_duration(kSystemsReadyTimeout)));
     }
     if (const auto problems = problems_before_arming(run); !problems.empty()) causes.push_back(problems.front().text);
-    if (!causes.empty())
-      return run.log.end_with({FindingCode::kSystemNotReady, fmt::to_string(fmt::join(causes, ". "))});
+    if (!causes.empty()) return run.log.end_with({FindingCode::kNotReady, fmt::to_string(fmt::join(causes, ". "))});
     if (const auto system = leaderless(); system != to_lead.end()) {
       return run.log.end_with(
-          {FindingCode::kSystemNotReady,
+          {FindingCode::kNotReady,
            fmt::format("{} had no leader that a majority agrees on within {}; no fault was injected", *system,
                        format_duration(kSystemsReadyTimeout))});
     }

@@ -50,7 +50,7 @@ void RunLog::add_paths(PathMeasurement measurement, const std::string& phase) {
   findings_.merge(assess_paths(measurement.records), phase);
   recorder_.put("paths", &Store::add_paths, measurement.records);
   for (std::string& why : measurement.unmeasured) {
-    findings_.add({FindingCode::kPathNotProbed, std::move(why), {}, phase});
+    findings_.add({FindingCode::kPathNotMeasured, std::move(why), {}, phase});
   }
   std::ranges::move(measurement.records, std::back_inserter(paths_));
 }

@@ -79,7 +79,7 @@ std::map<NodeId, zonequake::EvidenceReply> take_evidence(const RunContext& run, 
       run.log.merge(assess_counters(name, *replies[i]));
     } else if (run.fleet.has_agent(i) && !watch.has_lost(name) && !was_halted(replies[i]) && fault != nullptr &&
                !watch.excuse(i, replies[i].error())) {
-      run.log.invalidate({FindingCode::kCountersMissing,
+      run.log.invalidate({FindingCode::kGateFailed,
                           fmt::format("cannot read the packet counters of {}: {}", name, replies[i].error().message),
                           name});
     }
@@ -135,7 +135,7 @@ std::vector<ProcessRecord> take_process_steps(const RunContext& run, const Watch
       report_stopped(may_be_stopped(steps, static_cast<NodeId>(i), heard, run.clock.now() - fault_at));
       if (watch.has_lost(name)) continue;
       run.log.invalidate(
-          {FindingCode::kStepsNotReported,
+          {FindingCode::kStepNotConfirmed,
            fmt::format("cannot read the results of the process faults on {}: {}", name, replies[i].error().message),
            name});
       continue;

@@ -22,7 +22,7 @@ void take_throughput(const RunContext& run, const Plan& plan, const MeasureWindo
     const Node& to = run.cluster.nodes[path.key.to];
     const Result<double>& bps = throughput[path.key.from];
     if (!bps) {
-      run.log.add({FindingCode::kThroughputNotMeasured,
+      run.log.add({FindingCode::kPathNotMeasured,
                    fmt::format("{}: cannot measure the throughput of {} -> {}: {}", window.stage, from.name, to.name,
                                bps.error().message),
                    {},
@@ -73,7 +73,7 @@ Status verify_throughput(const RunContext& run, Watch& watch, const Plan& plan, 
     const auto left = boundaries.end() - at;
     if (const MonoTime now = run.clock.now(); now + kEach > end) {
       const PlannedPath& path = boundary.paths.front();
-      run.log.add({FindingCode::kThroughputNotMeasured,
+      run.log.add({FindingCode::kPathNotMeasured,
                    fmt::format("{}: the phase is too short to measure the throughput of {} -> {}{}; make it {} "
                                "longer",
                                window.stage, run.cluster.nodes[path.key.from].name, run.cluster.nodes[path.key.to].name,

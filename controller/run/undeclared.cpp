@@ -144,8 +144,7 @@ Status require_service_paths(const RunContext& run, const Preparation& preparati
                                                              {connections, preparation.pods.placement})
                                              .texts(FindingEffect::kInconclusive);
   if (texts.empty()) return {};
-  return run.log.end_with(
-      {FindingCode::kServiceNotReady, fmt::format("{}; no fault was injected", fmt::join(texts, "; "))});
+  return run.log.end_with({FindingCode::kNotReady, fmt::format("{}; no fault was injected", fmt::join(texts, "; "))});
 }
 
 Result<std::vector<std::vector<IpAddress>>> listen_to_nodes(const RunContext& run) {

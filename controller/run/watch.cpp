@@ -265,7 +265,7 @@ Status Watch::check_agents(const Turn& turn) {
       return end(FindingCode::kAgentLost, why + "; its network faults expire within " + lapses);
     };
     if (!agent.violations.empty()) {
-      return end(FindingCode::kAgentViolation, fmt::format("{}: {}", node, fmt::join(agent.violations, "; ")));
+      return end(FindingCode::kNodeDisturbed, fmt::format("{}: {}", node, fmt::join(agent.violations, "; ")));
     }
     // An agent that the run can spare gets the short timeout in all phases, so that no call keeps waiting for it.
     const auto is_silent_for = [&](Nanos limit) {
@@ -294,7 +294,7 @@ Status Watch::check_clocks(const std::vector<AgentHealth>& health) {
     for (const std::string& note : news.notes) run_.log.event(EventKind::kClock, note, node);
     if (!news.violation || !run_.fleet.faults().may_be_armed() || !status) return;
     status = run_.log.end_with(
-        {FindingCode::kClockJump,
+        {FindingCode::kNodeDisturbed,
          fmt::format("{}: {}; this is an unplanned fault", node.empty() ? "the controller" : node, *news.violation),
          node});
   };

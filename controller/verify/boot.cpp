@@ -43,7 +43,7 @@ Findings assess_boot_units(const Cluster& cluster, const Plan& plan, const std::
   for (const BootUnit& unit : units) {
     if (unit.starts.value_or(true) || !killed.contains(unit.node)) continue;
     const std::string& node = cluster.nodes[unit.node].name;
-    findings.add({FindingCode::kUnitNotEnabled,
+    findings.add({FindingCode::kMilderThanPowerLoss,
                   fmt::format("a boot would not start {} on {}, so it would stay down after a real power failure",
                               unit.name, node),
                   node});

@@ -199,14 +199,13 @@ void assess_boundary(const BoundarySegment& boundary, const RuleCounters& seen, 
   const bool whole = segment.scope.everything();
   const bool flaps = segment.period > Nanos{0};
   if (flaps && whole && seen.dropped > 0 && probed.sent > 0 && probed.received == 0) {
-    findings.add(
-        {FindingCode::kFlapNeverOpened,
-         fmt::format("the flapping fault '{}' from {} to {} never let a packet pass", boundary.what, from, to)});
+    findings.add({FindingCode::kPathBroken, fmt::format("the flapping fault '{}' from {} to {} never let a packet pass",
+                                                        boundary.what, from, to)});
   }
   if (seen.dropped > 0) return;
   const bool surely_probed = probed.in_window && boundary.window.until - boundary.window.from >= kSurelyProbed;
   if (whole && !flaps && surely_probed) {
-    findings.add({FindingCode::kNothingDropped,
+    findings.add({FindingCode::kPartitionLeak,
                   fmt::format("the fault had no effect: no packet from {} to {} was dropped", from, to)});
   } else if (whole) {
     findings.add({FindingCode::kFaultNotHit,
@@ -254,15 +253,16 @@ Findings assess_paths(const std::vector<PathRecord>& records) {
   std::map<std::string, std::vector<const PathRecord*>> silent;  // by stage
   for (const PathRecord& record : records) {
     if (record.expected_cut && record.received_in_window > 0) {
-      findings.add({FindingCode::kProbeLeak,
+      findings.add({FindingCode::kPartitionLeak,
                     fmt::format("{}: {} of {} probes sent during the fault on {} arrived instead of being dropped",
                                 record.stage, record.received_in_window, record.sent_in_window, path_name(record))});
     } else if (record.expected_cut && record.received > 0) {
-      findings.add({FindingCode::kProbeLeak, fmt::format("{}: {} packets arrived on {}, which should be partitioned",
-                                                         record.stage, record.received, path_name(record))});
+      findings.add(
+          {FindingCode::kPartitionLeak, fmt::format("{}: {} packets arrived on {}, which should be partitioned",
+                                                    record.stage, record.received, path_name(record))});
     } else if (record.sent == 0) {
       const char* const result = record.expected_cut ? "the partition is unproven" : "its reachability is unknown";
-      findings.add({FindingCode::kPathNotProbed,
+      findings.add({FindingCode::kPathNotMeasured,
                     fmt::format("{}: no probes were sent on {}, so {}", record.stage, path_name(record), result)});
     } else if (!record.expected_cut && !path_passes(record)) {
       if (record.received == 0 && record.tried.empty()) {
@@ -288,11 +288,11 @@ Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_a
   Boundaries boundaries;
   for (const std::string& node : nodes_without_evidence(plan, cluster, nodes, evidence, boundaries)) {
     if (lost_nodes.contains(node)) continue;
-    findings.add({FindingCode::kCountersMissing, node + " did not report packet counters for all of its faults", node});
+    findings.add({FindingCode::kGateFailed, node + " did not report packet counters for all of its faults", node});
   }
   for (const FaultEvidenceRecord& record : evidence) {
     if (record.reported.passed_packets() == 0 || record.impairs()) continue;
-    findings.add({FindingCode::kGateLeak,
+    findings.add({FindingCode::kGateFailed,
                   fmt::format("{} let {} packets pass ({}, peer {}) during the fault because its lease had expired (a "
                               "fault ends by itself unless the agent keeps renewing it)",
                               record.node, record.reported.passed_packets(), record.egress() ? "egress" : "ingress",
@@ -314,13 +314,13 @@ Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_a
   assess_gray(plan, boundaries, findings);
   for (const FaultStart::AtNode& start : fault_start(fault_at, evidence).nodes) {
     if (start.first_dropped && *start.first_dropped < Nanos{0}) {
-      findings.add({FindingCode::kFaultMistimed,
+      findings.add({FindingCode::kGateFailed,
                     fmt::format("{} dropped a packet {} before the fault's start", start.node,
                                 format_duration(-*start.first_dropped)),
                     start.node});
     }
     if (start.last_passed && *start.last_passed >= Nanos{0}) {
-      findings.add({FindingCode::kFaultMistimed,
+      findings.add({FindingCode::kGateFailed,
                     fmt::format("{} let a packet pass {} after the fault's start", start.node,
                                 format_duration(*start.last_passed)),
                     start.node});
@@ -336,7 +336,7 @@ Findings assess_counters(const std::string& node, const zonequake::EvidenceReply
     unqueued += counter.unqueued_packets();
   }
   if (unqueued > 0) {
-    findings.add({FindingCode::kPacketsNotDelayed,
+    findings.add({FindingCode::kGateFailed,
                   fmt::format("{} did not delay {} packets because its delay queues fell behind; give the agent more "
                               "CPU, or reduce the traffic",
                               node, unqueued),
@@ -350,7 +350,7 @@ Findings assess_queues(const std::vector<QueueRecord>& queues) {
   for (const QueueRecord& queue : queues) {
     if (queue.reported.dropped_packets() == 0)
       continue;  // the counter excludes requested drops, such as those of a rate limit
-    findings.add({FindingCode::kQueueOverflow,
+    findings.add({FindingCode::kGateFailed,
                   fmt::format("{}: the queue for '{}' ({}) overflowed and dropped {} packets (its limit is {}); "
                               "reduce the traffic or the delay",
                               queue.node, queue.requested, queue.reported.shaping_device(),
@@ -369,8 +369,8 @@ Findings assess_steps(const std::vector<ProcessRecord>& steps) {
     } else if (!step.began_mono_ns) {
       findings.add({FindingCode::kStepFailed, what + " never started", step.node});
     } else if (const Nanos late{*step.began_mono_ns - step.planned_mono_ns}; late > kLateStep) {
-      findings.add(
-          {FindingCode::kStepLate, fmt::format("{} began {} too late", what, format_duration(late)), step.node});
+      findings.add({FindingCode::kStepNotConfirmed, fmt::format("{} began {} too late", what, format_duration(late)),
+                    step.node});
     } else if (!step.done_mono_ns && !step.heals) {
       findings.add({FindingCode::kStepFailed, what + " had not finished when the run ended", step.node});
     } else if (const auto verb = find_process_verb(step.step);
@@ -382,7 +382,7 @@ Findings assess_steps(const std::vector<ProcessRecord>& steps) {
       const Nanos took{*step.done_mono_ns - step.planned_mono_ns};
       const Nanos lasted{start->planned_mono_ns - step.planned_mono_ns};
       if (2 * took <= lasted) continue;
-      findings.add({FindingCode::kSlowStop,
+      findings.add({FindingCode::kNoProcessWitness,
                     fmt::format("{} took {} of the fault's {}, and the service may have kept serving meanwhile; make "
                                 "the fault longer, or use kill instead of stop",
                                 what, format_duration(std::chrono::round<std::chrono::milliseconds>(took)),

@@ -99,14 +99,14 @@ Findings assess_contacts(const Plan& plan, const Cluster& cluster, MonoTime faul
     const std::string phase = phase_at(plan, contact.after - fault_at);
     const Exemption* const exemption = find_explanation(cluster, contact, evidence);
     if (exemption == nullptr) {
-      findings.add({FindingCode::kFreshContact,
+      findings.add({FindingCode::kPartitionLeak,
                     text + "; if a proxy relays them, list it as [[external]] in the cluster file",
                     {},
                     phase});
       break;
     }
     if (!findings.all().empty()) continue;
-    findings.add({FindingCode::kExemptContact,
+    findings.add({FindingCode::kTrafficLeftOut,
                   fmt::format("{}; the exemption of {} can explain that, because faults let exempt traffic pass", text,
                               exemption->to_string()),
                   {},

@@ -74,12 +74,12 @@ Findings assess_gateways(const Cluster& cluster, const Plan& plan,
       if (via == nullptr || (to != nullptr && !has_traffic_with(reply, *to))) continue;
       if (!is_bypassed_through(cluster, plan, node, *via, to)) continue;
       named.insert(*gateway);
-      findings.add(
-          {FindingCode::kGatewayNotLost, fmt::format("{} reaches {} through the gateway {} ({}), which is on the other "
-                                                     "side of the partition; put {} on the gateway's side of the fault",
-                                                     cluster.nodes[node].name, destination->to_string(),
-                                                     gateway->to_string(), name_group(cluster, plan, *via, 3),
-                                                     to == nullptr ? "`outside`" : name_group(cluster, plan, *to, 3))});
+      findings.add({FindingCode::kPathAroundFault,
+                    fmt::format("{} reaches {} through the gateway {} ({}), which is on the other "
+                                "side of the partition; put {} on the gateway's side of the fault",
+                                cluster.nodes[node].name, destination->to_string(), gateway->to_string(),
+                                name_group(cluster, plan, *via, 3),
+                                to == nullptr ? "`outside`" : name_group(cluster, plan, *to, 3))});
     }
   }
   return findings;

@@ -129,7 +129,7 @@ Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster, const
   };
   Findings findings;
   for (const auto& [address, nodes] : senders) {
-    findings.add({FindingCode::kSharedAddressNotImpaired,
+    findings.add({FindingCode::kTrafficNotReadable,
                   fmt::format("packets from {} to {} were not impaired, because {} share that "
                               "address; put those nodes on the same side of every fault, or list the address under "
                               "[[exempt]], which no fault affects",

@@ -241,7 +241,7 @@ Findings leaks(const Cluster& cluster, const PathSnapshot& last) {
   Findings found;
   for (const auto& [key, counters] : last.paths()) {
     if (counters.received_in_window == 0) continue;
-    found.add({FindingCode::kProbeLeak,
+    found.add({FindingCode::kPartitionLeak,
                fmt::format("{} of {} probes sent during the fault on {} arrived instead of being dropped",
                            counters.received_in_window, counters.sent_in_window, path_name(cluster, key))});
   }

@@ -348,7 +348,7 @@ Findings assess_measurements(const std::vector<MeasurementRecord>& measurements)
                                 with_unit(measurement.quantity, measurement.low),
                                 with_unit(measurement.quantity, measurement.high))});
     } else if (measurement.within == "unknown") {
-      findings.add({FindingCode::kTooFewSamples,
+      findings.add({FindingCode::kPathNotMeasured,
                     fmt::format("{}: {} samples are too few to compare it with the requested {}", what,
                                 measurement.samples, with_unit(measurement.quantity, measurement.requested))});
     }

@@ -72,25 +72,25 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
     const auto member = unlisted.find(address);
     if (member == unlisted.end()) continue;
     findings.add(
-        {FindingCode::kUnlistedMember,
+        {FindingCode::kTrafficNotCovered,
          fmt::format("{} at {}, which is missing from {}: {} of its packets passed {} during the fault; "
                      "add it to the file as a node, or list its address under [[exempt]], which no fault affects",
                      member->second, address.to_string(), cluster.path, counted.packets, some_places(counted.places))});
   }
   for (const auto& [protocol, counted] : unreadable_) {
-    findings.add({FindingCode::kUnreadablePackets,
+    findings.add({FindingCode::kTrafficNotReadable,
                   fmt::format("{} packets that the packet filter cannot parse (EtherType {:#06x}) passed {} during "
                               "the fault; their source and destination are unknown",
                               counted.packets, protocol, some_places(counted.places))});
   }
   for (const auto& [protocol, counted] : hidden_) {
-    findings.add({FindingCode::kUnreadablePackets,
+    findings.add({FindingCode::kTrafficNotReadable,
                   fmt::format("{} packets with unreadable ports (IP protocol {}) passed {} during a fault on specific "
                               "ports, protocols or pods; it is unknown whether the fault should have hit them",
                               counted.packets, protocol, some_places(counted.places))});
   }
   if (tunnelled_.packets > 0) {
-    findings.add({FindingCode::kTunnelNotImpaired,
+    findings.add({FindingCode::kTrafficNotReadable,
                   fmt::format("{} packets that should have been impaired passed {} in a tunnel that hides their ports "
                               "or their final destination; add the nodes' tunnel addresses to the cluster file as a "
                               "network, so that zonequake's probes test the tunnel, and apply the fault to all ports",
@@ -112,7 +112,7 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
     for (const auto& [packets, place] : counted.places) of_homes[*home].add(place, packets);
   }
   for (const auto& [home, counted] : of_homes) {
-    findings.add({FindingCode::kAmbiguousAddress,
+    findings.add({FindingCode::kTrafficNotCovered,
                   fmt::format("{} packets passed {} from or to {} during the fault and cannot be assigned to a node, "
                               "because several nodes use that range internally; if other nodes can reach these "
                               "addresses, list each node's part of the range in the cluster file",
@@ -139,7 +139,7 @@ Findings UnattributedTraffic::find_multicast(const Plan& plan, const Cluster& cl
     }
     if (receivers.empty()) continue;
     findings.add(
-        {FindingCode::kMulticastNotFiltered,
+        {FindingCode::kTrafficNotCovered,
          fmt::format(
              "{} multicast or broadcast packets from {} were sent during the fault and cannot be "
              "filtered at {}; if no system needs them, exempt their ports from faults ([[exempt]] in the cluster file)",
@@ -171,7 +171,7 @@ Findings assess_ungated(const Plan& plan, const std::set<std::pair<NodeId, std::
   }
   Findings findings;
   if (nics.empty()) return findings;
-  findings.add({FindingCode::kInterfaceWithoutGate,
+  findings.add({FindingCode::kTrafficNotCovered,
                 fmt::format("faults cannot filter interfaces that belong directly to containers: {}; exempt their "
                             "addresses from faults ([[exempt]] in the cluster file) if no system needs them, or make "
                             "each container a node "

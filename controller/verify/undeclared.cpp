@@ -121,7 +121,7 @@ Findings assess_clients(const Cluster& cluster, const Plan& plan, const std::vec
   });
   Findings findings;
   if (clients.empty() || target == targets.end()) return findings;
-  findings.add({FindingCode::kUndeclaredTarget,
+  findings.add({FindingCode::kPathAroundFault,
                 fmt::format("{} is {}, and may have reached {} from the undeclared address {}; "
                             "if both addresses belong to one load balancer or proxy, declare all its addresses as one "
                             "[[external]] in the cluster file",
@@ -141,20 +141,21 @@ Findings assess_undeclared(const Cluster& cluster, const std::vector<UndeclaredA
     const auto target = targets.find(found.address);
     const char* const remedy = "declare it as [[external]] in the cluster file";
     if (found.relays) {
-      findings.add({FindingCode::kUndeclaredRelay, fmt::format("{0} relayed traffic from {1} to {2} around the fault; "
-                                                               "{3}, or as an address of {2} if a router translates it",
-                                                               address, first, second, remedy)});
+      findings.add(
+          {FindingCode::kTrafficNotCovered, fmt::format("{0} relayed traffic from {1} to {2} around the fault; "
+                                                        "{3}, or as an address of {2} if a router translates it",
+                                                        address, first, second, remedy)});
     } else if (target != targets.end()) {
       findings.add(
-          {FindingCode::kUndeclaredTarget, fmt::format("{} is {} and talks to both sides of the fault ({} and {}); {}",
-                                                       address, target->second, first, second, remedy)});
+          {FindingCode::kPathAroundFault, fmt::format("{} is {} and talks to both sides of the fault ({} and {}); {}",
+                                                      address, target->second, first, second, remedy)});
     } else {
       others.push_back(fmt::format("{} ({} and {})", address, first, second));
     }
   }
   if (others.empty()) return findings;
-  findings.add({FindingCode::kUndeclaredAddress, "undeclared addresses talk to both sides of the fault: " +
-                                                     join_first(std::move(others), kUndeclaredShown)});
+  findings.add({FindingCode::kTrafficLeftOut, "undeclared addresses talk to both sides of the fault: " +
+                                                  join_first(std::move(others), kUndeclaredShown)});
   return findings;
 }
 

@@ -135,8 +135,7 @@ void leave_out(Side& side, const std::string& why, RunId run) {
 }
 
 bool was_ended_by_limit(const RunRecord& run) {
-  return run.end_cause == FindingCode::kAbortLimit || run.end_cause == FindingCode::kGuardBroken ||
-         run.end_cause == FindingCode::kQuorumLost;
+  return run.end_cause == FindingCode::kAbortLimit || run.end_cause == FindingCode::kQuorumLost;
 }
 
 Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<RunRecord> runs, Side& side) {

@@ -35,7 +35,7 @@ enum class FindingCode {
 // One row of the table of finding codes (finding_codes.inc).
 struct FindingType {
   FindingCode id;
-  std::string_view code;  // "probe-leak"
+  std::string_view code;  // "partition-leak"
   FindingEffect effect;
   FindingSubject subject;
   std::string_view cause, remedy;

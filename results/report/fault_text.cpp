@@ -246,7 +246,7 @@ bool touched_none(const RunReport& report) {
          std::ranges::all_of(report.nodes, [](const NodeRecord& node) { return node.dump_before.empty(); });
 }
 
-// Returns "Not proven: kill in phase 'crash' [slow-stop]." for the faults with this status.
+// Returns "Not proven: kill in phase 'crash' [no-process-witness]." for the faults with this status.
 std::string describe_unproven(std::span<const FaultProof> proofs, ProofStatus status, const char* what) {
   constexpr std::size_t kNamed = 3;
   std::vector<std::string> names;

@@ -286,7 +286,7 @@ std::optional<RunFinding> find_unhealthy_checks(const Experiment& experiment, st
   const auto names = checks_never_healthy(experiment, series, baseline.from, baseline.until);
   if (names.empty()) return std::nullopt;
   return RunFinding{
-      FindingCode::kCheckNeverHealthy,
+      FindingCode::kNotReady,
       fmt::format("the health check '{}' was healthy on no node during the baseline", fmt::join(names, "', '"))};
 }
 

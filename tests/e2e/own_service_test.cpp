@@ -146,7 +146,7 @@ timeout = "5s"
   const RunRecord record = value_of(work_.store().run(1));
   EXPECT_EQ(record.verdict, RunVerdict::kInvalid);
   EXPECT_FALSE(record.fault_mono_ns);
-  EXPECT_EQ(record.end_cause, FindingCode::kServiceNotReady);
+  EXPECT_EQ(record.end_cause, FindingCode::kNotReady);
 }
 
 TEST_F(OwnService, EndsTheCutThatItSuffersFrom) {

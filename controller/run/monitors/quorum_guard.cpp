@@ -32,7 +32,7 @@ std::vector<const SystemSpec*> protected_systems(const RunContext& run, const Pl
 }
 
 RunFinding quorum_not_seen(const Cluster& cluster, const SystemSpec& system, const std::vector<Voter>& voters) {
-  return {FindingCode::kQuorumNotSeen,
+  return {FindingCode::kNotReady,
           fmt::format("cannot start the fault: it would leave no majority of {} ({}); restore the voters first",
                       system.name, describe_voters(cluster, voters))};
 }

@@ -13,7 +13,7 @@ namespace zq {
 class Watch;
 
 // Waits briefly until every fault of the plan leaves a majority of voters that serve. Otherwise it ends the run with
-// kQuorumNotSeen.
+// kNotReady.
 Status require_quorum(const RunContext& run, Watch& watch, const Plan& plan);
 
 class QuorumGuard {

@@ -82,7 +82,7 @@ Status give_up_service(const RunContext& run, Preparation& preparation, const Pl
     return !app.is_shared && app.no_requests != NoRequests::kUnanswered && !contains(app.services, service.name);
   });
   if (!spec.is_probe || !others_remain)
-    return run.log.end_with({FindingCode::kServiceNotReady, why + "; no fault was injected" + remedy});
+    return run.log.end_with({FindingCode::kNotReady, why + "; no fault was injected" + remedy});
   run.listener.step(why + "; its workloads cannot pass");
   return plan_without_service(run, preparation, service.name, why);
 }
@@ -108,7 +108,7 @@ Status require_proven_read_back(const RunContext& run, Watch& watch, const Plann
       if (state.is_proven) break;
       if (!state.problem.empty() || run.clock.now() > deadline) {
         return run.log.end_with(
-            {FindingCode::kServiceNotReady,
+            {FindingCode::kNotReady,
              fmt::format("the check of the writes of service '{}' {}; no fault was injected, and `zonequake try` shows "
                          "its requests",
                          service.name, state.problem.empty() ? "has not proven itself in time" : state.problem)});

@@ -8,12 +8,12 @@
 
 namespace zq {
 
-// Waits until all clients are served and have opened their pools. Ends the run with kServiceNotReady after the timeout
+// Waits until all clients are served and have opened their pools. Ends the run with kNotReady after the timeout
 // of the steady state, or sooner if the request itself is wrong.
 // Here and below, a workload's readiness probe is dropped from the plan instead, while other workloads remain to test.
 Status wait_for_services(const RunContext& run, Watch& watch, Preparation& preparation);
 
-// Ends the run with kServiceNotReady unless all services have met their objectives since `from`, the start of the
+// Ends the run with kNotReady unless all services have met their objectives since `from`, the start of the
 // baseline. It waits while there are too few requests to know. The checks of their writes must have proven
 // themselves too.
 Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparation& preparation, MonoTime from);

@@ -87,7 +87,7 @@ TEST(EtcdMembers, ADeadVoterPreventsOrEndsThePartition) {
     kill_etcd(work, "e3");
     const Finished done = run.wait(90s);
     const RunRecord record = value_of(work.store().run(1));
-    EXPECT_EQ(record.end_cause, is_early ? FindingCode::kQuorumNotSeen : FindingCode::kQuorumLost) << done.out;
+    EXPECT_EQ(record.end_cause, is_early ? FindingCode::kNotReady : FindingCode::kQuorumLost) << done.out;
     EXPECT_EQ(record.fault_mono_ns.has_value(), !is_early);
   }
 }

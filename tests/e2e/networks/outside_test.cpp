@@ -138,7 +138,7 @@ TEST(Outside, AGatewayInTheLostZonePreventsAPass) {
   lab.netns("a1").ip(fmt::format("route add {} via 10.66.2.200 dev eth0 onlink", kOutsider));
   const Finished bypassed = lab.run(kIsolateZoneB, "min(shop.ok) == 1");
   EXPECT_EQ(bypassed.exit_code, 2) << bypassed.out;
-  EXPECT_THAT(bypassed.out, testing::HasSubstr("gateway-not-lost"));
+  EXPECT_THAT(bypassed.out, testing::HasSubstr("path-around-fault"));
   const Finished lost = lab.run("kind = 'partition'\nbetween = ['zone:b | outside', '!zone:b']", "min(shop.ok) == 1");
   EXPECT_EQ(lost.exit_code, 1) << lost.out;
 }
@@ -158,7 +158,7 @@ add rule floating out ct status dnat snat to 10.70.0.1')");
                              "bash -c 'echo beat >/dev/udp/10.70.0.2/7000'"}) {
     const Finished done = lab.run(kIsolateZoneB, "max(net.reachable) == 1", [&] { in("a1", client); });
     EXPECT_EQ(done.exit_code, 2) << client << done.out;
-    EXPECT_THAT(done.out, testing::HasSubstr("undeclared-relay")) << client;
+    EXPECT_THAT(done.out, testing::HasSubstr("traffic-not-covered")) << client;
   }
 }
 

@@ -26,16 +26,16 @@ TEST(Explain, EveryCodeIsUniqueAndHasACauseAndARemedy) {
     EXPECT_THAT(entry.at("cause").get<std::string>(), testing::EndsWith(".")) << code;
     EXPECT_THAT(entry.at("remedy").get<std::string>(), testing::EndsWith(".")) << code;
   }
-  EXPECT_THAT(codes, testing::IsSupersetOf({"probe-leak", "short-of-cpu", "writes-lost"}));
+  EXPECT_THAT(codes, testing::IsSupersetOf({"partition-leak", "short-of-cpu", "writes-lost"}));
 }
 
 TEST(Explain, OneCodeIsExplainedAndAnUnknownOneRefused) {
-  EXPECT_THAT(explain({"probe-leak"}).out, testing::StartsWith("probe-leak (finding: invalid)\n\nCause: "));
-  EXPECT_EQ(nlohmann::json::parse(explain({"probe-leak", "--json"}).out).at("effect"), "invalid");
+  EXPECT_THAT(explain({"partition-leak"}).out, testing::StartsWith("partition-leak (finding: invalid)\n\nCause: "));
+  EXPECT_EQ(nlohmann::json::parse(explain({"partition-leak", "--json"}).out).at("effect"), "invalid");
   EXPECT_EQ(explain({"cluster", "--json"}).exit_code, 64);
-  const auto unknown = explain({"probe-leek"});
+  const auto unknown = explain({"partition-leek"});
   EXPECT_EQ(unknown.exit_code, 64);
-  EXPECT_THAT(unknown.err, testing::HasSubstr("did you mean 'probe-leak'?"));
+  EXPECT_THAT(unknown.err, testing::HasSubstr("did you mean 'partition-leak'?"));
 }
 
 }  // namespace

@@ -29,9 +29,9 @@ class FreshContact : public ::testing::Test {
 };
 
 TEST_F(FreshContact, RepeatedContactDisprovesACompletePartition) {
-  EXPECT_THAT(codes({10, 12}), testing::ElementsAre(FindingCode::kFreshContact));
+  EXPECT_THAT(codes({10, 12}), testing::ElementsAre(FindingCode::kPartitionLeak));
   fault_ = test::fault(FaultKind::kOneWay, "!zone:a", "zone:a");
-  EXPECT_THAT(codes({10, 12}), testing::ElementsAre(FindingCode::kFreshContact));
+  EXPECT_THAT(codes({10, 12}), testing::ElementsAre(FindingCode::kPartitionLeak));
 }
 
 TEST_F(FreshContact, ABacklogAndTheTimeAroundThePartitionDisproveNothing) {
@@ -49,7 +49,7 @@ TEST_F(FreshContact, APathThatTheExperimentLeavesOpenExplainsIt) {
   EXPECT_THAT(codes({10, 20}), testing::IsEmpty()) << "the other direction";
   fault_ = complete;
   cluster_.externals.push_back({"lb", {*IpPrefix::parse("10.66.9.9")}});
-  EXPECT_THAT(codes({10, 20}), testing::ElementsAre(FindingCode::kFreshContact));
+  EXPECT_THAT(codes({10, 20}), testing::ElementsAre(FindingCode::kPartitionLeak));
   fault_.externals.emplace_back().reachable = true;
   EXPECT_THAT(codes({10, 20}), testing::IsEmpty()) << "through the external";
 }
@@ -57,9 +57,9 @@ TEST_F(FreshContact, APathThatTheExperimentLeavesOpenExplainsIt) {
 TEST_F(FreshContact, AnExemptionExplainsItOnlyIfBothNodesUsedIt) {
   cluster_.exempt.emplace_back().port = 2380;
   evidence_[0].add_exemptions()->set_packets(5);
-  EXPECT_THAT(codes({10, 20}), testing::ElementsAre(FindingCode::kFreshContact));
+  EXPECT_THAT(codes({10, 20}), testing::ElementsAre(FindingCode::kPartitionLeak));
   evidence_[2].add_exemptions()->set_packets(5);
-  EXPECT_THAT(codes({10, 20}), testing::ElementsAre(FindingCode::kExemptContact));
+  EXPECT_THAT(codes({10, 20}), testing::ElementsAre(FindingCode::kTrafficLeftOut));
 }
 
 }  // namespace

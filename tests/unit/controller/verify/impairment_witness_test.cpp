@@ -77,7 +77,7 @@ TEST(ImpairmentWitness, ASubnetDoesNotHideASharedAddress) {
   reply.add_counters()->set_group(subnet);
   EXPECT_THAT(codes(), testing::IsEmpty()) << "a1 sent nothing to the subnet";
   reply.mutable_counters(0)->set_passed_packets(1);
-  EXPECT_THAT(codes(), testing::ElementsAre(FindingCode::kSharedAddressNotImpaired));
+  EXPECT_THAT(codes(), testing::ElementsAre(FindingCode::kTrafficNotReadable));
   ScheduleEntry alike = plan.schedules[0].entries.front();
   alike.peer = subnet;
   plan.schedules[0].entries.push_back(alike);

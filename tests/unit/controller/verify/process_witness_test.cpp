@@ -117,7 +117,7 @@ TEST_F(ProcessWitness, AServerMayAnswerWhileItsDiskIsStalled) {
 
 TEST_F(ProcessWitness, APowerFailureKeepsUnsyncedWritesOrProvesTheirLoss) {
   inject({test::fault(FaultKind::kZoneDown, "node:b1")});
-  EXPECT_EQ(codes(), Codes{FindingCode::kUnsyncedWritesKept});
+  EXPECT_EQ(codes(), Codes{FindingCode::kMilderThanPowerLoss});
   steps_.front().step = "power-off";
   EXPECT_EQ(codes(), Codes{FindingCode::kNoProcessWitness});
   record("start");

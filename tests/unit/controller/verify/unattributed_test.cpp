@@ -75,7 +75,7 @@ TEST(UnattributedTraffic, APacketThatEscapesMasqueradingHasPassedItsSendersGate)
   cluster.nodes.resize(2);
   EXPECT_THAT(traffic.findings({}, cluster, left_out).codes(), IsEmpty());
   cluster.nodes[0].agent = kNoAgent;
-  EXPECT_THAT(traffic.findings({}, cluster, left_out).codes(), ElementsAre(FindingCode::kAmbiguousAddress));
+  EXPECT_THAT(traffic.findings({}, cluster, left_out).codes(), ElementsAre(FindingCode::kTrafficNotCovered));
 }
 
 TEST(UnattributedTraffic, AMemberMissingFromTheFileLeavesTheFaultOpen) {

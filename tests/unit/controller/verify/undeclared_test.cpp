@@ -62,7 +62,7 @@ TEST_F(UndeclaredTrafficTest, ATargetThatIsNoNodeMayConnectFromAnotherAddress) {
   talk(2, {kRequest}, {kResponse});
   EXPECT_THAT(codes_with("10.66.0.98"), testing::IsEmpty()) << "it only answers b1";
   talk(2, {kResponse}, {kRequest});
-  EXPECT_THAT(codes_with("10.66.0.98"), testing::ElementsAre(FindingCode::kUndeclaredTarget));
+  EXPECT_THAT(codes_with("10.66.0.98"), testing::ElementsAre(FindingCode::kPathAroundFault));
   EXPECT_THAT(codes_with("10.66.0.11"), testing::IsEmpty()) << "the check goes to a node";
   EXPECT_THAT(codes_with("127.0.0.1"), testing::IsEmpty());
   talk(0, {kResponse}, {kRequest});
@@ -73,7 +73,7 @@ TEST_F(UndeclaredTrafficTest, AMonitoringServerIsOnlyListed) {
   // It sends both sides the same request and gets the same response, which it also gives itself.
   talk(0, {kResponse, kOtherRequest}, {kRequest, kResponse});
   talk(2, {kResponse, kOtherRequest}, {kRequest, kResponse});
-  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredAddress));
+  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kTrafficLeftOut));
   EXPECT_THAT(assess().texts(FindingEffect::kNote), testing::ElementsAre(testing::HasSubstr("10.66.0.99 (a1 and b1)")));
 }
 
@@ -83,7 +83,7 @@ TEST_F(UndeclaredTrafficTest, ARequestThatCrossesShowsARelay) {
   EXPECT_THAT(assess().texts(FindingEffect::kUnproven),
               testing::ElementsAre(testing::HasSubstr("relayed traffic from b1 to a1")));
   plan_.bypassable = {{0, 1}};
-  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredAddress)) << "that direction has no fault";
+  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kTrafficLeftOut)) << "that direction has no fault";
 }
 
 TEST_F(UndeclaredTrafficTest, ARequestThatLeavesByAnotherAddressShowsARelay) {
@@ -99,7 +99,7 @@ TEST_F(UndeclaredTrafficTest, ARequestThatLeavesByAnotherAddressShowsARelay) {
 TEST_F(UndeclaredTrafficTest, AStreamOfResponsesThatCrossesShowsARelay) {
   talk(0, {kResponse});
   talk(2, {}, {kResponse});
-  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredRelay));
+  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kTrafficNotCovered));
 }
 
 }  // namespace

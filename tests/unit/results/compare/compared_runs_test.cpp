@@ -238,7 +238,7 @@ TEST_F(Doubts, AreAboutRunsThatALimitEnded) {
   record_alike();
   record({.release = "2", .verdict = RunVerdict::kAborted, .end_cause = FindingCode::kStopped});
   EXPECT_THAT(doubts(), IsEmpty());
-  for (const FindingCode cause : {FindingCode::kAbortLimit, FindingCode::kAbortLimit, FindingCode::kGuardBroken}) {
+  for (const FindingCode cause : {FindingCode::kAbortLimit, FindingCode::kAbortLimit, FindingCode::kQuorumLost}) {
     record({.release = "2", .verdict = RunVerdict::kAborted, .end_cause = cause});
   }
   EXPECT_THAT(doubts(), ElementsAre(HasSubstr("ended 3 runs of B")));

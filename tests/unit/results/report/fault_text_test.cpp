@@ -178,7 +178,7 @@ TEST_F(SummaryTest, RepeatingARunIsAdvisedOnlyIfThatCanDecideIt) {
   constexpr const char* kAgain = "Run it again to decide it.";
   EXPECT_THAT(render_summary(run, {}), HasSubstr(kAgain));
   run.run.reason = "no gate is on the interfaces that containers have of their own";
-  run.events.push_back(finding_event(kFault, {FindingCode::kInterfaceWithoutGate, run.run.reason}));
+  run.events.push_back(finding_event(kFault, {FindingCode::kTrafficNotCovered, run.run.reason}));
   EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("Remove the cause"), Not(HasSubstr(kAgain))));
   for (FaultEvidenceRecord& evidence : run.evidence) evidence.reported.set_dropped_packets(0);
   EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("Add a [[client]]"), Not(HasSubstr(kAgain))));

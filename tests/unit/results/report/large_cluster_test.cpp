@@ -36,7 +36,7 @@ class LargeClusterTest : public ReportTest {
       paths.push_back(path("during:partition", name, node.group == 0 ? "b1" : "a1", true, 9, name == "n23" ? 1 : 0));
       EXPECT_TRUE(store().add_event(id, {kFault, EventKind::kViolation, "", "lost " + name}));
       EXPECT_TRUE(
-          store().add_event(id, finding_event(kFault, {FindingCode::kExemptContact, name + " had contact", name})));
+          store().add_event(id, finding_event(kFault, {FindingCode::kTrafficLeftOut, name + " had contact", name})));
       EXPECT_TRUE(store().put_process(id, {.node = name,
                                            .step = "kill",
                                            .target = "web",

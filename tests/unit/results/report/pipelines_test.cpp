@@ -42,7 +42,7 @@ class PipelinesTest : public test::ReportTest {
         "packets": true, "processes": false, "nodes": ["b1"], "hit": ["b1"], "from_ns": 0,
         "until_ns": 60000000000, "requests": []}]})";
     EXPECT_TRUE(store().update_run(planned));
-    EXPECT_TRUE(store().add_event(run, finding_event(test::kFault, {FindingCode::kTooFewSamples, "3 samples"})));
+    EXPECT_TRUE(store().add_event(run, finding_event(test::kFault, {FindingCode::kPathNotMeasured, "3 samples"})));
     EXPECT_TRUE(add(run, {"write.lost", {}, MonoTime{}, 3}));
     EXPECT_TRUE(add(run, sample(1, 2)));
     EXPECT_TRUE(add(run, sample(2, std::nullopt)));

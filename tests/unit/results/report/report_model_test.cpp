@@ -98,12 +98,12 @@ TEST_F(ModelTest, AFindingCountsAgainstTheFaultsThatItNames) {
   plan("kill", "a2", 10);
   using enum FindingCode;
   EXPECT_EQ(statuses(), "proven proven proven");
-  EXPECT_EQ(statuses({{kSlowStop, "", "a1"}}), "proven unproven proven");
-  EXPECT_EQ(statuses({{kSlowStop, ""}}), "proven unproven unproven");
-  EXPECT_EQ(statuses({{kSlowStop, "", "", "partition", 2}}), "proven proven unproven");
-  EXPECT_EQ(statuses({{kProbeLeak, "", "a1"}}), "unproven proven proven");
-  EXPECT_EQ(statuses({{kPathNotProbed, "", "", "partition"}}), "incomplete proven proven");
-  EXPECT_EQ(statuses({{kPathNotProbed, "", "", "recovery"}}), "proven proven proven");
+  EXPECT_EQ(statuses({{kNoProcessWitness, "", "a1"}}), "proven unproven proven");
+  EXPECT_EQ(statuses({{kNoProcessWitness, ""}}), "proven unproven unproven");
+  EXPECT_EQ(statuses({{kNoProcessWitness, "", "", "partition", 2}}), "proven proven unproven");
+  EXPECT_EQ(statuses({{kPartitionLeak, "", "a1"}}), "unproven proven proven");
+  EXPECT_EQ(statuses({{kPathNotMeasured, "", "", "partition"}}), "incomplete proven proven");
+  EXPECT_EQ(statuses({{kPathNotMeasured, "", "", "recovery"}}), "proven proven proven");
   EXPECT_EQ(statuses({{kAgentLost, "", "a1"}}), "unproven unproven unproven");
   EXPECT_EQ(statuses({{kObservationsLost, ""}}), "proven proven proven");
 }
@@ -114,7 +114,7 @@ TEST_F(ModelTest, AFaultThatContinuesAnotherSharesItsStepAndItsFindings) {
   plan("kill", "a2", 10);
   run_.processes.pop_back();
   EXPECT_EQ(statuses(), "proven proven proven");
-  EXPECT_EQ(statuses({{FindingCode::kSlowStop, "", "a2", "baseline"}}), "proven unproven unproven");
+  EXPECT_EQ(statuses({{FindingCode::kNoProcessWitness, "", "a2", "baseline"}}), "proven unproven unproven");
   run_.processes.push_back({.node = "a2", .step = "start", .target = "x", .planned_mono_ns = kFault, .heals = true});
   EXPECT_EQ(statuses(), "proven proven unproven");
 }
@@ -151,8 +151,8 @@ TEST_F(ModelTest, EveryFormatHasTheCodesAndWhatQualifiesAPass) {
   plan("stop", "a1", 0);
   run_.run.verdict = RunVerdict::kInconclusive;
   run_.run.reason = "it took 25s";
-  run_.events.push_back(finding_event(kFault, {FindingCode::kSlowStop, run_.run.reason, "a1"}));
-  EXPECT_THAT(all_formats(), Each(AllOf(HasSubstr("slow-stop"), HasSubstr("Not proven: stop in"))));
+  run_.events.push_back(finding_event(kFault, {FindingCode::kNoProcessWitness, run_.run.reason, "a1"}));
+  EXPECT_THAT(all_formats(), Each(AllOf(HasSubstr("no-process-witness"), HasSubstr("Not proven: stop in"))));
 }
 
 TEST_F(ModelTest, TheScoreCountsOnlyWhatWasConfirmedAsHeld) {

@@ -6,6 +6,7 @@
 
 #include "results/records/gate_records.h"
 #include "results/store/database.h"
+#include "results/store/events.h"
 #include "results/store/migrations.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -13,6 +14,33 @@ namespace zq {
 namespace {
 
 using testing::ElementsAre;
+
+// Otherwise a recorded run would get another verdict when it is judged again.
+TEST(Migration, FormerCodesKeepTheirEffects) {
+  const std::map<FindingEffect, std::vector<std::string>> former{
+      {FindingEffect::kInvalid,
+       {"probe-leak", "counters-missing", "gate-leak", "fault-mistimed", "nothing-dropped", "flap-never-opened",
+        "packets-not-delayed", "queue-overflow", "fresh-contact", "step-late", "steps-not-reported", "quorum-not-seen",
+        "service-not-ready", "check-never-healthy", "agent-violation", "clock-jump", "system-not-ready"}},
+      {FindingEffect::kInconclusive,
+       {"path-not-probed", "too-few-samples", "throughput-not-measured", "undeclared-target", "gateway-not-lost",
+        "pod-never-lost"}},
+      {FindingEffect::kUnproven,
+       {"unlisted-member", "undeclared-relay", "unreadable-packets", "tunnel-not-impaired", "multicast-not-filtered",
+        "ambiguous-address", "shared-address-not-impaired", "interface-without-gate", "slow-stop"}},
+      {FindingEffect::kNote,
+       {"undeclared-address", "externals-not-separated", "exempt-contact", "unit-not-enabled", "unsynced-writes-kept"}},
+      {FindingEffect::kAborted, {"guard-broken"}},
+  };
+  for (const auto& [effect, names] : former) {
+    for (const std::string& name : names) {
+      FindingCode code{};
+      read_stored(name, code);
+      EXPECT_NE(code, FindingCode::kUnknownFinding) << name;
+      EXPECT_EQ(type_of(code).effect, effect) << name;
+    }
+  }
+}
 
 TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
   const test::TemporaryDirectory directory;
@@ -59,7 +87,7 @@ TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
 
   const std::vector<EventRecord> events = store->events(1).value();
   EXPECT_THAT(findings_in(events).codes(), ElementsAre(FindingCode::kFaultNotHit, FindingCode::kUnknownFinding,
-                                                       FindingCode::kUnknownFinding, FindingCode::kProbeLeak));
+                                                       FindingCode::kUnknownFinding, FindingCode::kPartitionLeak));
   EXPECT_EQ(events.back().text, "judged again under a.toml: a -> b");
   EXPECT_EQ(events.back().detail, "sha256 " + std::string(64, '0'));
 

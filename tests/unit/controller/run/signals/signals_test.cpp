@@ -133,7 +133,7 @@ TEST_F(Matrix, SilentAndLateAgentsLeavePathsOpen) {
 
 TEST_F(Matrix, ProbesSentInsideAWindowThatArriveAreLeaksWheneverTheyDo) {
   EXPECT_TRUE(leaks(cluster, snapshot(60, 10)).all().empty());
-  EXPECT_EQ(leaks(cluster, snapshot(60, 10, at(1), {}, 3)).codes(), std::vector(2, FindingCode::kProbeLeak));
+  EXPECT_EQ(leaks(cluster, snapshot(60, 10, at(1), {}, 3)).codes(), std::vector(2, FindingCode::kPartitionLeak));
 }
 
 TEST_F(Matrix, SignalsSayReachableUnreachableAndUnknown) {

@@ -98,7 +98,7 @@ class RandomRun {
     has_started = fleet.fault_at() && *fleet.fault_at() < healed;
     if (has_started) expect_safe(*fleet.fault_at(), healed);
     // After a kill, the rule allows for a slow start, so only a single fault must not be refused without need.
-    if (faults_.size() == 1 && has_majority(faults_[0], clock_.now()) && end_cause != FindingCode::kSystemNotReady) {
+    if (faults_.size() == 1 && has_majority(faults_[0], clock_.now()) && end_cause != FindingCode::kNotReady) {
       EXPECT_TRUE(has_started);
       EXPECT_NE(end_cause, FindingCode::kQuorumLost);
     }

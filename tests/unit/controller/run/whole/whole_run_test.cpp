@@ -324,10 +324,10 @@ const Case kCases[] = {
     {"ArmingFails", kRunError, Ends::kBeforeFault, [](Scenario& s) { s.does.fails["arm"] = ErrorCode::kKernel; }},
     {"LoadingFails", kRunError, Ends::kBeforeFault, [](Scenario& s) { s.does.fails["load"] = ErrorCode::kKernel; }},
     {"StoppedAtOnce", kStopped, Ends::kBeforeFault, [](Scenario& s) { s.stop.request_stop(); }},
-    {"SystemIsDown", kSystemNotReady, Ends::kBeforeFault, [](Scenario& s) { s.does.etcd_is_down = true; }},
-    {"VoterIsDown", kQuorumNotSeen, Ends::kBeforeFault,
+    {"SystemIsDown", kNotReady, Ends::kBeforeFault, [](Scenario& s) { s.does.etcd_is_down = true; }},
+    {"VoterIsDown", kNotReady, Ends::kBeforeFault,
      [](Scenario& s) { break_third_voter(s, zonequake::Observation::REFUSED); }},
-    {"VoterDoesNotServe", kQuorumNotSeen, Ends::kBeforeFault,
+    {"VoterDoesNotServe", kNotReady, Ends::kBeforeFault,
      [](Scenario& s) { break_third_voter(s, zonequake::Observation::ANSWER); }},
     {"PhaseIsTooShort", kExperimentUnfit, Ends::kBeforeFault, [](Scenario& s) { s.lasts = "election_timeout"; }},
     {"NeverSteady", kNotSteady, Ends::kBeforeFault,
@@ -335,8 +335,8 @@ const Case kCases[] = {
        s.settings = "[steady]\nholds = ['min(shop.ok) == 1']\ntimeout = '5s'";
        s.does.service_is_down = true;
      }},
-    {"ServiceNeverHealthy", kCheckNeverHealthy, Ends::kBeforeFault, [](Scenario& s) { s.does.service_is_down = true; }},
-    {"ServiceNotReady", kServiceNotReady, Ends::kBeforeFault,
+    {"ServiceNeverHealthy", kNotReady, Ends::kBeforeFault, [](Scenario& s) { s.does.service_is_down = true; }},
+    {"ServiceNotReady", kNotReady, Ends::kBeforeFault,
      [](Scenario& s) {
        s.add_service();
        s.does.service_is_down = true;
@@ -378,7 +378,7 @@ const Case kCases[] = {
      [](Scenario& s) { s.does.later = [&s] { break_third_voter(s, zonequake::Observation::REFUSED); }; }, 3600ms},
     {"VoterHangs", kQuorumLost, Ends::kInFault,
      [](Scenario& s) { s.does.later = [&s] { break_third_voter(s, zonequake::Observation::TIMED_OUT); }; }, 5500ms},
-    {"GuardBreaks", kGuardBroken, Ends::kInFault,
+    {"GuardBreaks", kAbortLimit, Ends::kInFault,
      [](Scenario& s) {
        s.add_guard();
        s.does.later = [&s] { s.does.service_is_down = true; };
@@ -393,13 +393,13 @@ const Case kCases[] = {
      [](Scenario& s) {
        s.does.later = [&s] { s.does.edit_health = [](AgentHealth& agent) { agent.blind = "reset"; }; };
      }},
-    {"GateIsRemoved", kAgentViolation, Ends::kInFault,
+    {"GateIsRemoved", kNodeDisturbed, Ends::kInFault,
      [](Scenario& s) {
        s.does.later = [&s] { s.does.edit_health = [](AgentHealth& agent) { agent.violations = {"no gate"}; }; };
      }},
-    {"NodeClockJumps", kClockJump, Ends::kInFault,
+    {"NodeClockJumps", kNodeDisturbed, Ends::kInFault,
      [](Scenario& s) { s.does.later = [&s] { s.does.clock_moved = 2s; }; }},
-    {"ControllerIsSuspended", kClockJump, Ends::kInFault,
+    {"ControllerIsSuspended", kNodeDisturbed, Ends::kInFault,
      [](Scenario& s) { s.does.later = [&s] { s.clock.reading = {.wall = 5s, .suspended = 5s}; }; }},
     {"WanEmulatorDies", kRunError, Ends::kInFault,
      [](Scenario& s) {
@@ -411,29 +411,29 @@ const Case kCases[] = {
     {"ThreadThrows", kRunError, Ends::kInFault, [](Scenario& s) { s.does.later = throw_on_another_thread; }},
     {"ThreadThrowsAfterTheLastWait", kRunError, Ends::kAsPlanned,
      [](Scenario& s) { s.does.edit_disarm = [](auto&) { throw_on_another_thread(); }; }},
-    {"GatesLeak", kProbeLeak, Ends::kInFault, [](Scenario& s) { s.does.later = [&s] { s.does.gates_leak = true; }; },
-     4200ms},
+    {"GatesLeak", kPartitionLeak, Ends::kInFault,
+     [](Scenario& s) { s.does.later = [&s] { s.does.gates_leak = true; }; }, 4200ms},
     // Impairments are evaluated shortly before their phase ends.
     {"DelayIsMissing", kImpairmentOutOfTolerance, Ends::kInFault,
      [](Scenario& s) { s.fault = "kind = 'impair'\nbetween = ['zone:a', 'zone:b']\ndelay = '50ms'"; }, 7900ms},
 
-    {"CountersUnreadable", kCountersMissing, Ends::kAsPlanned,
+    {"CountersUnreadable", kGateFailed, Ends::kAsPlanned,
      [](Scenario& s) { s.does.fails["read_evidence"] = ErrorCode::kKernel; }},
-    {"NoEvidence", kCountersMissing, Ends::kAsPlanned,
+    {"NoEvidence", kGateFailed, Ends::kAsPlanned,
      [](Scenario& s) { s.does.edit_evidence = [](auto& reply) { reply.Clear(); }; }},
-    {"NothingCounted", kNothingDropped, Ends::kAsPlanned,
+    {"NothingCounted", kPartitionLeak, Ends::kAsPlanned,
      [](Scenario& s) { edit_windows(s, [](auto& window) { window.clear_dropped_packets(); }); }},
-    {"LeaseExpired", kGateLeak, Ends::kAsPlanned,
+    {"LeaseExpired", kGateFailed, Ends::kAsPlanned,
      [](Scenario& s) { edit_windows(s, [](auto& window) { window.set_passed_packets(1); }); }},
-    {"DropsTooEarly", kFaultMistimed, Ends::kAsPlanned,
+    {"DropsTooEarly", kGateFailed, Ends::kAsPlanned,
      [](Scenario& s) {
        edit_windows(s, [](auto& window) { window.set_first_dropped_mono_ns(window.from_mono_ns() - 100'000'000); });
      }},
-    {"QueuesFallBehind", kPacketsNotDelayed, Ends::kAsPlanned,
+    {"QueuesFallBehind", kGateFailed, Ends::kAsPlanned,
      [](Scenario& s) { s.does.edit_evidence = [](auto& reply) { reply.add_counters()->set_unqueued_packets(1); }; }},
-    {"QueueOverflows", kQueueOverflow, Ends::kAsPlanned,
+    {"QueueOverflows", kGateFailed, Ends::kAsPlanned,
      [](Scenario& s) { s.does.edit_evidence = [](auto& reply) { reply.add_queues()->set_dropped_packets(1); }; }},
-    {"SystemHasRelay", kFreshContact, Ends::kAsPlanned, [](Scenario& s) { s.does.etcd_has_relay = true; }},
+    {"SystemHasRelay", kPartitionLeak, Ends::kAsPlanned, [](Scenario& s) { s.does.etcd_has_relay = true; }},
     {"HealFails", kHealFailed, Ends::kAsPlanned, [](Scenario& s) { s.does.fails["heal"] = ErrorCode::kKernel; }},
     {"LeftoverStays", kNotRestored, Ends::kAsPlanned,
      [](Scenario& s) { s.does.edit_disarm = [](auto& reply) { reply.add_left("a qdisc"); }; }},
@@ -442,12 +442,12 @@ const Case kCases[] = {
        s.fault = kPauseB;
        s.does.edit_step = [](auto& result) { result.set_error("no such unit"); };
      }},
-    {"PauseIsLate", kStepLate, Ends::kAsPlanned,
+    {"PauseIsLate", kStepNotConfirmed, Ends::kAsPlanned,
      [](Scenario& s) {
        s.fault = kPauseB;
        s.does.edit_step = [](auto& result) { result.set_began_mono_ns(result.began_mono_ns() + 600'000'000); };
      }},
-    {"PauseIsNotReported", kStepsNotReported, Ends::kAsPlanned,
+    {"PauseIsNotReported", kStepNotConfirmed, Ends::kAsPlanned,
      [](Scenario& s) {
        s.fault = kPauseB;
        s.does.fails["read_process_results"] = ErrorCode::kKernel;
@@ -459,7 +459,7 @@ const Case kCases[] = {
      }},
     {"AnExpressionExceedsALimit", kObserverBroken, Ends::kInFault,
      [](Scenario& s) { s.does.later = [&s] { s.does.padding = 17 << 20; }; }, 3700ms},
-    {"FlapStaysClosed", kFlapNeverOpened, Ends::kAsPlanned,
+    {"FlapStaysClosed", kPathBroken, Ends::kAsPlanned,
      [](Scenario& s) {
        s.fault += "flap = { period = '4s', on = '3s' }";
        s.does.gates_never_open = true;
@@ -481,7 +481,7 @@ TEST_P(WholeRunWith, HasItsFindingAndVerdict) {
   EXPECT_EQ(s.record.fault_mono_ns.has_value(), test_case.ends != Ends::kBeforeFault);
   EXPECT_EQ(s.outcome.unfit, test_case.code == kExperimentUnfit);
   EXPECT_EQ(s.outcome.reason.ends_with("[never-refutable]"), test_case.code == kExperimentUnfit);
-  EXPECT_EQ(s.outcome.guard, test_case.code == kGuardBroken ? "shop" : "");
+  EXPECT_EQ(s.outcome.guard, test_case.name == std::string_view("GuardBreaks") ? "shop" : "");
   if (test_case.ends == Ends::kBeforeFault) return;
   EXPECT_GE(s.healed_after(), test_case.ends == Ends::kInFault ? 3s : 8s);
   EXPECT_LE(s.healed_after(), test_case.ends == Ends::kInFault ? test_case.healed_by : 8010ms);
@@ -632,7 +632,7 @@ TEST(ServiceInARun, GetsNoFaultIfItMissesItsObjectiveInTheBaseline) {
   s.add_service();
   s.does.request_status = [sent = 0](std::size_t, bool) mutable { return ++sent > 80 && sent % 4 == 0 ? 503 : 200; };
   ASSERT_NO_FATAL_FAILURE(s.run());
-  EXPECT_EQ(s.record.end_cause, kServiceNotReady) << s.outcome.reason;
+  EXPECT_EQ(s.record.end_cause, kNotReady) << s.outcome.reason;
   EXPECT_THAT(s.phases.names, Contains("baseline"));
   EXPECT_FALSE(s.fleet->fault_at());
 }
@@ -723,7 +723,7 @@ TEST(SurviveInARun, IsDecidedByTheSurvivingClients) {
 TEST(SurviveInARun, InjectsNoFaultForAnUndeclaredAddress) {
   Scenario s;
   ASSERT_NO_FATAL_FAILURE(run_survive_step(s, "10.66.9.9"));
-  EXPECT_EQ(s.record.end_cause, kServiceNotReady);
+  EXPECT_EQ(s.record.end_cause, kNotReady);
   EXPECT_THAT(s.outcome.reason, testing::HasSubstr("10.66.9.9"));
   EXPECT_FALSE(s.fleet->fault_at());
 }
@@ -1668,7 +1668,7 @@ TEST(BlockedAdapter, DelaysNeitherTheMonitorsNorTheHeal) {
 
   // The guard's signal becomes unknown, which ends the fault.
   EXPECT_FALSE(sustain_fault(run, watch, preparation, fault));
-  EXPECT_THAT(log.take_end_causes().codes(), Contains(kGuardBroken));
+  EXPECT_THAT(log.take_end_causes().codes(), Contains(kAbortLimit));
   const HealResult healed = heal(run, watch, preparation.plan, &fault, /*completed=*/false);
   EXPECT_TRUE(healed.everywhere);
   EXPECT_LT(s.healed_after(), 10s);
