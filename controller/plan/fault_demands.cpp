@@ -161,7 +161,7 @@ class Collector {
       return static_cast<std::uint64_t>(std::floor(share));
     }
     return fail(
-        RefusalCode::kRateTooLow,
+        RefusalCode::kFaultNotEnforceable,
         "{}: a cross_section (total bandwidth) of {} leaves {:.0f} bit/s for each node, less than the minimum rate "
         "of {}; raise cross_section, or select fewer nodes",
         fault.position.to_string(), format_rate(fault.cross_section_bps), share, format_rate(kMinRateBps));

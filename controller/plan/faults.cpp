@@ -20,7 +20,7 @@ constexpr std::size_t kMaxChoices = 10'000;  // combinations of leaders of sever
 Result<ResolvedSelector> resolve_side(const PlanInput& input, std::size_t phase, const Selector& selector,
                                       PhaseTargets& targets, const Fault& fault) {
   if (selector.empty()) {
-    return fail(RefusalCode::kNothingSelected, "{}: the fault names no nodes on one of its sides",
+    return fail(RefusalCode::kWrongSelection, "{}: the fault names no nodes on one of its sides",
                 fault.position.to_string());
   }
   ZQ_TRY(ResolvedSelector side, resolve_in_phase(input, phase, selector, targets));
@@ -33,7 +33,7 @@ Result<ResolvedSelector> resolve_side(const PlanInput& input, std::size_t phase,
                 selector.position().to_string());
   }
   if (nodes.empty() && !side.places.outside) {
-    return fail(RefusalCode::kNothingSelected, "{}: '{}' selects no node of cluster {}; a fault needs at least one",
+    return fail(RefusalCode::kWrongSelection, "{}: '{}' selects no node of cluster {}; a fault needs at least one",
                 selector.position().to_string(), selector.text(), input.cluster.name);
   }
   if (!nodes.empty() && *nodes.rbegin() >= input.cluster.nodes.size()) {
@@ -48,7 +48,7 @@ Status check_apart(const PlanInput& input, const Fault& fault, const Selector& s
   std::vector<NodeId> both;
   std::ranges::set_intersection(nodes, other_nodes, std::back_inserter(both));
   if (both.empty()) return {};
-  return fail(RefusalCode::kSidesOverlap,
+  return fail(RefusalCode::kWrongSelection,
               "{}: the sides '{}' and '{}' share {}; a fault needs two sides without a common node",
               fault.position.to_string(), selector.text(), other.text(), list_nodes(input.cluster, both, 5));
 }
@@ -59,7 +59,7 @@ Status check_network(const Cluster& cluster, const Fault& fault, const NodeSet& 
     const Node& node = cluster.nodes[id];
     if (fault.scope.network <= node.networks()) continue;
     return fail(
-        RefusalCode::kNothingSelected,
+        RefusalCode::kWrongSelection,
         "{}: the fault targets network {}, but node '{}' has no address in it; in the cluster file, give the node "
         "one address per network, in the same order on every node",
         fault.position.to_string(), fault.scope.network, node.name);
@@ -100,7 +100,7 @@ Status resolve_sides(const PlanInput& input, PhaseTargets& targets, ResolvedFaul
 Result<Window> window_of(const Fault& fault, std::size_t index, const std::vector<PlannedPhase>& phases) {
   const PlannedPhase& phase = phases[index];
   if (fault.after >= phase.until - phase.from) {
-    return fail(RefusalCode::kFaultOutsidePhase,
+    return fail(RefusalCode::kWrongTiming,
                 "{}: the fault begins {} after the start of phase '{}', which lasts only {}; "
                 "shorten 'after' or lengthen the phase",
                 fault.position.to_string(), format_duration(fault.after), phase.name,
@@ -112,7 +112,7 @@ Result<Window> window_of(const Fault& fault, std::size_t index, const std::vecto
   } else if (fault.lasts) {
     window.until = window.from + *fault.lasts;
     if (window.until > phase.until) {
-      return fail(RefusalCode::kFaultOutsidePhase,
+      return fail(RefusalCode::kWrongTiming,
                   "{}: the fault lasts {}, but phase '{}' ends {} after its start; shorten 'lasts', or "
                   "replace it with through = \"LATER-PHASE\"",
                   fault.position.to_string(), format_duration(*fault.lasts), phase.name,
@@ -122,7 +122,7 @@ Result<Window> window_of(const Fault& fault, std::size_t index, const std::vecto
     const auto last = std::ranges::find(phases.begin() + static_cast<std::ptrdiff_t>(index), phases.end(),
                                         fault.through, &PlannedPhase::name);
     if (last == phases.end()) {
-      return fail(RefusalCode::kFaultOutsidePhase, "{}: there is no later phase '{}'", fault.position.to_string(),
+      return fail(RefusalCode::kWrongTiming, "{}: there is no later phase '{}'", fault.position.to_string(),
                   fault.through);
     }
     window.until = last->until;

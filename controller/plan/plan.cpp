@@ -45,7 +45,7 @@ Result<std::vector<PlannedPhase>> plan_phases(const PlanInput& input) {
     }
     total += *seconds;
     if (*seconds <= 0 || total > kMaxSeconds) {
-      return fail(RefusalCode::kPhaseLength,
+      return fail(RefusalCode::kWrongTiming,
                   "{}: phase '{}' would last {} s; a phase must last more than 0 s, and a run "
                   "less than a year",
                   phase.lasts.position().to_string(), phase.name, *seconds);
@@ -82,7 +82,7 @@ class ScheduleMaker {
   Status add_boundary(GroupId from, GroupId to, const std::vector<FaultDemand>& demands) {
     ZQ_TRY(const std::vector<FaultSegment> all, flatten(demands, table_));
     if (all.size() > kMaxSegments) {
-      return fail(RefusalCode::kScheduleTooLarge,
+      return fail(RefusalCode::kExperimentTooLarge,
                   "{}: packets from {} to {} would need {} fault schedule segments (timed filter rules), but the "
                   "limit is {} for each group of peer nodes; use fewer phases or steps, or split the "
                   "experiment",
@@ -128,7 +128,7 @@ class ScheduleMaker {
       }
     }
     if (queues.size() <= kMaxQueues) return {};
-    return fail(RefusalCode::kScheduleTooLarge,
+    return fail(RefusalCode::kExperimentTooLarge,
                 "{}: a node like {} would need {} queues, one per group of peer nodes and "
                 "impairment (such as a delay or rate limit), but the limit per node is {}; use fewer ramp steps or "
                 "fewer different "

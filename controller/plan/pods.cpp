@@ -27,7 +27,7 @@ Status add_target_ports(const std::vector<ServicePort>& services, const std::vec
     ranges += ports->size();
   }
   if (ranges <= kMaxPortRanges) return {};
-  return fail(RefusalCode::kScopeTooLarge,
+  return fail(RefusalCode::kExperimentTooLarge,
               "with the Services' target ports, the fault has {} ranges of ports ({}); expected at most {}", ranges,
               to_string(scope), kMaxPortRanges);
 }
@@ -90,13 +90,13 @@ Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment
   ZQ_RETURN_IF_ERROR(part_of(cluster, fault));
   if (experiment.disconnects_agents) {
     return fail(
-        RefusalCode::kNeedsConnection,
+        RefusalCode::kFaultNotEnforceable,
         "cannot select pods: a disconnected agent would not learn when their addresses change; remove 'control'");
   }
   const std::vector<PodSelector> sets = pod_sets_of(experiment);
   if (sets.size() > kMaxPodSets) {
-    return fail(RefusalCode::kScopeTooLarge, "the network faults select {} different sets of pods; expected at most {}",
-                sets.size(), kMaxPodSets);
+    return fail(RefusalCode::kExperimentTooLarge,
+                "the network faults select {} different sets of pods; expected at most {}", sets.size(), kMaxPodSets);
   }
   scope.pod_set = static_cast<std::uint8_t>(1 + (std::ranges::find(sets, fault.pods) - sets.begin()));
   scope.pods = fault.pods.to_string();
@@ -106,7 +106,7 @@ Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment
     if (pod.runs) ZQ_RETURN_IF_ERROR(node_of_filtered_pod(cluster, pod));
   }
   if (std::ranges::any_of(selected->second, &SelectedPod::runs)) return scope;
-  return fail(RefusalCode::kNothingSelected, "the fault would have no effect: there are no running {}", scope.pods);
+  return fail(RefusalCode::kWrongSelection, "the fault would have no effect: there are no running {}", scope.pods);
 }
 
 }  // namespace zq

@@ -112,7 +112,7 @@ class ProcessPlanner {
     if (part.component != nullptr) return step;
     std::erase_if(step.nodes, [&](NodeId node) { return !step.pods.contains(node); });
     if (!step.nodes.empty()) return step;
-    return fail(RefusalCode::kNothingSelected, "{}: the fault would have no effect: no {} run on '{}'",
+    return fail(RefusalCode::kWrongSelection, "{}: the fault would have no effect: no {} run on '{}'",
                 spec.position.to_string(), step.part, spec.a.text());
   }
 
@@ -120,7 +120,7 @@ class ProcessPlanner {
     if (fault.window.until < plan_.phases.back().until || fault.window.from == fault.window.until) {
       return {};
     }
-    return fail(RefusalCode::kFaultOutsidePhase,
+    return fail(RefusalCode::kWrongTiming,
                 "{}: the last phase leaves {} dead, so the killed processes would never be restarted; end with a phase "
                 "that kills no processes",
                 fault.fault->position.to_string(),

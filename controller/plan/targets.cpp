@@ -71,7 +71,7 @@ class SelectionResolver {
       if (!all && !made_anew && !dynamic) continue;
       ZQ_TRY(auto found, resolve_in_phase(input_, phase, entry.selector, targets));
       if (found.nodes.empty() && !found.places.outside) {
-        return fail(RefusalCode::kNothingSelected,
+        return fail(RefusalCode::kWrongSelection,
                     "{}: the [select] entry '{}' = '{}' is empty in cluster {}; select at least one "
                     "node, or remove it",
                     entry.selector.position().to_string(), entry.name, entry.selector.text(), input_.cluster.name);

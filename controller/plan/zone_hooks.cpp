@@ -12,7 +12,7 @@ Status add_zone_hooks(const Cluster& cluster, const PlannedFault& fault, Plan& p
   for (const HookSpec& hook : cluster.hooks) {
     if (!hook.is_for_zones) continue;
     if (2 * hook.after > length) {
-      return fail(RefusalCode::kFaultOutsidePhase,
+      return fail(RefusalCode::kWrongTiming,
                   "cannot run hook {} after {}: the fault lasts only {}; make it twice as long as that delay",
                   hook.name, format_duration(hook.after), format_duration(length));
     }

@@ -26,7 +26,7 @@ Status check_lengths(const Experiment& experiment, const Plan& plan) {
   for (const PlannedPhase& planned : plan.phases) {
     const Phase* phase = experiment.find_phase(planned.name);
     if (phase->faults.empty() || planned.until - planned.from >= kShortest) continue;
-    return fail(RefusalCode::kPhaseLength,
+    return fail(RefusalCode::kWrongTiming,
                 "{}: phase '{}' lasts {}, too short to verify its faults; make it at least {}",
                 phase->position.to_string(), planned.name, format_duration(planned.until - planned.from),
                 format_duration(kShortest));

@@ -260,7 +260,7 @@ Status check_topology_labels(const Cluster& cluster, const std::vector<TopologyC
         "systems {}`)",
         mismatch.hint, mismatch.claim.system, cluster.find_system(mismatch.claim.system)->kind);
   }
-  return fail(RefusalCode::kTopologyMismatch,
+  return fail(RefusalCode::kClusterDiffers,
               "the cluster file and its systems disagree on the zones or regions of nodes: {}; "
               "correct the cluster file or the system's labels{}",
               join_first(std::move(texts), kShown), hint);

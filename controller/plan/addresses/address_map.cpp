@@ -170,7 +170,7 @@ Status check_claims(const Cluster& cluster, const Attribution& reported) {
     if (claim != nullptr && claim->node != held.node) wrong.push_back(describe_claim(cluster, reported, *claim, held));
   }
   if (wrong.empty()) return {};
-  return fail(RefusalCode::kAddressMisplaced,
+  return fail(RefusalCode::kClusterDiffers,
               "the cluster file{} lists addresses for the wrong node: {}; correct it, and omit floating "
               "and shared addresses, which the agents report",
               cluster.inventory.empty() ? "" : " or its inventory", join_first(std::move(wrong), kDifferencesShown));
@@ -235,7 +235,7 @@ Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster, const
     if (!open.empty() && open.back()->node != claim.node) {
       const Node& first = cluster.nodes[open.back()->node];
       const Node& second = cluster.nodes[claim.node];
-      return fail(RefusalCode::kAddressesOverlap,
+      return fail(RefusalCode::kClusterUnusable,
                   "{}: {} of node {} overlaps {} of node {}; every address belongs to one node",
                   second.position.to_string(), claim.prefix.to_string(), second.name, open.back()->prefix.to_string(),
                   first.name);

@@ -28,7 +28,7 @@ Status check_choices(const Cluster& cluster, const Fault& fault) {
   }
   for (const ExternalChoice& choice : fault.externals) {
     if (choice.name.empty() || contains(known, choice.name)) continue;
-    return fail(RefusalCode::kExternalSideUnknown, "{}: cluster '{}' has no [[external]] '{}' without a zone{}",
+    return fail(RefusalCode::kClusterUnusable, "{}: cluster '{}' has no [[external]] '{}' without a zone{}",
                 choice.position.to_string(), cluster.name, choice.name, nearest_hint(choice.name, known, "it has"));
   }
   return {};
@@ -93,7 +93,7 @@ Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, 
     }
     for (const GroupId group : groups) {
       if (taken.insert(group).second) continue;
-      return fail(RefusalCode::kSidesOverlap, "{}: two sides of the fault contain {}; narrow one of their selectors",
+      return fail(RefusalCode::kWrongSelection, "{}: two sides of the fault contain {}; narrow one of their selectors",
                   spec.position.to_string(), name_group(cluster, plan, group, 1));
     }
     placed.of_side.push_back(std::move(groups));
@@ -107,7 +107,7 @@ Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, 
     const bool is_chosen = choice != spec.externals.end();
     if (spec.inside && !usual) continue;
     if (!is_chosen && !usual) {
-      return fail(RefusalCode::kExternalSideUnknown,
+      return fail(RefusalCode::kClusterUnusable,
                   "{}: cannot determine which side loses external '{}': that [[external]] has no zone, and no "
                   "side of the fault is clearly the smaller, isolated one; add externals = \"reachable\", "
                   "\"unreachable\", or the side that still reaches it, like externals = \"{}\"",

@@ -53,7 +53,7 @@ Status plan_disconnection(const PlanInput& input, const FaultDemands& demands, P
   }
   for (const PlannedPhase& phase : plan.phases) {
     if (!first || phase.leaders.empty() || phase.led_at <= *first) continue;
-    return fail(RefusalCode::kNeedsConnection,
+    return fail(RefusalCode::kFaultNotEnforceable,
                 "{}: with control = \"disconnected\", the controller cannot send {} the current leader "
                 "when phase '{}' begins; put the faults that depend on a leader first, or remove "
                 "'control'",

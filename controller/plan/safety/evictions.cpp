@@ -264,8 +264,7 @@ Result<std::map<std::string, Nanos>> shorten_before_evictions(const PlanInput& i
   if (allowed.value_or(false)) return input.lengths;
   // The plan with these lengths is refused, and names only what even the shortest faults evict.
   if (lengths != input.lengths) return lengths;
-  return fail(RefusalCode::kEvictionsForbidden,
-              "the faults must last {} for a verdict, but {}; {}, or allow evictions {}",
+  return fail(RefusalCode::kBeyondLimits, "the faults must last {} for a verdict, but {}; {}, or allow evictions {}",
               format_duration(outlook.lost_for), describe_eviction(outlook), how_to_avoid_evictions(outlook),
               allowed.has_value() ? "in [limits] of " + input.cluster.path : "with --allow evictions");
 }

@@ -31,13 +31,13 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
                         "quorum_loss = true", "--allow quorum_loss", given.quorum_loss.has_value()});
   }
   if (const std::size_t zones = blast.zones_cut.size(); zones > allowed.max_zones_cut) {
-    exceeded.push_back({RefusalCode::kTooManyZones,
+    exceeded.push_back({RefusalCode::kBeyondLimits,
                         fmt::format("cut off {} ({})", plural(zones, "zone"), fmt::join(blast.zones_cut, ", ")),
                         fmt::format("max_zones_cut = {}", zones), fmt::format("--max-zones-cut {}", zones),
                         given.max_zones_cut.has_value()});
   }
   if (!allowed.node_kills && !blast.nodes_killed.empty()) {
-    exceeded.push_back({RefusalCode::kNodeKillsForbidden,
+    exceeded.push_back({RefusalCode::kBeyondLimits,
                         fmt::format("can kill whole nodes ({})", list_nodes(cluster, blast.nodes_killed, kNodesShown)),
                         "node_kills = true", "--allow node_kills", given.node_kills.has_value()});
   }
@@ -45,14 +45,14 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
     // The numbers of an offline plan are only assumed.
     const bool is_read = blast.eviction && (!blast.eviction->killed.empty() || !blast.eviction->pods.empty() ||
                                             !blast.eviction->incomplete.empty());
-    exceeded.push_back({RefusalCode::kEvictionsForbidden,
+    exceeded.push_back({RefusalCode::kBeyondLimits,
                         fmt::format("last until {} evicts {}s{}", fmt::join(blast.evicting, ", "), blast.workloads.unit,
                                     is_read ? " (" + describe_eviction(*blast.eviction) + ")" : ""),
                         "evictions = true", "--allow evictions", given.evictions.has_value()});
   }
   if (!allowed.node_kills && blast.nodes_killed.empty() && blast.takes_nodes &&
       blast.lasts >= blast.workloads.repairs_nodes_after) {
-    exceeded.push_back({RefusalCode::kNodeKillsForbidden,
+    exceeded.push_back({RefusalCode::kBeyondLimits,
                         fmt::format("last {}, and node repair may reboot or replace a node after {}",
                                     format_duration(blast.lasts), format_duration(blast.workloads.repairs_nodes_after)),
                         "node_kills = true", "--allow node_kills", given.node_kills.has_value()});
@@ -60,13 +60,12 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
   if (const std::vector<std::string> names = blast.bystanders(); !allowed.bystanders && !names.empty()) {
     const char* const advice =
         blast.name_servers.empty() ? "" : " (declare a regional one as an [[external]] without a zone)";
-    exceeded.push_back({RefusalCode::kBystandersForbidden,
-                        "also take down " + join_and(names, kBystandersShown) + advice, "bystanders = true",
-                        "--allow bystanders", given.bystanders.has_value()});
+    exceeded.push_back({RefusalCode::kBeyondLimits, "also take down " + join_and(names, kBystandersShown) + advice,
+                        "bystanders = true", "--allow bystanders", given.bystanders.has_value()});
   }
   if (blast.lasts > allowed.max_fault_length) {
     const std::string length = format_duration(std::chrono::ceil<std::chrono::minutes>(blast.lasts));
-    exceeded.push_back({RefusalCode::kFaultTooLong, "last " + format_duration(blast.lasts),
+    exceeded.push_back({RefusalCode::kBeyondLimits, "last " + format_duration(blast.lasts),
                         "max_fault_length = \"" + length + "\"", "--max-fault-length " + length,
                         given.max_fault_length.has_value()});
   }
@@ -142,7 +141,7 @@ Status check_limits(const PlanInput& input, const BlastRadius& blast) {
   const Experiment& experiment = input.experiment;
   const Limits& limits = experiment.limits;
   if (limits.max_zones_cut && blast.zones_cut.size() > *limits.max_zones_cut) {
-    return fail(RefusalCode::kTooManyZones,
+    return fail(RefusalCode::kBeyondLimits,
                 "{}: the faults cut off {} ({}), but [limits] max_zones_cut allows {}; affect "
                 "fewer zones, or set max_zones_cut = {} if that is intended",
                 experiment.path, plural(blast.zones_cut.size(), "zone"), fmt::join(blast.zones_cut, ", "),
@@ -159,7 +158,7 @@ Status check_limits(const PlanInput& input, const BlastRadius& blast) {
 
 Status check_sparing_allowed(const Cluster& cluster) {
   if (cluster.limits.sparing.value_or(!cluster.is_real())) return {};
-  return fail(RefusalCode::kSparingForbidden,
+  return fail(RefusalCode::kBeyondLimits,
               "cannot spare a suspect on {}: an isolated primary could accept real writes and lose them; that needs "
               "{}",
               cluster.name, cluster.has_file ? "sparing = true in [limits] of " + cluster.path : "--allow sparing");

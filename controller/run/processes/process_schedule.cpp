@@ -44,7 +44,7 @@ class ProcessScheduler {
     }
     // A fault that hits no process would look like one that did no harm.
     if (idle.empty() || idle.size() < step.nodes.size()) return {};
-    return fail(RefusalCode::kNothingSelected, "{} would have no effect: the testbed runs no {} on {}", step.name(),
+    return fail(RefusalCode::kWrongSelection, "{} would have no effect: the testbed runs no {} on {}", step.name(),
                 step.part.empty() ? "process" : step.part, fmt::join(idle, ", "));
   }
 

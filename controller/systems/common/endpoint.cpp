@@ -57,7 +57,7 @@ Result<HttpEndpoint> parse_http_endpoint(const SystemSpec& system, const std::st
 Status refuse_tls(const SystemSpec& system) {
   const AccessSpec& access = system.access;
   if (access.ca.empty() && access.cert.empty() && access.tls_verify) return {};
-  return fail(RefusalCode::kTlsUnsupported,
+  return fail(RefusalCode::kClusterUnusable,
               "{}: cannot use TLS: the client for {} lacks it; use a port without TLS, and remove 'ca', 'cert', 'key' "
               "and 'tls_verify'",
               where(system), system.kind);

@@ -23,7 +23,7 @@ struct HttpEndpoint {
 };
 Result<HttpEndpoint> parse_http_endpoint(const SystemSpec& system, const std::string& endpoint);
 
-// Fails with the refusal kTlsUnsupported if the system has a TLS setting. For kinds whose clients have no TLS.
+// Fails with the refusal kClusterUnusable if the system has a TLS setting. For kinds whose clients have no TLS.
 Status refuse_tls(const SystemSpec& system);
 
 // Returns the host part of "master@10.0.1.5:5050", "slave(1)@[fd66::1]:5051", "//10.0.1.5:5050/state" or

@@ -22,7 +22,7 @@ TEST(WhyConfirm, ShowsThatTheShopNeedsItsRedisMaster) {
   std::string strict = value_of(work.store().run(1)).cluster_text;
   replace_all(strict, "sparing = true", "sparing = false");
   const Finished refused = call({"why", "--confirm", "--cluster", work.file("strict.toml", strict), "--testbed"});
-  EXPECT_THAT(refused.err, testing::HasSubstr("[sparing-forbidden]"));
+  EXPECT_THAT(refused.err, testing::HasSubstr("[beyond-limits]"));
 
   const Finished confirmed = call({"why", "--confirm", "--cluster", work.cluster_file(), "--testbed"});
   ASSERT_EQ(confirmed.exit_code, 0) << confirmed.out << confirmed.err;

@@ -141,7 +141,7 @@ TEST(Refusal, LimitsAreKept) {
   const auto done =
       run_to_end({zonequake(), "plan", work.file("e.toml", text), "--cluster", work.cluster_file()}, seconds(10));
   EXPECT_EQ(done.exit_code, 64) << done.out << done.err;
-  EXPECT_NE(done.err.find("[too-many-zones]"), std::string::npos) << done.err;
+  EXPECT_NE(done.err.find("[beyond-limits]"), std::string::npos) << done.err;
 }
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "controller/verify/service_paths.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/refusal.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/cli/command_call.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -99,7 +100,7 @@ TEST_F(SurviveSteps, LeaveOutAForbiddenFaultUnlessItIsNamed) {
     return check_survive_plan(plan, cluster_, nullptr);
   };
   EXPECT_THAT(check({"all"}).value(), testing::ContainsRegex("Not run: down .*can kill whole nodes"));
-  EXPECT_EQ(check({"all", "down"}).error().refusal, RefusalCode::kNodeKillsForbidden);
+  EXPECT_THAT(test::refusal_of(check({"all", "down"})), test::exceeds("node_kills"));
   EXPECT_FALSE(survive_steps(cluster_, {.faults = {"restart"}}));
   cluster_.limits.max_zones_cut = 0;
   EXPECT_FALSE(check({"all"})) << "no pass without the loss of each zone";
@@ -116,7 +117,7 @@ TEST_F(SurviveSteps, RestartOnlyANamedApplicationAndNeverItsLastInstance) {
   const Experiment step = survive_steps(cluster_, {.faults = {"restart"}}).value().at(0).experiment;
   cluster_.systems[0].nodes = Selector::parse("!zone:c", {}).value();
   EXPECT_FALSE(survive_steps(cluster_, {.faults = {"restart"}, .zones = {"a"}}));
-  EXPECT_EQ(plan_offline(step, cluster_, {}).error().refusal, RefusalCode::kTooManyZones);
+  EXPECT_THAT(test::refusal_of(plan_offline(step, cluster_, {})), test::exceeds("max_zones_cut"));
 }
 
 // What looks like an application may be a store, whose leader an earlier fault would have moved.
@@ -494,32 +495,32 @@ TEST_F(SurviveSteps, NeedPermissionToTakeTheOnlyNameServerOfASurvivor) {
   const auto refusal = [&](const char* zone, const char* fault = "isolate") {
     const auto planned = plan_offline(
         survive_steps(cluster_, {.faults = {fault}, .zones = {zone}}).value().at(0).experiment, cluster_, live);
-    return planned ? std::nullopt : planned.error().refusal;
+    return test::refusal_of(planned);
   };
-  EXPECT_EQ(refusal("a"), RefusalCode::kBystandersForbidden);
-  EXPECT_EQ(refusal("b"), std::nullopt);
-  EXPECT_EQ(refusal("b", "link"), RefusalCode::kBystandersForbidden) << "that between b and a";
-  EXPECT_EQ(refusal("a", "dns"), std::nullopt) << "the server is no node, and keeps its own DNS";
+  EXPECT_THAT(refusal("a"), test::exceeds("bystanders"));
+  EXPECT_EQ(refusal("b"), "");
+  EXPECT_THAT(refusal("b", "link"), test::exceeds("bystanders")) << "that between b and a";
+  EXPECT_EQ(refusal("a", "dns"), "") << "the server is no node, and keeps its own DNS";
   live.name_servers.assign(3, {*IpAddress::parse("10.66.1.1")});
-  EXPECT_EQ(refusal("a", "dns"), RefusalCode::kBystandersForbidden);
+  EXPECT_THAT(refusal("a", "dns"), test::exceeds("bystanders"));
   live.name_servers.assign(3, {*IpAddress::parse("10.66.1.2")});
   for (const NodeId node : {1U, 2U}) live.name_servers[node].insert(*IpAddress::parse("10.66.2.2"));
-  EXPECT_EQ(refusal("a"), std::nullopt) << "they have a second one";
+  EXPECT_EQ(refusal("a"), "") << "they have a second one";
   live.name_servers.assign(3, {*IpAddress::parse("10.66.1.2")});
   declare("resolver", "10.66.1.2");
-  EXPECT_EQ(refusal("a"), std::nullopt);
+  EXPECT_EQ(refusal("a"), "");
 }
 
 TEST_F(SurviveSteps, AreLimitedInLengthOnARealCluster) {
   const auto refusal = [&](Nanos measure) {
     const auto planned =
         plan_offline(survive_steps(cluster_, {.measure = measure}).value().at(1).experiment, cluster_, {});
-    return planned ? std::nullopt : planned.error().refusal;
+    return test::refusal_of(planned);
   };
-  EXPECT_EQ(refusal(45h), std::nullopt);
+  EXPECT_EQ(refusal(45h), "");
   cluster_.testbed.reset();
-  EXPECT_EQ(refusal(45h), RefusalCode::kFaultTooLong);
-  EXPECT_EQ(refusal(45min), std::nullopt);
+  EXPECT_THAT(refusal(45h), test::exceeds("max_fault_length"));
+  EXPECT_EQ(refusal(45min), "");
   cluster_.limits.max_fault_length = 10min;
   EXPECT_FALSE(add_limit_flags(cluster_, {.max_fault_length = 1h})) << "no flag raises a limit of the file";
 
@@ -527,8 +528,8 @@ TEST_F(SurviveSteps, AreLimitedInLengthOnARealCluster) {
   cluster_.apps[0].selector = "app=web";
   cluster_.testbed.reset();
   cluster_.limits.evictions = true;
-  EXPECT_EQ(refusal(2min), std::nullopt);
-  EXPECT_EQ(refusal(6min), RefusalCode::kNodeKillsForbidden) << "node repair";
+  EXPECT_EQ(refusal(2min), "");
+  EXPECT_THAT(refusal(6min), test::exceeds("node_kills")) << "node repair";
 }
 
 TEST_F(SurviveSteps, AreSavedOnlyForValidArguments) {

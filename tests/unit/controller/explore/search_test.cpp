@@ -20,6 +20,7 @@
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/refusal.h"
 #include "results/verdict/services/service_verdict.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
 namespace zq::explore {
@@ -550,7 +551,7 @@ TEST_F(SpareCapacity, NeedsAMaximumAndTheLimitsOfARealCluster) {
   EXPECT_TRUE(CapacitySearch::plan(lab_.cluster, "", 100, false));
   EXPECT_FALSE(CapacitySearch::plan(lab_.cluster, "web", 100, false));
   lab_.cluster.limits.max_zones_cut = 0;
-  EXPECT_EQ(CapacitySearch::plan(lab_.cluster, "", 100, false).error().refusal, RefusalCode::kTooManyZones);
+  EXPECT_THAT(test::refusal_of(CapacitySearch::plan(lab_.cluster, "", 100, false)), test::exceeds("max_zones_cut"));
 }
 
 TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {

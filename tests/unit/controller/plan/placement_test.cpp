@@ -91,7 +91,7 @@ TEST(Placement, ACrossSectionIsDividedOverTheSendersAndTheirPeers) {
   fault.cross_section_bps = 20'000;
   const auto small = plan_of(three_zones(), during({fault}));
   ASSERT_FALSE(small);
-  EXPECT_THAT(message_with_code(small.error()), test::is_refusal(RefusalCode::kRateTooLow, "5000 bit/s"));
+  EXPECT_THAT(message_with_code(small.error()), test::is_refusal(RefusalCode::kFaultNotEnforceable, "5000 bit/s"));
 }
 
 TEST(Placement, ZoneDownCutsTheZoneFromAllAndFromItself) {
@@ -130,7 +130,7 @@ TEST(Placement, TooManyQueuesAreRefused) {
   const auto plan = plan_of(cluster, during(std::move(faults)));
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
-  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kScheduleTooLarge, "a1", "1200 queues"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kExperimentTooLarge, "a1", "1200 queues"));
 }
 
 std::string lacking(const std::vector<Fault>& faults, const std::set<std::string>& present,
@@ -346,15 +346,15 @@ TEST(Times, AFaultFitsIntoItsPhases) {
     const auto plan = plan_of(three_zones(), during({fault}));
     return plan ? "planned" : message_with_code(plan.error());
   };
-  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kFaultOutsidePhase, "begins 10s", "'x'"));
+  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kWrongTiming, "begins 10s", "'x'"));
   late.after = 5s;
   late.lasts = 6s;
-  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kFaultOutsidePhase, "'x' ends 5s"));
+  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kWrongTiming, "'x' ends 5s"));
   late.lasts = 5s;
   EXPECT_EQ(message(late), "planned");
   late.lasts.reset();
   late.through = "z";
-  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kFaultOutsidePhase, "'z'"));
+  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kWrongTiming, "'z'"));
 }
 
 TEST(DiskStall, NeedsATestbedAndCostsAVoterButKillsNoNode) {

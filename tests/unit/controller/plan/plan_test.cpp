@@ -166,19 +166,19 @@ TEST(Plan, RefusesWhatCannotBePlanned) {
   expectation.tolerate.time = 5_sec;
   const std::vector<Case> cases{
       {experiment({phase("x", "5s", {fault(FaultKind::kPartition, "zone:a", "!zone:b")})}),
-       {"experiment.toml:20:1", "a1, a2", "[sides-overlap]"}},
+       {"experiment.toml:20:1", "a1, a2", "[wrong-selection]"}},
       {experiment({phase("x", "5s", {fault(FaultKind::kPartition, "zone:a & zone:b", "zone:c")})}),
-       {"experiment.toml:7:3", "zone:a & zone:b", "[nothing-selected]"}},
+       {"experiment.toml:7:3", "zone:a & zone:b", "[wrong-selection]"}},
       {experiment({phase("x", "5s", {fault(FaultKind::kOneWay, "zone:a")})}),
-       {"experiment.toml:20:1", "[nothing-selected]"}},
-      {empty_selection, {"no-nodes", "[nothing-selected]"}},
+       {"experiment.toml:20:1", "[wrong-selection]"}},
+      {empty_selection, {"no-nodes", "[wrong-selection]"}},
       {experiment({phase("x", "no_such_timer + 5s")}),
        {"phase 'x'", "experiment.toml:9:10", "no_such_timer", "reschedule_max"}},
-      {experiment({phase("x", "5s - 5s")}), {"phase 'x'", "0 s", "[phase-length]"}},
-      {experiment({phase("x", "8000h + 8000h")}), {"phase 'x'", "[phase-length]"}},
+      {experiment({phase("x", "5s - 5s")}), {"phase 'x'", "0 s", "[wrong-timing]"}},
+      {experiment({phase("x", "8000h + 8000h")}), {"phase 'x'", "[wrong-timing]"}},
       {forgiving, {"[never-refutable]", "violations of 5s", "phase 'x' lasts 5s"}},
       {experiment({phase("x", "5s", {fault(ProcessVerb::kKill, "zone:a", {}, 5_sec)})}),
-       {"[fault-outside-phase]", "5s", "phase 'x'"}},
+       {"[wrong-timing]", "5s", "phase 'x'"}},
   };
   for (const Case& each : cases) {
     const auto plan = plan_of(cluster, each.experiment, {{"reschedule_max", 1}});
@@ -249,7 +249,7 @@ TEST(Plan, RefusesToEndWithDeadNodes) {
   kills.phases.back().faults.push_back(fault(ProcessVerb::kKill, "node:c1"));
   const auto plan = plan_of(cluster, kills);
   ASSERT_FALSE(plan);
-  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kFaultOutsidePhase, "c1"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kWrongTiming, "c1"));
 }
 
 TEST(Plan, RefusesMoreWindowsThanTheKernelHolds) {
@@ -266,7 +266,7 @@ TEST(Plan, RefusesMoreWindowsThanTheKernelHolds) {
   const auto plan = plan_of(cluster, flapping(kMaxSegments + 1));
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
-  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kScheduleTooLarge, "65"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kExperimentTooLarge, "65"));
 }
 
 TEST(Plan, RefusesAddressesOfTwoNodesThatOverlap) {
@@ -276,7 +276,7 @@ TEST(Plan, RefusesAddressesOfTwoNodesThatOverlap) {
     const auto plan = plan_of(cluster, experiment({}));
     ASSERT_FALSE(plan) << clash;
     EXPECT_EQ(plan.error().code, ErrorCode::kInput);
-    EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kAddressesOverlap));
+    EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kClusterUnusable));
     EXPECT_THAT(plan.error().message, HasSubstr("c3"));
   }
   // Nested prefixes of one node are fine, and a sibling in between does not confuse the check.
@@ -328,7 +328,7 @@ TEST(Plan, AFaultCanBeOfOneOfSeveralNetworks) {
   lost.scope.network = 3;
   const auto none = plan_of(cluster, experiment({phase("lost", "5s", {lost})}));
   ASSERT_FALSE(none);
-  EXPECT_THAT(message_with_code(none.error()), test::is_refusal(RefusalCode::kNothingSelected, "node 'a'"));
+  EXPECT_THAT(message_with_code(none.error()), test::is_refusal(RefusalCode::kWrongSelection, "node 'a'"));
 }
 
 }  // namespace

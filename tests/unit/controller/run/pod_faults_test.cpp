@@ -108,8 +108,8 @@ TEST_F(PodFaults, PodsThatCannotBeHitAloneAreRefused) {
     pods()[0].*flag = false;
   }
   pods().clear();
-  EXPECT_EQ(refusal({cut_}), RefusalCode::kNothingSelected);
-  EXPECT_EQ(refusal({kill_}), RefusalCode::kNothingSelected);
+  EXPECT_EQ(refusal({cut_}), RefusalCode::kWrongSelection);
+  EXPECT_EQ(refusal({kill_}), RefusalCode::kWrongSelection);
 }
 
 TEST_F(PodFaults, EachNeedsItsCapability) {

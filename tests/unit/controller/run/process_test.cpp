@@ -193,7 +193,7 @@ TEST(ProcessSchedule, AFaultThatWouldMeetNoProcessIsRefused) {
     plan.processes = {step(verb, {1})};
     const auto idle = schedule_processes(cluster, plan, true, only_on_a1());
     ASSERT_FALSE(idle) << to_string(verb);
-    EXPECT_THAT(message_with_code(idle.error()), test::is_refusal(RefusalCode::kNothingSelected, "a2"));
+    EXPECT_THAT(message_with_code(idle.error()), test::is_refusal(RefusalCode::kWrongSelection, "a2"));
     plan.processes = {step(verb, {0, 1})};
     const auto partial = schedule_processes(cluster, plan, true, only_on_a1());
     ASSERT_TRUE(partial) << partial.error().message;

@@ -53,7 +53,7 @@ class TopologyLabelsTest : public ::testing::Test {
   [[nodiscard]] std::string refusal(const std::vector<std::string>& zones) const {
     const Status checked = check_topology_labels(cluster_, say(zones));
     if (checked) return "";
-    EXPECT_EQ(checked.error().refusal, RefusalCode::kTopologyMismatch);
+    EXPECT_EQ(checked.error().refusal, RefusalCode::kClusterDiffers);
     return checked.error().message;
   }
 

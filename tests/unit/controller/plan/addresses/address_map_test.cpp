@@ -146,12 +146,12 @@ TEST(AddressMap, RefusesAFileThatGivesAnAddressToTheWrongNode) {
   Nodes nodes;
   EXPECT_EQ(nodes.claims(), "");
   std::swap(nodes.had[0], nodes.had[2]);
-  EXPECT_THAT(nodes.claims(), AllOf(is_refusal(RefusalCode::kAddressMisplaced, "10.66.1.1",
+  EXPECT_THAT(nodes.claims(), AllOf(is_refusal(RefusalCode::kClusterDiffers, "10.66.1.1",
                                                "a1 (zone a, cluster.toml:10:1)", "b1 (zone b"),
                                     HasSubstr("10.66.2.1 is listed for node b1"), HasSubstr("a1 (zone a")));
   std::swap(nodes.had[0], nodes.had[2]);
   nodes.had[2].emplace_back("10.66.1.1", "lo");
-  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kAddressMisplaced, "b1 (zone b, cluster.toml:12:1)", "as well"));
+  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kClusterDiffers, "b1 (zone b, cluster.toml:12:1)", "as well"));
   nodes.had[2].pop_back();
 
   nodes.cluster.nodes[5].addresses.push_back(*IpPrefix::parse("10.60.0.0/16"));
@@ -159,7 +159,7 @@ TEST(AddressMap, RefusesAFileThatGivesAnAddressToTheWrongNode) {
   nodes.had[5].emplace_back("10.60.9.9", "cni0");
   EXPECT_EQ(nodes.claims(), "") << "its own containers";
   nodes.had[1].emplace_back("10.60.9.8", "eth0");
-  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kAddressMisplaced, "10.60.9.8 of 10.60.0.0/16", "node c2"));
+  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kClusterDiffers, "10.60.9.8 of 10.60.0.0/16", "node c2"));
 
   const Inventories reported = nodes.inventories();
   const auto plan =
@@ -174,7 +174,7 @@ TEST(AddressMap, RefusesAnExternalWhoseAddressANodeOfAnotherZoneHas) {
   nodes.had[0].emplace_back("10.66.9.9", "eth0");
   EXPECT_EQ(nodes.claims(), "");
   std::swap(nodes.had[0].back(), nodes.had[2].emplace_back("10.66.9.8", "eth0"));
-  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kAddressMisplaced, "'db' in zone a", "b1 (zone b"));
+  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kClusterDiffers, "'db' in zone a", "b1 (zone b"));
   nodes.cluster.externals.back().zone.clear();
   EXPECT_EQ(nodes.claims(), "") << "a floating address";
 }

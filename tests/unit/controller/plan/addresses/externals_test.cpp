@@ -86,13 +86,13 @@ TEST(Externals, TheExperimentCanKeepOneReachable) {
   EXPECT_EQ(partition_of(sides, "externals = { lb = 'reachable' }"), "a1: in-b db; b1: a2 in-a; c1: a2 in-a");
   EXPECT_EQ(partition_of(sides, "externals = 'zone:a'"), "a1: in-b db; b1: a2 in-a lb; c1: a2 in-a lb");
   EXPECT_THAT(partition_of(sides, "externals = { db = 'reachable' }"),
-              test::is_refusal(RefusalCode::kExternalSideUnknown, "'db'"));
+              test::is_refusal(RefusalCode::kClusterUnusable, "'db'"));
   EXPECT_THAT(partition_of(sides, "externals = 'zone:b'"), testing::HasSubstr("is not a side"));
 }
 
 TEST(Externals, WithoutAClearlyIsolatedSideTheExperimentMustSay) {
   for (const char* sides : {"'zone:a', 'zone:b'", "'zone:a', 'zone:b', 'zone:c'"}) {
-    EXPECT_THAT(partition_of(sides), test::is_refusal(RefusalCode::kExternalSideUnknown, "'lb'"));
+    EXPECT_THAT(partition_of(sides), test::is_refusal(RefusalCode::kClusterUnusable, "'lb'"));
   }
   EXPECT_EQ(partition_of("'zone:a', 'zone:b'", "externals = 'unreachable'"), "a1: in-b lb; b1: a2 in-a lb; c1:");
 }
@@ -117,7 +117,7 @@ TEST(Externals, OnlyTheWordOutsideSelectsIt) {
   EXPECT_EQ(lost_by_nodes("kind = 'one-way'\nfrom = 'zone:c'\nto = 'world'", "[select]\nworld = 'outside'"),
             "a1:; b1:; c1: lb customer");
   EXPECT_THAT(partition_of("'zone:a | outside', 'zone:b | outside'"),
-              test::is_refusal(RefusalCode::kSidesOverlap, "outside"));
+              test::is_refusal(RefusalCode::kWrongSelection, "outside"));
   EXPECT_THAT(lost_by_nodes("kind = 'kill'\nnodes = 'zone:a | outside'"),
               test::is_refusal(RefusalCode::kFaultNotEnforceable, "'outside'"));
 }

@@ -80,7 +80,7 @@ TEST(Disconnection, RejectsLaterFaultsThatDependOnALeader) {
   const Phase led = phase("led", "30s", {fault(FaultKind::kPartition, "node_of(leader(store))", "zone:a")});
   EXPECT_EQ(plan_with({led}), "");
   EXPECT_THAT(plan_with({phase("cut", "30s", {cut_off("zone:b")}), phase("calm", "5s"), led}),
-              test::is_refusal(RefusalCode::kNeedsConnection, "'led'"));
+              test::is_refusal(RefusalCode::kFaultNotEnforceable, "'led'"));
 }
 
 }  // namespace

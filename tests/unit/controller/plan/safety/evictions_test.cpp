@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "experiments/format/refusal.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -110,7 +111,7 @@ TEST_F(PodsOnLostNodes, ShortenAPhaseOrRefuseItEvenOnATestbed) {
   EXPECT_EQ(to_seconds(lose("node:a2", "600s", "100s")->fault_end()), 264);
   const Result<Plan> refused = lose("node:c2", "200s", "100s");
   ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().refusal, RefusalCode::kEvictionsForbidden);
+  EXPECT_THAT(test::refusal_of(refused), test::exceeds("evictions"));
   EXPECT_THAT(refused.error().message, testing::HasSubstr("mail/hasty"));
   cluster_.limits.evictions = true;
   EXPECT_EQ(to_seconds(lose("node:c2", "200s", "100s")->fault_end()), 200);

@@ -81,14 +81,14 @@ TEST(Blast, TooManyZonesAreRefusedWithTheWayOut) {
   const auto plan = plan_of(cluster, wide);
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
-  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kTooManyZones, "2 zones (a, b)"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kBeyondLimits, "2 zones (a, b)"));
   EXPECT_THAT(plan.error().message, HasSubstr("max_zones_cut = 2"));
   wide.limits.max_zones_cut = 2;
   EXPECT_TRUE(plan_of(cluster, wide));
   Experiment experiment = cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")});
   experiment.limits.max_zones_cut = 0;
   EXPECT_THAT(message_with_code(plan_of(cluster, experiment).error()),
-              test::is_refusal(RefusalCode::kTooManyZones, "1 zone (a)"));
+              test::is_refusal(RefusalCode::kBeyondLimits, "1 zone (a)"));
 }
 
 // A real cluster, whose experiments allow themselves everything.
@@ -99,9 +99,8 @@ class OwnersLimits : public testing::Test {
     add_system(cluster_, "zk", "role:master");
     cluster_.systems[0].units[""] = "zookeeper.service";
   }
-  [[nodiscard]] std::optional<RefusalCode> refusal(std::vector<Fault> faults) const {
-    const auto plan = plan_of(cluster_, cut_once(std::move(faults)), bounds_);
-    return plan ? std::nullopt : std::optional(plan.error().refusal.value());
+  [[nodiscard]] std::string refusal(std::vector<Fault> faults) const {
+    return test::refusal_of(plan_of(cluster_, cut_once(std::move(faults)), bounds_));
   }
   static Fault between_all_zones(const std::function<void(Impairment&)>& set) {
     Fault impaired = fault(FaultKind::kImpair, "zone:a", "zone:b");
@@ -115,20 +114,20 @@ class OwnersLimits : public testing::Test {
 };
 
 TEST_F(OwnersLimits, EachNeedsItsOwnPermission) {
-  EXPECT_EQ(refusal({fault(FaultKind::kPartition, "zone:a", "!zone:a")}), std::nullopt);
+  EXPECT_EQ(refusal({fault(FaultKind::kPartition, "zone:a", "!zone:a")}), "");
   const Fault kill_two = fault(ProcessVerb::kKill, "node:a1 | node:b1");
-  EXPECT_EQ(refusal({kill_two}), RefusalCode::kQuorumAtRisk);
+  EXPECT_THAT(refusal({kill_two}), test::is_refusal(RefusalCode::kQuorumAtRisk));
   EXPECT_FALSE(permits_quorum_loss(cluster_, cut_once({})));
   ASSERT_TRUE(add_limit_flags(cluster_, {.quorum_loss = true}));
   EXPECT_TRUE(permits_quorum_loss(cluster_, cut_once({})));
-  EXPECT_EQ(refusal({kill_two}), RefusalCode::kTooManyZones);
+  EXPECT_THAT(refusal({kill_two}), test::exceeds("max_zones_cut"));
   ASSERT_TRUE(add_limit_flags(cluster_, {.max_zones_cut = 2U}));
-  EXPECT_EQ(refusal({kill_two}), RefusalCode::kNodeKillsForbidden);
+  EXPECT_THAT(refusal({kill_two}), test::exceeds("node_kills"));
   Fault of_one_system = kill_two;
   of_one_system.system = "zk";
-  EXPECT_EQ(refusal({of_one_system}), std::nullopt);
+  EXPECT_EQ(refusal({of_one_system}), "");
   ASSERT_TRUE(add_limit_flags(cluster_, {.node_kills = true}));
-  EXPECT_EQ(refusal({kill_two}), std::nullopt);
+  EXPECT_EQ(refusal({kill_two}), "");
 }
 
 TEST_F(OwnersLimits, NoFlagRaisesThoseOfTheFile) {
@@ -157,23 +156,24 @@ TEST_F(OwnersLimits, AnImpairmentIsAPartitionFromItsThreshold) {
       [](Impairment& it, unsigned short_by) { it.rate_bps = 500'000 + short_by; },
       [](Impairment& it, unsigned short_by) { it.delay = milliseconds(500 - short_by); }};
   for (const auto& set : kinds) {
-    EXPECT_EQ(refusal({between_all_zones([&](Impairment& it) { set(it, 1); })}), std::nullopt);
-    EXPECT_EQ(refusal({between_all_zones([&](Impairment& it) { set(it, 0); })}), RefusalCode::kQuorumAtRisk);
+    EXPECT_EQ(refusal({between_all_zones([&](Impairment& it) { set(it, 1); })}), "");
+    EXPECT_THAT(refusal({between_all_zones([&](Impairment& it) { set(it, 0); })}),
+                test::is_refusal(RefusalCode::kQuorumAtRisk));
   }
   const Fault half = between_all_zones([](Impairment& it) { it.delay = milliseconds(250); });
-  EXPECT_EQ(refusal({half, half}), RefusalCode::kQuorumAtRisk);
+  EXPECT_THAT(refusal({half, half}), test::is_refusal(RefusalCode::kQuorumAtRisk));
 }
 
 TEST_F(OwnersLimits, AFaultThatOutlastsATolerationEvicts) {
   cluster_.systems[0].traits.pods = true;
   const Fault cut = fault(FaultKind::kPartition, "zone:a", "!zone:a");
-  EXPECT_EQ(refusal({cut}), std::nullopt);
+  EXPECT_EQ(refusal({cut}), "");
   bounds_ = {{"unreachable_min", 2}, {"toleration", 3}};
-  EXPECT_EQ(refusal({cut}), std::nullopt);
+  EXPECT_EQ(refusal({cut}), "");
   bounds_["toleration"] = 2;
-  EXPECT_EQ(refusal({cut}), RefusalCode::kEvictionsForbidden);
+  EXPECT_THAT(refusal({cut}), test::exceeds("evictions"));
   cluster_.limits.evictions = true;
-  EXPECT_EQ(refusal({cut}), std::nullopt);
+  EXPECT_EQ(refusal({cut}), "");
 }
 
 TEST(Quorum, OneOfThreeZonesMayGo) {

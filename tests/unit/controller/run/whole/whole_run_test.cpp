@@ -31,6 +31,7 @@
 #include "results/store/connections.h"
 #include "results/store/logs.h"
 #include "results/store/requests.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/run/whole/simulation.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -840,7 +841,7 @@ TEST_F(RepeatOfARun, NeedsThePermissionOfARealCluster) {
   const RunWorld world{first_.clock, *first_.fleet, real};
   const auto refused = run_experiment(Experiment(), first_.cluster, world, s_.store, s_.options, s_.phases, {});
   ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().refusal, RefusalCode::kSparingForbidden);
+  EXPECT_THAT(test::refusal_of(refused), test::exceeds("sparing"));
 }
 
 TEST(WholeRun, PassesWithAProvenPartition) {

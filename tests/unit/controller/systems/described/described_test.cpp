@@ -161,7 +161,7 @@ TEST(Tls, IsRefusedWhereTheClientLacksIt) {
     cluster.systems[0].access.ca = "/ca.pem";
     const auto adapter = make_adapter(cluster, cluster.systems[0]);
     ASSERT_FALSE(adapter) << kind;
-    EXPECT_EQ(adapter.error().refusal, RefusalCode::kTlsUnsupported);
+    EXPECT_EQ(adapter.error().refusal, RefusalCode::kClusterUnusable);
   }
 }
 
