@@ -1,0 +1,26 @@
+name: zonequake survive
+description: Fails unless a Compose project survives the loss of each zone, and writes the verdict to the job's summary
+
+inputs:
+  archive:
+    description: The https address or the path of zonequake.tar.gz, which scripts/package builds
+    required: true
+  sha256:
+    description: The archive's checksum; required for an address
+  compose:
+    description: The project's file
+    default: compose.yaml
+  arguments:
+    description: The URLs or files of steps, and further options of `zonequake survive`, separated by spaces or lines
+    required: true
+
+runs:
+  using: composite
+  steps:
+    - run: '"$GITHUB_ACTION_PATH/run"'
+      shell: bash
+      env:
+        INPUT_ARCHIVE: ${{ inputs.archive }}
+        INPUT_SHA256: ${{ inputs.sha256 }}
+        INPUT_COMPOSE: ${{ inputs.compose }}
+        INPUT_ARGUMENTS: ${{ inputs.arguments }}
