@@ -271,8 +271,9 @@ TEST(Probability, FlapsByTheDutyCycle) {
   std::uint64_t off = 0;
   std::uint64_t doubtful = 0;
   std::uint64_t received = 0;
-  while (since_boot() < flapping.window.until + 50ms) {
-    const Nanos before = since_boot();
+  // The last packet leaves after the window, however long this thread stalls.
+  for (Nanos before{}; before < flapping.window.until;) {
+    before = since_boot();
     const std::uint64_t number = on + off + doubtful;
     ASSERT_EQ(a.send(SocketAddress(TwoNodes::kB4, 7000), &number, sizeof number), 0);
     const bool was_on = flapping.in_force(before);
