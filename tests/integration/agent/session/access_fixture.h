@@ -30,12 +30,15 @@ class Access : public testing::Test {
     fleet_[0].start("", {}, {"--listen", kTcp, "--identity", agent, "--config", file()});
     // Clients are outside of the node's network.
     const std::string bridge = dir_.path() + "/bridge";
-    std::filesystem::remove(bridge);
+    const std::string log = dir_.path() + "/log";
+    for (const std::string& path : {bridge, log}) std::filesystem::remove(path);
     bridge_ = std::make_unique<Child>(
         std::vector<std::string>{"/usr/bin/nsenter", "--net=/run/netns/" + fleet_[0].netns().name(), "--",
-                                 "/usr/bin/socat", "UNIX-LISTEN:" + bridge + ",fork", std::string("TCP:") + kTcp},
-        dir_.path() + "/log");
-    EXPECT_TRUE(wait_until([&] { return std::filesystem::exists(bridge); }));
+                                 "/usr/bin/socat", "-d", "-d", "UNIX-LISTEN:" + bridge + ",fork",
+                                 std::string("TCP:") + kTcp},
+        log);
+    // The socket's file exists before it accepts connections.
+    EXPECT_TRUE(wait_until([&] { return bridge_->output().find("listening on") != std::string::npos; }));
   }
   void configure(const std::string& text) const { std::ofstream(file()) << text; }
   void reload(const std::string& text) {
