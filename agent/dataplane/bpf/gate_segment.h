@@ -42,6 +42,14 @@ static __always_inline bool is_too_small(const struct zq_segment* segment, __u64
   return segment->larger_than != 0 && (transport >> SIZE_SHIFT & ZQ_MAX_SIZE) <= segment->larger_than;
 }
 
+// Returns `side` and ZQ_EITHER if the range contains the port, else 0. It has no branch, because the verifier would
+// follow every combination of the ranges' branches.
+static __always_inline __u64 sides_in(const struct zq_ports* range, __u64 port, const __u64 side) {
+  __s64 outside = (__s64)((port - range->first) | (range->last - port));  // negative if so
+  asm volatile("%0 s>>= 63" : "+r"(outside));
+  return ~(__u64)outside & (side | ZQ_EITHER);
+}
+
 ZQ_LENDABLE(zq_segment)
 
 __attribute__((noinline)) int zq_matches(zq_segment_ref lent, __u64 transport) {
@@ -64,15 +72,7 @@ __attribute__((noinline)) int zq_matches(zq_segment_ref lent, __u64 transport) {
   for (__u32 i = 0; i < ZQ_MAX_RANGES; ++i) {
     if (i >= segment->ranges) break;
     const struct zq_ports* range = &segment->port[i];
-    const bool of_source = source >= range->first && source <= range->last;
-    const bool of_destination = destination >= range->first && destination <= range->last;
-    if (range->side == ZQ_SOURCE) {
-      if (of_source) met |= ZQ_SOURCE;
-    } else if (range->side == ZQ_DESTINATION) {
-      if (of_destination) met |= ZQ_DESTINATION;
-    } else if (of_source || of_destination) {
-      met |= ZQ_EITHER;
-    }
+    met |= range->side & (sides_in(range, source, ZQ_SOURCE) | sides_in(range, destination, ZQ_DESTINATION));
   }
   return met == segment->sides;
 }
