@@ -41,7 +41,12 @@ Result<Surroundings> read_surroundings(NetlinkSocket& socket, const std::vector<
   Surroundings around;
   around.nodes = {peers.begin(), peers.end()};
   ZQ_TRY(around.links, list_links(socket));
-  ZQ_TRY(const Ways ways, list_ways(socket, around.links, around.nodes));
+  ZQ_TRY(const auto groups, group_by_routes(socket, around.nodes));
+  Ways ways;
+  for (const std::set<IpAddress>& group : groups) {
+    ZQ_TRY(const Ways of_first, list_ways(socket, around.links, {*group.begin()}));
+    for (const auto& [way, first] : of_first) ways[way].insert(group.begin(), group.end());
+  }
   if (ways.empty()) return around;
   for (const auto& [way, reached] : ways) {
     around.ways.insert(way);

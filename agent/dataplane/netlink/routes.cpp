@@ -1,6 +1,7 @@
 #include "agent/dataplane/netlink/routes.h"
 
 #include <fmt/ranges.h>
+#include <linux/fib_rules.h>
 #include <linux/nexthop.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
@@ -12,6 +13,7 @@
 #include <functional>
 
 #include "agent/base/ip.h"
+#include "agent/base/prefix_map.h"
 
 namespace zq {
 namespace {
@@ -241,6 +243,38 @@ Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>&
     if (const auto gateway = route.address(RTA_GATEWAY)) text += " via " + gateway->to_string();
   }));
   return text;
+}
+
+Result<std::vector<std::set<IpAddress>>> group_by_routes(NetlinkSocket& socket, const std::set<IpAddress>& addresses) {
+  // A rule's message gives its destination as a route's does.
+  static_assert(sizeof(fib_rule_hdr) == sizeof(rtmsg) && int{FRA_DST} == int{RTA_DST} &&
+                offsetof(fib_rule_hdr, dst_len) == offsetof(rtmsg, rtm_dst_len));
+  PrefixMap<IpPrefix> destinations;
+  const auto take = [&](const nlmsghdr* header) {
+    const auto* route = static_cast<const rtmsg*>(nlmsg_data(header));
+    if (route->rtm_family != AF_INET && route->rtm_family != AF_INET6) return;
+    const auto first = RouteAttributes::of(header, sizeof(rtmsg)).address(RTA_DST);  // absent for a default route
+    if (!first) return;
+    const IpPrefix destination = network_around(*first, route->rtm_dst_len);
+    destinations.set(destination, destination);
+  };
+  for (const int type : {RTM_GETROUTE, RTM_GETRULE}) {
+    NetlinkMessage message(type, 0);
+    message.header(rtmsg{});
+    const NetlinkAnswer answer = socket.dump(message, [] {}, take);
+    // A kernel without policy routing has no rules.
+    if (type == RTM_GETRULE && answer.error == EOPNOTSUPP) continue;
+    ZQ_RETURN_IF_ERROR(answer.status("cannot list routes and rules"));
+  }
+  // Two prefixes are nested or apart, so the longest that contains an address determines all others that do.
+  std::map<IpPrefix, std::set<IpAddress>> by_longest;
+  for (const IpAddress& address : addresses) {
+    const IpPrefix* const longest = destinations.find(address);
+    by_longest[longest != nullptr ? *longest : network_around(address, 0)].insert(address);
+  }
+  std::vector<std::set<IpAddress>> groups;
+  for (auto& [longest, group] : by_longest) groups.push_back(std::move(group));
+  return groups;
 }
 
 Result<Ways> list_ways(NetlinkSocket& socket, const std::vector<Link>& links, const std::set<IpAddress>& addresses,

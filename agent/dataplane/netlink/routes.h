@@ -47,6 +47,10 @@ Result<GatewaysByAddress> find_gateways(NetlinkSocket& socket, const std::set<Ip
 // Describes the default-VRF route to the address: "eth0 via 10.0.0.1", "eth0+eth1" for a multipath route, or "none".
 Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links, const IpAddress& address);
 
+// Sorts the addresses into sets that the kernel routes alike, because the same routes and rules match them. One lookup
+// then answers for a whole set.
+Result<std::vector<std::set<IpAddress>>> group_by_routes(NetlinkSocket& socket, const std::set<IpAddress>& addresses);
+
 // list_ways() maps each outgoing device to the addresses that it leads to. It tries the VRFs for an address that has no
 // other route, and includes the routes for packets from each of the node's `own` addresses.
 using Ways = std::map<unsigned, std::set<IpAddress>>;

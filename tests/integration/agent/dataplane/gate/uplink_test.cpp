@@ -77,6 +77,32 @@ TEST(Routes, NameEveryDeviceThatTheyUse) {
                                            std::tuple(up, true, false), std::tuple(side, false, false)));
 }
 
+TEST(Routes, GroupOnlyAddressesThatNoRouteOrRuleSeparates) {
+  const TwoNodes nodes;
+  for (const char* const command : {"route add default via 10.66.0.2", "route add 10.70.0.0/16 via 10.66.0.3",
+                                    "route add blackhole 10.70.1.0/24", "route add 10.70.2.2 dev up0 table 1000",
+                                    "rule add to 10.70.3.0/24 table 1000", "-6 rule add to fd66:70::/32 prohibit"}) {
+    nodes.a.ip(command);
+  }
+  const std::vector<std::vector<const char*>> alike{{"10.69.0.1", "10.71.0.1"},
+                                                    {"10.70.0.1", "10.70.2.1", "10.70.4.1"},
+                                                    {"10.70.1.1", "10.70.1.9"},
+                                                    {"10.70.2.2"},
+                                                    {"10.70.3.1", "10.70.3.9"},
+                                                    {TwoNodes::kA4},
+                                                    {"fd66:70::1"},
+                                                    {"fd66:69::1", "fd66:71::1"}};
+  std::set<IpAddress> all;
+  std::vector<std::set<IpAddress>> expected;
+  for (const auto& texts : alike) {
+    std::set<IpAddress>& group = expected.emplace_back();
+    for (const char* const text : texts) group.insert(value_of(IpAddress::parse(text)));
+    all.insert(group.begin(), group.end());
+  }
+  auto socket = nodes.a.run([] { return value_of(NetlinkSocket::open()); });
+  EXPECT_THAT(value_of(group_by_routes(socket, all)), testing::UnorderedElementsAreArray(expected));
+}
+
 TEST(Gateways, AreFoundInEveryFormOfRoute) {
   const TwoNodes nodes;
   shell("ip netns exec " + nodes.a.name() + " sh -c 'echo 0 >/proc/sys/net/ipv4/nexthop_compat_mode'");
