@@ -33,7 +33,7 @@ struct StoreArguments {
   std::vector<std::string> runs;  // of prune and push
 
   // Kept as text, so that an empty value (an unset shell variable) is an error instead of a missing condition.
-  std::optional<std::string> older_than, keep_last;
+  std::optional<std::string> older_than, keep;
   bool dry_run = false, yes = false;
 
   std::string file;                // of backup
@@ -68,7 +68,7 @@ Result<std::vector<RunRecord>> runs_to_remove(const Store& store, const StoreArg
     ZQ_TRY(const std::set<RunId> named, named_runs(arguments.runs, runs));
     std::erase_if(runs, [&](const RunRecord& run) { return !named.contains(run.id); });
   }
-  const std::string keep = arguments.keep_last.value_or("0");
+  const std::string keep = arguments.keep.value_or("0");
   const auto keep_last = parse_integer<std::size_t>(keep);
   if (!keep_last) return fail(ErrorCode::kInput, "--keep: '{}' is not a number of runs", keep);
   const std::size_t kept = std::min(runs.size(), *keep_last);
@@ -98,7 +98,7 @@ Status check_idle(const Store& store) {
 }
 
 Result<int> prune(const StoreArguments& arguments) {
-  if (arguments.runs.empty() && !arguments.older_than && !arguments.keep_last) {
+  if (arguments.runs.empty() && !arguments.older_than && !arguments.keep) {
     return fail(ErrorCode::kInput, "no runs selected; name them, or pass --older-than or --keep");
   }
   std::vector<RunRecord> runs;
@@ -236,7 +236,7 @@ CLI::App* add_prune(CLI::App& app, const std::shared_ptr<StoreArguments>& argume
       "Only runs that began longer ago than this, like 90d or 12h");
   command
       ->add_option_function<std::string>(
-          "--keep", [arguments](const std::string& text) { arguments->keep_last = text; },
+          "--keep", [arguments](const std::string& text) { arguments->keep = text; },
           "Keep this many of the newest selected runs")
       ->type_name("UINT");
   command->add_flag("--dry-run", arguments->dry_run, "Only list what would be removed");

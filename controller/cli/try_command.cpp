@@ -32,7 +32,7 @@ constexpr std::uint32_t kClientTestMs = 12'000;  // longer than a client may be 
 
 struct TryArguments {
   std::string file, cluster, testbed_name, answers, save;
-  bool write = false, full = false, json = false;
+  bool write = false, all = false, json = false;
 };
 
 // What the command prints.
@@ -271,7 +271,7 @@ Result<int> try_system(const TryArguments& arguments) {
                       {"problems", tried.problems}};
     fmt::print("{}\n", redact_remembered(json_indented(output)));
   } else {
-    print_answers(tried, arguments.full);
+    print_answers(tried, arguments.all);
     print_summary(tried);
   }
   return tried.problems.empty() ? kExitPassed : kExitFailed;
@@ -298,7 +298,7 @@ void add_try_command(CLI::App& systems, int& exit_code) {
       "Save the answers and their results in this file, as a test case. Only the cluster file's secrets are masked");
   command->add_option("--answers", arguments->answers, "Replay this test case, and compare the results")
       ->excludes(cluster, write);
-  command->add_flag("--all", arguments->full, "Do not shorten answers and results");
+  command->add_flag("--all", arguments->all, "Do not shorten answers and results");
   command->add_flag("--json", arguments->json, "Print as JSON");
   on_call(command, arguments, exit_code, try_system);
 }

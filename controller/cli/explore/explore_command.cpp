@@ -19,18 +19,18 @@ namespace {
 struct ExploreArguments {
   LabArguments lab;
   std::string time = "30m", shard = "1/1", until;
-  std::vector<std::string> only, kinds;
+  std::vector<std::string> only, faults;
   std::uint32_t seed = 1;
   bool report = false;
 };
 
 Result<explore::SearchOptions> search_options(const ExploreArguments& arguments, SearchSession& session) {
   const std::vector<std::string> kinds = explore::kinds_of(session.subject());
-  for (const std::string& kind : arguments.kinds) {
+  for (const std::string& kind : arguments.faults) {
     if (!contains(kinds, kind))
       return fail(ErrorCode::kInput, "cannot use --fault {}{}", kind, nearest_hint(kind, kinds, "there are"));
   }
-  session.subject().allowed.kinds = arguments.kinds;
+  session.subject().allowed.kinds = arguments.faults;
   const std::vector<std::string_view> until = split(arguments.until, '/');
   explore::SearchOptions options{.seed = arguments.seed,
                                  .until = find_invariant(until.front()),
@@ -57,7 +57,7 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
 }
 
 std::string describe_search(const ExploreArguments& arguments, const explore::Subject& subject) {
-  std::vector<std::string> faults = arguments.only.empty() ? arguments.kinds : arguments.only;
+  std::vector<std::string> faults = arguments.only.empty() ? arguments.faults : arguments.only;
   if (faults.empty()) {
     const explore::Shape any = explore::shapes_of(subject).front();
     faults = explore::kinds_of(subject);
@@ -112,7 +112,7 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       ->option_text("DURATION")
       ->capture_default_str();
   arguments->lab.add_options(*command);
-  command->add_option("--fault", arguments->kinds, "Kinds of faults to use, separated by commas (default: all)")
+  command->add_option("--fault", arguments->faults, "Kinds of faults to use, separated by commas (default: all)")
       ->delimiter(',')
       ->option_text("KINDS");
   command->add_option("--seed", arguments->seed, "Seed for the order of the later trials")->capture_default_str();

@@ -19,11 +19,11 @@ namespace {
 
 struct LimitsArguments {
   LabArguments lab;
-  std::vector<std::string> of;  // empty = all that apply
+  std::vector<std::string> what;  // empty = all that apply
   bool regions = false;
   std::optional<double> max_rate;
 
-  [[nodiscard]] bool asks_for_rate() const { return max_rate || contains(of, explore::kRateDimension); }
+  [[nodiscard]] bool asks_for_rate() const { return max_rate || contains(what, explore::kRateDimension); }
 };
 
 struct LimitsPlan {
@@ -48,7 +48,7 @@ Status plan_impairments(const Cluster& cluster, const explore::Subject& subject,
 Result<LimitsPlan> plan_limits(const LimitsArguments& arguments, SearchSession& session) {
   const Cluster& cluster = session.cluster();
   LimitsPlan plan{arguments.regions ? "regions" : "zones"};
-  if (arguments.asks_for_rate() || (arguments.of.empty() && session.subject().is_services())) {
+  if (arguments.asks_for_rate() || (arguments.what.empty() && session.subject().is_services())) {
     auto capacity = explore::CapacitySearch::plan(cluster, arguments.lab.system, arguments.max_rate, arguments.regions);
     if (capacity || arguments.asks_for_rate()) {
       ZQ_TRY(plan.capacity, std::move(capacity));
@@ -57,7 +57,7 @@ Result<LimitsPlan> plan_limits(const LimitsArguments& arguments, SearchSession& 
     }
   }
   for (const explore::Dimension& dimension : explore::dimensions()) {
-    if (arguments.of.empty() ? !arguments.max_rate : contains(arguments.of, dimension.name))
+    if (arguments.what.empty() ? !arguments.max_rate : contains(arguments.what, dimension.name))
       plan.impairments.push_back(dimension);
   }
   if (!plan.impairments.empty()) ZQ_RETURN_IF_ERROR(plan_impairments(cluster, session.subject(), plan));
@@ -147,7 +147,7 @@ void add_limits_command(CLI::App& parent, int& exit_code) {
       "sudo zonequake explore limits latency -c cluster.toml --testbed");
   std::vector<std::string> names = names_of(explore::dimensions());
   names.emplace_back(explore::kRateDimension);
-  command->add_option("what", arguments->of, "What to vary (default: all; with --max-rate, rate)")
+  command->add_option("what", arguments->what, "What to vary (default: all; with --max-rate, rate)")
       ->check(CLI::IsMember(names));
   command->add_option("--max-rate", arguments->max_rate, "The most requests a second to try; a real cluster needs it")
       ->check(CLI::Range(1.0, kMostRequestRate))

@@ -49,7 +49,7 @@ void LabArguments::add_options(CLI::App& command) {
   command.add_option("--db", db, kDbHelp);
   command.add_option("--name", name, "Name of the search (default: the cluster's name). The same name resumes it");
   add_list("--label,-l", labels, "KEY=VALUE label for all its runs");
-  command.add_option("--output,-o", out, "Directory for the result files (default: COMMAND-NAME)");
+  command.add_option("--output,-o", output, "Directory for the result files (default: COMMAND-NAME)");
   command.add_option("--timeout", timeout, "Timeout of each operation of a client")
       ->option_text("DURATION")
       ->capture_default_str();
@@ -60,7 +60,7 @@ void LabArguments::add_options(CLI::App& command) {
 }
 
 std::string SearchSession::folder() const {
-  return arguments_.out.empty() ? fmt::format("{}-{}", command_, options_.labels.at(command_)) : arguments_.out;
+  return arguments_.output.empty() ? fmt::format("{}-{}", command_, options_.labels.at(command_)) : arguments_.output;
 }
 
 Status SearchSession::prepare(bool only_services) {

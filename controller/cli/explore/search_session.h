@@ -12,7 +12,7 @@ namespace zq {
 
 // The options that both commands have.
 struct LabArguments {
-  std::string cluster, testbed_name, system, name, out;
+  std::string cluster, testbed_name, system, name, output;
   std::string db = default_db(), timeout = "1s";
   TestbedArguments testbed;
   std::vector<std::string> labels, guards;

@@ -60,7 +60,7 @@ Result<int> print_game_day(const GameDayPlanArguments& arguments) {
 }
 
 struct GameDayHistoryArguments {
-  std::string db = default_db(), file, overdue = "90d";
+  std::string db = default_db(), file, older_than = "90d";
   bool json = false, whole = false;
 };
 
@@ -68,7 +68,7 @@ Result<int> print_history(const GameDayHistoryArguments& arguments) {
   if (ResultsServer::is_address(arguments.db)) {
     return fail(ErrorCode::kInput, "game days are not stored on a results server; pass an SQLite file with --db");
   }
-  ZQ_TRY(const Nanos overdue, parse_age_of("--older-than", arguments.overdue));
+  ZQ_TRY(const Nanos overdue, parse_age_of("--older-than", arguments.older_than));
   std::error_code error;
   if (!arguments.file.empty() && !std::filesystem::exists(arguments.db, error)) {
     ZQ_TRY(const GameDay day, read_trusted_game_day(game_day_file(arguments.file)));
@@ -114,7 +114,7 @@ void add_gameday_history(CLI::App& gameday, int& exit_code) {
   history->add_option("file", arguments->file, "Only game days of this file; default: all");
   history->add_flag("--all", arguments->whole, "Show every game day in full, not only the newest ones");
   history
-      ->add_option("--older-than", arguments->overdue,
+      ->add_option("--older-than", arguments->older_than,
                    "Flag experiments that have had no valid run for longer than this, such as 90d")
       ->capture_default_str();
   history->add_option("--db", arguments->db, kDbHelp);

@@ -37,9 +37,9 @@ constexpr Nanos kHaltNoticed = std::chrono::seconds(5);
 
 struct HaltArguments {
   std::string cluster, why;
-  bool lift = false, each_node = false;
+  bool lift = false, all = false;
 
-  [[nodiscard]] Digest digest(const Cluster& found) const { return each_node ? Digest() : Digest(found.nodes); }
+  [[nodiscard]] Digest digest(const Cluster& found) const { return all ? Digest() : Digest(found.nodes); }
 };
 
 void print_merged(const Digest& digest, const std::vector<NodeMessage>& messages) {
@@ -328,7 +328,7 @@ void add_halt_command(CLI::App& app, int& exit_code) {
                       "Reason shown to anyone who starts a run; with --lift, why runs are safe again");
   command->add_flag("--lift", arguments->lift,
                     "Allow runs again; needs a reason for the nodes' audit logs, and prompts for it on a terminal");
-  command->add_flag("--all", arguments->each_node, "Print a line for each node, even in a large cluster");
+  command->add_flag("--all", arguments->all, "Print a line for each node, even in a large cluster");
   on_call(command, arguments, exit_code, halt_or_lift);
 }
 
