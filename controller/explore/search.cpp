@@ -187,13 +187,10 @@ class Search {
 }  // namespace
 
 Status check_allowed(const Subject& subject, const Lab& lab, const Trial& trial) {
-  const Allowance& allowed = subject.allowed;
   for (const Step& step : trial) {
-    if (!allowed.kinds.empty() && !contains(allowed.kinds, step.kind))
+    if (!subject.allowed_kinds.empty() && !contains(subject.allowed_kinds, step.kind))
       return fail(ErrorCode::kRefused, "--fault does not allow '{}'", step.kind);
   }
-  if (const Nanos length = length_of(subject, trial); length > allowed.longest_fault)
-    return fail(ErrorCode::kRefused, "it lasts {}, more than max_fault_length", format_duration(length));
   return lab.check(trial_file(subject, trial, Invariant::kNotRecovered));
 }
 

@@ -12,12 +12,6 @@
 
 namespace zq::explore {
 
-// Narrows a search further than the cluster's limits do.
-struct Allowance {
-  Nanos longest_fault = Nanos::max();   // of all steps of a trial together
-  std::vector<std::string> kinds = {};  // all, if it is empty
-};
-
 // A system with a leader, or else the services of a cluster.
 struct Subject {
   std::string system;  // for services: the name of the only one, or that of the cluster
@@ -29,11 +23,11 @@ struct Subject {
   bool has_services = false;
   bool is_in_pods = false;
   bool is_testbed = false;
-  bool has_disks = false;                    // that can stall; assumed of every testbed until the survey
-  std::string servers = {};                  // selects the nodes of all systems
-  std::vector<std::string> zones = {};       // only for services, whose faults select zones instead of roles
-  std::vector<SurviveStep> zone_steps = {};  // likewise: those of `survive --fault all` that the cluster can have
-  Allowance allowed = {};
+  bool has_disks = false;                       // that can stall; assumed of every testbed until the survey
+  std::string servers = {};                     // selects the nodes of all systems
+  std::vector<std::string> zones = {};          // only for services, whose faults select zones instead of roles
+  std::vector<SurviveStep> zone_steps = {};     // likewise: those of `survive --fault all` that the cluster can have
+  std::vector<std::string> allowed_kinds = {};  // of faults; all, if it is empty
   Nanos client_timeout = std::chrono::seconds(1);
   Nanos steady_for{};  // before each trial
 

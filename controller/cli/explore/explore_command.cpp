@@ -30,7 +30,7 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
     if (!contains(kinds, kind))
       return fail(ErrorCode::kInput, "cannot use --fault {}{}", kind, nearest_hint(kind, kinds, "there are"));
   }
-  session.subject().allowed.kinds = arguments.faults;
+  session.subject().allowed_kinds = arguments.faults;
   const std::vector<std::string_view> until = split(arguments.until, '/');
   explore::SearchOptions options{.seed = arguments.seed,
                                  .until = find_invariant(until.front()),
@@ -63,11 +63,10 @@ std::string describe_search(const ExploreArguments& arguments, const explore::Su
     faults = explore::kinds_of(subject);
     std::erase_if(faults, [&](const std::string& kind) { return !explore::applies(subject, any, kind); });
   }
-  const Nanos longest = subject.allowed.longest_fault;
   return fmt::format(
-      "For {}, the search injects these faults into {}, as far as the limits allow: {}. Each lasts {}.\n",
-      arguments.time, subject.system, fmt::join(faults, ", "),
-      longest == Nanos::max() ? "as long as the system's timeouts require" : "at most " + format_duration(longest));
+      "For {}, the search injects these faults into {}, as far as the limits allow: {}. Each lasts as long as the "
+      "system's timeouts require.\n",
+      arguments.time, subject.system, fmt::join(faults, ", "));
 }
 
 Result<int> run_exploration(const ExploreArguments& arguments) {

@@ -77,7 +77,7 @@ Status start_limits(const LimitsPlan& plan, SearchSession& session) {
   if (subject.serves.empty() && !subject.is_services())
     return fail(ErrorCode::kInput, "cannot tell whether {} serves clients; add a [client] to its system file",
                 subject.system);
-  if (const Nanos length = rung_length(subject); length > subject.allowed.longest_fault)
+  if (const Nanos length = rung_length(subject); length > limits_of(session.cluster()).max_fault_length)
     return fail(ErrorCode::kInput, "cannot keep to max_fault_length: each measurement needs {}",
                 format_duration(length));
   return {};

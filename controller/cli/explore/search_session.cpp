@@ -70,7 +70,6 @@ Status SearchSession::prepare(bool only_services) {
          only_services ? explore::subject_of_services(cluster_) : explore::choose_subject(cluster_, arguments_.system));
   if (arguments_.no_writes) subject_.traits.writes = false;
   if (cluster_.is_real()) subject_.steady_for = kSteadyForReal;
-  subject_.allowed.longest_fault = cluster_.limits.max_fault_length.value_or(Nanos::max());
   ZQ_TRY(subject_.client_timeout, parse_duration_of("--timeout", arguments_.timeout));
   ZQ_TRY(Experiment guarded, parse_experiment(explore::survey_file(), "survey"));
   for (const std::string& text : arguments_.guards) {

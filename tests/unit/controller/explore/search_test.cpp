@@ -327,7 +327,8 @@ TEST(Explore, ResumedSearchesAndShardsRepeatNoTrial) {
 
 TEST(Explore, KeepsToItsLimitsEvenWhenItShrinks) {
   SimulatedLab lab;
-  lab.subject.allowed = {.longest_fault = 9s, .kinds = {"reject"}};
+  lab.cluster.limits.max_fault_length = 9s;
+  lab.subject.allowed_kinds = {"reject"};
   lab.breaks = [](const Trial& trial) { return !trial.empty(); };
   EXPECT_EQ(lab.explore().at(0).certainty, Certainty::kConfirmed);
   for (const TrialRecord& record : lab.all) {
