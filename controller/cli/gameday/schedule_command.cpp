@@ -253,8 +253,10 @@ void add_schedule_command(CLI::App& gameday, int& exit_code) {
       "zonequake gameday schedule quarterly.toml\n"
       "zonequake gameday schedule");
   CLI::Option* const file =
-      command->add_option("file", arguments->file,
-                          "The game day's file; without it, list the scheduled ones with their next and last start");
+      command
+          ->add_option("file", arguments->file,
+                       "The game day's file; without it, list the scheduled ones with their next and last start")
+          ->check([](const std::string& name) { return name.empty() ? "the name is empty" : ""; });
   command->add_option("--db", arguments->database, kDbHelp);
   command
       ->add_option("--environment-file", arguments->environment_file,

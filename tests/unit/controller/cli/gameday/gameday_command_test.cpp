@@ -262,6 +262,14 @@ secret = "env:SECRET_N"
   EXPECT_EQ(accepted.exit_code, kExitPassed) << accepted.err;
 }
 
+// A script with an unset variable must not believe that its game day is scheduled.
+TEST(GameDaySchedule, RefusesAnEmptyFileName) {
+  CLI::App app;
+  int exit_code = 0;
+  add_gameday_command(app, exit_code);
+  EXPECT_THROW(app.parse(std::vector<std::string>{"", "schedule", "gameday"}), CLI::ValidationError);  // last first
+}
+
 TEST_F(GameDayCommand, HasNoHistoryBeforeItsFirstGameDay) {
   const std::string db = folder_.file("results.db");
   EXPECT_EQ(call({"history", "--db", db}).exit_code, kExitBadInput);
