@@ -55,13 +55,19 @@ std::string_view nearest_name(std::string_view word, std::span<const std::string
       {"workload", "client"},  // former name
       {"clients", "also"},     // former name
       {"probe", "query"},      // former name
-      {"--between", "--regions"},   {"--bystanders", "--allow"},
-      {"--each-node", "--all"},     {"--evictions", "--allow"},
-      {"--full", "--all"},          {"--keep-last", "--keep"},
-      {"--kinds", "--fault"},       {"--longest-fault", "--max-fault-length"},
-      {"--node-kills", "--allow"},  {"--out", "--output"},
-      {"--quorum-loss", "--allow"}, {"--sparing", "--allow"},
-      {"--days", "--for"},          {"--overdue", "--older-than"},
+      {"--bystanders", "--allow"},
+      {"--each-node", "--all"},
+      {"--evictions", "--allow"},
+      {"--full", "--all"},
+      {"--keep-last", "--keep"},
+      {"--kinds", "--fault"},
+      {"--longest-fault", "--max-fault-length"},
+      {"--node-kills", "--allow"},
+      {"--out", "--output"},
+      {"--quorum-loss", "--allow"},
+      {"--sparing", "--allow"},
+      {"--days", "--for"},
+      {"--overdue", "--older-than"},
       {"--site", "--format"},
   };
   std::string_view best;

@@ -202,7 +202,7 @@ Status wait_for_bystanders(const RunContext& run, Watch& watch, Preparation& pre
       return run.log.end_with(
           {FindingCode::kNotSteady,
            fmt::format("the faults would take down what is still not ready after {}: {}; repair that, or "
-                       "allow it with --allow bystanders; no fault was injected",
+                       "pass --allow bystanders; no fault was injected",
                        format_duration(kBystandersTimeout), names)});
     }
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kBystandersEach, {}));
