@@ -118,8 +118,9 @@ std::string headline_of_faults(const Survival& survival) {
   const std::string where = survival.spec.zones.empty() ? "" : fmt::format(" in {} {}", level, join_and(places));
   const std::size_t undecided = open.size() - failed.size();
   if (!failed.empty()) {
-    return fmt::format("{} {} of {} {} faults{}, but not {}{}", who, tried.size() - open.size(), tried.size(), level,
-                       where, join_or(failed), undecided > 0 ? fmt::format("; {} undecided", undecided) : "");
+    return fmt::format("{} {} of {} {} faults{}{} not {}{}", who, tried.size() - open.size(), tried.size(), level,
+                       where, open.size() < tried.size() ? ", but" : ":", join_or(failed),
+                       undecided > 0 ? fmt::format("; {} undecided", undecided) : "");
   }
   if (!open.empty()) return fmt::format("cannot tell whether {} {}{}", who, join_or(open), where);
   if (left_out.empty()) return fmt::format("{} all {} {} faults{}", who, tried.size(), level, where);
@@ -214,17 +215,37 @@ void add_run_scope(const RunReport& report, const ReportModel& model, SurvivalRu
   run.last_leaders = leaders_at(report, report.end_of_phases_mono_ns());
 }
 
+// Returns "isolate, lossy in zone a and b; slow in zone a" for the faults that were injected.
+std::string describe_injected(const Survival& survival) {
+  std::map<std::string, std::set<std::string>> places_of;
+  for (const SurvivalRun& run : survival.runs) {
+    if (run.fault_lasted == Nanos{}) continue;
+    places_of[run.fault].insert(run.place);
+    if (!run.other.empty()) places_of[run.fault].insert(run.other);
+  }
+  std::map<std::set<std::string>, std::vector<std::string>> faults_in;
+  for (const std::string& fault : survival.faults()) {
+    if (places_of.contains(fault)) faults_in[places_of.at(fault)].push_back(fault);
+  }
+  std::vector<std::string> parts;
+  parts.reserve(faults_in.size());
+  for (const auto& [places, faults] : faults_in) {
+    parts.push_back(fmt::format("{} in {} {}", fmt::join(faults, ", "), survival.spec.level(),
+                                join_and({places.begin(), places.end()})));
+  }
+  return fmt::to_string(fmt::join(parts, "; "));
+}
+
 // Returns "the loss of zone a and b, one at a time, for 1m15s, at 30 requests a second".
 std::string describe_tested(const Survival& survival) {
   const bool has_several = survival.faults().size() > 1;
-  std::vector<std::string> places, faults;
+  std::vector<std::string> places;
   std::set<Nanos> times;
   std::set<double> rates;
   bool are_journeys = true;
   for (const SurvivalRun& run : survival.runs) {
     if (run.fault_lasted == Nanos{}) continue;
-    add_once(places, has_several ? run.place : run.where());
-    add_once(faults, run.fault);
+    add_once(places, run.where());
     times.insert(run.fault_lasted);
     for (const ServiceSummary& summary : run.services) {
       rates.insert(summary.rate);
@@ -236,11 +257,11 @@ std::string describe_tested(const Survival& survival) {
     return least == most ? least : least + " to " + most;
   };
   const SurvivalRun& first = survival.runs.front();
-  const std::string what = has_several ? fmt::format("{} in {}", fmt::join(faults, ", "), survival.spec.level())
-                                       : first.event + " " + survival.spec.noun_of(first);
-  std::string text =
-      fmt::format("{} {}{}, for {}", what, join_and(places), places.size() > 1 || has_several ? ", one at a time" : "",
-                  range(rounded(*times.begin()), rounded(*times.rbegin())));
+  const std::string what = has_several
+                               ? describe_injected(survival)
+                               : fmt::format("{} {} {}", first.event, survival.spec.noun_of(first), join_and(places));
+  std::string text = fmt::format("{}{}, for {}", what, places.size() > 1 || has_several ? ", one at a time" : "",
+                                 range(rounded(*times.begin()), rounded(*times.rbegin())));
   if (rates.empty()) return text + ", without requests";
   return fmt::format("{}, at {} {} a second{}", text,
                      range(fmt::format("{:g}", *rates.begin()), fmt::format("{:g}", *rates.rbegin())),

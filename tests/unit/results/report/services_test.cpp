@@ -407,6 +407,18 @@ TEST_F(FaultsInReports, APassNamesWhatWasLeftOutAndNeedsAllElse) {
   EXPECT_THAT(junit_suite(survival_), HasSubstr("<skipped message=\"it needs node_kills"));
 }
 
+TEST_F(FaultsInReports, TheScopeNamesAFaultOnlyWhereItRan) {
+  add({"a"}, shop_down(0, 60));
+  add({"b"}, shop_down(0, 60));
+  add({"a", "lossy"}, shop_down(0, 60));
+  survival_.runs.push_back({{"b", "lossy"}});  // as after Ctrl-C
+  EXPECT_THAT(survival_.scope().tested, testing::StartsWith("lossy in zone a; isolate in zone a and b, one at a time"));
+  EXPECT_EQ(survival_.headline(), "shop survives 0 of 2 zone faults: not isolate or lossy");
+  survival_.runs.pop_back();
+  add({"b", "lossy"}, shop_down(0, 0));
+  EXPECT_THAT(survival_.scope().tested, testing::StartsWith("isolate, lossy in zone a and b, one at a time"));
+}
+
 // An earlier fault may have moved the leader out of the zone, after which the others test much less.
 TEST_F(FaultsInReports, EachFaultMustHitTheLeader) {
   add({"b"}, shop_down(0, 0));
