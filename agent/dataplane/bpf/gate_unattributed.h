@@ -154,7 +154,9 @@ static __always_inline __u64 hash_short_datagram(struct __sk_buff* skb, const st
   if (length >= FEWEST_PIECES * PIECE_BYTES) return 0;
   __u64 hash = mix_into(packet->protocol, (__u64)bpf_ntohl(packet->identification) << 16 | length << 8);
   // Ethernet pads short frames, so the payload may not be the end of the packet.
-  for (__u32 i = 0; i < FEWEST_PIECES * PIECE_BYTES && i < length; i += sizeof(__u64)) {
+  for (__u32 i = 0; i < FEWEST_PIECES * PIECE_BYTES; i += sizeof(__u64)) {
+    barrier_var(length);  // or clang knows that it is short, and removes the bound that the verifier needs
+    if (i >= length) break;
     __u64 word = 0;
     __u32 last = length - i < sizeof word ? length - i - 1 : sizeof word - 1;
     barrier_var(last);  // or clang removes the remainder below, from which the verifier learns the size's range
