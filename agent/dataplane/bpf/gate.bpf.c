@@ -110,7 +110,7 @@ static __always_inline int impair(struct __sk_buff* skb, const struct packet* pa
       return TC_ACT_STOLEN;
     }
     const bool twice = !packet->unwrapped && happens(probability->duplicate);
-    const bool lost = loses(probability);
+    const bool lost = loses(key);
     if (lost) {
       evidence->lost_packets += 1;
       if (!twice) {
@@ -298,7 +298,7 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   if (!packet) return TC_ACT_UNSPEC;
   const bool first_pass = held == FIRST_PASS;
   const bool egress = direction == ZQ_EGRESS;
-  const bool parsed = parse(skb, packet);
+  const bool parsed = parse(skb, ref_of(packet));
   if (!parsed && first_pass) count_unreadable(skb, direction);
   const bool finds_neighbours =
       parsed ? !packet->v4 && packet->protocol == IPPROTO_ICMPV6 : (__u16)skb->protocol == bpf_htons(ETH_P_ARP);

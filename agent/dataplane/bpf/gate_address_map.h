@@ -10,7 +10,7 @@
 #define NO_GROUP 0xffffffffU
 
 // Returns the address map value (group and network) of an IPv4 address in network byte order, or NO_GROUP.
-static __noinline __u32 find_place4(__u32 address) {
+__attribute__((noinline)) __u32 find_place4(__u32 address) {
   __u32 index = 0;
   for (int i = 0; i < 4; ++i) {
     const volatile struct zq_address_node* node = bpf_map_lookup_elem(&zq_addresses4, &index);

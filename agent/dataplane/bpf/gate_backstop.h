@@ -20,7 +20,7 @@ static __always_inline bool is_backstop(const struct __sk_buff* skb) {
 __attribute__((noinline)) int stop_in_tunnel(struct __sk_buff* skb, __u32 direction) {
   const struct packet blank = {};
   struct packet* packet = keep_packet(&blank, DECIDED);
-  if (!packet || !parse(skb, packet)) return TC_ACT_UNSPEC;
+  if (!packet || !parse(skb, ref_of(packet))) return TC_ACT_UNSPEC;
   const bool egress = direction == ZQ_EGRESS;
   // Docker translates the port of a query before it reaches the device, so only the reply shows that it is DNS.
   const bool on_loopback = role_of_device(skb) == ZQ_LOOPBACK;

@@ -23,7 +23,7 @@ static __always_inline __u32 flow_of(struct __sk_buff* skb, __u32 direction) {
   struct packet blank = {};
   struct packet* packet = begin_packet(&blank, QUEUED);
   if (!packet) return 0;
-  if (parse(skb, packet)) read_transport(skb, ref_of(packet));
+  if (parse(skb, ref_of(packet))) read_transport(skb, ref_of(packet));
   return zq_mix((__u32)connection_number(ref_of(packet)), direction);
 }
 

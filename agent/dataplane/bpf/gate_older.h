@@ -2,8 +2,10 @@
 /* The gate has a second build, ZQ_OLDER_KERNEL, for Linux 5.10 to 5.16. These kernels have no bpf_loop() (see
  * gate_segment.h), and before 5.12 global functions cannot take pointers.
  *
- * The gate needs global functions to stay within the verifier's complexity limit, because the verifier checks them
- * once instead of at every call. So this build copies the argument into a per-CPU map and passes the index.
+ * The verifier checks a global function once, and other code again for each state of its caller. Global functions
+ * therefore keep the gate quick to load, and within the verifier's complexity limit. So this build copies the argument
+ * into a per-CPU map and passes the index.
+ *
  * ZQ_LENDABLE(T) defines for `struct T`:
  *   T_ref                  the type that a global function takes instead of a pointer
  *   lend_T(pointer)        returns a T_ref, which is valid until the next call

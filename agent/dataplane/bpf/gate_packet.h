@@ -148,7 +148,10 @@ static __always_inline bool parse_v6(struct __sk_buff* skb, struct packet* packe
   return true;
 }
 
-static __always_inline bool parse(struct __sk_buff* skb, struct packet* packet) {
+// Reads the IP header into the packet. Returns false if there is none.
+__attribute__((noinline)) int parse(struct __sk_buff* skb, packet_ref lent) {
+  struct packet* packet = packet_at(lent);
+  if (!packet) return false;
   __u16 protocol = (__u16)skb->protocol;
   __u32 offset = 0;
   packet->start = BPF_HDR_START_NET;

@@ -77,7 +77,10 @@ static __always_inline bool four_state_loss(volatile struct zq_probability* prob
   }
 }
 
-static __always_inline bool loses(volatile struct zq_probability* probability) {
+// Returns whether the model at this index of zq_loss_models loses the next packet.
+__attribute__((noinline)) int loses(__u32 index) {
+  volatile struct zq_probability* probability = bpf_map_lookup_elem(&zq_loss_models, &index);
+  if (!probability) return false;
   if (probability->loss == ZQ_RANDOM) return random_loss(probability);
   if (probability->loss == ZQ_GILBERT_ELLIOTT) return gilbert_elliott_loss(probability);
   if (probability->loss == ZQ_FOUR_STATE) return four_state_loss(probability);

@@ -89,82 +89,71 @@ struct search {
   __u64 newest;
   __u32 class_id;
   __u32 found;
-  bool to_many;
-  bool encrypted;
+  __u32 flags;  // search_flag bits
 };
 
-// SEARCH calls `step` on each fault schedule segment until it returns 1. Put SEARCH_STEP(step) after step's definition.
-#ifdef ZQ_OLDER_KERNEL
-// The verifier walks every iteration of a loop, so each loop exists only once, in a global function.
 ZQ_LENDABLE(zq_schedule_entry)
-#define SEARCH_STEP(step)                                                                                   \
-  __attribute__((noinline)) __u32 step##_in_turn(__u64 transport, __u64 now, __u32 class_id, __u32 to_many, \
-                                                 __u32 encrypted) {                                         \
-    struct search search = {.entry = zq_schedule_entry_at(0),                                               \
-                            .transport = transport,                                                         \
-                            .now = now,                                                                     \
-                            .class_id = class_id,                                                           \
-                            .found = NO_SEGMENT,                                                            \
-                            .to_many = to_many,                                                             \
-                            .encrypted = encrypted};                                                        \
-    for (__u32 i = 0; search.entry && i < ZQ_MAX_SEGMENTS; ++i) {                                           \
-      if (i >= search.entry->segments || step(i, &search)) break;                                           \
-    }                                                                                                       \
-    return search.found;                                                                                    \
-  }
-#define SEARCH(step, search)            \
-  lend_zq_schedule_entry(search.entry); \
-  search.found = step##_in_turn(search.transport, search.now, search.class_id, search.to_many, search.encrypted)
+
+#ifdef ZQ_OLDER_KERNEL
+#define EACH_SEGMENT(step, search) \
+  for (__u32 i = 0; i < ZQ_MAX_SEGMENTS && i < search.entry->segments && !step(i, &search);) ++i
 #else
 // With bpf_loop() the verifier checks only one iteration.
-#define SEARCH_STEP(step)
-#define SEARCH(step, search) bpf_loop(search.entry->segments, step, &search, 0)
+#define EACH_SEGMENT(step, search) bpf_loop(search.entry->segments, step, &search, 0)
 #endif
+
+enum search_flag { TO_MANY = 1, ENCRYPTED = 2 };
+
+// Defines a global function that calls `step` on each segment until that returns 1, and returns search::found. Without
+// the assembly, clang would not set the arguments that `step` ignores, and the verifier would reject the call.
+#define SEARCH(name, step)                                                                                     \
+  __attribute__((noinline)) __u32 name(zq_schedule_entry_ref lent, __u64 transport, __u64 now, __u32 class_id, \
+                                       __u32 flags) {                                                          \
+    asm volatile("" ::"r"(transport), "r"(class_id), "r"(flags));                                              \
+    struct search search = {.transport = transport, .now = now, .class_id = class_id, .flags = flags};         \
+    search.entry = zq_schedule_entry_at(lent);                                                                 \
+    search.found = NO_SEGMENT;                                                                                 \
+    if (search.entry) EACH_SEGMENT(step, search);                                                              \
+    return search.found;                                                                                       \
+  }
 
 static long look_for_match(__u32 index, struct search* search) {
   const struct zq_segment* segment = segment_at(search->entry, index);
   if (!in_force(segment, search->now)) return 0;
-  if (segment->to_many && !search->to_many) return 0;
+  if (segment->to_many && !(search->flags & TO_MANY)) return 0;
   if (segment->scoped && !zq_matches(lend_zq_segment(segment), search->transport)) return 0;
   search->found = index;
   return 1;
 }
-SEARCH_STEP(look_for_match)
+SEARCH(search_match, look_for_match)
 
 // Returns the index of the first fault schedule segment that is active and matches the packet, or NO_SEGMENT.
-static __noinline __u32 find_segment(const struct zq_schedule_entry* entry, __u64 transport, __u64 now, bool to_many) {
-  struct search search = {.entry = entry, .transport = transport, .now = now, .found = NO_SEGMENT, .to_many = to_many};
-  SEARCH(look_for_match, search);
-  return search.found;
+static __always_inline __u32 find_segment(const struct zq_schedule_entry* entry, __u64 transport, __u64 now,
+                                          bool to_many) {
+  return search_match(lend_zq_schedule_entry(entry), transport, now, 0, to_many ? TO_MANY : 0);
 }
 
 static long look_for_ports(__u32 index, struct search* search) {
   if (index == search->class_id) return 1;
   const struct zq_segment* segment = segment_at(search->entry, index);
-  const bool hides_pods = search->encrypted && segment->pod_set != 0;
+  const bool encrypted = search->flags & ENCRYPTED;
+  const bool hides_pods = encrypted && segment->pod_set != 0;
   if (segment->protocol == 0 && segment->sides == 0 && !hides_pods) return 0;
-  if (!in_force(segment, search->now) || (segment->to_many && !search->to_many)) return 0;
+  if (!in_force(segment, search->now) || (segment->to_many && !(search->flags & TO_MANY))) return 0;
   const __u64 transport = search->transport;
   if (segment->networks != 0 && (segment->networks & (transport >> NETWORKS_SHIFT)) == 0) return 0;
   if (is_too_small(segment, transport)) return 0;
-  if (!search->encrypted && segment->protocol != 0 && segment->protocol != ((transport >> 32) & 0xff)) return 0;
+  if (!encrypted && segment->protocol != 0 && segment->protocol != ((transport >> 32) & 0xff)) return 0;
   search->found = index;
   return 1;
 }
-SEARCH_STEP(look_for_ports)
+SEARCH(search_ports, look_for_ports)
 
 // Returns whether a packet with unknown ports could match a port or protocol fault in a segment before index `decided`.
-static __noinline bool may_match(const struct zq_schedule_entry* entry, const struct packet* packet, __u64 transport,
-                                 __u32 decided) {
-  struct search search = {.entry = entry,
-                          .transport = transport,
-                          .now = bpf_ktime_get_ns(),
-                          .class_id = decided,
-                          .found = NO_SEGMENT,
-                          .to_many = packet->to_many,
-                          .encrypted = packet->truncated || is_encrypted(packet)};
-  SEARCH(look_for_ports, search);
-  return search.found != NO_SEGMENT;
+static __always_inline bool may_match(const struct zq_schedule_entry* entry, const struct packet* packet,
+                                      __u64 transport, __u32 decided) {
+  const __u32 flags = (packet->to_many ? TO_MANY : 0) | (packet->truncated || is_encrypted(packet) ? ENCRYPTED : 0);
+  return search_ports(lend_zq_schedule_entry(entry), transport, bpf_ktime_get_ns(), decided, flags) != NO_SEGMENT;
 }
 
 static long look_for_end(__u32 index, struct search* search) {
@@ -180,13 +169,11 @@ static long look_for_end(__u32 index, struct search* search) {
   }
   return 0;
 }
-SEARCH_STEP(look_for_end)
+SEARCH(search_end, look_for_end)
 
 // Returns the fault schedule segment that filled queue `class_id` if its time window has ended, else NO_SEGMENT.
-static __noinline __u32 find_ended(const struct zq_schedule_entry* entry, __u32 class_id, __u64 now) {
-  struct search search = {.entry = entry, .now = now, .class_id = class_id, .found = NO_SEGMENT};
-  SEARCH(look_for_end, search);
-  return search.found;
+static __always_inline __u32 find_ended(const struct zq_schedule_entry* entry, __u32 class_id, __u64 now) {
+  return search_end(lend_zq_schedule_entry(entry), 0, now, class_id, 0);
 }
 
 static __always_inline struct zq_evidence* find_evidence(const struct zq_schedule_entry* entry,
@@ -214,11 +201,9 @@ static long note_at(__u32 index, struct search* search) {
   }
   return 0;
 }
-SEARCH_STEP(note_at)
+SEARCH(note_in_segments, note_at)
 
 // Records a passing packet's time as the last one before upcoming fault windows, or the first one after past windows.
-static __noinline int note_passage(const struct zq_schedule_entry* entry, __u64 transport, __u64 now) {
-  struct search search = {.entry = entry, .transport = transport, .now = now};
-  SEARCH(note_at, search);
-  return 0;
+static __always_inline void note_passage(const struct zq_schedule_entry* entry, __u64 transport, __u64 now) {
+  note_in_segments(lend_zq_schedule_entry(entry), transport, now, 0, 0);
 }
