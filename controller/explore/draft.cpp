@@ -93,8 +93,9 @@ std::string experiment_file(const Subject& subject, const ExperimentDraft& draft
     text += fmt::format("[[expect]]\nid       = \"{}\"\nduring   = \"{}\"\nalways   = {}\ntolerate = \"{}%\"\n\n",
                         expected.id, expected.during, toml_string(expected.always), expected.tolerated_percent);
   }
-  // Every run judges the services, and without a system nothing decides kNotRecovered.
+  // Every run judges the services and their writes. Without a system nothing decides kNotRecovered.
   if (draft.invariant == Invariant::kServiceOutage ||
+      (!subject.traits.writes && draft.invariant == Invariant::kWritesLost) ||
       (subject.is_services() && draft.invariant == Invariant::kNotRecovered))
     return text;
   return text + fmt::format("[[expect]]\ninvariant = \"{}\"\n", to_string(draft.invariant));

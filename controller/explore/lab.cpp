@@ -27,8 +27,8 @@ std::string why_unusable(const RunReport& report, std::span<const FaultProof> pr
   return "";
 }
 
-// Lets a search follow up a missed objective like any violation.
-void add_service_outages(std::span<const VerdictRecord> verdicts, Invariants& found) {
+// Lets a search follow up a missed objective like any violation. A wrong write violates safety, so it needs no repeat.
+void add_service_violations(std::span<const VerdictRecord> verdicts, Invariants& found) {
   std::size_t judged = 0, met = 0;
   for (const VerdictRecord& verdict : verdicts) {
     if (verdict.temporal != kServiceKey) continue;
@@ -37,9 +37,10 @@ void add_service_outages(std::span<const VerdictRecord> verdicts, Invariants& fo
     if (verdict.verdict != to_string(VerdictKind::kRefuted)) continue;
     const std::string service = service_of_verdict(verdict.expectation);
     const std::int64_t at = verdict.at_mono_ns.value_or(0);
-    found.violations.push_back({Invariant::kServiceOutage,
-                                fmt::format("{} missed its objective: {}", service, verdict.evidence), at, at,
-                                service});
+    const bool is_of_writes = verdict.expectation.ends_with(kWritesSuffix);
+    const char* const failure = is_of_writes ? "did not keep its writes" : "missed its objective";
+    found.violations.push_back({is_of_writes ? Invariant::kWritesLost : Invariant::kServiceOutage,
+                                fmt::format("{} {}: {}", service, failure, verdict.evidence), at, at, service});
   }
   if (judged > 0 && met == judged) found.held.insert(Invariant::kServiceOutage);
 }
@@ -48,7 +49,10 @@ std::optional<bool> was_trial_met(std::span<const VerdictRecord> verdicts, const
   if (verdicts.empty()) return std::nullopt;
   const VerdictRecord& first = verdicts.front();
   if (first.temporal == kServiceKey) {
-    if (found.find(Invariant::kServiceOutage) != nullptr) return false;
+    const auto has_failed = [](const VerdictRecord& verdict) {
+      return verdict.temporal == kServiceKey && verdict.verdict == to_string(VerdictKind::kRefuted);
+    };
+    if (std::ranges::any_of(verdicts, has_failed)) return false;
     return found.held.contains(Invariant::kServiceOutage) ? std::optional(true) : std::nullopt;
   }
   if (first.verdict == to_string(VerdictKind::kInconclusive)) return std::nullopt;
@@ -85,7 +89,7 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   if (!purpose) return fail(ErrorCode::kInput, "run {} is not a trial", run);
   const std::vector<FaultProof>& proofs = report.result.proofs;
   Invariants found = unintended_invariants(report);
-  add_service_outages(report.verdicts, found);
+  add_service_violations(report.verdicts, found);
   const std::int64_t started = report.run.started_wall_ns;
   TrialRecord record{.run = run,
                      .key = {*purpose, labels["trial"], labels["signature"]},

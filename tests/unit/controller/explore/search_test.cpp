@@ -573,5 +573,20 @@ TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {
   }
 }
 
+TEST_F(RecordedTrials, ProveAWrongWriteOfAServiceAtOnce) {
+  record({.labels = TrialKey{Purpose::kSearch, "zone-a/drop/long"}.labels()});
+  std::vector<VerdictRecord> verdicts(1);
+  verdicts[0].temporal = kServiceKey;
+  verdicts[0].expectation = "cart.writes";
+  verdicts[0].verdict = "refuted";
+  ASSERT_TRUE(store().put_verdicts(1, verdicts));
+  const TrialRecord trial = read_trial(store(), 1).value();
+  EXPECT_EQ(trial.met, false);
+  const std::vector<Discovery> findings = findings_of({&trial, 1});
+  ASSERT_EQ(findings.size(), 1U);
+  EXPECT_EQ(findings[0].signature, "cart-writes-lost");
+  EXPECT_EQ(findings[0].certainty, Certainty::kProven);
+}
+
 }  // namespace
 }  // namespace zq::explore
