@@ -64,8 +64,8 @@ std::string SearchSession::folder() const {
 }
 
 Status SearchSession::prepare(bool only_services) {
-  ZQ_TRY(cluster_, find_limited_cluster({arguments_.cluster}, arguments_.safety.limits));
-  if (cluster_.testbed) cluster_.testbed->name = arguments_.testbed_name;
+  const ClusterChoice choice{.cluster = arguments_.cluster, .testbed_name = arguments_.testbed_name};
+  ZQ_TRY(cluster_, find_limited_cluster(choice, arguments_.safety.limits));
   ZQ_TRY(subject_,
          only_services ? explore::subject_of_services(cluster_) : explore::choose_subject(cluster_, arguments_.system));
   if (arguments_.no_writes) subject_.traits.writes = false;
