@@ -52,7 +52,7 @@ Status measure_rung(const Subject& subject, const std::vector<std::string>& side
   const auto run = [&](const TrialKey& key) {
     return lab.check(file).and_then([&] { return lab.run(key, file, false); });
   };
-  return measure_point(lab, ladder, value, agreeing, run).map([](const LadderPoint&) {});
+  return measure_point(lab, ladder, value, agreeing, run);
 }
 
 }  // namespace
@@ -75,8 +75,8 @@ double to_three_digits(double value) {
   return std::round(value * scale) / scale;
 }
 
-Result<LadderPoint> measure_point(const Lab& lab, Ladder& ladder, double value, std::size_t agreeing,
-                                  const std::function<Status(const TrialKey&)>& run) {
+Status measure_point(const Lab& lab, Ladder& ladder, double value, std::size_t agreeing,
+                     const std::function<Status(const TrialKey&)>& run) {
   const Dimension& dimension = ladder.dimension;
   const TrialKey key{Purpose::kRung, fmt::format("{}/{:g}{}", dimension.name, value, dimension.suffix)};
   for (Status ran;; ran = run(key)) {
@@ -93,7 +93,7 @@ Result<LadderPoint> measure_point(const Lab& lab, Ladder& ladder, double value, 
       return std::abs(candidate.value - dimension.rungs.front());
     });
     ZQ_RETURN_IF_ERROR(ran);
-    if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided) return point;
+    if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided) return {};
   }
 }
 

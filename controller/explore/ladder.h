@@ -45,10 +45,10 @@ struct Ladder {
   [[nodiscard]] nlohmann::json json() const;
 };
 
-// Calls `run` until `agreeing` recorded runs at the value have the same result, or two are undecided. Returns the
-// point, which the ladder has even after an error.
-Result<LadderPoint> measure_point(const Lab& lab, Ladder& ladder, double value, std::size_t agreeing,
-                                  const std::function<Status(const TrialKey&)>& run);
+// Calls `run` until `agreeing` recorded runs at the value have the same result, or two are undecided. The ladder has
+// the point even after an error.
+Status measure_point(const Lab& lab, Ladder& ladder, double value, std::size_t agreeing,
+                     const std::function<Status(const TrialKey&)>& run);
 // Rounds a positive value, so that it can name a rung.
 [[nodiscard]] double to_three_digits(double value);
 
