@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "agent/base/assert.h"
-#include "agent/base/list.h"
 #include "controller/systems/common/bounds.h"
 #include "controller/systems/common/text.h"
 
@@ -21,13 +20,8 @@ std::vector<Sample> SystemAdapter::interpret(const Answer& answer) {
 
 std::string SystemAdapter::version() const { return fmt::format("{}", fmt::join(versions_, ", ")); }
 
-void SystemAdapter::add_facts(Facts& facts) const {
+void SystemAdapter::add_bounds(Facts& facts) const {
   for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
-  for (const Member& member : members()) {
-    const bool votes = contains(member.roles, "master") || contains(member.roles, "coordinator");
-    if (!member.node || !votes) continue;
-    facts.voters.push_back({.system = system_, .node = *member.node});
-  }
 }
 
 zonequake::Query& SystemAdapter::add(NodeQuery query, Handler take) {

@@ -28,8 +28,6 @@ class SystemAdapter : public Adapter {
   std::vector<Sample> interpret(const Answer& answer) override;
   // Returns all versions that the nodes have reported, separated by commas.
   std::string version() const override;
-  // Adds the system's timeouts and derived time limits to the facts, and its masters and coordinators as voters.
-  void add_facts(Facts& facts) const override;
   std::vector<Contact> contacts() const override { return contacts_; }
 
  protected:
@@ -83,6 +81,9 @@ class SystemAdapter : public Adapter {
   [[nodiscard]] SeriesId instance_series(const std::string& app, const std::string& zone, const std::string& state,
                                          const std::string& source, const SystemNode& seen_by) const;
   [[nodiscard]] SeriesId waiting_series(const std::string& app, const SystemNode& seen_by) const;
+
+  // Adds bounds() to the facts.
+  void add_bounds(Facts& facts) const;
 
   // Records evidence that one node's server received a message from another's. Keeps one per pair and second at most.
   void note_contact(const Contact& contact);

@@ -545,8 +545,8 @@ std::vector<ObserverProblem> DescribedAdapter::problems() const {
 void DescribedAdapter::add_facts(Facts& facts) const {
   if (listed_.empty() && !evaluator_.file.kind.member_queries.empty())
     facts.missing.push_back(system_ + ": no member returned the member list");
+  add_bounds(facts);
   const Bounds all = bounds();
-  for (const auto& [name, bound] : all) facts.bounds[{system_, name}] = bound.seconds;
   for (VoterFacts& voter : voters()) {
     if (all.contains("heartbeat_period")) voter.heartbeat_s = all.at("heartbeat_period").seconds;
     if (all.contains("election_timeout")) voter.election_timeout_s = all.at("election_timeout").seconds;

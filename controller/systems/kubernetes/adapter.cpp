@@ -202,7 +202,7 @@ class KubernetesAdapter final : public SystemAdapter {
   // Adds only what the components themselves reported. Defaults are no facts, and it is etcd's members that vote.
   void add_facts(Facts& facts) const override {
     if (!std::ranges::all_of(servers_, [](const Server& server) { return server.manager && server.scheduler; })) return;
-    for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
+    add_bounds(facts);
     for (const Server& server : servers_) {
       for (const char* const name : {"kube-controller-manager", "kube-scheduler"})
         facts.schedulers.push_back({system_, name, server.node.name, server.node.id, true, {}, {}, {}, {}});

@@ -184,7 +184,7 @@ class MarathonAdapter final : public SystemAdapter {
       facts.missing.push_back(
           fmt::format("{}: no leader reported Marathon's apps and pods{}", system_, inventory_error_));
     }
-    for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
+    add_bounds(facts);
   }
 
  private:

@@ -116,7 +116,7 @@ class MesosAdapter final : public SystemAdapter {
   void add_facts(Facts& facts) const override {
     add_member_facts(system_, known_agents_, settings_, frameworks_, members_, facts);
     add_offer_doubts(registry_, facts);
-    for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
+    add_bounds(facts);
   }
 
  private:

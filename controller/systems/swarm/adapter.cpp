@@ -98,7 +98,7 @@ class SwarmAdapter final : public SystemAdapter {
           return node == nullptr ? std::nullopt : std::optional(node->id);
         },
         facts);
-    for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
+    add_bounds(facts);
   }
 
  private:

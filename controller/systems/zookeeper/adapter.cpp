@@ -105,7 +105,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
       facts.missing.push_back(
           fmt::format("{}: its server {} matches no node of the cluster file", system_, server.hosts.front()));
     }
-    for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
+    add_bounds(facts);
   }
 
  private:
