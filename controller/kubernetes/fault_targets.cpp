@@ -23,6 +23,11 @@ std::string namespace_path(const std::string& name_space) {
   return name_space.empty() ? "" : "/namespaces/" + percent_encoded(name_space);
 }
 
+// Returns the UID of a static pod, which differs from that of its mirror in the API. Other pods have none.
+std::optional<std::string> static_uid_of(const nlohmann::json& pod) {
+  return json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"});
+}
+
 void add_service_ports(const nlohmann::json& service, const nlohmann::json& slice, std::vector<ServicePort>& all) {
   const auto number = [](const nlohmann::json& port) {
     return static_cast<std::uint16_t>(json_number(port, {"port"}).value_or(0));
@@ -95,7 +100,7 @@ std::vector<SelectedPod> parse_selected_pods(const Cluster& cluster, const nlohm
     const std::string node = node_name_of_pod(cluster, item);
     if (node.empty()) continue;
     const auto phase = json_string(item, {"status", "phase"});
-    const auto static_uid = json_string(item, {"metadata", "annotations", "kubernetes.io/config.mirror"});
+    const auto static_uid = static_uid_of(item);
     auto labels = json_texts(item, {"metadata", "labels"});
     all.push_back({.name = metadata("namespace") + "/" + metadata("name"),
                    .uid = static_uid.value_or(metadata("uid")),
@@ -157,16 +162,15 @@ Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& 
   return reading;
 }
 
-// Returns what owner_of_cgroup() makes of the pod's cgroup. That of a static pod has another UID than its mirror.
+// Returns what owner_of_cgroup() makes of the pod's cgroup.
 std::string socket_owner_of_pod(const nlohmann::json& pod) {
   constexpr std::size_t kUidDigits = 8;
-  const auto of_static = json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"});
-  return fmt::format("{} {}", kPodOwner, of_static.value_or(text_at(pod, {"metadata", "uid"})).substr(0, kUidDigits));
+  const std::string uid = static_uid_of(pod).value_or(text_at(pod, {"metadata", "uid"}));
+  return fmt::format("{} {}", kPodOwner, uid.substr(0, kUidDigits));
 }
 
 std::optional<double> toleration_of_node_loss(const nlohmann::json& pod) {
-  const bool is_static = json_string(pod, {"metadata", "annotations", "kubernetes.io/config.mirror"}).has_value();
-  if (is_static || fields::has_pod_ended(pod)) return std::nullopt;
+  if (static_uid_of(pod) || fields::has_pod_ended(pod)) return std::nullopt;
   std::optional<double> shortest;
   for (const char* const taint : {fields::kUnreachableTaint, fields::kNotReadyTaint}) {
     const std::optional<double> tolerated = fields::seconds_until_eviction(pod, taint);
