@@ -77,7 +77,8 @@ void count_in_workload(const nlohmann::json& pod, bool is_tested, const std::str
   // Nothing tells a quorum from independent members, and two gain nothing by voting.
   workload.needs_majority = ++workload.instances > 2 && has_members;
   workload.is_tested = is_tested;
-  workload.is_name_server = text_at(pod, {"metadata", "labels", "k8s-app"}) == "kube-dns";
+  workload.is_name_server =
+      contains(std::array{"kube-dns", "coredns"}, text_at(pod, {"metadata", "labels", "k8s-app"}));
 }
 
 }  // namespace

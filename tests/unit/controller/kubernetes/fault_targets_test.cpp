@@ -45,5 +45,15 @@ TEST_F(PodPlacementReading, FindsNodesByAddressAndFallsBackToTheAppsNamespaces) 
   EXPECT_TRUE(read()->app_nodes().empty());
 }
 
+TEST_F(PodPlacementReading, KnowsTheNameServersOfCoreDnsChart) {
+  const json pod =
+      json::parse(R"({"metadata": {"namespace": "kube-system", "name": "dns", "labels": {"k8s-app": "coredns"}}})");
+  const auto placement = read_pod_placement(discovered(listing()), [&](const std::string& path, const auto& visit) {
+    if (path == "/api/v1/pods") visit(pod);
+    return Status();
+  });
+  EXPECT_TRUE(placement.value().workloads.at("kube-system/dns").is_name_server);
+}
+
 }  // namespace
 }  // namespace zq::kubernetes
