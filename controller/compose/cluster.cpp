@@ -29,8 +29,6 @@ namespace {
 constexpr std::uint32_t kFirstPlaceholder = 0xc6120001;  // 198.18.0.1, which RFC 2544 reserves for tests
 constexpr std::size_t kDefaultZones = 3;
 
-std::string head_of(const Cluster& cluster) { return cluster.text.substr(0, cluster.text.rfind(kListedHeading)); }
-
 std::string toml_list(std::vector<std::string> texts) {
   for (std::string& text : texts) text = toml_string(text);
   return fmt::format("[{}]", fmt::join(texts, ", "));

@@ -130,7 +130,7 @@ Result<Cluster> with_last_nodes(const std::string& text, const std::string& path
 
 Result<Cluster> relist_nodes(const Cluster& last, const std::stop_token& stop) {
   if (!has_nodes_from(last.text)) return last;
-  if (!last.has_file) return list_urgently(last.text.substr(0, last.text.rfind(kListedHeading)), last.path, stop);
+  if (!last.has_file) return list_urgently(head_of(last), last.path, stop);
   ZQ_TRY(const std::string text, read_text_file(last.path));
   return list_urgently(text, last.path, stop);
 }
@@ -158,8 +158,7 @@ Result<Cluster> cluster_of_context(const std::string& name, bool is_urgent) {
 
 Result<Cluster> refresh_nodes(const Cluster& cluster) {
   if (!has_nodes_from(cluster.text)) return cluster;
-  ZQ_TRY(Cluster current,
-         with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path, &cluster));
+  ZQ_TRY(Cluster current, with_current_nodes(head_of(cluster), cluster.path, &cluster));
   current.limits = cluster.limits;  // with the command's flags
   current.service_options = cluster.service_options;
   current.apps = cluster.apps;

@@ -147,6 +147,8 @@ std::vector<std::string> Cluster::roles() const {
 
 const std::string& Cluster::testbed_name() const { return testbed && !testbed->name.empty() ? testbed->name : name; }
 
+std::string head_of(const Cluster& cluster) { return cluster.text.substr(0, cluster.text.rfind(kListedHeading)); }
+
 void add_tables(Cluster& cluster, const std::string& tables) {
   cluster.text.insert(std::min(cluster.text.rfind(kListedHeading), cluster.text.size()), tables);
 }

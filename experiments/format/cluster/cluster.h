@@ -521,6 +521,8 @@ struct Cluster {
 // Begins what a platform appends to a cluster's text, so that a stored run needs no platform. It is replaced whenever
 // the nodes are listed again.
 inline constexpr const char* kListedHeading = "\n# zonequake listed the following for ";
+// Returns the cluster's text without that part.
+[[nodiscard]] std::string head_of(const Cluster& cluster);
 // Adds tables to the cluster's text, before that part.
 void add_tables(Cluster& cluster, const std::string& tables);
 
