@@ -61,7 +61,7 @@ struct CheckInput {
 };
 
 struct CheckReport {
-  std::optional<Topology> topology;    // empty if the guide does not apply, so that no check ran
+  std::optional<Topology> topology;    // empty if the guide does not apply; only P-17 can then run
   std::vector<CheckResult> checks;     // in the order of their ids
   std::vector<std::string> warnings;   // about the topology and the workloads; they fail no check
   std::vector<std::string> misplaced;  // zone or region labels that contradict the cluster file

@@ -20,7 +20,7 @@ void add_cluster_options(CLI::App& command, ClusterChoice& arguments);
 void add_context_option(CLI::App& command);
 void add_workload_options(CLI::App& command, std::string& name_space, std::string& group);
 
-// Loads the cluster and sets its namespace or group. It lists no workloads and needs no agents; see add_workloads().
+// Calls read_cluster() and apply_choice(), and prints the warnings. It lists no workloads; see add_workloads().
 Result<Cluster> find_cluster(const ClusterChoice& choice);
 
 // Calls Platform::add_workloads(), and prints its warnings. Call it once, after any change of the services.

@@ -15,7 +15,7 @@
 
 namespace zq::explore {
 
-// The label with the system that a search tests.
+// The label with Subject::system.
 inline constexpr const char* kSubjectLabel = "subject";
 
 // kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake

@@ -172,7 +172,7 @@ class Adapter : public QuerySource {
 
   // Adds the system's inventory and settings to `facts`, which `zonequake check` evaluates. Does not add the members'
   // topology labels.
-  virtual void add_facts(Facts& facts) const { (void)facts; }
+  virtual void add_facts(Facts& /*facts*/) const {}
 };
 
 }  // namespace zq

@@ -23,7 +23,7 @@ struct SystemFile;
 // Creates the adapter. Fails with kInput if the [[system]] is invalid.
 using MakeAdapter = Result<std::unique_ptr<Adapter>>(const Cluster& cluster, const SystemSpec& system,
                                                      const Options& options);
-// Creates the client that deploys test apps. `node_count` is the system's node count. The cluster must outlive the
+// Creates the client that deploys canaries. `node_count` is the system's node count. The cluster must outlive the
 // client.
 using MakeScheduler = std::unique_ptr<Scheduler>(const Cluster& cluster, const SystemSpec& system,
                                                  std::size_t node_count, SendToScheduler send);
@@ -76,8 +76,8 @@ struct SystemKind {
   std::span<const std::string_view> liveness_queries{};
 
   MakeAdapter* make_adapter;
-  MakeScheduler* make_scheduler = nullptr;      // null if test apps are not supported
-  std::string_view canaries{};                  // help text on deploying test apps
+  MakeScheduler* make_scheduler = nullptr;      // null if canaries are not supported
+  std::string_view canaries{};                  // help text on deploying canaries
   ListGroup* list_group = nullptr;              // required with SystemTraits::groups
   FindWriteClients* write_clients = nullptr;    // null if there is no write client
   MakeLaunches* make_launches = nullptr;        // null if there is no launch client

@@ -37,7 +37,7 @@ class OwnSignal final : public QuerySource {
     std::string trouble{};  // empty if healthy
   };
   [[nodiscard]] NodeSet querying_nodes() const;
-  // `query` is used if the signal queries Prometheus.
+  // `promql` is used if the signal queries Prometheus.
   [[nodiscard]] zonequake::Query query_of(NodeId node, const std::string& promql) const;
   [[nodiscard]] Reading read(const zonequake::Observation& seen) const;
   [[nodiscard]] Reading read_http(const zonequake::Observation& seen) const;
