@@ -121,14 +121,13 @@ class Inspector {
   }
 
  private:
-  // Returns the systems that have yet to report. Only the agents of masters query Kubernetes.
+  // Describes the systems that have yet to report. Only the agents of masters query Kubernetes.
   [[nodiscard]] std::vector<std::string> awaited_systems() const {
-    std::vector<std::string> systems = hub_->not_ready();
     const auto is_absent = [&](NodeId id) { return facts_.unchecked.contains(id); };
-    if (!hub_->systems().agents_login() || std::ranges::all_of(rules::master_nodes(cluster_), is_absent)) {
-      if (cluster_.workload_traits().has_api) std::erase(systems, cluster_.workload_system()->name);
-    }
-    return systems;
+    const bool is_queried =
+        hub_->systems().agents_login().has_value() && !std::ranges::all_of(rules::master_nodes(cluster_), is_absent);
+    if (is_queried || !cluster_.workload_traits().has_api) return hub_->not_ready();
+    return hub_->not_ready(/*except=*/cluster_.workload_system()->name);
   }
 
   Status query_agents() {

@@ -380,11 +380,11 @@ std::vector<SeriesPoint> SignalHub::add(const std::vector<Sample>& samples, Nano
   return points;
 }
 
-std::vector<std::string> SignalHub::not_ready() const {
+std::vector<std::string> SignalHub::not_ready(const std::string& except) const {
   const MutexLock lock(mutex_);
   std::vector<std::string> found;
   for (const System& system : systems_) {
-    if (system.adapter->ready()) continue;
+    if (system.name == except || system.adapter->ready()) continue;
     const auto silent = std::ranges::find_if(queries_, [&](const auto& query) {
       return query.second.source->user == system.user && !query.second.trouble.empty();
     });

@@ -79,8 +79,9 @@ class SignalHub {
   void catch_up() { queue_.catch_up(); }
 
   // Describes the systems that have not fully reported yet, for messages: "cluster.toml:20:14: system 'swarm' with
-  // endpoint 'unix:/run/docker.sock' (m1: connect: No such file or directory)".
-  [[nodiscard]] std::vector<std::string> not_ready() const;
+  // endpoint 'unix:/run/docker.sock' (m1: connect: No such file or directory)". It leaves out the system named
+  // `except`.
+  [[nodiscard]] std::vector<std::string> not_ready(const std::string& except = {}) const;
   // A host name or address that a system's query or a check on `node` connects to.
   struct Target {
     NodeId node = 0;

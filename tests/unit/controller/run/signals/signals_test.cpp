@@ -163,7 +163,7 @@ TEST_F(Matrix, APathIsReportedWhereItsReceiverCounts) {
 }
 
 // Returns what the hub says of an etcd whose queries all end with the error.
-std::vector<std::string> not_ready_after(const std::string& error) {
+std::vector<std::string> not_ready_after(const std::string& error, const std::string& except = {}) {
   Cluster cluster;
   cluster.nodes.resize(1);
   cluster.nodes[0].name = "m1";
@@ -186,7 +186,7 @@ std::vector<std::string> not_ready_after(const std::string& error) {
     observation.set_error(error);
   }
   (*hub)->on_batch(0, batch, Nanos{});
-  return (*hub)->not_ready();
+  return (*hub)->not_ready(except);
 }
 
 // A wrong endpoint is the most common mistake: the message has to say what was asked, and what came back.
@@ -194,6 +194,11 @@ TEST(Hub, SaysWhyASystemIsNotReady) {
   EXPECT_THAT(not_ready_after("connection refused"),
               testing::ElementsAre("cluster.toml:20:12: system 'store' with endpoint "
                                    "'http://{ip}:2380' (m1: connection refused)"));
+}
+
+TEST(Hub, LeavesOutASystemThatIsNotAwaited) {
+  EXPECT_THAT(not_ready_after("connection refused", "store"), testing::IsEmpty());
+  EXPECT_THAT(not_ready_after("connection refused", "another"), testing::SizeIs(1));
 }
 
 // A command may print anything. A long text loses its middle, which may hold the option that precedes a secret.
