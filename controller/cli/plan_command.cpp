@@ -148,7 +148,7 @@ Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::
     ZQ_TRY(const NodeSet able, possible_leaders(cluster, **system));
     if (std::ranges::none_of(able, [&](NodeId id) { return cluster.nodes[id].name == node; })) {
       return fail(ErrorCode::kInput, "{}: node '{}' cannot be the leader of {}; possible leaders: {}", kOption, node,
-                  (*system)->name, list_nodes(cluster, {able.begin(), able.end()}, kNodesShown));
+                  (*system)->name, list_nodes(cluster, able, kNodesShown));
     }
     leaders[leader_name(**system, name)] = node;
   }

@@ -213,7 +213,7 @@ std::string describe_clients(const Cluster& cluster, const Experiment& experimen
     if (!system || !nodes) continue;
     text += fmt::format("  one every {} {} {} from each of {}\n", format_duration(client.every),
                         kind == LoadKind::kWrites ? "into" : "through", (*system)->name,
-                        list_nodes(cluster, {nodes->begin(), nodes->end()}, kNodesShown));
+                        list_nodes(cluster, *nodes, kNodesShown));
     if (kind != LoadKind::kLaunches) continue;
     text += fmt::format("  each keeps at most {} tasks of {:g} MiB on an agent, and {:g} % of its free room\n",
                         kMostTasksOnAgent, kTaskMemoryMib, 100 * kLaunchShare);
@@ -299,7 +299,7 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
   if (!plan.selections.empty()) {
     text += "\nSelections\n";
     for (const auto& [name, nodes] : plan.selections) {
-      text += fmt::format("  {} = {}\n", name, list_nodes(cluster, {nodes.begin(), nodes.end()}, kNodesShown));
+      text += fmt::format("  {} = {}\n", name, list_nodes(cluster, nodes, kNodesShown));
     }
   }
   if (plan.seed) text += fmt::format("\n{}\n", describe_seed(*plan.seed));

@@ -250,12 +250,12 @@ std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group, 
   return plan.is_external(group) ? plan.external_group(group).name : list_nodes(cluster, plan.groups[group], limit);
 }
 
-std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes, std::size_t limit) {
+std::string list_names(const std::vector<std::string>& names, std::size_t limit) {
   std::string text;
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (i == limit) return text + fmt::format(" and {} more", nodes.size() - limit);
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (i == limit) return text + fmt::format(" and {} more", names.size() - limit);
     if (i > 0) text += ", ";
-    text += cluster.nodes[nodes[i]].name;
+    text += names[i];
   }
   return text;
 }

@@ -48,8 +48,15 @@ void for_each_direction(const ResolvedFault& fault, const std::function<void(std
 inline constexpr std::size_t kNodesShown = 8;
 // Lists the group's nodes like list_nodes(), or names the external group.
 [[nodiscard]] std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group, std::size_t limit);
-// Lists at most `limit` node names, as in "m1, m2, m3 and 4 more".
-[[nodiscard]] std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes, std::size_t limit);
+// Lists at most `limit` names, as in "m1, m2, m3 and 4 more".
+[[nodiscard]] std::string list_names(const std::vector<std::string>& names, std::size_t limit);
+// Like list_names(), for a range of NodeId.
+[[nodiscard]] std::string list_nodes(const Cluster& cluster, const auto& nodes, std::size_t limit) {
+  std::vector<std::string> names;
+  names.reserve(nodes.size());
+  for (const NodeId node : nodes) names.push_back(cluster.nodes[node].name);
+  return list_names(names, limit);
+}
 
 // Describes the faults for the stored plan.
 [[nodiscard]] std::vector<PlannedFault> describe_faults(const PlanInput& input,

@@ -123,8 +123,7 @@ class ProcessPlanner {
     return fail(RefusalCode::kWrongTiming,
                 "{}: the last phase leaves {} dead, so the killed processes would never be restarted; end with a phase "
                 "that kills no processes",
-                fault.fault->position.to_string(),
-                list_nodes(input_.cluster, {fault.sides[0].begin(), fault.sides[0].end()}, 5));
+                fault.fault->position.to_string(), list_nodes(input_.cluster, fault.sides[0], 5));
   }
 
   [[nodiscard]] bool stays(const Window& before, const Window& next) const {

@@ -104,10 +104,6 @@ class SelectionResolver {
   const std::vector<std::set<std::string>> in_force_;  // by phase
 };
 
-std::string list_all(const Cluster& cluster, const NodeSet& nodes) {
-  return list_nodes(cluster, {nodes.begin(), nodes.end()}, kNodesShown);
-}
-
 }  // namespace
 
 Result<NodeSet> possible_leaders(const Cluster& cluster, const SystemSpec& system) {
@@ -160,8 +156,8 @@ Result<std::string> find_moved_target(const PlanInput& input, std::size_t phase)
   ZQ_TRY(std::vector<PhaseTargets> found, resolve_selections(now));
   const auto describe = [&](std::string_view what, const NodeSet& before, const NodeSet& after) {
     return fmt::format("{} resolved to {} when phase '{}' was planned, but to {} when it began", what,
-                       list_all(input.cluster, before), input.experiment.phases[phase].name,
-                       list_all(input.cluster, after));
+                       list_nodes(input.cluster, before, kNodesShown), input.experiment.phases[phase].name,
+                       list_nodes(input.cluster, after, kNodesShown));
   };
   for (const NamedSelector& entry : input.experiment.select) {
     const NodeSet& before = planned[phase].selections.at(entry.name);

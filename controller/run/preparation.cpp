@@ -172,8 +172,7 @@ Status look_up_stores(const RunContext& run, Preparation& preparation, const Rec
   if (preparation.stores.empty()) return {};
   ZQ_RETURN_IF_ERROR(plan_again(run, preparation, "instances that may be stores"));
   const std::string why =
-      fmt::format("{} may be stores, and are not restarted",
-                  list_nodes(run.cluster, {preparation.stores.begin(), preparation.stores.end()}, kStoresShown));
+      fmt::format("{} may be stores, and are not restarted", list_nodes(run.cluster, preparation.stores, kStoresShown));
   if (preparation.plan.processes.empty()) {
     return run.log.end_with(
         {FindingCode::kExperimentUnfit,

@@ -3,7 +3,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <span>
+
+#include "controller/plan/faults.h"
 
 namespace zq {
 namespace {
@@ -41,13 +42,10 @@ Findings ExemptedTraffic::assess_spared(const Cluster& cluster, const std::vecto
 std::vector<std::string> ExemptedTraffic::lines(const Cluster& cluster) const {
   std::vector<std::string> lines;
   for (const auto& [place, passed] : passed_) {
-    const std::size_t shown = std::min(passed.nodes.size(), kExemptingNodesShown);
-    std::string line = fmt::format("exemption for {}: {} packets passed on {}",
-                                   place < cluster.exempt.size() ? cluster.exempt[place].to_string()
-                                                                 : "the controller's connections to its agents",
-                                   passed.packets, fmt::join(std::span(passed.nodes).first(shown), ", "));
-    if (shown < passed.nodes.size()) line += fmt::format(" and {} more", passed.nodes.size() - shown);
-    lines.push_back(std::move(line));
+    lines.push_back(fmt::format("exemption for {}: {} packets passed on {}",
+                                place < cluster.exempt.size() ? cluster.exempt[place].to_string()
+                                                              : "the controller's connections to its agents",
+                                passed.packets, list_names(passed.nodes, kExemptingNodesShown)));
   }
   return lines;
 }

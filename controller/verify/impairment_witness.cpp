@@ -124,16 +124,14 @@ Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster, const
       }
     }
   }
-  const auto names = [&](const NodeSet& nodes) {
-    return list_nodes(cluster, {nodes.begin(), nodes.end()}, kNodesShown);
-  };
   Findings findings;
   for (const auto& [address, nodes] : senders) {
     findings.add({FindingCode::kTrafficNotReadable,
                   fmt::format("packets from {} to {} were not impaired, because {} share that "
                               "address; put those nodes on the same side of every fault, or list the address under "
                               "[[exempt]], which no fault affects",
-                              names(nodes), address.to_string(), names(shared.at(address)))});
+                              list_nodes(cluster, nodes, kNodesShown), address.to_string(),
+                              list_nodes(cluster, shared.at(address), kNodesShown))});
   }
   return findings;
 }

@@ -49,7 +49,7 @@ class WitnessSearch {
     if (!kept_writes_.empty()) {
       found_.findings.add({FindingCode::kMilderThanPowerLoss,
                            fmt::format("unsynced writes were kept on {}; a real power failure would lose them",
-                                       list_nodes(cluster_, {kept_writes_.begin(), kept_writes_.end()}, 5))});
+                                       list_nodes(cluster_, kept_writes_, 5))});
     }
     return std::move(found_);
   }

@@ -20,11 +20,10 @@ constexpr std::size_t kPlacesShown = 4;
 // Lists the interfaces with the most packets first, and abbreviates the rest.
 std::string some_places(std::vector<std::pair<std::uint64_t, std::string>> places) {
   std::ranges::stable_sort(places, std::ranges::greater{}, [](const auto& entry) { return entry.first; });
-  const std::size_t shown = std::min(places.size(), kPlacesShown);
-  std::string text;
-  for (std::size_t i = 0; i < shown; ++i) text += (i == 0 ? "" : ", ") + places[i].second;
-  if (shown < places.size()) text += fmt::format(" and {} more", places.size() - shown);
-  return text;
+  std::vector<std::string> names;
+  names.reserve(places.size());
+  for (const auto& [packets, place] : places) names.push_back(place);
+  return list_names(names, kPlacesShown);
 }
 
 }  // namespace

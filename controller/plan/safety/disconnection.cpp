@@ -57,7 +57,7 @@ Status plan_disconnection(const PlanInput& input, const FaultDemands& demands, P
                 "{}: with control = \"disconnected\", the controller cannot send {} the current leader "
                 "when phase '{}' begins; put the faults that depend on a leader first, or remove "
                 "'control'",
-                input.experiment.path, list_nodes(input.cluster, {plan.disconnected.begin()->first}, 1), phase.name);
+                input.experiment.path, input.cluster.nodes[plan.disconnected.begin()->first].name, phase.name);
   }
   return {};
 }
