@@ -141,7 +141,6 @@ std::string describe_boundaries(const Plan& plan) {
 // Describes the process faults, with one line per action, such as a kill.
 std::string describe_processes(const Plan& plan, const Cluster& cluster) {
   std::string text;
-  bool whole_nodes = false;
   for (const ProcessStep& step : plan.processes) {
     const std::string what = !step.hook.empty()            ? fmt::format("hook {}", step.hook)
                              : facts_of(step.verb).on_disk ? "disks"
@@ -152,10 +151,9 @@ std::string describe_processes(const Plan& plan, const Cluster& cluster) {
     text += fmt::format("  {}: {} {}", describe_instant(step.at), what, done);
     if (step.undo_at > step.at) text += " at " + describe_instant(step.undo_at);
     text += fmt::format(": {}\n", list_nodes(cluster, step.nodes, kNodesShown));
-    whole_nodes |= step.hook.empty() && step.system.empty() && facts_of(step.verb).kills();
   }
   for (const std::string& line : describe_zone_hooks(cluster, plan)) text += "  " + line + "\n";
-  if (whole_nodes) {
+  if (std::ranges::any_of(plan.processes, &ProcessStep::kills_whole_nodes)) {
     text +=
         "  this also kills every container and VM on these nodes; zonequake does not restart "
         "them\n";

@@ -255,6 +255,12 @@ Nanos Plan::fault_end() const {
 
 Nanos Plan::end_of(const PlannedFault& fault) const { return std::min(fault.window.until, phases.back().from); }
 
+NodeSet Plan::taken_nodes() const {
+  NodeSet taken;
+  for (const PlannedFault& fault : faults) taken.insert(fault.taken.begin(), fault.taken.end());
+  return taken;
+}
+
 PrefixMap<GroupId> groups_by_address(const Plan& plan) {
   PrefixMap<GroupId> groups;
   for (const MappedPrefix& entry : plan.address_map) groups.set(entry.prefix, entry.group);

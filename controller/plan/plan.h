@@ -59,6 +59,8 @@ struct ProcessStep {
 
   // Returns the verb's name, such as "kill", or "hook".
   [[nodiscard]] std::string_view name() const { return hook.empty() ? to_string(verb) : "hook"; }
+  // Returns whether it kills all that runs on its nodes, containers and VMs included.
+  [[nodiscard]] bool kills_whole_nodes() const { return hook.empty() && system.empty() && facts_of(verb).kills(); }
 };
 
 // The run of a hook for one zone, as part of a fault that takes it.
@@ -215,6 +217,7 @@ struct Plan {
   [[nodiscard]] Nanos fault_end() const;                            // end of the last fault; 0 if there is none
   // Returns when one of `faults` ends. A plan that ends early moves the recovery, but keeps PlannedFault::window.
   [[nodiscard]] Nanos end_of(const PlannedFault& fault) const;
+  [[nodiscard]] NodeSet taken_nodes() const;  // by any fault; see PlannedFault::taken
 };
 
 // Returns the group of each declared address.

@@ -36,8 +36,7 @@ std::vector<BootUnit> boot_units(const Cluster& cluster, const std::vector<NodeD
 Findings assess_boot_units(const Cluster& cluster, const Plan& plan, const std::vector<BootUnit>& units) {
   std::set<NodeId> killed;
   for (const ProcessStep& step : plan.processes) {
-    const bool kills_nodes = step.hook.empty() && facts_of(step.verb).kills() && step.system.empty();
-    if (kills_nodes) killed.insert(step.nodes.begin(), step.nodes.end());
+    if (step.kills_whole_nodes()) killed.insert(step.nodes.begin(), step.nodes.end());
   }
   Findings findings;
   for (const BootUnit& unit : units) {

@@ -42,9 +42,7 @@ bool restarts_spare_instance(const Cluster& cluster, const Plan& plan, const Res
   const SystemSpec* const system = cluster.find_system(fault.fault->system);
   if (system == nullptr || system->kind != kApplicationKind) return false;
   NodeSet others = system->nodes.resolve(cluster, {}, nullptr).value_or(NodeSet());
-  for (const PlannedFault& planned : plan.faults) {
-    for (const NodeId node : planned.taken) others.erase(node);
-  }
+  for (const NodeId node : plan.taken_nodes()) others.erase(node);
   for (const ProcessStep& step : plan.processes) {
     if (step.system != system->name) continue;
     for (const NodeId node : step.nodes) others.erase(node);

@@ -11,17 +11,11 @@ namespace {
 
 constexpr std::size_t kDownWorkloadsShown = 10;
 
-// Nothing says that a workload recovers between two faults of one run.
-NodeSet all_taken_nodes(const Plan& plan) {
-  NodeSet taken;
-  for (const PlannedFault& fault : plan.faults) taken.insert(fault.taken.begin(), fault.taken.end());
-  return taken;
-}
-
 // Returns the sets of nodes that may be lost together. If a partition has no side that is certain to survive, as with
 // one broken link, that is each of its sides. Instances that cannot resolve names may fail their health checks.
 std::vector<NodeSet> possible_losses(const Plan& plan) {
-  std::vector<NodeSet> losses{all_taken_nodes(plan)};
+  // Nothing says that a workload recovers between two faults of one run.
+  std::vector<NodeSet> losses{plan.taken_nodes()};
   for (const PlannedFault& fault : plan.faults) {
     if (fault.is_of_dns()) losses.push_back(fault.nodes);
     if (fault.processes || fault.is_partial || !fault.taken.empty()) continue;

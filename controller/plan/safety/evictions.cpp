@@ -133,11 +133,8 @@ std::optional<EvictionOutlook> foresee_eviction(const PlanInput& input, const Sy
 // The instances in a group follow the leading master, which stays with the majority of the masters.
 NodeLoss narrow_to_agents(const Cluster& cluster, const SystemSpec& masters, const Plan& plan, NodeLoss loss) {
   loss.is_everywhere = false;
-  NodeSet taken;
-  for (const PlannedFault& fault : plan.faults) {
-    if (fault.taken.empty()) return loss;
-    taken.insert(fault.taken.begin(), fault.taken.end());
-  }
+  if (std::ranges::any_of(plan.faults, [](const PlannedFault& fault) { return fault.taken.empty(); })) return loss;
+  NodeSet taken = plan.taken_nodes();
   const NodeSet voters = voters_of(cluster, masters).value_or(NodeSet());
   if (2 * std::ranges::count_if(voters, [&](NodeId id) { return taken.contains(id); }) < std::ssize(voters))
     loss.nodes = std::move(taken);
