@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "controller/plan/addresses/externals.h"
 #include "controller/plan/faults.h"
 #include "controller/plan/plan.h"
 
@@ -16,11 +17,9 @@ std::set<GroupId> groups_lost_with(const Cluster& cluster, const Plan& plan, con
     if (!lost.contains(node)) zones.erase(cluster.nodes[node].zone);
   }
   const auto is_lost = [&](NodeId node) { return lost.contains(node); };
-  std::set<GroupId> groups;
-  for (GroupId group = 0; group < plan.group_count(); ++group) {
-    if (plan.is_external(group) ? zones.contains(plan.external_group(group).zone)
-                                : std::ranges::all_of(plan.groups[group], is_lost))
-      groups.insert(group);
+  std::set<GroupId> groups = externals_in(plan, zones);
+  for (GroupId group = 0; group < plan.groups.size(); ++group) {
+    if (std::ranges::all_of(plan.groups[group], is_lost)) groups.insert(group);
   }
   return groups;
 }

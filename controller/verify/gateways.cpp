@@ -12,11 +12,8 @@ namespace {
 // Returns when the node can send nothing to the group.
 std::vector<Window> times_without(const NodeSchedule& node, GroupId group) {
   std::vector<Window> windows;
-  for (const ScheduleEntry& entry : node.entries) {
-    if (entry.direction != Direction::kEgress || entry.peer != group) continue;
-    for (const FaultSegment& segment : entry.segments) {
-      if (segment.treatment != Treatment::kImpair && segment.scope.everything()) windows.push_back(segment.window);
-    }
+  for (const FaultSegment& segment : node.segments_for(Direction::kEgress, group)) {
+    if (segment.treatment != Treatment::kImpair && segment.scope.everything()) windows.push_back(segment.window);
   }
   return windows;
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent/toml/hint.h"
+#include "controller/plan/faults.h"
 
 namespace zq {
 namespace {
@@ -45,8 +46,8 @@ Findings assess_hosts_left_out(const Cluster& cluster, const Plan& plan, const P
     if (whole_zones && !is_restart && !fault.sides.empty())
       lost.insert(fault.sides.front().begin(), fault.sides.front().end());
   }
-  std::set<std::string> lost_zones, lost_labels, labels;
-  for (const NodeId node : lost) lost_zones.insert(cluster.nodes[node].zone);
+  const std::set<std::string> lost_zones = zones_of_nodes(cluster, lost);
+  std::set<std::string> lost_labels, labels;
   for (const PodPlacement::Host& host : placement.hosts) {
     if (!host.node) continue;
     if (cluster.nodes[*host.node].has_role("agent")) labels.insert(host.zone);
