@@ -62,7 +62,7 @@ Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const Control
     address_map_hash = replies[i]->address_map_hash();
   }
   run.records.put_nodes(std::move(nodes));
-  if (run.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+  ZQ_RETURN_IF_ERROR(run.check_stop());
   if (!problems.empty()) {
     return fail(ErrorCode::kUnavailable, "{}", fmt::join(run.log.digest().texts(problems), "; "));
   }

@@ -6,6 +6,11 @@
 
 namespace zq {
 
+Status RunContext::check_stop() const {
+  if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+  return {};
+}
+
 void RunContext::record_samples() const {
   recorder.add_samples(hub.series().take_samples());
   recorder.add_operations(hub.clients().take_operations());

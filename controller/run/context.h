@@ -27,6 +27,8 @@ struct RunContext : RunWorld {
   RunRecords& records;
   ExceptionTrap exceptions = {};  // of the other threads
 
+  // Fails with kCancelled if the user has stopped the run.
+  [[nodiscard]] Status check_stop() const;
   // Writes the samples that have arrived since the last call to the store.
   void record_samples() const;
 

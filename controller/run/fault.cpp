@@ -238,7 +238,7 @@ class FaultPhases {
     const MonoTime count_until = t + window.until - bulk - fan_out_;
     ZQ_RETURN_IF_ERROR(watch_.wait(count_until, progress(phase)));
     const PathSnapshot last = watch_.poll_paths(t + window.end - bulk - kMeasureSettle);
-    if (run_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+    ZQ_RETURN_IF_ERROR(run_.check_stop());
     PathStage stage = run_.path_stage(window.stage);
     stage.window = PathStage::Inside{
         .from = t + window.begin, .until = t + window.end, .from_t = window.begin, .until_t = window.end};
@@ -412,7 +412,7 @@ Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparati
     Status loaded = sustained.load(fault.at, "the fault starts");
     if (loaded) break;
     if (loaded.error().code != ErrorCode::kTimeout || postponed == kMostPostponements) return loaded;
-    if (run.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+    ZQ_RETURN_IF_ERROR(run.check_stop());
     fault.before.lead *= kLeadFactor;
     if (const auto& allows = run.options.may_impair)
       ZQ_RETURN_IF_ERROR(allows(fault.before.lead + preparation.plan.fault_end()));

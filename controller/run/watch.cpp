@@ -209,7 +209,7 @@ Status Watch::take_turn(MonoTime now, const Progress& progress, bool Monitor::* 
 
 Status Watch::wait(MonoTime until, const Progress& progress) {
   while (true) {
-    if (run_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+    ZQ_RETURN_IF_ERROR(run_.check_stop());
     const MonoTime now = run_.clock.now();
     // After the controller itself stalled (SIGSTOP, a busy machine), replies may be waiting unread.
     if (now - last_iteration_ > kStall) silence_ignored_until_ = now + kSilence;
@@ -225,7 +225,7 @@ Status Watch::wait(MonoTime until, const Progress& progress) {
 }
 
 Status Watch::check_stops() const {
-  if (run_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+  ZQ_RETURN_IF_ERROR(run_.check_stop());
   return check_halts(run_.fleet.streams().health());
 }
 
