@@ -207,6 +207,17 @@ std::string describe_deadline(const Clock& clock, MonoTime instant) {
   return fmt::format("{}, in {}", format_wall(clock.wall_ns() + Nanos{left}.count()), format_duration(left));
 }
 
+// When a node was healed, and when its last delayed packet was delivered, on the controller's clock.
+struct HealTimes {
+  MonoTime at, drained;
+};
+
+HealTimes heal_times(const RunContext& run, std::size_t node, const zonequake::HealReply& reply) {
+  const Nanos offset = run.fleet.streams().clock(node).value_or(ClockEstimate{}).offset;
+  return {.at = mono_from_ns(reply.healed_mono_ns()) - offset,
+          .drained = mono_from_ns(std::max(reply.healed_mono_ns(), reply.drained_mono_ns())) - offset};
+}
+
 // Heals the nodes that the faults disconnected from the controller, and reports those that stay unreachable. Their
 // faults expire at `end`, the planned end.
 void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool completed, HealResult& healed) {
@@ -217,11 +228,9 @@ void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool c
     const auto replies = watch.disconnected().call_back(kCallTimeout);
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (!replies[i]) continue;
-      const Nanos drains{replies[i]->drained_mono_ns() - replies[i]->healed_mono_ns()};
-      const MonoTime at =
-          mono_from_ns(replies[i]->healed_mono_ns()) - run.fleet.streams().clock(i).value_or(ClockEstimate{}).offset;
-      healed.at = std::max(healed.at, at);
-      healed.drained = std::max(healed.drained, at + drains);
+      const HealTimes times = heal_times(run, i, *replies[i]);
+      healed.at = std::max(healed.at, times.at);
+      healed.drained = std::max(healed.drained, times.drained);
     }
     const std::vector<std::string> disconnected_nodes = watch.disconnected().disconnected_nodes();
     if (disconnected_nodes.empty() || run.clock.now() >= give_up) break;
@@ -281,12 +290,9 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
       if (unhealed[i].empty()) continue;  // healed by an earlier attempt
       if (replies[i]) {
         unhealed[i].clear();
-        const MonoTime healed =
-            mono_from_ns(replies[i]->healed_mono_ns()) - run.fleet.streams().clock(i).value_or(ClockEstimate{}).offset;
-        healed_at = std::max(healed_at.value_or(healed), healed);
-        const MonoTime drained =
-            healed + std::max(Nanos{0}, Nanos{replies[i]->drained_mono_ns() - replies[i]->healed_mono_ns()});
-        drained_at = std::max(drained_at.value_or(drained), drained);
+        const HealTimes times = heal_times(run, i, *replies[i]);
+        healed_at = std::max(healed_at.value_or(times.at), times.at);
+        drained_at = std::max(drained_at.value_or(times.drained), times.drained);
       } else if (!run.fleet.has_agent(i) || run.fleet.streams().is_away(i) ||
                  watch.hook_targets().excuse(i, replies[i].error())) {  // NOLINT(bugprone-branch-clone)
         unhealed[i].clear();
@@ -300,9 +306,8 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
     if (!again) break;
   }
   const MonoTime at = healed_at.value_or(run.clock.now());
-  HealResult healed{.at = at,
-                    .drained = std::max(drained_at.value_or(at), at),
-                    .everywhere = std::ranges::all_of(unhealed, &std::string::empty)};
+  HealResult healed{
+      .at = at, .drained = drained_at.value_or(at), .everywhere = std::ranges::all_of(unhealed, &std::string::empty)};
   for (std::size_t i = 0; i < unhealed.size(); ++i) {
     if (unhealed[i].empty()) continue;
     run.fleet.streams().let_go(i);  // without heartbeats, the agent heals the node
