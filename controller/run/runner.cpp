@@ -122,8 +122,10 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     run.records.update([](RunRecord& record) { record.fault_mono_ns.reset(); });
   }
   run.hub.catch_up();
-  if (injected != nullptr) run.log.merge(run.hub.series().slow_queries(run.cluster, preparation->plan, injected->at));
-  if (injected != nullptr) run.log.merge(assess_boot_units(run.cluster, preparation->plan, preparation->units));
+  if (injected != nullptr) {
+    run.log.merge(run.hub.series().slow_queries(run.cluster, preparation->plan, injected->at));
+    run.log.merge(assess_boot_units(run.cluster, preparation->plan, preparation->units));
+  }
   auto counters = settle(run, watch, *preparation, injected, !early);
   notify_end();  // only now is it known whether the agents could restart their processes
   if (injected != nullptr) {
@@ -144,18 +146,19 @@ Findings all_findings(const RunContext& run, const RunProgress& conducted) {
 void record_end(const RunContext& run, const RunProgress& conducted) {
   run.hub.catch_up();
   run.record_samples();
-  if (const std::uint64_t dropped = run.hub.summary().dropped_observations; dropped > 0) {
+  const SignalHub::Summary summary = run.hub.summary();
+  if (const std::uint64_t dropped = summary.dropped_observations; dropped > 0) {
     run.log.add({FindingCode::kObservationsLost,
                  fmt::format("{} observations were dropped because buffers were full", dropped)});
   }
-  for (const ObserverProblem& problem : run.hub.summary().problems) {  // those since Watch's last turn
+  for (const ObserverProblem& problem : summary.problems) {  // those since Watch's last turn
     if (problem.is_final && !conducted.early) run.log.add({FindingCode::kObserverBroken, problem.text});
   }
   const Status threads = run.exceptions.status();
   if (!threads && !conducted.early) run.log.add({FindingCode::kRunError, threads.error().message});
   // Until the read-back ends, lost writes go unnoticed.
-  if (!conducted.early) run.log.merge(run.hub.summary().unfinished_read_backs);
-  run.log.merge(run.hub.summary().keys_left);
+  if (!conducted.early) run.log.merge(summary.unfinished_read_backs);
+  run.log.merge(summary.keys_left);
   for (const auto& [node, text] : run.hub.own_signals(&OwnSignal::stranded_alerts)) {
     run.log.add({FindingCode::kAlertInLostZone, text});
   }
