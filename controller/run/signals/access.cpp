@@ -42,9 +42,8 @@ Result<QueryResult> call_http(const zonequake::HttpQuery& request) {
 class AccessReader {
  public:
   // `position` and `whose`, such as "system 'x'", identify the settings in error messages.
-  AccessReader(const AccessSpec& spec, const Position& position, std::string whose, const Login& login,
-               FindSecret find = {})
-      : spec_(spec), position_(position), whose_(std::move(whose)), login_(login), find_(std::move(find)) {}
+  AccessReader(const AccessSpec& spec, const Position& position, std::string whose, Login login, FindSecret find = {})
+      : spec_(spec), position_(position), whose_(std::move(whose)), login_(std::move(login)), find_(std::move(find)) {}
 
   // Makes read() also keep the credentials for programs. `user` applies if they name none.
   AccessReader& with_user(const std::string& user) {
@@ -54,22 +53,21 @@ class AccessReader {
 
   // `words` are the table's secret_settings(). Errors name `key` for those that are not part of the AccessSpec.
   Result<Access> read(const char* key = "", const std::vector<std::string>& words = {}) {
-    const AccessSpec& spec = spec_;
-    if (!spec.kubeconfig.empty()) {
+    if (!spec_.kubeconfig.empty()) {
       ZQ_TRY(access_.kubeconfig_,
-             kubernetes::load_context(spec.kubeconfig, spec.context).and_then(kubernetes::Credentials::make));
+             kubernetes::load_context(spec_.kubeconfig, spec_.context).and_then(kubernetes::Credentials::make));
     }
-    ZQ_TRY(access_.cert_pem_, read_pem("cert", spec.cert, "-----BEGIN CERTIFICATE-----"));
-    ZQ_TRY(access_.key_pem_, read_pem("key", spec.key, "PRIVATE KEY-----"));
-    access_.insecure_ = !spec.tls_verify;
-    if (!spec.ca.empty()) {
-      auto pem = secret_key_in(spec.ca) ? read_secret(spec.ca, find_) : read_small_file(spec.ca);
+    ZQ_TRY(access_.cert_pem_, read_pem("cert", spec_.cert, "-----BEGIN CERTIFICATE-----"));
+    ZQ_TRY(access_.key_pem_, read_pem("key", spec_.key, "PRIVATE KEY-----"));
+    access_.insecure_ = !spec_.tls_verify;
+    if (!spec_.ca.empty()) {
+      auto pem = secret_key_in(spec_.ca) ? read_secret(spec_.ca, find_) : read_small_file(spec_.ca);
       if (!pem) return wrong("ca", std::move(pem).error());
       if (pem->find("-----BEGIN CERTIFICATE-----") == std::string::npos)
-        return wrong("ca", {ErrorCode::kInput, spec.ca + " contains no certificate in PEM format"});
+        return wrong("ca", {ErrorCode::kInput, spec_.ca + " contains no certificate in PEM format"});
       access_.ca_pem_ = std::move(*pem);
     }
-    if (!spec.credentials.empty()) {
+    if (!spec_.credentials.empty()) {
       const auto secret = read_credentials();
       if (!secret) return wrong("credentials", secret.error());
       if (Status read = take_secret(*secret); !read) return wrong("credentials", std::move(read).error());
@@ -108,24 +106,23 @@ class AccessReader {
 
   // Error messages name the secret's location, never its value.
   Status take_secret(const std::string& secret) {
-    const AccessSpec& spec = spec_;
-    if (secret.empty()) return fail(ErrorCode::kInput, "{} is empty", spec.credentials);
-    const bool is_login = secret.starts_with('{') && (spec.auth.empty() || spec.auth == "dcos");
+    if (secret.empty()) return fail(ErrorCode::kInput, "{} is empty", spec_.credentials);
+    const bool is_login = secret.starts_with('{') && (spec_.auth.empty() || spec_.auth == "dcos");
     if (is_login) return log_in(secret);
     if (std::ranges::any_of(secret, [](unsigned char letter) { return letter < ' ' || letter == 0x7f; })) {
       return fail(ErrorCode::kInput,
                   "{} contains several lines or control characters; expected USER:PASSWORD, a "
                   "token, or JSON with uid, password and login_url",
-                  spec.credentials);
+                  spec_.credentials);
     }
     if (!access_.login_.empty()) access_.login_["password"] = secret;
     const bool has_colon = secret.find(':') != std::string::npos;
-    if (spec.auth == "basic" || (spec.auth.empty() && has_colon)) {
-      if (!has_colon) return fail(ErrorCode::kInput, "{} is not in the form USER:PASSWORD", spec.credentials);
+    if (spec_.auth == "basic" || (spec_.auth.empty() && has_colon)) {
+      if (!has_colon) return fail(ErrorCode::kInput, "{} is not in the form USER:PASSWORD", spec_.credentials);
       access_.authorization_ = "Basic " + to_base64(secret);
       remember_secret(to_base64(secret));  // an error page may echo the request
       split_login(secret);
-    } else if (spec.auth == "bearer") {
+    } else if (spec_.auth == "bearer") {
       access_.authorization_ = "Bearer " + secret;
     } else {
       access_.authorization_ = "token=" + secret;
@@ -168,7 +165,7 @@ class AccessReader {
   const AccessSpec& spec_;
   const Position position_;
   const std::string whose_;
-  const Login& login_;
+  const Login login_;
   const FindSecret find_;
   Access access_;
 };
@@ -273,9 +270,8 @@ Result<Access> resolve_access(const ServiceSpec& service) {
 }
 
 Result<Access> resolve_access(const SignalSpec& signal) {
-  const Login login = call_http;
-  AccessReader reader(signal.access, signal.position, fmt::format("signal '{}'", signal.name), login);
-  return reader.read(signal.command.empty() ? "headers" : "command", secret_settings(signal));
+  return AccessReader(signal.access, signal.position, fmt::format("signal '{}'", signal.name), call_http)
+      .read(signal.command.empty() ? "headers" : "command", secret_settings(signal));
 }
 
 Result<Access> resolve_access(const NoticeSpec& notice) {
