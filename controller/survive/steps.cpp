@@ -258,7 +258,8 @@ class StepWriter {
     step.is_timed_by_failover = fault.uses(ZoneFault::kFailover);
     const auto accepts = [&](const ServiceSpec& service) { return reason_to_accept(service, of) != nullptr; };
     step.outlasts_failure = cluster_.services.size() > 1 && std::ranges::any_of(cluster_.services, accepts);
-    ZQ_TRY(ZoneFaultFrame frame, frame_of(step, lost, other));
+    ZQ_TRY(const double seconds, seconds_for_requests(cluster_, spec_, of.place));
+    ZoneFaultFrame frame = frame_of(step, lost, other, seconds);
     if (fault.uses(ZoneFault::kInstance) && frame.instances.empty()) {
       step.why_not = fmt::format(
           "no application has two instances outside the {}; name what may restart as a [[system]] of kind \"{}\"",
@@ -269,16 +270,15 @@ class StepWriter {
     ZQ_TRY(step.experiment, fault.experiment(frame));
     step.experiment.path = spec_.name_for(of) + ".toml";
     if (of.fault != ZoneCase::kIsolate || spec_.measure || spec_.replacements || facts_.has_fixed_lengths) return {};
-    ZQ_TRY(const double seconds, seconds_for_requests(cluster_, spec_, of.place));
     frame.length = survive_length(cluster_, {.measure = kLongerMeasure}, lost, seconds);
     ZQ_TRY(step.longer, fault.experiment(frame));
     step.longer->path = step.experiment.path;
     return {};
   }
 
-  [[nodiscard]] Result<ZoneFaultFrame> frame_of(const SurviveStep& step, const std::string& lost,
-                                                const std::string& other) const {
-    ZQ_TRY(const double seconds, seconds_for_requests(cluster_, spec_, step.place));
+  // `seconds` is the time that the clients need.
+  [[nodiscard]] ZoneFaultFrame frame_of(const SurviveStep& step, const std::string& lost, const std::string& other,
+                                        double seconds) const {
     const bool may_end_early = !spec_.measure && !facts_.has_fixed_lengths;
     std::string title = fmt::format("{} {} {}", step.event, spec_.noun_of(step), step.where());
     title.front() = absl::ascii_toupper(static_cast<unsigned char>(title.front()));

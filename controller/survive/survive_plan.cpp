@@ -24,9 +24,9 @@ constexpr Nanos kShortestFailover = std::chrono::seconds(2);
 constexpr Nanos kFailoverSteps = std::chrono::milliseconds(250);
 
 struct CheckedStep {
-  std::string lines;
   Nanos length{}, of_faults{};
   bool takes_nodes = false;
+  std::string lines = {};
 };
 
 Result<CheckedStep> check_survive_step(const SurviveStep& step, const Cluster& cluster, const LiveReading* reading) {
@@ -37,22 +37,21 @@ Result<CheckedStep> check_survive_step(const SurviveStep& step, const Cluster& c
   ZQ_TRY(const OfflinePlan planned, plan_offline(step.experiment, cluster, given));
   const Plan& plan = planned.plan;
   const auto takes_nodes = [](const PlannedFault& fault) { return !fault.taken.empty() && !fault.is_partial; };
-  CheckedStep checked{.lines = fmt::format("  {} ({})\n", step.experiment.title, describe_blast(entry)),
-                      .length = plan.phases.back().until - plan.phases.front().from,
+  CheckedStep checked{.length = plan.phases.back().until - plan.phases.front().from,
                       .of_faults = plan.fault_end(),
                       .takes_nodes = std::ranges::any_of(plan.faults, takes_nodes) && !plan.expects_outage};
   if (step.experiment.expects_replacements && !checked.takes_nodes)
     return fail(ErrorCode::kInput, "this fault leaves nothing to replace; omit --replacements");
-  std::string hooks;
-  for (const std::string& line : describe_zone_hooks(cluster, plan)) hooks += "    " + line + "\n";
-  checked.lines += hooks;
-  if (reading == nullptr) return checked;
-  ZQ_RETURN_IF_ERROR(check_control_path(cluster, plan, reading->control));
-  entry.blast = plan.blast;
+  std::string heading = step.experiment.title;
+  if (reading != nullptr) {
+    ZQ_RETURN_IF_ERROR(check_control_path(cluster, plan, reading->control));
+    entry.blast = plan.blast;
+    heading += " for " + (step.is_timed_by_failover ? "the time of its failover" : format_duration(plan.fault_end()));
+  }
   std::string& text = checked.lines;
-  text = fmt::format("  {} for {} ({})\n{}", step.experiment.title,
-                     step.is_timed_by_failover ? "the time of its failover" : format_duration(plan.fault_end()),
-                     describe_blast(entry), hooks);
+  text = fmt::format("  {} ({})\n", heading, describe_blast(entry));
+  for (const std::string& line : describe_zone_hooks(cluster, plan)) text += "    " + line + "\n";
+  if (reading == nullptr) return checked;
   for (const std::string& line : describe_harm_to_pods(plan.blast)) text += "    " + line + "\n";
   const Findings spared = assess_never_lost(cluster, plan, reading->pods.placement, /*whole_zones=*/true);
   if (const auto hosts = spared.texts(FindingEffect::kNote); !hosts.empty())
