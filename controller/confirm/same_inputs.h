@@ -14,7 +14,8 @@ Result<Experiment> experiment_to_repeat(const RecordedRun& original);
 Result<Cluster> cluster_to_repeat(const RunRecord& original, Cluster cluster);
 // Fails with kInput, and names the --set options, if a testbed with this setup has other parameters than the run's.
 Status check_same_parameters(const RunRecord& original, const RunSetup& setup);
-// Returns the options to suggest for a repeat, such as "-c shop --testbed". They allow what the run's faults needed.
+// Returns the options to suggest for a repeat, such as "-c shop --testbed". They raise the limits that the
+// stored plan shows the need for, which leaves out `bystanders` and `max_fault_length`.
 [[nodiscard]] std::string options_to_repeat(const RunRecord& original, const std::string& cluster_name_or_path);
 
 }  // namespace zq

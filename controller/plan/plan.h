@@ -146,8 +146,8 @@ struct BlastRadius {
   // The number of pods on the harmed nodes in each namespace that has no app. Empty for an offline plan.
   std::map<std::string, std::size_t> other_namespaces = {};
   WorkloadTraits workloads = {};
-  // These are known only to a live plan. The first has the workloads that go down even if all their instances are
-  // ready.
+  // The next two are known only to a live plan. The first has the workloads that go down even if all their instances
+  // are ready.
   std::vector<DownWorkload> down = {};
   std::set<IpAddress> name_servers = {};  // lost by surviving nodes that have no other
   Nanos lasts{};                          // from the start of the first fault to the end of the last

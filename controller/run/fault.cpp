@@ -358,7 +358,7 @@ class FaultPhases {
   const RunContext& run_;
   Watch& watch_;
   Preparation& preparation_;
-  const Plan& plan_;  // preparation_.plan, which is replaced when a leader changes
+  const Plan& plan_;  // preparation_.plan, which is replaced when a leader changes or a phase ends early
   FaultInForce& fault_;
   const std::uint32_t first_stage_;  // number of the fault's first path measurement
   const Nanos fan_out_ = fan_out_time(run_.cluster.nodes.size());

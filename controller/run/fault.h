@@ -23,7 +23,8 @@ struct FaultInForce {
 FaultInForce schedule_fault(const RunContext& run, const Preparation& preparation, Baseline before);
 
 // Loads the fault schedules and waits until the last fault phase ends, or returns why it ended early. Postpones T if an
-// agent loads its schedule too slowly. Changes the plan if a phase targets a leader and the leader has changed.
+// agent loads its schedule too slowly. Changes the plan if a phase ends early, or if a leader that it targets
+// has changed.
 Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparation, FaultInForce& fault);
 
 }  // namespace zq

@@ -99,7 +99,7 @@ class RunListener {
   virtual ~RunListener() = default;
   virtual void run_started(RunId /*run*/) {}
   virtual void step(const std::string& /*text*/) {}
-  virtual void planned(const Plan& /*plan*/) {}  // called again after a leader change
+  virtual void planned(const Plan& /*plan*/) {}  // again if leaders, voters or pods change
   virtual void phase(const std::string& /*name*/, Nanos /*planned*/) {}
   // Called about four times a second during phases. `series` has only the current values.
   virtual void tick(const std::string& /*phase*/, Nanos /*elapsed*/, Nanos /*planned*/,

@@ -9,7 +9,7 @@
 
 namespace zq {
 
-// Computes the blast radius. The plan's groups, its nodes' schedules, its phases and processes must exist.
+// Needs the plan's groups, addresses, phases, faults, processes, partitions and voters, but no fault schedule.
 Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
                                   const FaultDemands& demands);
 
