@@ -33,7 +33,7 @@ constexpr auto kInvariantTypes = std::to_array<InvariantType>({
      "After the heal and the system's bound for rejoining, a node did not serve, or the number of leaders was wrong.",
      "Check the cluster now, because it may not recover by itself."},
     {"service-outage", InvariantClass::kOutage, "all services met their objectives",
-     "A service missed its objective. Only explore uses this name; a run reports it as objective-missed.",
+     "A service or workload missed its objective. Only explore uses this name; a run reports it as objective-missed.",
      "See the failed requests in the run, and the logs of the service."},
     {"no-instance", InvariantClass::kOutage, "some instance always answered",
      "For some time no app instance answered on the nodes that no fault affected.",

@@ -20,6 +20,7 @@
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/refusal.h"
 #include "results/verdict/services/service_verdict.h"
+#include "results/verdict/workloads/app_verdict.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
@@ -571,6 +572,21 @@ TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {
     EXPECT_EQ(trial.met, met);
     EXPECT_EQ(trial.violations.contains("cart-service-outage:"), met == false);
   }
+}
+
+TEST_F(RecordedTrials, AreNotMetIfAWorkloadFailsBesideASoundService) {
+  record({.labels = TrialKey{Purpose::kSearch, "zone-a/drop/long"}.labels()});
+  std::vector<VerdictRecord> verdicts(2);
+  verdicts[0].temporal = kServiceKey;
+  verdicts[0].expectation = "cart.served";
+  verdicts[0].verdict = "confirmed";
+  verdicts[1].temporal = kAppKey;
+  verdicts[1].expectation = "mailer.ready";
+  verdicts[1].verdict = "refuted";
+  ASSERT_TRUE(store().put_verdicts(1, verdicts));
+  const TrialRecord trial = read_trial(store(), 1).value();
+  EXPECT_EQ(trial.met, false);
+  EXPECT_FALSE(trial.held.contains(Invariant::kServiceOutage));
 }
 
 TEST_F(RecordedTrials, ProveAWrongWriteOfAServiceAtOnce) {
