@@ -166,13 +166,26 @@ Result<Cluster> refresh_nodes(const Cluster& cluster) {
   current.cluster_ips = cluster.cluster_ips;
   for (std::size_t i = 0; i < cluster.systems.size(); ++i)
     current.systems[i].namespaces = cluster.systems[i].namespaces;
-  // A command may have changed the services too. Only the numbers of their nodes are new.
-  const std::vector<ServiceSpec> listed = std::exchange(current.services, cluster.services);
-  for (ServiceSpec& service : current.services) {
-    const auto same = std::ranges::find(listed, service.name, &ServiceSpec::name);
-    if (!service.from.empty() && same != listed.end()) service.from = same->from;
-  }
+  ZQ_RETURN_IF_ERROR(keep_services(cluster, current));
   return current;
+}
+
+Status keep_services(const Cluster& last, Cluster& current) {
+  const std::vector<ServiceSpec> listed = std::exchange(current.services, last.services);
+  for (ServiceSpec& service : current.services) {
+    if (service.from.empty()) continue;
+    if (const auto same = std::ranges::find(listed, service.name, &ServiceSpec::name); same != listed.end()) {
+      service.from = same->from;
+      continue;
+    }
+    for (const NodeId before : std::exchange(service.from, {})) {
+      if (const Node* node = current.find_node(last.nodes[before].name))
+        service.from.insert(static_cast<NodeId>(node - current.nodes.data()));
+    }
+    if (service.from.empty())
+      return fail(ErrorCode::kUnavailable, "all nodes in 'from' of service '{}' have left the cluster", service.name);
+  }
+  return {};
 }
 
 }  // namespace zq

@@ -30,5 +30,8 @@ Result<Cluster> cluster_of_context(const std::string& name, bool is_urgent);
 
 // Lists the nodes again if the cluster takes them from Kubernetes, and otherwise returns a copy. Reads no cluster file.
 Result<Cluster> refresh_nodes(const Cluster& cluster);
+// Gives `current` the services of `last`, which a command may have changed or added, with the new numbers of their
+// clients' nodes. Fails with kUnavailable if a service has none left.
+Status keep_services(const Cluster& last, Cluster& current);
 
 }  // namespace zq

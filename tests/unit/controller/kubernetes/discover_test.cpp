@@ -104,6 +104,19 @@ TEST_F(KubernetesDiscovery, AMasterThatIsNotReadyIsLeftOutOnlyIfItStillCountsFor
   EXPECT_THAT(draft_of(listing(), {})->notes, Contains(HasSubstr("prevents runs")));
 }
 
+TEST(NodesFrom, ClientsStayOnTheirNodesWhenOthersLeave) {
+  const auto cluster_of = [](const std::vector<std::string>& names) {
+    Cluster cluster;
+    for (const std::string& name : names) cluster.nodes.emplace_back().name = name;
+    return cluster;
+  };
+  Cluster last = cluster_of({"a", "b", "c"}), current = cluster_of({"c"}), without = cluster_of({"a"});
+  last.services.emplace_back().from = {1, 2};
+  ASSERT_TRUE(keep_services(last, current));
+  EXPECT_EQ(current.services.at(0).from, NodeSet{0});
+  EXPECT_FALSE(keep_services(last, without));
+}
+
 TEST(NodesFrom, MistakesHaveAPosition) {
   const std::string file = "nodes_from = 'k'\n[[system]]\nname = 'k'\n";
   EXPECT_THAT(with_current_nodes(file + "kind = 'swarm'", "f").error().message, HasSubstr("f:1:"));
