@@ -298,7 +298,7 @@ class ReadinessJudge {
   // Returns false if the outcome depends on instances on unknown nodes.
   bool take(const AppSnapshot& now, MonoTime from, MonoTime until) {
     take_duties(now, from, until);
-    bool is_certain = true;
+    bool is_certain = true, lacks_replacements = false;
     for (const Demand& demand : demands(now)) {
       const ReadyCount count = now.behind(demand.duty);
       is_certain = is_certain && count.surviving >= demand.wanted;
@@ -313,8 +313,11 @@ class ReadinessJudge {
       } else if (until > stage_.until - kSettledFor && worsen(AppOutcome::kNotDue)) {
         note(now, demand);
       }
-      return true;
+      // A majority is due long before the replacements are.
+      if (demand.failure != AppOutcome::kNotReplaced) return true;
+      lacks_replacements = true;
     }
+    if (lacks_replacements) return true;
     if (result_.outcome == AppOutcome::kMet) note(now, {AppOutcome::kMet, now.desired, until});
     return is_certain;
   }

@@ -247,6 +247,15 @@ TEST_F(Readiness, ALikelyQuorumNeedsAMajorityOrRealRequests) {
   EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "met");
 }
 
+TEST_F(Readiness, TheTimeForReplacementsDoesNotExtendThatForAMajority) {
+  app_.needs_majority = true;
+  app_.replace_within = std::chrono::seconds(50);
+  on_b1_ = pods_ready_on("b1", 2);
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1, {{20, 2}, {45, 3}})}), "met");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1, {{45, 3}})}), "no-majority");
+  EXPECT_EQ(outcome({pods_ready_on("a1", 1)}), "not-replaced");
+}
+
 TEST_F(Readiness, AStandInCoversItsLossButNotItsBeingBroken) {
   app_.stand_ins = {"twin"};
   const Series twin = app_series(signals::kAppReady, {{"app", "twin"}, {"node", "a1"}}, 1);
