@@ -382,9 +382,11 @@ void add_app_results(SurvivalRun& run) {
 std::string reason_for_all(const RunReport& report, const SurvivalRun& run,
                            const std::map<std::string, std::string>& accepted) {
   if (run.verdict != RunVerdict::kFailed || accepted.empty() || !run.undeclared.empty()) return "";
+  // Such a finding would keep the rest from passing, so what has held is undecided too.
+  const bool is_in_doubt = findings_in(report.events).has(FindingEffect::kInconclusive);
   std::vector<std::string> reasons;
   for (const VerdictRecord& record : report.verdicts) {
-    if (record.verdict == to_string(VerdictKind::kConfirmed)) continue;
+    if (record.verdict == to_string(VerdictKind::kConfirmed) && !is_in_doubt) continue;
     const auto reason = record.expectation.ends_with(kRestartedSuffix)
                             ? accepted.begin()
                             : accepted.find(service_of_verdict(record.expectation));

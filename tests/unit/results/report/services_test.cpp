@@ -440,6 +440,13 @@ TEST_F(FaultsInReports, OnlyTheOutageOfTheAcceptingServiceIsAccepted) {
   EXPECT_THAT(row(2), ElementsAre("blip", "1 write lost"));
 }
 
+TEST_F(FaultsInReports, AnAcceptedFailureDoesNotHideADoubtAboutTheRest) {
+  run_.events.push_back(finding_event(kFault, {FindingCode::kServiceAroundFault, "through 10.66.9.9"}));
+  add({"b", "flap"}, shop_down(0, 60), {{"shop", "OPS-1"}});
+  EXPECT_EQ(survival_.verdict(), RunVerdict::kFailed);
+  EXPECT_FALSE(survival_.is_accepted()) << "its writes may have bypassed the fault";
+}
+
 // "front" answers the service, and "cart" has a single pod and no service.
 class WorkloadsInReports : public ServicesInReports {
  protected:
