@@ -118,11 +118,13 @@ Result<std::vector<Failure>> find_failures(const Store& store, const Side& side,
       ZQ_TRY(const RunReport report, RunReport::load(store, id));
       if (!says_something(report.run.verdict) && report.run.verdict != RunVerdict::kAborted) continue;
       ZQ_TRY(MeasuredRun run, measure(store, report));
-      run.verdicts.clear();
+      std::erase_if(run.verdicts, [](const VerdictRecord& verdict) {
+        return !verdict.expectation.ends_with(kWritesSuffix) || verdict.verdict != to_string(VerdictKind::kRefuted);
+      });
       std::erase_if(run.invariants.violations, [](const InvariantViolation& violation) {
         return type_of(violation.code).of != InvariantClass::kSafety;
       });
-      if (!run.invariants.violations.empty()) runs.push_back(std::move(run));
+      if (!run.verdicts.empty() || !run.invariants.violations.empty()) runs.push_back(std::move(run));
     }
   }
   return failures_of(runs);

@@ -79,6 +79,20 @@ TEST_F(ComparedRuns, ExcludingARunHidesItsLatenessButNotItsLostWrites) {
   EXPECT_EQ(comparison.verdict(true), RunVerdict::kFailed);
 }
 
+TEST_F(ComparedRuns, ExcludingARunDoesNotHideTheWrongWritesOfAService) {
+  record({.release = "1"});
+  record({.release = "2", .verdict = RunVerdict::kFailed, .cpu_wait = 0.6});
+  std::vector<VerdictRecord> verdicts(2);
+  verdicts[0].expectation = "shop.during-fault";
+  verdicts[1].expectation = "shop.writes";
+  verdicts[0].verdict = verdicts[1].verdict = "refuted";
+  ASSERT_TRUE(store().put_verdicts(store().runs({}).value().front().id, verdicts));
+  const Comparison comparison = compare({"release=1", "release=2"});
+  ASSERT_THAT(comparison.failures, SizeIs(1));
+  EXPECT_EQ(comparison.failures[0].id, "expectation.shop.writes");
+  EXPECT_EQ(comparison.verdict(true), RunVerdict::kFailed);
+}
+
 TEST_F(ComparedRuns, InconclusiveRunsDoNotPassByBeingAlike) {
   record_versions({"3.4", "3.5"}, 5, [](std::size_t, double) { return RunAs{.verdict = RunVerdict::kInconclusive}; });
   EXPECT_EQ(compare({"etcd=3.4", "etcd=3.5"}).verdict(true), RunVerdict::kInconclusive);
