@@ -30,8 +30,8 @@ struct ServiceVerdict {
 // program has seen wrong data, also gets "NAME.writes".
 [[nodiscard]] std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded,
                                                            std::span<const ServiceResult> results);
-// Returns the NAME of such a verdict.
-[[nodiscard]] inline std::string service_of_verdict(const std::string& id) { return id.substr(0, id.find('.')); }
+// Returns the NAME of such a verdict. That of a restart may be a host name with dots.
+[[nodiscard]] inline std::string service_of_verdict(const std::string& id) { return id.substr(0, id.rfind('.')); }
 
 // Returns whether a stage's outcome does not count, because the experiment expects an outage.
 [[nodiscard]] bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service,

@@ -89,6 +89,8 @@ TEST_F(RestartedApp, AWorkerMustResumeItsOwnCalls) {
   EXPECT_EQ(judged({.during = kBusy / 3}, 0), VerdictKind::kRefuted) << "only its heartbeat";
 }
 
+TEST(RestartVerdict, NamesTheWholeHost) { EXPECT_EQ(service_of_verdict("web.b.example.restarted"), "web.b.example"); }
+
 TEST_F(RestartedApp, IsUndecidedIfItWasIdle) {
   for (const bool tries : {false, true}) {
     EXPECT_EQ(judged({kHealthChecks, kHealthChecks, kHealthChecks, tries}), VerdictKind::kInconclusive);
