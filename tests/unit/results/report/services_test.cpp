@@ -252,7 +252,7 @@ TEST_F(ServicesInReports, AnEarlierTryDecidesOnlyWhatABusyMachineLeftOpen) {
   EXPECT_EQ(judged().front(), "failed");
   for (RequestInterval& interval : run_.requests) std::swap(interval.unknown, interval.wrong);
   EXPECT_EQ(judged().front(), "passed");
-  EXPECT_THAT(formats(), Each(HasSubstr("earlier try")));
+  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("earlier try"), testing::Not(HasSubstr("missed its")))));
   run_.events.back().text = "shop.after-heal";
   EXPECT_EQ(judged().front(), "inconclusive");
 }
