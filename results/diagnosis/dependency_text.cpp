@@ -4,11 +4,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "results/records/enum_names.h"
 
 namespace zq {
 namespace {
@@ -44,7 +44,6 @@ std::vector<std::string> unused_server_zones(const DependencyMap& map, const Map
 }
 
 nlohmann::json map_component_json(const MapComponent& component) {
-  constexpr std::array kComponentKinds{"service", "program", "unknown", "outside"};
   constexpr std::size_t kNamedPlaces = 9;
   std::vector<std::string> examples(component.addresses.begin(), component.addresses.end());
   nlohmann::json zones = nlohmann::json::array();
@@ -53,7 +52,7 @@ nlohmann::json map_component_json(const MapComponent& component) {
     examples.insert(examples.end(), nodes.begin(), nodes.end());
   }
   examples.resize(std::min(examples.size(), kNamedPlaces));
-  return {{"kind", kComponentKinds.at(static_cast<std::size_t>(component.kind))},
+  return {{"kind", enum_name(component.kind)},
           {"name", component.name},
           {"ports", component.ports},
           {"zones", std::move(zones)},

@@ -3,11 +3,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <nlohmann/json.hpp>
 
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
+#include "results/records/enum_names.h"
 #include "results/report/run_report.h"
 
 namespace zq {
@@ -95,13 +95,12 @@ Alerts find_alerts(const RunReport& report, const std::vector<FaultProof>& fault
 }
 
 nlohmann::json alerts_json(const Alerts& alerts) {
-  constexpr std::array kStates{"fired", "preexisting", "unknown", "quiet"};
   nlohmann::json rules = nlohmann::json::array();
   for (const AlertResult& rule : alerts.rules) {
     rules.push_back({{"signal", rule.signal},
                      {"alertname", rule.alertname},
                      {"severity", rule.severity},
-                     {"state", kStates.at(static_cast<std::size_t>(rule.state))},
+                     {"state", enum_name(rule.state)},
                      {"after_seconds", rule.after ? nlohmann::json(to_seconds(*rule.after)) : nlohmann::json()},
                      {"has_gap", rule.has_gap}});
   }

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
+#include "results/records/enum_names.h"
 #include "results/report/run_report.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
@@ -258,7 +259,6 @@ std::string render_apps(const RunReport& report, std::span<const AppSummary> app
 }
 
 nlohmann::json app_summaries_json(std::span<const AppSummary> apps) {
-  static constexpr std::array kStandings{"survived", "undecided", "failed"};
   nlohmann::json all = nlohmann::json::array();
   for (const AppSummary& summary : apps) {
     const PlannedApp& app = summary.result.app;
@@ -272,7 +272,7 @@ nlohmann::json app_summaries_json(std::span<const AppSummary> apps) {
                    {"services", app.services},
                    {"no_requests", std::move(no_requests)},
                    {"judged_by", summary.judged_by()},
-                   {"result", kStandings.at(static_cast<std::size_t>(summary.standing))},
+                   {"result", enum_name(summary.standing)},
                    {"outage_ns", summary.outage.count()},
                    {"stages", std::move(stages)}});
   }

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "results/records/enum_names.h"
+
 namespace zq {
 namespace {
 
@@ -77,10 +79,7 @@ static_assert(kVerdictCodes.size() == static_cast<std::size_t>(VerdictCode::kSea
 
 }  // namespace
 
-std::string_view to_string(VerdictKind kind) {
-  static constexpr std::string_view kNames[] = {"confirmed", "refuted", "inconclusive", "known-deviation", "found"};
-  return kNames[static_cast<std::size_t>(kind)];
-}
+std::string_view to_string(VerdictKind kind) { return enum_name(kind); }
 
 std::span<const VerdictCodeInfo> verdict_codes() { return kVerdictCodes; }
 

@@ -4,6 +4,9 @@
 
 #include "controller/explore/findings.h"
 #include "controller/explore/lab.h"
+#include "results/diagnosis/dependency_map.h"
+#include "results/report/alerts.h"
+#include "results/report/services/app_summary.h"
 #include "results/store/game_days.h"
 #include "results/store/recorded_run.h"
 
@@ -40,6 +43,12 @@ TEST(EnumNames, StayAsTheyAreStored) {
   expect_enum_names<AppOutcome>(
       "met not-observed not-due closed unsettled stale-endpoint no-majority broken-before not-replaced not-restored "
       "restarted down");
+  expect_enum_names<VerdictKind>("confirmed refuted inconclusive known-deviation found");
+  expect_enum_names<WriteOutcome>("acknowledged refused unanswered wrong-data");
+  expect_enum_names<WriteFlaw>("lost doubled unwanted repeated wrong-data");
+  expect_enum_names<AlertResult::State>("fired preexisting unknown quiet");
+  expect_enum_names<AppSummary::Standing>("survived undecided failed");
+  expect_enum_names<MapComponent::Kind>("service program unknown outside");
 }
 
 TEST(EnumNames, AreNotGuessed) {
