@@ -11,7 +11,6 @@
 #include "agent/base/text.h"
 #include "experiments/format/expression/expression.h"
 #include "results/report/run_report.h"
-#include "results/verdict/expectations/interval.h"
 #include "results/verdict/expectations/judge.h"
 #include "results/verdict/services/restarts.h"
 #include "results/verdict/services/service_verdict.h"

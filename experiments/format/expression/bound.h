@@ -32,6 +32,10 @@ inline constexpr std::array<BoundInfo, 14> kCommonBounds{{
     {"start_alone_max", "as start_max, if too few are restarted for a quorum"},
 }};
 
+// The variables of expressions that are no bounds, but counts.
+inline constexpr std::array<std::string_view, 4> kCountVariables{"replicas", "predicted_waiting",
+                                                                 "predicted_replacements", "quorum_writes"};
+
 // The bound of a cluster with services: the longest time within which one of them has to recover.
 inline constexpr const char* kRecoverMax = "recover_max";
 // The bound of a scheduler whose test updates are dry runs: for how long an isolated leader still answers them.

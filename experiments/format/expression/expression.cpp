@@ -321,6 +321,18 @@ std::string_view to_string(SeriesFunction function) {
   return kNames[static_cast<std::size_t>(function)];
 }
 
+CompareOp opposite(CompareOp op) {
+  using enum CompareOp;  // both tables follow the enumeration's order
+  static constexpr std::array kOpposites{kGreaterEqual, kGreater, kNotEqual, kEqual, kLess, kLessEqual};
+  return kOpposites.at(static_cast<std::size_t>(op));
+}
+
+CompareOp mirrored(CompareOp op) {
+  using enum CompareOp;
+  static constexpr std::array kMirrored{kGreater, kGreaterEqual, kEqual, kNotEqual, kLessEqual, kLess};
+  return kMirrored.at(static_cast<std::size_t>(op));
+}
+
 std::string AggregateExpr::series_name() const {
   if (function == SeriesFunction::kValue) return signal;
   return fmt::format("{}({})", to_string(function), signal);

@@ -28,6 +28,9 @@ struct LabelMatcher {
 };
 
 enum class CompareOp { kLess, kLessEqual, kEqual, kNotEqual, kGreaterEqual, kGreater };
+[[nodiscard]] CompareOp opposite(CompareOp op);  // "<" becomes ">="
+[[nodiscard]] CompareOp mirrored(CompareOp op);  // "<" becomes ">"
+
 enum class ArithmeticOp { kAdd, kSubtract, kMultiply, kDivide, kMin, kMax };
 enum class AggregateOp { kSum, kMin, kMax, kCount };
 // What an aggregate takes of each series: its value, or PromQL's changes() or increase() over the time

@@ -102,8 +102,8 @@ class LabelChecker {
     // Other names are bounds (time limits). System-specific ones are known only at run time, but none resembles a
     // bound that all systems provide, so a near match to one of those is a typo.
     static const std::vector<std::string> kWords = [] {
-      std::vector<std::string> words{"baseline", "replicas", "predicted_waiting", "predicted_replacements",
-                                     "quorum_writes"};
+      std::vector<std::string> words{"baseline"};
+      words.insert(words.end(), kCountVariables.begin(), kCountVariables.end());
       for (const BoundInfo& bound : kCommonBounds) words.emplace_back(bound.name);
       return words;
     }();

@@ -3,20 +3,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "agent/base/list.h"
+#include "experiments/format/expression/bound.h"
 #include "experiments/format/expression/signal.h"
 
 namespace zq {
 namespace {
 
 constexpr double kMillisecondsPerSecond = 1000;
-
-// These variables of expressions are counts. All others are time limits (bounds), in seconds.
-constexpr std::array<std::string_view, 4> kCounts{"replicas", "predicted_waiting", "predicted_replacements",
-                                                  "quorum_writes"};
 
 struct ExprWithUnit {
   ExprPtr node;
@@ -81,7 +77,7 @@ ExprWithUnit measure(const ExprPtr& node, Unit baseline) {
     return {node, number->is_duration ? Unit::kSeconds : Unit::kNone};
   }
   if (const auto* variable = std::get_if<VariableExpr>(&node->value)) {
-    return {node, contains(kCounts, variable->name) ? Unit::kNone : Unit::kSeconds};
+    return {node, contains(kCountVariables, variable->name) ? Unit::kNone : Unit::kSeconds};
   }
   if (const auto* aggregate = std::get_if<AggregateExpr>(&node->value)) {
     const bool counts = aggregate->op == AggregateOp::kCount || aggregate->function == SeriesFunction::kChanges;
@@ -158,21 +154,6 @@ std::optional<bool> always_compares(double most, CompareOp op, double number) {
   return std::nullopt;
 }
 
-CompareOp seen_from_the_right(CompareOp op) {
-  switch (op) {
-    case CompareOp::kLess:
-      return CompareOp::kGreater;
-    case CompareOp::kLessEqual:
-      return CompareOp::kGreaterEqual;
-    case CompareOp::kGreater:
-      return CompareOp::kLess;
-    case CompareOp::kGreaterEqual:
-      return CompareOp::kLessEqual;
-    default:
-      return op;
-  }
-}
-
 std::string why_empty(const AggregateExpr& aggregate, CompareOp op, double number) {
   const SignalInfo* const signal = find_signal(aggregate.signal);
   if (signal == nullptr || aggregate.function != SeriesFunction::kValue) return {};
@@ -210,7 +191,7 @@ std::optional<EmptyComparison> find_empty_comparison(const ExprNode& root) {
     } else if (const auto* comparison = std::get_if<CompareExpr>(&node.value)) {
       why = why_empty(comparison->left, comparison->op, comparison->right);
       if (why.empty()) {
-        why = why_empty(comparison->right, seen_from_the_right(comparison->op), comparison->left);
+        why = why_empty(comparison->right, mirrored(comparison->op), comparison->left);
       }
     }
     if (!found && !why.empty()) found = EmptyComparison{&node, std::move(why)};

@@ -1,7 +1,6 @@
 #include "results/verdict/expectations/interval.h"
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <initializer_list>
 #include <limits>
@@ -82,18 +81,6 @@ Truth compare(CompareOp op, Interval left, Interval right) {
 
 bool compare(CompareOp op, double left, double right) {
   return compare(op, Interval{left, left}, Interval{right, right}) == Truth::kTrue;
-}
-
-CompareOp opposite(CompareOp op) {
-  using enum CompareOp;  // both tables follow the enumeration's order
-  static constexpr std::array kOpposites{kGreaterEqual, kGreater, kNotEqual, kEqual, kLess, kLessEqual};
-  return kOpposites.at(static_cast<std::size_t>(op));
-}
-
-CompareOp mirrored(CompareOp op) {
-  using enum CompareOp;
-  static constexpr std::array kMirrored{kGreater, kGreaterEqual, kEqual, kNotEqual, kLessEqual, kLess};
-  return kMirrored.at(static_cast<std::size_t>(op));
 }
 
 }  // namespace zq

@@ -31,7 +31,4 @@ struct Interval {
 [[nodiscard]] Truth compare(CompareOp op, Interval left, Interval right);
 [[nodiscard]] bool compare(CompareOp op, double left, double right);
 
-[[nodiscard]] CompareOp opposite(CompareOp op);  // "<" becomes ">="
-[[nodiscard]] CompareOp mirrored(CompareOp op);  // "<" becomes ">"
-
 }  // namespace zq
