@@ -212,16 +212,16 @@ void find_successors(FailureScene& scene, const RecordedRun& recorded) {
   std::map<Role, NewLeader> elected;
   for (const Series& series : recorded.series) {
     if (!signals::is_leadership(series.signal)) continue;
-    Labels labels = series.labels;
-    const Role role{series.signal, labels["system"]};
-    const bool leads = series.at(scene.until) == 1.0 && !scene.stage.lost.contains(labels["node"]);
+    const std::string node = label_of(series, "node");
+    const Role role{series.signal, label_of(series, "system")};
+    const bool leads = series.at(scene.until) == 1.0 && !scene.stage.lost.contains(node);
     if (series.at(scene.start) == 1.0) {
-      if (!leads) former.emplace(labels["node"], role);
+      if (!leads) former.emplace(node, role);
       continue;
     }
     const auto first = std::ranges::find_if(
         series.segments, [&](const Segment& segment) { return segment.from > scene.start && segment.value == 1.0; });
-    if (leads && first != series.segments.end()) elected[role] = {labels["node"], first->from - scene.start};
+    if (leads && first != series.segments.end()) elected[role] = {node, first->from - scene.start};
   }
   for (LinkFacts& facts : scene.links) {
     for (const auto& [node, role] : former) {

@@ -70,8 +70,8 @@ Nanos observed_time_of_state(const RecordedRun& recorded, const InstanceEvent& s
   Nanos total{};
   for (const Series& series : recorded.series) {
     if (series.signal != signals::kAppWaiting) continue;
-    Labels labels = series.labels;
-    if (labels["seen_by"] != state.seen_by || !contains(recorded.instances.all[state.instance].apps, labels["app"]))
+    if (label_of(series, "seen_by") != state.seen_by ||
+        !contains(recorded.instances.all[state.instance].apps, label_of(series, "app")))
       continue;
     for (std::size_t i = 0; i < series.segments.size(); ++i) {
       const MonoTime begin = std::max(from, series.segments[i].from), end = std::min(until, segment_end(series, i));

@@ -33,13 +33,12 @@ HeldRoles roles_at(std::span<const Series> series, MonoTime instant) {
     if (!shows_roles(observed.signal)) continue;
     const double value = observed.at(instant).value_or(observed.at(instant - kRoleLookBack).value_or(0));
     if (value < 1) continue;
-    Labels labels = observed.labels;
     if (signals::is_leadership(observed.signal)) {
-      roles.insert(HeldRole{labels["system"], labels["node"]});
+      roles.insert(HeldRole{label_of(observed, "system"), label_of(observed, "node")});
     } else if (observed.signal == signals::kAppLease) {
-      roles.insert(HeldRole{labels["app"], labels["node"]});
-    } else if (labels["state"] == "running") {
-      double& most = running[{labels["app"], labels["zone"]}];
+      roles.insert(HeldRole{label_of(observed, "app"), label_of(observed, "node")});
+    } else if (label_of(observed, "state") == "running") {
+      double& most = running[{label_of(observed, "app"), label_of(observed, "zone")}];
       most = std::max(most, value);
     }
   }

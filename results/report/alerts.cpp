@@ -16,8 +16,8 @@ namespace {
 using AlertState = AlertResult::State;
 
 AlertResult follow_alert(const RunReport& report, const Series& firing, MonoTime from, MonoTime until) {
-  Labels labels = firing.labels;
-  AlertResult alert{std::string(*own_signal(firing.signal)), labels["alertname"], labels["severity"]};
+  AlertResult alert{std::string(*own_signal(firing.signal)), label_of(firing, "alertname"),
+                    label_of(firing, "severity")};
   const std::string preexisting = alert.signal + signals::kAlertPreexisting;
   const auto predates = [&](const Series& series) {
     return series.signal == preexisting && series.labels == firing.labels && !series.segments.empty() &&

@@ -136,11 +136,10 @@ std::vector<SignalChange> summarised_changes(const RunReport& report, std::span<
     if (is_before_faults(report, change.at)) return true;
     const std::string& signal = change.series->signal;
     if (signal != signals::kMemberUnreachable && signal != signals::kMemberState) return false;
-    Labels labels = change.series->labels;
     // A partitioned node marks all others unreachable, which says nothing about them.
-    if (has_other_observer && hit.contains(labels["seen_by"])) return true;
+    if (has_other_observer && hit.contains(label_of(*change.series, "seen_by"))) return true;
     // An invariant decides whether an unaffected member was marked: one observer's view is not enough.
-    return !hit.contains(labels["node"]);
+    return !hit.contains(label_of(*change.series, "node"));
   });
   return changes;
 }
@@ -197,13 +196,12 @@ std::vector<Milestone> milestones(const RunReport& report, std::span<const Fault
   std::set<std::pair<Key, const Series*>> counted;
   std::vector<Milestone> all;
   for (const auto& [series, at, type, no_data_since] : summarised_changes(report, faults)) {
-    Labels labels = series->labels;
-    const std::string& subject = labels[labels.contains("app") ? "app" : "system"];
-    const Key key{phase_number(report, at), type.kind, subject, type.is_of_one_node ? labels["node"] : ""};
+    const std::string subject = label_of(*series, series->labels.contains("app") ? "app" : "system");
+    const Key key{phase_number(report, at), type.kind, subject, type.is_of_one_node ? label_of(*series, "node") : ""};
     if (indexes.try_emplace(key, all.size()).second) all.push_back({type.kind, subject, at, at});
     Milestone& milestone = all[indexes.at(key)];
     milestone.last = at;
-    milestone.nodes.insert(labels["node"]);
+    milestone.nodes.insert(label_of(*series, "node"));
     if (counted.emplace(key, series).second) ++milestone.events;
     if (no_data_since) milestone.follows_gap = true;
   }

@@ -91,8 +91,7 @@ class Failover {
 
   // Returns whether the series is that signal of a scheduler that exits by design.
   [[nodiscard]] bool is_own(const Series& series, const char* signal) const {
-    return series.signal == signal && series.labels.contains("system") &&
-           context_.exits_by_design.contains(series.labels.at("system"));
+    return series.signal == signal && context_.exits_by_design.contains(label_of(series, "system"));
   }
 
   [[nodiscard]] bool fault_hits(const char* signal) const {

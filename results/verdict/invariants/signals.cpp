@@ -131,7 +131,7 @@ class SignalChecks {
       silent.emplace_back(name,
                           line.where([](const Tally& now) { return now.known() == 0; }, run_.whole, kShortestGap));
       run_.observed(Invariant::kUnhealthyAtEnd, line.at(run_.whole.until - 10ms).positive > 0);
-      Stretches bad = line.where([](const Tally& now) { return now.zero > 0; }, run_.whole, {});
+      Stretches bad = line.where(is_down, run_.whole, {});
       always_healthy = always_healthy && bad.empty() && silent.back().second.empty();
       if (has_end_ && !bad.empty() && bad.back().until == run_.whole.until) {
         at_end.emplace_back(name, Stretches{bad.back()});
@@ -231,8 +231,7 @@ class SignalChecks {
     std::map<std::string, std::pair<const char*, Stretches>> worst;
     for (const auto& [signal, what] : kServiceSignals) {
       for (const auto& [system, group] : run_.by(signal, "system")) {
-        const auto any = [](const Tally& now) { return now.positive > 0; };
-        if (TallyLine(group, false).where(any, run_.whole, {}).empty()) continue;
+        if (TallyLine(group, false).where(is_up, run_.whole, {}).empty()) continue;
         const Group outside = spared(group).empty() ? group : spared(group);
         Stretches none = TallyLine(outside, false)
                              .where_certain([&](const Tally& now) { return std::cmp_equal(now.zero, outside.size()); },
