@@ -22,6 +22,8 @@ struct LinkLoad {
 
 // A link is busy with this many replies a second, as that of a worker that polls its queue.
 inline constexpr double kBusyReplies = 0.5;
+// A mean of this many sockets says that half of the samples had one.
+inline constexpr double kMostlyOneSocket = 0.5;
 
 struct LinkFacts {
   PartyLink link;
@@ -36,6 +38,9 @@ struct LinkFacts {
   const VirtualAddress* via = nullptr;           // the Service that the party dialed
   bool is_of_clients = false;                    // of the service, whose entry is `via`
   std::vector<NewLeader> successors = {};        // of the peer, if it led a system before the faults
+
+  // Returns whether data flowed only one way in the baseline, as metrics and logs do.
+  [[nodiscard]] bool only_sends() const { return before.sent > 0 && before.received == 0; }
 };
 
 // The mean number of connections that waited for a server to accept or read them.

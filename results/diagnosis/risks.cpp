@@ -11,11 +11,6 @@
 namespace zq {
 namespace {
 
-constexpr double kSocketInMostSamples = 0.5;  // a mean number of sockets
-
-// Data that flows one way is mostly metrics or logs.
-bool carries_reports(const LinkFacts& facts) { return facts.before.sent > 0 && facts.before.received == 0; }
-
 Risk risk_of_link(RiskKind kind, const FailureScene& scene, const PartyLink& link) {
   const InstanceRecord* const instance = link.party.is_task() ? nullptr : scene.index.find(link.party);
   return {kind, fmt::format("{} on {}", instance != nullptr ? instance->name : link.party.owner, link.party.node),
@@ -23,10 +18,10 @@ Risk risk_of_link(RiskKind kind, const FailureScene& scene, const PartyLink& lin
 }
 
 bool is_still_waiting(const FailureScene& scene, const LinkFacts& facts) {
-  if (!facts.crosses_fault || carries_reports(facts)) return false;
+  if (!facts.crosses_fault || facts.only_sends()) return false;
   const bool waits =
-      facts.now.established >= kSocketInMostSamples &&
-      (facts.now.stalled + facts.now.awaiting >= kSocketInMostSamples || facts.before.received >= kBusyReplies);
+      facts.now.established >= kMostlyOneSocket &&
+      (facts.now.stalled + facts.now.awaiting >= kMostlyOneSocket || facts.before.received >= kBusyReplies);
   // A health check connects too, but has had no reply with data.
   const bool keeps_trying = facts.now.attempts > 0 && facts.before.received > 0;
   return (waits || keeps_trying) && scene.has_lost_its_server(facts);
@@ -55,7 +50,7 @@ void add_lost_servers(const RecordedRun& recorded, const FailureScene& scene, st
     bool is_used = false, gets_reports = false;
     for (const LinkFacts& facts : scene.links) {
       if (!facts.link.inbound && facts.link.peer == server && facts.link.party.owner != kOwnPrograms)
-        (carries_reports(facts) ? gets_reports : is_used) = true;
+        (facts.only_sends() ? gets_reports : is_used) = true;
     }
     if (gets_reports && !is_used) continue;
     const InstanceRecord* const instance = scene.index.find(server);

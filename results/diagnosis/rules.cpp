@@ -9,8 +9,6 @@
 namespace zq {
 namespace {
 
-// A mean of this many sockets says that half of the samples had one.
-constexpr double kMostlyOneSocket = 0.5;
 // A rate below this share of another is background, such as health checks. It allows for the clients that were lost.
 constexpr double kBackgroundShare = 0.25;
 // One instance of a program is busy with this share of the rate of failures.
@@ -40,8 +38,6 @@ bool leads_to_name_server(const PartyLink& link) {
 double hanging_sockets(const LinkFacts& facts) {
   return facts.now.stalled + (facts.link.inbound ? 0 : facts.now.awaiting);
 }
-
-bool only_sends(const LinkFacts& facts) { return facts.before.sent > 0 && facts.before.received == 0; }
 
 // A sample's counters may reach back to the time in which a Service still had its lost endpoints.
 bool keeps_connecting(const LinkFacts& facts) {
@@ -83,7 +79,8 @@ class LinkRules {
     const bool is_blocked = symptom == Symptom::kWaits || symptom == Symptom::kConnects;
     const double doubt = doubt_about_waiting(facts);
     // A Service without endpoints may refuse connections at once, so that the samples show nothing that hangs.
-    if (scene_.are_all_lost(scene_.servers_like(facts)) && !uses_siblings(facts, &LinkFacts::now) && !only_sends(facts))
+    if (scene_.are_all_lost(scene_.servers_like(facts)) && !uses_siblings(facts, &LinkFacts::now) &&
+        !facts.only_sends())
       return {lost_suspect(facts, symptom), std::max(kRarestDemand, weight) * doubt,
               kSlightDoubt * doubt * scene_.failure_rate};
     // A Service turns to its other endpoints by itself.
@@ -189,7 +186,7 @@ class LinkRules {
 
   // A rare call can stop all requests: it may renew a lease or a cached name, or block the party's few workers.
   [[nodiscard]] double bonus_of_blocked_link(const LinkFacts& facts) const {
-    if (facts.link.inbound || only_sends(facts)) return 0;
+    if (facts.link.inbound || facts.only_sends()) return 0;
     // A resolver waits for its first server each time, although the next one answers.
     if (!leads_to_name_server(facts.link) && uses_siblings(facts, &LinkFacts::now)) return 0;
     return scene_.failure_rate * (congested_.contains(facts.link.party) ? kClearDoubt : kStrongDoubt);
