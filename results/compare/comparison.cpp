@@ -78,7 +78,6 @@ Share refuted(const std::vector<double>& values) {
 Difference compare_two(const Quantity& quantity, const CappedTimes& capped, std::size_t from, std::size_t to) {
   Difference difference{.from = from, .to = to};
   const std::vector<double>&a = capped.sides[from], &b = capped.sides[to];
-  if (a.empty() || b.empty()) return difference;
   difference.probability = rank_sum(a, b);
   if (quantity.yes_or_no) {
     difference.p = difference.probability.either();
@@ -109,8 +108,7 @@ std::vector<std::size_t> sizes_of(const ComparedQuantity& compared, const Differ
   std::vector<std::size_t> sizes;
   for (std::size_t side = difference.from; side <= difference.to; ++side) {
     const std::size_t runs = compared.summaries[side].runs;
-    const bool is_end = side == difference.from || side == difference.to;
-    if (is_end || (difference.trend && runs > 0)) sizes.push_back(runs);
+    if (runs > 0) sizes.push_back(runs);
   }
   return sizes;
 }
@@ -119,9 +117,7 @@ bool all_equal(const ComparedQuantity& compared, const Difference& difference) {
   std::optional<double> least, most;
   for (std::size_t side = difference.from; side <= difference.to; ++side) {
     const Summary& summary = compared.summaries[side];
-    if (!summary.median || (!difference.trend && side > difference.from && side < difference.to)) {
-      continue;
-    }
+    if (!summary.median) continue;
     least = std::min(*summary.least, least.value_or(*summary.least));
     most = std::max(*summary.most, most.value_or(*summary.most));
   }

@@ -47,6 +47,10 @@ struct Difference {
   DifferenceClass word = DifferenceClass::kNoEvidence;
   std::size_t more_runs = 0;  // further runs per compared group needed to reach significance
   double within = 0;          // for kSame: bounds the confidence interval and the extremes' differences
+
+  [[nodiscard]] bool is_significant() const {
+    return word == DifferenceClass::kRegression || word == DifferenceClass::kImprovement;
+  }
 };
 
 struct ComparedQuantity {

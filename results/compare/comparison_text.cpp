@@ -44,10 +44,6 @@ std::string with_unit(const std::string& number, const Quantity& quantity) {
   return quantity.unit.empty() ? number : number + " " + quantity.unit;
 }
 
-bool is_significant(const Difference& difference) {
-  return difference.word == DifferenceClass::kRegression || difference.word == DifferenceClass::kImprovement;
-}
-
 Style style_of(DifferenceClass word) {
   if (word == DifferenceClass::kRegression) return Style::kBad;
   if (word == DifferenceClass::kSame) return Style::kPlain;
@@ -77,7 +73,7 @@ std::string shown_words(const ComparedQuantity& compared) {
   if (compared.differences.size() == 1) return shown_word(compared.differences.front(), compared.quantity);
   std::vector<std::string> lines;
   for (const Difference& difference : compared.differences) {
-    if (!is_significant(difference)) continue;
+    if (!difference.is_significant()) continue;
     const std::string where =
         difference.trend ? "trend" : fmt::format("{} to {}", letter(difference.from), letter(difference.to));
     lines.push_back(fmt::format("{}: {}", where, to_string(difference.word)));
@@ -116,7 +112,7 @@ std::string shown_difference(const ComparedQuantity& compared) {
   const Summary &from = compared.summaries[difference.from], &to = compared.summaries[difference.to];
   if (rests_on_limit(compared, from) && rests_on_limit(compared, to)) return "";
   const bool series = compared.differences.size() > 1;
-  if (series && !is_significant(difference)) return "";
+  if (series && !difference.is_significant()) return "";
   const auto number = [numbers = Numbers(compared)](double value, bool at_least) {
     return (!at_least ? "" : value < 0 ? "at most " : "at least ") + numbers.difference(value);
   };
@@ -342,7 +338,7 @@ std::string render_summary(const Comparison& comparison, std::size_t width, bool
       if (compared.differences.empty() || is_constant(compared)) continue;
       const Difference& main = most_important(compared);
       for (const Difference& difference : compared.differences) {
-        if (is_significant(difference) || &difference == &main) ++counts[difference.word];
+        if (difference.is_significant() || &difference == &main) ++counts[difference.word];
       }
       if (main.word != DifferenceClass::kRegression) continue;
       const std::string size = compared.quantity.yes_or_no ? "held less often" : shown_difference(compared);

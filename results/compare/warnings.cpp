@@ -63,9 +63,7 @@ void warn_of_runs(ComparedExperiment& experiment, std::vector<RunId> Side::* lis
 // Warns if a measurement that regressed or improved also drifted from run to run within one group of runs.
 void warn_of_drift(ComparedExperiment& experiment) {
   for (const ComparedQuantity& compared : experiment.quantities) {
-    const bool significant = std::ranges::any_of(compared.differences, [](const Difference& difference) {
-      return difference.word == DifferenceClass::kRegression || difference.word == DifferenceClass::kImprovement;
-    });
+    const bool significant = std::ranges::any_of(compared.differences, &Difference::is_significant);
     if (!significant || compared.quantity.yes_or_no) continue;
     for (std::size_t side = 0; side < compared.sides.size(); ++side) {
       std::vector<std::vector<double>> in_order;
