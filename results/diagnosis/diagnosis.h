@@ -88,7 +88,7 @@ struct Suspect {
 };
 
 struct Diagnosis {
-  std::string service;                 // or the workload, without `has_requests`
+  std::string service;                 // without `has_requests`: a workload, canary or restart
   ServiceStage stage;                  // the first in which it missed its objective
   std::vector<Suspect> suspects = {};  // the likeliest first
   std::vector<QuotedLog> logs = {};    // the most frequent new patterns that no suspect quotes
@@ -101,7 +101,8 @@ struct Diagnosis {
 };
 
 // Returns a diagnosis for each service whose recorded verdict is a failure, and for each failed workload that has no
-// such service. A canary gets one if an expectation missed instances of it, and its scheduler shows why.
+// such service. A canary gets one if an expectation missed instances of it, and its scheduler shows why. So does each
+// restarted instance that did not serve again.
 // Of the series, it reads those of leaders and of readiness_signals().
 [[nodiscard]] std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded);
 

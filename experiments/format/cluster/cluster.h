@@ -393,7 +393,7 @@ struct NoticeSpec {
   [[nodiscard]] bool takes_messages() const { return grafana.empty() && alertmanager.empty(); }
 };
 
-// Traffic that no fault affects, in addition to the built-in exemptions (see docs/architecture.md).
+// Traffic that no fault affects, in addition to the built-in exemptions.
 struct Exemption {
   std::optional<IpPrefix> prefix;  // source or destination; none = any
   std::string protocol;            // "tcp", "udp", or "" = any

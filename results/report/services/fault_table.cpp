@@ -68,7 +68,7 @@ std::string name_of_row(const SurvivalRun& run) {
   return run.other.empty() ? run.fault : run.fault + " to " + run.other;
 }
 
-// Returns "lossy in a and b, gray in a".
+// Returns "lossy in a and b; gray in a".
 std::string list_cases(const std::vector<const SurvivalRun*>& runs) {
   std::vector<std::string> faults, parts;
   for (const SurvivalRun* run : runs) add_once(faults, run->fault);

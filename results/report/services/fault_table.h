@@ -13,7 +13,7 @@ namespace zq {
 [[nodiscard]] SurvivalTable table_of_faults(const Survival& survival);
 
 struct RunGroup {
-  std::string title;         // "Run 4, lossy in zone a; also lossy in b and c, gray in a"
+  std::string title;         // "Run 4, lossy in zone a (likewise lossy in b and c; gray in a)"
   const SurvivalRun* first;  // points into the Survival; its notes and suspects stand for all
 };
 // With one fault, each run is a group. With several, runs share one if they have the same first suspect, or without a

@@ -16,7 +16,7 @@ struct SurvivalRun : ZoneCase {
   RunId id = 0;  // 0 if it was not run
   RunVerdict verdict = RunVerdict::kInconclusive;
   std::vector<ServiceSummary> services = {};
-  std::set<std::string> failed = {};    // the workloads that failed the run, and the services of none
+  std::set<std::string> failed = {};    // the workloads and restarts that failed, and the services of none
   std::vector<std::string> notes = {};  // why it did not pass, and all that qualifies its verdict
   std::string proof = {};               // see ReportModel::fault_summary()
   Nanos fault_lasted = {};
