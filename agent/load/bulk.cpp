@@ -18,6 +18,7 @@
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/os/bulk.h"
+#include "agent/os/clocks.h"
 #include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
@@ -156,8 +157,7 @@ class BulkClient : public RunningClient {
         waits.push_back(stream.wait());
         until = std::min(until, stream.wake_at());
       }
-      const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - mono_now()).count();
-      (void)::poll(waits.data(), waits.size(), static_cast<int>(std::max<long>(left, 0)));
+      (void)::poll(waits.data(), waits.size(), poll_timeout(until));
       std::optional<std::string> error;
       for (std::size_t i = 0; i < streams.size(); ++i) {
         if (Status went = streams[i].advance(waits[i].revents != 0, mono_now()); !went)

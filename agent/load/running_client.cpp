@@ -14,6 +14,7 @@
 
 #include "agent/base/text.h"
 #include "agent/base/time.h"
+#include "agent/os/clocks.h"
 #include "agent/os/unique_fd.h"
 #include "agent/query/client_process.h"
 
@@ -22,7 +23,7 @@ namespace {
 
 constexpr Nanos kReportEach = std::chrono::seconds(1);
 constexpr time_t kLongestEndS = 10;
-constexpr std::int64_t kCompletionCheckMs = 20;
+constexpr Nanos kCompletionCheck = std::chrono::milliseconds(20);
 
 // Reads standard input into `pending`, and passes on its complete lines. Returns false at the end of input.
 bool pass_input(std::string& pending, RunningClient& client) {
@@ -82,9 +83,8 @@ Status run_client(const std::function<Result<std::unique_ptr<RunningClient>>()>&
   std::string input;
   bool is_ending = false;
   while (true) {
-    auto left = std::chrono::ceil<std::chrono::milliseconds>(next - mono_now()).count();
-    if (is_ending) left = std::min(left, kCompletionCheckMs);
-    (void)::poll(polled.data(), polled.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
+    const MonoTime until = is_ending ? std::min(next, mono_now() + kCompletionCheck) : next;
+    (void)::poll(polled.data(), polled.size(), poll_timeout(until));
     if (polled[0].revents != 0) {
       end_for_certain();
       return {};

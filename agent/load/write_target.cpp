@@ -4,15 +4,16 @@
 #include <cerrno>
 #include <utility>
 
+#include "agent/os/clocks.h"
+
 namespace zq {
 
 Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop, const char* store) {
   while (true) {
     if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
-    const Nanos left = deadline - mono_now();
-    if (left <= Nanos(0)) return fail(ErrorCode::kTimeout, "{} did not respond in time", store);
-    const auto slice = std::chrono::ceil<std::chrono::milliseconds>(std::min(left, kStopCheck));
-    const int ready = ::poll(sockets.data(), sockets.size(), static_cast<int>(slice.count()));
+    const MonoTime now = mono_now();
+    if (now >= deadline) return fail(ErrorCode::kTimeout, "{} did not respond in time", store);
+    const int ready = ::poll(sockets.data(), sockets.size(), poll_timeout(std::min(deadline, now + kStopCheck)));
     if (ready > 0) return {};
     if (ready < 0 && errno != EINTR) return fail_errno(errno, "poll");
   }

@@ -1,6 +1,8 @@
 #include "agent/os/clocks.h"
 
+#include <algorithm>
 #include <condition_variable>
+#include <limits>
 
 #include "agent/base/mutex.h"
 
@@ -36,6 +38,11 @@ ClockReading read_clocks() {
 }
 
 Nanos thread_cpu_time() { return read_clock(CLOCK_THREAD_CPUTIME_ID); }
+
+int poll_timeout(MonoTime deadline) {
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - mono_now()).count();
+  return static_cast<int>(std::clamp<std::int64_t>(left, 0, std::numeric_limits<int>::max()));
+}
 
 bool sleep_unless_stopped(Nanos time, const std::stop_token& stop) {
   Mutex mutex;

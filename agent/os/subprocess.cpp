@@ -19,6 +19,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/os/clocks.h"
 #include "agent/os/thread.h"
 
 namespace zq {
@@ -260,9 +261,9 @@ Subprocess::~Subprocess() {
 
 bool Subprocess::has_ended(MonoTime deadline) const {
   for (pollfd ended{.fd = handle_.get(), .events = POLLIN, .revents = 0};;) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - mono_now()).count();
-    if (::poll(&ended, 1, static_cast<int>(std::clamp<std::int64_t>(left, 0, 60'000))) > 0) return true;
-    if (left <= 0) return false;
+    const int left = poll_timeout(deadline);
+    if (::poll(&ended, 1, left) > 0) return true;
+    if (left == 0) return false;
   }
 }
 

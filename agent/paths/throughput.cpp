@@ -17,6 +17,7 @@
 
 #include "agent/base/text.h"
 #include "agent/os/bulk.h"
+#include "agent/os/clocks.h"
 #include "agent/os/netns.h"
 #include "agent/paths/socket.h"
 
@@ -39,11 +40,6 @@ constexpr Nanos kReceiverStall = std::chrono::milliseconds(25);
 
 // The receiver's result: the bytes received and the nanoseconds that took, both big endian.
 using Reply = std::array<std::uint64_t, 2>;
-
-int milliseconds_until(MonoTime deadline) {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - mono_now());
-  return static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 3'600'000));
-}
 
 // Measures the data that arrives on one connection.
 class Arrivals {
@@ -229,7 +225,7 @@ void Throughput::accept_all() {
     }
     const bool measuring =
         std::ranges::any_of(connections, [](const Arrivals& each) { return each.until() != MonoTime::max(); });
-    const int time_limit = milliseconds_until(until);
+    const int time_limit = poll_timeout(until);
     (void)::poll(polled.data(), polled.size(), measuring ? std::min(time_limit, kPollIntervalMs) : time_limit);
     if (polled[0].revents != 0) return;
     std::size_t at = 1 + listeners_.size();
@@ -287,7 +283,7 @@ Result<Goodput> Throughput::send_to(const IpAddress& peer, const IpAddress& from
   // Waits for poll() events on the socket. Returns false once the deadline has passed.
   const auto wait = [&](short events, MonoTime deadline) -> Result<bool> {
     std::array<pollfd, 2> polled{pollfd{fd.get(), events, 0}, {cancelled_.get(), POLLIN, 0}};
-    const int ready = ::poll(polled.data(), polled.size(), milliseconds_until(deadline));
+    const int ready = ::poll(polled.data(), polled.size(), poll_timeout(deadline));
     if (polled[1].revents != 0) return fail(ErrorCode::kCancelled, "the run is ending");
     return ready > 0 || mono_now() < deadline;
   };

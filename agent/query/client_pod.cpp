@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <vector>
 
+#include "agent/os/clocks.h"
 #include "agent/os/netns.h"
 
 namespace zq {
@@ -48,8 +49,7 @@ Status hold_client_pod(const std::string& socket_name, int stop, IdleTimeouts ti
     std::vector<pollfd> polled;
     for (const UniqueFd& connection : connections) polled.push_back({connection.get(), POLLIN, 0});
     polled.insert(polled.end(), {{listener.get(), POLLIN, 0}, {stop, POLLIN, 0}});
-    const auto limit_ms = static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(limit).count());
-    if (::poll(polled.data(), polled.size(), connections.empty() ? limit_ms : -1) == 0)
+    if (::poll(polled.data(), polled.size(), connections.empty() ? poll_timeout(mono_now() + limit) : -1) == 0)
       return fail(ErrorCode::kTimeout, "no client has used this pod for {}", format_duration(limit));
     if (polled.back().revents != 0) return {};
     for (std::size_t i = connections.size(); i-- > 0;) {

@@ -14,6 +14,7 @@
 
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "agent/os/clocks.h"
 #include "agent/os/socket_address.h"
 #include "agent/query/unanswered_ports.h"
 
@@ -498,10 +499,7 @@ void HttpClient::wait(const std::vector<DescriptorWait>& others, MonoTime until)
     waits.push_back({.fd = other.fd,
                      .events = static_cast<short>(other.writable ? CURL_WAIT_POLLOUT : CURL_WAIT_POLLIN),
                      .revents = 0});
-  // Round up, because waking too early would cause a busy loop.
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - mono_now()).count();
-  const int timeout_ms = static_cast<int>(std::clamp<long>(left, 0, 60'000));
-  curl_multi_poll(multi_, waits.data(), static_cast<unsigned>(waits.size()), timeout_ms, nullptr);
+  curl_multi_poll(multi_, waits.data(), static_cast<unsigned>(waits.size()), poll_timeout(until), nullptr);
 }
 
 void HttpClient::wake() { curl_multi_wakeup(multi_); }

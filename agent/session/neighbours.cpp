@@ -17,6 +17,7 @@
 #include "agent/dataplane/netlink/neighbour_table.h"
 #include "agent/dataplane/netlink/netlink.h"
 #include "agent/dataplane/netlink/routes.h"
+#include "agent/os/clocks.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -139,10 +140,9 @@ Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplin
   if (!fd) return fail_errno(errno, "cannot capture packets on the node's interfaces");
   std::set<IpAddress> far_ends;
   const MonoTime until = mono_now() + std::min(duration, kLongestListening);
-  for (MonoTime now = mono_now(); now < until && far_ends.size() < kMostFarEnds; now = mono_now()) {
+  while (mono_now() < until && far_ends.size() < kMostFarEnds) {
     pollfd readable{.fd = fd.get(), .events = POLLIN, .revents = 0};
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - now);
-    if (::poll(&readable, 1, static_cast<int>(left.count())) <= 0) continue;
+    if (::poll(&readable, 1, poll_timeout(until)) <= 0) continue;
     IpHeader header{};
     sockaddr_ll link{};
     socklen_t size = sizeof link;
