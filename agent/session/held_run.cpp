@@ -375,32 +375,27 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
   // Once all delayed packets have left after the heal, changes to the packet filter cannot affect a fault.
   const bool is_over = healed_at_ && mono_now() > *healed_at_ + gate.longest_drain();
   if (is_over && !at_once) return found;
-  using Violations = Result<std::vector<std::string>>;
-  const auto none = [] { return std::vector<std::string>(); };
-  bool is_notified = false;
-  bool inspects = false;
-  // These checks for deviations from the requested fault run in order. A check that cannot run counts as a deviation.
-  const std::function<Violations()> monitors[] = {[&] { return follow_devices().map(none); },
-                                                  [&] {
-                                                    const MonoTime now = mono_now();
-                                                    is_notified = monitor_->relevant_change().value_or(true);
-                                                    inspects = is_notified || at_once || now >= inspect_at_;
-                                                    if (inspects) inspect_at_ = now + kInspectEach;
-                                                    return inspects ? gate.violations() : Violations();
-                                                  },
-                                                  [&]() -> Violations {
-                                                    ZQ_TRY(const auto sightings, gate.sightings());
-                                                    return seen_containers_->take(sightings).map(none);
-                                                  },
-                                                  [&] { return inspects ? find_escaped_pods(at_once) : Violations(); },
-                                                  [&] { return gate.stay_ahead(); },
-                                                  [&] { return route_watch_->poll(at_once); },
-                                                  [&] { return monitor_->violations(); }};
-  for (const auto& check : monitors) {
-    const Violations some = check();
+  // A check that cannot run counts as a violation.
+  const auto add_error = [&found](const auto& result) {
+    if (!result) found.push_back(result.error().message);
+  };
+  const auto add = [&](const Result<std::vector<std::string>>& some) {
     if (some) found.insert(found.end(), some->begin(), some->end());
-    if (!some) found.push_back(some.error().message);
+    add_error(some);
+  };
+  add_error(follow_devices());
+  const MonoTime now = mono_now();
+  const bool is_notified = monitor_->relevant_change().value_or(true);
+  const bool inspects = is_notified || at_once || now >= inspect_at_;
+  if (inspects) {
+    inspect_at_ = now + kInspectEach;
+    add(gate.violations());
   }
+  add_error(gate.sightings().and_then([this](const auto& sightings) { return seen_containers_->take(sightings); }));
+  if (inspects) add(find_escaped_pods(at_once));
+  add(gate.stay_ahead());
+  add(route_watch_->poll(at_once));
+  add(monitor_->violations());
   if (inspects || !found.empty()) {
     // If the network namespace is gone, that explains all other violations. Check last: it may have gone meanwhile.
     const Status here = is_notified || at_once || !found.empty() ? network_.check() : network_.check_name();
