@@ -53,10 +53,6 @@ bool tracks_processes(const Mount& mount) {
 // Moves the calling process into the cgroup.
 Status move_to(const std::string& directory) { return write_control(directory + "/cgroup.procs", "0"); }
 
-bool is_inside(const std::string& path, const std::string& name) {
-  return path == "/" + name || path.starts_with("/" + name + "/");
-}
-
 // Validates a cgroup path and removes redundant slashes: "a//b/" becomes "a/b".
 Result<std::string> normalise(const std::string& name) {
   std::string result;
@@ -93,7 +89,7 @@ void signal_member(int pid, int signal, const std::string& name) {
   const UniqueFd fd(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
   if (!fd) return;
   for (const auto& path : cgroups_of(std::to_string(pid))) {
-    if (!is_inside(path, name)) continue;
+    if (!is_in_cgroup(path, "/" + name)) continue;
     (void)::syscall(SYS_pidfd_send_signal, fd.get(), signal, nullptr, 0);
     return;
   }
@@ -108,6 +104,10 @@ std::string cgroup_of(int pid) {
     if (line.starts_with(kVersion2)) return line.substr(kVersion2.size());
   }
   return {};
+}
+
+bool is_in_cgroup(const std::string& path, const std::string& top) {
+  return path == top || path.starts_with(top + "/");
 }
 
 std::string_view container_id_in(std::string_view cgroup) {
@@ -173,7 +173,7 @@ Result<std::string> ProcessCgroup::check_name(const std::string& name) {
   }
   for (const auto& [process, who] : {std::pair("self", "the agent"), {"1", "process 1"}}) {
     for (const auto& path : cgroups_of(process)) {
-      if (is_inside(path, normal)) {
+      if (is_in_cgroup(path, "/" + normal)) {
         return fail(ErrorCode::kRefused,
                     "cgroup '{}' contains {} (in '{}'); a fault there would make the node uncontrollable", normal, who,
                     path);

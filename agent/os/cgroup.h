@@ -74,6 +74,9 @@ void leave_guardian_cgroup();
 
 // Returns the cgroup v2 path of a process: "/" for the root, "" if the process does not exist.
 [[nodiscard]] std::string cgroup_of(int pid);
+// Returns whether `path` is the cgroup `top` or one below it. Either both begin with a slash, or neither does.
+[[nodiscard]] bool is_in_cgroup(const std::string& path, const std::string& top);
+
 // Returns the first 64 consecutive hexadecimal digits, or "": a container ID of Docker, containerd, CRI-O or Podman.
 [[nodiscard]] std::string_view container_id_in(std::string_view cgroup);
 // Returns the mount point of the cgroup v2 hierarchy.

@@ -73,8 +73,7 @@ void ProcessActor::forget_paused(const PreparedAction& prepared) {
     if (facts_of(prepared.action.verb).effect == ProcessEffect::kFrozen) {
       return prepared.cgroup && cgroup.name() == prepared.cgroup->name();
     }
-    return is_on_node(prepared.action) ||
-           (prepared.cgroup && (cgroup.name() + "/").starts_with(prepared.cgroup->name() + "/"));
+    return is_on_node(prepared.action) || (prepared.cgroup && is_in_cgroup(cgroup.name(), prepared.cgroup->name()));
   });
 }
 

@@ -20,8 +20,6 @@ namespace {
 constexpr int kInit = 1;
 constexpr const char* kTestbeds = "/zonequake";  // controller/testbed/layout.h
 
-bool is_below(const std::string& path, const std::string& top) { return path == top || path.starts_with(top + "/"); }
-
 bool has_container_id(std::string_view text) { return !container_id_in(text).empty(); }
 bool is_service(std::string_view name) { return name.ends_with(".service"); }
 bool is_unit(std::string_view name) {
@@ -47,7 +45,7 @@ class ContainerSearch {
   explicit ContainerSearch(const std::vector<NodeProcess>& processes) {
     for (const NodeProcess& process : processes) by_pid_[process.pid] = &process;
     const NodeProcess* const init = find(kInit);
-    systemd_ = init != nullptr && is_below(init->cgroup, "/init.scope");
+    systemd_ = init != nullptr && is_in_cgroup(init->cgroup, "/init.scope");
   }
 
   [[nodiscard]] std::set<std::string> groups() const {
@@ -74,14 +72,14 @@ class ContainerSearch {
 
   // Returns the cgroup of the container, executor or VM that the process belongs to, or an empty string.
   [[nodiscard]] std::string container_group(const NodeProcess& process) const {
-    if (is_below(process.cgroup, "/user.slice")) return {};
-    if (is_below(process.cgroup, kTestbeds)) return {};
-    if (is_below(process.cgroup, fmt::format("/{}", kGuardianCgroup))) return {};
+    if (is_in_cgroup(process.cgroup, "/user.slice")) return {};
+    if (is_in_cgroup(process.cgroup, kTestbeds)) return {};
+    if (is_in_cgroup(process.cgroup, fmt::format("/{}", kGuardianCgroup))) return {};
     if (auto container = find_group(process.cgroup, has_container_id); !container.empty()) {
       return container;
     }
     if (process.contained) return service_of(process.cgroup);
-    if (is_below(process.cgroup, "/machine.slice")) {
+    if (is_in_cgroup(process.cgroup, "/machine.slice")) {
       return find_group(process.cgroup,
                         [](std::string_view name) { return is_unit(name) && !name.ends_with(".slice"); });
     }
@@ -94,7 +92,7 @@ class ContainerSearch {
     std::size_t steps = 0;
     for (const NodeProcess* at = &process; at != nullptr && steps < by_pid_.size(); at = find(at->parent)) {
       ++steps;
-      if (is_below(at->cgroup, "/user.slice")) return true;
+      if (is_in_cgroup(at->cgroup, "/user.slice")) return true;
       // Without PAM, SSH sessions stay in the cgroup of sshd.
       if (at->name == "sshd" && container_group(*at).empty()) return true;
     }
@@ -143,7 +141,7 @@ Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProc
   }
   const auto self = std::ranges::find(processes, agent, &NodeProcess::pid);
   for (const std::string& group : ContainerSearch(processes).groups()) {
-    if (self != processes.end() && is_below(self->cgroup, group)) {
+    if (self != processes.end() && is_in_cgroup(self->cgroup, group)) {
       return fail(ErrorCode::kRefused,
                   "cannot kill the node's containers: the agent is in cgroup {}, which would be "
                   "killed too; run it as a service of its own",

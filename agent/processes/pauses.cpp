@@ -43,7 +43,7 @@ bool Pauses::Pause::has_lost_one() const {
   return std::ranges::any_of(processes, [&](const auto& process) {
     if (now.contains(process.first)) return false;
     const std::string path = cgroup_of(process.first);
-    return !path.empty() && !(path + "/").starts_with("/" + cgroup.name() + "/");
+    return !path.empty() && !is_in_cgroup(path, "/" + cgroup.name());
   });
 }
 
