@@ -263,9 +263,8 @@ ScopedFreeze::~ScopedFreeze() {
   for (const ProcessCgroup& cgroup : frozen_) (void)cgroup.freeze(false);
 }
 
-Status ProcessCgroup::terminate() const {
+void ProcessCgroup::terminate() const {
   for (const int pid : processes()) signal_member(pid, SIGTERM, name_);
-  return {};
 }
 
 }  // namespace zq

@@ -33,7 +33,7 @@ class ProcessCgroup {
   // Sends SIGKILL to all processes, including those forked meanwhile. Does not wait for them to exit.
   [[nodiscard]] Status kill() const;
   // Sends SIGTERM to each process.
-  [[nodiscard]] Status terminate() const;
+  void terminate() const;
   // Requests that the cgroup be frozen or thawed. frozen() returns true once all processes are frozen.
   [[nodiscard]] Status freeze(bool on) const;
   [[nodiscard]] bool frozen() const;

@@ -273,11 +273,9 @@ void Subprocess::signal(int number) const {
 }
 
 // The process group's ID cannot be reused until the child is reaped.
-void Subprocess::signal_group(int number) const {
-  if (pid_ > 0 && ::kill(-pid_, number) != 0) signal(number);
+void Subprocess::kill_group() const {
+  if (pid_ > 0 && ::kill(-pid_, SIGKILL) != 0) signal(SIGKILL);
 }
-
-void Subprocess::kill_group() const { signal_group(SIGKILL); }
 
 int Subprocess::wait() {
   if (pid_ > 0) status_ = reap(std::exchange(pid_, -1));

@@ -67,8 +67,7 @@ class Subprocess {
   // Returns whether the child has exited by the deadline, without reaping it. By default it does not wait.
   [[nodiscard]] bool has_ended(MonoTime deadline = {}) const;
   void signal(int number) const;
-  // Sends a signal, or SIGKILL, to the child's own process group, or to the child if it has none.
-  void signal_group(int number) const;
+  // Sends SIGKILL to the child's own process group, or to the child if it has none.
   void kill_group() const;
   // Waits for the exit, reaps the child and returns its exit code: 128 + N for signal N, 255 if waiting fails.
   int wait();

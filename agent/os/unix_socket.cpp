@@ -21,13 +21,7 @@ sockaddr_un address_of(const std::string& path) {
   return address;
 }
 
-}  // namespace
-
-std::optional<std::string> unix_path(const std::string& address) {
-  if (!address.starts_with(kPrefix)) return std::nullopt;
-  return address.substr(kPrefix.size());
-}
-
+// Checks that the path is absolute and fits in sockaddr_un.
 Status check_unix_path(const std::string& path) {
   if (path.empty() || path.front() != '/') {
     return fail(ErrorCode::kInput, "unix:{}: the path of a unix socket must be absolute", path);
@@ -35,6 +29,13 @@ Status check_unix_path(const std::string& path) {
   constexpr std::size_t kLongest = sizeof(sockaddr_un::sun_path) - 1;
   if (path.size() <= kLongest) return {};
   return fail(ErrorCode::kInput, "unix:{}: the path is longer than {} bytes", path, kLongest);
+}
+
+}  // namespace
+
+std::optional<std::string> unix_path(const std::string& address) {
+  if (!address.starts_with(kPrefix)) return std::nullopt;
+  return address.substr(kPrefix.size());
 }
 
 Result<std::optional<SocketOwner>> who_listens(const std::string& path) {

@@ -13,9 +13,6 @@ namespace zq {
 
 // Returns the path of a "unix:" address, or nullopt for other addresses.
 [[nodiscard]] std::optional<std::string> unix_path(const std::string& address);
-// Checks that the path is absolute and fits in sockaddr_un.
-Status check_unix_path(const std::string& path);
-
 struct SocketOwner {
   pid_t process = 0;          // 0 = in another PID namespace, or unknown
   std::optional<uid_t> user;  // unknown if the listener's accept queue is full

@@ -103,8 +103,11 @@ zonequake::HttpQuery redirected(const zonequake::HttpQuery& request, const Query
 
 class ClientAttempt : public Attempt {
  public:
-  ClientAttempt(zonequake::Query query, HttpClient& http, ClientOptions options, Nanos timeout)
-      : query_(std::move(query)), http_(http), options_(options), deadline_(mono_now() + timeout) {
+  ClientAttempt(zonequake::Query query, HttpClient& http, ClientOptions options)
+      : query_(std::move(query)),
+        http_(http),
+        options_(options),
+        deadline_(mono_now() + std::chrono::milliseconds(query_.timeout_ms())) {
     begin();
   }
 
@@ -228,7 +231,7 @@ class ClientAttempt : public Attempt {
 }  // namespace
 
 std::unique_ptr<Attempt> start_as_client(const zonequake::Query& query, HttpClient& http, ClientOptions options) {
-  return std::make_unique<ClientAttempt>(query, http, options, std::chrono::milliseconds(query.timeout_ms()));
+  return std::make_unique<ClientAttempt>(query, http, options);
 }
 
 }  // namespace zq

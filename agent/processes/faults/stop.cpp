@@ -30,10 +30,8 @@ Result<bool> finish_pod(const FaultedNode& node, const ProcessAction& action, co
 BegunAction stop_cgroup(const FaultedNode& node, const ProcessAction& action, const ProcessCgroup& cgroup) {
   const std::vector<int> before = cgroup.processes();
   if (before.empty()) return {.status = fail(ErrorCode::kNotFound, "{}: there is no process", to_string(action))};
-  BegunAction begun{.status = cgroup.terminate(),
-                    .processes = before.size(),
-                    .poll_interval = kCgroupEach,
-                    .time_limit = kStopTimeout};
+  cgroup.terminate();
+  BegunAction begun{.processes = before.size(), .poll_interval = kCgroupEach, .time_limit = kStopTimeout};
   begun.progress = [&node, action, dying = KillTarget{.cgroups = {cgroup}, .processes = {before}}] {
     return action.pod.empty() ? Result<bool>(dying.gone()) : finish_pod(node, action, dying);
   };
