@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <array>
 
+#include "agent/base/list.h"
+
 namespace zq {
 namespace {
 
@@ -36,7 +38,7 @@ std::string port_list(const std::vector<PortRange>& ranges) {
 
 bool has_ports(std::uint8_t protocol) {
   static constexpr std::array kProtocols{IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP, IPPROTO_UDPLITE, IPPROTO_DCCP};
-  return std::find(kProtocols.begin(), kProtocols.end(), protocol) != kProtocols.end();
+  return contains(kProtocols, protocol);
 }
 
 std::string to_string(const Scope& scope) {

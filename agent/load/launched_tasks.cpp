@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "agent/base/json.h"
+#include "agent/base/list.h"
 
 namespace zq {
 namespace {
@@ -48,7 +49,7 @@ void LaunchedTasks::add(const std::string& id, std::size_t agent, const std::str
 void LaunchedTasks::take_status(const json& status, MonoTime now) {
   const auto found = tasks_.find(status.at("task_id").at("value").get<std::string>());
   if (found == tasks_.end()) return;
-  if (std::ranges::find(kHeld, status.at("state").get<std::string>()) != kHeld.end()) found->second.known = now;
+  if (contains(kHeld, status.at("state").get<std::string>())) found->second.known = now;
 }
 
 void LaunchedTasks::take_state(std::size_t agent, const std::string& body, MonoTime now) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "agent/base/json.h"
+#include "agent/base/list.h"
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/base/url.h"
@@ -223,8 +224,7 @@ class LaunchClient : public RunningClient {
     const std::string scheme = first.url().substr(0, first.url().find("//"));
     const std::string host = parse_http_url(scheme + leader_).host;
     for (const LaunchOptions::Master& master : options_.masters) {
-      const bool is_meant = std::ranges::find(master.hosts, host) != master.hosts.end();
-      if (is_meant && master.base.unix_socket().empty()) return master.base;
+      if (contains(master.hosts, host) && master.base.unix_socket().empty()) return master.base;
     }
     first.set_url(scheme + leader_);
     first.clear_unix_socket();

@@ -11,6 +11,7 @@
 #include <memory>
 #include <utility>
 
+#include "agent/base/list.h"
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
@@ -94,7 +95,7 @@ FoundName look_up_name(const std::string& name) {
     const IpAddress address = address_of(storage);
     // An IPv6 link-local address is usable only with an interface, which IpAddress cannot hold.
     if (!address.is_v4() && address.is_link_local()) continue;
-    if (std::ranges::find(found.addresses, address) == found.addresses.end()) found.addresses.push_back(address);
+    add_once(found.addresses, address);
   }
   if (found.addresses.empty() && found.error.empty()) found.error = "the name has no address";
   return found;

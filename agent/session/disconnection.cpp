@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "agent/base/list.h"
+
 namespace zq {
 namespace {
 
@@ -31,7 +33,7 @@ Result<std::optional<DisconnectionPlan>> DisconnectionPlan::read(const zonequake
                 "invalid plan for the node's disconnection from the controller: the connectivity measurements are not "
                 "sorted by time");
   }
-  if (std::ranges::find(message.nodes(), node) == message.nodes().end()) return std::nullopt;
+  if (!contains(message.nodes(), node)) return std::nullopt;
   return plan;
 }
 

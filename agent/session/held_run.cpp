@@ -9,6 +9,7 @@
 #include <set>
 
 #include "agent/api/address_codec.h"
+#include "agent/base/list.h"
 #include "agent/base/network_changes.h"
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/netlink/routes.h"
@@ -466,7 +467,7 @@ void HeldRun::bound_fault(MonoTime now, std::optional<Nanos> longest) {
 
 void HeldRun::heal_for(const std::vector<std::string>& found) {
   for (const auto& violation : found) {
-    if (std::find(violations_.begin(), violations_.end(), violation) != violations_.end()) continue;
+    if (contains(violations_, violation)) continue;
     spdlog::error("run {}: violation: {}", name(), violation);
     violations_.push_back(violation);
   }

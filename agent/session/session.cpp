@@ -9,6 +9,7 @@
 #include "agent/api/address_map_codec.h"
 #include "agent/api/process_codec.h"
 #include "agent/api/schedule_codec.h"
+#include "agent/base/list.h"
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/gate/removal.h"
 #include "agent/os/clocks.h"
@@ -96,11 +97,11 @@ Status Session::check_fence(const zonequake::RunRef& ref) {
   if (ref.run().empty())
     return fail(ErrorCode::kInput, "run: the controller's request does not say which run it belongs to");
   // A controller that was suspended during another run does not know that its own run is over.
-  if (last_ && std::ranges::find(last_->earlier, ref.run()) != last_->earlier.end()) {
+  if (last_ && contains(last_->earlier, ref.run())) {
     return fail(ErrorCode::kRefused, "run {} is over: node {} has since been used by run {}", ref.run(), node_,
                 last_->to_string());
   }
-  if (!run_) return last_ && last_->run == ref.run() ? check_epoch(ref, last_->epoch) : Status{};
+  if (!run_) return is_over(ref) ? check_epoch(ref, last_->epoch) : Status{};
   if (run_->order.run != ref.run()) {
     return fail(ErrorCode::kRefused,
                 "node {} is held by run {} (controller epoch {}); wait until it has ended, or end all runs with "
@@ -121,7 +122,7 @@ void Session::take_over(const zonequake::RunRef& ref) {
 Result<HeldRun*> Session::held_by(const zonequake::RunRef& ref) {
   ZQ_RETURN_IF_ERROR(check_fence(ref));
   if (run_) return run_.get();
-  if (last_ && last_->run == ref.run()) {
+  if (is_over(ref)) {
     if (is_halted()) return fail(ErrorCode::kCancelled, "node {} was {}", node_, last_->ended);
     return fail(ErrorCode::kRefused, "node {} no longer holds run {}: {}", node_, ref.run(), last_->ended);
   }
