@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -46,10 +47,18 @@ std::string line_of(const google::protobuf::MessageLite& message) {
   return to_base64(message.SerializeAsString()) + '\n';
 }
 
+// Returns whether an argument makes zonequake-load take the first line of its standard input for its settings.
+bool reads_settings(const std::string& argument) {
+  return argument == "service" || argument == "launch" || argument.starts_with("--read-access");
+}
+
 Result<std::string> settings_of(const zonequake::Query& wanted) {
   if (wanted.has_service()) return line_of(wanted);
   const zonequake::LoadClient& load = wanted.load();
-  if (load.requests().empty() && !load.has_client()) return std::string();
+  // Even empty settings must be sent. Otherwise one of `input_lines` could name a program or a socket that the node's
+  // allowlists have not seen.
+  if (load.requests().empty() && !load.has_client() && std::ranges::none_of(load.arguments(), reads_settings))
+    return std::string();
   zonequake::LoadClient secret;
   *secret.mutable_requests() = load.requests();
   if (load.has_client()) *secret.mutable_client() = load.client();

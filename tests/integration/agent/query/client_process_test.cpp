@@ -90,6 +90,15 @@ TEST(ClientProcess, GetsSecretsOutOfSight) {
   EXPECT_GT(seen->body().size(), 200'000U);
 }
 
+// The node's allowlists check the settings, but not the lines that a controller can send later.
+TEST(ClientProcess, SendsEvenEmptySettingsToAClientThatReadsThem) {
+  for (const char* const argument : {"service", "launch", "--read-access", "--read-access=true"}) {
+    zonequake::Query query = shell_query("read -r line; echo \"7 $line\"; exec sleep 60");
+    query.mutable_load()->add_arguments(argument);
+    EXPECT_EQ(first_result(query, kShell).body(), "{}") << argument;
+  }
+}
+
 // Its controller may have stopped, and says nothing any more.
 TEST(ClientProcess, EndsForGoodWhenTheNodeLetsItsRunGo) {
   Collector collector;
