@@ -37,8 +37,6 @@ constexpr std::pair<const char*, double> kNeeds[] = {{"cpus", kTaskCpus}, {"mem"
 constexpr const char* kStreamId = "Mesos-Stream-Id";
 constexpr const char* kLocation = "Location";
 
-double seconds_of(Nanos time) { return std::max(0.0, to_seconds(time)); }
-
 std::string describe_failure(const QueryResult& result) {
   if (result.outcome != Observation::ANSWER) return result.error;
   return fmt::format("status {}: {}", result.status, result.body);
@@ -282,7 +280,7 @@ class LaunchClient : public RunningClient {
         (agent ? early : others).push_back(offer.at("id"));
       }
     }
-    decline(early, seconds_of(std::max(launch_at_ - now, options_.interval / 2)));
+    decline(early, to_seconds(std::max(launch_at_ - now, options_.interval / 2)));
     decline(others, kRefuseOthers);
   }
 
@@ -322,7 +320,7 @@ class LaunchClient : public RunningClient {
     call("ACCEPT", "accept",
          {{"offer_ids", json::array({offer.at("id")})},
           {"operations", json::array({{{"type", "LAUNCH"}, {"launch", {{"task_infos", json::array({task})}}}}})},
-          {"filters", {{"refuse_seconds", seconds_of(options_.interval)}}}});
+          {"filters", {{"refuse_seconds", to_seconds(options_.interval)}}}});
     calls_.back().launches = true;
   }
 

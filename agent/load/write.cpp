@@ -42,7 +42,18 @@ std::string node_in(const std::string& prefix) {
   return std::string(path[path.size() > 3 ? path.size() - 3 : 1]);
 }
 
-Result<const WriteStore*> find_store(const WriteOptions& options);
+constexpr const WriteStore* kStores[] = {&kEtcdStore, &kPatroniStore, &kRedisSentinelStore, &kZooKeeperStore};
+
+Result<const WriteStore*> find_store(const WriteOptions& options) {
+  if (options.prefix.size() < 2 || !options.prefix.starts_with('/')) {
+    return fail(ErrorCode::kInput, "invalid --prefix '{}': expected a path like /A/B/", options.prefix);
+  }
+  static constexpr WriteStore kDescribed{"", "", open_client};
+  if (options.given.has_client()) return &kDescribed;
+  const auto store = std::ranges::find(kStores, options.store, [](const WriteStore* each) { return each->name; });
+  if (store != std::end(kStores)) return *store;
+  return fail(ErrorCode::kInput, "unknown store '{}'; supported stores: {}", options.store, write_stores());
+}
 
 Result<std::unique_ptr<WriteTarget>> open_target(const WriteOptions& options, const std::string& prefix,
                                                  const std::stop_token& stop) {
@@ -393,19 +404,6 @@ class WritingClient : public RunningClient {
 
   Thread thread_;  // declared last, so that it starts after all members are initialised
 };
-
-constexpr const WriteStore* kStores[] = {&kEtcdStore, &kPatroniStore, &kRedisSentinelStore, &kZooKeeperStore};
-
-Result<const WriteStore*> find_store(const WriteOptions& options) {
-  if (options.prefix.size() < 2 || !options.prefix.starts_with('/')) {
-    return fail(ErrorCode::kInput, "invalid --prefix '{}': expected a path like /A/B/", options.prefix);
-  }
-  static constexpr WriteStore kDescribed{"", "", open_client};
-  if (options.given.has_client()) return &kDescribed;
-  const auto store = std::ranges::find(kStores, options.store, [](const WriteStore* each) { return each->name; });
-  if (store != std::end(kStores)) return *store;
-  return fail(ErrorCode::kInput, "unknown store '{}'; supported stores: {}", options.store, write_stores());
-}
 
 }  // namespace
 

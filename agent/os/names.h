@@ -48,7 +48,6 @@ class PinnedNames {
 
   // Returns the addresses of a literal address, "localhost" or a pinned name. Returns none for other hosts.
   [[nodiscard]] std::vector<IpAddress> addresses_of(std::string_view host) const;
-  [[nodiscard]] bool empty() const { return addresses_.empty(); }
 
  private:
   std::map<std::string, std::vector<IpAddress>, std::less<>> addresses_;

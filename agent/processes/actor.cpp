@@ -60,11 +60,7 @@ std::vector<BegunAction> ProcessActor::begin(const ActionBatch& together) {
     for (const std::string& service : prepared->services) node_.units.hold(service);
   }
   for (const PreparedAction* prepared : together) forget_paused(*prepared);
-  std::vector<BegunAction> begun = node_action(together.front()->action.verb).begin(node_, together);
-  for (BegunAction& action : begun) {
-    if (!action.status) action.progress = nullptr;
-  }
-  return begun;
+  return node_action(together.front()->action.verb).begin(node_, together);
 }
 
 // Stops checking that a cgroup stays paused when the run acts on it or on an ancestor, or pauses it again.

@@ -42,7 +42,7 @@ struct PreparedAction {
 struct BegunAction {
   Status status = {};
   std::size_t processes = 0;
-  // Polled until it returns true. Empty if the action completed immediately.
+  // Polled until it returns true, unless `status` is an error. Empty if the action completed immediately.
   std::function<Result<bool>()> progress = nullptr;
   Nanos poll_interval{};
   Nanos time_limit{};  // for polling `progress`
