@@ -83,7 +83,7 @@ Result<QueryResult> http_exchange(HttpClient& client, const zonequake::HttpQuery
 
 // Describes one kind of store. Each kind is implemented in its own file.
 struct WriteStore {
-  const char* name;  // equal to the system's `kind` in a cluster file
+  const char* name;  // the system's `kind` in a cluster file, or the scheme of a service's URL
   const char* endpoint_help;
   Result<std::unique_ptr<WriteTarget>> (*open)(WriteTargetOptions options);
 };

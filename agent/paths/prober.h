@@ -37,9 +37,10 @@ class PathSender;
 // Sends and receives path probes on one background thread until it is destroyed. Thread-safe.
 class PathProber {
  public:
-  // Starts probing the order's targets; `node` is this node's name. Probes leave from the node's first address of the
-  // target's family, and none are sent without a probe port. Sockets are opened in the calling thread's network
-  // namespace. Returns kRefused if an address is not local, a port is in use, or the node lacks a target's family.
+  // Starts probing the order's targets; `node` is this node's name. Probes to an agent leave from nearest_address(),
+  // others from the first address of their family, and none are sent without a probe port. Sockets are opened in the
+  // calling thread's network namespace. Returns kRefused if an address is not local, a port is in use, or the node
+  // lacks a target's family.
   static Result<std::unique_ptr<PathProber>> start(const ArmOrder& order, const std::string& node);
   ~PathProber();
   PathProber(const PathProber&) = delete;

@@ -170,16 +170,16 @@ std::int64_t ReceiveClock::time_of_stamp(std::int64_t real_ns, Nanos ahead, std:
   return at_ns <= now_ns && at_ns > set_at_ns_ ? at_ns : now_ns;
 }
 
-std::size_t encode_echo_request(const IpAddress& own, std::uint16_t identifier, std::uint16_t sequence,
+std::size_t encode_echo_request(const IpAddress& target, std::uint16_t identifier, std::uint16_t sequence,
                                 std::span<const std::uint8_t> payload, std::span<std::uint8_t> buffer) {
   icmphdr header{};  // ICMPv6 has the same layout
-  header.type = own.is_v4() ? ICMP_ECHO : ICMP6_ECHO_REQUEST;
+  header.type = target.is_v4() ? ICMP_ECHO : ICMP6_ECHO_REQUEST;
   header.un.echo = {htons(identifier), htons(sequence)};
   static_assert(sizeof header == kEchoHeaderSize);
   std::memcpy(buffer.data(), &header, sizeof header);
   std::copy(payload.begin(), payload.end(), buffer.begin() + kEchoHeaderSize);
   const std::size_t size = kEchoHeaderSize + payload.size();
-  if (own.is_v4()) {  // the kernel computes the ICMPv6 checksum itself
+  if (target.is_v4()) {  // the kernel computes the ICMPv6 checksum itself
     header.checksum = htons(internet_checksum(buffer.first(size)));
     std::memcpy(buffer.data(), &header, sizeof header);
   }

@@ -57,10 +57,10 @@ class ReceiveClock {
 // The buffer size for the control messages of one received packet.
 inline constexpr std::size_t kPathControlSize = 64;
 
-// encode_echo_request() wraps a payload in an ICMP echo request of the IP family of `own` and returns its size.
+// encode_echo_request() wraps a payload in an ICMP echo request of the IP family of `target` and returns its size.
 // `identifier` and `sequence` go into the ICMP header; the payload has their full-length versions.
 inline constexpr std::size_t kEchoHeaderSize = 8;
-std::size_t encode_echo_request(const IpAddress& own, std::uint16_t identifier, std::uint16_t sequence,
+std::size_t encode_echo_request(const IpAddress& target, std::uint16_t identifier, std::uint16_t sequence,
                                 std::span<const std::uint8_t> payload, std::span<std::uint8_t> buffer);
 // Returns the payload of an echo reply from a raw socket, or an empty span for any other message.
 [[nodiscard]] std::span<std::uint8_t> echo_reply_payload(const IpAddress& own, std::span<std::uint8_t> message);

@@ -32,39 +32,39 @@ std::multiset<std::string> running_commands() {
 }
 
 // Adds the containers that started after the kill was prepared.
-void add_newcomers(KillTarget& targets, const std::vector<std::string>& known) {
+void add_newcomers(KillTarget& target, const std::vector<std::string>& known) {
   const auto node_containers = find_node_containers();
   if (!node_containers) {
-    targets.status = tl::unexpected(node_containers.error());
+    target.status = tl::unexpected(node_containers.error());
     return;
   }
   for (const std::string& name : *node_containers) {
     if (contains(known, name)) continue;
     if (name.ends_with(".service")) {
       // The service is not in the journal of faults to revert, so the agent would not restart it after a kill.
-      targets.status = fail(ErrorCode::kUnavailable,
-                            "service {} was not killed in the node's simulated power loss, because the agent would not "
-                            "restart it: it started its first container after the fault was "
-                            "prepared",
-                            name);
+      target.status = fail(ErrorCode::kUnavailable,
+                           "service {} was not killed in the node's simulated power loss, because the agent would not "
+                           "restart it: it started its first container after the fault was "
+                           "prepared",
+                           name);
     } else if (const auto cgroup = ProcessCgroup::find(name)) {
-      targets.cgroups.push_back(*cgroup);
+      target.cgroups.push_back(*cgroup);
     }
   }
 }
 
 // Failing to close the connections silently is an error: peers would see a crash (FIN or RST), not a power loss.
 void silence(const std::vector<int>& processes, std::vector<KillTarget>& targets) {
-  const auto first =
-      std::find_if(targets.begin(), targets.end(), [](const KillTarget& part) { return part.powerless != nullptr; });
+  const auto first = std::find_if(targets.begin(), targets.end(),
+                                  [](const KillTarget& target) { return target.powerless != nullptr; });
   if (first == targets.end()) return;
   const Status silenced = silence_connections(processes, *first->powerless);
   if (silenced) return;
-  for (KillTarget& part : targets) {
-    if (!part.powerless || !part.status) continue;
-    part.status = tl::unexpected(Error(silenced.error())
-                                     .with_context("the processes were killed, but their connections could not be "
-                                                   "closed silently, so the power loss could not be simulated"));
+  for (KillTarget& target : targets) {
+    if (!target.powerless || !target.status) continue;
+    target.status = tl::unexpected(Error(silenced.error())
+                                       .with_context("the processes were killed, but their connections could not be "
+                                                     "closed silently, so the power loss could not be simulated"));
   }
 }
 
@@ -86,8 +86,8 @@ bool KillTarget::gone() const {
 void kill_together(std::vector<KillTarget>& targets, const std::function<void()>& still) {
   std::vector<ProcessCgroup> known;
   std::vector<std::string> names;
-  for (const KillTarget& part : targets) {
-    for (const ProcessCgroup& cgroup : part.cgroups) {
+  for (const KillTarget& target : targets) {
+    for (const ProcessCgroup& cgroup : target.cgroups) {
       known.push_back(cgroup);
       names.push_back(cgroup.name());
     }
@@ -95,21 +95,21 @@ void kill_together(std::vector<KillTarget>& targets, const std::function<void()>
   const ScopedFreeze frozen(known);
   still();
   std::vector<int> silent;
-  for (KillTarget& part : targets) {
-    if (part.whole_node) add_newcomers(part, names);
-    for (const ProcessCgroup& cgroup : part.cgroups) {
-      const auto& processes = part.processes.emplace_back(cgroup.processes());
-      part.commands.push_back(processes.empty() ? "" : command_of(processes[0]));
-      if (part.powerless) silent.insert(silent.end(), processes.begin(), processes.end());
+  for (KillTarget& target : targets) {
+    if (target.whole_node) add_newcomers(target, names);
+    for (const ProcessCgroup& cgroup : target.cgroups) {
+      const auto& processes = target.processes.emplace_back(cgroup.processes());
+      target.commands.push_back(processes.empty() ? "" : command_of(processes[0]));
+      if (target.powerless) silent.insert(silent.end(), processes.begin(), processes.end());
     }
   }
   silence(silent, targets);
-  for (KillTarget& part : targets) {
+  for (KillTarget& target : targets) {
     // Kill in reverse order: new containers are last in the list and not frozen, and must not see others die.
-    for (std::size_t i = part.cgroups.size(); i-- > 0;) {
-      if (part.processes[i].empty()) continue;
-      auto killed = part.cgroups[i].kill();
-      if (!killed && part.cgroups[i].exists()) part.status = std::move(killed);
+    for (std::size_t i = target.cgroups.size(); i-- > 0;) {
+      if (target.processes[i].empty()) continue;
+      auto killed = target.cgroups[i].kill();
+      if (!killed && target.cgroups[i].exists()) target.status = std::move(killed);
     }
   }
 }

@@ -205,7 +205,7 @@ std::vector<ClientReport> ClientProcess::advance() {
   return reports;
 }
 
-// Parses one report line, "TIME JSON".
+// Parses one report line, "TIME REPORT". The report is JSON, or an Observation in base64 for a service.
 void ClientProcess::take_line(const std::string& line, std::vector<ClientReport>& reports) {
   const std::size_t blank = line.find(' ');
   const auto at = parse_integer<std::int64_t>(std::string_view(line).substr(0, blank));

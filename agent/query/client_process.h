@@ -23,7 +23,7 @@ inline constexpr const char* kPinsLine = "pins";
 // Copies the fields of a service's client that can change without its restart.
 void copy_progress(const zonequake::Query& from, zonequake::Query& to);
 
-// Where a client runs. By default that is where the thread does that starts it.
+// Where a client runs. By default it has the namespaces of the thread that starts it.
 struct ClientPlace {
   std::string netns = {};  // the name of a network namespace
   std::string etc = {};    // see SubprocessOptions
@@ -54,7 +54,7 @@ class ClientProcess {
   [[nodiscard]] const std::optional<std::string>& end() const { return end_; }
 
   // Passes changed `names` and the query's new `input_lines` to zonequake-load, and then closes its standard input if
-  // `read_back` is set. Of a service's client, it passes those of copy_progress().
+  // `read_back` is set. To a service's client, it passes the fields of copy_progress() instead.
   void follow(const zonequake::Query& wanted, const PinnedNames& names);
 
   void request_stop();

@@ -45,7 +45,7 @@ class QueryEngine {
   // A query runs immediately and then every interval_ms, start to start, without overlapping itself; with `backs_off`
   // it pauses after a slow attempt. A result arrives within about timeout_ms. An interval or timeout of 0 means 1000
   // ms. A query that cannot run (invalid URL, unknown kind, path too long) yields FAILED at each interval.
-  // A client reports once a second. Turning its read_back on keeps it running, but a client that starts with
+  // A `load` reports once a second. Turning its read_back on keeps it running, but a client that starts with
   // read_back has no writes to check and is FAILED. The same holds for input_lines.
   void set_queries(const zonequake::QuerySet& set);
 

@@ -47,7 +47,7 @@ class EventStream {
 
  private:
   [[nodiscard]] MonoTime deadline() const;
-  // Sends the request with `query` appended to its URL. The response to a list is not a stream, but one page.
+  // Sends the request with `parameters` appended to its URL. The response to a list is not a stream, but one page.
   void request(const std::string& parameters);
   // Reports a page of the list, and requests the next page or the watch.
   void take_page(std::string page);

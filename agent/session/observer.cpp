@@ -104,14 +104,14 @@ void Observer::keep(const std::string& id, Query& query, std::int64_t at_ns) {
   query.kept = try_queue(std::move(confirmation)) ? &std::get<zonequake::Confirmation>(waiting_.back()) : nullptr;
 }
 
-bool Observer::try_queue(QueuedMessage waiter) {
-  const std::size_t size = std::visit([](const auto& message) { return size_of(message); }, waiter);
+bool Observer::try_queue(QueuedMessage message) {
+  const std::size_t size = std::visit([](const auto& each) { return size_of(each); }, message);
   if (waiting_bytes_ + size > max_bytes_) {
     ++dropped_;
     return false;
   }
   waiting_bytes_ += size;
-  waiting_.push_back(std::move(waiter));
+  waiting_.push_back(std::move(message));
   return true;
 }
 

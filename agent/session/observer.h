@@ -56,7 +56,7 @@ class Observer {
   void keep(const std::string& id, Query& query, std::int64_t at_ns) ZQ_REQUIRES(mutex_);
   void queue_result(Query& query, zonequake::Observation observation) ZQ_REQUIRES(mutex_);
   // Queues the message if it fits, and otherwise counts it as dropped.
-  bool try_queue(QueuedMessage waiter) ZQ_REQUIRES(mutex_);
+  bool try_queue(QueuedMessage message) ZQ_REQUIRES(mutex_);
   void move_first(zonequake::ObservationBatch& batch) ZQ_REQUIRES(mutex_);
 
   const std::size_t max_bytes_;

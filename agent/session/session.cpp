@@ -207,7 +207,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   for (const auto& line : removed) spdlog::warn("removed leftover of a previous run: {}", line);
   ZQ_RETURN_IF_ERROR(network_.check());
   ZQ_TRY(auto run, HeldRun::begin(std::move(order), request, node_, network_, *inventory_, state_dir_));
-  // The record of the run must be on disk before any fault begins. Only the thread that holds turn_ changes last_.
+  // The record of the run must be on disk before any fault begins. Without a run, changing last_ needs turn_.
   LastRun held{run->order.run, run->order.epoch, run->uplinks, "", by, {}, operator_name};
   MutexLock lock(mutex_);
   if (last_) held = last_->followed_by(std::move(held));
