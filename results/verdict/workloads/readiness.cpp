@@ -301,8 +301,10 @@ class ReadinessJudge {
     bool is_certain = true, lacks_replacements = false;
     for (const Demand& demand : demands(now)) {
       const ReadyCount count = now.behind(demand.duty);
-      is_certain = is_certain && count.surviving >= demand.wanted;
-      if (count.surviving + count.unlisted >= demand.wanted) continue;
+      if (count.surviving + count.unlisted >= demand.wanted) {
+        is_certain = is_certain && count.surviving >= demand.wanted;
+        continue;
+      }
       if (demand.failure == AppOutcome::kDown) result_.outage += until - from;
       // A pod may take as long to start as its own startup probe allows.
       const bool may_come = demand.failure <= AppOutcome::kNotRestored && demand.failure >= AppOutcome::kNotReplaced &&
@@ -317,8 +319,7 @@ class ReadinessJudge {
       if (demand.failure != AppOutcome::kNotReplaced) return true;
       lacks_replacements = true;
     }
-    if (lacks_replacements) return true;
-    if (result_.outcome == AppOutcome::kMet) note(now, {AppOutcome::kMet, now.desired, until});
+    if (!lacks_replacements && result_.outcome == AppOutcome::kMet) note(now, {AppOutcome::kMet, now.desired, until});
     return is_certain;
   }
 

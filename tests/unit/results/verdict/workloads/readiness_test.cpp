@@ -203,6 +203,8 @@ TEST_F(ReadinessInGroup, AnExemptionFromReplacementsIsNoted) {
 TEST_F(Readiness, APodOnAnUnknownNodeMayBeInTheLostZone) {
   EXPECT_EQ(outcome({pods_ready_on("", 1)}), "not-observed");
   EXPECT_EQ(outcome({pods_ready_on("", 1), pods_ready_on("a1", 1)}), "met");
+  app_.replace_within = std::chrono::seconds(50);
+  EXPECT_EQ(outcome({pods_ready_on("", 1, {{45, 0}}), pods_ready_on("a1", 0, {{45, 2}})}), "not-observed");
 }
 
 TEST_F(Readiness, AWorkloadThatWasBrokenBeforeHasNotSurvived) {
