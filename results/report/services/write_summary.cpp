@@ -14,6 +14,7 @@
 #include "results/diagnosis/links.h"
 #include "results/diagnosis/roles.h"
 #include "results/records/rounded.h"
+#include "results/verdict/services/service_verdict.h"
 
 namespace zq {
 namespace {
@@ -147,7 +148,7 @@ WriteSummary summarize_writes(const RecordedRun& recorded, const ServiceResult& 
   const WriteResult& writes = result.writes;
   if (writes.wrong.empty()) {
     if (!result.service.checks_writes) return {};
-    if (writes.unread > 0 || writes.acknowledged == 0) return {"unknown", Style::kWarning};
+    if (!are_writes_known(recorded, writes)) return {"unknown", Style::kWarning};
     return {"all " + grouped(writes.acknowledged), Style::kGood};
   }
   const std::size_t lost = writes.count(WriteFlaw::kLost);

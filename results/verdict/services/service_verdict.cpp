@@ -139,23 +139,29 @@ Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& serv
   return verdict;
 }
 
+// A deposed leader still shows the writes that it is going to discard.
+bool were_read_when_steady(const RecordedRun& recorded) {
+  return !contains(findings_in(recorded.events).codes(), FindingCode::kWritersStoppedEarly);
+}
+
 ServiceVerdict verdict_of_writes(const RecordedRun& recorded, const ServiceResult& result) {
   const WriteResult& writes = result.writes;
   Verdict verdict;
   verdict.expectation = result.service.name + std::string(kWritesSuffix);
   verdict.evidence = fmt::to_string(fmt::join(describe_writes(result.service, writes), "; "));
-  // A deposed leader still shows the writes that it is going to discard.
-  const bool was_steady = !contains(findings_in(recorded.events).codes(), FindingCode::kWritersStoppedEarly);
-  if (!was_steady) verdict.evidence += "; but the cluster was not steady when they were read";
-  const bool is_known = was_steady && writes.unread == 0 && writes.acknowledged > 0;
+  if (!were_read_when_steady(recorded)) verdict.evidence += "; but the cluster was not steady when they were read";
   verdict.code = fails_by_writes(result.service, writes) ? VerdictCode::kViolated
-                 : is_known                              ? VerdictCode::kHeld
+                 : are_writes_known(recorded, writes)    ? VerdictCode::kHeld
                                                          : VerdictCode::kNoData;
   verdict.kind = info_of(verdict.code).kind;
   return {verdict, result.service.name + " kept its writes", "each acknowledged write took effect once", true};
 }
 
 }  // namespace
+
+bool are_writes_known(const RecordedRun& recorded, const WriteResult& writes) {
+  return were_read_when_steady(recorded) && writes.unread == 0 && writes.acknowledged > 0;
+}
 
 std::set<MonoTime> times_of_starvation(const RecordedRun& recorded) {
   std::set<MonoTime> times;

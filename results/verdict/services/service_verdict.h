@@ -18,6 +18,8 @@ struct RecordedRun;  // results/store/recorded_run.h
 inline constexpr std::string_view kServiceKey = "service";
 
 inline constexpr std::string_view kWritesSuffix = ".writes";
+// Returns whether some writes were acknowledged, and all were read back from a steady cluster.
+[[nodiscard]] bool are_writes_known(const RecordedRun& recorded, const WriteResult& writes);
 
 struct ServiceVerdict {
   Verdict verdict;  // `measured` is the recovery time in seconds

@@ -145,6 +145,7 @@ TEST_F(WritesInReports, APassNeedsEveryAcknowledgedWriteReadBackInASteadyCluster
   writes()[3].copies = 1;
   run_.events.push_back(finding_event(kFault, {FindingCode::kWritersStoppedEarly, "not steady"}));
   EXPECT_EQ(judged().front(), "inconclusive");
+  EXPECT_EQ(make_report_model(run_).services.at(0).writes.cell, "unknown");
   run_.events.clear();
   writes().clear();
   EXPECT_EQ(judged().front(), "inconclusive");
