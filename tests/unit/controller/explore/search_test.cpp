@@ -67,7 +67,7 @@ class SimulatedLab : public Lab {
     return {};
   }
   Status check(const std::string& file) const override {
-    if (!cluster.limits.quorum_loss.has_value()) return {};
+    if (!cluster.limits.quorum_loss.has_value() && !cluster.limits.max_fault_length) return {};
     ZQ_TRY(const Experiment experiment, parse_experiment(file, "trial"));
     return plan_for_any_leader(experiment, cluster, subject.bounds).map([](const auto&) {});
   }
