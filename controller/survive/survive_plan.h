@@ -25,7 +25,7 @@ struct SurvivePlan {
 // optional ones that are. Returns the lines that a user consents to. `reading` may be null. Fails like make_plan().
 Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster, const LiveReading* reading);
 
-// Returns "33 runs, 3 at a time: at most about 25 min." for a checked plan.
+// Returns "33 runs, 3 at a time: up to 25 min, plus starts and repeats." for a checked plan.
 [[nodiscard]] std::string describe_longest_time(const SurvivePlan& plan, std::size_t at_once);
 
 // Returns a SeriesPlan::before_run. It gives a step that is timed by the failover the time that `isolate` has measured

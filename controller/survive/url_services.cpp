@@ -42,8 +42,8 @@ Result<ServiceSpec> service_for_url(const std::string& url) {
   service.http = scheme == "grpc" ? "http://" + rest : scheme == "grpcs" ? "https://" + rest : url;
   if (is_http_url(example(service.http))) return service;
   return fail(ErrorCode::kInput,
-              "cannot send requests to '{}': it is not a URL; write one like http://shop.internal/ or tcp://db:5432, "
-              "or name a .toml file of services",
+              "cannot send requests to '{}': it is not a URL that zonequake knows; write one like "
+              "http://shop.internal/ or tcp://db:5432, or name a .toml file of services, which can run your own client",
               url);
 }
 
