@@ -53,7 +53,8 @@ class FaultPhases {
   // Sends the fault schedules, which the nodes must have by `needed`. `instant` says what happens then, for messages:
   // "the fault starts". Fails with kTimeout if an agent was too slow and no other error occurred.
   Status load(MonoTime needed, const std::string& instant) {
-    run_.hub.expect_faults(FaultOutlook(run_.cluster, plan_, fault_.at), planned_stages(plan_, fault_.at));
+    run_.hub.expect_faults(FaultOutlook(run_.cluster, plan_, fault_.at), planned_stages(plan_, fault_.at),
+                           plan_.services);
     const bool impairs =
         std::ranges::any_of(plan_.schedules, [](const auto& schedule) { return !schedule.entries.empty(); });
     // Hooks load empty schedules, so that the short timeouts of a fault apply to them too.

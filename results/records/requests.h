@@ -111,6 +111,10 @@ enum class WriteOutcome {
 };
 [[nodiscard]] inline std::string_view to_string(WriteOutcome outcome) { return enum_name(outcome); }
 
+// What a surviving client has seen of a write from before the first fault, once the time to recover was over.
+enum class WriteReach { kUnread, kFound, kMissed };
+[[nodiscard]] inline std::string_view to_string(WriteReach reach) { return enum_name(reach); }
+
 // One write of a journey. A later record with the same service, unique value and step replaces it.
 struct ServiceWrite {
   std::string service, node;
@@ -123,8 +127,7 @@ struct ServiceWrite {
   // Only of a wrong write, and redacted: the kept values that identify it, or what the program has reported.
   std::string detail = {};
   std::string repeats = {};  // a value that had to be unique, and that an earlier write also got: "number 17"
-  // When the last read of it during the first fault began, if it is from before that fault and was not found in it.
-  std::optional<std::int64_t> missed_mono_ns = {};
+  std::optional<WriteReach> reach = {};  // only of the first writes; see kEarlierWrites
 
   bool operator==(const ServiceWrite&) const = default;
 };

@@ -20,8 +20,8 @@ constexpr Nanos kBetweenExamples = std::chrono::seconds(5);
 // A client gets its stages again if its clock has moved by more than this, as after a reboot.
 constexpr Nanos kClockStep = std::chrono::milliseconds(100);
 
-// A read that begins later than this into a fault cannot be answered by a process that the fault is still stopping.
-constexpr Nanos kFaultTakesHold = std::chrono::seconds(1);
+// Returns whether the URL's host is a placeholder, such as {ip}.
+bool names_node(const std::string& url) { return url.find("//{") != std::string::npos; }
 
 zonequake::ServiceClient::Protocol wire_protocol(ServiceSpec::Protocol protocol) {
   switch (protocol) {
@@ -155,7 +155,7 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
   service.set_reads_back(reads_back_);
   if (spec_.client_pods && !client.planned.node.empty())
     service.set_pod(spec_.client_pods->socket_on(client.planned.node));
-  service.set_names_member(spec_.http.find("//{") != std::string::npos);
+  service.set_names_member(names_node(spec_.http));
   service.set_varies_source(client.planned.zone == kNeverLostZone && spec_.from.empty());
   for (ServiceStage stage : stages_) {
     stage.lost.insert(departed_.begin(), departed_.end());
@@ -174,9 +174,8 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
 
 // Returns a client that counts, and whose reads do not go to a node that the fault affects; null if there is none.
 const PlannedClient* ServiceClients::reader_of_earlier_writes(const ServiceStage& fault) const {
-  const auto names_node = [](const StepSpec& step) { return step.http.find("//{") != std::string::npos; };
   const bool reads_on_next = std::ranges::any_of(spec_.steps, [&](const StepSpec& step) {
-    return (step.once && names_node(step)) || std::ranges::any_of(step.read_back, names_node);
+    return (step.once && names_node(step.http)) || std::ranges::any_of(step.read_back, names_node, &StepSpec::http);
   });
   const auto reader = std::ranges::find_if(planned_, [&](const PlannedClient& client) {
     return fault.counts(client.node) && (!reads_on_next || fault.counts(client_in_next_zone(planned_, client).node));
@@ -190,16 +189,17 @@ void ServiceClients::describe_earlier_writes(const Client& client, zonequake::Se
   const PlannedClient* const reader = reader_of_earlier_writes(*fault);
   if (reader == nullptr || reader->node != client.planned.node) return;
   zonequake::ServiceClient::EarlierWrites& earlier = *service.mutable_earlier();
-  earlier.set_from_mono_ns(to_ns(fault->from + kFaultTakesHold - client.shift));
+  earlier.set_from_mono_ns(to_ns(fault->from + recover_within_ - client.shift));
   earlier.set_until_mono_ns(to_ns(fault->until - 2 * kClockStep - client.shift));
   for (const EarlierWrite& write : earlier_) *earlier.add_writes() = write.message;
 }
 
-void ServiceClients::expect_stages(std::vector<ServiceStage> stages) {
+void ServiceClients::expect_stages(std::vector<ServiceStage> stages, Nanos recover_within) {
   // The oldest come first, so that a write that the survivors may lack does not hide one that they must have.
   if (stages_.empty())
     std::ranges::sort(earlier_, {}, [](const EarlierWrite& write) { return write.record.from_mono_ns; });
   stages_ = std::move(stages);
+  recover_within_ = recover_within;
   has_changed_ = true;
 }
 
@@ -289,17 +289,18 @@ void ServiceClients::add_writes(const Client& client, const zonequake::ServiceRe
       write.repeats = repeat->second;
     for (EarlierWrite& earlier : earlier_) {
       if (earlier.record.unique != write.unique || earlier.record.step != write.step) continue;
-      write.missed_mono_ns = earlier.record.missed_mono_ns;
+      write.reach = earlier.record.reach;
       earlier.record = write;
     }
     if (!reported.values().empty() && stages_.empty() && earlier_.size() < kEarlierWrites) {
+      write.reach = WriteReach::kUnread;
       zonequake::ServiceReport::Write& message = earlier_.emplace_back(EarlierWrite{write, {}}).message;
       message.set_step(reported.step());
       message.set_values(reported.values());
     }
     batch.writes.push_back(std::move(write));
   }
-  add_earlier_reads(report.read_back(), shift, batch);
+  add_earlier_reads(report.read_back(), batch);
   if (!spec_.checks_writes() || report.intervals().empty()) return;
   const zonequake::ServiceReport::ReadBack& reported = report.read_back();
   ReadBackState state{.is_proven = !report.has_read_back() || reported.is_proven(),
@@ -313,14 +314,11 @@ void ServiceClients::add_writes(const Client& client, const zonequake::ServiceRe
   batch.read_backs[{spec_.name, client.planned.node}] = std::move(state);
 }
 
-void ServiceClients::add_earlier_reads(const zonequake::ServiceReport::ReadBack& reported, Nanos shift,
-                                       RequestBatch& batch) {
-  for (std::size_t i = 0; i < earlier_.size() && i <= reported.earlier_found(); ++i) {
-    ServiceWrite& write = earlier_[i].record;
-    const bool is_found = i < reported.earlier_found();
-    if (is_found ? !write.missed_mono_ns : !reported.has_missed_mono_ns()) continue;
-    write.missed_mono_ns = is_found ? std::nullopt : std::optional(reported.missed_mono_ns() + shift.count());
-    batch.writes.push_back(write);
+void ServiceClients::add_earlier_reads(const zonequake::ServiceReport::ReadBack& reported, RequestBatch& batch) {
+  const std::size_t found = reported.earlier_found(), read = found + (reported.misses_next_earlier() ? 1 : 0);
+  for (std::size_t i = 0; i < std::min(read, earlier_.size()); ++i) {
+    const WriteReach reach = i < found ? WriteReach::kFound : WriteReach::kMissed;
+    if (std::exchange(earlier_[i].record.reach, reach) != reach) batch.writes.push_back(earlier_[i].record);
   }
 }
 

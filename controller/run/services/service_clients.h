@@ -26,8 +26,9 @@ class ServiceClients final : public QuerySource {
 
   [[nodiscard]] const std::string& name() const { return spec_.name; }
   [[nodiscard]] std::vector<NodeQuery> queries() const override;
-  // Gives the clients their rates for these stages, and the end of the baseline.
-  void expect_stages(std::vector<ServiceStage> stages);
+  // Gives the clients their rates for these stages, and the end of the baseline. Earlier writes are read from
+  // `recover_within` into the first fault.
+  void expect_stages(std::vector<ServiceStage> stages, Nanos recover_within = {});
   [[nodiscard]] std::vector<NodeQuery> take_changed_queries() override;
   // Adds a report's records to the log, and returns the samples of the service's signals.
   std::vector<Sample> interpret(const Answer& answer) override;
@@ -50,7 +51,7 @@ class ServiceClients final : public QuerySource {
   void describe_client(const Client& client, zonequake::ServiceClient& service) const;
   [[nodiscard]] const PlannedClient* reader_of_earlier_writes(const ServiceStage& fault) const;
   void describe_earlier_writes(const Client& client, zonequake::ServiceClient& service) const;
-  void add_earlier_reads(const zonequake::ServiceReport::ReadBack& reported, Nanos shift, RequestBatch& batch);
+  void add_earlier_reads(const zonequake::ServiceReport::ReadBack& reported, RequestBatch& batch);
   void add_failure(Client& client, const zonequake::ServiceReport::Failure& reported, Nanos shift,
                    RequestBatch& batch) const;
   void add_writes(const Client& client, const zonequake::ServiceReport& report, Nanos shift, RequestBatch& batch);
@@ -61,6 +62,7 @@ class ServiceClients final : public QuerySource {
   const std::vector<PlannedClient> planned_;
   std::map<NodeId, Client> clients_;
   std::vector<ServiceStage> stages_;
+  Nanos recover_within_{};
   std::set<std::string> departed_;  // as the clients were last told
   bool has_changed_ = false, reads_back_ = false;
   // They stay in memory, and only one that two writes have got is stored.

@@ -233,12 +233,17 @@ void SignalHub::start_clients(MonoTime now) {
   publish_locked();
 }
 
-void SignalHub::expect_faults(FaultOutlook faults, std::vector<ServiceStage> stages) {
-  queue_.post([this, expected = std::move(faults), planned = std::move(stages)]() ZQ_REQUIRES(mutex_) {
-    faults_ = expected;
-    for (const auto& signal : own_) signal->expect_faults(expected);
-    for (const auto& service : services_) service->expect_stages(planned);
-  });
+void SignalHub::expect_faults(FaultOutlook faults, std::vector<ServiceStage> stages,
+                              std::vector<PlannedService> services) {
+  queue_.post([this, expected = std::move(faults), planned = std::move(stages), judged = std::move(services)]()
+                  ZQ_REQUIRES(mutex_) {
+                    faults_ = expected;
+                    for (const auto& signal : own_) signal->expect_faults(expected);
+                    for (const auto& service : services_) {
+                      const auto own = std::ranges::find(judged, service->name(), &PlannedService::name);
+                      service->expect_stages(planned, own == judged.end() ? Nanos{} : own->objective.recover_within);
+                    }
+                  });
 }
 
 void SignalHub::read_back(ReadBackScope scope) {

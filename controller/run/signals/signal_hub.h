@@ -103,7 +103,8 @@ class SignalHub {
   // Adds samples, and returns them as interned points.
   std::vector<SeriesPoint> add(const std::vector<Sample>& samples, Nanos stale_after);
   // Sets the faults by which failures and alerts are interpreted. Call it before they start, and when they change.
-  void expect_faults(FaultOutlook faults, std::vector<ServiceStage> stages = {});
+  void expect_faults(FaultOutlook faults, std::vector<ServiceStage> stages = {},
+                     std::vector<PlannedService> services = {});
   // Changes the write clients' queries, so that they stop and read their writes back.
   void read_back(ReadBackScope scope);
   // Returns the queries that are new, or whose requests or credentials have changed since the last call, oldest first.

@@ -21,6 +21,17 @@ bool may_have_missed_the_zone(const PlannedService& service, const StageResult& 
          std::ranges::count(service.clients, kNeverLostZone, &PlannedClient::zone) == 0;
 }
 
+// Earlier writes are read only during the first fault.
+bool has_unchecked_survivors(const ServiceSummary& summary) {
+  const auto has_fault = [](const StageRow& row) { return row.result.stage.has_fault; };
+  const auto first = std::ranges::find_if(summary.rows, has_fault);
+  return summary.service.checks_writes && std::ranges::any_of(summary.rows, [&](const StageRow& row) {
+           const std::set<std::string>& lost = row.result.stage.lost;
+           if (!has_fault(row) || lost.empty() || row.result.outcome != ObjectiveOutcome::kMet) return false;
+           return lost != first->result.stage.lost || !summary.write_counts.were_in_reach;
+         });
+}
+
 }  // namespace
 
 VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceSummary> services) {
@@ -36,6 +47,9 @@ VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceS
       if (departed.contains(client.node))
         add_once(scope.not_checked, fmt::format("requests from {}, whose agent was lost", client.node));
     }
+    if (summary.write_counts.wrong.empty() && has_unchecked_survivors(summary))
+      add_once(scope.not_checked,
+               "whether the survivors of every fault had the earlier writes of " + summary.service.name);
     RequestCount inside;
     for (const StageRow& row : summary.rows) {
       inside += row.result.uncounted;

@@ -18,12 +18,11 @@ std::optional<WriteFlaw> flaw_of_write(const ServiceWrite& write) {
   return std::nullopt;
 }
 
-// A service that is down, or still has time to recover, need not find anything. The recovery point objective allows
-// that the survivors lack the last writes.
-bool had_to_be_in_reach(const PlannedService& service, const ServiceWrite& write, const StageResult& fault) {
-  const ServiceStage& stage = fault.stage;
-  return fault.outcome == ObjectiveOutcome::kMet && stage.until - stage.from >= service.objective.recover_within &&
-         stage.from - mono_from_ns(write.from_mono_ns) > service.allowed_loss.value_or(Nanos{});
+// A service that is down has failed for that. The recovery point objective allows that the survivors lack the last
+// writes.
+bool had_to_be_in_reach(const PlannedService& service, const ServiceWrite& write, const StageResult* fault) {
+  return fault != nullptr && fault->outcome == ObjectiveOutcome::kMet &&
+         fault->stage.from - mono_from_ns(write.from_mono_ns) > service.allowed_loss.value_or(Nanos{});
 }
 
 std::string describe_loss_of_writes(const PlannedService& service, const WriteResult& result) {
@@ -47,6 +46,7 @@ WriteResult judge_writes(const PlannedService& service, std::span<const ServiceW
                          const std::set<std::string>& lost_clients, const StageResult* first_fault) {
   WriteResult result;
   std::optional<std::int64_t> first_loss;
+  std::set<WriteReach> reaches;
   for (const ServiceWrite& write : writes) {
     if (write.service != service.name) continue;
     if (write.outcome == WriteOutcome::kAcknowledged) ++result.acknowledged;
@@ -54,18 +54,15 @@ WriteResult judge_writes(const PlannedService& service, std::span<const ServiceW
     if (!write.repeats.empty()) result.wrong.push_back({WriteFlaw::kRepeated, write.unique, write.step});
     const std::optional<WriteFlaw> flaw = flaw_of_write(write);
     if (flaw) result.wrong.push_back({*flaw, write.unique, write.step});
-    if (!flaw && write.missed_mono_ns && first_fault != nullptr && had_to_be_in_reach(service, write, *first_fault)) {
-      if (mono_from_ns(*write.missed_mono_ns) >= first_fault->stage.from + service.objective.recover_within) {
-        result.wrong.push_back({WriteFlaw::kOutOfReach, write.unique, write.step});
-      } else {
-        ++result.unread;
-      }
-    }
+    if (write.reach) reaches.insert(*write.reach);
+    if (!flaw && write.reach == WriteReach::kMissed && had_to_be_in_reach(service, write, first_fault))
+      result.wrong.push_back({WriteFlaw::kOutOfReach, write.unique, write.step});
     if (flaw != WriteFlaw::kLost) continue;
     if (lost_clients.contains(write.node)) ++result.lost_by_lost_clients;
     if (!first_loss) first_loss = write.from_mono_ns;
     result.window_of_loss = std::max(result.window_of_loss, Nanos{write.until_mono_ns - *first_loss});
   }
+  result.were_in_reach = reaches == std::set{WriteReach::kFound};
   return result;
 }
 
@@ -85,8 +82,7 @@ std::vector<std::string> describe_writes(const PlannedService& service, const Wr
   add(result.count(WriteFlaw::kRepeated), "write", "got a value that another one already had");
   add(result.count(WriteFlaw::kWrongData), "request", "saw wrong data");
   if (result.count(WriteFlaw::kOutOfReach) > 0)
-    parts.emplace_back(
-        "an earlier write could not be read during the fault, so some data may be only in the lost zone");
+    parts.emplace_back("an earlier write could not be read during the fault; keep a copy of all data in another zone");
   add(result.unread, "write", "could not be read back, or only sometimes");
   if (!parts.empty()) return parts;
   if (result.acknowledged == 0) return {"no write was acknowledged"};

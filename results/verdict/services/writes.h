@@ -34,6 +34,7 @@ struct WriteResult {
   std::vector<WrongWrite> wrong = {};      // in the order of the writes; one may have two flaws
   std::uint64_t lost_by_lost_clients = 0;  // the lost writes of clients that a fault had lost with their zone
   Nanos window_of_loss{};                  // from the start of the first lost write to the end of the last
+  bool were_in_reach = false;  // a survivor of the first fault has found all earlier writes that it was given
 
   [[nodiscard]] std::size_t count(WriteFlaw flaw) const;
 };

@@ -223,7 +223,6 @@ void WriteLedger::finish_earlier(const Task& task, const Result<Reading>& readin
     return;
   }
   ++earlier_.misses;
-  earlier_.missed_at = task.began;
   earlier_.due = now + kPauseOfReads;
 }
 
@@ -279,7 +278,7 @@ void WriteLedger::report(zonequake::ServiceReport& report) {
   state.set_not_removed(not_removed_);
   state.set_earlier_found(earlier_.found);
   if (!earlier_.is_over) state.set_earlier_left(static_cast<std::uint32_t>(earlier_.writes.size()) - earlier_.found);
-  if (earlier_.misses >= kReadsOfWrite) state.set_missed_mono_ns(to_ns(earlier_.missed_at));
+  state.set_misses_next_earlier(earlier_.misses >= kReadsOfWrite);
   if (reads_from_) state.set_pending(static_cast<std::uint32_t>(pending_));
 }
 

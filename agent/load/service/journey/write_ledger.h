@@ -84,7 +84,6 @@ class WriteLedger {
     std::vector<std::pair<const Step*, nlohmann::json>> writes = {};
     MonoTime from = {}, until = {}, due = {};
     std::uint32_t found = 0, misses = 0;  // the misses are those of the next write
-    MonoTime missed_at = {};
     bool is_busy = false, is_over = false;
   };
   using DueWrite = std::pair<MonoTime, std::size_t>;

@@ -113,15 +113,26 @@ TEST_F(WritesInReports, AnEarlierWriteMustBeInReachOnceTheServiceHasRecovered) {
   ServiceWrite& earlier = writes().front();
   earlier.from_mono_ns = earlier.until_mono_ns = kFault - 5 * kSecond;
   PlannedService& shop = run_.plan.services[0];
-  const std::int64_t deadline = kFault + shop.objective.recover_within.count();
-  earlier.missed_mono_ns = deadline - kSecond;
-  EXPECT_EQ(judged().front(), "inconclusive");
-  earlier.missed_mono_ns = deadline + kSecond;
+  earlier.reach = WriteReach::kMissed;
   EXPECT_THAT(judged(), ElementsAre("failed", "held", "held", "violated"));
   shop.allowed_loss = std::chrono::seconds(4);
   EXPECT_EQ(judged().front(), "failed");
   shop.allowed_loss = std::chrono::seconds(6);
   EXPECT_EQ(judged().front(), "passed");
+}
+
+TEST_F(WritesInReports, APassSaysSoUnlessTheSurvivorsHaveFoundAllEarlierWrites) {
+  const auto not_checked = [&] {
+    EXPECT_EQ(judged().front(), "passed");
+    return make_report_model(run_).scope.not_checked;
+  };
+  const auto says_so = testing::Contains(HasSubstr("had the earlier writes of shop"));
+  EXPECT_THAT(not_checked(), says_so);
+  writes()[0].reach = WriteReach::kFound;
+  writes()[1].reach = WriteReach::kUnread;
+  EXPECT_THAT(not_checked(), says_so);
+  writes()[1].reach = WriteReach::kFound;
+  EXPECT_THAT(not_checked(), testing::Not(says_so));
 }
 
 TEST_F(WritesInReports, TheWorkloadThatAnswersIsNotBlamedForLostWrites) {

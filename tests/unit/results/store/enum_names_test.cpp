@@ -45,6 +45,7 @@ TEST(EnumNames, StayAsTheyAreStored) {
       "restarted down");
   expect_enum_names<VerdictKind>("confirmed refuted inconclusive known-deviation found");
   expect_enum_names<WriteOutcome>("acknowledged refused unanswered wrong-data");
+  expect_enum_names<WriteReach>("unread found missed");
   expect_enum_names<WriteFlaw>("lost doubled unwanted repeated wrong-data out-of-reach");
   expect_enum_names<AlertResult::State>("fired preexisting unknown quiet");
   expect_enum_names<AppSummary::Standing>("survived undecided failed");

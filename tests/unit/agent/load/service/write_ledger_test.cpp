@@ -83,20 +83,19 @@ TEST_F(EarlierWritesTest, AreFoundOnceTheServiceHasRecovered) {
   begin_fault({{}, {.visible_from = now_ + 10s}, {}});
   run_for(5s);
   EXPECT_EQ(state_.earlier_left(), 2U);
-  EXPECT_TRUE(state_.has_missed_mono_ns());
+  EXPECT_TRUE(state_.misses_next_earlier());
   run_for(10s);
   EXPECT_EQ(state_.earlier_left(), 0U);
   EXPECT_EQ(state_.earlier_found(), 3U);
-  EXPECT_FALSE(state_.has_missed_mono_ns());
+  EXPECT_FALSE(state_.misses_next_earlier());
 }
 
 TEST_F(EarlierWritesTest, StayMissedIfOnlyTheHealBringsThemBack) {
   begin_fault({{}, {.visible_from = now_ + 32s}, {}});
-  const MonoTime healed = now_ + 30s;
   run_for(1min);
   EXPECT_EQ(state_.earlier_left(), 0U);
   EXPECT_EQ(state_.earlier_found(), 1U);
-  EXPECT_GE(mono_from_ns(state_.missed_mono_ns()), healed - 2s);
+  EXPECT_TRUE(state_.misses_next_earlier());
 }
 
 TEST_F(WriteLedgerTest, FindsEachRareLossAndDoubleButNoLagTimeoutOrLateCommit) {

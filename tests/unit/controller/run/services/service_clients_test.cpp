@@ -109,25 +109,26 @@ TEST_F(ServiceReports, GiveTheWritesOfALostClientToOneSurvivor) {
   };
   const auto stored = [&] {
     deliver();
-    return log_.take_requests().writes.at(0).missed_mono_ns;
+    return log_.take_requests().writes.at(0).reach;
   };
   report_write().set_values(R"({"unique": "first"})");
-  EXPECT_EQ(stored(), std::nullopt);
-  clients_.expect_stages({{.from = now_, .until = now_ + 1min, .has_fault = true, .lost = {"a1", "a2"}}});
+  EXPECT_EQ(stored(), WriteReach::kUnread);
+  clients_.expect_stages({{.from = now_, .until = now_ + 1min, .has_fault = true, .lost = {"a1", "a2"}}}, 40s);
   std::vector<std::string> zones_of_readers;
   for (const NodeQuery& client : clients_.queries()) {
-    if (client.query.service().earlier().writes_size() == 1)
-      zones_of_readers.push_back(cluster_.nodes[client.node].zone);
+    const zonequake::ServiceClient::EarlierWrites& earlier = client.query.service().earlier();
+    if (earlier.writes().empty()) continue;
+    zones_of_readers.push_back(cluster_.nodes[client.node].zone);
+    EXPECT_LE(Nanos{earlier.until_mono_ns() - earlier.from_mono_ns()}, 20s) << "a zone may be slow to go down";
   }
   EXPECT_EQ(zones_of_readers, std::vector<std::string>{"b"});
 
-  const std::int64_t missed = to_ns(now_);
-  next_.mutable_service()->mutable_read_back()->set_missed_mono_ns(to_ns(now_ + kAgentAhead));
-  EXPECT_EQ(stored(), missed);
+  next_.mutable_service()->mutable_read_back()->set_misses_next_earlier(true);
+  EXPECT_EQ(stored(), WriteReach::kMissed);
   report_write().set_copies(1);
-  EXPECT_EQ(stored(), missed) << "the read-back after the heal does not excuse it";
+  EXPECT_EQ(stored(), WriteReach::kMissed) << "the read-back after the heal does not excuse it";
   next_.mutable_service()->mutable_read_back()->set_earlier_found(1);
-  EXPECT_EQ(stored(), std::nullopt);
+  EXPECT_EQ(stored(), WriteReach::kFound);
 }
 
 TEST_F(ServiceReports, AreHealthyOnlyIfBothKindsOfConnectionAre) {
