@@ -450,14 +450,13 @@ bool FailureScene::has_never_rejoined(const LinkFacts& facts) const {
   const auto members = servers.find({link.to.kind, link.to.port});
   if (!facts.crossed_fault || facts.before.delivered() < kBusyReplies || members == servers.end()) return false;
   const auto joins_members = [&](const PartyLink& each) {
-    return !each.inbound && each.to.kind == link.to.kind && each.to.port == link.to.port &&
-           each.party.node != each.peer.node && members->second.contains(each.party) &&
-           members->second.contains(each.peer);
+    if (each.inbound || each.to.kind != link.to.kind || each.to.port != link.to.port) return false;
+    const auto caller = members->second.find(each.party), called = members->second.find(each.peer);
+    // A balancer often has the port of its servers.
+    return caller != members->second.end() && called != members->second.end() && each.party.node != each.peer.node &&
+           may_be_same_program(caller->second.program, called->second.program);
   };
-  if (!joins_members(link) || !facts.is_counted) return false;
-  // A balancer often has the port of its servers.
-  const ServerQueue& peer = members->second.at(link.peer);
-  if (!peer.is_present || !may_be_same_program(peer.program, members->second.at(link.party).program)) return false;
+  if (!joins_members(link) || !facts.is_counted || !members->second.at(link.peer).is_present) return false;
   return std::ranges::none_of(links, [&](const LinkFacts& other) {
     return joins_members(other.link) && (other.link.party == link.peer || other.link.peer == link.peer) &&
            (other.now.delivered() > 0 || !other.is_counted);

@@ -90,10 +90,23 @@ std::string Risk::text() const {
                      kind == RiskKind::kUsedServerLost ? ", and survivors use it; a cache may have hidden that" : "");
 }
 
+std::set<Risk> find_servers_apart(const RecordedRun& recorded) {
+  const ServiceStage healed{.from = mono_from_ns(recorded.healed_mono_ns()),
+                            .until = mono_from_ns(recorded.end_of_phases_mono_ns())};
+  const FailureScene scene = FailureScene::at_end_of(recorded, healed);
+  std::set<Risk> risks;
+  for (const LinkFacts& facts : scene.links) {
+    if (scene.has_never_rejoined(facts))
+      risks.insert({RiskKind::kNeverRejoined, "", risk_of_link({}, scene, facts.link).server});
+  }
+  return risks;
+}
+
 std::vector<Risk> find_risks(const RecordedRun& recorded) {
   if (recorded.run.verdict != RunVerdict::kPassed || recorded.connections.samples.empty()) return {};
-  std::set<Risk> risks;
   const std::vector<ServiceStage> stages = stages_of_run(recorded.result);
+  if (stages.empty()) return {};
+  std::set<Risk> risks = find_servers_apart(recorded);
   for (const ServiceStage& stage : stages) {
     const bool is_heal = !stage.has_fault && !stage.is_undisturbed && &stage == &stages.back();
     if (stage.lost.empty() && !is_heal) continue;
@@ -101,8 +114,6 @@ std::vector<Risk> find_risks(const RecordedRun& recorded) {
     for (const LinkFacts& facts : scene.links) {
       if (is_heal ? scene.has_never_returned(facts) : is_still_waiting(scene, facts))
         risks.insert(risk_of_link(is_heal ? RiskKind::kNeverReturned : RiskKind::kStillWaiting, scene, facts.link));
-      if (is_heal && scene.has_never_rejoined(facts))
-        risks.insert({RiskKind::kNeverRejoined, "", risk_of_link({}, scene, facts.link).server});
     }
     if (!is_heal) add_lost_servers(recorded, scene, risks);
   }

@@ -1,6 +1,7 @@
-// What the connections of a passed run show that its requests did not notice. No verdict depends on it.
+// What the connections of a run show that its requests did not notice.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,9 @@ struct Risk {
   [[nodiscard]] std::string text() const;
   auto operator<=>(const Risk&) const = default;
 };
+
+// Returns the risks of the kind kNeverRejoined. The run needs neither a verdict nor a result.
+[[nodiscard]] std::set<Risk> find_servers_apart(const RecordedRun& recorded);
 
 // Returns up to kMaxRisks, in order. A run has none unless it passed and measured a service or a workload.
 [[nodiscard]] std::vector<Risk> find_risks(const RecordedRun& recorded);

@@ -140,8 +140,10 @@ Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& serv
 }
 
 // A deposed leader still shows the writes that it is going to discard.
-bool were_read_when_steady(const RecordedRun& recorded) {
-  return !contains(findings_in(recorded.events).codes(), FindingCode::kWritersStoppedEarly);
+std::optional<std::string> why_unsteady(const RecordedRun& recorded) {
+  const Findings findings = findings_in(recorded.events);
+  const auto found = std::ranges::find(findings.all(), FindingCode::kWritersStoppedEarly, &RunFinding::code);
+  return found == findings.all().end() ? std::nullopt : std::optional(found->text);
 }
 
 ServiceVerdict verdict_of_writes(const RecordedRun& recorded, const ServiceResult& result) {
@@ -149,7 +151,7 @@ ServiceVerdict verdict_of_writes(const RecordedRun& recorded, const ServiceResul
   Verdict verdict;
   verdict.expectation = result.service.name + std::string(kWritesSuffix);
   verdict.evidence = fmt::to_string(fmt::join(describe_writes(result.service, writes), "; "));
-  if (!were_read_when_steady(recorded)) verdict.evidence += "; but the cluster was not steady when they were read";
+  if (const std::optional<std::string> why = why_unsteady(recorded)) verdict.evidence += "; but " + *why;
   verdict.code = fails_by_writes(result.service, writes) ? VerdictCode::kViolated
                  : are_writes_known(recorded, writes)    ? VerdictCode::kHeld
                                                          : VerdictCode::kNoData;
@@ -160,7 +162,7 @@ ServiceVerdict verdict_of_writes(const RecordedRun& recorded, const ServiceResul
 }  // namespace
 
 bool are_writes_known(const RecordedRun& recorded, const WriteResult& writes) {
-  return were_read_when_steady(recorded) && writes.unread == 0 && writes.acknowledged > 0;
+  return !why_unsteady(recorded) && writes.unread == 0 && writes.acknowledged > 0;
 }
 
 std::set<MonoTime> times_of_starvation(const RecordedRun& recorded) {

@@ -712,6 +712,8 @@ TEST_F(PassedShop, WarnsOfAServerThatNeverRejoinedItsPeers) {
   listens({"a1", "b1", "c1"}, "sql", 4567);
   talks(link("sql", "a1", 4567), kBusy, {}, {});
   talks(link("sql", "c1", 4567), kBusy, kBusy, kBusy);
+  listens({"b1"}, "router", 4567);
+  talks(link("router", "a1", 4567), kBusy, {}, kBusy);
   EXPECT_THAT(risks(), ElementsAre(testing::StartsWith("a1:4567 exchanged no data with its peers")));
   ConnectionGroup reversed = link("sql", "c1", 4567);
   reversed.node = "a1";
