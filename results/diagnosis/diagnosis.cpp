@@ -220,7 +220,7 @@ std::vector<Diagnosis> diagnose_restarts(const RecordedRun& recorded) {
       const auto verdict =
           std::ranges::find(recorded.verdicts, name + std::string(kRestartedSuffix), &VerdictRecord::expectation);
       if (verdict == recorded.verdicts.end() || verdict->verdict != to_string(VerdictKind::kRefuted)) continue;
-      FailureScene scene = FailureScene::at_end_of(recorded, before_heal);
+      FailureScene scene = FailureScene::at_end_of(recorded, before_heal, before_heal.until);
       scene.service = name;
       scene.failure_rate = kTriesToStart;
       for (const LinkFacts& facts : scene.links) {

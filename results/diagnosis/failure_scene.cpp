@@ -367,12 +367,12 @@ FailureScene FailureScene::of(const RecordedRun& recorded, const PlannedApp& pla
   return scene;
 }
 
-FailureScene FailureScene::at_end_of(const RecordedRun& recorded, const ServiceStage& stage) {
+FailureScene FailureScene::at_end_of(const RecordedRun& recorded, const ServiceStage& stage, MonoTime until) {
   FailureScene scene{.index = InstanceIndex(recorded.instances),
                      .service = "",
                      .stage = stage,
                      .from = stage.until - (stage.until - stage.from) / 3,
-                     .until = stage.until};
+                     .until = until};
   add_sampled_links(scene, recorded);
   return scene;
 }

@@ -56,8 +56,9 @@ struct FailureScene {
   [[nodiscard]] static FailureScene of(const RecordedRun& recorded, const PlannedService& planned,
                                        const StageResult& missed);
   [[nodiscard]] static FailureScene of(const RecordedRun& recorded, const PlannedApp& planned, const AppStage& missed);
-  // For the last third of a stage, whether or not anything failed. It has no service, and so no entries.
-  [[nodiscard]] static FailureScene at_end_of(const RecordedRun& recorded, const ServiceStage& stage);
+  // For the last third of a stage, and the time from then to `until`, whether or not anything failed. It has no
+  // service, and so no entries.
+  [[nodiscard]] static FailureScene at_end_of(const RecordedRun& recorded, const ServiceStage& stage, MonoTime until);
 
   InstanceIndex index;
   std::string service;

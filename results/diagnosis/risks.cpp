@@ -93,7 +93,8 @@ std::string Risk::text() const {
 std::set<Risk> find_servers_apart(const RecordedRun& recorded) {
   const ServiceStage healed{.from = mono_from_ns(recorded.healed_mono_ns()),
                             .until = mono_from_ns(recorded.end_of_phases_mono_ns())};
-  const FailureScene scene = FailureScene::at_end_of(recorded, healed);
+  // It may rejoin while the writes settle, which is after the last phase.
+  const FailureScene scene = FailureScene::at_end_of(recorded, healed, MonoTime::max());
   std::set<Risk> risks;
   for (const LinkFacts& facts : scene.links) {
     if (scene.has_never_rejoined(facts))
@@ -110,7 +111,7 @@ std::vector<Risk> find_risks(const RecordedRun& recorded) {
   for (const ServiceStage& stage : stages) {
     const bool is_heal = !stage.has_fault && !stage.is_undisturbed && &stage == &stages.back();
     if (stage.lost.empty() && !is_heal) continue;
-    const FailureScene scene = FailureScene::at_end_of(recorded, stage);
+    const FailureScene scene = FailureScene::at_end_of(recorded, stage, stage.until);
     for (const LinkFacts& facts : scene.links) {
       if (is_heal ? scene.has_never_returned(facts) : is_still_waiting(scene, facts))
         risks.insert(risk_of_link(is_heal ? RiskKind::kNeverReturned : RiskKind::kStillWaiting, scene, facts.link));

@@ -105,7 +105,7 @@ ZQ_FINDING(kAlertInLostZone, "alert-in-lost-zone", kNote, kRun,
   "Evaluate the rule in another zone too, and add a signal for that Prometheus.")
 ZQ_FINDING(kWritersStoppedEarly, "writers-stopped-early", kNote, kRun,
   "The cluster was not steady again when the writers had to stop and read back, so later writes might have been lost too.",
-  "Make the last phase longer, or find out why the cluster did not recover.")
+  "Make the last phase longer, as with `--measure`, or find out why the cluster did not recover.")
 ZQ_FINDING(kKeysLeft, "keys-left", kNote, kRun,
   "A client did not confirm that it has deleted its test keys. After an early end, it still tries to.",
   "The next run with a write client deletes them, and in Redis they expire. If a system file's client has no operation `clean`, delete them yourself.")
