@@ -13,10 +13,6 @@ namespace zq {
 // agents of its own version, because another agent would silently ignore fields that it does not know.
 inline constexpr std::uint32_t kProtocol = 11;
 
-// How many of a service's first writes are read during a fault. If a tenth of all data is out of reach, 99.5 % of such
-// samples show it.
-inline constexpr std::uint32_t kEarlierWrites = 50;
-
 // The port on which armed agents receive each other's path probes (UDP) and bulk traffic (TCP).
 inline constexpr std::uint16_t kPathPort = 5799;
 

@@ -192,6 +192,13 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
   if (!cluster.services.empty() || cluster.has_own_apps()) variables.emplace(kRecoverMax, to_seconds(longest));
 }
 
+Nanos longest_allowed_loss(const Cluster& cluster) {
+  Nanos longest{};
+  for (const ServiceSpec& service : cluster.services)
+    longest = std::max(longest, service.allowed_loss.value_or(Nanos{}));
+  return longest;
+}
+
 std::optional<std::size_t> surviving_side(const Cluster& cluster, const ResolvedFault& fault) {
   std::size_t covered = 0;
   for (const NodeSet& side : fault.sides) covered += side.size();

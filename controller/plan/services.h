@@ -35,6 +35,9 @@ inline constexpr Nanos kDefaultRecovery = std::chrono::seconds(30);
 // Adds kRecoverMax, unless the cluster has no service and no workload, or `variables` lacks a bound that it depends on.
 void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& variables);
 
+// Returns the longest `allowed_loss` of the services, by which a run prolongs its baseline; 0 if none has one.
+[[nodiscard]] Nanos longest_allowed_loss(const Cluster& cluster);
+
 // Returns the index of the side of a network fault that has to keep serving, if there is one.
 [[nodiscard]] std::optional<std::size_t> surviving_side(const Cluster& cluster, const ResolvedFault& fault);
 

@@ -185,7 +185,7 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
     if (checked) {
       text += checked->lines;
       length += checked->length;
-      longest += checked->length + kTimeAroundPhases;
+      longest += checked->length + kTimeAroundPhases + longest_allowed_loss(cluster);
       prolonged = std::max(prolonged, check_longer_step(step, checked->of_faults, cluster, reading));
       any_takes_nodes |= checked->takes_nodes;
       plan.takes_nodes &= checked->takes_nodes;

@@ -112,6 +112,7 @@ enum class WriteOutcome {
 [[nodiscard]] inline std::string_view to_string(WriteOutcome outcome) { return enum_name(outcome); }
 
 // What a surviving client has seen of a write from before the first fault, once the time to recover was over.
+// The values are those of zonequake::ServiceReport::ReadBack::Reach.
 enum class WriteReach { kUnread, kFound, kMissed };
 [[nodiscard]] inline std::string_view to_string(WriteReach reach) { return enum_name(reach); }
 
@@ -127,7 +128,7 @@ struct ServiceWrite {
   // Only of a wrong write, and redacted: the kept values that identify it, or what the program has reported.
   std::string detail = {};
   std::string repeats = {};  // a value that had to be unique, and that an earlier write also got: "number 17"
-  std::optional<WriteReach> reach = {};  // only of the first writes; see kEarlierWrites
+  std::optional<WriteReach> reach = {};  // only of those that EarlierWrites has chosen
 
   bool operator==(const ServiceWrite&) const = default;
 };

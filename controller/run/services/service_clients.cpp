@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "agent/api/protocol.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "controller/plan/services.h"
@@ -19,6 +18,9 @@ constexpr Nanos kBetweenExamples = std::chrono::seconds(5);
 
 // A client gets its stages again if its clock has moved by more than this, as after a reboot.
 constexpr Nanos kClockStep = std::chrono::milliseconds(100);
+
+// All clients have reported a write this long after it.
+constexpr Nanos kTimeToReportWrite = std::chrono::seconds(3);
 
 // Returns whether the URL's host is a placeholder, such as {ip}.
 bool names_node(const std::string& url) { return url.find("//{") != std::string::npos; }
@@ -183,21 +185,28 @@ const PlannedClient* ServiceClients::reader_of_earlier_writes(const ServiceStage
   return reader == planned_.end() ? nullptr : &*reader;
 }
 
-void ServiceClients::describe_earlier_writes(const Client& client, zonequake::ServiceClient& service) const {
+const ServiceStage* ServiceClients::first_fault() const {
   const auto fault = std::ranges::find_if(stages_, &ServiceStage::has_fault);
-  if (earlier_.empty() || fault == stages_.end()) return;
+  return fault == stages_.end() ? nullptr : &*fault;
+}
+
+// The survivors must have what was acknowledged until then. The clocks are uncertain.
+MonoTime ServiceClients::cutoff_for(MonoTime fault) const {
+  return fault - spec_.allowed_loss.value_or(Nanos{}) - kClockStep;
+}
+
+void ServiceClients::describe_earlier_writes(const Client& client, zonequake::ServiceClient& service) const {
+  const ServiceStage* const fault = first_fault();
+  if (!earlier_.are_chosen() || fault == nullptr) return;
   const PlannedClient* const reader = reader_of_earlier_writes(*fault);
   if (reader == nullptr || reader->node != client.planned.node) return;
   zonequake::ServiceClient::EarlierWrites& earlier = *service.mutable_earlier();
-  earlier.set_from_mono_ns(to_ns(fault->from + recover_within_ - client.shift));
+  earlier.set_from_mono_ns(to_ns(fault->from + std::max(recover_within_, spec_.settle) - client.shift));
   earlier.set_until_mono_ns(to_ns(fault->until - 2 * kClockStep - client.shift));
-  for (const EarlierWrite& write : earlier_) *earlier.add_writes() = write.message;
+  earlier_.describe(earlier);
 }
 
 void ServiceClients::expect_stages(std::vector<ServiceStage> stages, Nanos recover_within) {
-  // The oldest come first, so that a write that the survivors may lack does not hide one that they must have.
-  if (stages_.empty())
-    std::ranges::sort(earlier_, {}, [](const EarlierWrite& write) { return write.record.from_mono_ns; });
   stages_ = std::move(stages);
   recover_within_ = recover_within;
   has_changed_ = true;
@@ -239,6 +248,12 @@ std::vector<Sample> ServiceClients::interpret(const Answer& answer) {
   if (!samples.empty()) client.is_sending = true;
   for (const auto& failure : report.failures()) add_failure(client, failure, shift, batch);
   add_writes(client, report, shift, batch);
+  if (const ServiceStage* const fault = first_fault(); spec_.checks_writes() && !earlier_.are_chosen() &&
+                                                       fault != nullptr &&
+                                                       answer.at >= fault->from + kTimeToReportWrite) {
+    earlier_.choose(cutoff_for(fault->from), batch.writes);
+    has_changed_ = true;
+  }
   log_->add(std::move(batch));
   if (seen.outcome() == zonequake::Observation::FAILED) return client.window.unknown(answer.at);
   return samples;
@@ -267,6 +282,7 @@ void ServiceClients::add_failure(Client& client, const zonequake::ServiceReport:
 
 void ServiceClients::add_writes(const Client& client, const zonequake::ServiceReport& report, Nanos shift,
                                 RequestBatch& batch) {
+  const ServiceStage* const fault = first_fault();
   for (const zonequake::ServiceReport::Write& reported : report.writes()) {
     if (!zonequake::ServiceReport::Write::Outcome_IsValid(reported.outcome())) continue;
     ServiceWrite write{.service = spec_.name,
@@ -287,20 +303,12 @@ void ServiceClients::add_writes(const Client& client, const zonequake::ServiceRe
     }
     if (const auto repeat = repeats_.find({write.unique, write.step}); repeat != repeats_.end())
       write.repeats = repeat->second;
-    for (EarlierWrite& earlier : earlier_) {
-      if (earlier.record.unique != write.unique || earlier.record.step != write.step) continue;
-      write.reach = earlier.record.reach;
-      earlier.record = write;
-    }
-    if (!reported.values().empty() && stages_.empty() && earlier_.size() < kEarlierWrites) {
-      write.reach = WriteReach::kUnread;
-      zonequake::ServiceReport::Write& message = earlier_.emplace_back(EarlierWrite{write, {}}).message;
-      message.set_step(reported.step());
-      message.set_values(reported.values());
-    }
+    const MonoTime at = mono_from_ns(write.until_mono_ns);
+    earlier_.offer(write, reported, cutoff_for(fault == nullptr ? at : fault->from));
+    earlier_.replace(write);
     batch.writes.push_back(std::move(write));
   }
-  add_earlier_reads(report.read_back(), batch);
+  earlier_.follow(report.read_back(), batch.writes);
   if (!spec_.checks_writes() || report.intervals().empty()) return;
   const zonequake::ServiceReport::ReadBack& reported = report.read_back();
   ReadBackState state{.is_proven = !report.has_read_back() || reported.is_proven(),
@@ -308,18 +316,10 @@ void ServiceClients::add_writes(const Client& client, const zonequake::ServiceRe
                       .pending = reported.pending(),
                       .has_begun = !report.has_read_back() || reported.has_pending(),
                       .not_removed = reported.not_removed(),
-                      .earlier_left = reported.earlier_left()};
+                      .reads_earlier = reported.reads_earlier()};
   if (!repeat_in_baseline_.empty())
     state = {.problem = fmt::format("got {} for two writes, although that must be unique", repeat_in_baseline_)};
   batch.read_backs[{spec_.name, client.planned.node}] = std::move(state);
-}
-
-void ServiceClients::add_earlier_reads(const zonequake::ServiceReport::ReadBack& reported, RequestBatch& batch) {
-  const std::size_t found = reported.earlier_found(), read = found + (reported.misses_next_earlier() ? 1 : 0);
-  for (std::size_t i = 0; i < std::min(read, earlier_.size()); ++i) {
-    const WriteReach reach = i < found ? WriteReach::kFound : WriteReach::kMissed;
-    if (std::exchange(earlier_[i].record.reach, reach) != reach) batch.writes.push_back(earlier_[i].record);
-  }
 }
 
 std::string ServiceClients::trouble(NodeId node) const {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "controller/run/services/earlier_writes.h"
 #include "controller/run/services/request_window.h"
 #include "controller/run/signals/client_log.h"
 #include "controller/systems/adapter.h"
@@ -27,7 +28,7 @@ class ServiceClients final : public QuerySource {
   [[nodiscard]] const std::string& name() const { return spec_.name; }
   [[nodiscard]] std::vector<NodeQuery> queries() const override;
   // Gives the clients their rates for these stages, and the end of the baseline. Earlier writes are read from
-  // `recover_within` into the first fault.
+  // `recover_within` into the first fault, or from `settle` if that is longer.
   void expect_stages(std::vector<ServiceStage> stages, Nanos recover_within = {});
   [[nodiscard]] std::vector<NodeQuery> take_changed_queries() override;
   // Adds a report's records to the log, and returns the samples of the service's signals.
@@ -43,15 +44,11 @@ class ServiceClients final : public QuerySource {
     Nanos shift{};  // roughly converts its times to the controller's
     std::map<std::pair<FailureCause, std::int32_t>, MonoTime> next_example = {};  // by cause and status
   };
-  // One of the first writes, which a surviving client looks for during the first fault.
-  struct EarlierWrite {
-    ServiceWrite record;
-    zonequake::ServiceReport::Write message;  // with its kept values, which stay in memory
-  };
   void describe_client(const Client& client, zonequake::ServiceClient& service) const;
   [[nodiscard]] const PlannedClient* reader_of_earlier_writes(const ServiceStage& fault) const;
   void describe_earlier_writes(const Client& client, zonequake::ServiceClient& service) const;
-  void add_earlier_reads(const zonequake::ServiceReport::ReadBack& reported, RequestBatch& batch);
+  [[nodiscard]] const ServiceStage* first_fault() const;
+  [[nodiscard]] MonoTime cutoff_for(MonoTime fault) const;
   void add_failure(Client& client, const zonequake::ServiceReport::Failure& reported, Nanos shift,
                    RequestBatch& batch) const;
   void add_writes(const Client& client, const zonequake::ServiceReport& report, Nanos shift, RequestBatch& batch);
@@ -69,7 +66,7 @@ class ServiceClients final : public QuerySource {
   std::unordered_set<std::string> unique_values_;
   std::map<std::pair<std::string, std::string>, std::string> repeats_;  // by ServiceWrite::unique and step
   std::string repeat_in_baseline_;
-  std::vector<EarlierWrite> earlier_;
+  EarlierWrites earlier_;
 };
 
 }  // namespace zq

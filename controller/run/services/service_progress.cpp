@@ -169,6 +169,11 @@ Status wait_for_services(const RunContext& run, Watch& watch, Preparation& prepa
 }
 
 Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparation& preparation, MonoTime from) {
+  if (const Nanos allowed = longest_allowed_loss(run.cluster); allowed > Nanos{} && !preparation.plan.faults.empty()) {
+    run.listener.step(
+        fmt::format("writing for {} more, as `allowed_loss` covers the last writes", format_duration(allowed)));
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + allowed, {}));
+  }
   const MonoTime deadline = run.clock.now() + run.experiment.steady.timeout;
   while (true) {
     const MonoTime until = run.clock.now();
@@ -225,7 +230,7 @@ const PlannedService* find_failed_service(const RunContext& run, const Plan& pla
 bool services_have_settled(const RunContext& run, const Plan& plan, const ServiceStage& stage) {
   return std::ranges::all_of(plan.services, [&](const PlannedService& service) {
     const ClientLog::Recent& recent = run.hub.clients().recent(service.name);
-    const auto is_reading = [](const auto& client) { return client.second.earlier_left > 0; };
+    const auto is_reading = [](const auto& client) { return client.second.reads_earlier; };
     return std::ranges::none_of(recent.read_backs, is_reading) &&
            has_settled(service, reported_part(run, service, stage), recent.requests);
   });

@@ -15,7 +15,7 @@ Status wait_for_services(const RunContext& run, Watch& watch, Preparation& prepa
 
 // Ends the run with kNotReady unless all services have met their objectives since `from`, the start of the
 // baseline. It waits while there are too few requests to know. The checks of their writes must have proven
-// themselves too.
+// themselves too. First it waits for their `allowed_loss`, so that the survivors must have the baseline's writes.
 Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparation& preparation, MonoTime from);
 
 // Returns the stages as planned. `start` is T.

@@ -53,7 +53,7 @@ struct ReadBackState {
   std::uint32_t pending = 0;
   bool has_begun = false;
   std::uint32_t not_removed = 0;
-  std::uint32_t earlier_left = 0;
+  bool reads_earlier = false;
 };
 
 struct RequestBatch {

@@ -192,8 +192,8 @@ std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
     for (const ServiceStage& stage : stages) lost_clients.insert(stage.lost.begin(), stage.lost.end());
     const std::vector<StageResult>& judged = results.back().stages;
     const auto fault = std::ranges::find_if(judged, [](const StageResult& each) { return each.stage.has_fault; });
-    results.back().writes =
-        judge_writes(service, recorded.service_writes, lost_clients, fault == judged.end() ? nullptr : &*fault);
+    results.back().writes = judge_writes(service, recorded.service_writes, lost_clients,
+                                         fault != judged.end() && fault->outcome == ObjectiveOutcome::kMet);
     for (StageResult& result : results.back().stages) {
       doubt_similar_pages(recorded, service, result);
       doubt_starved_miss(recorded, service, result);

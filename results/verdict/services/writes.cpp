@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "results/records/rounded.h"
-#include "results/verdict/services/objective.h"
 
 namespace zq {
 namespace {
@@ -16,13 +15,6 @@ std::optional<WriteFlaw> flaw_of_write(const ServiceWrite& write) {
   if (write.copies > 1U) return WriteFlaw::kDoubled;
   if (write.outcome == WriteOutcome::kAcknowledged && write.copies == 0U) return WriteFlaw::kLost;
   return std::nullopt;
-}
-
-// A service that is down has failed for that. The recovery point objective allows that the survivors lack the last
-// writes.
-bool had_to_be_in_reach(const PlannedService& service, const ServiceWrite& write, const StageResult* fault) {
-  return fault != nullptr && fault->outcome == ObjectiveOutcome::kMet &&
-         fault->stage.from - mono_from_ns(write.from_mono_ns) > service.allowed_loss.value_or(Nanos{});
 }
 
 std::string describe_loss_of_writes(const PlannedService& service, const WriteResult& result) {
@@ -43,7 +35,7 @@ std::size_t WriteResult::count(WriteFlaw flaw) const {
 }
 
 WriteResult judge_writes(const PlannedService& service, std::span<const ServiceWrite> writes,
-                         const std::set<std::string>& lost_clients, const StageResult* first_fault) {
+                         const std::set<std::string>& lost_clients, bool has_served) {
   WriteResult result;
   std::optional<std::int64_t> first_loss;
   std::set<WriteReach> reaches;
@@ -55,7 +47,7 @@ WriteResult judge_writes(const PlannedService& service, std::span<const ServiceW
     const std::optional<WriteFlaw> flaw = flaw_of_write(write);
     if (flaw) result.wrong.push_back({*flaw, write.unique, write.step});
     if (write.reach) reaches.insert(*write.reach);
-    if (!flaw && write.reach == WriteReach::kMissed && had_to_be_in_reach(service, write, first_fault))
+    if (!flaw && write.reach == WriteReach::kMissed && has_served)
       result.wrong.push_back({WriteFlaw::kOutOfReach, write.unique, write.step});
     if (flaw != WriteFlaw::kLost) continue;
     if (lost_clients.contains(write.node)) ++result.lost_by_lost_clients;
@@ -81,9 +73,9 @@ std::vector<std::string> describe_writes(const PlannedService& service, const Wr
   add(result.count(WriteFlaw::kUnwanted), "refused write", "took effect");
   add(result.count(WriteFlaw::kRepeated), "write", "got a value that another one already had");
   add(result.count(WriteFlaw::kWrongData), "request", "saw wrong data");
-  if (result.count(WriteFlaw::kOutOfReach) > 0)
-    parts.emplace_back("an earlier write could not be read during the fault; keep a copy of all data in another zone");
-  add(result.unread, "write", "could not be read back, or only sometimes");
+  add(result.count(WriteFlaw::kOutOfReach), "write",
+      "from before the fault could not be read during it, so the survivors may have no copy");
+  add(result.unread, "write", "could not be read back, or only sometimes, as when replicas lag by more than `settle`");
   if (!parts.empty()) return parts;
   if (result.acknowledged == 0) return {"no write was acknowledged"};
   return {fmt::format("none of {} acknowledged writes was wrong", grouped(result.acknowledged))};

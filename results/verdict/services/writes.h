@@ -11,8 +11,6 @@
 
 namespace zq {
 
-struct StageResult;  // objective.h
-
 enum class WriteFlaw {
   kLost,
   kDoubled,     // it took effect more than once
@@ -40,9 +38,9 @@ struct WriteResult {
 };
 
 // `writes` are ordered by time, and may include those of other services. `lost_clients` are their nodes.
-// `first_fault` is the first stage with a fault, or null.
+// `has_served` says that the service met its objective in the first fault; one that was down has failed for that.
 [[nodiscard]] WriteResult judge_writes(const PlannedService& service, std::span<const ServiceWrite> writes,
-                                       const std::set<std::string>& lost_clients, const StageResult* first_fault);
+                                       const std::set<std::string>& lost_clients, bool has_served);
 
 // Returns whether the writes fail the run: any wrong one does, except those lost within the allowed window.
 [[nodiscard]] bool fails_by_writes(const PlannedService& service, const WriteResult& result);

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "agent/api/protocol.h"
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
@@ -17,13 +16,15 @@ using nlohmann::json;
 using ReportedWrite = zonequake::ServiceReport::Write;
 
 constexpr Nanos kPauseOfProof = std::chrono::milliseconds(250), kPauseOfReads = std::chrono::seconds(1);
+constexpr Nanos kPauseAfterMiss = std::chrono::milliseconds(250);
 // A read that consumes its data would make the proof's own write look lost.
 constexpr unsigned kFindsOfProof = 2;
 // One read may be answered by a replica that is unlike the others.
 constexpr std::uint8_t kReadsOfWrite = 2;
 // A write without an answer may have either result, so it does not hold up the others for long.
 constexpr std::uint8_t kTriesOfUnanswered = 3;
-// A report has the values of a write only up to this size, so that all of them fit into one line to another client.
+// A report has the values of a write only up to this size, so that the earlier writes fit into one line to their
+// reader.
 constexpr std::size_t kLargestSharedValues = 4096;
 
 // Returns "number 17, cart 5".
@@ -100,11 +101,8 @@ void WriteLedger::add(Write write, const json& values, const std::string& detail
   if (is_acknowledged) proofs_.at(&step).latest = entries_.size();
   reads_.emplace(write.until, entries_.size());
   entries_.push_back({std::move(write), json_line(values), kReadsOfWrite});
-  if (const std::string& text = entries_.back().values;
-      is_acknowledged && shared_ < kEarlierWrites && text.size() <= kLargestSharedValues) {
-    reported.set_values(text);
-    ++shared_;
-  }
+  if (is_acknowledged && entries_.back().values.size() <= kLargestSharedValues)
+    reported.set_values(entries_.back().values);
   if (step.has_remove()) ++entries_.back().tasks_left;
   pending_ += entries_.back().tasks_left;
 }
@@ -125,8 +123,10 @@ void WriteLedger::follow(const zonequake::ServiceClient::EarlierWrites& earlier)
   for (const ReportedWrite& write : earlier.writes()) {
     for (const auto& [step, proof] : proofs_) {
       if (step->name() != write.step()) continue;
-      if (json values = parse_exact_json(write.values()); values.is_object() && values.contains(kUniqueValue))
-        earlier_.writes.emplace_back(step, std::move(values));
+      json values = parse_exact_json(write.values());
+      if (!values.is_object() || !values.contains(kUniqueValue)) continue;
+      earlier_.turns.push_back(earlier_.writes.size());
+      earlier_.writes.push_back({step, std::move(values)});
     }
   }
 }
@@ -151,11 +151,11 @@ std::optional<WriteLedger::Task> WriteLedger::take(MonoTime now) {
                     now);
   }
   earlier_.is_over = now >= earlier_.until;
-  if (earlier_.found < earlier_.writes.size() && !earlier_.is_over && !earlier_.is_busy &&
+  if (!earlier_.turns.empty() && !earlier_.is_over && !earlier_.is_busy &&
       now >= std::max(earlier_.from, earlier_.due)) {
     earlier_.is_busy = true;
-    const auto& [step, values] = earlier_.writes[earlier_.found];
-    return Task{Task::Kind::kFindEarlier, earlier_.found, step, values, now};
+    const EarlierWrite& write = earlier_.writes[earlier_.turns.front()];
+    return Task{Task::Kind::kFindEarlier, earlier_.turns.front(), write.step, write.values, now};
   }
   if (!reads_from_ || now < *reads_from_) return std::nullopt;
   if (!reads_.empty() && reads_.top().first <= now) {
@@ -213,17 +213,18 @@ bool WriteLedger::is_proven(const Step* step, const Reading& reading) const {
          });
 }
 
-// One read at a time, which stays with a missing write, adds next to no load to a service that is recovering.
+// One read at a time adds next to no load. The second follows the first at once, because a round of reads that time
+// out would outlast the fault.
 void WriteLedger::finish_earlier(const Task& task, const Result<Reading>& reading, MonoTime now) {
   earlier_.is_busy = false;
   if (now >= earlier_.until) return;  // the lost zone may have answered
-  if (reading && reading->copies > 0 && is_proven(task.step, *reading)) {
-    ++earlier_.found;
-    earlier_.misses = 0;
-    return;
-  }
-  ++earlier_.misses;
-  earlier_.due = now + kPauseOfReads;
+  EarlierWrite& write = earlier_.writes[task.write];
+  write.is_found = reading && reading->copies > 0 && is_proven(task.step, *reading);
+  if (write.is_found) return earlier_.turns.pop_front();
+  earlier_.due = now + kPauseAfterMiss;
+  if (++write.misses < kReadsOfWrite) return;
+  earlier_.turns.pop_front();
+  earlier_.turns.push_back(task.write);
 }
 
 void WriteLedger::finish_read(const Task& task, const Result<Reading>& reading, MonoTime now) {
@@ -276,9 +277,10 @@ void WriteLedger::report(zonequake::ServiceReport& report) {
         fmt::format("one read missed {} that the other found; its replicas may differ, or lag by more than `settle`",
                     plural(unsteady_, "write")));
   state.set_not_removed(not_removed_);
-  state.set_earlier_found(earlier_.found);
-  if (!earlier_.is_over) state.set_earlier_left(static_cast<std::uint32_t>(earlier_.writes.size()) - earlier_.found);
-  state.set_misses_next_earlier(earlier_.misses >= kReadsOfWrite);
+  using State = zonequake::ServiceReport::ReadBack;
+  for (const EarlierWrite& write : earlier_.writes)
+    state.add_earlier(write.is_found ? State::FOUND : write.misses >= kReadsOfWrite ? State::MISSED : State::UNREAD);
+  state.set_reads_earlier(!earlier_.turns.empty() && !earlier_.is_over);
   if (reads_from_) state.set_pending(static_cast<std::uint32_t>(pending_));
 }
 

@@ -80,10 +80,16 @@ class WriteLedger {
     MonoTime due = {};
     std::vector<Reading> responses = {};
   };
+  struct EarlierWrite {
+    const Step* step;
+    nlohmann::json values;
+    std::uint32_t misses = 0;
+    bool is_found = false;
+  };
   struct Earlier {
-    std::vector<std::pair<const Step*, nlohmann::json>> writes = {};
+    std::vector<EarlierWrite> writes = {};
+    std::deque<std::size_t> turns = {};  // the writes that it has yet to find
     MonoTime from = {}, until = {}, due = {};
-    std::uint32_t found = 0, misses = 0;  // the misses are those of the next write
     bool is_busy = false, is_over = false;
   };
   using DueWrite = std::pair<MonoTime, std::size_t>;
@@ -99,7 +105,6 @@ class WriteLedger {
   const Nanos settle_;
   std::map<const Step*, Proof> proofs_;
   std::deque<Entry> entries_;
-  std::size_t shared_ = 0;  // the writes whose values it has reported
   Earlier earlier_;
   std::priority_queue<DueWrite, std::vector<DueWrite>, std::greater<>> reads_;
   std::deque<std::size_t> removals_;

@@ -110,15 +110,10 @@ TEST_F(WritesInReports, OneWrongWriteFailsTheRun) {
 }
 
 TEST_F(WritesInReports, AnEarlierWriteMustBeInReachOnceTheServiceHasRecovered) {
-  ServiceWrite& earlier = writes().front();
-  earlier.from_mono_ns = earlier.until_mono_ns = kFault - 5 * kSecond;
-  PlannedService& shop = run_.plan.services[0];
-  earlier.reach = WriteReach::kMissed;
+  writes().front().reach = WriteReach::kMissed;
   EXPECT_THAT(judged(), ElementsAre("failed", "held", "held", "violated"));
-  shop.allowed_loss = std::chrono::seconds(4);
-  EXPECT_EQ(judged().front(), "failed");
-  shop.allowed_loss = std::chrono::seconds(6);
-  EXPECT_EQ(judged().front(), "passed");
+  run_.plan.services[0].allowed_loss = std::chrono::hours(1);
+  EXPECT_EQ(judged().front(), "failed") << "the writes that it covers are not read";
 }
 
 TEST_F(WritesInReports, APassSaysSoUnlessTheSurvivorsHaveFoundAllEarlierWrites) {

@@ -64,6 +64,8 @@ class WriteLedgerTest : public testing::Test {
 
 class EarlierWritesTest : public WriteLedgerTest {
  protected:
+  using State = zonequake::ServiceReport::ReadBack;
+
   // Another client has made these writes. The fault lasts 30 s from now.
   void begin_fault(const std::vector<Stored>& writes) {
     prove();
@@ -82,20 +84,18 @@ class EarlierWritesTest : public WriteLedgerTest {
 TEST_F(EarlierWritesTest, AreFoundOnceTheServiceHasRecovered) {
   begin_fault({{}, {.visible_from = now_ + 10s}, {}});
   run_for(5s);
-  EXPECT_EQ(state_.earlier_left(), 2U);
-  EXPECT_TRUE(state_.misses_next_earlier());
+  EXPECT_THAT(state_.earlier(), testing::ElementsAre(State::FOUND, State::MISSED, State::FOUND));
+  EXPECT_TRUE(state_.reads_earlier());
   run_for(10s);
-  EXPECT_EQ(state_.earlier_left(), 0U);
-  EXPECT_EQ(state_.earlier_found(), 3U);
-  EXPECT_FALSE(state_.misses_next_earlier());
+  EXPECT_THAT(state_.earlier(), testing::Each(State::FOUND));
+  EXPECT_FALSE(state_.reads_earlier());
 }
 
 TEST_F(EarlierWritesTest, StayMissedIfOnlyTheHealBringsThemBack) {
-  begin_fault({{}, {.visible_from = now_ + 32s}, {}});
+  begin_fault({{.visible_from = now_ + 32s}, {.visible_from = now_ + 32s}, {}});
   run_for(1min);
-  EXPECT_EQ(state_.earlier_left(), 0U);
-  EXPECT_EQ(state_.earlier_found(), 1U);
-  EXPECT_TRUE(state_.misses_next_earlier());
+  EXPECT_THAT(state_.earlier(), testing::ElementsAre(State::MISSED, State::MISSED, State::FOUND));
+  EXPECT_FALSE(state_.reads_earlier());
 }
 
 TEST_F(WriteLedgerTest, FindsEachRareLossAndDoubleButNoLagTimeoutOrLateCommit) {

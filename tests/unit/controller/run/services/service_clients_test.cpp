@@ -101,34 +101,84 @@ TEST_F(ServiceReports, StoreAUniqueValueOnlyOnceTwoWritesHaveIt) {
   EXPECT_EQ(report("first", nullptr), "");
 }
 
-TEST_F(ServiceReports, GiveTheWritesOfALostClientToOneSurvivor) {
-  const auto report_write = [&]() -> zonequake::ServiceReport::Write& {
-    zonequake::ServiceReport::Write& write = *next_.mutable_service()->add_writes();
-    write.set_unique("first");
-    return write;
-  };
-  const auto stored = [&] {
-    deliver();
-    return log_.take_requests().writes.at(0).reach;
-  };
-  report_write().set_values(R"({"unique": "first"})");
-  EXPECT_EQ(stored(), WriteReach::kUnread);
-  clients_.expect_stages({{.from = now_, .until = now_ + 1min, .has_fault = true, .lost = {"a1", "a2"}}}, 40s);
-  std::vector<std::string> zones_of_readers;
-  for (const NodeQuery& client : clients_.queries()) {
-    const zonequake::ServiceClient::EarlierWrites& earlier = client.query.service().earlier();
-    if (earlier.writes().empty()) continue;
-    zones_of_readers.push_back(cluster_.nodes[client.node].zone);
-    EXPECT_LE(Nanos{earlier.until_mono_ns() - earlier.from_mono_ns()}, 20s) << "a zone may be slow to go down";
-  }
-  EXPECT_EQ(zones_of_readers, std::vector<std::string>{"b"});
+// A client in zone a writes once a second for 200 s, and then that zone is lost.
+class WritesBeforeFault : public ServiceReports {
+ protected:
+  using State = zonequake::ServiceReport::ReadBack;
 
-  next_.mutable_service()->mutable_read_back()->set_misses_next_earlier(true);
-  EXPECT_EQ(stored(), WriteReach::kMissed);
-  report_write().set_copies(1);
-  EXPECT_EQ(stored(), WriteReach::kMissed) << "the read-back after the heal does not excuse it";
-  next_.mutable_service()->mutable_read_back()->set_earlier_found(1);
-  EXPECT_EQ(stored(), WriteReach::kFound);
+  // Returns what the only reader is told.
+  zonequake::ServiceClient::EarlierWrites lose_zone(std::optional<Nanos> allowed_loss, const std::string& read_url) {
+    ServiceSpec spec = shop();
+    spec.allowed_loss = allowed_loss;
+    spec.steps.resize(1);
+    spec.steps[0].read_back.resize(1);
+    for (StepSpec* const step : spec.all_steps()) step->http = read_url;
+    writers_.emplace(cluster_, spec, &log_);
+    const MonoTime fault = now_ + 200500ms;
+    for (int second = 1; second < 210; ++second) {
+      if (second == 199)
+        writers_->expect_stages({{.from = fault, .until = fault + 1min, .has_fault = true, .lost = {"a1", "a2"}}}, 40s);
+      now_ += 1s;
+      zonequake::ServiceReport::Write& write = *next_.mutable_service()->add_writes();
+      write.set_unique(std::to_string(second));
+      write.set_values(write.unique());
+      write.set_until_mono_ns(to_ns(now_));
+      send();
+    }
+    std::vector<zonequake::ServiceClient::EarlierWrites> told;
+    for (const NodeQuery& client : writers_->take_changed_queries()) {
+      if (!client.query.service().has_earlier()) continue;
+      reader_zone_ = cluster_.nodes[client.node].zone;
+      told.push_back(client.query.service().earlier());
+    }
+    EXPECT_EQ(told.size(), 1U);
+    return told.at(0);
+  }
+  // Delivers the next report, and returns the changed records.
+  std::vector<ServiceWrite> send() {
+    next_.set_at_mono_ns(to_ns(now_));
+    writers_->interpret({.node = 0, .query = "", .at = now_, .observation = std::exchange(next_, {})});
+    return log_.take_requests().writes;
+  }
+  void report_first_as(State::Reach reach) {
+    State& state = *next_.mutable_service()->mutable_read_back();
+    state.mutable_earlier()->Resize(EarlierWrites::kCount, State::UNREAD);
+    state.set_earlier(0, reach);
+  }
+
+  std::optional<ServiceClients> writers_;
+  std::string reader_zone_;
+};
+
+TEST_F(WritesBeforeFault, OneSurvivorReadsTheLastOnesOnceTheTimeToRecoverIsOver) {
+  const auto earlier = lose_zone(std::nullopt, "http://shop/");
+  EXPECT_EQ(reader_zone_, "b");
+  ASSERT_EQ(earlier.writes_size(), 50);
+  EXPECT_EQ(earlier.writes(49).values(), "200") << "a replica that lags lacks the newest";
+  EXPECT_LE(Nanos{earlier.until_mono_ns() - earlier.from_mono_ns()}, 20s) << "a zone may be slow to go down";
+}
+
+TEST_F(WritesBeforeFault, AllowedLossExemptsOnlyTheWritesOfThatTime) {
+  const auto earlier = lose_zone(30s, "http://shop/");
+  ASSERT_EQ(earlier.writes_size(), 50);
+  EXPECT_EQ(earlier.writes(49).values(), "170");
+}
+
+TEST_F(WritesBeforeFault, AreNotReadOnALostNode) {
+  lose_zone(std::nullopt, "http://{ip}/");
+  EXPECT_EQ(reader_zone_, "b") << "the clients of zone c read in zone a";
+}
+
+TEST_F(WritesBeforeFault, StayMissedUnlessTheReaderFindsThem) {
+  lose_zone(std::nullopt, "http://shop/");
+  report_first_as(State::MISSED);
+  EXPECT_EQ(send().at(0).reach, WriteReach::kMissed);
+  zonequake::ServiceReport::Write& read_back = *next_.mutable_service()->add_writes();
+  read_back.set_unique("151");
+  read_back.set_copies(1);
+  EXPECT_EQ(send().at(0).reach, WriteReach::kMissed) << "the read-back after the heal does not excuse it";
+  report_first_as(State::FOUND);
+  EXPECT_EQ(send().at(0).reach, WriteReach::kFound);
 }
 
 TEST_F(ServiceReports, AreHealthyOnlyIfBothKindsOfConnectionAre) {
