@@ -719,6 +719,8 @@ TEST_F(PassedShop, WarnsOfAServerThatNeverRejoinedItsPeers) {
   reversed.node = "a1";
   talks(reversed, {}, {}, kBusy);
   EXPECT_THAT(risks(), IsEmpty());
+  run_.phases.back().until_mono_ns = at(90);
+  EXPECT_THAT(find_servers_apart(run_), IsEmpty()) << "it has rejoined after the last phase, while writes settled";
 }
 
 }  // namespace
