@@ -47,7 +47,7 @@ WriteResult judge_writes(const PlannedService& service, std::span<const ServiceW
     const std::optional<WriteFlaw> flaw = flaw_of_write(write);
     if (flaw) result.wrong.push_back({*flaw, write.unique, write.step});
     if (write.reach) reaches.insert(*write.reach);
-    if (!flaw && write.reach == WriteReach::kMissed && has_served)
+    if (write.reach == WriteReach::kMissed && has_served)
       result.wrong.push_back({WriteFlaw::kOutOfReach, write.unique, write.step});
     if (flaw != WriteFlaw::kLost) continue;
     if (lost_clients.contains(write.node)) ++result.lost_by_lost_clients;

@@ -114,6 +114,8 @@ TEST_F(WritesInReports, AnEarlierWriteMustBeInReachOnceTheServiceHasRecovered) {
   EXPECT_THAT(judged(), ElementsAre("failed", "held", "held", "violated"));
   run_.plan.services[0].allowed_loss = std::chrono::hours(1);
   EXPECT_EQ(judged().front(), "failed") << "the writes that it covers are not read";
+  writes().front().copies = 0;
+  EXPECT_EQ(judged().front(), "failed") << "nor does it cover one that is also gone after the heal";
 }
 
 TEST_F(WritesInReports, APassSaysSoUnlessTheSurvivorsHaveFoundAllEarlierWrites) {
