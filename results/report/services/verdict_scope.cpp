@@ -47,7 +47,7 @@ VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceS
       if (departed.contains(client.node))
         add_once(scope.not_checked, fmt::format("requests from {}, whose agent was lost", client.node));
     }
-    if (summary.write_counts.wrong.empty() && has_unchecked_survivors(summary))
+    if (!fails_by_writes(summary.service, summary.write_counts) && has_unchecked_survivors(summary))
       add_once(scope.not_checked,
                "whether the survivors of every fault had the earlier writes of " + summary.service.name);
     RequestCount inside;

@@ -128,6 +128,9 @@ TEST_F(WritesInReports, APassSaysSoUnlessTheSurvivorsHaveFoundAllEarlierWrites) 
   writes()[0].reach = WriteReach::kFound;
   writes()[1].reach = WriteReach::kUnread;
   EXPECT_THAT(not_checked(), says_so);
+  run_.plan.services[0].allowed_loss = std::chrono::seconds(5);
+  writes()[70].copies = 0;
+  EXPECT_THAT(not_checked(), says_so) << "also beside a loss that is allowed";
   writes()[1].reach = WriteReach::kFound;
   EXPECT_THAT(not_checked(), testing::Not(says_so));
 }
