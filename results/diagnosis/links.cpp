@@ -10,7 +10,8 @@
 namespace zq {
 namespace {
 
-// Finds the owners that a record does not name in the other records.
+// Finds the owners that a record does not name in the other records. Building it reads all records, which is slow for
+// thousands of nodes.
 class OwnerIndex {
  public:
   explicit OwnerIndex(const RecordedConnections& connections) {
@@ -131,11 +132,12 @@ std::vector<PartyLink> party_links(const RecordedConnections& connections) {
 }
 
 std::vector<PartyLink> entry_links(const RecordedConnections& connections, const std::string& service) {
-  const OwnerIndex owners(connections);
   std::vector<ServiceEntry> entries;
   for (const ServiceEntry& entry : connections.entries) {
     if (entry.service == service) add_once(entries, entry);
   }
+  if (entries.empty()) return {};
+  const OwnerIndex owners(connections);
   std::vector<PartyLink> links;
   for (const ServiceEntry& entry : entries) {
     const ServerPort to{SocketKind::kTcp, entry.address, entry.port};
@@ -145,9 +147,11 @@ std::vector<PartyLink> entry_links(const RecordedConnections& connections, const
 }
 
 std::set<Party> entry_parties(const RecordedConnections& connections, const std::string& service) {
+  const std::vector<PartyLink> entries = entry_links(connections, service);
+  if (entries.empty()) return {};
   const OwnerIndex owners(connections);
   std::set<Party> parties;
-  for (const PartyLink& entry : entry_links(connections, service)) {
+  for (const PartyLink& entry : entries) {
     if (!entry.peer.node.empty()) parties.insert(entry.peer);
     for (const ConnectionGroup& group : connections.groups) {
       const bool is_translation = group.dialed_port == entry.to.port && group.dialed_address == entry.to.address;
