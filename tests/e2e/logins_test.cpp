@@ -80,7 +80,8 @@ INSTANTIATE_TEST_SUITE_P(Files, Logins, testing::Values("consul", "nats"), name_
 // In some runs, the node of RabbitMQ 3.10.8 that was in the minority hangs for good when it starts again.
 TEST(Rabbitmq, FailsOverAndPassesUnlessItsLogShowsAHang) {
   StoreWithLogin rabbitmq("rabbitmq");
-  const RunRecord run = rabbitmq.run();
+  // Writes pause for up to 1.25 net ticks, and the recipe's 20 s can exceed what an election explains.
+  const RunRecord run = rabbitmq.run("t2-c6-coordinator-leader-zone", {"--set", "net_ticktime=12"});
   for (const char* id : {"new-leader-elsewhere", "old-leader-gives-up", "member-not-served"})
     EXPECT_EQ(rabbitmq.verdict_of(id), "confirmed") << id;
   const bool hangs = rabbitmq.has_logged("Global hang workaround") && !rabbitmq.has_logged("Server startup complete");
