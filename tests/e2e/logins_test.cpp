@@ -88,10 +88,14 @@ TEST(Rabbitmq, FailsOverAndPassesUnlessItsLogShowsAHang) {
   EXPECT_EQ(run.verdict, hangs ? RunVerdict::kFailed : RunVerdict::kPassed);
 }
 
-TEST(Mongodb, PassesWithALoginIfConnectingGivesUpSoon) {
+// A secondary of MongoDB 5.0.3 waits 30 s for the lost primary: to connect, and for the reply to a progress report
+// that was under way. TCP must give up on a new connection, on unacknowledged data and on a silent peer before that.
+TEST(Mongodb, PassesWithALoginIfTcpGivesUpSoon) {
   StoreWithLogin mongodb("mongodb");
-  EXPECT_EQ(mongodb.run("t2-c6-coordinator-leader-zone", {"--set", "net.ipv4.tcp_syn_retries=1"}).verdict,
-            RunVerdict::kPassed);
+  const std::vector<std::string> timeouts = {"--set", "net.ipv4.tcp_syn_retries=1",
+                                             "--set", "net.ipv4.tcp_retries2=5",
+                                             "--set", "net.ipv4.tcp_keepalive_time=5"};
+  EXPECT_EQ(mongodb.run("t2-c6-coordinator-leader-zone", timeouts).verdict, RunVerdict::kPassed);
 }
 
 TEST(Nomad, ReschedulesWithALogin) {
