@@ -160,7 +160,7 @@ if(NOT ZQ_SANITIZE)
   set_tests_properties(package.capabilities PROPERTIES LABELS integration TIMEOUT 300)
   foreach(name chart discover edge shop stores survive)
     add_test(NAME kubernetes.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/${name}_test ${CMAKE_BINARY_DIR})
-    set_tests_properties(kubernetes.${name} PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON)
+    set_tests_properties(kubernetes.${name} PROPERTIES LABELS kubernetes TIMEOUT 3600 RUN_SERIAL ON)
   endforeach()
 endif()
 
