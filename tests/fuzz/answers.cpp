@@ -33,6 +33,7 @@ std::string endpoint_of(std::string_view kind) {
 Cluster cluster_of_all_kinds() {
   std::string text = kNodes;
   for (const SystemKind* const kind : system_kinds()) {
+    if (kind->name == kApplicationKind) continue;  // it is not queried, and has no endpoint
     text += fmt::format("[[system]]\nname = \"{0}\"\nkind = \"{0}\"\nnodes = \"all\"\nendpoint = \"{1}\"\n", kind->name,
                         endpoint_of(kind->name));
   }
