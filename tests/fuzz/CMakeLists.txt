@@ -1,4 +1,5 @@
-# Only the preset "fuzz" builds these; scripts/test.d/fuzz runs them.
+# scripts/test.d/fuzz runs these. The preset "fuzz" instruments them. In the preset "quick" they can only replay their
+# seeds, but need no second build of the libraries.
 add_custom_target(fuzzers)
 
 # zq_fuzzer(NAME LINK targets... [SOURCES files...]): of NAME.cpp, and files of programs that need more than it does.
@@ -7,6 +8,7 @@ function(zq_fuzzer name)
   list(TRANSFORM ARG_SOURCES PREPEND ${PROJECT_SOURCE_DIR}/)
   add_executable(fuzz_${name} ${name}.cpp ${ARG_SOURCES})
   target_link_libraries(fuzz_${name} PRIVATE ${ARG_LINK})
+  target_precompile_headers(fuzz_${name} REUSE_FROM zq_headers)
   target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
   set_target_properties(fuzz_${name} PROPERTIES OUTPUT_NAME ${name}
                         RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
