@@ -21,6 +21,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          fetch-depth: 0 # the linters check only the files that the history shows to be new
       - uses: actions/cache@v4
         with:
           path: ~/.cache/ccache
