@@ -1,5 +1,6 @@
 """Stands between the `aws` command and moto. It logs each call as its IAM action in FOLDER/calls, denies the actions in
 FOLDER/denied, and answers for zonal shifts and policy simulations, which moto lacks.
+Each line "OPERATION REPLY" in FOLDER/stale answers one call as AWS may soon after a change: with `nothing` or an error.
 The `aws` command checks those calls and reads the answers by its own API model, and this program adds the model's
 patterns and enumerations.
 usage: aws_front.py FOLDER PORT MOTO-PORT AWSCLI-PREFIX"""
@@ -57,6 +58,15 @@ def simulate_policy(arguments, denied):
             "</SimulatePrincipalPolicyResult></Response>")
 
 
+def take_stale_reply(name):
+    lines = (folder / "stale").read_text().splitlines(keepends=True)
+    line = next((line for line in lines if line.split()[0] == name), None)
+    if line:
+        lines.remove(line)
+        (folder / "stale").write_text("".join(lines))
+    return line and line.split()[1]
+
+
 class Front(http.server.BaseHTTPRequestHandler):
     def respond(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
@@ -72,6 +82,14 @@ class Front(http.server.BaseHTTPRequestHandler):
             return self.send(403, f"<ErrorResponse>{error}</ErrorResponse>".encode())
         with open(folder / "calls", "a") as calls:
             print(f"{service}:{name}", json.dumps(arguments), file=calls)
+        stale = take_stale_reply(name)
+        if stale == "nothing":
+            return self.send(200, b'{"items": []}' if service == "arc-zonal-shift" else b"<R><networkAclSet/></R>")
+        if stale and service == "arc-zonal-shift":
+            return self.send(404, json.dumps({"__type": stale, "message": "stale"}).encode())
+        if stale:
+            error = f"<Errors><Error><Code>{stale}</Code><Message>stale</Message></Error></Errors>"
+            return self.send(400, f"<Response>{error}</Response>".encode())
         if service == "arc-zonal-shift":
             return self.send(200, json.dumps(answer_shift_call(name, arguments)).encode())
         if name == "SimulatePrincipalPolicy":
@@ -94,4 +112,5 @@ class Front(http.server.BaseHTTPRequestHandler):
 
 
 (folder / "denied").touch()
+(folder / "stale").touch()
 http.server.ThreadingHTTPServer(("127.0.0.1", port), Front).serve_forever()
