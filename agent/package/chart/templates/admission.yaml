@@ -1,4 +1,5 @@
-{{- if .Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy" }}
+{{- /* By version, because `helm template` knows no kinds without a cluster. The -0 admits versions like 1.30.2-eks-1. */}}
+{{- if semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
 # The namespace admits privileged pods. Without this policy, the right to create canaries would be root on every node.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
