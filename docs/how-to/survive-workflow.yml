@@ -23,6 +23,7 @@ jobs:
           compose: compose.yaml
           # The URL as a container would write it, with the service's name and its own port.
           arguments: http://proxy:8080/checkout
+          logs: false # true adds log excerpts and the results file to the upload below
       - uses: actions/upload-artifact@v4
         if: always()
         with:

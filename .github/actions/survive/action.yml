@@ -13,6 +13,9 @@ inputs:
   arguments:
     description: The URLs or files of steps, and further options of `zonequake survive`, separated by spaces or lines
     required: true
+  logs:
+    description: Whether zonequake-results gets excerpts of the containers' logs, and the results file, which has them too
+    default: "false"
 
 runs:
   using: composite
@@ -24,3 +27,4 @@ runs:
         INPUT_SHA256: ${{ inputs.sha256 }}
         INPUT_COMPOSE: ${{ inputs.compose }}
         INPUT_ARGUMENTS: ${{ inputs.arguments }}
+        INPUT_LOGS: ${{ inputs.logs }}
