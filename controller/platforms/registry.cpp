@@ -12,7 +12,7 @@
 #include "controller/platforms/testbed/platform.h"
 #include "controller/systems/trusted_files.h"
 #include "controller/testbed/testbed.h"
-#include "experiments/format/inline_secrets.h"
+#include "experiments/format/file_secrets.h"
 
 namespace zq {
 namespace {

@@ -12,6 +12,7 @@
 #include "agent/base/url.h"
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/cluster/service_parse.h"
+#include "experiments/format/file_secrets.h"
 #include "experiments/format/inline_secrets.h"
 
 namespace zq {

@@ -13,7 +13,7 @@
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/experiment/survive_spec.h"
-#include "experiments/format/inline_secrets.h"
+#include "experiments/format/file_secrets.h"
 
 namespace zq {
 namespace {

@@ -8,13 +8,12 @@
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/base/url.h"
-#include "agent/toml/toml_reader.h"
 #include "experiments/format/cluster/secret_reference.h"
 
 namespace zq {
 namespace {
 
-constexpr std::string_view kEndOfArgument = " \t\r\n\"'\\";
+constexpr std::string_view kEndOfArgument = " \t\r\n\"'\\\x1f";
 constexpr std::string_view kLowerCase = "abcdefghijklmnopqrstuvwxyz";
 
 // The start of a program's name, and its one-letter options that take a password.
@@ -40,38 +39,49 @@ std::string_view text_after(std::string_view text, std::string_view skipped) {
   return text.substr(std::min(text.find_first_not_of(skipped), text.size()));
 }
 
-// Only the last word of the name counts: "db_password" and "--authToken" are meant for secrets, "password_file" is not.
-bool is_secret_name(std::string_view name) {
-  static constexpr auto kEnds = std::to_array<std::string_view>(
-      {"password",     "_passwd",      "_passphrase", "_pass",          "_pass_word", "_pwd",        "_pw",
-       "_secret",      "_token",       "_cookie",     "_apikey",        "_api_key",   "_access_key", "_secret_key",
-       "_private_key", "_credentials", "_credential", "_authorization", "_webhook",   "_sshpass",    "_rediscli_auth"});
-  std::string words = "_";
-  unsigned char previous = 0;
-  for (const char each : name) {
-    const auto letter = static_cast<unsigned char>(each);
-    if (std::islower(previous) != 0 && std::isupper(letter) != 0) words += '_';
-    words += letter == '-' ? '_' : static_cast<char>(std::tolower(letter));
-    previous = letter;
-  }
-  return std::ranges::any_of(kEnds, [&](std::string_view end) { return words.ends_with(end); });
-}
-
 bool may_sign_url(std::string_view parameter) {
   const std::string name = lower_case(parameter);
   return name == "key" || name.ends_with("-key") || name == "sig" || name.ends_with("signature");
 }
 
-// Returns the first argument of `text`, without its quotes and without an HTTP authentication scheme.
-std::string_view first_argument(std::string_view text) {
-  std::string_view value = text_after(text, " \t\r\n\"'\\,=");
-  const std::string_view gap = text.substr(0, text.size() - value.size());
+std::string_view without_scheme(std::string_view value) {
   for (const std::string_view scheme : {"Bearer ", "Basic ", "token="}) {
     if (value.starts_with(scheme)) value.remove_prefix(scheme.size());
   }
+  return value;
+}
+
+// Returns the first argument of `text`, without its quotes and without an HTTP authentication scheme.
+std::string_view first_argument(std::string_view text) {
+  if (text.starts_with(kArgumentSeparator)) return without_scheme(text_before(text.substr(1), "\x1f"));
+  const std::string_view start = text_after(text, " \t\r\n\"'\\,="), value = without_scheme(start);
+  const std::string_view gap = text.substr(0, text.size() - start.size());
   if (text_before(value, kEndOfArgument) == "]") return {};  // the end of a TOML array
-  if (gap.ends_with('"')) return text_before(value, gap.ends_with("\\\"") ? "\\\n" : "\"\n");
-  return text_before(value, gap.ends_with('\'') ? "'\n" : kEndOfArgument);
+  if (gap.ends_with("\\\"")) return text_before(value, "\\\n\x1f");
+  // In jq, a string may begin with "\(".
+  if (gap.ends_with("\"\\")) return text_before(text.substr(gap.size() - 1), "\"\n\x1f");
+  if (gap.ends_with('"')) return text_before(value, "\"\n\x1f");
+  return text_before(value, gap.ends_with('\'') ? "'\n\x1f" : kEndOfArgument);
+}
+
+// An apostrophe is a character of the value, unless it may close a quotation of the URL.
+std::string_view value_of_parameter(std::string_view text) {
+  const std::string_view value = text_before(text, "& \t\r\n\"\\\x1f");
+  for (std::size_t at = value.find('\''); at != value.npos; at = value.find('\'', at + 1)) {
+    if (at + 1 == value.size() || std::string_view(",;:)]}").find(value[at + 1]) != value.npos)
+      return value.substr(0, at);
+  }
+  return value;
+}
+
+// Returns whether the value of a name for secrets is something else, such as a reference or the start of an object.
+bool stands_for_no_secret(std::string_view value) {
+  const bool is_variable =
+      value.starts_with("$(") ||
+      (value.starts_with('$') && text_before(value, " /&").find_first_of(kLowerCase) == value.npos);
+  const std::string_view literal = value.substr(0, value.find_last_not_of("{}[], ") + 1);
+  return literal.empty() || literal == "null" || literal == "true" || literal == "false" || is_variable ||
+         is_placeholder(value) || is_secret_reference(value) || value.starts_with(kRedacted);
 }
 
 class SecretFinder {
@@ -91,13 +101,13 @@ class SecretFinder {
 
  private:
   void check_name(char previous, std::string_view rest) {
-    if (rest.starts_with("://")) return check_url(text_before(rest.substr(3), " \t\r\n\"<>\\"));
-    // An access log has the query without the start of its URL.
-    const bool is_signature =
-        finds_signatures_ && (previous == '?' || previous == '&') && may_sign_url(name_) && !rest.starts_with("={");
-    if (at_ < url_end_ || is_signature) {
+    if (rest.starts_with("://")) return check_url(text_before(rest.substr(3), " \t\r\n\"<>\\\x1f"));
+    // An access log has the query without the start of its URL, and an apostrophe may have seemed to end the URL.
+    const bool is_parameter = (previous == '?' || previous == '&') && rest.starts_with('=');
+    const bool is_signature = finds_signatures_ && is_parameter && may_sign_url(name_) && !rest.starts_with("={");
+    if (at_ < url_end_ || is_signature || (is_parameter && is_secret_name(name_))) {
       if (rest.starts_with('=') && (is_signature || is_secret_name(name_)))
-        add(text_before(rest.substr(1), "& \t\r\n\"'\\"));
+        add(value_of_parameter(rest.substr(1)), /*is_in_url=*/true);
       return;
     }
     const std::string_view sign = text_after(rest, " \t\"'\\");
@@ -107,8 +117,11 @@ class SecretFinder {
     }
     if (name_.starts_with('-')) return check_option(rest);
     if (sign.empty() || sign.starts_with("==") || (sign[0] != '=' && sign[0] != ':') || !is_secret_name(name_)) return;
+    if (sign.substr(1).starts_with(kArgumentSeparator)) return;
+    // The quote closes a text such as "Password:", which is a label.
+    if (sign.starts_with(":\"") && text_before(sign.substr(2), ",}] \n").empty()) return;
     const std::string_view value = first_argument(sign.substr(1));
-    if (secret_key_in(text_before(text_.substr(at_ - name_.size()), " \t\r\n\"'"))) return;
+    if (secret_key_in(text_before(text_.substr(at_ - name_.size()), kEndOfArgument))) return;
     if (parse_duration(value)) return;  // a timeout, such as that of Corosync's token
     if (!rest.starts_with(':') || (previous != '/' && !parse_port(value) && !is_sentence(rest))) add(value);
   }
@@ -135,7 +148,7 @@ class SecretFinder {
     const std::size_t at = authority.rfind('@');
     // In an HTTP URL, a user name without a password is usually an access token, so it counts as a secret.
     if (at != url.npos && (port < at || name_.starts_with("http")))
-      add(authority.substr(0, at).substr(port < at ? port + 1 : 0));
+      add(authority.substr(0, at).substr(port < at ? port + 1 : 0), /*is_in_url=*/true);
   }
 
   void check_option(std::string_view rest) {
@@ -160,12 +173,9 @@ class SecretFinder {
     }
   }
 
-  void add(std::string_view value) {
-    const bool is_variable =
-        value.starts_with("$(") ||
-        (value.starts_with('$') && text_before(value, " /&").find_first_of(kLowerCase) == value.npos);
-    if (value.empty() || is_variable || is_secret_reference(value) || value.starts_with(kRedacted)) return;
-    found_.push_back({.value = value, .name = name_, .is_in_url = at_ < url_end_});
+  void add(std::string_view value, bool is_in_url = false) {
+    if (stands_for_no_secret(value)) return;
+    found_.push_back({.value = value, .name = name_, .is_in_url = is_in_url});
     at_ = static_cast<std::size_t>(value.data() - text_.data()) + value.size();
   }
 
@@ -183,17 +193,35 @@ class SecretFinder {
   std::vector<InlineSecret> found_;
 };
 
-// Returns whether a step of a service gets the value from a response, or by a name that the file defines.
-bool is_value_of_step(std::string_view value, std::string_view file) {
-  if (file.find("service.step") == file.npos) return false;
-  if (value.starts_with(".body") || value.starts_with(".headers") || value.starts_with(".url")) return true;
-  if (!value.starts_with('{') && !value.starts_with('$')) return false;
-  const std::string name(value.begin() + 1, std::find_if_not(value.begin() + 1, value.end(), is_in_name));
-  return name == "unique" ||
-         (!name.empty() && (file.find(name + " =") != file.npos || file.find(name + "=") != file.npos));
+}  // namespace
+
+bool is_secret_name(std::string_view name) {
+  static constexpr auto kEnds = std::to_array<std::string_view>(
+      {"password",     "_passwd",      "_passphrase", "_pass",          "_pass_word", "_pwd",        "_pw",
+       "_secret",      "_token",       "_cookie",     "_apikey",        "_api_key",   "_access_key", "_secret_key",
+       "_private_key", "_credentials", "_credential", "_authorization", "_webhook",   "_sshpass",    "_rediscli_auth"});
+  std::string words = "_";
+  unsigned char previous = 0;
+  for (const char each : name) {
+    const auto letter = static_cast<unsigned char>(each);
+    if (std::islower(previous) != 0 && std::isupper(letter) != 0) words += '_';
+    words += letter == '-' ? '_' : static_cast<char>(std::tolower(letter));
+    previous = letter;
+  }
+  return std::ranges::any_of(kEnds, [&](std::string_view end) { return words.ends_with(end); });
 }
 
-}  // namespace
+bool is_placeholder(std::string_view text) {
+  return text.size() > 2 && text.starts_with('{') && text.ends_with('}') &&
+         std::ranges::all_of(text.substr(1, text.size() - 2), is_in_name);
+}
+
+std::optional<InlineSecret> secret_of_setting(std::string_view name, std::string_view value) {
+  value = without_scheme(trim(value));
+  // A duration is a timeout, such as that of Corosync's token.
+  if (!is_secret_name(name) || stands_for_no_secret(value) || parse_duration(value)) return std::nullopt;
+  return InlineSecret{.value = value, .name = name};
+}
 
 std::vector<InlineSecret> find_inline_secrets(std::string_view text) {
   return SecretFinder(text, /*finds_signatures=*/false).find();
@@ -208,30 +236,6 @@ std::string redact_inline(std::string_view text, bool only_urls) {
     copied = secret.value.data() + secret.value.size();
   }
   return masked.append(copied, text.data() + text.size());
-}
-
-Result<std::string> read_file_without_secrets(const std::string& path) {
-  ZQ_TRY(std::string text, read_text_file(path));
-  TomlReport report(text);
-  Position position{.file = path, .line = 1};
-  const char* counted = text.data();
-  for (const InlineSecret& secret : find_inline_secrets(text)) {
-    if (is_value_of_step(secret.value, text)) continue;
-    position.line += static_cast<std::uint32_t>(std::count(counted, secret.value.data(), '\n'));
-    counted = secret.value.data();
-    const std::string_view start(std::as_const(text).data(), counted);
-    position.column = static_cast<std::uint32_t>(start.size() - start.rfind('\n'));
-    report.add(
-        position, "cannot use an inline secret: this file is stored with the results; {}",
-        secret.is_in_url
-            ? "remove it from the URL and use 'credentials' or 'headers', or pass the whole URL to a command as "
-              "\"env:NAME\""
-            : fmt::format(
-                  "after '{}' write \"env:NAME\" or \"file:/PATH\" as the whole value, or $NAME in a shell script",
-                  secret.name));
-  }
-  ZQ_RETURN_IF_ERROR(report.status());
-  return text;
 }
 
 }  // namespace zq

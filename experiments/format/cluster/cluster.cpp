@@ -12,7 +12,7 @@
 #include "agent/toml/hint.h"
 #include "experiments/format/cluster/cluster_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
-#include "experiments/format/inline_secrets.h"
+#include "experiments/format/file_secrets.h"
 
 namespace zq {
 

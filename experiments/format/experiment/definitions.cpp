@@ -10,7 +10,7 @@
 #include "agent/toml/names.h"
 #include "agent/toml/toml_edit.h"
 #include "experiments/format/expression/toml_language.h"
-#include "experiments/format/inline_secrets.h"
+#include "experiments/format/file_secrets.h"
 
 namespace zq {
 namespace {

@@ -22,7 +22,7 @@
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/experiment/fault_parse.h"
 #include "experiments/format/expression/toml_language.h"
-#include "experiments/format/inline_secrets.h"
+#include "experiments/format/file_secrets.h"
 
 namespace zq {
 namespace {

@@ -13,8 +13,8 @@
 #include "agent/toml/toml_reader.h"
 #include "experiments/format/cluster/notice_parse.h"
 #include "experiments/format/expression/toml_language.h"
+#include "experiments/format/file_secrets.h"
 #include "experiments/format/gameday/timezone.h"
-#include "experiments/format/inline_secrets.h"
 
 namespace zq {
 namespace {

@@ -12,7 +12,7 @@
 #include "agent/os/unique_fd.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
-#include "experiments/format/inline_secrets.h"
+#include "experiments/format/file_secrets.h"
 #include "tests/support/zonequake.h"
 #include "tests/unit/controller/cli/command_call.h"
 #include "tests/unit/results/results_fixture.h"

@@ -3,18 +3,31 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
 #include <random>
 
+#include "agent/toml/toml_document.h"
 #include "controller/systems/files.h"
+#include "experiments/format/file_secrets.h"
 #include "experiments/format/gameday/gameday_parse.h"
 
 namespace zq {
 namespace {
 
 using testing::HasSubstr;
+
+// Returns why a file with that text is refused, or an empty string.
+std::string refusal_of_text(const std::string& text) {
+  const std::string path = fmt::format("{}zq-inline-secret-{}.toml", testing::TempDir(), ::getpid());
+  std::ofstream(path) << text;
+  EXPECT_TRUE(parse_toml(text, path)) << text;
+  const auto read = read_file_without_secrets(path);
+  std::filesystem::remove(path);
+  return read ? "" : read.error().message;
+}
 
 TEST(InlineSecrets, AreFoundWhereverACredentialCanStand) {
   constexpr std::string_view kLetters = "abcdefghjkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
@@ -59,6 +72,7 @@ TEST(InlineSecrets, AreFoundWhereverACredentialCanStand) {
       const std::vector<InlineSecret> found = find_inline_secrets(text);
       ASSERT_EQ(found.size(), 1U) << text;
       ASSERT_EQ(found[0].value, secret) << text;
+      ASSERT_THAT(refusal_of_text(text), HasSubstr("inline secret")) << text;
     }
   }
 }
@@ -87,6 +101,48 @@ TEST(InlineSecrets, AreNotReferencesVariablesOrOtherSettings) {
   }
 }
 
+TEST(InlineSecrets, AreFoundInParsedValues) {
+  for (const char* const text : {
+           R"(password   =   "sunshine")",
+           R"(password = 483920)",
+           R"("pass\u0077ord" = "x")",
+           R"(http = "http:\u002f/a:sunshine@h")",
+           R"x(http = "http://h/o(Key='17')?access_token=sunshine")x",
+           R"(form = { title = "token=sunshine" })",
+           R"(json = '{password: "sunshine"}')",
+           R"(title = "It logs in with password: Xq81LmZp")",
+           "run = [\"power\", \"--password\", # the usual one\n  \"open sesame\"]",
+           R"(# password = "sunshine")",
+           R"(a = """x"""" # token=Xq81LmZp)",
+       })
+    EXPECT_THAT(refusal_of_text(text), HasSubstr("inline secret")) << text;
+}
+
+TEST(InlineSecrets, AreNotInOrdinaryFiles) {
+  for (const char* const text : {
+           "headers = { Authorization = 'Bearer {token}' }\n[keep]\ntoken   = '.body.token'\nproduct = '.body.a'",
+           R"x(keep = { token = "(.body.token | tostring)", password = 'first(.body[])' })x",
+           "contains = \"Password:\"\nhttp = \"http://h/\"",
+           "contains = '\"token\":'\nhttp = \"http://h/\"",
+           R"(contains = '"password":"required"')",
+           R"(title = "Session cookie: Redis is slow")",
+           R"(title = "Session cookie: redis1 is slow")",
+           R"(hypothesis = "Login survives, with or without --password flags")",
+           R"(headers = { Cookie = "session={sid}", Authorization = "Token {t}" })",
+           R"(form = { password = "Passw0rd-{unique}" })",
+           R"(body = '{"token": "{token}", "remember_password": true, "credentials": {"pw": null}}')",
+           R"x(json = '{password: $key, token: .values.token, cookie: "\($a)"}')x",
+           R"(expect = '.body.token != null and .body.secret == "none"')",
+           R"(http = "http://h/?page_token=0&token={token}")",
+           R"(run = ["sshpass", "-p", "env:PW", "ssh", "-p", "22", "--ask-pass"])",
+           R"(run = ["sh", "-c", "curl -u admin:$PW -H \"Authorization: Bearer $TOKEN\""])",
+           "use_token = true\nbounds = { token = '3s' }\npassword = ''",
+           "# Token: see https://wiki/\n# token = \".body.token\"\n# as in postgres://USER:PASSWORD@HOST",
+           "# token: https://wiki/tokens\n# Password: <yours>\n# Cookie: Redis",
+       })
+    EXPECT_EQ(refusal_of_text(text), "") << text;
+}
+
 TEST(InlineSecrets, MakeEachKindOfFileUnreadableWithoutBeingQuoted) {
   const std::string path = testing::TempDir() + "zq-inline-secret.toml";
   std::ofstream(path) << "title = \"x\"\nhttp = \"http://a:hunter2@h\"\n# token = hunter2\n";
@@ -104,6 +160,10 @@ TEST(InlineSecrets, SignaturesOfUrlsAreMaskedButNotRefused) {
     const std::string url = "http://h/?" + name, logged = "GET /?a=1&" + name;
     EXPECT_TRUE(find_inline_secrets(url + "=x").empty());
     EXPECT_EQ(redact_inline(url + "=x&a=1", /*only_urls=*/true), url + "=[redacted]&a=1");
+    for (const std::string quote : {"", "'", "\""}) {
+      const std::string odata = fmt::format("{}http://h/o(Key='17')?v=1&{}=", quote, name);
+      EXPECT_EQ(redact_inline(odata + "x'y" + quote, /*only_urls=*/true), odata + "[redacted]" + quote);
+    }
     EXPECT_EQ(redact_inline(logged + "=x 200", /*only_urls=*/false), logged + "=[redacted] 200");
   }
   for (const char* const plain : {"http://h/?monkey=1&key={name}", "sig=9 key=x"})

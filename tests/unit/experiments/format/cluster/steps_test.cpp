@@ -3,7 +3,7 @@
 #include <fstream>
 
 #include "experiments/format/cluster/service_parse.h"
-#include "experiments/format/inline_secrets.h"
+#include "experiments/format/file_secrets.h"
 #include "tests/support/harness.h"
 
 namespace zq {
