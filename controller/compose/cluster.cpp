@@ -14,6 +14,7 @@
 #include "agent/toml/toml_writer.h"
 #include "controller/compose/copy.h"
 #include "controller/compose/inputs.h"
+#include "controller/compose/project_secrets.h"
 #include "controller/compose/stores.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/files.h"

@@ -1,17 +1,15 @@
 #include "controller/compose/inputs.h"
 
-#include <unistd.h>
 #include <yaml-cpp/yaml.h>
 
 #include <cstdlib>
 #include <filesystem>
+#include <set>
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "agent/os/file.h"
 #include "controller/compose/containers.h"
 #include "controller/systems/trusted_files.h"
-#include "experiments/format/inline_secrets.h"
 
 namespace zq::compose {
 namespace {
@@ -140,40 +138,6 @@ Status check_dockerfiles(const nlohmann::json& model) {
       ZQ_RETURN_IF_ERROR(check_trusted(file));
   }
   return {};
-}
-
-std::set<std::string> secrets_of(const nlohmann::json& model, const Paths& variable_files) {
-  constexpr std::size_t kShortestSecret = 6;
-  const auto text_of = [](const std::string& file) {
-    std::error_code missing;  // reading a pipe or a device may never end
-    return std::filesystem::is_regular_file(file, missing) ? read_file(file).value_or("") : "";
-  };
-  std::set<std::string> secrets;
-  const auto search = [&](const std::string& text) {
-    for (const InlineSecret& secret : find_inline_secrets(text)) secrets.emplace(secret.value);
-  };
-  std::string printed = json_indented(members_at(model, {"services"}));
-  replace_all(printed, "$$", "$");  // the model escapes it
-  search(printed);
-  // The model may have these values without their names, as in "shop:${DB_PASSWORD}@db".
-  for (char** variable = environ; *variable != nullptr; ++variable) search(*variable);
-  for (const std::string& file : variable_files) {
-    for (const std::string text = text_of(file); const std::string_view line : lines_of(text))
-      search(std::string(line));
-  }
-  for (const nlohmann::json& secret : members_at(model, {"secrets"})) {
-    const char* const value = std::getenv(text_at(secret, {"environment"}).c_str());
-    secrets.emplace(trim(value != nullptr ? value : text_of(text_at(secret, {"file"}))));
-  }
-  std::string words = "password secret " + text_at(model, {"name"});
-  for (const auto& service : members_at(model, {"services"}).items())
-    words += fmt::format(" {} {}", service.key(), text_at(service.value(), {"image"}));
-  std::erase_if(secrets, [&](const std::string& value) {
-    std::error_code missing;  // $PWD is no password
-    return value.size() < kShortestSecret || words.find(value) != std::string::npos ||
-           std::filesystem::is_directory(value, missing);
-  });
-  return secrets;
 }
 
 }  // namespace zq::compose

@@ -1,9 +1,8 @@
-// Checks the files that Compose reads for a project, which its model no longer names, and finds their secrets.
+// Checks the files that Compose reads for a project, which its model no longer names.
 #pragma once
 
 #include <functional>
 #include <nlohmann/json.hpp>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -22,10 +21,5 @@ Result<std::vector<std::string>> check_project_files(const std::vector<std::stri
 
 // Applies check_trusted() to the model's Dockerfiles on this machine.
 Status check_dockerfiles(const nlohmann::json& model);
-
-// Returns the project's `secrets`, and what find_inline_secrets() finds in its model, in the files and in this
-// process's environment. It leaves out values that are ordinary words of a log, such as the password "postgres".
-[[nodiscard]] std::set<std::string> secrets_of(const nlohmann::json& model,
-                                               const std::vector<std::string>& variable_files);
 
 }  // namespace zq::compose

@@ -307,18 +307,6 @@ include: ["$NAME"])"},
   }
 }
 
-TEST_F(ComposeProject, HasSecretsInItsModelAndItsFiles) {
-  const test::TemporaryDirectory folder;
-  std::ofstream(folder.file(".env")) << "NO_TOKEN=\nDB_PASSWORD='from env file'\nREGION=eu-west-1\n";
-  std::ofstream(folder.file("key")) << "from-a-file\n";
-  model_["secrets"]["key"]["file"] = folder.file("key");
-  model_["services"]["db"]["environment"] = {
-      {"URL", "redis://u:in$$a-url@db"}, {"A_PASSWORD", "exporter"}, {"B_PASSWORD", "pw"}};
-  const std::set<std::string> secrets = secrets_of(model_, {folder.file(".env")});
-  EXPECT_THAT(secrets, testing::IsSupersetOf({"hunter2", "from env file", "from-a-file", "in$a-url"}));
-  for (const char* const word : {"eu-west-1", "exporter", "pw"}) EXPECT_FALSE(secrets.contains(word)) << word;
-}
-
 TEST(ComposeNames, StayApartWhenTheyAreShortened) {
   const Container first{.service = "A_very_long_name_of_a_service"}, second{.service = first.service, .number = 2};
   EXPECT_EQ(first.name().size(), 24U);

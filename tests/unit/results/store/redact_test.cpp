@@ -1,5 +1,6 @@
 #include "results/store/redact.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <utility>
@@ -32,6 +33,8 @@ TEST(Redact, LinesOfPrograms) {
        "cloud --authToken [redacted] --clientSecret=[redacted] --pw [redacted]"},
       {"Cookie: session=x", "Cookie: [redacted]"},
       {"/etc/dcos-token: Permission denied", "/etc/dcos-token: Permission denied"},
+      {R"({"label": "Password:", "token": null})", R"({"label": "Password:", "token": null})"},
+      {"Authorization: Bearer {token}", "Authorization: Bearer {token}"},
       {"password: x", "password: [redacted]"},
       {"{\"password\": \"x y\"}", "{\"password\": \"[redacted]\"}"},
       {"asked http://h/?a=1&token=x&b=2 twice", "asked http://h/?a=1&token=[redacted]&b=2 twice"},
@@ -40,6 +43,16 @@ TEST(Redact, LinesOfPrograms) {
     EXPECT_EQ(redact_line(text), expected);
     EXPECT_EQ(redact_line(expected), expected);
   }
+}
+
+TEST(Redact, ASecretHoweverItIsEscaped) {
+  const std::string secret = "k7/ä \"<x>+";
+  for (const char* const spelling :
+       {"k7/ä \"<x>+", "k7%2F%C3%A4%20%22%3Cx%3E%2B", "k7/%c3%a4+%22%3cx%3e%2b", "k7/%C3%A4%20%22%3Cx%3E+",
+        R"(k7\/ä \"<x>+)", R"(k7/\u00e4 \"\u003cx\u003e+)", R"(k7/\\u00e4 \\\"<x>+)", R"(k7\/%C3%A4%20%22<x>%2B)"})
+    EXPECT_EQ(replace_secret(fmt::format("a%20b ({}) c\\n", spelling), secret, "*"), "a%20b (*) c\\n") << spelling;
+  EXPECT_EQ(replace_secret("cut at k7%2F%C3%A4%2", secret, "*"), "cut at *");
+  EXPECT_EQ(replace_secret("no database", "base64:Xq81", "*"), "no database");
 }
 
 TEST(Redact, RememberedSecretsTheLongestFirst) {

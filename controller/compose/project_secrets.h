@@ -1,0 +1,18 @@
+// Finds the values of a Compose project that could be secrets, so that they can be redacted in what its programs print.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace zq::compose {
+
+// Returns those values, whatever their names, and the passwords and tokens inside them. It searches the model's
+// variables, build arguments and `secrets`, the files of variables, and what the model took from this process's
+// environment. It leaves out what a diagnosis needs: hosts, ports, paths, plain words and the names of the project,
+// such as the password "postgres".
+[[nodiscard]] std::set<std::string> secrets_of(const nlohmann::json& model,
+                                               const std::vector<std::string>& variable_files);
+
+}  // namespace zq::compose
