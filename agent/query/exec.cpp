@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <optional>
 #include <utility>
@@ -85,10 +86,16 @@ Result<std::unique_ptr<Attempt>> spawn_command(SubprocessOptions options) {
   return std::make_unique<ExecAttempt>(options, std::move(child), std::move(out.read), std::move(errors.read));
 }
 
+// The child gets the agent's user and environment.
+SubprocessOptions privileged_child(const std::vector<std::string>& command_line) {
+  SubprocessOptions options{.argv = command_line, .env = std::vector<std::string>()};
+  for (char** variable = environ; *variable != nullptr; ++variable) options.env->emplace_back(*variable);
+  return options;
+}
+
 std::unique_ptr<Attempt> run_command(const zonequake::ExecQuery& query) {
   const std::vector<std::string> command_line{query.argv().begin(), query.argv().end()};
-  if (!query.unprivileged()) return start_command({.argv = command_line});
-  SubprocessOptions options = unprivileged_child(command_line);
+  SubprocessOptions options = query.unprivileged() ? unprivileged_child(command_line) : privileged_child(command_line);
   const Result<std::vector<UniqueFd>> certificates = pass_login(query.login(), options);
   return certificates ? start_command(std::move(options)) : start_known(failed_result(certificates.error().message));
 }

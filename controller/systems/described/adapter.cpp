@@ -133,7 +133,7 @@ Status DescribedAdapter::add_queries_on(const SystemNode& node) {
     } else {
       for (const std::string& word : spec.command) query.mutable_exec()->add_argv(evaluator_.expand(word, node));
       query.mutable_exec()->set_unprivileged(!spec.as_root);
-      if (!spec.as_root) *query.mutable_exec()->mutable_login() = evaluator_.login(spec.env, node);
+      if (!spec.as_root || !spec.env.empty()) *query.mutable_exec()->mutable_login() = evaluator_.login(spec.env, node);
       if (!spec.endpoint.empty()) ZQ_RETURN_IF_ERROR(connect(*query.mutable_exec(), spec.endpoint));
     }
   }

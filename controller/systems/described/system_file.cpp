@@ -235,7 +235,7 @@ class SystemFileReader {
     if (table.has("http")) read_http(table, {}, query);
     if (table.has("command")) query.endpoint = with_placeholders(table.string("endpoint"), {});
     if (table.has("command")) query.as_root = table.boolean("root").value_or(false);
-    if (table.has("command") && !query.as_root) read_texts(table, "env", query.env);
+    if (table.has("command")) read_texts(table, "env", query.env);
     if (int{table.has("http")} + int{!query.tcp.empty()} + int{!query.command.empty()} != 1)
       report_.add(table.position(), "a query needs exactly one of 'http', 'tcp' and 'command'");
     if (query.name != kUpdateQuery && contains(Names{"PUT", "PATCH", "DELETE"}, query.method))

@@ -83,6 +83,21 @@ TEST_F(InPodsTest, EachNodeWritesThroughOneOfItsPods) {
   EXPECT_EQ(queries[1].query.load().arguments(2), "http://10.98.3.1:2379");
 }
 
+TEST_F(InPodsTest, RabbitMqGetsItsCookieInNoArgument) {
+  system_.kind = "rabbitmq";
+  system_.endpoint = "{ip}:5672";
+  system_.traits = known_kinds().at("rabbitmq");
+  system_.options["cookie"] = "secret:rabbit/cookie";
+  std::size_t commands = 0;
+  for (const NodeQuery& query : adapter_of(cluster_)->queries()) {
+    if (!query.query.has_exec()) continue;
+    ++commands;
+    EXPECT_EQ(std::ranges::count(query.query.exec().argv(), "secret:rabbit/cookie"), 0);
+    EXPECT_EQ(query.query.exec().login().variables().at("ERLANG_COOKIE_PASSWORD"), "secret:rabbit/cookie");
+  }
+  EXPECT_EQ(commands, 3U);
+}
+
 TEST_F(InPodsTest, TheChartAllowsTheUnprivilegedProgramsOfTheShippedStores) {
   std::ifstream file(std::string(ZQ_SOURCE_DIR) + "/agent/package/chart/values.yaml");
   const std::string values{std::istreambuf_iterator<char>(file), {}};
