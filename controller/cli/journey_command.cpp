@@ -10,6 +10,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/interrupt.h"
+#include "controller/cli/kept_tokens.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/inspect/query_once.h"
 #include "controller/run/own_machine.h"
@@ -76,6 +77,7 @@ Result<ServiceReport> run_one_journey(const Cluster& cluster, const Testbed* tes
     seen = fail(ErrorCode::kUnavailable, "{}", seen->error());
   if (!seen)
     return tl::unexpected(std::move(seen).error().with_context(fmt::format("cannot try service '{}'", service.name)));
+  mask_kept_tokens(service, *seen->mutable_service());
   return seen->service();
 }
 
@@ -103,7 +105,7 @@ std::string problem_of_journey(const ServiceReport& report) {
   return report.read_back().not_removed() > 0 ? "the write was not removed" : "";
 }
 
-std::string shown_text(const std::string& text) { return to_plain_text(redact_remembered(text)); }
+std::string shown_text(const std::string& text) { return to_plain_text(redact_line(text)); }
 
 void print_quoted(const char* mark, const std::string& text, std::size_t most_lines) {
   const std::string plain = shown_text(text);
