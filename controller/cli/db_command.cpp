@@ -10,6 +10,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/result_files.h"
 #include "controller/cli/results_access.h"
 #include "results/compare/selection.h"
 #include "results/report/report.h"
@@ -39,6 +40,7 @@ struct StoreArguments {
   std::string file;                // of backup
   std::vector<std::string> files;  // of merge
   std::string server;              // of push
+  LogDetail logs = LogDetail::kMasked;
 };
 
 // Returns the runs that match all arguments, so that adding an argument never makes `prune` remove more runs.
@@ -205,7 +207,7 @@ Result<int> push(const StoreArguments& arguments) {
   std::size_t added = 0;
   Status status;
   for (const RunIdentity& run : runs) {
-    const Result<MergedRun> pushed = server.push(store, run);
+    const Result<MergedRun> pushed = server.push(store, run, arguments.logs);
     if (!pushed) {
       status = tl::unexpected<Error>(pushed.error());
       break;
@@ -280,6 +282,7 @@ CLI::App* add_push(CLI::App& app, const std::shared_ptr<StoreArguments>& argumen
   command->add_option("server", arguments->server, "postgresql://USER@HOST/DATABASE")->required();
   command->add_option("runs", arguments->runs, "Only these runs, selected as for prune; default: all")
       ->option_text("RUNS...");
+  add_logs_option(*command, arguments->logs, "the server's copies");
   return command;
 }
 

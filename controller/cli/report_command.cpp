@@ -26,6 +26,7 @@ struct ReportArguments {
   std::vector<std::string> runs;
   std::string format = "html";
   std::string output;  // if empty, the default of the format
+  LogDetail logs = LogDetail::kMasked;
   bool no_logs = false;
 };
 
@@ -43,9 +44,9 @@ Result<int> write_output(const ReportArguments& arguments, const std::string& de
   return kExitPassed;
 }
 
-Result<int> write_csv_files(const Store& store, RunId run, const std::string& folder) {
+Result<int> write_csv_files(const Store& store, RunId run, const std::string& folder, LogDetail logs) {
   if (folder == "-") return fail(ErrorCode::kInput, "cannot print CSV: it is several files; pass --output DIR");
-  ZQ_TRY(const std::vector<CsvFile> files, render_csv(store, run));
+  ZQ_TRY(const std::vector<CsvFile> files, render_csv(store, run, logs));
   for (const CsvFile& file : files) ZQ_RETURN_IF_ERROR(write_results(folder + "/" + file.name, file.text));
   print_paragraph(fmt::format("wrote run {} to {}: {}", run, folder, fmt::join(names_of(files), ", ")));
   return kExitPassed;
@@ -55,12 +56,13 @@ Result<int> write_run_report(const ReportArguments& arguments, const Store& stor
   ZQ_TRY(const RunId run, parse_run_id(store, number));
   const std::string what = fmt::format("run {}", run);
   const std::string name = fmt::format("zonequake-run-{}", run);
-  if (arguments.format == "csv") return write_csv_files(store, run, arguments.output.empty() ? name : arguments.output);
+  if (arguments.format == "csv")
+    return write_csv_files(store, run, arguments.output.empty() ? name : arguments.output, arguments.logs);
   if (arguments.format == "json") {
-    ZQ_TRY(const std::string document, export_json(store, run));
+    ZQ_TRY(const std::string document, export_json(store, run, arguments.logs));
     return write_output(arguments, "-", what, document);
   }
-  ZQ_TRY(const std::string page, render_html(store, run));
+  ZQ_TRY(const std::string page, render_html(store, run, arguments.logs));
   return write_output(arguments, name + ".html", what, page);
 }
 
@@ -83,6 +85,7 @@ Result<int> write_site(const ReportArguments& arguments) {
   if (folder == "-") return fail(ErrorCode::kInput, "cannot print a site: it is several files; pass --output DIR");
   ZQ_RETURN_IF_ERROR(list_runs(arguments.database, {}));
   ZQ_TRY(ResultsSite site, ResultsSite::open(arguments.database, arguments.runs));
+  site.set_log_detail(arguments.logs);
   if (arguments.no_logs) site.leave_out_logs();
   std::vector<std::string> names = site.page_names();
   const bool compares = arguments.runs.size() > 1;
@@ -149,7 +152,9 @@ void add_report_command(CLI::App& app, int& exit_code) {
           "File to write, - for stdout, or for csv and site a directory; default: stdout for json, else zonequake-* in "
           "the current directory")
       ->option_text("PATH");
-  command->add_flag("--no-logs", arguments->no_logs, "Leave out log lines and responses, which may be private");
+  CLI::Option* const logs = add_logs_option(*command, arguments->logs, "the report");
+  command->add_flag("--no-logs", arguments->no_logs, "Leave out even the masked log lines that a verdict quotes")
+      ->excludes(logs);
   command->add_option("--db", arguments->database, kResultsHelp);
   on_call(command, arguments, exit_code, write_report, report_results_error);
 }

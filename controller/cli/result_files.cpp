@@ -45,7 +45,8 @@ Status prepare(const std::string& path) {
 }
 
 Status write_file(const std::string& path, std::ios::openmode mode, const std::string& text) {
-  ZQ_RETURN_IF_ERROR(prepare(path));
+  std::error_code missing;
+  ZQ_RETURN_IF_ERROR(std::filesystem::exists(path, missing) ? prepare(path) : write_results(path, ""));
   std::ofstream file(path, std::ios::binary | mode);
   file << text;
   file.close();
@@ -129,6 +130,12 @@ Status write_results(const std::string& path, std::string_view text) {
   const int error = write_to(path, text);
   if (error == 0) return {};
   return fail(ErrorCode::kInput, "cannot write {}: {}", path, std::strerror(error));
+}
+
+CLI::Option* add_logs_option(CLI::App& command, LogDetail& detail, std::string_view where) {
+  return command.add_flag_callback(
+      "--logs", [&detail] { detail = LogDetail::kWhole; },
+      fmt::format("Include unmasked log excerpts, which may be private, in {}", where));
 }
 
 void ResultFiles::add_options(CLI::App& command) {

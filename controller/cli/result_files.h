@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "results/diagnosis/log_mask.h"
 #include "results/report/markdown.h"
 #include "results/store/store.h"
 
@@ -19,7 +20,11 @@ namespace zq {
 // place. Fails with kInput if the file cannot be written or is a database.
 Status write_results(const std::string& path, std::string_view text);
 
-// Collects the verdicts of a command's runs and writes them as JUnit XML and Markdown for CI pipelines.
+// Adds --logs, which sets `detail` to kWhole. `where` names the outputs in its help, such as "the pages".
+CLI::Option* add_logs_option(CLI::App& command, LogDetail& detail, std::string_view where);
+
+// Collects the verdicts of a command's runs and writes them as JUnit XML and Markdown for CI pipelines. New files get
+// the mode and owner of write_results().
 class ResultFiles {
  public:
   // Adds the options --junit and --markdown to `command`.

@@ -9,6 +9,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/result_files.h"
 #include "controller/cli/results_access.h"
 #include "controller/plan/refutable.h"
 #include "controller/run/judging.h"
@@ -35,6 +36,7 @@ struct ResultsArguments {
   std::vector<std::string> labels;
   std::size_t limit = 50;
   std::set<Section> sections;
+  LogDetail logs = LogDetail::kMasked;
   bool json = false, junit = false, markdown = false;
 };
 
@@ -54,7 +56,7 @@ Result<int> print_runs(const ResultsArguments& arguments) {
 }
 
 Result<std::string> run_text(const Store& store, RunId run, const ResultsArguments& arguments) {
-  if (arguments.json) return run_json(store, run);
+  if (arguments.json) return run_json(store, run, arguments.logs);
   if (arguments.junit || arguments.markdown) {
     ZQ_TRY(const RunReport report, RunReport::load(store, run));
     return arguments.markdown ? render_markdown(report) : junit_document(std::vector{junit_suite(report)});
@@ -214,6 +216,7 @@ void add_results_commands(CLI::App& app, int& exit_code) {
   CLI::Option* const junit = show->add_flag("--junit", arguments->junit, "Print as JUnit XML, for CI test reports");
   show->add_flag("--markdown", arguments->markdown, "Print as Markdown, for pull requests")->excludes(json, junit);
   junit->excludes(json);
+  add_logs_option(*show, arguments->logs, "the JSON")->needs(json);
 
   CLI::App* judge = add("judge", "Re-evaluate the expectations of a recorded run", judge_again);
   judge->footer(
@@ -226,7 +229,9 @@ void add_results_commands(CLI::App& app, int& exit_code) {
       "--experiment", arguments->experiment,
       "Use the expectations of this experiment file or catalogue name; its phases and faults must match the run");
   judge->add_flag("--save", arguments->save, "Store the new verdict, and log the experiment file and the old verdict");
-  judge->add_flag("--json", arguments->json, "Print the run as JSON, like show --json");
+  CLI::Option* const judged_json =
+      judge->add_flag("--json", arguments->json, "Print the run as JSON, like show --json");
+  add_logs_option(*judge, arguments->logs, "the JSON")->needs(judged_json);
 }
 
 }  // namespace zq

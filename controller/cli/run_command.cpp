@@ -229,7 +229,7 @@ Status print_series_json(const RunArguments& arguments, const RunSeries& series,
   }
   nlohmann::json document{{"db", std::filesystem::absolute(arguments.db).string()}, {"runs", nlohmann::json::array()}};
   for (const RunId run : runs) {
-    ZQ_TRY(const std::string text, run_json(store, run));
+    ZQ_TRY(const std::string text, run_json(store, run, arguments.listen.logs));
     document["runs"].push_back(parse_json(text));
   }
   if (compared != nullptr) document["comparison"] = parse_json(comparison_json(compared->comparison));

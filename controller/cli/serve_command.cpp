@@ -3,6 +3,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/live/web_server.h"
+#include "controller/cli/result_files.h"
 #include "controller/cli/results_access.h"
 #include "controller/cli/terminal.h"
 
@@ -37,6 +38,7 @@ void add_serve_command(CLI::App& app, int& exit_code) {
       ->option_text("HOST:PORT")
       ->capture_default_str();
   arguments->listen.add_token_option(*command);
+  add_logs_option(*command, arguments->listen.logs, "the pages");
   on_call(command, arguments, exit_code, serve_results, report_results_error);
 }
 

@@ -27,8 +27,10 @@
 #include "controller/survive/url_services.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/html.h"
+#include "results/report/run_json.h"
 #include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
+#include "results/store/logs.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -243,7 +245,7 @@ class SurviveCommand {
     const int fd = ::fileno(out_);
     print_now(out_, "\n" + survival.text(terminal_width(fd), wants_color(fd)) + "\n");
     nlohmann::json document = survival.json();
-    if (arguments_.json) fmt::print("{}\n", json_indented(document));
+    if (arguments_.json) ZQ_RETURN_IF_ERROR(print_json(document, survival, store));
 
     int code = ended ? kExitPassed : exit_code_of(ended.error());
     std::set<RunId> ids;
@@ -252,7 +254,8 @@ class SurviveCommand {
         if (std::ranges::find(survival.runs, done.outcome.id, &SurvivalRun::id)->accepted.empty())
           code = worse_exit_code(code, exit_code_of(done.outcome));
         ids.insert(done.outcome.id);
-        ZQ_TRY(document["pages"][std::to_string(done.outcome.id)], report_document(store, done.outcome.id));
+        ZQ_TRY(document["pages"][std::to_string(done.outcome.id)],
+               report_document(store, done.outcome.id, arguments_.listen.logs));
       }
     }
     std::filesystem::path beside_db = arguments_.db;
@@ -268,6 +271,15 @@ class SurviveCommand {
     const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", example));
     print_now(out_, fmt::format("Proof and details of a run: {}\n", show));
     return code;
+  }
+
+  Status print_json(nlohmann::json document, const Survival& survival, const Store& store) const {
+    for (const SurvivalRun& run : survival.runs) {
+      if (arguments_.listen.logs != LogDetail::kWhole) break;
+      ZQ_TRY(document["logs"][std::to_string(run.id)], recorded_logs(store, run.id).map(logs_json));
+    }
+    fmt::print("{}\n", json_indented(document));
+    return {};
   }
 
   // A page that cannot be written does not change the verdict's exit code.

@@ -88,7 +88,7 @@ class WhyCommand {
     ZQ_TRY(original_, load_for_inquiry(store, id));
     ZQ_TRY(std::vector<RunRecord> repeats, recorded_repeats(store, original_.run));
     if (arguments_.confirms) repeats.clear();
-    for (ExplainedFailure& failure : explain_failures(original_)) {
+    for (ExplainedFailure& failure : explain_failures(original_, LogDetail::kWhole)) {
       const std::string& only = arguments_.service;
       if (!only.empty() && failure.diagnosis.service != only && !contains(failure.diagnosis.apps, only)) continue;
       if (arguments_.suspect > failure.suspects.size()) continue;

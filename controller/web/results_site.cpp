@@ -156,7 +156,7 @@ json ResultsSite::day_page(const GameDayRecord& day) const {
 
 Result<json> ResultsSite::run_page(const RunRecord& run) {
   ZQ_TRY(const Store* store, store_with({&run, 1}));
-  ZQ_TRY(json document, report_document(*store, run.id));
+  ZQ_TRY(json document, report_document(*store, run.id, log_detail_));
   if (const GameDayRecord* day = day_of(run.id))
     document["part_of"] = {{"page", page_name(*day)}, {"title", "Game day: " + day->title}};
   if (const std::string name = exploration_of(run); explorations_.contains(name))

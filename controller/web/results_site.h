@@ -4,6 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "experiments/format/experiment/deviations.h"
+#include "results/diagnosis/log_mask.h"
 #include "results/server/server.h"
 #include "results/store/game_days.h"
 
@@ -17,7 +18,9 @@ class ResultsSite {
   // the site has only their runs.
   static Result<ResultsSite> open(const std::string& db, std::span<const std::string> selections = {});
 
-  // Keeps all log lines out of the pages.
+  // Sets how much of the logs the pages of runs have.
+  void set_log_detail(LogDetail detail) { log_detail_ = detail; }
+  // Keeps all log lines out of the pages, even masked ones.
   void leave_out_logs() { shows_logs_ = false; }
 
   // Returns the names of the index, the runs, the game days and the explorations, like "run-7.html".
@@ -46,6 +49,7 @@ class ResultsSite {
   Runs runs_;                                 // newest first
   std::vector<GameDayRecord> days_;           // a server has none
   std::map<std::string, Runs> explorations_;  // by page name; oldest trial first
+  LogDetail log_detail_ = LogDetail::kMasked;
   bool shows_logs_ = true;
 };
 

@@ -333,6 +333,16 @@ nlohmann::json suspect_json(const Suspect& suspect, const SuspectText& text) {
            {{"destination", text.destination}, {"finding", text.finding}, {"log", text.log}, {"remedy", text.remedy}}}};
 }
 
+void mask_quotes(const LogMask& mask, std::vector<Diagnosis>& diagnoses) {
+  for (Diagnosis& diagnosis : diagnoses) {
+    for (QuotedLog& log : diagnosis.logs) log.example = mask.apply(log.example);
+    for (Suspect& suspect : diagnosis.suspects) {
+      if (suspect.log) suspect.log->example = mask.apply(suspect.log->example);
+      if (suspect.event) mask.apply(*suspect.event);
+    }
+  }
+}
+
 }  // namespace
 
 std::string_view to_string(CauseKind kind) { return kCauseWords[static_cast<std::size_t>(kind)].code; }
@@ -351,9 +361,11 @@ std::vector<FailureBrief> failure_briefs(std::span<const ExplainedFailure> failu
   return briefs;
 }
 
-std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded) {
+std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded, LogDetail detail) {
+  std::vector<Diagnosis> diagnoses = diagnose_services(recorded);
+  if (detail == LogDetail::kMasked && !diagnoses.empty()) mask_quotes(LogMask(recorded), diagnoses);
   std::vector<ExplainedFailure> failures;
-  for (const Diagnosis& diagnosis : diagnose_services(recorded)) {
+  for (const Diagnosis& diagnosis : diagnoses) {
     const std::string when = name_of_stage(recorded, diagnosis.stage);
     ExplainedFailure failure{.diagnosis = diagnosis,
                              .title = fmt::format("Why {} {} {}", name_of_failed(diagnosis),

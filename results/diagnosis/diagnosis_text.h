@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "results/diagnosis/diagnosis.h"
+#include "results/diagnosis/log_mask.h"
 
 namespace zq {
 
@@ -36,8 +37,9 @@ struct FailureBrief {
 // Failures that go back to the same workload share one.
 [[nodiscard]] std::vector<FailureBrief> failure_briefs(std::span<const ExplainedFailure> failures);
 
-// Puts the results of diagnose_services() into words.
-[[nodiscard]] std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded);
+// Puts the results of diagnose_services() into words. The suspects are the same for each `detail`.
+[[nodiscard]] std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded,
+                                                             LogDetail detail = LogDetail::kMasked);
 
 // Returns an item of "report.diagnoses" in results/run.schema.json.
 [[nodiscard]] nlohmann::json diagnosis_json(const ExplainedFailure& failure);

@@ -18,6 +18,7 @@
 #include "results/report/cluster_events.h"
 #include "results/report/dump_difference.h"
 #include "results/report/html_template.h"
+#include "results/report/masked_records.h"
 #include "results/report/page_logs.h"
 #include "results/report/report_model.h"
 #include "results/report/run_json.h"
@@ -145,7 +146,7 @@ void add_map_and_logs(json& document, const RunReport& report, const ReportModel
   for (const ExplainedFailure& failure : model.diagnoses) diagnoses.push_back(failure.diagnosis);
   if (!report.connections.samples.empty())
     document["dependency_map"] = dependency_map_json(DependencyMap::of_run(report, diagnoses), kDependenciesOnPage);
-  if (!report.logs.excerpts.empty()) document["logs"] = logs_for_page(report.logs, diagnoses);
+  if (!report.logs.excerpts.empty()) document["logs"] = logs_for_page(report.logs, diagnoses, report.log_detail);
 }
 
 std::string without_machine_prefix(std::string_view path) {
@@ -190,9 +191,10 @@ std::string html_page(std::string_view data, std::string_view page) {
   return absl::StrReplaceAll(std::string(page), {{"{{run}}", escaped}});
 }
 
-Result<json> report_document(const Store& store, RunId run) {
-  ZQ_TRY(RunReport report, RunReport::load(store, run));
+Result<json> report_document(const Store& store, RunId run, LogDetail detail) {
+  ZQ_TRY(RunReport report, RunReport::load(store, run, detail));
   ReportModel model = make_report_model(report);
+  withhold_logs(report, model);
   // Records that the page does not show are removed before they are converted, which takes most of the time.
   const std::vector<FaultEvidenceRecord> evidence = std::exchange(report.evidence, {});
   report.queues.clear();
@@ -231,8 +233,8 @@ Result<json> report_document(const Store& store, RunId run) {
   return document;
 }
 
-Result<std::string> render_html(const Store& store, RunId run) {
-  ZQ_TRY(const json document, report_document(store, run));
+Result<std::string> render_html(const Store& store, RunId run, LogDetail detail) {
+  ZQ_TRY(const json document, report_document(store, run, detail));
   return html_page(json_line(document));
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "results/diagnosis/log_mask.h"
 #include "results/report/html_template.h"
 #include "results/store/store.h"
 
@@ -15,11 +16,11 @@ namespace zq {
 [[nodiscard]] std::string html_page(std::string_view data, std::string_view page = kReportHtml);
 
 // Returns the JSON of a run that the HTML report displays, or kNotFound.
-Result<nlohmann::json> report_document(const Store& store, RunId run);
+Result<nlohmann::json> report_document(const Store& store, RunId run, LogDetail detail = LogDetail::kMasked);
 
 // Returns a run's HTML report. Names and texts from the cluster are embedded as data, never as markup. Returns
 // kNotFound if the run does not exist.
-Result<std::string> render_html(const Store& store, RunId run);
+Result<std::string> render_html(const Store& store, RunId run, LogDetail detail = LogDetail::kMasked);
 
 // Removes machine-specific parts from the absolute paths in a text. A TOML file's path is shortened to its last
 // "experiments/" or to the file name, and a home folder becomes "~".

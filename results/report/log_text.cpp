@@ -23,12 +23,14 @@ struct PatternTotal {
   std::set<std::string> nodes = {};
 };
 
-std::string describe_pattern_total(const PatternTotal& total) {
+std::string describe_pattern_total(const RunReport& report, const PatternTotal& total) {
   const LogPattern& pattern = *total.earliest;
+  const std::string line =
+      report.log_detail == LogDetail::kWhole ? pattern.example : LogMask(report).apply(pattern.example);
   return fmt::format("New in the log of {} on {}, {}: {}", pattern.subject,
                      total.nodes.size() == 1 ? pattern.node : plural(total.nodes.size(), "node"),
                      total.lines == 1 ? "once" : plural(total.lines, "time"),
-                     short_log_quote(pattern.example, kPatternQuoteBytes));
+                     short_log_quote(line, kPatternQuoteBytes));
 }
 
 }  // namespace
@@ -48,7 +50,7 @@ std::vector<std::string> describe_new_patterns(const RunReport& report, const st
   for (const auto& [key, total] : totals) ranked.emplace(std::pair(log_severity(key.second), total.lines), &total);
   std::vector<std::string> sentences;
   for (const auto& [rank, total] : ranked) {
-    if (sentences.size() < kLogPatternsShown) sentences.push_back(describe_pattern_total(*total));
+    if (sentences.size() < kLogPatternsShown) sentences.push_back(describe_pattern_total(report, *total));
   }
   return sentences;
 }

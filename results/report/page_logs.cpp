@@ -58,9 +58,10 @@ std::vector<PagePattern> patterns_for_page(const RecordedLogs& logs, std::span<c
   return patterns;
 }
 
-nlohmann::json excerpts_for_page(const RecordedLogs& logs, const std::vector<PagePattern>& patterns) {
+nlohmann::json excerpts_for_page(const RecordedLogs& logs, const std::vector<PagePattern>& patterns, LogDetail detail) {
   std::multimap<std::ptrdiff_t, const LogExcerpt*> ranked;
   for (const LogExcerpt& excerpt : logs.excerpts) {
+    if (detail == LogDetail::kMasked && excerpt.error.empty()) continue;
     const auto first = std::ranges::find_if(patterns, [&](const PagePattern& pattern) {
       return pattern.example->node == excerpt.node && pattern.example->source == excerpt.source;
     });
@@ -80,7 +81,7 @@ nlohmann::json excerpts_for_page(const RecordedLogs& logs, const std::vector<Pag
 
 }  // namespace
 
-nlohmann::json logs_for_page(const RecordedLogs& logs, std::span<const Diagnosis> diagnoses) {
+nlohmann::json logs_for_page(const RecordedLogs& logs, std::span<const Diagnosis> diagnoses, LogDetail detail) {
   std::vector<PagePattern> patterns = patterns_for_page(logs, diagnoses);
   const bool is_shortened = patterns.size() > kPatternsOnPage || logs.excerpts.size() > kExcerptsOnPage;
   patterns.resize(std::min(patterns.size(), kPatternsOnPage));
@@ -95,8 +96,10 @@ nlohmann::json logs_for_page(const RecordedLogs& logs, std::span<const Diagnosis
                      {"first_mono_ns", pattern.first_mono_ns},
                      {"counts", pattern.counts}});
   }
-  return {
-      {"patterns", std::move(shown)}, {"excerpts", excerpts_for_page(logs, patterns)}, {"is_shortened", is_shortened}};
+  return {{"patterns", std::move(shown)},
+          {"excerpts", excerpts_for_page(logs, patterns, detail)},
+          {"is_shortened", is_shortened},
+          {"is_masked", detail == LogDetail::kMasked}};
 }
 
 }  // namespace zq

@@ -135,7 +135,7 @@ ReportModel make_report_model(const RunReport& report) {
     model.cleanup += (model.cleanup.empty() ? "" : " ") + recovery;
   model.services = summarize_services(report);
   model.apps = summarize_apps(report, model.services, could_pass(report, model));
-  model.diagnoses = explain_failures(report);
+  model.diagnoses = explain_failures(report, report.log_detail);
   model.alerts = find_alerts(report, model.proofs);
   // Violations of an invalid run may have the same cause that made it invalid.
   if (run.verdict != RunVerdict::kInvalid) model.invariants = report.result.invariants;

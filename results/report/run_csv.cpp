@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "results/report/masked_records.h"
 #include "results/report/run_report.h"
 #include "results/store/columns.h"
 
@@ -140,8 +141,9 @@ std::string observations_csv(const RunRecord& run, const std::vector<Series>& se
 
 }  // namespace
 
-Result<std::vector<CsvFile>> render_csv(const Store& store, RunId run) {
-  ZQ_TRY(const RunReport all, RunReport::load(store, run));
+Result<std::vector<CsvFile>> render_csv(const Store& store, RunId run, LogDetail detail) {
+  ZQ_TRY(RunReport all, RunReport::load(store, run, detail));
+  withhold_logs(all, make_report_model(all));
   ZQ_TRY(const std::vector<Series> series, store.series(run));
   return std::vector<CsvFile>{{"observations.csv", observations_csv(all.run, series)},
                               {"expectations.csv", table_csv(all.run, all.verdicts)},

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "results/diagnosis/log_mask.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -17,6 +18,6 @@ struct CsvFile {
 // concatenated. A time is two columns, NAME_utc (ISO 8601) and NAME_s (seconds since the run's start). An observation
 // is a value that was seen from from_s to last_s; an empty value is unknown. Each series label is a column. Returns
 // kNotFound if the run does not exist.
-Result<std::vector<CsvFile>> render_csv(const Store& store, RunId run);
+Result<std::vector<CsvFile>> render_csv(const Store& store, RunId run, LogDetail detail = LogDetail::kMasked);
 
 }  // namespace zq

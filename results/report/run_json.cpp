@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/json.h"
+#include "results/report/masked_records.h"
 #include "results/report/report_model.h"
 #include "results/report/run_report.h"
 #include "results/store/columns.h"
@@ -180,13 +181,19 @@ json run_document(const RunReport& all, const ReportModel& model, bool texts) {
   return document;
 }
 
-Result<std::string> export_json(const Store& store, RunId run) {
-  ZQ_TRY(const RunReport all, RunReport::load(store, run));
-  json document = run_document(all, make_report_model(all), /*texts=*/true);
+json logs_json(const RecordedLogs& logs) {
+  return {{"log_patterns", list(logs.patterns, record_json<LogPattern>)},
+          {"log_excerpts", list(logs.excerpts, record_json<LogExcerpt>)}};
+}
+
+Result<std::string> export_json(const Store& store, RunId run, LogDetail detail) {
+  ZQ_TRY(RunReport all, RunReport::load(store, run, detail));
+  const ReportModel model = make_report_model(all);
+  withhold_logs(all, model);
+  json document = run_document(all, model, /*texts=*/true);
   ZQ_TRY(const auto series, store.series(run));
   document["series"] = list(series, series_json);
-  document["log_patterns"] = list(all.logs.patterns, record_json<LogPattern>);
-  document["log_excerpts"] = list(all.logs.excerpts, record_json<LogExcerpt>);
+  document.update(logs_json(all.logs));
   document["connections"] = {{"samples", list(all.connections.samples, record_json<ConnectionSample>)},
                              {"groups", list(all.connections.groups, record_json<ConnectionGroup>)},
                              {"listeners", list(all.connections.listeners, record_json<ListenerRecord>)},
@@ -201,9 +208,11 @@ Result<std::string> export_json(const Store& store, RunId run) {
   return dump_json(document);
 }
 
-Result<std::string> run_json(const Store& store, RunId run) {
-  ZQ_TRY(const RunReport all, RunReport::load(store, run));
-  return dump_json(run_document(all, make_report_model(all), /*texts=*/false));
+Result<std::string> run_json(const Store& store, RunId run, LogDetail detail) {
+  ZQ_TRY(const RunReport all, RunReport::load(store, run, detail));
+  json document = run_document(all, make_report_model(all), /*texts=*/false);
+  if (detail == LogDetail::kWhole) document.update(logs_json(all.logs));
+  return dump_json(document);
 }
 
 std::string runs_json(std::span<const RunRecord> runs) { return dump_json(list(runs, run_header)); }

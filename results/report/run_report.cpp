@@ -25,8 +25,9 @@ void name_groups(RunReport& report) {
 
 }  // namespace
 
-Result<RunReport> RunReport::load(const Store& store, RunId run) {
+Result<RunReport> RunReport::load(const Store& store, RunId run, LogDetail detail) {
   RunReport report;
+  report.log_detail = detail;
   RecordedRun& recorded = report;
   ZQ_TRY(recorded, RecordedRun::load(store, run, is_alert_signal));
   name_groups(report);

@@ -8,16 +8,19 @@
 #include <string>
 #include <vector>
 
+#include "results/diagnosis/log_mask.h"
 #include "results/store/recorded_run.h"
 
 namespace zq {
 
 struct RunReport : RecordedRun {
   // Loads a run with the series that make_report_model() needs. Returns kNotFound if it does not exist.
-  static Result<RunReport> load(const Store& store, RunId run);
+  static Result<RunReport> load(const Store& store, RunId run, LogDetail detail = LogDetail::kMasked);
 
   std::size_t width = 100;
   bool color = false;
+  // What outputs may show. The records are whole, so an output that copies them must call withhold_logs().
+  LogDetail log_detail = LogDetail::kMasked;
 
   // The display name, from place_name(), of each group (a set of nodes that the faults treat alike).
   std::map<std::uint32_t, std::string> group_names;

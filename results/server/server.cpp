@@ -9,6 +9,7 @@
 #include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/os/names.h"
+#include "results/report/masked_records.h"
 #include "results/report/run_json.h"
 
 namespace zq {
@@ -38,7 +39,16 @@ constexpr const char* kPush = R"(INSERT INTO zonequake_runs AS known
 VALUES ($1, $2::bigint, $3, $4::timestamptz, $5, $6, $7, $8, $9::jsonb, $10::jsonb, $11::jsonb, $12)
 ON CONFLICT (origin) DO UPDATE SET revision = excluded.revision, verdict = excluded.verdict,
   labels = excluded.labels, versions = excluded.versions, header = excluded.header, run = excluded.run
-WHERE known.revision < excluded.revision RETURNING id)";
+WHERE known.revision < excluded.revision
+  OR known.revision = excluded.revision AND known.header ? 'masked' AND NOT excluded.header ? 'masked'
+RETURNING id)";
+
+Result<Store> store_to_push(const Store& store, RunId run, LogDetail detail) {
+  if (detail == LogDetail::kMasked) return masked_copy(store, run);
+  ZQ_TRY(Store whole, Store::in_memory());
+  ZQ_RETURN_IF_ERROR(copy_run(store, run, whole));
+  return whole;
+}
 
 std::int64_t number_at(PGresult* rows, int row, int column) {
   return parse_integer<std::int64_t>(PQgetvalue(rows, row, column)).value_or(0);
@@ -140,25 +150,29 @@ Result<Store> ResultsServer::fetch(std::span<const RunRecord> runs) {
   return store;
 }
 
-Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run) {
+Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run, LogDetail detail) {
   ZQ_RETURN_IF_ERROR(make_table());
   ZQ_TRY(const RunRecord record, store.run(run.id));
   MergedRun pushed{.from = run.id, .into = 0, .outcome = MergeOutcome::kGoesOn};
   if (record.goes_on()) return pushed;
-  ZQ_TRY(const Rows known, query("SELECT id, revision FROM zonequake_runs WHERE origin = $1", {{run.origin}}));
+  ZQ_TRY(const Rows known,
+         query("SELECT id, revision, header ? 'masked' FROM zonequake_runs WHERE origin = $1", {{run.origin}}));
   const bool is_new = PQntuples(known.get()) == 0;
-  if (!is_new && number_at(known.get(), 0, 1) >= run.revision) {
+  const bool has_logs = !is_new && std::string_view(PQgetvalue(known.get(), 0, 2)) == "f";
+  const bool adds_logs = !has_logs && detail == LogDetail::kWhole;
+  if (!is_new && number_at(known.get(), 0, 1) >= run.revision + (adds_logs ? 1 : 0)) {
     pushed.into = number_at(known.get(), 0, 0);
     pushed.outcome = MergeOutcome::kKnown;
     return pushed;
   }
-  ZQ_TRY(Store single_run, Store::in_memory());
-  ZQ_RETURN_IF_ERROR(copy_run(store, run.id, single_run));
+  if (has_logs) detail = LogDetail::kWhole;
+  ZQ_TRY(const Store single_run, store_to_push(store, run.id, detail));
   ZQ_TRY(const std::string bytes, single_run.bytes());
   if (bytes.size() > kLargest) {
     return fail(ErrorCode::kInput, "cannot push run {}: it exceeds PostgreSQL's limit of 1 GB per value", run.id);
   }
-  const nlohmann::json header = run_header(record);
+  nlohmann::json header = run_header(record);
+  if (detail == LogDetail::kMasked) header["masked"] = true;
   const auto text_of = [&](const char* part) { return Parameter{json_line(header[part])}; };
   ZQ_TRY(const Rows rows, query(kPush, {{run.origin},
                                         {std::to_string(run.revision)},
@@ -173,7 +187,7 @@ Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run
                                         {json_line(header)},
                                         {bytes, /*is_binary=*/true}}));
   // Another controller may have pushed the same run meanwhile.
-  if (PQntuples(rows.get()) == 0) return push(store, run);
+  if (PQntuples(rows.get()) == 0) return push(store, run, detail);
   pushed.into = number_at(rows.get(), 0, 0);
   pushed.outcome = is_new ? MergeOutcome::kAdded : MergeOutcome::kUpdated;
   return pushed;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "agent/os/unique_fd.h"
+#include "results/diagnosis/log_mask.h"
 #include "results/store/run_copy.h"
 #include "results/store/store.h"
 
@@ -32,8 +33,9 @@ class ResultsServer {
   Result<Store> fetch(std::span<const RunRecord> runs);
 
   // Uploads a run or updates the server's copy, atomically, and creates the table if needed. The outcome is kKnown if
-  // the server was up to date, and kGoesOn if the run was skipped because it is still running.
-  Result<MergedRun> push(const Store& store, const RunIdentity& run);
+  // the server was up to date, and kGoesOn if the run was skipped because it is still running. With kMasked it
+  // uploads masked_copy(), unless the server already has the run's logs.
+  Result<MergedRun> push(const Store& store, const RunIdentity& run, LogDetail detail = LogDetail::kMasked);
 
  private:
   using Connection = std::unique_ptr<PGconn, FreedBy<PQfinish>>;

@@ -17,6 +17,7 @@
 #include "agent/os/names.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/live/texts.h"
+#include "controller/cli/result_files.h"
 #include "controller/cli/terminal.h"
 #include "controller/run/signals/secrets.h"
 #include "controller/web/results_site.h"
@@ -113,6 +114,7 @@ void ListenArguments::add_options(CLI::App& command) {
                    "Serve the live view, the site of `zonequake serve` and Prometheus /metrics on a free port of "
                    "127.0.0.1, which is printed, or on --listen=HOST:PORT");
   add_token_option(command);
+  add_logs_option(command, logs, "the pages and the JSON of runs");
 }
 
 void ListenArguments::add_token_option(CLI::App& command) {
@@ -127,6 +129,7 @@ Result<std::unique_ptr<WebServer>> WebServer::open(const ListenArguments& argume
   ZQ_TRY(const HttpServer::Place place, parse_listen(arguments.address == "true" ? "" : arguments.address));
   ZQ_TRY(std::vector<Deviation> deviations, known_deviations());
   std::unique_ptr<WebServer> web(new WebServer(std::move(db), std::move(deviations)));
+  web->logs_ = arguments.logs;
   ZQ_TRY(web->token_, read_token(arguments.token, place.address));
   if (web->token_.empty()) {
     ZQ_TRY(web->folder_, random_folder());
@@ -186,6 +189,7 @@ HttpAnswer WebServer::answer(const IncomingRequest& requested) {
 Result<std::string> WebServer::page(const std::string& name, std::string_view query) const {
   if (name == "live.html") return site_html({{"format", "zonequake-live"}}, /*is_served=*/true);
   ZQ_TRY(ResultsSite site, ResultsSite::open(db_));
+  site.set_log_detail(logs_);
   ZQ_TRY(nlohmann::json document, name == "compare.html"
                                       ? site.comparison({query_value(query, "a"), query_value(query, "b")})
                                       : site.page(name));
@@ -197,6 +201,7 @@ Result<std::string> WebServer::live(std::optional<RunId> run) {
   std::erase_if(live_, [&](const auto& entry) { return is_closing_ || entry.second.until < began; });
   if (!live_.contains(run)) {
     ZQ_TRY(ResultsSite site, ResultsSite::open(db_));
+    site.set_log_detail(logs_);
     ZQ_TRY(nlohmann::json document, site.live(run, deviations_));
     // The time on a busy machine is mostly waiting, so the reuse has a limit.
     live_[run] = {site_json(std::move(document)),

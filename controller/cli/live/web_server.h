@@ -9,6 +9,7 @@
 #include "agent/os/thread.h"
 #include "controller/cli/live/runs.h"
 #include "controller/run/judging.h"
+#include "results/diagnosis/log_mask.h"
 
 namespace zq {
 
@@ -19,10 +20,11 @@ Result<HttpServer::Place> parse_listen(const std::string& text);
 [[nodiscard]] bool is_own_host(std::string_view host);
 
 struct ListenArguments {
-  std::string address = {};  // empty without --listen, and "true" if it has no value
-  std::string token = {};    // a reference to a secret
+  std::string address = {};             // empty without --listen, and "true" if it has no value
+  std::string token = {};               // a reference to a secret
+  LogDetail logs = LogDetail::kMasked;  // also for the command's own page and JSON
 
-  // Adds --listen and --token to a command that runs experiments.
+  // Adds --listen, --token and --logs to a command that runs experiments.
   void add_options(CLI::App& command);
   void add_token_option(CLI::App& command);
 };
@@ -65,6 +67,7 @@ class WebServer {
 
   const std::string db_;
   const std::vector<Deviation> deviations_;
+  LogDetail logs_ = LogDetail::kMasked;
   std::string token_, url_;
   std::string folder_;  // without a token: the secret start of all paths, which keeps other local users out
   std::map<RunId, CachedStandings> standings_;

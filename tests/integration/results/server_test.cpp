@@ -123,6 +123,23 @@ TEST_F(Server, HasEachRunOnceAsItWasRecorded) {
   EXPECT_EQ(ask("SELECT string_agg(verdict, ' ' ORDER BY id) FROM zonequake_runs"), "passed failed passed");
 }
 
+TEST_F(Server, GetsTheLogsOnlyOnRequestAndThenKeepsThem) {
+  const RunId run = recorded();
+  const auto lines_on_server = [&] {
+    ResultsServer server = ResultsServer::connect(postgres_.address()).value();
+    const std::vector<RunRecord> runs = server.runs().value();
+    return recorded_logs(server.fetch(runs).value(), runs.at(0).id).value().excerpts.at(0).lines;
+  };
+  ASSERT_EQ(push().exit_code, kExitPassed);
+  EXPECT_THAT(lines_on_server(), testing::IsEmpty());
+  ASSERT_EQ(call_command(add_db_command, {"db", "push", postgres_.address(), "--logs", "--db", path()}).exit_code,
+            kExitPassed);
+  EXPECT_EQ(lines_on_server(), some_logs().excerpts[0].lines);
+  ASSERT_TRUE(store().add_event(run, {1, EventKind::kJudged, "", "passed -> passed"}));
+  EXPECT_THAT(push().out, HasSubstr("replaced"));
+  EXPECT_EQ(lines_on_server(), some_logs().excerpts[0].lines);
+}
+
 TEST_F(Server, AnswersTheCommandsThatLookAtResults) {
   recorded();
   recorded();

@@ -259,7 +259,7 @@ export interface Document {
   milestones: Milestone[];
   traffic?: Traffic[];
   dependency_map?: DependencyMap;
-  logs?: { patterns: LogPattern[]; excerpts: LogExcerpt[]; is_shortened: boolean };
+  logs?: { patterns: LogPattern[]; excerpts: LogExcerpt[]; is_shortened: boolean; is_masked?: boolean };
   plan: Plan | null;
   phases: {
     name: string;

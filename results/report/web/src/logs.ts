@@ -77,6 +77,8 @@ export function logSection(run: Run): HTMLElement | string {
     'Logs',
     logs.patterns.length > 0 && patternTable(run),
     h('div', { class: 'files' }, ...logs.excerpts.map(excerpt)),
+    !!logs.is_masked &&
+      hintLine('This page has only the lines that it quotes, with # for IDs and other values. --logs adds the rest.'),
     logs.is_shortened && hintLine('The results database has more than this page.'),
   );
 }

@@ -85,6 +85,19 @@ class WrittenResults : public testing::Test {
   const test::TemporaryDirectory folder_;
 };
 
+TEST_F(WrittenResults, AreForTheirOwnerUnlessTheFileWasOpenBefore) {
+  constexpr fs::perms kOwn = fs::perms::owner_read | fs::perms::owner_write;
+  const std::string path = folder_.file("results");
+  for (const Writer& writer : writers_) {
+    ASSERT_TRUE(writer.write(path));
+    EXPECT_EQ(fs::status(path).permissions(), kOwn) << writer.begin;
+    fs::permissions(path, kOwn | fs::perms::others_read);
+    ASSERT_TRUE(writer.write(path));
+    EXPECT_EQ(fs::status(path).permissions(), kOwn | fs::perms::others_read) << writer.begin;
+    fs::remove(path);
+  }
+}
+
 TEST_F(WrittenResults, GoThroughAPipe) {
   const std::string pipe = folder_.file("pipe");
   ASSERT_EQ(::mkfifo(pipe.c_str(), 0600), 0);

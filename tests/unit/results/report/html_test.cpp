@@ -158,7 +158,8 @@ TEST_F(HtmlTest, HasTheDependencyMapAndTheLogs) {
   RecordedLogs logs;
   logs.excerpts.push_back({.node = "a1", .source = "/home/ann/app.log"});
   ASSERT_TRUE(put_logs(store(), run, logs));
-  json data = json::parse(data_text(page(run)));
+  EXPECT_THAT(json::parse(data_text(page(run)))["logs"]["excerpts"], testing::IsEmpty());
+  json data = json::parse(data_text(render_html(store(), run, LogDetail::kWhole).value()));
   EXPECT_EQ(data["dependency_map"]["dependencies"][0]["routes"][0],
             json({{"from", "a"}, {"to", "b"}, {"crosses_fault", true}}));
   EXPECT_EQ(data["logs"]["excerpts"][0]["source"], "~/app.log");

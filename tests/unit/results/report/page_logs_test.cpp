@@ -11,7 +11,7 @@ TEST(PageLogs, SumsAPatternOverTheNodesByTime) {
   RecordedLogs logs;
   logs.patterns.push_back({.node = "a1", .source = "a1.log", .first_mono_ns = 7'000'000'000, .counts = {10, 20}});
   logs.patterns.push_back({.node = "b1", .source = "b1.log", .first_mono_ns = 5'000'000'000, .counts = {1, 2, 3}});
-  const nlohmann::json shown = logs_for_page(logs, {});
+  const nlohmann::json shown = logs_for_page(logs, {}, LogDetail::kWhole);
   ASSERT_EQ(shown["patterns"].size(), 1U);
   EXPECT_EQ(shown["patterns"][0]["nodes"], 2);
   EXPECT_EQ(shown["patterns"][0]["first_mono_ns"], 5'000'000'000);
@@ -28,7 +28,7 @@ TEST(PageLogs, IsBoundedAndKeepsWhatASuspectQuotes) {
   }
   std::vector<Diagnosis> diagnoses(1);
   diagnoses[0].suspects.push_back({.log = QuotedLog{.node = "77", .source = "app.log", .example = "77"}});
-  const nlohmann::json shown = logs_for_page(logs, diagnoses);
+  const nlohmann::json shown = logs_for_page(logs, diagnoses, LogDetail::kWhole);
   for (const char* const key : {"patterns", "excerpts"}) {
     EXPECT_LE(shown[key].size(), 50U);
     EXPECT_EQ(shown[key][0]["node"], "77");
