@@ -402,8 +402,10 @@ FaultInForce schedule_fault(const RunContext& run, const Preparation& preparatio
     if (record.done_mono_ns) run.log.event(EventKind::kProcess, record.step + ": " + end, record.node);
   };
   const auto is_written = [&run] { return run.recorder.wait_written(kRecordWait); };
-  fault.steps = std::make_unique<ProcessSteps>(run.cluster, run.clock, run.site, preparation.steps.controller, fault.at,
-                                               ProcessSteps::Log{.put = put, .is_written = is_written});
+  const auto announce = [&run](const std::string& text) { run.log.announce(EventKind::kProcess, text); };
+  fault.steps =
+      std::make_unique<ProcessSteps>(run.cluster, run.clock, run.site, preparation.steps.controller, fault.at,
+                                     ProcessSteps::Log{.put = put, .is_written = is_written, .announce = announce});
   return fault;
 }
 

@@ -275,6 +275,12 @@ std::set<std::string> unserved_writers(std::span<const Series> series, MonoTime 
   return nodes;
 }
 
+void await_undos(const RunContext& run, Watch& watch, const FaultInForce& fault, ProcessSteps::Await await) {
+  fault.steps->undo_all([&] { watch.pause(run.clock.now() + kPause); }, await);
+  for (const std::string& problem : fault.steps->take_problems())
+    run.log.invalidate({FindingCode::kStepFailed, problem});
+}
+
 HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed) {
   Churn& churn = watch.churn();
   const MonoTime began = run.clock.now();
@@ -320,11 +326,11 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
   }
   run.log.event(EventKind::kFault, "healed");
   if (fault != nullptr) {
-    fault->steps->undo_all([&] { watch.pause(run.clock.now() + kPause); });
+    // A node's witness may take as long as a boot, which belongs to the recovery.
+    using Await = ProcessSteps::Await;
+    await_undos(run, watch, *fault, completed ? Await::kAllButNodeWitnesses : Await::kAll);
     // Such a hook may have blocked the paths too.
     if (!plan.zone_hooks.empty()) healed.drained = std::max(healed.drained, run.clock.now());
-    for (const std::string& problem : fault->steps->take_problems())
-      run.log.invalidate({FindingCode::kStepFailed, problem});
     call_disconnected(run, watch, fault->at + plan.phases.back().from, completed, healed);
   }
   // While the heal spreads, the faults are no longer whole, so that time is not part of their phase.

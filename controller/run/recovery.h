@@ -31,4 +31,8 @@ void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const H
 // Replaces both when the run ended before its fault: gives the write clients a few seconds to delete their keys.
 void remove_keys(const RunContext& run, Watch& watch);
 
+// Waits for the controller's undo steps, and invalidates the run for each that has failed. heal() calls it, but after a
+// completed fault it leaves the witnesses of nodes' hooks to a call after the recovery.
+void await_undos(const RunContext& run, Watch& watch, const FaultInForce& fault, ProcessSteps::Await await);
+
 }  // namespace zq

@@ -117,6 +117,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   } else {
     const Status recovered = catch_exceptions([&] { return watch_recovery(run, watch, *preparation, *fault, healed); });
     if (!recovered) early = end_early(run, recovered.error(), true, true);
+    await_undos(run, watch, *fault, ProcessSteps::Await::kAll);
   }
   if (fault && healed.everywhere && healed.at < fault->earliest) {  // the fault never started
     injected = nullptr;

@@ -300,10 +300,10 @@ Result<int> halt_or_lift(const HaltArguments& arguments) {
       [&](const std::unique_ptr<Testbed>& testbed) { return halt(arguments, cluster, testbed.get()); });
   std::fflush(stdout);
   // A hook's fault stays even if no agent answers. A controller that is alive undoes its own hooks.
-  Nanos longest_undo{};
-  for (const HookSpec& hook : cluster.hooks) longest_undo = std::max(longest_undo, hook.timeout);
-  const Status undone =
-      complete_undos(cluster, longest_undo + kHaltNoticed, [](const std::string& line) { fmt::print("{}\n", line); });
+  const Status undone = complete_undos(cluster, longest_undo(cluster) + kHaltNoticed, [](const std::string& line) {
+    fmt::print("{}\n", line);
+    std::fflush(stdout);
+  });
   if (undone) return halted;
   if (!halted) report_error(halted.error());
   return tl::unexpected(undone.error());

@@ -131,6 +131,7 @@ class ProcessScheduler {
       ControllerStep& undo = add_command(hook->undo, " undo");
       undo.at = undo_at;
       undo.undo = true;
+      for (const std::string& word : hook->witness) undo.witness.push_back(expand_template(word, values));
     }
     if (hook->witness.empty()) return {};
     if (!hook->is_for_zones) {  // see check_zone_hooks()

@@ -69,6 +69,9 @@ struct ControllerStep {
   std::optional<Nanos> repeat_until = {};
   std::set<int> exit_codes = {0};  // those of success
   std::string undo_record = {};    // the path that UndoRecord gets if a later step undoes this hook; may be empty
+  // For a hook's undo: the `witness` command, with which UndoCheck proves it. It may be empty.
+  std::vector<std::string> witness = {};
+  bool may_show_late = true;  // for a hook's undo; see UndoCheck::Hook
 
   // Returns the node's name, or "zone a".
   [[nodiscard]] std::string place(const Cluster& cluster) const {

@@ -128,16 +128,21 @@ Result<ControllerStep> undo_of_record(const Cluster& cluster, const UndoRecord& 
   return std::move(schedule.controller.front());
 }
 
-Status complete_undo(const Cluster& cluster, const UndoRecord& record) {
+Status complete_undo(const Cluster& cluster, const UndoRecord& record,
+                     const std::function<void(const std::string&)>& print) {
   if (cluster.has_file) ZQ_RETURN_IF_ERROR(check_trusted(cluster.path));
   ZQ_TRY(ControllerStep undo, undo_of_record(cluster, record));
   std::set<pid_t> sessions;
   for (const pid_t process : record.find_commands()) sessions.insert(::getsid(process));
   sessions.erase(::getsid(0));  // the hook may have called this command
+  // The hook's command had one timeout to run, and its effect has another to show.
+  undo.may_show_late = !sessions.empty() || record.age() < 2 * undo.timeout;
   if (const std::vector<pid_t> left = end_sessions(std::move(sessions)); !left.empty())
     return fail(ErrorCode::kUnavailable, "its command still runs as process {}", fmt::join(left, ", "));
   Site site;
-  ProcessSteps steps(cluster, real_clock, site, {std::move(undo)}, real_clock.now(), without_log());
+  ProcessSteps::Log log = without_log();
+  log.announce = print;
+  ProcessSteps steps(cluster, real_clock, site, {std::move(undo)}, real_clock.now(), std::move(log));
   steps.undo_all([] { real_clock.sleep_for(kPoll); });
   const ProcessRecord done = steps.records().front();
   if (done.error.empty()) return record.remove();
@@ -149,6 +154,7 @@ Status complete_undo(const Cluster& cluster, const UndoRecord& record) {
 Status prepare_hooks(const Cluster& cluster, std::vector<ControllerStep>& steps) {
   for (ControllerStep& step : steps) {
     std::vector<std::string> words = step.argv;
+    words.insert(words.end(), step.witness.begin(), step.witness.end());
     for (const auto& [name, value] : step.env) words.push_back(value);
     if (Status read = step.secrets.read(words); !read)
       return tl::unexpected(std::move(read).error().with_context(step.name + " for " + step.place(cluster)));
@@ -182,20 +188,32 @@ Status check_zone_hooks(const Cluster& cluster, std::vector<ControllerStep> step
               status.error().message);
 }
 
+Nanos longest_undo(const Cluster& cluster) {
+  Nanos longest{};
+  for (const HookSpec& hook : cluster.hooks) {
+    // A witness may still run at the limit, and one more round follows it.
+    const Nanos checked = UndoCheck::limit(hook.is_for_zones, hook.timeout) + 3 * (hook.timeout + kWitnessPause);
+    longest = std::max(longest, hook.witness.empty() ? hook.timeout : checked);
+  }
+  return longest;
+}
+
 Status complete_undos(const Cluster& cluster, Nanos wait, const std::function<void(const std::string&)>& print) {
   const MonoTime deadline = real_clock.now() + wait;
   std::vector<std::string> left;
   for (const std::string& path : UndoRecord::list(cluster)) {
     Result<UndoRecord> record = UndoRecord::take(path);
+    const std::string what = UndoRecord::describe(path);
+    if (!record && record.error().code == ErrorCode::kRefused && wait > Nanos{})
+      print(fmt::format("waiting for a zonequake that still runs to undo {}", what));
     while (!record && record.error().code == ErrorCode::kRefused && real_clock.now() < deadline) {
       real_clock.sleep_for(kPoll);
       record = UndoRecord::take(path);
     }
     if (!record && record.error().code == ErrorCode::kNotFound) continue;
-    const std::string what = UndoRecord::describe(path);
     if (!record) {
       left.push_back(fmt::format("cannot undo {}: {}", what, record.error().message));
-    } else if (const Status undone = complete_undo(cluster, *record); !undone) {
+    } else if (const Status undone = complete_undo(cluster, *record, print); !undone) {
       left.push_back(fmt::format("cannot undo {}: {}; repeat this command, or undo it yourself and delete {}", what,
                                  undone.error().message, path));
     } else {
@@ -358,7 +376,7 @@ void ProcessSteps::begin_undo() {
   }
 }
 
-void ProcessSteps::undo_all(const std::function<void()>& pause) {
+void ProcessSteps::undo_all(const std::function<void()>& pause, Await await) {
   begin_undo();
   // A testbed's restarts block, so they come after the hooks.
   std::vector<State*> restarts;
@@ -367,7 +385,11 @@ void ProcessSteps::undo_all(const std::function<void()>& pause) {
   }
   for (State* state : restarts) begin(*state);
   const auto is_running = [](const State& state) { return state.begun && !state.done; };
-  while (std::ranges::any_of(states_, is_running)) {
+  const auto is_awaited = [&](const State& state) {
+    const bool is_node_witness = state.check && state.step.zone.empty() && state.record.done_mono_ns;
+    return is_running(state) && (await == Await::kAll || !is_node_witness);
+  };
+  while (std::ranges::any_of(states_, is_awaited)) {
     pause();
     for (State& state : states_) {
       if (is_running(state)) poll_hook(state);
@@ -378,7 +400,7 @@ void ProcessSteps::undo_all(const std::function<void()>& pause) {
 
 void ProcessSteps::release_undo_records() {
   for (const State& undo : states_) {
-    if (!undo.step.undo || !undo.step.undoes) continue;
+    if (!undo.step.undo || !undo.step.undoes || (undo.begun && !undo.done)) continue;
     auto& written = states_[*undo.step.undoes].undo_record;
     if (!written.valid() || written.wait_for(Nanos{}) != std::future_status::ready) continue;
     // A record that stays by mistake only causes a needless undo.
@@ -417,6 +439,17 @@ void ProcessSteps::begin(State& state) {
   }
   if (!state.recorded_at) record(state);
   state.record.began_mono_ns = to_ns(clock_.now());
+  if (const ControllerStep& step = state.step; !step.witness.empty()) {
+    // The steps that wait for the same hook are its undo and the runs of its witness.
+    const bool was_detected = step.undoes && std::ranges::any_of(states_, [&](const State& other) {
+                                return other.step.undoes == step.undoes && !other.step.undo && !other.step.trial &&
+                                       other.begun && other.done && other.record.error.empty();
+                              });
+    state.check.emplace(UndoCheck::Hook{.is_for_zone = !step.zone.empty(),
+                                        .timeout = step.timeout,
+                                        .may_show_late = step.may_show_late && !was_detected},
+                        clock_.now());
+  }
   if (!state.step.verb) return begin_hook(state);
   const Status done = *state.step.verb == ProcessVerb::kKill ? site_.kill({state.record.node}) : restart(state);
   end(state, done ? "" : done.error().message);
@@ -453,7 +486,9 @@ void ProcessSteps::begin_hook(State& state) {
   state.output = std::move(*output);
   testbed::SpawnRequest request;
   const ControllerStep& step = state.step;
-  for (const std::string& word : step.argv) request.argv.push_back(step.secrets.put_into(word));
+  const bool runs_witness = state.check && state.check->next() == UndoCheck::Next::kWitness;
+  for (const std::string& word : runs_witness ? step.witness : step.argv)
+    request.argv.push_back(step.secrets.put_into(word));
   std::string& program = request.argv.front();
   program = testbed::find_program(program, {}).value_or(program);
   for (const auto& [name, value] : step.env) {
@@ -477,6 +512,7 @@ void ProcessSteps::begin_hook(State& state) {
 }
 
 void ProcessSteps::poll_hook(State& state) {
+  if (state.check) return poll_check(state);
   if (const auto until = state.step.repeat_until; until && clock_.now() > fault_at_ + *until) {
     kill_commands({&state});
     return end(state, fmt::format("it had not succeeded {} into the fault", format_duration(*until)));
@@ -506,24 +542,66 @@ void ProcessSteps::poll_hook(State& state) {
                   : "the hook's 'witness' command, which should detect the hook's effect, already succeeds before the "
                     "hook runs, so it proves nothing";
     }
-  } else if (!code) {
-    error = fmt::format("it timed out after {} and was killed", format_duration(state.step.timeout));
-  } else if (!state.step.exit_codes.contains(*code)) {
-    error = fmt::format("exit code {}", *code);
+  } else if (!code || !state.step.exit_codes.contains(*code)) {
+    error = describe_hook_exit(code, state.step.timeout);
   }
   end(state, error);
+}
+
+bool ProcessSteps::has_run_again(const State& undo) const {
+  return std::ranges::any_of(states_, [&](const State& other) {
+    return other.begun && other.step.hook == undo.step.hook && other.record.node == undo.record.node &&
+           !other.step.undoes && !other.step.trial && !other.step.undo && other.step.at >= undo.step.at &&
+           &other != &states_[undo.step.undoes.value_or(0)];
+  });
+}
+
+void ProcessSteps::poll_check(State& state) {
+  using Next = UndoCheck::Next;
+  UndoCheck& check = *state.check;
+  const Next running = check.next();
+  // The witness would now detect the later fault, whose own undo is checked.
+  if (state.record.done_mono_ns && has_run_again(state)) {
+    kill_commands({&state});
+    return end(state, check.doubt());
+  }
+  if (!state.child) {
+    if (clock_.now() >= state.deadline) begin_hook(state);
+    return;
+  }
+  const std::optional<int> code = state.child->wait_until(real_clock.now());
+  if (!code) {
+    if (clock_.now() < state.deadline) return;
+    kill_commands({&state});
+  }
+  state.child.reset();
+  check.take(code, state.deadline - state.step.timeout);
+  const std::string output = take_output(std::exchange(state.output, {}));
+  if (running == Next::kUndo || check.next() == Next::kFailed) state.record.output = output;
+  // Servers get their time to start from the undo command's end, however long the witness takes.
+  if (running == Next::kUndo) state.record.done_mono_ns = to_ns(clock_.now());
+  if (check.next() == Next::kProven || check.next() == Next::kFailed) return end(state, check.doubt());
+  if (running == Next::kUndo && check.next() == Next::kWitness) return begin_hook(state);
+  state.deadline = clock_.now() + kWitnessPause;
+  if (std::exchange(state.is_announced, true)) return;
+  const std::string what = fmt::format("{} on {}", state.record.step, state.record.node);
+  log_.announce(check.doubt().empty()
+                    ? fmt::format("{}: checking for {} that the hook does not take effect late", what,
+                                  format_duration(state.step.timeout))
+                    : fmt::format("{}: {}; trying for up to {}", what, check.doubt(), format_duration(check.limit())));
 }
 
 void ProcessSteps::end(State& state, const std::string& error) {
   state.done = true;
   if (state.output) state.record.output = take_output(state.output);
   state.record.error = error;
-  state.record.done_mono_ns = to_ns(clock_.now());
+  if (!state.record.done_mono_ns) state.record.done_mono_ns = to_ns(clock_.now());
   log_.put(state.record);
   if (error.empty() || !state.step.undo) return;
-  problems_.push_back(
-      fmt::format("{} on {} failed ({}); {}: {}", state.record.step, state.record.node, cause_of_failure(state.record),
-                  state.step.verb ? "run it manually" : "`zonequake halt` tries it again", state.record.target));
+  problems_.push_back(fmt::format(
+      "{} on {} failed ({}); {}: {}", state.record.step, state.record.node, cause_of_failure(state.record),
+      state.step.verb ? "run it manually" : "the fault may still be in force, and `zonequake halt` tries it again",
+      state.record.target));
 }
 
 }  // namespace zq

@@ -1,6 +1,6 @@
 // Runs the controller's process steps (hooks and testbed actions) on time, and always undoes them. Each step is
 // recorded before and after it runs, and a hook with an undo also gets an UndoRecord. A step waits until both are on
-// disk; an undo does not.
+// disk; an undo does not. The undo of a hook with a witness is done only when UndoCheck has proven it.
 #pragma once
 
 #include <functional>
@@ -15,6 +15,7 @@
 #include "agent/os/unique_fd.h"
 #include "controller/run/clock.h"
 #include "controller/run/processes/process_schedule.h"
+#include "controller/run/processes/undo_check.h"
 #include "controller/run/processes/undo_record.h"
 #include "controller/testbed/spawn.h"
 #include "results/store/store.h"
@@ -27,7 +28,11 @@ class ProcessSteps {
     std::function<void(const ProcessRecord&)> put;
     // Returns whether all records are on disk. It may block briefly.
     std::function<bool()> is_written;
+    // Tells the user why an undo takes longer.
+    std::function<void(const std::string&)> announce = [](const std::string&) {};
   };
+
+  enum class Await { kAll, kAllButNodeWitnesses };
 
   // The steps' times are relative to `fault_at`.
   ProcessSteps(const Cluster& cluster, Clock& clock, Site& site, std::vector<ControllerStep> steps, MonoTime fault_at,
@@ -45,7 +50,8 @@ class ProcessSteps {
   // Ends the hooks' commands that still run, and then starts their undo commands. It blocks for less than a second.
   void begin_undo();
   // Undoes every step that the controller or an agent may have started, and waits for all. `pause` passes a short time.
-  void undo_all(const std::function<void()>& pause);
+  // What it does not `await` goes on in take_due(), and needs another call.
+  void undo_all(const std::function<void()>& pause, Await await = Await::kAll);
   // Returns whether every step that injects or proves a fault is done.
   [[nodiscard]] bool are_in_force() const;
   // Returns the records of all steps, including those that have not begun.
@@ -59,9 +65,11 @@ class ProcessSteps {
     ProcessRecord record;
     std::optional<Subprocess> child;
     UniqueFd output;                      // a hook's output, in memory so that a hung disk cannot block it
-    MonoTime deadline;                    // of `child`, or without one the time at which a witness is repeated
+    MonoTime deadline;                    // of `child`, or without one the time at which the next command starts
     std::optional<MonoTime> recorded_at;  // when the step became due and was recorded
     std::shared_future<Result<UndoRecord>> undo_record;  // another thread writes it, as the disk may hang
+    std::optional<UndoCheck> check;                      // for a hook's undo with a witness
+    bool is_announced = false;                           // that this check takes longer
     bool begun = false;
     bool done = false;
   };
@@ -82,6 +90,10 @@ class ProcessSteps {
   void kill_commands(const std::vector<State*>& running);
   // Finishes a hook if its command has exited or timed out.
   void poll_hook(State& state);
+  // Runs the commands of an undo's check in turn, and finishes the undo when that has decided.
+  void poll_check(State& state);
+  // Returns whether the hook that `undo` reverts has since run again in the same place.
+  [[nodiscard]] bool has_run_again(const State& undo) const;
   void end(State& state, const std::string& error);
   // Removes the undo records of the hooks that are undone or never began, and leaves the others to later commands.
   void release_undo_records();
@@ -104,9 +116,12 @@ Status prepare_hooks(const Cluster& cluster, std::vector<ControllerStep>& steps)
 // cannot tell, as without a permission, or if it shows an effect that an undo should have ended.
 Status check_zone_hooks(const Cluster& cluster, std::vector<ControllerStep> steps, const std::stop_token& stop);
 
-// Runs the undo commands that the cluster's records call for, after ending what is left of their hooks, and prints a
+// Returns how long the undo of any hook of the cluster may take, with its proof.
+[[nodiscard]] Nanos longest_undo(const Cluster& cluster);
+
+// Runs and proves the undos that the cluster's records call for, after ending what is left of their hooks, and prints a
 // line for each. It waits for at most `wait` for those of a living controller. Fails with kUnavailable, and a line for
-// each hook that is left, if a command fails or the cluster file is not trusted.
+// each hook that is left, if an undo fails or is not proven, or if the cluster file is not trusted.
 Status complete_undos(const Cluster& cluster, Nanos wait, const std::function<void(const std::string&)>& print);
 
 }  // namespace zq

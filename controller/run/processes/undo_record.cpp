@@ -87,6 +87,12 @@ std::vector<pid_t> UndoRecord::find_commands() const {
   return found;
 }
 
+Nanos UndoRecord::age() const {
+  std::error_code error;
+  const auto created = std::filesystem::last_write_time(path_, error);
+  return error ? Nanos{} : Nanos{std::filesystem::file_time_type::clock::now() - created};
+}
+
 Status UndoRecord::remove() const { return remove_file(path_); }
 
 }  // namespace zq

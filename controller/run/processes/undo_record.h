@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/time.h"
 #include "agent/os/unique_fd.h"
 #include "experiments/format/cluster/cluster.h"
 
@@ -34,6 +35,8 @@ class UndoRecord {
   [[nodiscard]] std::string place() const;
   // Returns the running processes that have the marker. They outlive a controller that is killed.
   [[nodiscard]] std::vector<pid_t> find_commands() const;
+  // Returns how long ago the hook started, or zero if that is unknown.
+  [[nodiscard]] Nanos age() const;
   Status remove() const;
 
  private:

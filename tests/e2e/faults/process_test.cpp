@@ -184,6 +184,36 @@ nodes = "node:a1"
   }
 }
 
+TEST_F(Processes, AHookPassesOnlyIfItsUndoEndsItsEffect) {
+  for (const bool undoes : {true, false}) {
+    // After the undo, this witness waits for longer than the recovery lasts.
+    Workspace work("bare-3x2.toml", edit(fmt::format(R"(
+[[hook]]
+name    = "power"
+run     = ["/bin/touch", "{0}"]
+undo    = ["/bin/{1}", "{0}"]
+witness = ["/bin/sh", "-c", "until [ -e {0} ]; do sleep 0.1; done"]
+timeout = "{2}"
+)",
+                                                     mark(), undoes ? "rm" : "true", undoes ? "10s" : "2s")));
+    auto command = work.run_command(work.file("e.toml", experiment(R"([[phase]]
+name = "off"
+lasts = "3s"
+[[phase.fault]]
+kind = "hook"
+hook = "power"
+nodes = "node:a1"
+)")));
+    const std::filesystem::path state = std::filesystem::path(work.db()).parent_path();
+    command.insert(command.begin(), {"/usr/bin/env", "XDG_STATE_HOME=" + state.string()});
+    const auto done = run_to_end(command, seconds(120));
+    EXPECT_EQ(done.exit_code, undoes ? 0 : 2) << done.out << done.err;
+    EXPECT_EQ(std::filesystem::is_empty(state / "zonequake/undo" / work.name()), undoes);
+    if (undoes) continue;
+    EXPECT_THAT(value_of(work.store().run(1)).reason, HasSubstr("hook power undo on a1 failed"));
+  }
+}
+
 // The agent's guardian restores the processes, which the controller cannot know.
 TEST_F(Processes, OfAStoppedAgentRunAgainAndTheRunReportsThemAsUnknown) {
   Workspace work("bare-3x2.toml", edit());

@@ -490,6 +490,30 @@ TEST_F(Hooks, OthersInTheirPlaceLeaveWhatHasBegun) {
   EXPECT_THAT(hooks->take_problems(), IsEmpty());
 }
 
+TEST_F(Hooks, OfANodeAreProvenUndoneWhileTheRunGoesOn) {
+  const std::string off = fmt::format("{}zq-hook-off-{}", testing::TempDir(), ::getpid());
+  cluster_ = two_nodes();
+  cluster_.hooks[0].run = {"touch", off};
+  cluster_.hooks[0].undo = {"true"};
+  cluster_.hooks[0].witness = {"sh", "-c", "test -e $0 || exit 3", off};
+  Plan plan;
+  plan.processes = {hook_step({0})};
+  plan.processes[0].at = Nanos{0};
+  plan.processes[0].undo_at = std::chrono::hours(1);
+  std::vector<ControllerStep> planned = schedule_processes(cluster_, plan, false, {}).value().controller;
+  ASSERT_TRUE(prepare_hooks(cluster_, planned));
+  const std::string record = std::ranges::find(planned, "hook power", &ControllerStep::name)->undo_record;
+  ProcessSteps hooks(cluster_, real_clock, site_, planned, mono_now(),
+                     {.put = [](const ProcessRecord&) {}, .is_written = [] { return true; }});
+  ASSERT_TRUE(e2e::eventually(seconds(60), [&] { return hooks.take_due(mono_now()) && hooks.are_in_force(); }));
+  hooks.undo_all(pause, ProcessSteps::Await::kAllButNodeWitnesses);
+  EXPECT_TRUE(std::filesystem::exists(record));
+  std::filesystem::remove(off);
+  hooks.undo_all(pause);
+  EXPECT_THAT(hooks.take_problems(), IsEmpty());
+  EXPECT_FALSE(std::filesystem::exists(record));
+}
+
 TEST_F(Hooks, WhatNeverBeganIsNotUndone) {
   const auto hooks = steps({"/bin/true"}, {"/bin/true"});
   hooks->undo_all(pause);

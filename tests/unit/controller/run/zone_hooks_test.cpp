@@ -14,9 +14,25 @@ namespace zq {
 namespace {
 
 using namespace std::chrono_literals;
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+// Runs ahead of the machine's clock only while no command runs, so that waits take no time and no command times out.
+class HurriedClock : public Clock {
+ public:
+  [[nodiscard]] MonoTime now() const override { return mono_now() + ahead_; }
+  void pause() {
+    siginfo_t ended{};
+    if (::waitid(P_ALL, 0, &ended, WEXITED | WNOHANG | WNOWAIT) != 0) ahead_ += 10s;
+    real_clock.sleep_for(2ms);
+  }
+
+ private:
+  Nanos ahead_{};
+};
 
 // The hook's commands are the scripts `run`, `undo` and `witness` of a folder. The file named after a zone is the
 // fault.
@@ -62,17 +78,19 @@ witness = ["sh", "-c", "cd {1}; . ./witness", "{{zone}}"]
   }
   std::unique_ptr<ProcessSteps> begin(Nanos elapsed = {}) {
     return std::make_unique<ProcessSteps>(
-        cluster_, real_clock, site_, planned_steps(), mono_now() - elapsed,
-        ProcessSteps::Log{.put = [](const ProcessRecord&) {}, .is_written = [] { return true; }});
+        cluster_, clock_, site_, planned_steps(), clock_.now() - elapsed,
+        ProcessSteps::Log{.put = [](const ProcessRecord&) {},
+                          .is_written = [] { return true; },
+                          .announce = [this](const std::string& line) { printed_.push_back(line); }});
   }
   // Returns the first failure, if one comes before the condition holds.
-  static Status run_until(ProcessSteps& steps, const std::function<bool()>& condition) {
+  Status run_until(ProcessSteps& steps, const std::function<bool()>& condition) {
     Status status;
-    EXPECT_TRUE(e2e::eventually(60s, [&] { return !(status = steps.take_due(mono_now())) || condition(); }));
+    EXPECT_TRUE(e2e::eventually(60s, [&] { return !(status = steps.take_due(clock_.now())) || condition(); }));
     return status;
   }
-  static void undo(ProcessSteps& steps) {
-    steps.undo_all([] { real_clock.sleep_for(5ms); });
+  void undo(ProcessSteps& steps) {
+    steps.undo_all([this] { clock_.pause(); });
   }
   // Runs a controller, and kills it once the file `reached` exists.
   void die_at_mark(bool heals) {
@@ -87,12 +105,16 @@ witness = ["sh", "-c", "cd {1}; . ./witness", "{{zone}}"]
     ::kill(controller, SIGKILL);
     ::waitpid(controller, nullptr, 0);
   }
+  // A new command uses the machine's clock, so its waits are shortened.
   Status complete() {
-    return complete_undos(cluster_, Nanos{}, [this](const std::string& line) { printed_.push_back(line); });
+    Cluster cluster = cluster_;
+    cluster.hooks[0].timeout = 1s;
+    return complete_undos(cluster, Nanos{}, [this](const std::string& line) { printed_.push_back(line); });
   }
 
   const std::filesystem::path folder_ = std::filesystem::temp_directory_path() / fmt::format("zq-hooks-{}", ::getpid());
   Cluster cluster_;
+  HurriedClock clock_;
   Site site_;
   std::vector<std::string> printed_;
 };
@@ -152,7 +174,7 @@ TEST_F(ZoneHooks, AreUndoneByTheNextCommandWhereverTheControllerWasKilled) {
     const testbed::Identity command = hanging > 0 ? testbed::identity_of(hanging) : testbed::Identity();
     printed_.clear();
     EXPECT_TRUE(complete());
-    EXPECT_THAT(printed_, ElementsAre(HasSubstr("undid hook shift for a")));
+    EXPECT_THAT(printed_, Contains(HasSubstr("undid hook shift for a")));
     EXPECT_FALSE(has("a"));
     EXPECT_FALSE(hanging > 0 && testbed::is_alive(command));
     EXPECT_THAT(UndoRecord::list(cluster_), IsEmpty());
@@ -174,6 +196,61 @@ TEST_F(ZoneHooks, WhoseUndoFailedStayPendingUntilItSucceedsFromATrustedFile) {
   std::filesystem::permissions(cluster_.path, std::filesystem::perms::owner_all);
   EXPECT_TRUE(complete());
   EXPECT_FALSE(has("a"));
+}
+
+TEST_F(ZoneHooks, WhoseUndoSucceedsWithoutAnEffectStayPending) {
+  write("undo", "true");
+  const auto steps = begin();
+  ASSERT_TRUE(run_until(*steps, [&] { return steps->are_in_force(); }));
+  undo(*steps);
+  EXPECT_THAT(printed_, ElementsAre(HasSubstr("trying for up to 2m")));
+  EXPECT_THAT(steps->take_problems(), ElementsAre(HasSubstr("still detects")));
+  EXPECT_THAT(complete().error().message, HasSubstr("still detects"));
+  EXPECT_THAT(UndoRecord::list(cluster_), SizeIs(1));
+}
+
+TEST_F(ZoneHooks, AreUndoneAgainWhileTheirWitnessDetectsThem) {
+  write("undo", "test -e once && rm $0; touch once");
+  const auto steps = begin();
+  ASSERT_TRUE(run_until(*steps, [&] { return steps->are_in_force(); }));
+  undo(*steps);
+  EXPECT_FALSE(has("a"));
+  EXPECT_THAT(steps->take_problems(), IsEmpty());
+  EXPECT_THAT(UndoRecord::list(cluster_), IsEmpty());
+}
+
+// Both commands see the fault only once the witness has been asked after the undo.
+TEST_F(ZoneHooks, ThatShowOnlyAfterTheirUndoAreUndoneAgain) {
+  write("undo", "touch undone; test ! -e fresh || rm -f $0");
+  write("witness", "if [ -e fresh ]; then test -e $0; else test -e undone && touch fresh; false; fi");
+  const auto steps = begin();
+  ASSERT_TRUE(run_until(*steps, [&] { return has("a"); }));
+  undo(*steps);
+  EXPECT_FALSE(has("a"));
+  EXPECT_THAT(steps->take_problems(), IsEmpty());
+}
+
+TEST_F(ZoneHooks, OfALaterFaultAreNotUndoneByTheCheckOfAnEarlierOne) {
+  write("undo", "rm -f $0; echo >>undos");
+  write("witness", "test -e $0 || { touch checks; until [ -e $0 ]; do sleep 0.1; done; }");
+  Plan plan;
+  plan.zone_hooks = {{"shift", "a", Nanos{}, 1h}, {"shift", "a", 2h, 3h}};
+  std::vector<ControllerStep> planned = schedule_processes(cluster_, plan, false, {}).value().controller;
+  const MonoTime start = clock_.now();
+  ProcessSteps steps(cluster_, clock_, site_, planned, start,
+                     {.put = [](const ProcessRecord&) {}, .is_written = [] { return true; }});
+  const auto reach = [&](Nanos at, const std::function<bool()>& condition) {
+    return e2e::eventually(60s, [&] { return steps.take_due(start + at) && condition(); });
+  };
+  const auto is_done = [&](std::size_t step) { return steps.records().at(step).done_mono_ns.has_value(); };
+  ASSERT_TRUE(reach(0h, [&] { return is_done(1); }));           // the witness
+  ASSERT_TRUE(reach(59min + 59s, [&] { return is_done(2); }));  // its recheck
+  ASSERT_TRUE(reach(1h, [&] { return has("checks"); }));
+  ASSERT_TRUE(reach(2h, [&] { return steps.are_in_force(); }));
+  write("witness", "test -e $0");
+  undo(steps);
+  EXPECT_EQ(std::filesystem::file_size(folder_ / "undos"), 2U);
+  EXPECT_THAT(steps.take_problems(), IsEmpty());
 }
 
 }  // namespace
