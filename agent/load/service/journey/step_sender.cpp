@@ -23,6 +23,7 @@ constexpr std::size_t kShortestMaskedValue = 4;
 void quote_large_integers(json& value) {
   constexpr std::uint64_t kLargestExact = std::uint64_t{1} << 53;
   if (value.is_number_unsigned() && value.get<std::uint64_t>() > kLargestExact) value = value.dump();
+  if (value.is_number_integer() && value.get<std::int64_t>() < -std::int64_t{kLargestExact}) value = value.dump();
   if (!value.is_structured()) return;
   for (json& item : value) quote_large_integers(item);
 }
@@ -37,13 +38,10 @@ json body_for_jq(const std::string& text) {
 
 bool is_true(const json& value) { return !value.is_null() && value != false; }
 
-// Leaves the characters that give a path its structure, so that a step can follow a Location.
-std::string encoded_for_path(const std::string& text) {
-  std::string encoded;
-  for (const char letter : text)
-    encoded +=
-        std::string_view("/?&=%:@+,").find(letter) != text.npos ? std::string(1, letter) : percent_encoded({letter});
-  return encoded;
+// Returns whether no string in it has invalid UTF-8, or a control character other than a tab or a line end.
+bool has_only_plain_text(const json& value) {
+  if (value.is_string()) return value == to_plain_text(value.get<std::string>());
+  return !value.is_structured() || std::ranges::all_of(value, has_only_plain_text);
 }
 
 QueryResult failure_of(const Error& error, const QueryResult& answer) {
@@ -93,8 +91,6 @@ class MessageStep : public Attempt {
 
 }  // namespace
 
-std::string text_of_value(const json& value) { return value.is_string() ? value.get<std::string>() : json_line(value); }
-
 StepSender::StepSender(const zonequake::Query& query, HttpClient& http)
     : query_(query),
       http_(http),
@@ -135,33 +131,29 @@ MonoTime StepSender::prepare_wait(std::vector<DescriptorWait>& waits) const {
   return until;
 }
 
-std::string StepSender::fill(const std::string& text, const json& values, bool is_url) const {
-  return expand_template(text, [&](const Placeholder& placeholder) -> std::optional<std::string> {
-    const std::string name(placeholder.name);
-    const json& source = secrets_.contains(name) ? secrets_ : values;
-    if (!source.contains(name)) return std::nullopt;
-    std::string value = text_of_value(source.at(name));
-    if (!is_url) return value;
-    return placeholder.offset > text.find('?') ? percent_encoded(value) : encoded_for_path(value);
-  });
-}
-
 Result<zonequake::Query> StepSender::query_of(const JourneyStep& step, const json& values) {
+  const PlacedValues placed(secrets_, values);
   zonequake::Query query;
   query.set_timeout_ms(step.timeout_ms());
   zonequake::HttpQuery& request = *query.mutable_http() = step.http();
-  request.set_url(fill(request.url(), values, /*is_url=*/true));
-  request.set_body(fill(request.body(), values));
-  for (auto& [name, value] : *request.mutable_headers()) value = fill(value, values);
+  ZQ_TRY(*request.mutable_url(), placed.in_url(step.http().url()));
+  std::string content_type;
+  for (auto& header : *request.mutable_headers()) {
+    ZQ_TRY(header.second, placed.in_header(header.first, header.second));
+    if (lower_case(header.first) == "content-type") content_type = header.second;
+  }
+  ZQ_TRY(*request.mutable_body(), placed.in_body(step.http().body(), content_type));
   request.add_want_headers("*");
   if (!step.json().empty()) {
-    ZQ_TRY(const json body, evaluate(step.json(), {}, values));
+    ZQ_TRY(const json body, evaluate_exactly(step.json(), {}, values));
     request.set_body(json_line(body));
   }
   if (step.form().empty()) return query;
   std::set<std::string> fields;
-  for (const auto& [name, value] : step.form())
-    fields.insert(percent_encoded(name) + "=" + percent_encoded(fill(value, values)));
+  for (const auto& [name, value] : step.form()) {
+    ZQ_TRY(const std::string text, placed.in_body(value, "text/plain"));  // a field may hold JSON
+    fields.insert(percent_encoded(name) + "=" + percent_encoded(text));
+  }
   request.set_body(fmt::to_string(fmt::join(fields, "&")));
   if (!has_header(request, "content-type"))
     (*request.mutable_headers())["Content-Type"] = "application/x-www-form-urlencoded";
@@ -183,6 +175,8 @@ std::unique_ptr<Attempt> StepSender::start(const JourneyStep& step, UserSession&
     next_message = 0;
   }
   if (!session.stream) return start_known(failed_result("no earlier step opens a stream"));
+  Result<std::string> text = PlacedValues(secrets_, values).in_message(step.send());
+  if (!text) return start_known(failed_result(text.error().message));
   MessageStep::Accept accept;
   if (!step.contains().empty() || !step.expect().empty()) {
     accept = [this, &step, &values](const QueryResult& message) -> Result<bool> {
@@ -191,7 +185,7 @@ std::unique_ptr<Attempt> StepSender::start(const JourneyStep& step, UserSession&
       return is_awaited;
     };
   }
-  return std::make_unique<MessageStep>(session.stream, fill(step.send(), values), std::move(accept), next_message);
+  return std::make_unique<MessageStep>(session.stream, std::move(*text), std::move(accept), next_message);
 }
 
 Result<json> StepSender::evaluate(const std::string& expression, const QueryResult& answer, const json& values) {
@@ -207,10 +201,19 @@ Result<json> StepSender::evaluate(const std::string& expression, const QueryResu
   return result;
 }
 
+Result<json> StepSender::evaluate_exactly(const std::string& expression, const QueryResult& answer,
+                                          const json& values) {
+  ZQ_TRY(json result, evaluate(expression, answer, values));
+  if (json_line(result).find("\uFFFD") == std::string::npos ||
+      has_only_plain_text(json::array({body_for_jq(answer.body), answer.headers, values, secrets_})))
+    return result;
+  return fail(ErrorCode::kRefused, "jq cannot pass on control characters or invalid UTF-8");
+}
+
 Status StepSender::check_content(const JourneyStep& step, const QueryResult& answer, const json& values) {
-  const std::string wanted = fill(step.contains(), values);
-  if (answer.body.find(wanted) == std::string::npos)
-    return fail(ErrorCode::kInput, "the body lacks '{}': {}", wanted, answer.body);
+  const PlacedValues placed(secrets_, values);
+  if (!placed.is_shown(step.contains(), answer.body))
+    return fail(ErrorCode::kInput, "the body lacks '{}': {}", placed.in_text(step.contains()), answer.body);
   if (step.expect().empty()) return {};
   Result<json> holds = evaluate(step.expect(), answer, values);
   if (!holds) return tl::unexpected(std::move(holds).error().with_context("`expect`"));
@@ -221,7 +224,7 @@ Status StepSender::check_content(const JourneyStep& step, const QueryResult& ans
 Status StepSender::keep(const JourneyStep& step, const QueryResult& answer, json& values) {
   json kept = json::object();
   for (const auto& [name, expression] : step.keep()) {
-    Result<json> value = evaluate(expression, answer, values);
+    Result<json> value = evaluate_exactly(expression, answer, values);
     if (!value) return tl::unexpected(std::move(value).error().with_context(fmt::format("cannot keep '{}'", name)));
     // In a URL, an empty one would name the whole collection.
     if (value->is_null() || *value == "")
@@ -272,7 +275,7 @@ Result<std::uint32_t> StepSender::count_copies(const JourneyStep& write, const Q
   }
   if (answer.status == 404 || answer.status == 410) return 0U;
   if (answer.status / 100 != 2) return fail(ErrorCode::kInput, "status {}", answer.status);
-  if (answer.body.find(fill(read.contains(), values)) == std::string::npos) return 0U;
+  if (!PlacedValues(secrets_, values).is_shown(read.contains(), answer.body)) return 0U;
   if (write.found().empty()) return 1U;
   Result<json> found = evaluate(write.found(), answer, values);
   if (!found) return tl::unexpected(std::move(found).error().with_context("`found`"));
@@ -293,7 +296,7 @@ std::string StepSender::describe(const JourneyStep& step, const json& values) {
                  fmt::format("{} {}", request.method().empty() ? "GET" : request.method(), request.url()));
     lines.push_back(request.body());
   }
-  lines.push_back(fill(step.send(), values));
+  lines.push_back(PlacedValues(secrets_, values).in_message(step.send()).value_or(""));
   std::erase(lines, "");
   return fmt::to_string(fmt::join(lines, "\n"));
 }
@@ -303,7 +306,7 @@ std::string StepSender::masked(std::string text, const json& values) const {
     for (const auto& [name, value] : source->items()) {
       const std::string plain = text_of_value(value);
       if (name == kUniqueValue || plain.size() < kShortestMaskedValue) continue;
-      for (const std::string& form : {plain, percent_encoded(plain)}) replace_all(text, form, "{" + name + "}");
+      for (const std::string& form : escaped_forms(plain)) replace_all(text, form, "{" + name + "}");
     }
   }
   return text;

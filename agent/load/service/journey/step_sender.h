@@ -7,13 +7,11 @@
 
 #include "agent/jq/expressions.h"
 #include "agent/load/service/http_rules.h"
+#include "agent/load/service/journey/placed_value.h"
 #include "agent/load/service/journey/program_steps.h"
 #include "agent/load/service/journey/session.h"
 
 namespace zq {
-
-// Returns a string as it is, and any other value as JSON.
-[[nodiscard]] std::string text_of_value(const nlohmann::json& value);
 
 // `values` is always an object with what a journey knows so far. This must outlive its attempts and sessions.
 class StepSender {
@@ -49,10 +47,12 @@ class StepSender {
   [[nodiscard]] std::string other_page() const;
 
  private:
-  [[nodiscard]] std::string fill(const std::string& text, const nlohmann::json& values, bool is_url = false) const;
   [[nodiscard]] Result<zonequake::Query> query_of(const JourneyStep& step, const nlohmann::json& values);
   [[nodiscard]] Result<nlohmann::json> evaluate(const std::string& expression, const QueryResult& answer,
                                                 const nlohmann::json& values);
+  // Like evaluate(), for a result that is going to be sent. Fails with kRefused if jq has changed its characters.
+  [[nodiscard]] Result<nlohmann::json> evaluate_exactly(const std::string& expression, const QueryResult& answer,
+                                                        const nlohmann::json& values);
   // Fails with kRefused if jq has stopped, and with kInput if the response is not the expected one.
   [[nodiscard]] Status check_content(const JourneyStep& step, const QueryResult& answer, const nlohmann::json& values);
   [[nodiscard]] Status keep(const JourneyStep& step, const QueryResult& answer, nlohmann::json& values);

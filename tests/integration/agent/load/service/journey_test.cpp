@@ -5,8 +5,11 @@
 #include <atomic>
 #include <fstream>
 #include <mutex>
+#include <random>
 
+#include "agent/base/json.h"
 #include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "agent/load/service/journey/journey_driver.h"
 #include "controller/run/services/journey_query.h"
 #include "controller/run/services/service_clients.h"
@@ -14,6 +17,7 @@
 #include "controller/systems/common/request_query.h"
 #include "experiments/format/cluster/service_parse.h"
 #include "tests/support/driven_client.h"
+#include "tests/support/sanitizers.h"
 #include "tests/support/stores.h"
 
 namespace zq::query_test::journeys {
@@ -134,6 +138,116 @@ TEST_F(Logins, ShowInATrialWithoutTheirSecrets) {
   EXPECT_EQ(report.exchanges(0).kept().at("token"), "tkn0");
   query.mutable_service()->mutable_journey()->mutable_steps(1)->set_status(204);
   EXPECT_EQ(try_journey(query, http).service().failures(0).step(), "account");
+}
+
+ServiceReport trial_of(zonequake::Query query) {
+  query.mutable_service()->set_is_trial(true);
+  HttpClient http;
+  return try_journey(query, http).service();
+}
+
+std::string percent_decoded(std::string_view text) {
+  int length = 0;
+  const std::unique_ptr<char, void (*)(void*)> decoded(
+      curl_easy_unescape(nullptr, text.data(), static_cast<int>(text.size()), &length), curl_free);
+  return {decoded.get(), static_cast<std::size_t>(length)};
+}
+
+std::string random_text(std::mt19937& random) {
+  static const std::vector<std::string> kPieces{
+      "\"",   "\\", "'", "/", "..", ".", "?", "#", "&",    "=",    "%",      "%2F",      "+",  " ",  "\t",
+      "\r\n", ";",  ":", ",", "<",  "{", "}", "ä", "\xff", "\x01", "\u2028", "{unique}", "😀", "ab", "7"};
+  std::string text;
+  for (auto left = 1 + random() % 5; left > 0; --left)
+    text += random() % 20 == 0 ? std::string(1, static_cast<char>(random())) : kPieces[random() % kPieces.size()];
+  return text;
+}
+
+// The keys of a step that sends {v}, and how a server reads that value.
+struct PlaceOfValue {
+  std::string keys;
+  std::function<std::string(const Request&)> read;
+  bool takes_all = false;
+};
+
+std::vector<PlaceOfValue> places_of_values() {
+  const auto in_json = [](const Request& request) { return nlohmann::json::parse(request.body).value("v", "?"); };
+  const auto field = [](std::string_view query) {
+    std::string text(split(split(query, '&').at(0), '=').at(1));
+    replace_all(text, "+", " ");
+    return percent_decoded(text);
+  };
+  const auto in_form = [field](const Request& request) { return field(request.body); };
+  const auto in_path = [](const Request& request) {
+    return percent_decoded(split(split(request.path, '?').at(0), '/').at(2));
+  };
+  const auto in_header = [](const Request& request) {
+    const std::size_t at = request.head.find("\r\nValue:") + 8;
+    return std::string(trim(request.head.substr(at, request.head.find("\r\n", at) - at)));
+  };
+  return {{"http = 'URL/in/{v}/end'", in_path},
+          {"http = 'URL/in?v={v}&w=1'", [field](const Request& request) { return field(request.path); }, true},
+          {"http = 'URL/in'\nform = { v = '{v}', w = '1' }", in_form, true},
+          {"http = 'URL/in'\nbody = 'v={v}&w=1'\nheaders.Content-Type = 'application/x-www-form-urlencoded'", in_form,
+           true},
+          {"http = 'URL/in'\nbody = '{\"a\": \"\\\"\", \"v\": \"{v}\"}'", in_json},
+          {"http = 'URL/in'\njson = '{v: $v}'", in_json},
+          {"http = 'URL/in'\nheaders = { Value = '{v}' }", in_header}};
+}
+
+// A value is a secret, or comes from a response.
+TEST(JourneyValues, ArriveUnchangedOrAreRefusedWithTheirCause) {
+  std::mutex mutex;
+  std::string value;
+  std::optional<Request> arrived;
+  const Server server = http_server([&](const Request& request) -> Response {
+    const std::lock_guard lock(mutex);
+    if (request.path != "/offer") arrived = request;
+    return {200, "=" + value};
+  });
+  ::setenv("ZQ_TEST_VALUE", "replaced below", 1);
+  std::mt19937 random(1);
+  for (const PlaceOfValue& place : places_of_values()) {
+    for (const bool is_kept : {false, true}) {
+      const std::string source = is_kept ? "[[service.step]]\nhttp = 'URL/offer'\nkeep = { v = '.body[1:]' }"
+                                         : "secrets = { v = 'env:ZQ_TEST_VALUE' }";
+      zonequake::Query query = client_for(source + "\n[[service.step]]\n" + place.keys, server.url(""));
+      const bool uses_jq = !query.service().journey().expressions().empty();
+      unsigned sent = 0;
+      const unsigned cases = test::case_count(uses_jq ? 160 : 3000);  // jq is slow to start
+      for (unsigned i = 0; i < cases; ++i) {
+        std::unique_lock lock(mutex);
+        value = i == 0 ? R"(k7\Q "x" 27%)" : random_text(random);
+        arrived.reset();
+        if (!is_kept) (*query.mutable_service()->mutable_journey()->mutable_secrets())["v"] = value;
+        lock.unlock();
+        const ServiceReport report = trial_of(query);
+        lock.lock();
+        SCOPED_TRACE(place.keys + "\nwith " + percent_encoded(value));
+        if (arrived) {
+          ++sent;
+          EXPECT_EQ(place.read(*arrived), value);
+          continue;
+        }
+        EXPECT_FALSE(i == 0 || (place.takes_all && !is_kept));
+        EXPECT_THAT(report.exchanges().rbegin()->failure(),
+                    testing::AnyOf(HasSubstr("cannot send {v}: "), HasSubstr("control characters")));
+      }
+      EXPECT_GT(sent, cases / 3) << place.keys;
+    }
+  }
+}
+
+TEST(JourneyValues, ThatAreSecretStayMaskedOnceEscaped) {
+  ::setenv("ZQ_TEST_VALUE", R"(k7\Qx"<2w)", 1);
+  const Server server = http_server([](const Request& request) { return Response{200, request.head}; });
+  for (const char* const keys : {R"(body = '{"p": "{v}"}')", "body = '<p>{v}</p>'", R"(headers.Key = 'p="{v}"')"}) {
+    const ServiceReport report = trial_of(
+        client_for(fmt::format("secrets = {{ v = 'env:ZQ_TEST_VALUE' }}\n[[service.step]]\nhttp = 'URL/'\n{}", keys),
+                   server.url("")));
+    EXPECT_THAT(report.exchanges(0).response(), HasSubstr("{v}"));
+    EXPECT_THAT(report.DebugString(), Not(HasSubstr("Qx")));
+  }
 }
 
 TEST(Journeys, RepeatAStepUntilItsWorkIsDone) {
