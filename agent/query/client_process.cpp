@@ -75,6 +75,8 @@ void copy_progress(const zonequake::Query& from, zonequake::Query& to) {
   to.mutable_service()->clear_earlier();
   if (from.service().has_earlier()) *to.mutable_service()->mutable_earlier() = from.service().earlier();
   to.mutable_service()->set_reads_back(from.service().reads_back());
+  if (from.service().has_journey())
+    to.mutable_service()->mutable_journey()->set_settle_ms(from.service().journey().settle_ms());
 }
 
 Result<std::unique_ptr<ClientProcess>> ClientProcess::start(const std::string& program, const zonequake::Query& wanted,

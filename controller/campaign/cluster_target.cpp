@@ -147,7 +147,9 @@ Status ClusterTarget::prepare(const CampaignContext& context, const Experiment& 
 
 Result<RunOutcome> ClusterTarget::run(const CampaignContext& context, const Experiment& experiment,
                                       const RunOptions& options, RunListener& listener) {
-  return run_experiment(experiment, current_, platforms_of(current_), testbed_.get(), context.store, options, listener,
+  RunOptions own = options;
+  own.is_data_discarded = is_replaceable();
+  return run_experiment(experiment, current_, platforms_of(current_), testbed_.get(), context.store, own, listener,
                         context.stop);
 }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "agent/os/thread.h"
+#include "controller/run/repeated_stop.h"
 
 namespace zq {
 namespace {
@@ -50,6 +51,7 @@ bool install() {
       if (source().request_stop()) {
         say("\nstopping: healing and cleaning up\n");
       } else {
+        repeated_stop().request_stop();
         say("\nstill cleaning up; even if this fails, every fault expires within seconds, or at\n"
             "the planned end on nodes that are disconnected from the controller\n");
       }

@@ -18,6 +18,7 @@
 #include "controller/run/probe_rate.h"
 #include "controller/run/processes/process_steps.h"
 #include "controller/run/recovery.h"
+#include "controller/run/services/write_removal.h"
 #include "controller/run/settlement.h"
 #include "controller/run/undeclared.h"
 #include "experiments/format/refusal.h"
@@ -110,6 +111,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     notices.healed(preparation->plan, fault->at, healed.at, state_after(run, healed, !sustained));
   };
   notify_end();
+  if (early) abandon_writes(run);
   if (!fault) {
     remove_keys(run, watch);
   } else if (early) {
@@ -119,6 +121,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
     if (!recovered) early = end_early(run, recovered.error(), true, true);
     await_undos(run, watch, *fault, ProcessSteps::Await::kAll);
   }
+  if (early) remove_abandoned_writes(run, watch, preparation->plan);
   if (fault && healed.everywhere && healed.at < fault->earliest) {  // the fault never started
     injected = nullptr;
     run.records.update([](RunRecord& record) { record.fault_mono_ns.reset(); });

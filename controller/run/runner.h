@@ -91,6 +91,7 @@ struct RunOptions {
   std::set<std::string> passed_earlier = {};  // see EventKind::kPassedEarlier
   // Without faults, such a run does not wait until the services serve: whether they can is its result.
   std::optional<RateTest> rate_test = {};
+  bool is_data_discarded = false;  // with the testbed, so an early end need not remove the test writes
 };
 
 // Receives a run's progress, from one thread. It may block without prolonging a fault. This base class is silent.

@@ -107,8 +107,8 @@ ZQ_FINDING(kWritersStoppedEarly, "writers-stopped-early", kNote, kRun,
   "The cluster was not steady again when the writers had to stop and read back, so later writes might have been lost too.",
   "Make the last phase longer, as with `--measure`, or find out why the cluster did not recover.")
 ZQ_FINDING(kKeysLeft, "keys-left", kNote, kRun,
-  "A client did not confirm that it has deleted its test keys. After an early end, it still tries to.",
-  "The next run with a write client deletes them, and in Redis they expire. If a system file's client has no operation `clean`, delete them yourself.")
+  "Test writes of a service were not removed, or a system's client did not confirm that it has deleted its test keys.",
+  "Delete a service's writes yourself; the message says how to find them. The next run with a write client deletes a system's keys, unless its client has no operation `clean`. In Redis, both expire.")
 ZQ_FINDING(kNoticeFailed, "notice-failed", kNote, kRun,
   "A receiver in a [[notice]] table did not accept a message, an annotation or a silence for a fault in time. The fault went on as planned.",
   "Check the receiver's address and credentials, and that the fault does not separate it from the controller.")

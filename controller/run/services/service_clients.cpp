@@ -138,6 +138,7 @@ std::vector<NodeQuery> ServiceClients::queries() const {
     describe_client(client, *query.mutable_service());
     if (auto journey = journey_of(spec_, placeholders_of(cluster_, client.planned),
                                   placeholders_of(cluster_, client_in_next_zone(planned_, client.planned)))) {
+      if (are_writes_abandoned_) journey->set_settle_ms(0);  // see make_journey_driver()
       *query.mutable_service()->mutable_journey() = std::move(*journey);
       query.set_timeout_ms(
           static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(spec_.deadline()).count()));
@@ -214,6 +215,9 @@ void ServiceClients::expect_stages(std::vector<ServiceStage> stages, Nanos recov
 
 std::vector<NodeQuery> ServiceClients::take_changed_queries() {
   if (!reads_back_ && log_ != nullptr && log_->reads_back() && spec_.checks_writes()) reads_back_ = has_changed_ = true;
+  // Any other client that may write stops too, because the run goes on while the writes are removed.
+  if (!are_writes_abandoned_ && log_ != nullptr && log_->are_writes_abandoned() && spec_.may_act())
+    are_writes_abandoned_ = reads_back_ = has_changed_ = true;
   if (log_ != nullptr && log_->departed() != departed_) {
     departed_ = log_->departed();
     has_changed_ = true;
@@ -317,8 +321,10 @@ void ServiceClients::add_writes(const Client& client, const zonequake::ServiceRe
                       .has_begun = !report.has_read_back() || reported.has_pending(),
                       .not_removed = reported.not_removed(),
                       .reads_earlier = reported.reads_earlier()};
-  if (!repeat_in_baseline_.empty())
-    state = {.problem = fmt::format("got {} for two writes, although that must be unique", repeat_in_baseline_)};
+  if (!repeat_in_baseline_.empty()) {
+    state.is_proven = false;
+    state.problem = fmt::format("got {} for two writes, although that must be unique", repeat_in_baseline_);
+  }
   batch.read_backs[{spec_.name, client.planned.node}] = std::move(state);
 }
 

@@ -61,7 +61,7 @@ class ServiceClients final : public QuerySource {
   std::vector<ServiceStage> stages_;
   Nanos recover_within_{};
   std::set<std::string> departed_;  // as the clients were last told
-  bool has_changed_ = false, reads_back_ = false;
+  bool has_changed_ = false, reads_back_ = false, are_writes_abandoned_ = false;
   // They stay in memory, and only one that two writes have got is stored.
   std::unordered_set<std::string> unique_values_;
   std::map<std::pair<std::string, std::string>, std::string> repeats_;  // by ServiceWrite::unique and step

@@ -5,6 +5,7 @@
 #include "agent/base/text.h"
 #include "controller/plan/services.h"
 #include "controller/run/judging.h"
+#include "controller/run/services/write_removal.h"
 #include "results/verdict/services/objective.h"
 #include "results/verdict/services/service_text.h"
 
@@ -101,10 +102,12 @@ Nanos settle_time(const RunContext& run, const PlannedService& service) {
 // Waits until each client has found a write, and has not found one that was never made.
 Status require_proven_read_back(const RunContext& run, Watch& watch, const PlannedService& service) {
   const MonoTime deadline = run.clock.now() + run.experiment.steady.timeout + settle_time(run, service);
+  std::string flaw;
   for (const PlannedClient& client : service.clients) {
     while (true) {
       const auto& states = run.hub.clients().recent(service.name).read_backs;
       const ReadBackState state = states.contains(client.node) ? states.at(client.node) : ReadBackState{};
+      if (state.is_proven && !state.problem.empty()) flaw = state.problem;
       if (state.is_proven) break;
       if (!state.problem.empty() || run.clock.now() > deadline) {
         return run.log.end_with(
@@ -116,6 +119,9 @@ Status require_proven_read_back(const RunContext& run, Watch& watch, const Plann
       ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
     }
   }
+  if (flaw.empty()) return {};
+  run.log.announce(EventKind::kNote,
+                   fmt::format("the run cannot pass, as the check of the writes of {} {}", service.name, flaw));
   return {};
 }
 
@@ -266,17 +272,13 @@ Status read_back_writes(const RunContext& run, Watch& watch, const Plan& plan) {
       const std::uint64_t before = std::exchange(left, pending_writes(run, service, stopped));
       if (left < before) deadline = run.clock.now() + timeout;
     }
-    std::uint64_t not_removed = 0;
     for (const auto& [node, state] : run.hub.clients().recent(service.name).read_backs) {
-      not_removed += state.not_removed;
-      if (!state.problem.empty())
+      if (state.pending > 0 && !state.problem.empty())
         run.log.announce(EventKind::kNote, fmt::format("{} cannot read back the writes of {}: {}",
                                                        describe_service_client(node), service.name, state.problem));
     }
-    if (not_removed > 0)
-      run.log.add(
-          {FindingCode::kKeysLeft, fmt::format("cannot remove {} of {}", plural(not_removed, "write"), service.name)});
   }
+  report_unremoved_writes(run, plan);
   return {};
 }
 

@@ -36,6 +36,9 @@ class ClientLog {
   // Asks the clients of services to stop and read their writes back. Any thread may call these two.
   void begin_read_back() { reads_back_ = true; }
   [[nodiscard]] bool reads_back() const { return reads_back_; }
+  // Asks them instead to stop and only remove their writes. Likewise for any thread.
+  void abandon_writes() { are_writes_abandoned_ = true; }
+  [[nodiscard]] bool are_writes_abandoned() const { return are_writes_abandoned_; }
   // Notes that a node has left the run, so that the other clients make up for its own. Likewise for any thread.
   void depart(const std::string& node);
   [[nodiscard]] std::set<std::string> departed();
@@ -49,7 +52,7 @@ class ClientLog {
  private:
   void take_in();
 
-  std::atomic<bool> reads_back_{false};
+  std::atomic<bool> reads_back_{false}, are_writes_abandoned_{false};
   Mutex mutex_;
   std::vector<Operation> operations_ ZQ_GUARDED_BY(mutex_);
   std::vector<RequestBatch> arrived_ ZQ_GUARDED_BY(mutex_);

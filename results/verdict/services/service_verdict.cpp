@@ -146,11 +146,26 @@ std::optional<std::string> why_unsteady(const RecordedRun& recorded) {
   return found == findings.all().end() ? std::nullopt : std::optional(found->text);
 }
 
+// A client gives the cause with each write that it has read, but could not decide.
+std::string why_writes_are_unread(const RecordedRun& recorded, const PlannedService& service) {
+  const char* const unread = recorded.run.goes_on() ? "the read-back is not over"
+                             : recorded.run.end_cause || recorded.run.is_cut_short()
+                                 ? "the run ended before they were read back"
+                                 : "their reads failed, or did not end in time";
+  std::set<std::string> causes;
+  for (const ServiceWrite& write : recorded.service_writes) {
+    if (write.service == service.name && write.must_be_read && !write.copies)
+      causes.insert(write.detail.empty() ? unread : write.detail);
+  }
+  return fmt::to_string(fmt::join(causes, "; or "));
+}
+
 ServiceVerdict verdict_of_writes(const RecordedRun& recorded, const ServiceResult& result) {
   const WriteResult& writes = result.writes;
   Verdict verdict;
   verdict.expectation = result.service.name + std::string(kWritesSuffix);
   verdict.evidence = fmt::to_string(fmt::join(describe_writes(result.service, writes), "; "));
+  if (writes.unread > 0) verdict.evidence += ": " + why_writes_are_unread(recorded, result.service);
   if (const std::optional<std::string> why = why_unsteady(recorded)) verdict.evidence += "; but " + *why;
   verdict.code = fails_by_writes(result.service, writes) ? VerdictCode::kViolated
                  : are_writes_known(recorded, writes)    ? VerdictCode::kHeld

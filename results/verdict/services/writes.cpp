@@ -75,7 +75,7 @@ std::vector<std::string> describe_writes(const PlannedService& service, const Wr
   add(result.count(WriteFlaw::kWrongData), "request", "saw wrong data");
   add(result.count(WriteFlaw::kOutOfReach), "write",
       "from before the fault could not be read during it, so the survivors may have no copy");
-  add(result.unread, "write", "could not be read back, or only sometimes, as when replicas lag by more than `settle`");
+  add(result.unread, "write", "could not be confirmed");
   if (!parts.empty()) return parts;
   if (result.acknowledged == 0) return {"no write was acknowledged"};
   return {fmt::format("none of {} acknowledged writes was wrong", grouped(result.acknowledged))};

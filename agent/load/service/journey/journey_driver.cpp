@@ -8,6 +8,7 @@
 
 #include "agent/base/json.h"
 #include "agent/load/service/journey/running_journey.h"
+#include "agent/load/service/journey/shown_mark.h"
 #include "agent/load/service/journey/write_ledger.h"
 
 namespace zq {
@@ -66,6 +67,16 @@ std::string keys_of_object(const std::string& text) {
   return keys;
 }
 
+const char* title_of_task(Task::Kind kind) {
+  if (kind == Task::Kind::kRemove) return "remove";
+  if (kind == Task::Kind::kFindOtherMark) return "read_back with another {unique}";
+  return kind == Task::Kind::kFindUnwritten ? "read_back of a write that was never made" : "read_back";
+}
+
+bool is_of_proof(Task::Kind kind) {
+  return kind == Task::Kind::kFindKnown || kind == Task::Kind::kFindOtherMark || kind == Task::Kind::kFindUnwritten;
+}
+
 class JourneyDriver : public RequestDriver {
  public:
   JourneyDriver(const zonequake::Query& query, HttpClient& http)
@@ -86,6 +97,7 @@ class JourneyDriver : public RequestDriver {
     sender_.perform(state);
     ledger_.follow(service_.earlier());
     if (service_.reads_back()) ledger_.read_back(mono_now());
+    if (service_.reads_back() && service_.journey().settle_ms() == 0) ledger_.abandon(mono_now());
     for (Reader& reader : readers_) {
       if (reader.journey) advance_task(reader);
       if (!reader.journey && mono_now() >= next_task_at_) begin_task(reader);
@@ -111,6 +123,7 @@ class JourneyDriver : public RequestDriver {
   }
 
   void read_back_at_once() { ledger_.read_back(MonoTime{}); }
+  [[nodiscard]] std::uint32_t removable() const { return ledger_.removable(); }
 
  private:
   // A session of its own for reads and removals, which runs one task at a time.
@@ -187,22 +200,23 @@ class JourneyDriver : public RequestDriver {
     next_task_at_ =
         reader.task ? std::max(next_task_at_, now - pause * std::ssize(readers_)) + pause : now + kIdleReaders;
     if (!reader.task) return;
-    const bool removes = reader.task->kind == Task::Kind::kRemove;
-    RunningJourney::Route route{.once = login_of_readers_,
-                                .each = {removes ? &reader.task->step->remove() : &reader.task->step->read_back()},
-                                .checks_last = removes};
     // A program chooses its servers itself, and may be slow to start.
     const bool is_worn = reader.task->step->kind() != JourneyStep::PROGRAM &&
                          (reader.tasks >= kTasksOfSession || now - reader.began > kLongestSessionOfReader);
     if (!reader.session || is_worn)
       reader = {.session = sender_.new_session(++last_caller_), .began = now, .task = std::move(reader.task)};
+    send_task(reader);
+  }
+
+  void send_task(Reader& reader) {
     ++reader.tasks;
-    const char* const name = removes ? "remove"
-                             : reader.task->kind == Task::Kind::kFindUnwritten
-                                 ? "read_back of a write that was never made"
-                                 : "read_back";
-    const auto on_step = [this, name, is_repeat = reader.task->kind == Task::Kind::kRead](const StepEnd& end) {
-      if ((!end.step.once() && !is_repeat) || end.failure != nullptr) note_exchange(name, end);
+    const bool removes = reader.task->kind == Task::Kind::kRemove;
+    RunningJourney::Route route{.once = login_of_readers_,
+                                .each = {removes ? &reader.task->step->remove() : &reader.task->step->read_back()},
+                                .checks_last = removes};
+    const auto on_step = [this, kind = reader.task->kind](const StepEnd& end) {
+      const bool is_repeat = kind == Task::Kind::kRead || kind == Task::Kind::kFindToRemove;
+      if ((!end.step.once() && !is_repeat) || end.failure != nullptr) note_exchange(title_of_task(kind), end);
     };
     reader.journey =
         std::make_unique<RunningJourney>(sender_, std::move(route), reader.session, reader.task->values, on_step);
@@ -215,12 +229,12 @@ class JourneyDriver : public RequestDriver {
     if (!result) return;
     const Result<WriteLedger::Reading> reading = reading_of(reader, *result);
     reader.journey.reset();
-    const bool is_of_proof =
-        reader.task->kind == Task::Kind::kFindKnown || reader.task->kind == Task::Kind::kFindUnwritten;
-    if (reading && is_of_proof && !exchanges_.exchanges().empty())
-      (*exchanges_.mutable_exchanges()->rbegin()->mutable_kept())["found"] = std::to_string(reading->copies);
+    if (reading && is_of_proof(reader.task->kind) && !exchanges_.exchanges().empty())
+      (*exchanges_.mutable_exchanges()->rbegin()->mutable_kept())["found"] =
+          std::to_string(ledger_.copies_in(*reader.task, *reading));
     if (!reading) reader.session.reset();
-    ledger_.finish(*reader.task, reading, mono_now());
+    reader.task = ledger_.finish(*reader.task, reading, mono_now());
+    if (reader.task) send_task(reader);
   }
 
   Result<WriteLedger::Reading> reading_of(const Reader& reader, const QueryResult& result) {
@@ -233,7 +247,12 @@ class JourneyDriver : public RequestDriver {
     const json& values = reader.journey->values();
     const Result<std::uint32_t> copies = sender_.count_copies(*reader.task->step, result, values);
     if (!copies) return fail(ErrorCode::kUnavailable, "{}", sender_.masked(copies.error().message, values));
-    return WriteLedger::Reading{*copies, result.status, !result.final_url.empty(), keys_of_object(result.body)};
+    WriteLedger::Reading reading{*copies, result.status, !result.final_url.empty(), keys_of_object(result.body)};
+    const std::string mark = text_of_value(values.at(kUniqueValue));
+    reading.shows_mark = shows_mark(result.body, mark);
+    const std::vector<std::string> name = name_in_removal(*reader.task->step, values);
+    reading.shows_name = !name.empty() && shows_beside_mark(result.body, mark, name);
+    return reading;
   }
 
   const zonequake::ServiceClient& service_;
@@ -250,6 +269,26 @@ class JourneyDriver : public RequestDriver {
   ServiceReport exchanges_;
 };
 
+// `removable` are the writes that `remove` has left.
+Observation outcome_of_trial(const zonequake::Query& query, const QueryResult& result, std::uint32_t removable,
+                             ServiceReport report) {
+  // A store that must not be used has no exchange to show.
+  if (result.outcome == Observation::FAILED && query.service().journey().steps(0).kind() == JourneyStep::STORE)
+    return observation_of(result);
+  if (result.outcome != Observation::ANSWER) {
+    report.add_failures()->set_step(result.step);
+    report.mutable_failures(0)->set_status(result.status);
+  }
+  if (report.has_read_back()) {
+    ServiceReport::ReadBack& state = *report.mutable_read_back();
+    state.set_not_removed(removable);
+    if (!state.has_pending() && !state.problem().empty()) state.set_is_proven(false);  // no run could pass
+  }
+  Observation seen;
+  *seen.mutable_service() = std::move(report);
+  return seen;
+}
+
 }  // namespace
 
 std::unique_ptr<RequestDriver> make_journey_driver(const zonequake::Query& query, HttpClient& http) {
@@ -260,8 +299,7 @@ Observation try_journey(const zonequake::Query& query, HttpClient& http) {
   JourneyDriver driver(query, http);
   const MonoTime start = mono_now();
   const std::unique_ptr<Attempt> journey = driver.send(std::nullopt);
-  Observation seen;
-  ServiceReport& report = *seen.mutable_service();
+  ServiceReport report;
   for (std::optional<QueryResult> result;;) {
     driver.perform({.running = mono_now() - start});
     if (!result) result = journey->advance();
@@ -270,14 +308,11 @@ Observation try_journey(const zonequake::Query& query, HttpClient& http) {
     driver.complete(news);
     if (news.has_read_back()) *report.mutable_read_back() = news.read_back();
     report.mutable_exchanges()->MergeFrom(news.exchanges());
-    if (result && result->outcome != Observation::ANSWER) {
-      report.add_failures()->set_step(result->step);
-      report.mutable_failures(0)->set_status(result->status);
-      return seen;
-    }
     const ServiceReport::ReadBack& state = news.read_back();
-    if (result && (!news.has_read_back() || !state.problem().empty() || (state.has_pending() && state.pending() == 0)))
-      return seen;
+    const bool has_failed = result && result->outcome != Observation::ANSWER;
+    const bool is_over = !news.has_read_back() || !state.problem().empty() ||
+                         (state.has_pending() && state.pending() == 0) || (has_failed && driver.removable() == 0);
+    if (result && is_over) return outcome_of_trial(query, *result, driver.removable(), std::move(report));
     if (result && state.is_proven()) driver.read_back_at_once();
     std::vector<DescriptorWait> waits;
     if (!result) journey->collect(waits);

@@ -8,7 +8,8 @@
 
 namespace zq {
 
-// Both arguments must outlive the driver. It follows the query's `reads_back`.
+// Both arguments must outlive the driver. It follows the query's `reads_back`. If the journey's `settle_ms` then
+// becomes 0, the run has ended early, and the driver only removes the writes.
 [[nodiscard]] std::unique_ptr<RequestDriver> make_journey_driver(const zonequake::Query& query, HttpClient& http);
 
 // Runs one journey in a new session, proves its read-back, and removes its writes. The report has the exchanges, in

@@ -23,9 +23,19 @@ constexpr unsigned kFindsOfProof = 2;
 constexpr std::uint8_t kReadsOfWrite = 2;
 // A write without an answer may have either result, so it does not hold up the others for long.
 constexpr std::uint8_t kTriesOfUnanswered = 3;
+constexpr std::uint8_t kTriesOfRemoval = 3;
+// After this long, a read no longer shows whose data has a number.
+constexpr Nanos kOldestReadOfRemoval = std::chrono::seconds(5);
 // A report has the values of a write only up to this size, so that the earlier writes fit into one line to their
 // reader.
 constexpr std::size_t kLargestSharedValues = 4096;
+
+constexpr const char* kUnmarked = "cannot tell its writes from other data";
+constexpr const char* kHowToMark = "write {unique}, and let `read_back` ask for it or show it";
+
+bool is_removed_by_number(const WriteLedger::Step& step) {
+  return std::ranges::any_of(step.remove().identity(), [](const std::string& name) { return name != kUniqueValue; });
+}
 
 // Returns "number 17, cart 5".
 std::string describe_values(const auto& names, const json& values) {
@@ -42,6 +52,14 @@ bool must_be_read(const WriteLedger::Write& write) {
 }
 
 }  // namespace
+
+std::vector<std::string> name_in_removal(const zonequake::Journey::Step& step, const json& values) {
+  std::vector<std::string> texts;
+  for (const std::string& name : step.remove().identity()) {
+    if (name != kUniqueValue && values.contains(name)) texts.push_back(text_of_value(values.at(name)));
+  }
+  return texts;
+}
 
 std::string never_written_like(std::string value) {
   constexpr std::size_t kChanged = 8;  // with one more digit, a number still fits into 32 bits
@@ -87,6 +105,7 @@ void WriteLedger::add(Write write, const json& values, const std::string& detail
   ReportedWrite& reported = announce(write, values);
   reported.set_detail(detail);
   if (is_acknowledged) {
+    ++writes_[&step].there;
     std::set<std::string> unique;
     for (const std::string& name : step.unique()) unique.insert(describe_values(std::array{name}, values));
     // Otherwise a later write that gets the number of a lost one would stand in for it.
@@ -99,12 +118,30 @@ void WriteLedger::add(Write write, const json& values, const std::string& detail
       (step.needs_response() && !is_acknowledged))
     return;
   if (is_acknowledged) proofs_.at(&step).latest = entries_.size();
-  reads_.emplace(write.until, entries_.size());
-  entries_.push_back({std::move(write), json_line(values), kReadsOfWrite});
-  if (is_acknowledged && entries_.back().values.size() <= kLargestSharedValues)
-    reported.set_values(entries_.back().values);
-  if (step.has_remove()) ++entries_.back().tasks_left;
-  pending_ += entries_.back().tasks_left;
+  const MonoTime until = write.until;
+  Entry& entry = entries_.emplace_back(Entry{std::move(write), json_line(values), kReadsOfWrite});
+  entry.is_there = is_acknowledged;
+  if (is_acknowledged && entry.values.size() <= kLargestSharedValues) reported.set_values(entry.values);
+  if (step.has_remove()) ++entry.tasks_left;
+  pending_ += entry.tasks_left;
+  schedule(entries_.size() - 1, until);
+}
+
+// After an early end, there is no time to wait for a proof that has failed, or that has no write to find.
+bool WriteLedger::leaves_unproven(Entry& entry) {
+  const Proof& proof = proofs_.at(entry.write.step);
+  if (!is_abandoned_ || proof.is_done || (proof.latest && !proof.has_failed)) return false;
+  leave(entry, "`read_back` has not proven that it finds only its own writes");
+  return true;
+}
+
+// Schedules the next read of a write that has not been judged.
+void WriteLedger::schedule(std::size_t write, MonoTime due) {
+  Entry& entry = entries_[write];
+  const Step& step = *entry.write.step;
+  if (is_abandoned_ && !step.has_remove()) return end_tasks(entry, entry.tasks_left);
+  if (leaves_unproven(entry)) return;
+  (is_abandoned_ && !is_removed_by_number(step) ? removals_ : reads_).emplace(due, write);
 }
 
 void WriteLedger::end_tasks(Entry& entry, std::uint8_t count) {
@@ -112,8 +149,31 @@ void WriteLedger::end_tasks(Entry& entry, std::uint8_t count) {
   pending_ -= count;
 }
 
+void WriteLedger::set_there(Entry& entry, bool is_there) {
+  if (std::exchange(entry.is_there, is_there) == is_there) return;
+  std::uint32_t& there = writes_[entry.write.step].there;
+  there = is_there ? there + 1 : there - 1;
+}
+
+void WriteLedger::leave(Entry& entry, std::string why) {
+  if (entry.is_there && entry.write.step->has_remove()) problem_of_removal_ = std::move(why);
+  end_tasks(entry, entry.tasks_left);
+}
+
+std::uint32_t WriteLedger::removable() const {
+  std::uint32_t count = 0;
+  for (const auto& [step, writes] : writes_) count += step->has_remove() ? writes.there : 0;
+  return count;
+}
+
 void WriteLedger::read_back(MonoTime now) {
   if (!reads_from_) reads_from_ = now + settle_;
+}
+
+void WriteLedger::abandon(MonoTime now) {
+  if (std::exchange(is_abandoned_, true)) return;
+  read_back(now);
+  for (DueWrites all = std::exchange(reads_, {}); !all.empty(); all.pop()) schedule(all.top().second, all.top().first);
 }
 
 void WriteLedger::follow(const zonequake::ServiceClient::EarlierWrites& earlier) {
@@ -133,67 +193,109 @@ void WriteLedger::follow(const zonequake::ServiceClient::EarlierWrites& earlier)
 
 WriteLedger::Task WriteLedger::task_for(Task::Kind kind, std::size_t write, MonoTime now) const {
   Task task{kind, write, entries_[write].write.step, parse_exact_json(entries_[write].values), now};
-  if (kind != Task::Kind::kFindUnwritten) return task;
-  for (const std::string& name : task.step->identity()) {
+  const auto change = [&](const std::string& name) {
     json& value = task.values[name];
     const std::string other = never_written_like(text_of_value(value));
     value = value.is_number() ? parse_json(other) : json(other);
-  }
+  };
+  if (kind == Task::Kind::kFindOtherMark) change(kUniqueValue);
+  if (kind == Task::Kind::kFindUnwritten) std::ranges::for_each(task.step->identity(), change);
   return task;
 }
 
-std::optional<WriteLedger::Task> WriteLedger::take(MonoTime now) {
+std::optional<WriteLedger::Task> WriteLedger::take_proof(MonoTime now) {
   for (auto& [step, proof] : proofs_) {
     if (proof.is_done || proof.is_busy || !proof.latest || now < proof.due) continue;
     if (!proof.write) proof.write = proof.latest;
     proof.is_busy = true;
-    return task_for(proof.finds < kFindsOfProof ? Task::Kind::kFindKnown : Task::Kind::kFindUnwritten, *proof.write,
-                    now);
+    return task_for(proof.next, *proof.write, now);
   }
-  earlier_.is_over = now >= earlier_.until;
+  return std::nullopt;
+}
+
+std::optional<WriteLedger::Task> WriteLedger::take(MonoTime now) {
+  if (std::optional<Task> task = take_proof(now)) return task;
+  earlier_.is_over = now >= earlier_.until || is_abandoned_;
   if (!earlier_.turns.empty() && !earlier_.is_over && !earlier_.is_busy &&
       now >= std::max(earlier_.from, earlier_.due)) {
     earlier_.is_busy = true;
     const EarlierWrite& write = earlier_.writes[earlier_.turns.front()];
     return Task{Task::Kind::kFindEarlier, earlier_.turns.front(), write.step, write.values, now};
   }
-  if (!reads_from_ || now < *reads_from_) return std::nullopt;
-  if (!reads_.empty() && reads_.top().first <= now) {
-    const std::size_t write = reads_.top().second;
-    reads_.pop();
-    return task_for(Task::Kind::kRead, write, now);
-  }
-  if (removals_.empty()) return std::nullopt;
-  const std::size_t write = removals_.front();
-  removals_.pop_front();
-  return task_for(Task::Kind::kRemove, write, now);
+  if (!reads_from_) return std::nullopt;
+  const auto take_due = [&](DueWrites& writes, Task::Kind kind) -> std::optional<Task> {
+    while (!writes.empty() && writes.top().first <= now) {
+      const std::size_t write = writes.top().second;
+      writes.pop();
+      if (!leaves_unproven(entries_[write])) return task_for(kind, write, now);
+    }
+    return std::nullopt;
+  };
+  std::optional<Task> task = now >= *reads_from_ ? take_due(reads_, Task::Kind::kRead) : std::nullopt;
+  if (!task) task = take_due(removals_, is_abandoned_ ? Task::Kind::kFindToRemove : Task::Kind::kRemove);
+  // Writes that cannot be read must not hold up the others for ever.
+  if (!task && (reads_.empty() || now >= last_read_ + 2 * kPauseOfReads))
+    task = take_due(removals_by_number_, Task::Kind::kFindToRemove);
+  return task;
 }
 
-void WriteLedger::finish(const Task& task, const Result<Reading>& reading, MonoTime now) {
-  if (task.kind == Task::Kind::kRead) return finish_read(task, reading, now);
-  if (task.kind == Task::Kind::kFindEarlier) return finish_earlier(task, reading, now);
-  if (task.kind != Task::Kind::kRemove) return finish_proof(task, reading, now);
-  end_tasks(entries_[task.write], 1);
-  if (!reading) ++not_removed_;
+std::uint32_t WriteLedger::copies_in(const Task& task, const Reading& reading) const {
+  return proofs_.at(task.step).shows_mark && !reading.shows_mark ? 0 : reading.copies;
+}
+
+std::optional<WriteLedger::Task> WriteLedger::finish(const Task& task, Result<Reading> reading, MonoTime now) {
+  if (reading) reading->copies = copies_in(task, *reading);
+  if (task.kind == Task::Kind::kFindToRemove) return finish_search(task, reading, now);
+  if (task.kind == Task::Kind::kRead) {
+    finish_read(task, reading, now);
+  } else if (task.kind == Task::Kind::kFindEarlier) {
+    finish_earlier(task, reading, now);
+  } else if (task.kind != Task::Kind::kRemove) {
+    finish_proof(task, reading, now);
+  } else if (Entry& entry = entries_[task.write]; reading) {
+    set_there(entry, false);
+    end_tasks(entry, entry.tasks_left);
+  } else if (is_abandoned_) {  // the service has had no time to recover
+    retry_removal(task.write, "`remove` failed: " + reading.error().message, now);
+  } else {
+    leave(entry, "`remove` failed: " + reading.error().message);
+  }
+  return std::nullopt;
+}
+
+void WriteLedger::advance_proof(const Task& task, const Reading& reading) {
+  Proof& proof = proofs_.at(task.step);
+  proof.responses.push_back(reading);
+  if (task.kind != Task::Kind::kFindKnown) {
+    proof.next = Task::Kind::kFindUnwritten;
+    proof.is_done = task.kind == Task::Kind::kFindUnwritten;
+  } else {
+    proof.shows_mark |= reading.shows_mark;
+    proof.shows_name |= reading.shows_name;
+    // A server may ignore or echo a mark in the request, so only a read with another one shows that it counts.
+    const bool has_only_mark = task.step->identity_size() == 1 && task.step->identity(0) == kUniqueValue;
+    if (++proof.finds == kFindsOfProof)
+      proof.next = has_only_mark ? Task::Kind::kFindUnwritten : Task::Kind::kFindOtherMark;
+  }
+  if (std::ranges::all_of(proofs_, [](const auto& each) { return each.second.is_done; })) problem_.clear();
 }
 
 void WriteLedger::finish_proof(const Task& task, const Result<Reading>& reading, MonoTime now) {
   Proof& proof = proofs_.at(task.step);
   proof.is_busy = false;
   const bool is_known = task.kind == Task::Kind::kFindKnown;
-  if (reading && reading->copies == (is_known ? 1 : 0)) {
-    proof.responses.push_back(*reading);
-    ++proof.finds;
-    proof.is_done = !is_known;
-    if (std::ranges::all_of(proofs_, [](const auto& each) { return each.second.is_done; })) problem_.clear();
-    return;
-  }
+  const bool is_unmarked = task.kind == Task::Kind::kFindOtherMark && reading && reading->copies > 0;
+  if (is_unmarked) proof.is_marked = false;
+  if (is_unmarked ? !task.step->has_remove() : reading && reading->copies == (is_known ? 1 : 0))
+    return advance_proof(task, *reading);
   proof.due = now + kPauseOfProof;
   const bool may_lag = !reading || reading->copies == 0;
   if (may_lag && task.began < entries_[task.write].write.until + settle_) return;
   if (!reading) {
     problem_ =
         fmt::format("cannot read back a write{}: {}", is_known ? "" : " that was never made", reading.error().message);
+  } else if (is_unmarked) {
+    problem_ = fmt::format("{}, so `remove` is refused; {}", kUnmarked, kHowToMark);
   } else if (!is_known) {
     problem_ = "finds a write that was never made; set `contains` or `found` in `read_back`";
   } else if (reading->copies > 1) {
@@ -202,7 +304,7 @@ void WriteLedger::finish_proof(const Task& task, const Result<Reading>& reading,
     problem_ = proof.finds > 0 ? "finds a write once, but not again"
                                : fmt::format("does not find a write within {}", format_duration(settle_));
   }
-  proof = {.latest = proof.latest, .due = proof.due};
+  proof = {.latest = proof.latest, .has_failed = true, .due = proof.due};
 }
 
 bool WriteLedger::is_proven(const Step* step, const Reading& reading) const {
@@ -227,42 +329,114 @@ void WriteLedger::finish_earlier(const Task& task, const Result<Reading>& readin
   earlier_.turns.push_back(task.write);
 }
 
+// Another's data may look unlike all of the baseline's responses, so each reading counts here.
+void WriteLedger::note_reading(Entry& entry, const Reading& reading) {
+  (reading.copies > 0 ? entry.was_found : entry.was_missed) = true;
+  if (entry.write.outcome != ReportedWrite::ACKNOWLEDGED) return;
+  Writes& writes = writes_[entry.write.step];
+  writes.has_loss |= entry.was_missed;
+  writes.do_replicas_differ |= entry.was_missed && entry.was_found;
+}
+
 void WriteLedger::finish_read(const Task& task, const Result<Reading>& reading, MonoTime now) {
   Entry& entry = entries_[task.write];
   const Proof& proof = proofs_.at(task.step);
-  const bool is_unanswered = entry.write.outcome == ReportedWrite::UNANSWERED;
+  if (reading && proof.is_done) note_reading(entry, *reading);
   if (!reading || !is_proven(task.step, *reading)) {
     if (proof.is_done)
       problem_ = reading ? fmt::format("a response with the status {} is unlike those in the baseline", reading->status)
                          : reading.error().message;
-    if (is_unanswered && ++entry.errors == kTriesOfUnanswered) return end_tasks(entry, entry.tasks_left);
-    reads_.emplace(now + kPauseOfReads, task.write);
-    return;
+    if (entry.write.outcome == ReportedWrite::UNANSWERED && ++entry.errors == kTriesOfUnanswered)
+      return end_tasks(entry, entry.tasks_left);
+    return schedule(task.write, now + kPauseOfReads);
   }
+  last_read_ = now;
   end_tasks(entry, 1);
-  if (!entry.first_copies) {
-    entry.first_copies = reading->copies;
-    reads_.emplace(now + kPauseOfReads, task.write);
-    return;
-  }
+  if (entry.first_copies) return judge(task, reading->copies, now);
+  entry.first_copies = reading->copies;
+  schedule(task.write, now + kPauseOfReads);
+}
+
+// Takes the second read of a write.
+void WriteLedger::judge(const Task& task, std::uint32_t second_copies, MonoTime now) {
+  Entry& entry = entries_[task.write];
   const bool is_acknowledged = entry.write.outcome == ReportedWrite::ACKNOWLEDGED;
-  const auto [fewest, copies] = std::minmax(*entry.first_copies, reading->copies);
-  if (is_acknowledged && fewest == 0 && copies == 1) {  // it stays undecided
-    ++unsteady_;
-    return end_tasks(entry, entry.tasks_left);
+  const auto [fewest, copies] = std::minmax(*entry.first_copies, second_copies);
+  const bool is_unsteady = is_acknowledged && fewest == 0 && copies == 1;
+  const bool is_right =
+      entry.write.outcome == ReportedWrite::UNANSWERED ? copies <= 1 : copies == (is_acknowledged ? 1 : 0);
+  set_there(entry, copies > 0);
+  if (!is_abandoned_) {
+    ReportedWrite& reported = announce(entry.write, task.values);
+    if (is_unsteady) {
+      reported.set_detail("only one of two reads found them, as when replicas differ or lag by more than `settle`");
+    } else if (is_acknowledged && is_right && !proofs_.at(task.step).is_marked) {
+      reported.set_detail(fmt::format("the check {}; {}", kUnmarked, kHowToMark));
+    } else {
+      reported.set_copies(copies);
+      if (!is_right) reported.set_detail(describe_values(task.step->identity(), task.values));
+    }
   }
-  ReportedWrite& reported = announce(entry.write, task.values);
-  reported.set_copies(copies);
-  const bool is_right = is_unanswered ? copies <= 1 : copies == (is_acknowledged ? 1 : 0);
-  if (!is_right) reported.set_detail(describe_values(task.step->identity(), task.values));
-  // A wrong write stays, as evidence.
-  if (is_right && copies == 1 && task.step->has_remove()) {
-    // A write without an answer has kept no values, and a request without them could remove anything.
-    const auto is_known = [&](const std::string& name) { return task.values.contains(name); };
-    if (std::ranges::all_of(task.step->remove().identity(), is_known)) return removals_.push_back(task.write);
-    ++not_removed_;
+  if (copies == 0 || !task.step->has_remove()) return end_tasks(entry, entry.tasks_left);
+  // A write without an answer has kept no values, and a request without them could remove anything.
+  const auto is_known = [&](const std::string& name) { return task.values.contains(name); };
+  if (!std::ranges::all_of(task.step->remove().identity(), is_known))
+    return leave(entry, "`remove` needs a value from a response that never came");
+  const bool is_by_number = is_removed_by_number(*task.step);
+  if (is_by_number) ++writes_[task.step].names[name_in_removal(*task.step, task.values)];
+  if (!is_abandoned_ && (is_unsteady || !is_right)) return leave(entry, "wrong and undecided writes stay as evidence");
+  entry.errors = 0;
+  (is_by_number ? removals_by_number_ : removals_).emplace(now, task.write);
+}
+
+// Returns why the kept values in the removal might name other data than the write that the reading has found.
+std::string WriteLedger::why_removal_is_unsafe(const Task& task, const Reading& reading) {
+  if (!is_removed_by_number(*task.step)) return "";
+  Writes& writes = writes_[task.step];
+  if (writes.do_replicas_differ) return "the replicas differ";
+  if (reading.copies > 1 || writes.names[name_in_removal(*task.step, task.values)] > 1)
+    return "several writes have the same values";
+  if (proofs_.at(task.step).shows_name) return reading.shows_name ? "" : "a write no longer has the values that it got";
+  const auto is_read_by = [&](const std::string& name) {
+    return name == kUniqueValue || contains(task.step->identity(), name);
+  };
+  const bool is_confirmed = std::ranges::all_of(task.step->remove().identity(), is_read_by);
+  return !is_confirmed && writes.has_loss ? "writes were lost, and their values may be in use again" : "";
+}
+
+void WriteLedger::retry_removal(std::size_t write, std::string why, MonoTime now) {
+  Entry& entry = entries_[write];
+  problem_ = why;
+  if (++entry.errors >= kTriesOfRemoval) return leave(entry, std::move(why));
+  (is_removed_by_number(*entry.write.step) ? removals_by_number_ : removals_).emplace(now + kPauseOfReads, write);
+}
+
+std::optional<WriteLedger::Task> WriteLedger::finish_search(const Task& task, const Result<Reading>& reading,
+                                                            MonoTime now) {
+  Entry& entry = entries_[task.write];
+  const bool is_by_number = is_removed_by_number(*task.step);
+  if (reading && is_by_number) note_reading(entry, *reading);
+  if (!proofs_.at(task.step).is_done) {
+    removals_.emplace(now + kPauseOfProof, task.write);
+  } else if (!reading) {
+    retry_removal(task.write, "`read_back` failed: " + reading.error().message, now);
+  } else if (!is_proven(task.step, *reading)) {
+    retry_removal(task.write, "a response of `read_back` is unlike those in the baseline", now);
+  } else if (is_by_number && now - task.began > kOldestReadOfRemoval) {
+    retry_removal(task.write, "`read_back` was too slow to show whose data `remove` would delete", now);
+  } else if (const std::string why = why_removal_is_unsafe(task, *reading); !why.empty()) {
+    leave(entry, why + ", so `remove` might delete other data; let it name the write by {unique} alone");
+  } else if (reading->copies > 0) {
+    set_there(entry, true);
+    return task_for(Task::Kind::kRemove, task.write, now);
+  } else if (!is_by_number && (!std::exchange(entry.was_missed, true) || (entry.is_there && now < *reads_from_))) {
+    // A replica or a queue may still be catching up.
+    removals_.emplace(entry.is_there ? std::min(now + settle_ / 4, *reads_from_) : now + kPauseOfReads, task.write);
+  } else {
+    set_there(entry, false);
+    end_tasks(entry, entry.tasks_left);
   }
-  end_tasks(entry, entry.tasks_left);
+  return std::nullopt;
 }
 
 void WriteLedger::report(zonequake::ServiceReport& report) {
@@ -272,11 +446,13 @@ void WriteLedger::report(zonequake::ServiceReport& report) {
   zonequake::ServiceReport::ReadBack& state = *report.mutable_read_back();
   state.set_is_proven(std::ranges::all_of(proofs_, [](const auto& each) { return each.second.is_done; }));
   if (!reads_from_ || pending_ > 0) state.set_problem(problem_);
-  if (unsteady_ > 0)
-    state.set_problem(
-        fmt::format("one read missed {} that the other found; its replicas may differ, or lag by more than `settle`",
-                    plural(unsteady_, "write")));
-  state.set_not_removed(not_removed_);
+  if (!reads_from_ && state.is_proven() &&
+      !std::ranges::all_of(proofs_, [](const auto& each) { return each.second.is_marked; }))
+    state.set_problem(fmt::format("{}; {}", kUnmarked, kHowToMark));
+  if (state.problem().empty()) state.set_problem(problem_of_removal_);
+  std::uint32_t there = 0;
+  for (const auto& [step, writes] : writes_) there += writes.there;
+  state.set_not_removed(there);
   using State = zonequake::ServiceReport::ReadBack;
   for (const EarlierWrite& write : earlier_.writes)
     state.add_earlier(write.is_found ? State::FOUND : write.misses >= kReadsOfWrite ? State::MISSED : State::UNREAD);

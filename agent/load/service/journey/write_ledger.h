@@ -16,6 +16,10 @@
 
 namespace zq {
 
+// Returns the kept values by which the step's `remove` names a write. Unlike {unique}, other data may get them too.
+[[nodiscard]] std::vector<std::string> name_in_removal(const zonequake::Journey::Step& step,
+                                                       const nlohmann::json& values);
+
 // Returns a value of the same form that no write is likely to have.
 [[nodiscard]] std::string never_written_like(std::string value);
 
@@ -38,11 +42,21 @@ class WriteLedger {
   // Begins the read-back after the time to settle, unless it has begun. Until then, the only tasks are those of the
   // proof, and the reads of earlier writes.
   void read_back(MonoTime now);
+  // Like read_back(), but only removes the writes, and reports no results. It may follow read_back().
+  void abandon(MonoTime now);
   // Takes the times of `earlier`, and its writes unless it has some.
   void follow(const zonequake::ServiceClient::EarlierWrites& earlier);
 
   struct Task {
-    enum class Kind { kFindKnown, kFindUnwritten, kFindEarlier, kRead, kRemove };
+    enum class Kind {
+      kFindKnown,
+      kFindOtherMark,  // a known write, but with another {unique}
+      kFindUnwritten,
+      kFindEarlier,
+      kRead,
+      kFindToRemove,
+      kRemove,
+    };
     Kind kind;
     std::size_t write;
     const Step* step;  // that of the write
@@ -59,8 +73,17 @@ class WriteLedger {
     int status = 0;
     bool was_redirected = false;
     std::string keys = {};  // those of a JSON object that are not null
+    bool shows_mark = false;
+    bool shows_name = false;  // it has the name_in_removal() of the write beside its mark
   };
-  void finish(const Task& task, const Result<Reading>& reading, MonoTime now);
+  // Returns the reading's copies, or 0 if it lacks the mark that the baseline's read has shown.
+  [[nodiscard]] std::uint32_t copies_in(const Task& task, const Reading& reading) const;
+  // Returns the removal that the reading allows, if any. It must follow at once and in the same session, because
+  // later the write's number might belong to other data, or the balancer might choose another replica.
+  std::optional<Task> finish(const Task& task, Result<Reading> reading, MonoTime now);
+
+  // Returns how many writes of the steps with `remove` were acknowledged or found, and are not known to be gone.
+  [[nodiscard]] std::uint32_t removable() const;
 
   // Moves the news since the last call into the report.
   void report(zonequake::ServiceReport& report);
@@ -72,13 +95,24 @@ class WriteLedger {
     std::uint8_t tasks_left;
     std::uint8_t errors = 0;
     std::optional<std::uint32_t> first_copies = {};
+    bool is_there = false;  // it counts in Writes::there
+    bool was_found = false, was_missed = false;
   };
   struct Proof {
     std::optional<std::size_t> write = {}, latest = {};  // the one to find, and the last acknowledged one
     unsigned finds = 0;
-    bool is_busy = false, is_done = false;
+    Task::Kind next = Task::Kind::kFindKnown;
+    bool is_busy = false, is_done = false, has_failed = false;
+    bool shows_mark = false, shows_name = false;  // if the baseline's read does, all later ones must
+    bool is_marked = true;                        // the read finds nothing with another {unique}
     MonoTime due = {};
     std::vector<Reading> responses = {};
+  };
+  // What is known of all writes of one step.
+  struct Writes {
+    std::uint32_t there = 0;  // acknowledged or found, and not known to be gone
+    bool has_loss = false, do_replicas_differ = false;
+    std::map<std::vector<std::string>, std::uint32_t> names = {};  // how many that were found have each name
   };
   struct EarlierWrite {
     const Step* step;
@@ -93,26 +127,40 @@ class WriteLedger {
     bool is_busy = false, is_over = false;
   };
   using DueWrite = std::pair<MonoTime, std::size_t>;
+  using DueWrites = std::priority_queue<DueWrite, std::vector<DueWrite>, std::greater<>>;
 
   [[nodiscard]] Task task_for(Task::Kind kind, std::size_t write, MonoTime now) const;
+  [[nodiscard]] std::optional<Task> take_proof(MonoTime now);
+  [[nodiscard]] bool leaves_unproven(Entry& entry);
+  void schedule(std::size_t write, MonoTime due);
   void finish_proof(const Task& task, const Result<Reading>& reading, MonoTime now);
   void finish_earlier(const Task& task, const Result<Reading>& reading, MonoTime now);
   void finish_read(const Task& task, const Result<Reading>& reading, MonoTime now);
+  void advance_proof(const Task& task, const Reading& reading);
+  void judge(const Task& task, std::uint32_t second_copies, MonoTime now);
+  [[nodiscard]] std::optional<Task> finish_search(const Task& task, const Result<Reading>& reading, MonoTime now);
+  [[nodiscard]] std::string why_removal_is_unsafe(const Task& task, const Reading& reading);
+  void note_reading(Entry& entry, const Reading& reading);
+  void retry_removal(std::size_t write, std::string why, MonoTime now);
+  void leave(Entry& entry, std::string why);
+  void set_there(Entry& entry, bool is_there);
   [[nodiscard]] bool is_proven(const Step* step, const Reading& reading) const;
   void end_tasks(Entry& entry, std::uint8_t count);
   zonequake::ServiceReport::Write& announce(const Write& write, const nlohmann::json& values);
 
   const Nanos settle_;
   std::map<const Step*, Proof> proofs_;
+  std::map<const Step*, Writes> writes_;
   std::deque<Entry> entries_;
   Earlier earlier_;
-  std::priority_queue<DueWrite, std::vector<DueWrite>, std::greater<>> reads_;
-  std::deque<std::size_t> removals_;
+  DueWrites reads_;
+  DueWrites removals_;            // of the writes that are named by their mark alone
+  DueWrites removals_by_number_;  // they wait for the reads, which show whether numbers can be trusted
   std::optional<MonoTime> reads_from_;
+  MonoTime last_read_ = {};
+  bool is_abandoned_ = false;
   std::size_t pending_ = 0;  // the sum of the entries' tasks_left
-  std::uint32_t not_removed_ = 0;
-  std::size_t unsteady_ = 0;  // the writes that one read has found, and the other has not
-  std::string problem_;
+  std::string problem_, problem_of_removal_;
   zonequake::ServiceReport news_;
 };
 

@@ -177,6 +177,21 @@ TEST_F(WritesInReports, APassNeedsEveryAcknowledgedWriteReadBackInASteadyCluster
   EXPECT_EQ(judged().front(), "inconclusive");
 }
 
+TEST_F(WritesInReports, ThatAreNotConfirmedHaveTheirTrueCause) {
+  const auto evidence = [this] {
+    EXPECT_NE(judged().front(), "passed");
+    EXPECT_EQ(make_report_model(run_).services.at(0).writes.cell, "unknown");
+    return run_.verdicts.back().evidence;
+  };
+  writes()[3].copies.reset();
+  run_.run.verdict = RunVerdict::kInconclusive;
+  EXPECT_THAT(evidence(), HasSubstr("reads failed"));
+  run_.run.end_cause = FindingCode::kStopped;
+  EXPECT_THAT(evidence(), HasSubstr("the run ended before"));
+  writes()[3].detail = "it has no mark";
+  EXPECT_THAT(evidence(), testing::EndsWith(": it has no mark"));
+}
+
 TEST_F(WritesInReports, AnAllowedLossIsMeasuredAndIncludesTheLostZone) {
   run_.plan.services[0].allowed_loss = std::chrono::seconds(5);
   writes()[0].copies = writes()[4].copies = 0;

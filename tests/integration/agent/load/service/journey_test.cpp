@@ -402,6 +402,103 @@ remove = { http = "URL/remove/{number}" })",
   EXPECT_EQ(client.read_back.not_removed(), odd.size());
 }
 
+// A shop that numbers its orders. Its responses show an order as `show_` says.
+class NumberedOrders : public testing::Test {
+ protected:
+  static constexpr const char* kRemove = "remove = { http = 'URL/orders/{number}', method = 'DELETE' }";
+
+  [[nodiscard]] zonequake::Query client_with(const std::string& keys) const {
+    return client_for(
+        "settle = '1s'\n[[service.step]]\nhttp = 'URL/orders'\nbody = '{unique}'\nkeep = { number = '.body' }\n" + keys,
+        server_.url(""));
+  }
+  // After a failover, a customer's order has the number of one of the client's. Returns the mark of that one.
+  std::string reuse_a_number(DrivenClient& client) {
+    EXPECT_TRUE(client.run_until([&] { return client.read_back.is_proven() && client.writes.size() >= 20; }));
+    const std::lock_guard lock(mutex_);
+    return std::exchange(orders_.rbegin()->second, "customer");
+  }
+  std::map<std::string, std::string> orders() {
+    const std::lock_guard lock(mutex_);
+    return orders_;
+  }
+  Response answer(const Request& request) {
+    const std::lock_guard lock(mutex_);
+    const std::string number(split(request.last_segment(), '?').at(0));
+    if (request.head.starts_with("POST"))
+      return orders_[std::to_string(++last_)] = request.body, Response{200, std::to_string(last_)};
+    if (request.head.starts_with("DELETE")) return {orders_.erase(number) == 1 ? 200 : 404};
+    if (number == "list") {
+      nlohmann::json list = nlohmann::json::array();
+      for (const auto& [each, mark] : orders_) list.push_back({{"number", each}, {"reference", mark}});
+      return {200, list.dump()};
+    }
+    return orders_.contains(number) ? Response{200, show_(request, orders_[number])} : Response{404};
+  }
+
+  std::mutex mutex_;
+  std::map<std::string, std::string> orders_;
+  int last_ = 1000;
+  std::function<std::string(const Request&, const std::string&)> show_ = [](auto&, auto& mark) { return mark; };
+  const Server server_ = http_server(std::bind_front(&NumberedOrders::answer, this));
+};
+
+TEST_F(NumberedOrders, AreOursOnlyWithTheMarkThatTheBaselineShowed) {
+  DrivenClient client(client_with(fmt::format("read_back.http = 'URL/orders/{{number}}'\n{}", kRemove)));
+  const std::string lost = reuse_a_number(client);
+  ASSERT_TRUE(client.write_and_read_back(30));
+  EXPECT_THAT(orders(), testing::ElementsAre(testing::Pair(testing::_, "customer")));
+  EXPECT_TRUE(client.writes.at(lost).has_copies());
+  for (const auto& [mark, write] : client.writes) EXPECT_EQ(write.copies(), mark == lost ? 0U : 1U);
+  EXPECT_EQ(client.read_back.not_removed(), 0U);
+}
+
+TEST_F(NumberedOrders, InAListAreNotRemovedByTheNumberOfAnother) {
+  DrivenClient client(
+      client_with(fmt::format("read_back = {{ http = 'URL/list', contains = '{{unique}}' }}\n{}", kRemove)));
+  const std::string moved = reuse_a_number(client);
+  std::unique_lock lock(mutex_);
+  orders_["77"] = moved;
+  lock.unlock();
+  ASSERT_TRUE(client.write_and_read_back(30));
+  EXPECT_THAT(orders(), testing::ElementsAre(testing::Pair(testing::_, "customer"), testing::Pair("77", moved)));
+  EXPECT_EQ(client.read_back.not_removed(), 1U);
+}
+
+TEST_F(NumberedOrders, WithoutAMarkAreNeitherRemovedNorConfirmed) {
+  show_ = [](const Request& request, const std::string&) { return request.path; };  // an echo is no mark
+  for (const std::string read : {"URL/orders/{number}", "URL/orders/{number}?fresh={unique}"}) {
+    const std::size_t before = orders().size();
+    const ServiceReport refused = trial_of(client_with(fmt::format("read_back.http = '{}'\n{}", read, kRemove)));
+    EXPECT_FALSE(refused.read_back().is_proven());
+    EXPECT_THAT(refused.read_back().problem(), HasSubstr("`remove` is refused"));
+    EXPECT_EQ(orders().size(), before + 1);
+  }
+  const zonequake::Query query = client_with("read_back.http = 'URL/orders/{number}'");
+  EXPECT_FALSE(trial_of(query).read_back().is_proven());
+  DrivenClient client(query);
+  ASSERT_TRUE(client.run_until([&] { return client.read_back.is_proven() && client.writes.size() >= 20; }));
+  EXPECT_THAT(client.read_back.problem(), HasSubstr("{unique}"));
+  std::unique_lock lock(mutex_);
+  const std::string lost = orders_.extract(std::prev(orders_.end())).mapped();
+  lock.unlock();
+  ASSERT_TRUE(client.write_and_read_back(30));
+  for (const auto& [mark, write] : client.writes) EXPECT_EQ(write.has_copies(), mark == lost) << "a loss still shows";
+}
+
+TEST_F(NumberedOrders, AreRemovedAfterAnEarlyEndAndAfterAFailedTrial) {
+  const std::string keys = fmt::format("read_back.http = 'URL/orders/{{number}}'\n{}", kRemove);
+  const ServiceReport trial = trial_of(client_with(keys + "\n[[service.step]]\nhttp = 'URL/missing'"));
+  EXPECT_EQ(trial.failures_size(), 1);
+  EXPECT_THAT(orders(), testing::IsEmpty());
+  DrivenClient client(client_with(keys));
+  reuse_a_number(client);
+  client.query.mutable_service()->mutable_journey()->set_settle_ms(0);
+  ASSERT_TRUE(client.write_and_read_back(0));
+  EXPECT_THAT(orders(), testing::ElementsAre(testing::Pair(testing::_, "customer")));
+  for (const auto& [mark, write] : client.writes) EXPECT_FALSE(write.has_copies()) << "the cluster may not be steady";
+}
+
 TEST(JourneyWrites, AreReadInManySessions) {
   std::set<std::string> made, readers;
   int logins = 0;

@@ -38,6 +38,7 @@ class WriteLedgerTest : public testing::Test {
     ledger_.report(report);
     for (const LedgerWrite& each : report.writes()) {
       if (each.has_copies()) copies_[each.unique()] = each.copies();
+      details_[each.unique()] = each.detail();
     }
     state_ = report.read_back();
   }
@@ -59,6 +60,7 @@ class WriteLedgerTest : public testing::Test {
     return truth(id);
   };
   std::map<std::string, std::uint32_t> copies_;
+  std::map<std::string, std::string> details_;
   zonequake::ServiceReport::ReadBack state_;
 };
 
@@ -152,7 +154,7 @@ TEST_F(WriteLedgerTest, AWriteThatOnlyOneReadFindsIsUndecided) {
   EXPECT_EQ(state_.pending(), 0U);
   EXPECT_FALSE(copies_.contains(late));
   EXPECT_FALSE(copies_.contains(early));
-  EXPECT_THAT(state_.problem(), testing::HasSubstr("missed 2 writes"));
+  EXPECT_THAT(details_.at(late), testing::HasSubstr("one of two reads"));
 }
 
 // The controller gives up on a client that shows no progress for some time.

@@ -19,6 +19,7 @@
 #include "controller/confirm/inquiry.h"
 #include "controller/run/judging.h"
 #include "controller/run/recovery.h"
+#include "controller/run/repeated_stop.h"
 #include "controller/run/runner.h"
 #include "controller/survive/steps.h"
 #include "controller/systems/common/system_adapter.h"
@@ -1679,6 +1680,85 @@ TEST(BlockedAdapter, DelaysNeitherTheMonitorsNorTheHeal) {
   hub->catch_up();
   watch.pause(s.clock.now() + 1ms);
   EXPECT_EQ(s.fleet->nodes()[0].queries.queries(0).tcp().port(), 7U);
+}
+
+// The user stops the run during its fault. Each of three clients has 100 writes, and removes `speed_` in each report.
+class WritesOfStoppedRun : public testing::Test {
+ protected:
+  ~WritesOfStoppedRun() override { repeated_stop() = {}; }
+
+  // Returns the texts about the writes that stay.
+  std::string run(const std::string& keys = "store = 'redis://10.66.1.1'") {
+    s_.cluster_text += "[[service]]\nname = 'web'\n" + keys;
+    s_.expects = kBIsCut;
+    s_.lasts = "recover_max + 30s";
+    s_.does.later = [this] { s_.stop.request_stop(); };
+    s_.does.edit_answer = [this](std::size_t node, zonequake::Observation& seen) { report(node, seen); };
+    s_.run();
+    EXPECT_EQ(s_.outcome.verdict, RunVerdict::kAborted);
+    EXPECT_LT(s_.healed_after(), 4s);
+    std::string texts;
+    const Findings findings = findings_in(s_.store.events(s_.outcome.id).value());
+    for (const RunFinding& finding : findings.all()) texts += finding.code == kKeysLeft ? finding.text : "";
+    return texts;
+  }
+  void report(std::size_t node, zonequake::Observation& seen) {
+    if (!seen.has_service()) return;
+    const auto& queries = s_.fleet->nodes()[node].queries.queries();
+    const auto& service = std::ranges::find(queries, seen.query(), &zonequake::Query::id)->service();
+    auto& state = *seen.mutable_service()->mutable_read_back();
+    if (service.reads_back() && service.journey().settle_ms() == 0) {
+      EXPECT_TRUE(s_.fleet->nodes()[node].healed_at) << "healing comes first";
+      left_[node] -= std::min(left_[node], speed_);
+      state.set_pending(left_[node]);
+      if (speed_ == 0) state.set_problem("connection refused");
+      if (left_[node] <= stops_again_at_) repeated_stop().request_stop();
+    }
+    state.set_is_proven(true);
+    state.set_not_removed(left_[node]);
+  }
+  [[nodiscard]] Nanos time_since_heal() const { return s_.clock.now() - s_.fleet->nodes()[0].healed_at.value(); }
+
+  Scenario s_;
+  std::vector<std::uint32_t> left_{100, 100, 100};
+  std::uint32_t speed_ = 1;
+  std::optional<std::uint32_t> stops_again_at_;
+};
+
+TEST_F(WritesOfStoppedRun, AreRemovedHoweverLongThatTakes) {
+  EXPECT_EQ(run(), "");
+  EXPECT_THAT(left_, testing::Each(0U));
+}
+
+TEST_F(WritesOfStoppedRun, AreCountedIfTheyCannotBeReached) {
+  speed_ = 0;
+  EXPECT_THAT(run(), testing::ContainsRegex("300 test writes.*connection refused.*/zonequake/service/writes/"));
+  EXPECT_LT(time_since_heal(), 15s);
+}
+
+TEST_F(WritesOfStoppedRun, AreCountedAtOnceAfterASecondStop) {
+  stops_again_at_ = 98;
+  EXPECT_THAT(run(), testing::ContainsRegex("2[0-9][0-9] test writes.*stopped their removal"));
+  EXPECT_LT(time_since_heal(), 4s);
+}
+
+TEST_F(WritesOfStoppedRun, AreCountedIfNothingRemovesThem) {
+  speed_ = 0;
+  EXPECT_THAT(
+      run("step = [{ http = 'http://10.66.1.1/{unique}', read_back = { http = 'http://10.66.1.1/{unique}' } }]"),
+      testing::ContainsRegex("300 test writes.*no `remove`.*begin with 'zonequake'"));
+  EXPECT_LT(time_since_heal(), 4s);
+}
+
+TEST_F(WritesOfStoppedRun, AreEstimatedIfNothingReadsThem) {
+  EXPECT_THAT(run("http = 'http://10.66.1.1/'\nmethod = 'POST'"),
+              testing::ContainsRegex("[0-9]+ requests of web may have made test writes.*time of this run"));
+}
+
+TEST_F(WritesOfStoppedRun, GoWithTheirTestbed) {
+  s_.options.is_data_discarded = true;
+  EXPECT_EQ(run(), "");
+  EXPECT_THAT(left_, testing::Each(100U));
 }
 
 }  // namespace

@@ -1,0 +1,174 @@
+// Tests which writes a ledger removes, with a scripted server on a fake clock.
+#include <gmock/gmock.h>
+
+#include <random>
+
+#include "agent/load/service/journey/shown_mark.h"
+#include "agent/load/service/journey/write_ledger.h"
+
+namespace zq::removal_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Kind = WriteLedger::Task::Kind;
+using Orders = std::map<std::string, std::string>;  // their marks, by number
+
+// A shop with two replicas. Its reads show the mark, but not the number.
+struct Shop {
+  Shop(const char* read_by, const char* removed_by) : journey(journey_with(read_by, removed_by)) {}
+
+  static zonequake::Journey journey_with(const char* read_by, const char* removed_by) {
+    zonequake::Journey result;
+    result.set_settle_ms(10'000);
+    zonequake::Journey::Step& step = *result.add_steps();
+    step.add_identity(read_by);
+    step.mutable_read_back();
+    step.mutable_remove()->add_identity(removed_by);
+    return result;
+  }
+  void write(int count) {
+    for (int i = 0; i < count; ++i) {
+      const std::string number = std::to_string(++last), mark = fmt::format("zonequake{:015}", ++made);
+      for (Orders& replica : replicas) replica[number] = mark;
+      ledger.add({&journey.steps(0), zonequake::ServiceReport::Write::ACKNOWLEDGED, now, now},
+                 {{"unique", mark}, {"number", number}});
+    }
+    run_for(1s);
+  }
+  Result<WriteLedger::Reading> answer(const WriteLedger::Task& task) {
+    if (is_down) return fail(ErrorCode::kUnavailable, "refused");
+    const std::string& name = task.kind == Kind::kRemove ? task.step->remove().identity(0) : task.step->identity(0);
+    Orders& orders = replicas.at(choose_replica());
+    const auto order = std::ranges::find_if(orders, [&](const auto& each) {
+      return task.values.at(name) == (name == "unique" ? each.second : each.first);
+    });
+    if (order == orders.end()) return WriteLedger::Reading{.status = 404};
+    if (task.kind != Kind::kRemove)
+      return WriteLedger::Reading{.copies = 1, .status = 200, .shows_mark = task.values.at("unique") == order->second};
+    removed.push_back(order->second);
+    orders.erase(order);
+    return WriteLedger::Reading{};
+  }
+  void run_for(Nanos time) {
+    for (const MonoTime end = now + time; now < end; now += 100ms) {
+      while (std::optional<WriteLedger::Task> task = ledger.take(now)) {
+        while (task) {
+          before_task(*task);
+          task = ledger.finish(*task, answer(*task), now);
+        }
+      }
+    }
+    ledger.report(report);
+  }
+  void read_back() {
+    ledger.read_back(now);
+    run_for(1min);
+    EXPECT_EQ(report.read_back().pending(), 0U);
+    EXPECT_THAT(removed, testing::Not(testing::Contains("customer")));
+  }
+
+  zonequake::Journey journey;
+  WriteLedger ledger{journey};
+  MonoTime now = MonoTime{} + 1h;
+  std::array<Orders, 2> replicas = {};
+  int last = 0, made = 0;
+  bool is_down = false;
+  std::function<std::size_t()> choose_replica = [] { return std::size_t{0}; };
+  std::function<void(const WriteLedger::Task&)> before_task = [](const auto&) {};
+  std::vector<std::string> removed;
+  zonequake::ServiceReport report;
+};
+
+TEST(WriteRemoval, SparesANumberThatChangesHandsAfterTheReadBack) {
+  Shop shop("number", "number");
+  shop.write(10);
+  shop.before_task = [&](const WriteLedger::Task& task) {
+    if (task.kind == Kind::kFindToRemove && task.write == 9) shop.replicas[0]["10"] = "customer";
+  };
+  shop.read_back();
+  EXPECT_EQ(shop.removed.size(), 9U);
+}
+
+TEST(WriteRemoval, DoesNotTrustAnOldRead) {
+  Shop shop("number", "number");
+  shop.write(1);
+  shop.before_task = [&](const WriteLedger::Task& task) { shop.now += task.kind == Kind::kFindToRemove ? 6s : 0s; };
+  shop.read_back();
+  EXPECT_THAT(shop.removed, testing::IsEmpty());
+  EXPECT_EQ(shop.report.read_back().not_removed(), 1U);
+}
+
+TEST(WriteRemoval, ByNumberStopsIfTheReplicasDiffer) {
+  for (unsigned seed = 0; seed < 20; ++seed) {
+    Shop shop("number", "number");
+    shop.write(50);
+    for (int number = 21; number <= 50; ++number) shop.replicas[1][std::to_string(number)] = "customer";
+    std::mt19937 random(seed);
+    shop.choose_replica = [&] { return random() % 2; };
+    shop.read_back();
+    EXPECT_THAT(shop.report.read_back().problem(), testing::HasSubstr("replicas differ")) << seed;
+  }
+}
+
+TEST(WriteRemoval, ByANumberThatNoReadConfirmsStopsAfterALoss) {
+  for (const bool has_loss : {false, true}) {
+    Shop shop("unique", "number");
+    shop.write(10);
+    if (has_loss) shop.replicas[0]["10"] = std::exchange(shop.replicas[0]["9"], "customer");
+    shop.read_back();
+    EXPECT_EQ(shop.removed.size(), has_loss ? 0U : 10U);
+    EXPECT_EQ(shop.report.read_back().not_removed(), has_loss ? 9U : 0U);
+  }
+}
+
+TEST(WriteRemoval, ByANumberThatTwoWritesShareIsNotSent) {
+  Shop shop("unique", "number");
+  shop.write(3);
+  shop.replicas[0]["moved"] = shop.replicas[0]["3"];
+  --shop.last;
+  shop.write(1);
+  shop.read_back();
+  EXPECT_EQ(shop.removed.size(), 2U);
+}
+
+TEST(WriteRemoval, AfterAnEarlyEndWaitsOnlyForNumbersAndForWritesThatLag) {
+  Shop by_mark("unique", "unique"), by_number("number", "number");
+  for (Shop* const shop : {&by_mark, &by_number}) {
+    shop->write(10);
+    auto lagging = shop->replicas[0].extract("10");
+    shop->ledger.abandon(shop->now);
+    shop->run_for(5s);
+    EXPECT_EQ(shop->report.read_back().not_removed(), shop == &by_mark ? 1U : 10U);
+    shop->replicas[0].insert(std::move(lagging));
+    shop->read_back();
+    EXPECT_THAT(shop->replicas[0], testing::IsEmpty());
+    EXPECT_EQ(shop->report.read_back().not_removed(), 0U);
+    EXPECT_THAT(shop->report.writes(), testing::IsEmpty());
+  }
+}
+
+TEST(WriteRemoval, AfterAnEarlyEndCountsWhatItCannotReach) {
+  Shop shop("unique", "unique");
+  shop.write(10);
+  shop.is_down = true;
+  shop.ledger.abandon(shop.now);
+  shop.read_back();
+  EXPECT_EQ(shop.report.read_back().not_removed(), 10U);
+  EXPECT_THAT(shop.report.read_back().problem(), testing::HasSubstr("refused"));
+}
+
+TEST(ShownMark, BelongsOnlyToTheValuesOfItsOwnRecord) {
+  const std::map<std::string, bool> bodies{
+      {R"({"number": 17, "items": [{"note": "for ZQ1"}]})", true},
+      {R"({"orders": [{"n": 16, "ref": "zq2"}, {"n": "17", "ref": "zq1"}]})", true},
+      {R"({"17": {"ref": "zq1"}})", true},
+      {R"([{"n": 17, "ref": "zq2"}, {"n": 18, "ref": "zq1"}])", false},
+      {R"({"17": {"ref": "zq2"}, "18": {"ref": "zq1"}})", false},
+      {R"({"query": "zq1", "orders": [{"n": 17}]})", false},
+      {R"({"n": 170, "ref": "zq1"})", false},
+      {"17 zq1", false}};
+  for (const auto& [body, is_beside] : bodies) EXPECT_EQ(shows_beside_mark(body, "zq1", {"17"}), is_beside) << body;
+}
+
+}  // namespace
+}  // namespace zq::removal_test
