@@ -76,7 +76,9 @@ class PostgresTarget : public WriteTarget {
 
   Status clean(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
-    ZQ_RETURN_IF_ERROR(use_only_primary());
+    ZQ_RETURN_IF_ERROR(choose(/*all=*/true));
+    ZQ_TRY(const Rows tables, query("SELECT FROM pg_class WHERE oid = to_regclass($1)", {table_}));
+    if (PQntuples(tables.get()) == 0) return {};
     ZQ_RETURN_IF_ERROR(query(fmt::format("DELETE FROM {} WHERE starts_with(name, $1)", table_), {start}));
     ZQ_TRY(const Rows rest, query(fmt::format("SELECT FROM {} LIMIT 1", table_), {}));
     if (PQntuples(rest.get()) == 0) ZQ_RETURN_IF_ERROR(query(fmt::format("DROP TABLE {}", table_), {}));
@@ -177,12 +179,42 @@ class PostgresTarget : public WriteTarget {
     return {};
   }
 
+  // Logical replication does not copy a new table, and stops at the first row of one that the subscriber lacks. A slot
+  // with another plugin, such as wal2json, needs no publication and passes on the rows of all tables.
+  Status refuse_if_streamed() const {
+    constexpr int kHasPublications = 100000, kPublishesSchemas = 150000;
+    const int version = PQserverVersion(primary_.get());
+    if (version < kHasPublications) return {};
+    const char* const by_schema =
+        " OR oid IN (SELECT pnpubid FROM pg_publication_namespace JOIN pg_namespace n "
+        "ON n.oid = pnnspid WHERE nspname = current_schema())";
+    ZQ_TRY(const Rows rows,
+           query(fmt::format("SELECT 'publication', pubname FROM pg_publication WHERE puballtables "
+                             "OR oid IN (SELECT prpubid FROM pg_publication_rel WHERE prrelid = to_regclass($1)){} "
+                             "UNION ALL SELECT 'replication slot', slot_name FROM pg_replication_slots "
+                             "WHERE database = current_database() AND plugin NOT IN ('pgoutput', 'pglogical_output')",
+                             version >= kPublishesSchemas ? by_schema : ""),
+                 {table_}));
+    if (PQntuples(rows.get()) == 0) return {};
+    return fail(ErrorCode::kInput,
+                "cannot create a test table: the {} '{}' would include it, which can stop its subscribers; use "
+                "another database on the same servers",
+                PQgetvalue(rows.get(), 0, 0), PQgetvalue(rows.get(), 0, 1));
+  }
+
   // Selects the server that accepts writes, and creates the client's table if it is missing.
   Status use(bool all) {
     ZQ_RETURN_IF_ERROR(choose(all));
+    if (!is_harmless_) ZQ_RETURN_IF_ERROR(refuse_if_streamed());
     // A failover may have lost the table.
     ZQ_RETURN_IF_ERROR(
         query(fmt::format("CREATE TABLE IF NOT EXISTS {} (name text PRIMARY KEY, value text)", table_), {}));
+    // An event trigger may have added it to a publication. No subscriber has noticed that while it has no rows.
+    if (Status checked = is_harmless_ ? Status() : refuse_if_streamed(); !checked) {
+      if (checked.error().code == ErrorCode::kInput) (void)query(fmt::format("DROP TABLE {}", table_), {});
+      return checked;
+    }
+    is_harmless_ = true;
     // Store the client's key prefix as the table's SQL comment, so that prefixes() finds it, even in another process.
     const std::unique_ptr<char, FreedBy<PQfreemem>> comment(
         PQescapeLiteral(primary_.get(), options_.prefix.data(), options_.prefix.size()));
@@ -245,6 +277,7 @@ class PostgresTarget : public WriteTarget {
   const std::string table_;
   MonoTime deadline_;  // of the current operation
   PostgresConnection primary_;
+  bool is_harmless_ = false;  // the table concerns no one else
 };
 
 // libpq takes the last value of a parameter that is not empty.

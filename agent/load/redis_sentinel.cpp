@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/load/write_target.h"
 #include "agent/os/unique_fd.h"
@@ -22,6 +23,9 @@ namespace {
 
 constexpr std::size_t kBatch = 500;               // keys per command
 constexpr std::uint16_t kRedisServerPort = 6379;  // as experiments/systems/redis-sentinel.toml requires
+
+// The memory that a server must have left, which is enough for about 10,000 test keys.
+constexpr std::uint64_t kRoomForKeys = std::uint64_t{2} << 20;
 
 // The names of the environment variables with a login.
 struct RedisLogin {
@@ -45,6 +49,13 @@ tl::unexpected<Error> redis_refusal(const redisReply* reply) {
   return fail(text.starts_with("NOPERM") ? ErrorCode::kInternal : ErrorCode::kUnavailable, "Redis: {}", text);
 }
 
+// Returns a number from the reply to INFO, or 0.
+std::uint64_t number_in_info(const std::string& info, const std::string& name) {
+  const std::size_t at = info.find("\n" + name + ":");
+  if (at == info.npos) return 0;
+  return parse_integer<std::uint64_t>(first_line(std::string_view(info).substr(at + name.size() + 2))).value_or(0);
+}
+
 class RedisTarget : public WriteTarget {
  public:
   RedisTarget(WriteTargetOptions options, HostPort sentinel, std::string master)
@@ -54,6 +65,7 @@ class RedisTarget : public WriteTarget {
     const std::string key = options_.prefix + operation.key;
     const auto discard = [](const RedisReply&) {};
     if (operation.kind == OperationKind::kWrite) {
+      if (operation.client == ClientKind::kWrites && !has_room_) ZQ_RETURN_IF_ERROR(require_room());
       if (operation.client == ClientKind::kWrites && options_.written) options_.written->insert(key);
       const std::string seconds = std::to_string(std::chrono::seconds(kKeptFor).count());
       return call_master({"SET", key, *operation.value, "EX", seconds}, REDIS_REPLY_STATUS).map(discard);
@@ -197,6 +209,24 @@ class RedisTarget : public WriteTarget {
     return {};
   }
 
+  // At its limit, a server evicts other keys for the test keys, or refuses the writes of its other clients.
+  Status require_room() {
+    deadline_ = mono_now() + options_.timeout;
+    ZQ_RETURN_IF_ERROR(keep_connected());
+    const Result<RedisReply> reply = call(server_, {"INFO", "memory"});
+    if (!reply) server_.reset();
+    if (!reply && reply.error().code != ErrorCode::kUnavailable) return tl::unexpected(reply.error());
+    // A proxy or an ACL may refuse the command, and some proxies then close the connection.
+    const std::string info = reply ? text_of(reply->get()) : "";
+    const std::uint64_t limit = number_in_info(info, "maxmemory"), used = number_in_info(info, "used_memory");
+    has_room_ = limit == 0 || used + kRoomForKeys <= limit + number_in_info(info, "mem_not_counted_for_evict");
+    if (has_room_) return {};
+    return fail(ErrorCode::kInput,
+                "cannot write test keys: Redis uses {} of the {} KiB of its maxmemory, so it would evict or refuse "
+                "other keys; free {} MiB, or raise the limit",
+                used >> 10, limit >> 10, kRoomForKeys >> 20);
+  }
+
   // Runs one command within the timeout. Fails unless the reply has this type.
   Result<RedisReply> call_master(const std::vector<std::string>& arguments, int type) {
     deadline_ = mono_now() + options_.timeout;
@@ -323,6 +353,7 @@ class RedisTarget : public WriteTarget {
   const std::string master_;  // empty if `sentinel_` is the server itself, which supports only perform()
   MonoTime deadline_;         // of the current operation
   RedisConnection server_;
+  bool has_room_ = false;
 };
 
 Result<std::unique_ptr<WriteTarget>> open_redis_sentinel(WriteTargetOptions options) {

@@ -84,6 +84,8 @@ struct StoreCall {
     result.outcome = status ? Observation::ANSWER : Observation::CLIENT_ERROR;
     result.body = operation.kind != OperationKind::kRead ? "" : operation.value == operation.key ? "1" : "0";
     if (!status) {
+      // The driver has sent nothing, so the store is not to blame.
+      if (status.error().code == ErrorCode::kInput) result.outcome = Observation::FAILED;
       result.error = status.error().message;
       target.reset();  // the next one resolves the name again
     }

@@ -590,6 +590,66 @@ TEST(JourneyWrites, GoToAStoreByItsUrl) {
   }
 }
 
+std::string output_of(const std::vector<std::string>& command) {
+  zonequake::Query query = make_query("run", 60'000, 10'000);
+  *query.mutable_exec()->mutable_argv() = {command.begin(), command.end()};
+  const Observation result = first_result(query);
+  EXPECT_EQ(result.status(), 0) << result.error();
+  return std::string(trim(result.body()));
+}
+
+// Returns why the store must not be used, or nothing if a trial works.
+std::string refusal_of_store(const std::string& url) {
+  zonequake::Query query = client_for("store = 'URL'\nsettle = '1s'", url);
+  HttpClient http;
+  const Observation seen = try_journey(query, http);
+  EXPECT_EQ(seen.service().read_back().is_proven(), seen.error().empty());
+  return seen.error();
+}
+
+TEST(JourneyStores, CreateNoTableThatPostgresWouldPassOn) {
+  const std::unique_ptr<Store> store = make_postgres();
+  store->start();
+  const auto sql = [&](const std::string& text) { return output_of({"psql", "-qAt", store->url(), "-c", text}); };
+  sql("ALTER SYSTEM SET wal_level = logical");
+  store->kill();
+  store->start();
+  sql("CREATE TABLE orders (id int PRIMARY KEY); CREATE SCHEMA own; CREATE PUBLICATION harmless FOR TABLE orders");
+  const std::vector<std::pair<std::string, std::string>> readers{
+      {"CREATE PUBLICATION reader FOR ALL TABLES", "DROP PUBLICATION reader"},
+      {"CREATE PUBLICATION reader FOR TABLES IN SCHEMA public", "DROP PUBLICATION reader"},
+      {"SELECT pg_create_logical_replication_slot('reader', 'test_decoding')",
+       "SELECT pg_drop_replication_slot('reader')"},
+      {"CREATE PUBLICATION reader; CREATE FUNCTION publish() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN "
+       "EXECUTE 'ALTER PUBLICATION reader ADD TABLE ' || (SELECT object_identity FROM pg_event_trigger_ddl_commands() "
+       "WHERE object_type = 'table' LIMIT 1); END $$; "
+       "CREATE EVENT TRIGGER publish ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION publish()",
+       "DROP EVENT TRIGGER publish"}};
+  for (const auto& [create, drop] : readers) {
+    sql(create);
+    EXPECT_THAT(refusal_of_store(store->url()), HasSubstr("'reader'")) << create;
+    EXPECT_EQ(sql("SELECT count(*) FROM pg_class WHERE relname LIKE 'zonequake%'"), "0") << create;
+    sql(drop);
+  }
+  sql("CREATE PUBLICATION other FOR TABLES IN SCHEMA own");
+  EXPECT_EQ(refusal_of_store(store->url()), "");
+}
+
+TEST(JourneyStores, WriteNoKeysForWhichRedisWouldEvictOthers) {
+  const std::unique_ptr<Store> store = make_redis();
+  store->start();
+  const auto redis = [&](const std::string& words) {
+    return output_of({"sh", "-c", fmt::format("redis-cli -u {} {}", store->url(), words)});
+  };
+  redis("config set maxmemory 2mb maxmemory-policy allkeys-lru");
+  EXPECT_THAT(refusal_of_store(store->url()), HasSubstr("maxmemory"));
+  EXPECT_THAT(redis("info commandstats"), Not(HasSubstr("cmdstat_set:")));
+  redis("config set maxmemory 64mb");
+  EXPECT_EQ(refusal_of_store(store->url()), "");
+  redis("acl setuser default -info");
+  EXPECT_EQ(refusal_of_store(store->url()), "") << "an application's user often lacks INFO";
+}
+
 // Returns the next message of a WebSocket's client, which must be short, or nothing once it has closed.
 std::optional<std::string> read_masked_frame(int connection) {
   std::array<char, 6> head{};
