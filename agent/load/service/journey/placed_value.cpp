@@ -193,8 +193,8 @@ Result<std::string> PlacedValues::in_url(const std::string& url) const {
     if (has_any_of(place.before, "?")) return percent_encoded(place.text);
     // A step can follow a Location by beginning its path with it.
     const bool is_link = place.before.size() == path && !place.is_secret && has_any_of(place.text, "/");
-    const std::string escaped = is_link ? escaped_for_link(place.text.substr(place.text.starts_with('/') ? 1 : 0))
-                                        : percent_encoded(place.text);
+    std::string escaped = is_link ? escaped_for_link(place.text.substr(place.text.starts_with('/') ? 1 : 0))
+                                  : percent_encoded(place.text);
     const auto is_dots = [](std::string_view segment) { return segment == "." || segment == ".."; };
     if (std::ranges::any_of(split(std::string_view(escaped).substr(0, escaped.find('?')), '/'), is_dots))
       return unfit_value("in a path, '.' and '..' lead to another page");
