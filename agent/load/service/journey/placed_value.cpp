@@ -140,7 +140,7 @@ Result<std::string> placed_in_unknown(const std::string& text) {
   };
   if (std::ranges::all_of(text, is_harmless) && text.find(": ") == text.npos && trim(text) == text) return text;
   return unfit_value(
-      "it needs escaping, but the text is not JSON, XML or a form; set Content-Type, or escape it in `keep`");
+      "it needs escaping, but the text is not JSON, XML or a form; set Content-Type, or build all of it in `keep`");
 }
 
 // The content of a part is verbatim, but its headers are not.
