@@ -227,12 +227,18 @@ void add_harm_to_pods(const PlanInput& input, const Plan& plan, const std::vecto
   for (const SystemSpec& system : cluster.systems) {
     if (system.traits.pods) {
       blast.eviction = foresee_eviction(input, system, find_node_loss(cluster, system, plan, faults, demands, blast));
-    } else if (system.traits.groups && input.pods.placement && !blast.workloads.has_api) {
+    } else if (system.traits.groups && !blast.workloads.has_api) {
+      if (!input.pods.placement) continue;  // the live plan decides
       const SystemSpec& masters = *find_system_by(cluster, "master").value_or(&system);
       blast.eviction = foresee_replacement(
           input,
           narrow_to_agents(cluster, masters, plan, find_node_loss(cluster, masters, plan, faults, demands, blast)));
     } else {
+      // No adapter reports what such a scheduler runs, or when it moves that, so any loss exceeds the limit.
+      if (!system.traits.scheduler || find_node_loss(cluster, system, plan, faults, demands, blast).windows.empty())
+        continue;
+      blast.evicting.push_back(system.name);
+      if (cluster.workload_system() == nullptr) blast.workloads.unit = "instance";
       continue;
     }
     if (blast.eviction && blast.eviction->evicts()) blast.evicting.push_back(system.name);
@@ -295,8 +301,8 @@ std::vector<std::string> describe_harm_to_pods(const BlastRadius& blast) {
   for (const IpAddress& server : blast.name_servers)
     lines.push_back("survivors lose their name server " + server.to_string());
   if (!blast.evicting.empty())
-    lines.push_back("evictions: " +
-                    (blast.eviction ? describe_eviction(*blast.eviction) : "all pods of the lost nodes"));
+    lines.push_back("evictions: " + (blast.eviction ? describe_eviction(*blast.eviction)
+                                                    : fmt::format("up to all {}s of the lost nodes", unit)));
   if (blast.eviction && blast.eviction->lost_for > Nanos{} && blast.eviction->lost_for == blast.eviction->safe_for)
     lines.push_back(fmt::format("the faults end after {}, so that no {} is evicted",
                                 format_duration(blast.eviction->safe_for), unit));

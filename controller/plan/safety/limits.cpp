@@ -45,10 +45,14 @@ std::vector<ExceededLimit> exceeded_limits(const Cluster& cluster, const BlastRa
     // The numbers of an offline plan are only assumed.
     const bool is_read = blast.eviction && (!blast.eviction->killed.empty() || !blast.eviction->pods.empty() ||
                                             !blast.eviction->incomplete.empty());
-    exceeded.push_back({RefusalCode::kBeyondLimits,
-                        fmt::format("last until {} evicts {}s{}", fmt::join(blast.evicting, ", "), blast.workloads.unit,
-                                    is_read ? " (" + describe_eviction(*blast.eviction) + ")" : ""),
-                        "evictions = true", "--allow evictions", given.evictions.has_value()});
+    const std::string systems = join_and(blast.evicting);
+    exceeded.push_back(
+        {RefusalCode::kBeyondLimits,
+         blast.eviction && blast.eviction->evicts()
+             ? fmt::format("last until {} evicts {}s{}", systems, blast.workloads.unit,
+                           is_read ? " (" + describe_eviction(*blast.eviction) + ")" : "")
+             : fmt::format("may make {} move its tasks, as zonequake cannot tell how soon it does", systems),
+         "evictions = true", "--allow evictions", given.evictions.has_value()});
   }
   if (!allowed.node_kills && blast.nodes_killed.empty() && blast.takes_nodes &&
       blast.lasts >= blast.workloads.repairs_nodes_after) {

@@ -191,6 +191,15 @@ TEST_F(OwnersLimits, AFaultThatOutlastsATolerationEvicts) {
   EXPECT_EQ(refusal({cut}), "");
 }
 
+TEST_F(OwnersLimits, AnEvictionThatCannotBeForeseenCountsAsOne) {
+  cluster_.systems[0].traits.scheduler = true;
+  const Fault cut = fault(FaultKind::kPartition, "zone:a", "!zone:a");
+  EXPECT_THAT(refusal({cut}), test::exceeds("evictions"));
+  EXPECT_EQ(refusal({between_all_zones([](Impairment& it) { it.delay = milliseconds(5); })}), "");
+  cluster_.limits.evictions = true;
+  EXPECT_EQ(refusal({cut}), "");
+}
+
 TEST(Quorum, OneOfThreeZonesMayGo) {
   Cluster cluster = three_zones();
   add_system(cluster, "zk", "role:master");
