@@ -1,20 +1,21 @@
-# zq_gate(NAME FLAGS...): the gate is compiled to BPF by clang and embedded as a skeleton header, NAME.skel.h.
-file(GLOB gate_headers CONFIGURE_DEPENDS bpf/*.h)
-list(APPEND gate_headers ${PROJECT_SOURCE_DIR}/agent/base/flow_hash.h)
-function(zq_gate name)
-  set(source ${CMAKE_CURRENT_SOURCE_DIR}/bpf/gate.bpf.c)
+# zq_bpf_skeleton(NAME SOURCE HEADERS files... [FLAGS flags...]): the source is compiled to BPF by clang and embedded as
+# a skeleton header, NAME.skel.h.
+function(zq_bpf_skeleton name source)
+  cmake_parse_arguments(ARG "" "" "HEADERS;FLAGS" ${ARGN})
   add_custom_command(
     OUTPUT ${name}.skel.h
-    COMMAND ${BPF_CLANG} -O2 -g -target bpf -Wall -Werror ${ARGN}
+    COMMAND ${BPF_CLANG} -O2 -g -target bpf -Wall -Werror ${ARG_FLAGS}
             -I${CMAKE_SYSROOT}/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}
             -I${CMAKE_CURRENT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}
-            -c ${source} -o ${name}.bpf.o
+            -c ${CMAKE_CURRENT_SOURCE_DIR}/${source} -o ${name}.bpf.o
     COMMAND ${BPFTOOL} gen skeleton ${name}.bpf.o name ${name} > ${name}.skel.h
-    DEPENDS ${source} ${gate_headers}
+    DEPENDS ${source} ${ARG_HEADERS}
     VERBATIM)
 endfunction()
-zq_gate(gate)
-zq_gate(older_gate -DZQ_OLDER_KERNEL)
+file(GLOB gate_headers CONFIGURE_DEPENDS bpf/*.h)
+list(APPEND gate_headers ${PROJECT_SOURCE_DIR}/agent/base/flow_hash.h)
+zq_bpf_skeleton(gate bpf/gate.bpf.c HEADERS ${gate_headers})
+zq_bpf_skeleton(older_gate bpf/gate.bpf.c HEADERS ${gate_headers} FLAGS -DZQ_OLDER_KERNEL)
 add_custom_target(zq_gate_skeleton DEPENDS gate.skel.h older_gate.skel.h)
 
 zq_library(zq_dataplane DIRS delay_line gate netlink queues reject LINK zq_base PkgConfig::NL PkgConfig::LIBBPF)
