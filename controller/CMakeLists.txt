@@ -5,7 +5,12 @@ zq_library(zq_systems DIRS systems LINK zq_jq zq_plan)
 target_compile_definitions(zq_systems PRIVATE ZQ_DATA_DIR="${PROJECT_SOURCE_DIR}/experiments")
 zq_library(zq_cluster DIRS check compose fleet kubernetes testbed
            APART fleet/tunnel/port_forward.cpp  # Beast takes long to compile
-           LINK zq_query zq_results zq_systems absl::time OpenSSL::SSL PkgConfig::NL yaml-cpp)
+           LINK zq_query zq_results zq_systems absl::time OpenSSL::SSL PkgConfig::LIBBPF PkgConfig::NL yaml-cpp)
+zq_bpf_skeleton(zq_firewall compose/sandbox/firewall.bpf.c HEADERS compose/sandbox/firewall_shared.h)
+add_custom_target(zq_firewall_skeleton DEPENDS zq_firewall.skel.h)
+add_dependencies(zq_cluster zq_firewall_skeleton)
+add_dependencies(zq_gate_skeleton zq_firewall_skeleton)  # the linter builds that for all generated BPF headers
+target_include_directories(zq_cluster SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 zq_library(zq_run DIRS run LINK zq_cluster)
 zq_library(zq_campaign DIRS campaign confirm discover explore gameday inspect platforms survive web
            LINK zq_run zq_server PkgConfig::ICAL)

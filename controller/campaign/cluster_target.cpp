@@ -113,6 +113,8 @@ Status ClusterTarget::bring_up(const PrintLine& print, const std::stop_token& st
     ZQ_TRY(Testbed created, Testbed::up(configured_, options_with(print, stop)));
     testbed_ = std::make_unique<Testbed>(std::move(created));
   }
+  for (const Platform* const platform : is_disposable() ? Platforms() : platforms_of(configured_))
+    ZQ_RETURN_IF_ERROR(platform->allow_declared_hosts(configured_));
   ZQ_TRY(current_, with_updated_nodes(configured_));
   return {};
 }

@@ -35,6 +35,8 @@ class ClusterTarget final : public RunTarget {
   Status discard() override;
   Status release() override { return lifetime_ == Lifetime::kKept ? Status() : discard(); }
 
+  // Notes that the user has agreed; see TestbedOptions::has_consent.
+  void accept_consent() { options_.has_consent = true; }
   // Does the part of start() that needs no store: it creates a disposable testbed, and updates the nodes.
   Status bring_up(const PrintLine& print, const std::stop_token& stop);
   // Returns a temporary testbed like this one, whose name ends with the number. It is not up yet.
@@ -51,7 +53,8 @@ class ClusterTarget final : public RunTarget {
             .bin_dir = options_.bin_dir,
             .progress = print,
             .stop = stop,
-            .is_temporary = lifetime_ == Lifetime::kTemporary};
+            .is_temporary = lifetime_ == Lifetime::kTemporary,
+            .has_consent = options_.has_consent};
   }
 
   Cluster configured_;  // as given to open()

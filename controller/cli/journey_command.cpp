@@ -5,9 +5,12 @@
 #include <thread>
 
 #include "agent/base/json.h"
+#include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/toml/hint.h"
 #include "controller/cli/cluster_arguments.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/consent.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/kept_tokens.h"
@@ -35,7 +38,7 @@ struct JourneyArguments {
   ClusterChoice cluster;
   ComposeArguments project;
   TestbedArguments testbed;
-  bool json = false;
+  bool json = false, yes = false;
 };
 
 Result<zonequake::Observation> query_own_machine(const zonequake::Query& query, const DistantTestbed& testbed) {
@@ -180,6 +183,10 @@ Result<int> try_journeys(const JourneyArguments& arguments) {
   std::unique_ptr<ClusterTarget> target;
   if (!chosen.nodes.empty()) {
     ZQ_TRY(target, open_target(arguments.testbed, chosen));
+    const Intent intent{fmt::format("One journey of {}, whose writes are real.\n", join_and(names_of(chosen.services))),
+                        /*is_named=*/true};
+    ZQ_RETURN_IF_ERROR(ask_for_consent(chosen, intent, arguments.yes, stderr));
+    target->accept_consent();
     ZQ_RETURN_IF_ERROR(target->bring_up(printing_to(stderr), interrupt_token()));
   }
   const Cluster& cluster = target ? target->cluster() : chosen;
@@ -190,6 +197,10 @@ Result<int> try_journeys(const JourneyArguments& arguments) {
     all_work = all_work && problem_of_journey(report).empty();
     all.push_back(journey_json(service, report));
     if (!arguments.json) print_journey(service, report);
+  }
+  for (const Platform* const platform : platforms_of(cluster)) {
+    const std::set<BlockedCall> blocked = platform->blocked_calls(cluster);
+    if (!blocked.empty()) print_warnings(std::array{explain_blocked(blocked)});
   }
   if (arguments.json) fmt::print("{}\n", json_indented(all));
   return all_work ? kExitPassed : kExitFailed;
@@ -210,6 +221,7 @@ void add_journey_command(CLI::App& app, int& exit_code) {
   add_cluster_options(*command, arguments->cluster);
   arguments->project.add_options(*command);
   command->add_flag("--json", arguments->json, "Print the requests and responses as JSON");
+  add_yes_option(*command, arguments->yes);
   command->option_defaults()->group("Testbed");
   arguments->testbed.add_options(*command);
   on_call(command, arguments, exit_code, try_journeys);

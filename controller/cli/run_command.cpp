@@ -172,13 +172,12 @@ std::string describe_intent(const Part& part, unsigned repeat) {
          fmt::format("Left out: {} beyond the limits or unfit; see `zonequake catalogue --cluster`\n", part.left_out);
 }
 
-// A single run of an experiment that the user has named needs no further consent.
 Status obtain_series_consent(const RunArguments& arguments, const std::list<Part>& parts) {
-  if (arguments.experiments.size() == 1 && parts.size() == 1 && arguments.repeat == 1) return {};
+  const bool is_named = arguments.experiments.size() == 1 && parts.size() == 1 && arguments.repeat == 1;
   for (const Part& part : parts) {
     if (part.experiments.empty()) continue;
-    ZQ_RETURN_IF_ERROR(
-        arguments.safety.obtain_consent(part.cluster, describe_intent(part, arguments.repeat), arguments.out()));
+    ZQ_RETURN_IF_ERROR(arguments.safety.obtain_consent(
+        *part.target, {describe_intent(part, arguments.repeat), is_named}, arguments.out()));
   }
   return {};
 }

@@ -3,9 +3,7 @@
 #include <map>
 
 #include "controller/cli/inputs.h"
-#include "controller/cli/terminal.h"
 #include "controller/plan/safety/limits.h"
-#include "results/report/table.h"
 
 namespace zq {
 
@@ -53,19 +51,23 @@ Result<Cluster> find_limited_cluster(const ClusterChoice& arguments, const Clust
 
 void SafetyArguments::add_options(CLI::App& command) {
   constexpr const char* kGroup = "On a real cluster";
-  command.add_flag("--yes,-y", yes, "Start several runs without a prompt; required without a terminal")->group(kGroup);
+  add_yes_option(command, yes)->group(kGroup);
   command.add_flag("--keep-going", keep_going, "Continue after an abort, damage or a violation of safety")
       ->group(kGroup);
   add_limit_options(command, limits);
 }
 
-Status SafetyArguments::obtain_consent(const Cluster& cluster, const std::string& intent, std::FILE* out) const {
-  if (!cluster.is_real()) return {};
-  const std::string text =
-      fmt::format("{}Limits: {}\nThe runs end after {}.\n", intent, describe_limits(cluster),
-                  keep_going ? "a failed heal" : "an abort, damage, a violation of safety or a failed heal");
-  print_now(out, fold(text, terminal_width(::fileno(out))) + "\n");
-  return confirm(yes, fmt::format("Start on the real cluster {}?", cluster.name), "no run was started");
+Status SafetyArguments::obtain_consent(ClusterTarget& target, Intent intent, std::FILE* out) const {
+  const Cluster& cluster = target.cluster();
+  if (cluster.is_real()) intent.text += fmt::format("Limits: {}\n", describe_limits(cluster));
+  if (cluster.is_real() && !intent.is_named) {
+    intent.text +=
+        fmt::format("The runs end after {}.\n",
+                    keep_going ? "a failed heal" : "an abort, damage, a violation of safety or a failed heal");
+  }
+  ZQ_RETURN_IF_ERROR(ask_for_consent(cluster, intent, yes, out));
+  target.accept_consent();
+  return {};
 }
 
 }  // namespace zq

@@ -4,7 +4,9 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 
+#include "controller/campaign/cluster_target.h"
 #include "controller/cli/cluster_arguments.h"
+#include "controller/cli/consent.h"
 
 namespace zq {
 
@@ -20,9 +22,8 @@ struct SafetyArguments {
   bool yes = false, keep_going = false;
 
   void add_options(CLI::App& command);
-  // On a real cluster, prints `intent` (whole lines on what the command will do) and the cluster's limits, and then
-  // works like confirm(). Does nothing on a testbed.
-  [[nodiscard]] Status obtain_consent(const Cluster& cluster, const std::string& intent, std::FILE* out) const;
+  // Works like ask_for_consent(), adds the limits of a real cluster, and lets the target start.
+  [[nodiscard]] Status obtain_consent(ClusterTarget& target, Intent intent, std::FILE* out) const;
 };
 
 }  // namespace zq

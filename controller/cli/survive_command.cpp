@@ -158,8 +158,9 @@ class SurviveCommand {
 
   Status obtain_consent(Side& side, Store& store) {
     std::optional<LiveReading> reading;
-    // The testbeds of variants cannot be up at the same time.
-    const bool can_read = sides_.size() == 1 || !side.target->is_disposable();
+    // The testbeds of variants cannot be up at the same time, and a copy of a project must wait for the consent.
+    const bool may_start = sides_.size() == 1 && (side.cluster.has_recipe() || side.cluster.is_attached());
+    const bool can_read = may_start || !side.target->is_disposable();
     if (can_read && (side.cluster.workload_system() != nullptr || !side.cluster.testbed)) {
       ZQ_TRY(reading, side.target->read({store, interrupt_token(), printing_to(out_)}, plan_.steps.front().experiment));
       if (&side == &sides_.front()) {
@@ -168,7 +169,7 @@ class SurviveCommand {
       }
     }
     ZQ_TRY(const std::string intent, check_survive_plan(plan_, side.target->cluster(), reading ? &*reading : nullptr));
-    return arguments_.safety.obtain_consent(side.cluster, intent, out_);
+    return arguments_.safety.obtain_consent(*side.target, {intent}, out_);
   }
 
   // Does what `check` does, before the faults can move any pod. A testbed that is not up yet has no pods.

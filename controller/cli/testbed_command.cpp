@@ -8,6 +8,7 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/consent.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
@@ -22,7 +23,7 @@ namespace {
 struct TestbedCommandArguments {
   std::string cluster, name, agent = default_agent(), bin_dir, node;
   std::vector<std::string> command, settings;
-  bool all = false, json = false, force = false, no_agents = false;
+  bool all = false, json = false, force = false, no_agents = false, yes = false;
 };
 
 Status check_root() {
@@ -48,6 +49,10 @@ Result<int> bring_up(const TestbedCommandArguments& arguments) {
   TestbedOptions options;
   ZQ_TRY(options.agent_binary, find_agent(arguments.agent));
   options.bin_dir = arguments.bin_dir;
+  // Agents alone change nothing in a running project.
+  if (!cluster.is_attached())
+    ZQ_RETURN_IF_ERROR(ask_for_consent(cluster, {.text = "", .is_named = true}, arguments.yes, stdout));
+  options.has_consent = true;
   options.stop = interrupt_token();
   options.progress = [](const std::string& line) { print_now(stdout, line + "\n"); };
   ZQ_TRY(const Testbed testbed, Testbed::up(cluster, options));
@@ -158,6 +163,7 @@ void add_testbed_command(CLI::App& app, int& exit_code) {
   up->add_option("--name", arguments->name, "The testbed's name (default: the cluster's name)");
   up->add_flag("--no-agents", arguments->no_agents,
                "Start no agents, so that you can install them as on a real cluster");
+  add_yes_option(*up, arguments->yes);
   on_call(up, arguments, exit_code, bring_up);
 
   CLI::App* down = testbed->add_subcommand("down", "Remove a testbed with its processes, namespaces and files");

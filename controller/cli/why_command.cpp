@@ -115,8 +115,8 @@ class WhyCommand {
   }
 
   // Checks the limits, and asks on a real cluster.
-  Status obtain_consent(const Inquiry& inquiry, const RunRequest& request) const {
-    const Cluster& cluster = request.target.cluster();
+  Status obtain_consent(const Inquiry& inquiry, const RunRequest& request, ClusterTarget& target) const {
+    const Cluster& cluster = target.cluster();
     ZQ_RETURN_IF_ERROR(check_sparing_allowed(cluster));
     ZQ_TRY(const CatalogueEntry entry, plan_entry(request.experiment, cluster));
     const SuspectSet candidates = inquiry.candidates();
@@ -136,7 +136,7 @@ class WhyCommand {
     const Nanos length = entry.lasts * std::ssize(suspect_subsets(candidates));
     for (std::size_t i = 0; i < services.size(); ++i)
       intent += describe_clients(cluster.services[i], services[i], length);
-    return arguments_.safety.obtain_consent(cluster, intent, out_);
+    return arguments_.safety.obtain_consent(target, {intent}, out_);
   }
 
   Status test(Inquiry& inquiry) const {
@@ -155,7 +155,7 @@ class WhyCommand {
     // Another service could end the fault before this one is decided.
     request.options.until_failed = cluster.is_real() && cluster.services.size() == 1;
     ZQ_TRY(request.options.deviations, known_deviations());
-    ZQ_RETURN_IF_ERROR(obtain_consent(inquiry, request));
+    ZQ_RETURN_IF_ERROR(obtain_consent(inquiry, request, *target));
 
     ZQ_TRY(Store store, open_store(arguments_.db));
     Campaign campaign(store, interrupt_token(), printing_to(out_), arguments_.safety.keep_going);

@@ -12,9 +12,9 @@
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
-#include "controller/compose/copy.h"
 #include "controller/compose/inputs.h"
 #include "controller/compose/project_secrets.h"
+#include "controller/compose/sandbox/exposure.h"
 #include "controller/compose/stores.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/files.h"
@@ -301,6 +301,7 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   for (const auto& [name, zone] : options.zones) spec.zones[name] = zone;
   ZQ_TRY(const Engine engine, Engine::connect());
   spec.engine = engine.host;
+  spec.has_systemd_cgroups = engine.has_systemd_cgroups;
   ZQ_TRY(spec.model, read_model(engine, spec.files));
   const nlohmann::json model = parse_json(spec.model);
   ZQ_RETURN_IF_ERROR(check_dockerfiles(model));
@@ -344,7 +345,7 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
   if (!spec.is_attached) spec.shared = shared_with_copy(parse_json(spec.model));
   if (!spec.shared.empty()) {
     cluster.warnings.push_back(fmt::format(
-        "a copy of the project counts as a real cluster, because it can change your {}", fmt::join(spec.shared, ", ")));
+        "a copy of the project counts as a real cluster, because it can change your {}", join_and(spec.shared)));
   }
   add_host_names(cluster, containers);
   if (!spec.is_attached && spec.shared.empty()) add_applications(cluster, containers, parse_json(spec.model));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "agent/toml/names.h"
 #include "controller/systems/common/json.h"
 
@@ -76,6 +77,10 @@ void read_network_settings(const json& object, Container& container) {
   add_host_names(json::array({name.erase(0, 1), text_at(object, {"Config", "Hostname"})}), container);
   for (const auto& network : members_at(object, {"NetworkSettings", "Networks"}).items()) {
     add_host_names(json_list(network.value(), {"Aliases"}), container);
+    for (const char* const key : {"Gateway", "IPv6Gateway"}) {
+      if (const auto gateway = IpAddress::parse(text_at(network.value(), {key})))
+        container.gateways.push_back(*gateway);
+    }
     for (const auto& [address_key, length_key] :
          {std::pair("IPAddress", "IPPrefixLen"), std::pair("GlobalIPv6Address", "GlobalIPv6PrefixLen")}) {
       const auto address = IpAddress::parse(text_at(network.value(), {address_key}));
@@ -86,8 +91,12 @@ void read_network_settings(const json& object, Container& container) {
     }
   }
   for (const auto& port : members_at(object, {"NetworkSettings", "Ports"}).items()) {
-    for (const json& binding : port.value())
-      container.published[text_at(binding, {"HostPort"})] = port.key().substr(0, port.key().find('/'));
+    for (const json& binding : port.value()) {
+      const std::string number = text_at(binding, {"HostPort"});
+      container.published[number] = port.key().substr(0, port.key().find('/'));
+      container.bindings.push_back({IpAddress::parse(text_at(binding, {"HostIp"})).value_or(IpAddress()),
+                                    parse_port(number).value_or(0), port.key().ends_with("/udp")});
+    }
   }
 }
 
@@ -127,6 +136,8 @@ const json& members_at(const json& root, JsonPath path) {
   const json* const found = json_at(root, path);
   return found != nullptr && found->is_object() ? *found : kNone;
 }
+
+bool is_external(const json& object) { return json_bool(object, {"external"}).value_or(false); }
 
 std::string Container::name() const { return short_name(fmt::format("{}-{}", service, number)); }
 

@@ -28,6 +28,12 @@ struct Container {
     IpAddress host;
     IpPrefix subnet;
   };
+  // A published port on the host's side.
+  struct Binding {
+    IpAddress host;  // unspecified for all of the host's addresses
+    std::uint16_t port = 0;
+    bool is_udp = false;
+  };
 
   std::string service;
   unsigned number = 1;  // of the replica
@@ -50,6 +56,8 @@ struct Container {
   std::string restart = {};                            // the policy, as for `docker update --restart`
   std::string log = {}, hosts = {}, resolv_conf = {};  // paths; `log` is empty unless the driver is json-file
   std::vector<ContainerMount> mounts = {};             // also those of its image and of `volumes_from`
+  std::vector<Binding> bindings = {};
+  std::vector<IpAddress> gateways = {};
 
   [[nodiscard]] std::string name() const;
   [[nodiscard]] bool has_ended() const { return pid == 0 && state != "restarting"; }
@@ -57,6 +65,9 @@ struct Container {
 
 // Returns the object at the path, or an empty one.
 [[nodiscard]] const nlohmann::json& members_at(const nlohmann::json& root, JsonPath path);
+
+// Returns whether a network or a volume of the model belongs to no project.
+[[nodiscard]] bool is_external(const nlohmann::json& object);
 
 // Returns whether any service has a CPU limit.
 [[nodiscard]] bool limits_cpu(const nlohmann::json& model);

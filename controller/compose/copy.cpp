@@ -4,7 +4,9 @@
 #include <array>
 #include <filesystem>
 
+#include "agent/base/assert.h"
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/os/clocks.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/link_image.h"
@@ -35,82 +37,6 @@ std::string holder_service(const std::string& service, unsigned number) {
 std::string replica_service(const Container& container) {
   return container.number == 1 ? container.service : fmt::format("{}.{}", container.service, container.number);
 }
-bool is_external(const json& object) { return json_bool(object, {"external"}).value_or(false); }
-
-// The keys that give a container, or its build, no rights on the machine, whatever their values.
-constexpr auto kConfinedKeys = std::to_array<std::string_view>({"attach",        "blkio_config",
-                                                                "cap_drop",      "command",
-                                                                "configs",       "container_name",
-                                                                "cpu_period",    "cpu_quota",
-                                                                "cpu_shares",    "cpus",
-                                                                "cpuset",        "depends_on",
-                                                                "develop",       "dns",
-                                                                "dns_opt",       "dns_search",
-                                                                "domainname",    "entrypoint",
-                                                                "environment",   "expose",
-                                                                "extra_hosts",   "group_add",
-                                                                "healthcheck",   "hostname",
-                                                                "image",         "init",
-                                                                "labels",        "links",
-                                                                "logging",       "mac_address",
-                                                                "mem_limit",     "mem_reservation",
-                                                                "memswap_limit", "networks",
-                                                                "pids_limit",    "platform",
-                                                                "ports",         "profiles",
-                                                                "pull_policy",   "read_only",
-                                                                "restart",       "scale",
-                                                                "secrets",       "shm_size",
-                                                                "stdin_open",    "stop_grace_period",
-                                                                "stop_signal",   "sysctls",
-                                                                "tmpfs",         "tty",
-                                                                "ulimits",       "user",
-                                                                "volumes",       "working_dir"});
-constexpr auto kConfinedBuildKeys = std::to_array<std::string_view>(
-    {"additional_contexts", "args", "cache_from", "context", "dockerfile", "dockerfile_inline", "extra_hosts", "labels",
-     "no_cache", "platforms", "pull", "secrets", "tags", "target"});
-constexpr auto kConfinedCapabilities =
-    std::to_array<std::string_view>({"CHOWN", "DAC_OVERRIDE", "FOWNER", "IPC_LOCK", "KILL", "NET_ADMIN",
-                                     "NET_BIND_SERVICE", "NET_RAW", "SETGID", "SETUID"});
-
-// Returns whether a key of a service is known to give no rights on the host, or on a container outside the project.
-bool is_confined(const std::string& key, const json& value) {
-  const auto each = [&](auto holds) {
-    const auto items = value.items();
-    return std::all_of(items.begin(), items.end(), [&](const auto& item) {
-      return holds(value.is_object() ? item.key() : text_at(item.value(), {}));
-    });
-  };
-  if (key == "network_mode" || key == "pid" || key == "ipc") {
-    return each([](const std::string& mode) {
-      return mode.starts_with("service:") || contains(std::array{"none", "bridge", "private", "shareable"}, mode);
-    });
-  }
-  if (key == "volumes_from") return each([](const std::string& lender) { return !lender.starts_with("container:"); });
-  if (key == "security_opt") return each([](const std::string& name) { return name.starts_with("no-new-privileges"); });
-  if (key == "cap_add") return each([](const std::string& name) { return contains(kConfinedCapabilities, name); });
-  if (key == "build") return each([](const std::string& name) { return contains(kConfinedBuildKeys, name); });
-  if (key == "deploy") return json_at(value, {"resources", "reservations", "devices"}) == nullptr;
-  return key.starts_with("x-") || contains(kConfinedKeys, key);
-}
-
-// Returns whether a path is known to have only stored files. A read-only mount protects no socket, pipe or device.
-bool has_only_files(const std::string& source) {
-  namespace fs = std::filesystem;
-  constexpr int kMostEntries = 200'000;
-  std::error_code error;
-  const fs::path path = fs::canonical(source, error);
-  if (error || fs::space(path, error).capacity == 0) return false;  // as for /proc and /sys
-  if (!fs::is_directory(path, error)) return fs::is_regular_file(path, error);
-  if ((path / "").string().starts_with("/usr/")) return true;  // it is static, and too large to search
-  // Programs create their sockets in these at any time.
-  if (path == "/run" || (fs::status(path, error).permissions() & fs::perms::sticky_bit) != fs::perms::none)
-    return false;
-  int entries = 0;
-  for (fs::recursive_directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
-    if (++entries > kMostEntries || (!entry->is_symlink(error) && entry->is_other(error))) return false;
-  }
-  return !error;
-}
 
 class ModelCopier {
  public:
@@ -137,7 +63,10 @@ class ModelCopier {
     for (const Container& container : containers_) {
       if (!container.node.empty()) add_replica(container, adapted[container.service]);
     }
-    for (json& service : copy_["services"]) service["labels"][kCopyLabel] = project_;
+    for (json& service : copy_["services"]) {
+      service["labels"][kCopyLabel] = project_;
+      service["cgroup_parent"] = (cluster_.compose()->has_systemd_cgroups ? "" : "/") + cgroup_of_copy(project_);
+    }
     return copy_;
   }
 
@@ -231,6 +160,17 @@ class ModelCopier {
   const std::vector<Container> containers_;
 };
 
+Status compose_up(const ComposeSpec& spec, const json& model, const std::vector<std::string>& services, Call call) {
+  call.input = model.dump();
+  call.timeout = kUpTimeout;
+  const std::string folder = std::filesystem::path(spec.files.front()).parent_path();
+  std::vector<std::string> up{
+      "--project-name", text_at(model, {"name"}), "--project-directory", folder, "--file", "-", "up", "--detach"};
+  up.insert(up.end(), services.begin(), services.end());
+  ZQ_RETURN_IF_ERROR(Engine{spec.engine}.compose(up, call));
+  return {};
+}
+
 // `docker compose up --wait` would fail for each container that does its work and exits.
 Status await_health(const Engine& engine, const std::string& project, const std::stop_token& stop) {
   for (const MonoTime deadline = mono_now() + kHealthTimeout; sleep_unless_stopped(kEnginePoll, stop);) {
@@ -287,68 +227,35 @@ std::string image_in_copy(const json& model, const std::string& service, const s
   return text_at(model, {"services", service, "image"});
 }
 
-json model_of_copy(const Cluster& cluster, const std::string& project) { return ModelCopier(cluster, project).run(); }
-
-std::vector<std::string> shared_with_copy(const json& model) {
-  std::vector<std::string> shared;
-  std::set<std::string> read_only;
-  for (const auto& service : members_at(model, {"services"}).items()) {
-    for (const json& mount : json_list(service.value(), {"volumes"})) {
-      const std::string source = text_at(mount, {"source"}), type = text_at(mount, {"type"});
-      const json& volume = members_at(model, {"volumes", source});
-      if (type == "volume") {
-        if (is_external(volume) || volume.contains("driver_opts") ||
-            json_string(volume, {"driver"}).value_or("local") != "local")
-          add_once(shared, "volume " + source);
-      } else if (type == "bind" && json_bool(mount, {"read_only"}).value_or(false)) {
-        read_only.insert(source);
-      } else if (type != "tmpfs") {
-        add_once(shared, source);
-      }
-    }
-    for (const auto& setting : service.value().items()) {
-      if (!is_confined(setting.key(), setting.value()))
-        shared.push_back(fmt::format("machine through `{}` of {}", setting.key(), service.key()));
-    }
-  }
-  for (const char* const kind : {"configs", "secrets"}) {
-    for (const json& mounted : members_at(model, {kind})) {
-      if (const auto file = json_string(mounted, {"file"})) read_only.insert(*file);
-    }
-  }
-  for (const std::string& source : read_only) {
-    if (!has_only_files(source)) add_once(shared, source);
-  }
-  for (const auto& network : members_at(model, {"networks"}).items()) {
-    if (is_external(network.value()) || json_string(network.value(), {"driver"}).value_or("bridge") != "bridge")
-      shared.push_back("network " + network.key());
-  }
-  return shared;
+std::string cgroup_of_copy(const std::string& project) {
+  // systemd accepts only a slice, and takes each dash in its name for a level.
+  std::string name = project;
+  std::ranges::replace(name, '-', '_');
+  return fmt::format("{}_{:04x}.slice", name, short_hash(project) & 0xffff);
 }
 
-Status start_copy(const Cluster& cluster, const std::string& project, Call call) {
-  const Engine engine{cluster.compose()->engine};
-  ZQ_RETURN_IF_ERROR(remove_copy(engine, project));  // a reboot removes the testbed's state, but no container
+json model_of_copy(const Cluster& cluster, const std::string& project) { return ModelCopier(cluster, project).run(); }
+
+Status start_holders(const ComposeSpec& spec, const json& model, const Call& call) {
+  const Engine engine{spec.engine};
+  const std::string project = text_at(model, {"name"});
   for (const char* const kind : kObjectKinds) {
     ZQ_TRY(const auto foreign, engine.list(kind, project));
     if (foreign.empty()) continue;
     return fail(ErrorCode::kInput, "another project is called {}; set COMPOSE_PROJECT_NAME to a new name", project);
   }
   ZQ_RETURN_IF_ERROR(engine.docker({"import", "-", holder_image(project)}, {.input = link_image()}));
-  const json model = model_of_copy(cluster, project);
-  call.input = model.dump();
-  call.timeout = kUpTimeout;
-  const std::string folder = std::filesystem::path(cluster.compose()->files.front()).parent_path();
-  const std::vector<std::string> up{"--project-name", project, "--project-directory", folder, "--file", "-", "up",
-                                    "--detach"};
-  // The holders come first, so that no job takes one of their addresses.
-  std::vector<std::string> holders_up = up;
+  std::vector<std::string> holders;
   for (const auto& entry : model["services"].items()) {
-    if (text_at(entry.value(), {"labels", kRoleLabel}) == "holder") holders_up.push_back(entry.key());
+    if (text_at(entry.value(), {"labels", kRoleLabel}) == "holder") holders.push_back(entry.key());
   }
-  ZQ_RETURN_IF_ERROR(engine.compose(holders_up, call));
-  ZQ_RETURN_IF_ERROR(engine.compose(up, call));
-  return await_health(engine, project, call.stop);
+  ZQ_ASSERT(!holders.empty());  // or all services would start
+  return compose_up(spec, model, holders, call);
+}
+
+Status start_programs(const ComposeSpec& spec, const json& model, const Call& call) {
+  ZQ_RETURN_IF_ERROR(compose_up(spec, model, {}, call));
+  return await_health({spec.engine}, text_at(model, {"name"}), call.stop);
 }
 
 Status remove_copy(const Engine& engine, const std::string& project) {

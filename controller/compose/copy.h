@@ -14,16 +14,18 @@ namespace zq::compose {
 [[nodiscard]] std::string image_in_copy(const nlohmann::json& model, const std::string& service,
                                         const std::string& project);
 
+// Returns the cgroup of all containers of the copy `project`, which is directly below the root.
+[[nodiscard]] std::string cgroup_of_copy(const std::string& project);
+
 // Returns the model of the copy with the name `project`. If the cluster has real addresses, the containers get those.
 [[nodiscard]] nlohmann::json model_of_copy(const Cluster& cluster, const std::string& project);
 
-// Describes what a copy could change of the user's. That is all but its own bridges and volumes, read-only mounts of
-// plain files, and the keys of a service that are known to be safe.
-[[nodiscard]] std::vector<std::string> shared_with_copy(const nlohmann::json& model);
-
-// Builds and pulls the images, starts the copy, and waits for its health checks. Fails with kUnavailable if a
-// container fails. Call remove_copy() in any case.
-Status start_copy(const Cluster& cluster, const std::string& project, Call call);
+// Starts the holders of the copy with that `model`, and so its networks and its cgroup, but none of the user's
+// programs. Fails with kInput if a project of the user has its name. Call remove_copy() in any case.
+Status start_holders(const ComposeSpec& spec, const nlohmann::json& model, const Call& call);
+// Builds and pulls the images, starts the rest, and waits for its health checks. Fails with kUnavailable if a container
+// fails.
+Status start_programs(const ComposeSpec& spec, const nlohmann::json& model, const Call& call);
 
 // Removes the copy's containers, networks and volumes, and the holders' image. Idempotent.
 Status remove_copy(const Engine& engine, const std::string& project);

@@ -94,8 +94,10 @@ Result<Engine> Engine::connect() {
   ZQ_RETURN_IF_ERROR(check_engine(engine.host, {}));
   // With a format, `docker info` succeeds even without an engine.
   ZQ_RETURN_IF_ERROR(engine.docker({"version"}).map_error(explain));
-  ZQ_TRY(const std::string info, engine.docker({"info", "--format={{json .}}"}).map_error(explain));
-  ZQ_RETURN_IF_ERROR(check_engine(engine.host, parse_json(info)));
+  ZQ_TRY(const std::string printed, engine.docker({"info", "--format={{json .}}"}).map_error(explain));
+  const nlohmann::json info = parse_json(printed);
+  ZQ_RETURN_IF_ERROR(check_engine(engine.host, info));
+  engine.has_systemd_cgroups = text_at(info, {"CgroupDriver"}) == "systemd";
   return engine;
 }
 

@@ -23,7 +23,8 @@ struct Call {
 Status check_engine(const std::string& host, const nlohmann::json& info);
 
 struct Engine {
-  std::string host;  // as in $DOCKER_HOST
+  std::string host;                  // as in $DOCKER_HOST
+  bool has_systemd_cgroups = false;  // only connect() sets it
 
   // Finds the engine of the user's current context. Fails with kInput if it does not answer, and like check_engine().
   static Result<Engine> connect();

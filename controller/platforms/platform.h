@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "controller/compose/sandbox/blocked_call.h"
 #include "experiments/format/cluster/cluster.h"
 #include "results/records/findings.h"
 
@@ -84,6 +85,9 @@ class Platform {
 
   // Returns lines about what it has chosen for the user, which no file shows.
   [[nodiscard]] virtual std::vector<std::string> describe_choices(const Cluster& /*cluster*/) const { return {}; }
+  // Returns why a command can change more than a testbed, although the cluster is on this machine. Each is a sentence
+  // without a period.
+  [[nodiscard]] virtual std::vector<std::string> describe_exposure(const Cluster& /*cluster*/) const { return {}; }
   // Returns whether several testbeds of the cluster share nothing but the machine, and a lack of CPU would be noticed.
   [[nodiscard]] virtual bool can_run_side_by_side(const Cluster& /*cluster*/) const { return false; }
   // Makes the same choices as in a recorded run, in order to repeat it.
@@ -93,6 +97,10 @@ class Platform {
   virtual Status add_workloads(Cluster& /*cluster*/, const Testbed* /*testbed*/, AgentUse /*agents*/) const {
     return {};
   }
+  // Lets a sandbox that another command has started call the hosts that this one declares.
+  virtual Status allow_declared_hosts(const Cluster& /*cluster*/) const { return {}; }
+  // Returns the calls to the outside that the running sandbox has refused since it started.
+  [[nodiscard]] virtual std::set<BlockedCall> blocked_calls(const Cluster& /*cluster*/) const { return {}; }
   // Lists the nodes and their addresses again, as before each run.
   virtual Status update_nodes(Cluster& /*cluster*/) const { return {}; }
   // Adds what it reports without agents, for `check`. What it cannot list is recorded in `facts`.

@@ -140,6 +140,15 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   return {.has_signals = fault.has_value(), .early = std::move(early)};
 }
 
+// A run that never got to its fault may have lacked one of those hosts, so its reason has the remedy.
+void note_blocked_calls(const RunContext& run, RunProgress& conducted) {
+  std::set<BlockedCall> blocked;
+  for (const Platform* const platform : run.platforms) blocked.merge(platform->blocked_calls(run.cluster));
+  for (const BlockedCall& call : blocked) run.log.add({FindingCode::kCallBlocked, call.to_string()});
+  if (blocked.empty() || conducted.has_signals || !conducted.early->has(FindingEffect::kInvalid)) return;
+  conducted.early->add({conducted.early->all().front().code, explain_blocked(blocked)});
+}
+
 // Returns the run's findings, beginning with those that ended it.
 Findings all_findings(const RunContext& run, const RunProgress& conducted) {
   Findings all = conducted.early.value_or(Findings{});
@@ -306,8 +315,9 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   if (const auto& test = options.rate_test)
     log.event(EventKind::kRateTest, fmt::format("testing {} at a rate of {:g}", test->service, test->rate));
   FaultNotices notices(run, receivers);
-  const RunProgress conducted = conduct(run, notices);
+  RunProgress conducted = conduct(run, notices);
   fleet.close();
+  note_blocked_calls(run, conducted);
   notices.finish();
   record_end(run, conducted);
   return conclude(run, conducted, store);

@@ -28,6 +28,8 @@ struct Layout {
   [[nodiscard]] std::string node_data_dir(const std::string& node) const { return data_dir() + "/" + node; }
   // Returns the directory with the resolver files of a node that is a container.
   [[nodiscard]] std::string node_etc_dir(const std::string& node) const { return node_dir(node) + "/etc"; }
+  // Returns the directory with a Compose copy's version of the user's files.
+  [[nodiscard]] std::string overlays_dir() const { return data_dir() + "/.overlays"; }
   // Returns the directory for the output of the recipe's steps.
   [[nodiscard]] std::string steps_dir() const { return run_dir() + "/.steps"; }
 

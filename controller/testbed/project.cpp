@@ -15,10 +15,12 @@
 #include "agent/os/file.h"
 #include "controller/compose/cluster.h"
 #include "controller/compose/copy.h"
+#include "controller/compose/sandbox/overlays.h"
 #include "controller/systems/common/json.h"
 #include "controller/testbed/cgroups.h"
 #include "controller/testbed/files.h"
 #include "controller/testbed/network.h"
+#include "controller/testbed/sandbox.h"
 #include "controller/testbed/setup.h"
 
 namespace zq::testbed {
@@ -100,16 +102,18 @@ void link_log(const compose::Container& container, const Layout& layout) {
   std::filesystem::create_symlink(container.log, link, ignored);
 }
 
-Status start_project(const Cluster& cluster, const State& state, const std::stop_token& stop) {
+Status start_project(const Cluster& cluster, State& state, const std::stop_token& stop) {
   const Layout layout{state.cluster};
   ZQ_TRY(const std::string cgroup, create_cgroup(layout.steps_cgroup()));
   ZQ_TRY(const UniqueFd members, open_file(cgroup + "/cgroup.procs", O_WRONLY));
-  Status started = compose::start_copy(cluster, state.project->name, {.stop = stop, .cgroup = members.get()});
+  Status started = start_sandbox(cluster, state, {.stop = stop, .cgroup = members.get()});
   if (started || started.error().code == ErrorCode::kCancelled) return started;
   const auto containers = compose::read_containers({state.project->engine}, state.project->name);
   if (containers && started.error().code == ErrorCode::kUnavailable) {
     for (const compose::Container& container : *containers) link_log(container, layout);
   }
+  if (const std::set<BlockedCall> blocked = blocked_calls(*state.project); !blocked.empty())
+    started.error().message += "; " + explain_blocked(blocked);
   return tl::unexpected(std::move(started).error().with_context("cannot start the project of " + cluster.path));
 }
 
@@ -177,7 +181,14 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
 }
 
 Result<std::vector<compose::Container>> project_containers(const Cluster& cluster) {
-  return compose::read_containers({cluster.compose()->engine}, project_name(cluster));
+  ZQ_TRY(auto containers, compose::read_containers({cluster.compose()->engine}, project_name(cluster)));
+  const std::string view = compose::view_in(Layout{cluster.testbed_name()}.overlays_dir());
+  for (compose::Container& container : containers) {
+    for (compose::ContainerMount& mount : container.mounts) {
+      if (mount.source.starts_with(view)) mount.source.erase(0, view.size());
+    }
+  }
+  return containers;
 }
 
 std::vector<compose::RunningContainer> running_containers(const Site& site,
@@ -196,7 +207,7 @@ std::vector<compose::RunningContainer> running_containers(const Site& site,
 }
 
 Status leave_project(const State& state) {
-  if (!state.project->is_attached) return compose::remove_copy({state.project->engine}, state.project->name);
+  if (!state.project->is_attached) return remove_sandbox(*state.project);
   Status all;
   const Layout layout{state.cluster};
   for (const Launch& agent : state.agents) {

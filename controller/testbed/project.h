@@ -22,7 +22,7 @@ Result<State> plan_project(const Cluster& cluster);
 // their resolver files, and adds the containers to `state`.
 Status enter_project(const Cluster& cluster, State& state, const std::stop_token& stop);
 
-// Asks Docker for the containers of the cluster's Compose project.
+// Asks Docker for the containers of the cluster's Compose project. Their mounts have the user's paths.
 Result<std::vector<compose::Container>> project_containers(const Cluster& cluster);
 // Returns the containers that have a process now, with their mounts from `inspected`. It does not wait for Docker.
 [[nodiscard]] std::vector<compose::RunningContainer> running_containers(

@@ -81,7 +81,8 @@ struct flock whole_file() {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Identity, pid, start_ticks)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ProjectState::Container, node, service, id, cgroup, restart, log)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ProjectState, engine, name, is_attached, command, containers, networks, cpu_cgroup)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ProjectState, engine, name, is_attached, command, containers, networks,
+                                                cpu_cgroup, allowed_hosts)
 
 Status save_state(const State& state) {
   nlohmann::json json{{"version", kVersion},      {"cluster", state.cluster},       {"complete", state.complete},

@@ -26,6 +26,7 @@ struct ProjectState {
   std::vector<Container> containers = {};
   std::map<std::string, Identity> networks = {};  // by node, the process whose exit ends its network
   std::string cpu_cgroup = {};  // its waits for a CPU show an overload of the machine; empty = none does
+  std::vector<std::string> allowed_hosts = {};  // those outside that a copy may call; see compose::declared_hosts()
 };
 
 struct State {

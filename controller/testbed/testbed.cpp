@@ -10,6 +10,7 @@
 
 #include "agent/base/list.h"
 #include "agent/os/disk.h"
+#include "controller/compose/sandbox/exposure.h"
 #include "controller/testbed/address_plan.h"
 #include "controller/testbed/cgroups.h"
 #include "controller/testbed/disks.h"
@@ -272,6 +273,9 @@ Result<RunSetup> Testbed::check(const Cluster& cluster, const TestbedOptions& op
 Result<Testbed> Testbed::up(const Cluster& cluster, const TestbedOptions& options) {
   const testbed::TemplateContext context = context_of(cluster, options);
   ZQ_TRY(Startup startup, plan_startup(cluster, context));
+  const bool starts_copy = startup.state.project && !startup.state.project->is_attached;
+  if (starts_copy && !options.has_consent && !compose::describe_exposure(cluster).empty())
+    return fail(ErrorCode::kInternal, "cannot start a copy of {}: the command has not asked the user", cluster.path);
   const bool is_temporary = options.is_temporary && startup.state.project;
   if (is_temporary) startup.state.project->command = testbed::identity_of(::getpid());
   ZQ_TRY(const UniqueFd lock, claim(startup, options));

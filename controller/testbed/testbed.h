@@ -26,6 +26,8 @@ struct TestbedOptions {
   std::string failure_logs = "/var/tmp";
   // The testbed of a Compose project ends with the object that up() returns, or else with remove_abandoned_testbeds().
   bool is_temporary = false;
+  // The user has agreed to what no sandbox contains. Without it, up() starts no copy that has such a part.
+  bool has_consent = false;
 };
 
 class Testbed final : public Site {

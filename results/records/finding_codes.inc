@@ -51,6 +51,9 @@ ZQ_FINDING(kServiceAroundFault, "service-around-fault", kInconclusive, kRun,
 ZQ_FINDING(kNeverLost, "never-lost", kNote, kRun,
   "No fault took this away, so the verdict says nothing about losing it.",
   "If it is in a zone, list it as a node with an agent, or as an [[external]] with that zone. For a control plane, see `zonequake help survive`.")
+ZQ_FINDING(kCallBlocked, "call-blocked", kNote, kRun,
+  "The copy of a Compose project tried to call this host outside the project, and its sandbox refused that.",
+  "If the requests need the host, and the test may change data there, declare it with --exclude, --place or an [[external]].")
 ZQ_FINDING(kNothingLost, "nothing-lost", kInconclusive, kRun,
   "All containers that a fault was to take away had exited before it began.",
   "Exclude the services that are jobs, or find out why the containers exit.")

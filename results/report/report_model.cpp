@@ -61,7 +61,7 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
                                   record.deviation, display.title));
   }
   for (const RunFinding& finding : Digest(report.nodes).merge(model.findings)) {
-    if (finding.effect() != FindingEffect::kNote || finding.code == FindingCode::kNeverLost) continue;
+    if (finding.effect() != FindingEffect::kNote || VerdictScope::shows(finding.code)) continue;
     remarks.push_back(fmt::format("Note: {} [{}]", finding.text, to_string(finding.code)));
   }
   if (std::ranges::any_of(model.expectations, is_about_alerts))

@@ -88,7 +88,7 @@ Status SearchSession::prepare(bool only_services) {
 
 Status SearchSession::start(const std::string& intent, RunSetup options) {
   ZQ_TRY(target_, open_target(arguments_.testbed, cluster_));
-  ZQ_RETURN_IF_ERROR(arguments_.safety.obtain_consent(cluster_, intent + explore::describe_writes(subject_), out()));
+  ZQ_RETURN_IF_ERROR(arguments_.safety.obtain_consent(*target_, {intent + explore::describe_writes(subject_)}, out()));
   std::error_code error;
   if (std::filesystem::create_directories(folder(), error); error)
     return fail(ErrorCode::kInput, "cannot create {}: {}; choose another --output", folder(), error.message());

@@ -183,7 +183,7 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
                       !(matters && day.interrupted == AfterInterruption::kStop);
   if (begins) {
     const std::string intent = matters ? "The previous game day was interrupted, and will be continued.\n" : "";
-    ZQ_RETURN_IF_ERROR(arguments.safety.obtain_consent(planned.cluster, intent, out));
+    ZQ_RETURN_IF_ERROR(arguments.safety.obtain_consent(*target, {intent}, out));
   }
   if (interrupted && arguments.testbed.make && check_testbed_unused(planned.cluster.testbed_name())) {
     ZQ_RETURN_IF_ERROR(Testbed::down_by_name(planned.cluster.testbed_name()));  // left by the interruption

@@ -1,37 +1,26 @@
 #include "controller/platforms/compose/platform.h"
 
 #include <fmt/ranges.h>
-#include <ifaddrs.h>
-#include <netinet/in.h>
 #include <unistd.h>
 
 #include "agent/base/url.h"
 #include "agent/os/file.h"
 #include "controller/compose/cluster.h"
 #include "controller/compose/gaps.h"
+#include "controller/compose/sandbox/exposure.h"
+#include "controller/compose/sandbox/inside.h"
 #include "controller/run/context.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/project.h"
+#include "controller/testbed/sandbox.h"
 
 namespace zq::compose {
 namespace {
 
-std::set<std::string> ipv4_addresses_of_host() {
-  std::set<std::string> addresses;
-  ifaddrs* first = nullptr;
-  if (::getifaddrs(&first) != 0) return addresses;
-  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(first, ::freeifaddrs);
-  for (const ifaddrs* entry = first; entry != nullptr; entry = entry->ifa_next) {
-    if (entry->ifa_addr == nullptr || entry->ifa_addr->sa_family != AF_INET) continue;
-    const auto* const address = reinterpret_cast<const sockaddr_in*>(entry->ifa_addr);
-    addresses.insert(IpAddress::from_v4(ntohl(address->sin_addr.s_addr)).to_string());
-  }
-  return addresses;
-}
-
 // The host translates the ports that a Compose project publishes, where no agent sees it.
 void follow_published_ports(const Cluster& cluster, std::vector<ConnectionGroup>& groups) {
-  const std::set<std::string> of_host = ipv4_addresses_of_host();
+  std::set<std::string> of_host;
+  for (const IpAddress& address : addresses_of_machine()) of_host.insert(address.to_string());
   for (const Container& container : planned_containers(parse_json(cluster.compose()->model))) {
     const Node* const node = cluster.find_node(container.node);
     if (node == nullptr || node->addresses.empty()) continue;
@@ -112,6 +101,10 @@ class ComposePlatform final : public Platform {
     return lines;
   }
 
+  [[nodiscard]] std::vector<std::string> describe_exposure(const Cluster& cluster) const override {
+    return compose::describe_exposure(cluster);
+  }
+
   // A declared address is a server outside the project.
   [[nodiscard]] bool can_run_side_by_side(const Cluster& cluster) const override {
     const nlohmann::json model = parse_json(cluster.compose()->model);
@@ -129,6 +122,17 @@ class ComposePlatform final : public Platform {
     ZQ_TRY(const Cluster stored, parse_cluster_offline(original.cluster_text, original.cluster_path));
     ZQ_TRY(cluster, arranged_like(stored, cluster));
     return {};
+  }
+
+  Status allow_declared_hosts(const Cluster& cluster) const override {
+    if (cluster.is_attached()) return {};
+    ZQ_TRY(testbed::State state, testbed::load_state(cluster.testbed_name()));
+    return testbed::allow_declared_hosts(cluster, state);
+  }
+
+  [[nodiscard]] std::set<BlockedCall> blocked_calls(const Cluster& cluster) const override {
+    const Result<testbed::State> state = testbed::load_state(cluster.testbed_name());
+    return state && state->project ? testbed::blocked_calls(*state->project) : std::set<BlockedCall>();
   }
 
   Status update_nodes(Cluster& cluster) const override {

@@ -423,9 +423,10 @@ struct ComposeSpec {
 
   // The rest is not in the cluster's text.
   std::string engine = {};                   // as in $DOCKER_HOST
+  bool has_systemd_cgroups = false;          // the engine leaves its cgroups to systemd
   std::string model = {};                    // the JSON of `docker compose config`, which may contain secrets
   std::vector<std::string> unfiltered = {};  // the services that use a foreign network namespace, such as the host's
-  std::vector<std::string> shared = {};      // the user's data and networks that a copy can change, which make it real
+  std::vector<std::string> shared = {};      // what a copy can change despite its sandbox, which makes it real
 };
 
 struct TestbedSpec {

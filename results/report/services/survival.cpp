@@ -743,6 +743,7 @@ nlohmann::json Survival::json() const {
           {"scope",
            {{"tested", covered.tested},
             {"never_lost", covered.never_lost},
+            {"blocked", covered.blocked},
             {"not_checked", covered.not_checked},
             {"not_judged", covered.not_judged},
             {"lines", covered.lines()}}}};

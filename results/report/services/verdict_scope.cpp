@@ -40,6 +40,7 @@ VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceS
     // Version 0.3 stored a whole sentence.
     if (finding.code == FindingCode::kNeverLost)
       add_once(scope.never_lost, std::string(absl::StripPrefix(finding.text, "never lost: ")));
+    if (finding.code == FindingCode::kCallBlocked) add_once(scope.blocked, finding.text);
   }
   const std::set<std::string> departed = findings.nodes(FindingCode::kNodeLost);
   for (const ServiceSummary& summary : services) {
@@ -64,6 +65,7 @@ VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceS
 void VerdictScope::merge(const VerdictScope& other) {
   for (const std::string& item : other.never_lost) add_once(never_lost, item);
   for (const std::string& item : other.not_checked) add_once(not_checked, item);
+  for (const std::string& item : other.blocked) add_once(blocked, item);
   for (const auto& [service, share] : other.served_inside) {
     double& worst = served_inside.try_emplace(service, share).first->second;
     worst = std::min(worst, share);
@@ -74,6 +76,8 @@ std::vector<std::string> VerdictScope::lines() const {
   std::vector<std::string> all, shares;
   if (!tested.empty()) all.push_back("Tested: " + tested);
   if (!never_lost.empty()) all.push_back("Never lost: " + join_first(never_lost, kScopeItemsShown));
+  if (!blocked.empty())
+    all.push_back("Blocked (--exclude HOST allows a call to the outside): " + join_first(blocked, kScopeItemsShown));
   if (!not_judged.empty()) all.push_back("Not judged: " + join_first(not_judged, kScopeItemsShown));
   if (!not_checked.empty()) all.push_back("Not checked: " + join_first(not_checked, kScopeItemsShown));
   for (const auto& [service, share] : served_inside)

@@ -9,6 +9,7 @@
 #include "controller/compose/copy.h"
 #include "controller/compose/gaps.h"
 #include "controller/compose/inputs.h"
+#include "controller/compose/sandbox/exposure.h"
 #include "controller/plan/groups.h"
 #include "controller/systems/files.h"
 #include "tests/unit/results/results_fixture.h"
@@ -144,12 +145,14 @@ TEST_F(ComposeProject, ACopyThatCanChangeTheUsersDataIsReal) {
   };
   EXPECT_FALSE(is_real_with("volume", "data", false));
   EXPECT_FALSE(is_real_with("bind", "/usr", true));
-  EXPECT_TRUE(is_real_with("bind", "/usr", false));
+  EXPECT_FALSE(is_real_with("bind", "/usr/share", false));
   EXPECT_TRUE(is_real_with("volume", "shared", false));
-  EXPECT_TRUE(is_real_with("bind", "/etc/passwd", false));
+  EXPECT_FALSE(is_real_with("bind", "/etc/passwd", false));
   EXPECT_TRUE(is_real_with("volume", "shared", true));
-  for (const char* const path : {"/dev/null", "/dev", "/run", "/var/run", "/usr/../run", "/proc", "/tmp", "/missing"})
-    EXPECT_TRUE(is_real_with("bind", path, true)) << path;
+  for (const char* const path : {"/dev/null", "/dev", "/run", "/var/run", "/usr/../run", "/proc", "/"}) {
+    for (const bool read_only : {true, false}) EXPECT_TRUE(is_real_with("bind", path, read_only)) << path;
+  }
+  EXPECT_TRUE(is_real_with("bind", "/tmp", true));
 
   const test::TemporaryDirectory folder;
   std::filesystem::create_directory(folder.file("below"));
@@ -162,11 +165,42 @@ TEST(ComposeCopy, SharesTheMachineThroughRightsAndNetworks) {
   for (const char* const model :
        {R"({"services": {"a": {"privileged": true}}})", R"({"services": {"a": {"pid": "host"}}})",
         R"({"services": {"a": {"cap_add": ["IPC_LOCK", "SYS_ADMIN"], "ipc": "service:b"}}})",
+        R"({"services": {"a": {"cap_add": ["NET_ADMIN"]}}})",
+        R"({"services": {"a": {"volumes": [{"type": "volume", "source": "v"}]}},
+            "volumes": {"v": {"driver_opts": {"type": "nfs", "device": ":/data"}}}})",
         R"({"services": {"a": {"a_future_key": 1, "x-note": 1}}})",
         R"({"services": {"a": {"security_opt": ["seccomp=unconfined"]}}})",
         R"({"services": {"a": {"build": {"network": "host"}}}})", R"({"secrets": {"a": {"file": "/dev/null"}}})",
         R"({"services": {"a": {"volumes_from": ["container:b"]}}})", R"({"networks": {"a": {"driver": "macvlan"}}})"})
     EXPECT_EQ(shared_with_copy(parse_json(model)).size(), 1U) << model;
+}
+
+TEST_F(ComposeProject, OnlyWhatNoSandboxContainsIsAReasonToAsk) {
+  Cluster cluster = read().value();
+  EXPECT_THAT(describe_exposure(cluster), ElementsAre());
+  const IpPrefix found = IpPrefix::parse("203.0.113.7").value();
+  cluster.externals.push_back({.name = "pay", .addresses = {found}, .names = {{"pay.example", {found}}}});
+  cluster.externals.push_back({.name = "db", .addresses = {IpPrefix::parse("10.1.0.0/16").value()}});
+  EXPECT_THAT(declared_hosts(cluster), ElementsAre("pay.example", "10.1.0.0/16"));
+  EXPECT_THAT(describe_exposure(cluster), ElementsAre(HasSubstr("pay.example and 10.1.0.0/16")));
+  EXPECT_FALSE(cluster.is_real()) << "no fault reaches those hosts, so it needs no limits";
+  model_["services"]["db"]["privileged"] = true;
+  EXPECT_THAT(describe_exposure(read().value()), ElementsAre(HasSubstr("`privileged` of db")));
+  cluster.testbed->compose->is_attached = true;
+  EXPECT_THAT(describe_exposure(cluster), ElementsAre(HasSubstr("running")));
+}
+
+TEST_F(ComposeProject, AllContainersOfACopyAreInItsCgroup) {
+  model_["services"]["migrate"]["cgroup_parent"] = "/mine";
+  Cluster cluster = read().value();
+  const std::string cgroup = cgroup_of_copy("my-copy");
+  EXPECT_THAT(cgroup, testing::MatchesRegex("my_copy_[0-9a-f]{4}\\.slice"));
+  EXPECT_NE(cgroup, cgroup_of_copy("my_copy"));
+  for (const bool has_systemd : {false, true}) {
+    cluster.testbed->compose->has_systemd_cgroups = has_systemd;
+    const json copy = model_of_copy(cluster, "my-copy");
+    for (const json& service : copy["services"]) EXPECT_EQ(service["cgroup_parent"], (has_systemd ? "" : "/") + cgroup);
+  }
 }
 
 TEST_F(ComposeProject, HoldersOwnTheNetworksOfACopy) {
