@@ -11,7 +11,7 @@ namespace zq {
 
 // The protocol version of this build. Raise it when agent.proto changes after a release. A controller only uses
 // agents of its own version, because another agent would silently ignore fields that it does not know.
-inline constexpr std::uint32_t kProtocol = 11;
+inline constexpr std::uint32_t kProtocol = 12;
 
 // The port on which armed agents receive each other's path probes (UDP) and bulk traffic (TCP).
 inline constexpr std::uint16_t kPathPort = 5799;
