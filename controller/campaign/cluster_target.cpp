@@ -150,7 +150,7 @@ Status ClusterTarget::prepare(const CampaignContext& context, const Experiment& 
 Result<RunOutcome> ClusterTarget::run(const CampaignContext& context, const Experiment& experiment,
                                       const RunOptions& options, RunListener& listener) {
   RunOptions own = options;
-  own.is_data_discarded = is_replaceable();
+  own.is_data_discarded = is_replaceable() && current_.externals.empty();  // those outlive the testbed
   return run_experiment(experiment, current_, platforms_of(current_), testbed_.get(), context.store, own, listener,
                         context.stop);
 }

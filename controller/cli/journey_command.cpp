@@ -193,7 +193,12 @@ Result<int> try_journeys(const JourneyArguments& arguments) {
   nlohmann::json all = nlohmann::json::array();
   bool all_work = true;
   for (const ServiceSpec& service : cluster.services) {
-    ZQ_TRY(const ServiceReport report, run_once_started(cluster, target.get(), service));
+    const auto with_leftovers = [&](Error error) {
+      if (service.checks_writes())
+        error.message += "; its test write may stay, with a value that begins with zonequake";
+      return error;
+    };
+    ZQ_TRY(const ServiceReport report, run_once_started(cluster, target.get(), service).map_error(with_leftovers));
     all_work = all_work && problem_of_journey(report).empty();
     all.push_back(journey_json(service, report));
     if (!arguments.json) print_journey(service, report);
