@@ -195,7 +195,7 @@ TEST_F(OwnersLimits, AnEvictionThatCannotBeForeseenCountsAsOne) {
   cluster_.systems[0].traits.scheduler = true;
   const Fault cut = fault(FaultKind::kPartition, "zone:a", "!zone:a");
   EXPECT_THAT(refusal({cut}), test::exceeds("evictions"));
-  EXPECT_EQ(refusal({between_all_zones([](Impairment& it) { it.delay = milliseconds(5); })}), "");
+  EXPECT_EQ(refusal({between_all_zones([](Impairment& it) { it.delay = std::chrono::milliseconds(5); })}), "");
   cluster_.limits.evictions = true;
   EXPECT_EQ(refusal({cut}), "");
 }
