@@ -333,9 +333,7 @@ void WriteLedger::finish_earlier(const Task& task, const Result<Reading>& readin
 void WriteLedger::note_reading(Entry& entry, const Reading& reading) {
   (reading.copies > 0 ? entry.was_found : entry.was_missed) = true;
   if (entry.write.outcome != ReportedWrite::ACKNOWLEDGED) return;
-  Writes& writes = writes_[entry.write.step];
-  writes.has_loss |= entry.was_missed;
-  writes.do_replicas_differ |= entry.was_missed && entry.was_found;
+  writes_[entry.write.step].do_replicas_differ |= entry.was_missed && entry.was_found;
 }
 
 void WriteLedger::finish_read(const Task& task, const Result<Reading>& reading, MonoTime now) {
@@ -401,7 +399,7 @@ std::string WriteLedger::why_removal_is_unsafe(const Task& task, const Reading& 
     return name == kUniqueValue || contains(task.step->identity(), name);
   };
   const bool is_confirmed = std::ranges::all_of(task.step->remove().identity(), is_read_by);
-  return !is_confirmed && writes.has_loss ? "writes were lost, and their values may be in use again" : "";
+  return is_confirmed ? "" : "`read_back` neither uses the kept values nor shows them beside the write's {unique}";
 }
 
 void WriteLedger::retry_removal(std::size_t write, std::string why, MonoTime now) {

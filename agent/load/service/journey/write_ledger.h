@@ -111,7 +111,7 @@ class WriteLedger {
   // What is known of all writes of one step.
   struct Writes {
     std::uint32_t there = 0;  // acknowledged or found, and not known to be gone
-    bool has_loss = false, do_replicas_differ = false;
+    bool do_replicas_differ = false;
     std::map<std::vector<std::string>, std::uint32_t> names = {};  // how many that were found have each name
   };
   struct EarlierWrite {

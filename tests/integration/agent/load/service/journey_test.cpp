@@ -383,7 +383,8 @@ TEST(JourneyWrites, AreRemovedOnlyByAWholeName) {
   std::set<std::string> made, removed;
   std::optional<Server> server = http_server([&](const Request& request) -> Response {
     if (request.path.starts_with("/remove")) return removed.insert(request.last_segment()), Response{};
-    if (request.path != "/orders") return {made.contains(request.last_segment()) ? 200 : 404};
+    if (made.contains(request.last_segment())) return {200, nlohmann::json{{"number", request.last_segment()}}.dump()};
+    if (request.path != "/orders") return {404};
     made.insert(request.body);
     return odd.contains(made.size()) ? odd.at(made.size()) : Response{200, request.body};
   });

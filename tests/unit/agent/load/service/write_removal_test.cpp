@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 using Kind = WriteLedger::Task::Kind;
 using Orders = std::map<std::string, std::string>;  // their marks, by number
 
-// A shop with two replicas. Its reads show the mark, but not the number.
+// A shop with two replicas. Its reads show the mark, and only on request the number.
 struct Shop {
   Shop(const char* read_by, const char* removed_by) : journey(journey_with(read_by, removed_by)) {}
 
@@ -44,7 +44,10 @@ struct Shop {
     });
     if (order == orders.end()) return WriteLedger::Reading{.status = 404};
     if (task.kind != Kind::kRemove)
-      return WriteLedger::Reading{.copies = 1, .status = 200, .shows_mark = task.values.at("unique") == order->second};
+      return WriteLedger::Reading{.copies = 1,
+                                  .status = 200,
+                                  .shows_mark = task.values.at("unique") == order->second,
+                                  .shows_name = shows_number};
     removed.push_back(order->second);
     orders.erase(order);
     return WriteLedger::Reading{};
@@ -72,7 +75,7 @@ struct Shop {
   MonoTime now = MonoTime{} + 1h;
   std::array<Orders, 2> replicas = {};
   int last = 0, made = 0;
-  bool is_down = false;
+  bool is_down = false, shows_number = false;
   std::function<std::size_t()> choose_replica = [] { return std::size_t{0}; };
   std::function<void(const WriteLedger::Task&)> before_task = [](const auto&) {};
   std::vector<std::string> removed;
@@ -110,19 +113,21 @@ TEST(WriteRemoval, ByNumberStopsIfTheReplicasDiffer) {
   }
 }
 
-TEST(WriteRemoval, ByANumberThatNoReadConfirmsStopsAfterALoss) {
-  for (const bool has_loss : {false, true}) {
+// A `keep` may have taken the number of another record, as the first of a list.
+TEST(WriteRemoval, ByANumberThatNoReadConfirmsIsNotSent) {
+  for (const bool shows_number : {false, true}) {
     Shop shop("unique", "number");
+    shop.shows_number = shows_number;
     shop.write(10);
-    if (has_loss) shop.replicas[0]["10"] = std::exchange(shop.replicas[0]["9"], "customer");
     shop.read_back();
-    EXPECT_EQ(shop.removed.size(), has_loss ? 0U : 10U);
-    EXPECT_EQ(shop.report.read_back().not_removed(), has_loss ? 9U : 0U);
+    EXPECT_EQ(shop.removed.size(), shows_number ? 10U : 0U);
+    EXPECT_EQ(shop.report.read_back().not_removed(), shows_number ? 0U : 10U);
   }
 }
 
 TEST(WriteRemoval, ByANumberThatTwoWritesShareIsNotSent) {
   Shop shop("unique", "number");
+  shop.shows_number = true;
   shop.write(3);
   shop.replicas[0]["moved"] = shop.replicas[0]["3"];
   --shop.last;
