@@ -66,6 +66,22 @@ void add_variables_of_model(const nlohmann::json& members, ProjectVariables& var
   }
 }
 
+// Only an option's name shows that an argument is a secret. A script may be one argument.
+void add_options_of_command(const nlohmann::json& command, ProjectVariables& variables) {
+  std::string line;
+  for (const nlohmann::json& argument : command) line += text_at(argument, {}) + " ";
+  const std::vector<std::string_view> words = parts_between(line, " \t\n\"'");
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::string_view name = words[i].substr(0, words[i].find('='));
+    if (!name.starts_with("--") || !suggests_secret(name)) continue;
+    const bool has_own_value = name.size() + 1 < words[i].size();
+    const std::string_view value = has_own_value          ? words[i].substr(name.size() + 1)
+                                   : i + 1 < words.size() ? words[i + 1]
+                                                          : "";
+    if (!value.starts_with('-') && !value.starts_with('$')) variables.emplace(name, value);
+  }
+}
+
 std::set<std::string, std::less<>> names_in_project(const nlohmann::json& model) {
   std::set<std::string, std::less<>> names{"localhost", "password", "secret"};
   const auto add = [&](const std::string& name) {
@@ -208,6 +224,8 @@ std::set<std::string> secrets_of(const nlohmann::json& model, const std::vector<
   for (const nlohmann::json& service : members_at(model, {"services"})) {
     add_variables_of_model(members_at(service, {"environment"}), variables);
     add_variables_of_model(members_at(service, {"build", "args"}), variables);
+    for (const char* const key : {"entrypoint", "command"})
+      add_options_of_command(json_list(service, {key}), variables);
   }
   for (const std::string& file : variable_files) add_variables_of_file(text_of_regular_file(file), variables);
   for (const nlohmann::json& secret : members_at(model, {"secrets"})) {

@@ -119,9 +119,10 @@ std::vector<std::string> words_of_name(std::string_view name) {
 
 bool suggests_secret(std::string_view name) {
   static constexpr auto kEnds = std::to_array<std::string_view>(
-      {"apikey", "auth",    "authorization", "bearer", "cookie",    "credential", "credentials", "csrf", "jwt", "key",
-       "keys",   "pass",    "passphrase",    "passwd", "password",  "pepper",     "pin",         "pw",   "pwd", "salt",
-       "secret", "secrets", "session",       "sid",    "signature", "token",      "tokens",      "xsrf"});
+      {"apikey",     "auth",        "authorization", "bearer", "cookie",     "credential", "credentials", "csrf",
+       "jwt",        "key",         "keys",          "pass",   "passphrase", "passwd",     "password",    "pepper",
+       "masterauth", "requirepass", "pin",           "pw",     "pwd",        "salt",       "secret",      "secrets",
+       "session",    "sid",         "signature",     "token",  "tokens",     "xsrf"});
   static constexpr auto kSettings = std::to_array<std::string_view>(
       {"algorithm", "backend", "db",       "dir",     "domain", "driver", "enabled", "file", "header",
        "host",      "length",  "lifetime", "method",  "mode",   "name",   "path",    "port", "prefix",

@@ -1,6 +1,7 @@
 #include "results/store/redact.h"
 
 #include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 #include <numeric>
 #include <set>
@@ -49,6 +50,23 @@ Escape json_escape_at(std::string_view text) {
   return {};
 }
 
+// Pages escape only characters of ASCII, by name or by number.
+Escape html_escape_at(std::string_view text) {
+  constexpr std::size_t kLongest = 8;
+  constexpr auto kNames = std::to_array<std::pair<std::string_view, char>>(
+      {{"&amp;", '&'}, {"&lt;", '<'}, {"&gt;", '>'}, {"&quot;", '"'}, {"&apos;", '\''}});
+  if (!text.starts_with('&')) return {};
+  for (const auto& [name, letter] : kNames) {
+    if (text.starts_with(name)) return {name.size(), {letter}};
+  }
+  const std::size_t end = text.substr(0, kLongest).find(';');
+  if (!text.starts_with("&#") || end == text.npos) return {};
+  const bool is_hex = text[2] == 'x' || text[2] == 'X';
+  const std::size_t digits = is_hex ? 3 : 2;
+  const auto byte = parse_integer<unsigned char>(text.substr(digits, end - digits), is_hex ? 16 : 10);
+  return byte ? Escape{end + 1, {static_cast<char>(*byte)}} : Escape();
+}
+
 // A text with some of its escapes decoded.
 struct DecodedText {
   std::string text;
@@ -77,11 +95,11 @@ DecodedText undecoded(std::string_view text) {
 // Programs differ in the characters that they escape, so a secret is searched in what the text may stand for.
 std::vector<DecodedText> readings_of_text(std::string_view text) {
   std::vector<DecodedText> readings{undecoded(text)};
-  if (text.find_first_of("%+\\") == text.npos) return readings;
+  if (text.find_first_of("%&+\\") == text.npos) return readings;
   std::size_t next = 0;
   for (int layer = 0; layer < kMostLayersOfEscapes; ++layer) {
     for (const std::size_t end = readings.size(); next < end; ++next) {
-      for (const auto escape_at : {url_escape_at, form_escape_at, json_escape_at}) {
+      for (const auto escape_at : {url_escape_at, form_escape_at, json_escape_at, html_escape_at}) {
         DecodedText decoded = decode_escapes(readings[next], escape_at);
         if (std::ranges::count(readings, decoded.text, &DecodedText::text) == 0) readings.push_back(std::move(decoded));
       }

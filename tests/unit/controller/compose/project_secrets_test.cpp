@@ -45,6 +45,16 @@ TEST(SecretsOfProject, AreTakenOutOfUrlsAndDsns) {
   }
 }
 
+TEST(SecretsOfProject, AreTakenOutOfCommands) {
+  nlohmann::json model = model_with_variable("A", "");
+  model["services"]["db"]["command"] = {"redis-server", "--requirepass", "sunshine",
+                                        "--no-auth",    "--loglevel",    "warning"};
+  model["services"]["kafka1"]["entrypoint"] = {"sh", "-c", "serve --app-key='moonlight' --signing-key=Xq81LmZp"};
+  const std::set<std::string> secrets = secrets_of(model, {});
+  EXPECT_THAT(secrets, testing::IsSupersetOf({"sunshine", "moonlight", "Xq81LmZp"}));
+  EXPECT_THAT(secrets, testing::Each(testing::Not(testing::AnyOf("--loglevel", "warning"))));
+}
+
 TEST(SecretsOfProject, AreNotWhatADiagnosisNeeds) {
   const std::set<std::string> of_machine = secrets_of(model_with_variable("A", ""), {});
   const std::multimap<std::string, std::string> harmless{{"A", "production"},
