@@ -36,12 +36,24 @@ bool is_filled_in(std::string_view value) {
   return false;
 }
 
+// GraphQL declares a variable as in "($password: String!)", and uses it as in "login(password: $password)".
+bool is_query_variable(const InlineSecret& secret, std::string_view before, std::string_view text) {
+  if (trim(before).ends_with(fmt::format("${}:", secret.name))) return true;
+  const std::string_view variable = secret.value.substr(0, secret.value.find_first_of(",)}"));
+  return variable.starts_with('$') && text.find(fmt::format("{}:", variable)) != std::string_view::npos;
+}
+
 // `secret` points into `text`.
 bool is_real_secret(const InlineSecret& secret, std::string_view text, TextUse use) {
-  constexpr std::size_t kLongestSetting = 3;  // as in "next_token=0"
+  constexpr std::size_t kLongestSetting = 3;       // as in "next_token=0"
+  constexpr std::size_t kLongestWordForToken = 5;  // as in "X-CSRF-Token: fetch"
   const std::string_view value = secret.value;
   const std::string_view before(text.data(), value.data()), after = text.substr(before.size() + value.size());
   if (is_filled_in(value) || (value.size() <= kLongestSetting && is_quantity(value))) return false;
+  if (is_query_variable(secret, before, text)) return false;
+  // A server issues a token, so a short word in its place is a request for one, or something else, like a currency.
+  if (lower_case(secret.name).ends_with("token") && value.size() <= kLongestWordForToken && reads_like_word(value))
+    return false;
   if (use == TextUse::kData) return true;
   if (use == TextUse::kExpression) return secret.is_in_url || (before.ends_with('"') && !value.starts_with("\\("));
   // A comment may show the form of a value, or be a line of `keep`.

@@ -105,6 +105,7 @@ TEST(InlineSecrets, AreFoundInParsedValues) {
   for (const char* const text : {
            R"(password   =   "sunshine")",
            R"(password = 483920)",
+           R"x(body = '{"query":"mutation($a: ID){login(password: \"$unshine\"){token}}"}')x",
            R"("pass\u0077ord" = "x")",
            R"(http = "http:\u002f/a:sunshine@h")",
            R"x(http = "http://h/o(Key='17')?access_token=sunshine")x",
@@ -130,6 +131,8 @@ TEST(InlineSecrets, AreNotInOrdinaryFiles) {
            R"(hypothesis = "Login survives, with or without --password flags")",
            R"(headers = { Cookie = "session={sid}", Authorization = "Token {t}" })",
            R"(form = { password = "Passw0rd-{unique}" })",
+           R"x(body = '{"query":"mutation($password: String!){login(password: $password){token}}"}')x",
+           R"(headers = { X-CSRF-Token = "fetch" })",
            R"(body = '{"token": "{token}", "remember_password": true, "credentials": {"pw": null}}')",
            R"x(json = '{password: $key, token: .values.token, cookie: "\($a)"}')x",
            R"(expect = '.body.token != null and .body.secret == "none"')",
