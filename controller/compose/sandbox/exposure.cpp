@@ -92,6 +92,10 @@ bool is_confined(const std::string& key, const nlohmann::json& value) {
   if (key == "security_opt") return each([](const std::string& name) { return name.starts_with("no-new-privileges"); });
   if (key == "cap_add") return each([](const std::string& name) { return contains(kConfinedCapabilities, name); });
   if (key == "build") return each([](const std::string& name) { return contains(kConfinedBuildKeys, name); });
+  if (key == "post_start" || key == "pre_stop") {
+    return std::ranges::none_of(value,
+                                [](const auto& hook) { return json_bool(hook, {"privileged"}).value_or(false); });
+  }
   if (key == "deploy") return json_at(value, {"resources", "reservations", "devices"}) == nullptr;
   return key.starts_with("x-") || contains(kConfinedKeys, key);
 }
@@ -104,7 +108,7 @@ bool is_own_volume(const nlohmann::json& volume) {
 }  // namespace
 
 std::vector<std::string> shared_with_copy(const nlohmann::json& model) {
-  std::vector<std::string> shared = survey_host_paths(model).shared;
+  std::vector<std::string> shared = survey_host_paths(model).shared, keys;
   for (const auto& service : members_at(model, {"services"}).items()) {
     for (const nlohmann::json& mount : json_list(service.value(), {"volumes"})) {
       const std::string source = text_at(mount, {"source"}), type = text_at(mount, {"type"});
@@ -115,13 +119,14 @@ std::vector<std::string> shared_with_copy(const nlohmann::json& model) {
     }
     for (const auto& setting : service.value().items()) {
       if (!is_confined(setting.key(), setting.value()))
-        shared.push_back(fmt::format("machine through `{}` of {}", setting.key(), service.key()));
+        keys.push_back(fmt::format("`{}` of {}", setting.key(), service.key()));
     }
   }
   for (const auto& network : members_at(model, {"networks"}).items()) {
     if (is_external(network.value()) || json_string(network.value(), {"driver"}).value_or("bridge") != "bridge")
       shared.push_back("network " + network.key());
   }
+  if (!keys.empty()) shared.push_back("machine through " + join_and(keys));
   return shared;
 }
 

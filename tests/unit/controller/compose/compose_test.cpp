@@ -166,6 +166,7 @@ TEST(ComposeCopy, SharesTheMachineThroughRightsAndNetworks) {
        {R"({"services": {"a": {"privileged": true}}})", R"({"services": {"a": {"pid": "host"}}})",
         R"({"services": {"a": {"cap_add": ["IPC_LOCK", "SYS_ADMIN"], "ipc": "service:b"}}})",
         R"({"services": {"a": {"cap_add": ["NET_ADMIN"]}}})",
+        R"({"services": {"a": {"pre_stop": [{"privileged": true}]}}})",
         R"({"services": {"a": {"volumes": [{"type": "volume", "source": "v"}]}},
             "volumes": {"v": {"driver_opts": {"type": "nfs", "device": ":/data"}}}})",
         R"({"services": {"a": {"a_future_key": 1, "x-note": 1}}})",
@@ -176,6 +177,7 @@ TEST(ComposeCopy, SharesTheMachineThroughRightsAndNetworks) {
 }
 
 TEST_F(ComposeProject, OnlyWhatNoSandboxContainsIsAReasonToAsk) {
+  model_["services"]["db"]["post_start"][0]["command"] = json::array({"true"});
   Cluster cluster = read().value();
   EXPECT_THAT(describe_exposure(cluster), ElementsAre());
   const IpPrefix found = IpPrefix::parse("203.0.113.7").value();
