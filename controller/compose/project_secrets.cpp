@@ -124,6 +124,17 @@ std::string_view servers_of_url(std::string_view url) {
   return url.substr(0, url.find_first_of("/; "));
 }
 
+// People leave any character unescaped in a login, so it ends only at the last '@'. A query may have one too.
+std::string_view password_of_url(std::string_view url) {
+  url.remove_prefix(url.find("://") + 3);
+  const std::size_t colon = url.find(':'), at = url.rfind('@');
+  if (at == std::string_view::npos || colon >= at) return {};
+  const std::string_view password = url.substr(colon + 1, at - colon - 1);
+  const std::size_t path = password.find_first_of("/?");
+  const bool is_port = path != std::string_view::npos && parse_port(password.substr(0, path));
+  return is_port && password.find('=') != std::string_view::npos ? std::string_view() : password;
+}
+
 class ProjectSecrets {
  public:
   explicit ProjectSecrets(const nlohmann::json& model) : names_(names_in_project(model)) {}
@@ -144,6 +155,9 @@ class ProjectSecrets {
     const bool is_url = value.find("://") != std::string_view::npos;
     const std::vector<std::string_view> parts = parts_between(value, kSeparatorsOfParts);
     const bool has_host = std::ranges::any_of(parts, [&](std::string_view part) { return is_host(part); });
+    for (const std::string_view url : parts_between(value, " \t\n,;")) {  // a value may be a list of URLs
+      if (url.find("://") != std::string_view::npos) add_password(password_of_url(url));
+    }
     // As in "shop:PASSWORD@tcp(db:3306)/shop".
     if (const std::size_t colon = value.find(':'), at = value.rfind('@');
         !is_url && has_host && at != std::string_view::npos && colon < value.find('@'))
