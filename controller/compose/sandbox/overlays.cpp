@@ -56,7 +56,10 @@ Status overlay_folder(const std::string& path, const std::string& target, const 
   ZQ_TRY(const UniqueFd lower, open_file(path, O_PATH | O_DIRECTORY));
   const std::string options = fmt::format(
       "lowerdir=/proc/self/fd/{},upperdir={},workdir={},redirect_dir=on,metacopy=on", lower.get(), upper, work);
-  if (::mount("zonequake", target.c_str(), "overlay", MS_NODEV, options.c_str()) == 0) return {};
+  // Docker refuses a `propagation` on a private mount.
+  if (::mount("zonequake", target.c_str(), "overlay", MS_NODEV, options.c_str()) == 0 &&
+      ::mount("", target.c_str(), "none", MS_SHARED, nullptr) == 0)
+    return {};
   return fail(ErrorCode::kKernel,
               "cannot make {} copy-on-write: {}; `dmesg` has the reason. Keep the project and {} on ext4, XFS or "
               "Btrfs, or start the project yourself to test it with its real files",

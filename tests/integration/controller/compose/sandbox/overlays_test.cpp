@@ -38,6 +38,7 @@ TEST_F(OverlaysOfACopy, ShowTheUsersFilesWithTheirPermissions) {
   const std::string list = "stat -c '%n %u %g %a' data data/orders/first settings && cat settings data/*/*";
   in(user_, "(" + list + ") >../listed");
   EXPECT_NO_THROW(in(copy(), fmt::format("({}) | diff - {}/listed", list, top_.path())));
+  EXPECT_NO_THROW(in(copy(), "findmnt -no PROPAGATION data | grep -q shared"));
   EXPECT_EQ(std::filesystem::status(storage_.path()).permissions(), std::filesystem::perms::owner_all);
 }
 
