@@ -194,7 +194,7 @@ Result<int> try_journeys(const JourneyArguments& arguments) {
   bool all_work = true;
   for (const ServiceSpec& service : cluster.services) {
     const auto with_leftovers = [&](Error error) {
-      if (service.checks_writes())
+      if (error.code == ErrorCode::kCancelled && service.checks_writes())
         error.message += "; its test write may stay, with a value that begins with zonequake";
       return error;
     };
