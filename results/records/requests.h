@@ -125,7 +125,8 @@ struct ServiceWrite {
   std::string peer = {};                             // as in FailedRequest
   bool must_be_read = false;
   std::optional<std::uint32_t> copies = {};  // how often the read-back has found it
-  // Only of a wrong write, and redacted: the kept values that identify it, or what the program has reported.
+  // Of a wrong write, and redacted: the kept values that identify it, or what the program has reported. Of one that was
+  // read but has no `copies`: why it is undecided.
   std::string detail = {};
   std::string repeats = {};  // a value that had to be unique, and that an earlier write also got: "number 17"
   std::optional<WriteReach> reach = {};  // only of those that EarlierWrites has chosen
