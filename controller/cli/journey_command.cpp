@@ -105,7 +105,9 @@ std::string problem_of_journey(const ServiceReport& report) {
                                              : fmt::format("step {} failed", report.failures(0).step());
   if (report.has_read_back() && !report.read_back().is_proven())
     return "the check of the writes " + report.read_back().problem();
-  return report.read_back().not_removed() > 0 ? "the write was not removed" : "";
+  if (report.read_back().not_removed() == 0) return "";
+  const std::string& why = report.read_back().problem();
+  return "the write was not removed" + (why.empty() ? "" : ": " + why);
 }
 
 std::string shown_text(const std::string& text) { return to_plain_text(redact_line(text)); }
