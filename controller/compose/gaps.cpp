@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 
 namespace zq::compose {
@@ -31,7 +32,13 @@ bool has_socket_in(const RunningContainer& container, std::string folder) {
   if (!folder.ends_with('/')) folder += '/';
   // In most images, /var/run is a link to /run.
   if (folder.starts_with("/var/run/")) folder.erase(0, folder.find("/run/"));
-  const auto has = [&](const char* start) { return container.unix_sockets.find(start + folder) != std::string::npos; };
+  const auto has = [&](const char* start) {
+    return std::ranges::any_of(lines_of(container.unix_sockets), [&](std::string_view line) {
+      // The server's end of a stream is listed in its client's namespace, as connecting or connected.
+      const bool is_connection = line.find(" 0001 02 ") != line.npos || line.find(" 0001 03 ") != line.npos;
+      return !is_connection && line.find(start + folder) != line.npos;
+    });
+  };
   return has(" ") || (folder.starts_with("/run/") && has(" /var"));
 }
 

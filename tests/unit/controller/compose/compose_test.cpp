@@ -271,6 +271,8 @@ TEST_F(ComposeProject, ASocketInASharedVolumeLeadsAroundANetworkFault) {
   EXPECT_THAT(without_db({app, db}).codes(), testing::Contains(FindingCode::kServiceAroundFault));
   EXPECT_FALSE(without_db({app, db}, /*kills=*/true).has(FindingEffect::kInconclusive));
   EXPECT_FALSE(without_db({db}).has(FindingEffect::kInconclusive));
+  const RunningContainer client{"app-1", "app", "00000000 0001 03 4712 /run/db/socket\n", mounts};
+  EXPECT_THAT(without_db({client, db}).texts(FindingEffect::kInconclusive), ElementsAre(HasSubstr("socket of db-1")));
   const Findings only_files =
       without_db({app, RunningContainer{"db-1", "db", "0001 01 4711 /run/dbus/socket\n", mounts}});
   EXPECT_FALSE(only_files.has(FindingEffect::kInconclusive));
