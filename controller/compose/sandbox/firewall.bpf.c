@@ -158,9 +158,10 @@ __attribute__((noinline)) int zq_note_names(struct __sk_buff* skb, __u32 message
   const __u32 question = message + ZQ_DNS_HEADER;
   __u32 at = zq_after_name(skb, question);
   struct zq_firewall_name name = {};
-  __u64 size = at - question;
-  asm volatile("" : "+r"(size));  // so that the verifier sees the bounds on the register that is passed
-  if (size == 0 || size >= sizeof name || bpf_skb_load_bytes(skb, question, &name, size) != 0) return 0;
+  // Older verifiers learn no lower bound from a test for zero, but they do from this sum, if the compiler keeps it.
+  __u64 last = at - question - 1;
+  asm volatile("" : "+r"(last));
+  if (last >= sizeof name - 1 || bpf_skb_load_bytes(skb, question, &name, last + 1) != 0) return 0;
   for (__u32 i = 0; i < sizeof name / sizeof *name.words; ++i) name.words[i] = lower_case(name.words[i]);
 
   at += 4;  // the question's type and class
