@@ -11,7 +11,6 @@
 #include "results/records/recorded_plan.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
-#include "results/verdict/verdict.h"
 
 namespace zq {
 namespace {
@@ -26,19 +25,6 @@ Result<SeriesRun> read_series_run(const Store& store, const RunRecord& record) {
   ZQ_TRY(const std::vector<Series> waits, store.series(record.id, std::vector<std::string>{signals::kCpuWait}));
   run.short_of_cpu = ran_short_of_cpu(record, phases, waits);
   return run;
-}
-
-// Returns the IDs of the confirmed verdicts, if nothing but other verdicts kept the run from passing.
-std::set<std::string> proven_verdicts(const RecordedRun& recorded) {
-  const Findings findings = findings_in(recorded.events);
-  if (recorded.run.verdict != RunVerdict::kInconclusive || findings.has(FindingEffect::kInconclusive) ||
-      recorded.doubt_about_faults())
-    return {};
-  std::set<std::string> ids;
-  for (const VerdictRecord& verdict : recorded.verdicts) {
-    if (verdict.verdict == to_string(VerdictKind::kConfirmed)) ids.insert(verdict.expectation);
-  }
-  return ids;
 }
 
 const std::string& variant_of(const SeriesEntry& entry) { return entry.request.options.labels.at(kVariantLabel); }
@@ -248,12 +234,10 @@ Result<bool> RunSeries::end_run(Worker& worker, SeriesListener& listener) {
   ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), *record));
   run.outcome = outcome;
   run.took = mono_now() - worker.began;  // with the testbed's start, which an estimate must include
-  std::set<std::string>& passed = entry.request.options.passed_earlier;
   const bool is_undecided = outcome.verdict == RunVerdict::kInconclusive || outcome.verdict == RunVerdict::kInvalid;
   if (plan_.retries_if_busy && worker.turn.tries < kMostTries && is_undecided && worker.target().is_replaceable()) {
     ZQ_TRY(const RunReport report, RunReport::load(campaign_.store(), outcome.id));
     if (was_machine_busy(report)) run.retry = SeriesRun::Retry::kBusyMachine;
-    passed.merge(proven_verdicts(report));
   }
   if (record->end_cause == FindingCode::kNotSteady && outcome.guard.empty() && worker.turn.tries == 1 &&
       worker.target().is_replaceable())
@@ -264,7 +248,6 @@ Result<bool> RunSeries::end_run(Worker& worker, SeriesListener& listener) {
     ZQ_RETURN_IF_ERROR(worker.target().discard());
     return run.retry == SeriesRun::Retry::kBusyMachine;
   }
-  passed.clear();
   entry.is_skipped = outcome.unfit && entry.is_optional;
   if (entry.is_skipped) {
     entry.why_unfit = outcome.reason;

@@ -311,7 +311,6 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   RunRecords records(*recorder, std::move(record));
   const RunContext run{world, experiment, cluster, options, stop, announcer, *recorder, *hub, log, records};
   if (options.repeat) log.add({FindingCode::kRepeatedRun, "the run only tests the suspects of an earlier failure"});
-  for (const std::string& verdict : options.passed_earlier) log.event(EventKind::kPassedEarlier, verdict);
   if (const auto& test = options.rate_test)
     log.event(EventKind::kRateTest, fmt::format("testing {} at a rate of {:g}", test->service, test->rate));
   FaultNotices notices(run, receivers);

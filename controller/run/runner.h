@@ -88,7 +88,6 @@ struct RunOptions {
   bool until_failed = false;
   std::optional<RepeatOptions> repeat = {};
   bool samples_connections = false;           // even if the cluster has no service, signal or app to diagnose
-  std::set<std::string> passed_earlier = {};  // see EventKind::kPassedEarlier
   // Without faults, such a run does not wait until the services serve: whether they can is its result.
   std::optional<RateTest> rate_test = {};
   bool is_data_discarded = false;  // with the testbed, so an early end need not remove the test writes

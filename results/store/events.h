@@ -27,7 +27,6 @@ enum class EventKind {
   kExternalTraffic,  // Traffic of addresses that belong to no node passed during a fault.
   kEarlyEnd,         // A phase was shortened because its outcome was decided.
   kOtherPage,        // A service's requests ended on another page than its URL names, already in the baseline.
-  kPassedEarlier,    // An earlier try of the same step confirmed a verdict; the text is its ID.
   kRateTest,         // The run tests another rate of a service, and may overload it on purpose.
   kUndeclared,       // The services use an address that needs a declaration; the text is that address.
   // A [[signal]] had no data at the run's end, or was unhealthy before the first fault or at the

@@ -184,16 +184,7 @@ class RunJudge {
   }
 
   void add_objective(const ServiceVerdict& service, std::string_view key) {
-    Verdict verdict = service.verdict;
-    const auto has_passed_it = [&](const EventRecord& event) {
-      return event.kind == EventKind::kPassedEarlier && event.text == verdict.expectation;
-    };
-    if (contains(kCodesOfBusyMachine, verdict.code) && std::ranges::any_of(recorded_.events, has_passed_it)) {
-      verdict.code = VerdictCode::kHeld;
-      verdict.kind = VerdictKind::kConfirmed;
-      verdict.evidence = "an earlier try of this step showed that; in this one, " + verdict.evidence;
-    }
-    add_expectation({}, verdict, service.is_of_safety);
+    add_expectation({}, service.verdict, service.is_of_safety);
     VerdictRecord& record = records_.back();
     record.title = service.title;
     record.temporal = key;

@@ -131,8 +131,6 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
     RequestCount expected;
     for (const StageRow& row : summary.rows) {
       if (row.is_expected) expected += {row.result.requests, row.result.failed};
-      if (report.run.verdict == RunVerdict::kPassed && !row.is_expected && row.result.is_doubtful())
-        remarks.push_back(fmt::format("Note: an earlier try showed that {} served {}", summary.service.name, row.when));
       // A failure says more than this warning. After a shorter hang, even a caller without a timeout recovers in time.
       const auto& objective = summary.service.objective;
       if (row.result.outcome != ObjectiveOutcome::kMet ||

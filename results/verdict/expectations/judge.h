@@ -99,11 +99,8 @@ struct JudgeContext {
   [[nodiscard]] JudgeContext in_phase(const std::string& phase) const;
 };
 
-// The version of the rules above, which is stored with each verdict. In version 1, `eventually` was confirmed by
-// any moment at which the condition held, also by an answer from before its phase. In version 2, a kill or a known
-// deviation excused the rest of the run, and a watch could fall silent. In version 3, a documented weakness had no
-// limits. In version 4, an assumed setting excused any miss.
-inline constexpr int kJudgeRules = 5;
+// The version of the rules, which is stored with each verdict. Raise it when a recorded run can get another verdict.
+inline constexpr int kJudgeRules = 6;
 
 struct Verdict {
   std::string expectation;

@@ -119,10 +119,7 @@ TEST_F(SeriesOfRuns, RetriesOnlyWhatABusyMachineLeftUndecidedAndOnlyOnANewTestbe
     verdicts[1].verdict = "inconclusive";
     verdicts[1].code = "short-of-cpu";
   }
-  findings_[2] = FindingCode::kServiceAroundFault;
   EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "(A)(A)(AA)");
-  EXPECT_THAT(passed_earlier_[3], ElementsAre("1"));
-  EXPECT_THAT(passed_earlier_[4], ElementsAre());
   special_[6].verdict = RunVerdict::kInconclusive;
   EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "(AA)");
   targets_[0].disposable = false;

@@ -95,7 +95,6 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
   std::map<RunId, FindingCode> findings_;
   std::map<RunId, ProcessRecord> steps_;
   std::map<RunId, std::vector<VerdictRecord>> verdicts_;
-  std::map<RunId, std::set<std::string>> passed_earlier_;  // the option that each run got
   // The target of each run, in lower case for the second experiment. Parentheses enclose the life of a testbed.
   std::string log_;
   RunId runs_ = 0;
@@ -108,7 +107,6 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
     run.labels = options.labels;
     run.setup = options.setup;
     record(run);
-    passed_earlier_[runs_] = options.passed_earlier;
     if (verdicts_.contains(runs_)) ZQ_RETURN_IF_ERROR(store().put_verdicts(runs_, verdicts_[runs_]));
     if (findings_.contains(runs_))
       ZQ_RETURN_IF_ERROR(store().add_event(runs_, finding_event(1, {findings_[runs_], "x"})));

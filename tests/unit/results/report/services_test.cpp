@@ -255,7 +255,6 @@ TEST_F(ServicesInReports, AMissNeedsAProvenFaultAndEnoughCpu) {
 
 TEST_F(ServicesInReports, SimilarPagesAloneNeitherFailNorPass) {
   send(shop_down(0, 60));
-  run_.events.push_back({kFault, EventKind::kPassedEarlier, "", "shop.during-fault"});
   run_.failed_requests = {{"shop", "a1", false, kFault, FailureCause::kTimeout},
                           {"shop", "b1", false, kFault + 40 * kSecond, FailureCause::kTimeout},
                           {"shop", "a1", false, kFault + 40 * kSecond, FailureCause::kSimilarPage}};
@@ -286,17 +285,6 @@ TEST_F(ServicesInReports, ABriefStallOfTheTestbedExplainsOnlyTheFailuresNearIt) 
   EXPECT_EQ(with_outage(32, 60), "objective-missed");
   EXPECT_EQ(with_outage(46, 54), "objective-missed");
   EXPECT_EQ(with_outage(0, 3), "held");
-}
-
-TEST_F(ServicesInReports, AnEarlierTryDecidesOnlyWhatABusyMachineLeftOpen) {
-  run_.events.push_back({kFault, EventKind::kPassedEarlier, "", "shop.during-fault"});
-  send(shop_down(0, 60));
-  EXPECT_EQ(judged().front(), "failed");
-  for (RequestInterval& interval : run_.requests) std::swap(interval.unknown, interval.wrong);
-  EXPECT_EQ(judged().front(), "passed");
-  EXPECT_THAT(formats(), Each(testing::AllOf(HasSubstr("earlier try"), testing::Not(HasSubstr("missed its")))));
-  run_.events.back().text = "shop.after-heal";
-  EXPECT_EQ(judged().front(), "inconclusive");
 }
 
 TEST_F(ServicesInReports, AFaultThatEndedEarlyShowsOnlyAMiss) {

@@ -36,7 +36,7 @@ TEST(EnumNames, StayAsTheyAreStored) {
   expect_enum_names<SetupKind>("experiment cluster system recipe parameter program file version option sysctl disk");
   expect_enum_names<EventKind>(
       "note phase fault process violation abort clock address name bound external-traffic early-end other-page "
-      "passed-earlier rate-test undeclared silent unhealthy-before unhealthy-at-end finding judged series-finished");
+      "rate-test undeclared silent unhealthy-before unhealthy-at-end finding judged series-finished");
   expect_enum_names<GameDayEnd>("running completed stopped halted blocked interrupted");
   expect_enum_names<RunVerdict>("running passed failed inconclusive invalid aborted interrupted");
   expect_enum_names<ProofStatus>("proven incomplete unproven pending not-injected");
