@@ -79,11 +79,11 @@ Findings assess_containers(const Cluster& cluster, const Plan& plan, const std::
   const std::map<std::string, MountedSource> sources = mounted_sources(running);
   std::vector<std::string> spared = spared_containers(cluster, model);
   for (const PlannedFault& fault : plan.faults) {
-    if (fault.sides.empty() || fault.sides.front().empty()) continue;
-    std::set<std::string> side;
-    for (const NodeId node : fault.sides.front()) side.insert(cluster.nodes[node].name);
-    const auto is_inside = [&](const std::string& node) { return side.contains(node); };
-    if (std::ranges::none_of(running, is_inside, &RunningContainer::node)) {
+    for (const NodeSet& target : fault.impact.targets) {
+      std::set<std::string> side;
+      for (const NodeId node : target) side.insert(cluster.nodes[node].name);
+      const auto is_inside = [&](const std::string& node) { return side.contains(node); };
+      if (std::ranges::any_of(running, is_inside, &RunningContainer::node)) continue;
       findings.add({FindingCode::kNothingLost,
                     fmt::format("the fault took nothing away: {} had exited; exclude jobs, as with `survive --exclude`",
                                 fmt::join(side, ", "))});

@@ -72,7 +72,7 @@ class Collector {
   // Drops everything from and to the nodes, also among themselves. The subnets and externals of their zones are
   // down with them.
   Status add_zone_down(const ResolvedFault& fault) {
-    const std::set<GroupId> down = side_of(fault.sides[0], externals_in(plan_, fault.places[0].zones)).groups;
+    const std::set<GroupId> down = side_of(fault.process_nodes(), externals_in(plan_, fault.places[0].zones)).groups;
     for (const GroupId group : down) {
       for (GroupId other = 0; other < plan_.group_count(); ++other) {
         if (is_out_of_reach(group, other)) continue;

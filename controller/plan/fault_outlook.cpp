@@ -33,8 +33,8 @@ FaultOutlook::FaultOutlook(const Cluster& cluster, const Plan& plan, MonoTime st
     if (!fault.packets) continue;
     losses_.push_back({.from = start + fault.window.from,
                        .until = start + plan.end_of(fault),
-                       .groups = groups_lost_with(cluster, plan, fault.taken),
-                       .has_controller = plan.controller && fault.taken.contains(*plan.controller)});
+                       .groups = groups_lost_with(cluster, plan, fault.impact.lost),
+                       .has_controller = plan.controller && fault.impact.lost.contains(*plan.controller)});
   }
   if (!starts_.empty()) first_start_ = *starts_.begin();
 }

@@ -153,6 +153,7 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input, const 
       auto scope = resolve_scope(input.cluster, input.experiment, input.pods, fault);
       if (!scope) return tl::unexpected(std::move(scope).error().with_context(fault.position.to_string()));
       resolved.scope = *std::move(scope);
+      resolved.impact = impact_of(input.cluster, resolved);
       faults.push_back(std::move(resolved));
     }
   }
@@ -207,17 +208,9 @@ std::vector<PlannedFault> describe_faults(const PlanInput& input, const std::vec
     planned.processes = fault.of_processes();
     planned.packets = !planned.processes || fault.kind == FaultKind::kZoneDown;
     planned.window = resolved.window;
-    planned.is_partial = !planned.processes &&
-                         (fault.kind == FaultKind::kImpair || fault.period > Nanos{} || !resolved.scope.everything());
+    planned.impact = resolved.impact;
     if (!fault.inside) planned.sides = resolved.sides;
     for (const NodeSet& side : resolved.sides) planned.nodes.insert(side.begin(), side.end());
-    planned.hit = planned.nodes;
-    const bool partitions = fault.kind == FaultKind::kPartition || fault.kind == FaultKind::kOneWay;
-    for (const NodeSet& side : resolved.sides) {
-      // Only a side of a partition that keeps most of the cluster's nodes is unharmed.
-      if (!partitions || 2 * side.size() <= input.cluster.nodes.size()) continue;
-      for (const NodeId node : side) planned.hit.erase(node);
-    }
     for (const Impairment& impairment : fault.impairments) {
       for (const std::string& key : requested_keys(impairment)) add_once(planned.requests, key);
     }

@@ -18,12 +18,9 @@ struct ResolvedFault {
   Window window;                    // empty for kRestart
   std::vector<Places> places = {};  // the non-node addresses of each of `sides`
   Scope scope = {};                 // see resolve_scope()
+  Impact impact = {};
 
-  // Returns whether the sides are written as "X" and "!X". X is then the isolated one if the zones do not decide.
-  [[nodiscard]] bool opposes_the_rest() const {
-    const std::string rest = "!" + fault->a.text();
-    return sides.size() == 2 && (fault->b.text() == rest || fault->b.text() == rest + " | outside");
-  }
+  [[nodiscard]] const NodeSet& process_nodes() const { return sides[0]; }  // only for a process fault
 };
 
 // Resolves all faults in the order of their phases, and adds the leaders that it queries to `targets`. Fails with

@@ -173,19 +173,16 @@ Result<SystemVoters> voters_to_plan_with(const PlanInput& input) {
 std::vector<ResolvedFault> without_restarts_of_stores(const PlanInput& input, std::vector<ResolvedFault> faults) {
   std::erase_if(faults, [&](const ResolvedFault& resolved) {
     return input.experiment.expects_restarts && resolved.fault->verb == ProcessVerb::kRestart &&
-           resolved.fault->system.empty() && std::ranges::includes(input.stores, resolved.sides.front());
+           resolved.fault->system.empty() && std::ranges::includes(input.stores, resolved.process_nodes());
   });
   return faults;
 }
 
 void note_faults(const PlanInput& input, const std::vector<ResolvedFault>& faults, Plan& plan) {
   plan.faults = describe_faults(input, faults);
-  for (std::size_t i = 0; i < faults.size(); ++i) {
-    plan.faults[i].taken = nodes_taken_by(input.cluster, faults[i]);
-    // One of two zones may have most of the nodes.
-    plan.faults[i].hit.insert(plan.faults[i].taken.begin(), plan.faults[i].taken.end());
-    plan.faults[i].lost = client_names(input, plan.faults[i].taken);
-    plan.faults[i].degraded = client_names(input, nodes_degraded_by(faults[i]));
+  for (PlannedFault& fault : plan.faults) {
+    fault.lost = client_names(input, fault.impact.lost);
+    fault.degraded = client_names(input, fault.impact.degraded);
   }
 }
 
@@ -257,7 +254,7 @@ Nanos Plan::end_of(const PlannedFault& fault) const { return std::min(fault.wind
 
 NodeSet Plan::taken_nodes() const {
   NodeSet taken;
-  for (const PlannedFault& fault : faults) taken.insert(fault.taken.begin(), fault.taken.end());
+  for (const PlannedFault& fault : faults) taken.insert(fault.impact.lost.begin(), fault.impact.lost.end());
   return taken;
 }
 

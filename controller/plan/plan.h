@@ -16,6 +16,7 @@
 #include "agent/base/schedule.h"
 #include "agent/base/time.h"
 #include "controller/plan/addresses/address_map.h"
+#include "controller/plan/impact.h"
 #include "controller/plan/pods.h"
 #include "controller/plan/safety/severity.h"
 #include "controller/plan/safety/voters.h"
@@ -87,15 +88,12 @@ struct PlannedFault {
   std::string kind, phase;                  // the fault's kind, and the phase in which it begins
   std::size_t index = 0;                    // index into Phase::faults
   bool packets = false, processes = false;  // what the fault acts on
-  // All nodes that the fault names, and those that it may harm, which excludes the majority side of a partition.
-  NodeSet nodes = {}, hit = {};
-  std::vector<std::string> requests = {};  // the keys of its impairment, such as "delay"
+  NodeSet nodes = {};                       // all that the fault names
+  std::vector<std::string> requests = {};   // the keys of its impairment, such as "delay"
   Window window = {};
   std::vector<NodeSet> sides = {};
-  std::set<std::string> lost = {};      // the names of `taken`; see client_names()
-  NodeSet taken = {};                   // see nodes_taken_by()
-  std::set<std::string> degraded = {};  // the names of nodes_degraded_by()
-  bool is_partial = false;              // a network fault that lets some connections between its sides work
+  Impact impact = {};
+  std::set<std::string> lost = {}, degraded = {};  // the client_names() of those of `impact`
 
   [[nodiscard]] bool is_of_dns() const { return kind == "dns"; }
 };
@@ -125,9 +123,7 @@ struct DownWorkload {
 
 // An impairment that reaches Plan::threshold counts as a partition here.
 struct BlastRadius {
-  // The zones that are cut off or have process faults, in the cluster's order. A partition counts the zones of all its
-  // sides except the largest (most zones, then the "!X" of an X, then most nodes, then named last). With three or more
-  // sides it counts all of them, unless one has the most zones.
+  // The zones that are cut off or have process faults, in the cluster's order; see Impact::cut.
   std::vector<std::string> zones_cut;
   std::vector<NodeId> nodes_impaired;  // nodes with a network or process fault
   std::size_t pairs_impaired = 0;      // ordered node pairs with a network fault
@@ -151,7 +147,7 @@ struct BlastRadius {
   std::vector<DownWorkload> down = {};
   std::set<IpAddress> name_servers = {};  // lost by surviving nodes that have no other
   Nanos lasts{};                          // from the start of the first fault to the end of the last
-  bool takes_nodes = false;               // see PlannedFault::taken
+  bool takes_nodes = false;               // see Impact::lost
 
   // Returns the names of what the faults take down although it is not tested.
   [[nodiscard]] std::vector<std::string> bystanders() const;
@@ -217,7 +213,7 @@ struct Plan {
   [[nodiscard]] Nanos fault_end() const;                            // end of the last fault; 0 if there is none
   // Returns when one of `faults` ends. A plan that ends early moves the recovery, but keeps PlannedFault::window.
   [[nodiscard]] Nanos end_of(const PlannedFault& fault) const;
-  [[nodiscard]] NodeSet taken_nodes() const;  // by any fault; see PlannedFault::taken
+  [[nodiscard]] NodeSet taken_nodes() const;  // by any fault; see Impact::lost
 };
 
 // Returns the group of each declared address.

@@ -113,14 +113,14 @@ json faults_json(const Plan& plan, const Cluster& cluster) {
                     {"packets", fault.packets},
                     {"processes", fault.processes},
                     {"nodes", names(cluster, fault.nodes)},
-                    {"hit", names(cluster, fault.hit)},
+                    {"hit", names(cluster, fault.impact.harmed)},
                     {"sides", std::move(sides)},
                     {"requests", fault.requests},
                     {"from_ns", fault.window.from.count()},
                     {"until_ns", fault.window.until.count()}});
     if (!fault.lost.empty()) list.back()["lost"] = fault.lost;
     if (!fault.degraded.empty()) list.back()["degraded"] = fault.degraded;
-    if (fault.is_partial) list.back()["is_partial"] = true;
+    if (fault.impact.is_partial) list.back()["is_partial"] = true;
   }
   return list;
 }

@@ -84,7 +84,7 @@ class ProcessPlanner {
   [[nodiscard]] Result<ProcessStep> find_part(const ResolvedFault& fault) const {
     const Fault& spec = *fault.fault;
     ProcessStep step;
-    step.nodes.assign(fault.sides[0].begin(), fault.sides[0].end());
+    step.nodes.assign(fault.process_nodes().begin(), fault.process_nodes().end());
     ZQ_TRY(const SystemPart part, part_of(input_.cluster, spec));
     if (part.system == nullptr) return step;
     step.system = part.system->name;
@@ -123,7 +123,7 @@ class ProcessPlanner {
     return fail(RefusalCode::kWrongTiming,
                 "{}: the last phase leaves {} dead, so the killed processes would never be restarted; end with a phase "
                 "that kills no processes",
-                fault.fault->position.to_string(), list_nodes(input_.cluster, fault.sides[0], 5));
+                fault.fault->position.to_string(), list_nodes(input_.cluster, fault.process_nodes(), 5));
   }
 
   [[nodiscard]] bool stays(const Window& before, const Window& next) const {

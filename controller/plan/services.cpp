@@ -8,7 +8,6 @@
 
 #include "agent/api/protocol.h"
 #include "agent/base/list.h"
-#include "experiments/format/experiment/process_target.h"
 #include "experiments/format/expression/bound.h"
 #include "experiments/format/inline_secrets.h"
 
@@ -197,47 +196,6 @@ Nanos longest_allowed_loss(const Cluster& cluster) {
   for (const ServiceSpec& service : cluster.services)
     longest = std::max(longest, service.allowed_loss.value_or(Nanos{}));
   return longest;
-}
-
-std::optional<std::size_t> surviving_side(const Cluster& cluster, const ResolvedFault& fault) {
-  std::size_t covered = 0;
-  for (const NodeSet& side : fault.sides) covered += side.size();
-  const auto spares_all = [](const ExternalChoice& choice) { return choice.name.empty() && choice.reachable; };
-  // The other nodes, or the load balancers, still reach every side.
-  if (covered < cluster.nodes.size() || std::ranges::any_of(fault.fault->externals, spares_all)) return std::nullopt;
-  if (!fault.places.empty() && fault.places.back().outside) return fault.sides.size() - 1;
-  std::vector<std::set<std::string>> zones;
-  zones.reserve(fault.sides.size());
-  for (const NodeSet& side : fault.sides) zones.push_back(zones_of_nodes(cluster, side));
-  const auto size = [](const std::set<std::string>& names) { return names.size(); };
-  const auto most = std::ranges::max_element(zones, {}, size);
-  if (std::ranges::count(zones, most->size(), size) == 1) return static_cast<std::size_t>(most - zones.begin());
-  if (zones.size() > 2) return std::nullopt;
-  return zones[0] == zones[1] && fault.sides[0].size() > fault.sides[1].size() ? 0U : 1U;
-}
-
-NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved) {
-  const Fault& fault = *resolved.fault;
-  if (fault.kind == FaultKind::kImpair || !fault.pods.empty()) return {};
-  if (fault.kind == FaultKind::kProcesses && !fault.system.empty()) return {};
-  if (facts_of(fault.verb).effect == ProcessEffect::kNone) return {};
-  if (part_of(cluster, fault).value_or(SystemPart{}).system != nullptr) return {};
-  if (fault.of_processes()) return resolved.sides.front();
-  const std::optional<std::size_t> survivor = surviving_side(cluster, resolved);
-  if (!survivor || !resolved.scope.everything()) return {};
-  NodeSet taken;
-  for (std::size_t side = 0; side < resolved.sides.size(); ++side) {
-    if (side != *survivor) taken.insert(resolved.sides[side].begin(), resolved.sides[side].end());
-  }
-  return taken;
-}
-
-NodeSet nodes_degraded_by(const ResolvedFault& resolved) {
-  const Fault& fault = *resolved.fault;
-  if (fault.kind == FaultKind::kDns) return resolved.sides.front();
-  if (fault.kind != FaultKind::kImpair || !fault.pods.empty() || !resolved.scope.everything()) return {};
-  if (resolved.opposes_the_rest()) return resolved.sides.front();
-  return resolved.sides.size() == 2 && fault.a.text() == "!" + fault.b.text() ? resolved.sides.back() : NodeSet();
 }
 
 std::set<std::string> client_names(const PlanInput& input, const NodeSet& nodes) {

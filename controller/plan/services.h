@@ -38,15 +38,6 @@ void add_recovery_bound(const Cluster& cluster, std::map<std::string, double>& v
 // Returns the longest `allowed_loss` of the services, by which a run prolongs its baseline; 0 if none has one.
 [[nodiscard]] Nanos longest_allowed_loss(const Cluster& cluster);
 
-// Returns the index of the side of a network fault that has to keep serving, if there is one.
-[[nodiscard]] std::optional<std::size_t> surviving_side(const Cluster& cluster, const ResolvedFault& fault);
-
-// Returns the nodes that the fault stops as a whole, or separates from the side that has to keep serving.
-[[nodiscard]] NodeSet nodes_taken_by(const Cluster& cluster, const ResolvedFault& resolved);
-
-// Returns X for a fault that impairs all packets between "X" and "!X", in either direction.
-[[nodiscard]] NodeSet nodes_degraded_by(const ResolvedFault& resolved);
-
 // Returns the names of these nodes, and "" if the controller has a client on one. Their requests do not count while a
 // fault loses or degrades them, so it returns nothing if they are all nodes, or if nothing is measured.
 [[nodiscard]] std::set<std::string> client_names(const PlanInput& input, const NodeSet& nodes);

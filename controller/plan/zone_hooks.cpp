@@ -16,7 +16,7 @@ Status add_zone_hooks(const Cluster& cluster, const PlannedFault& fault, Plan& p
                   "cannot run hook {} after {}: the fault lasts only {}; make it twice as long as that delay",
                   hook.name, format_duration(hook.after), format_duration(length));
     }
-    for (const std::string& zone : zones_of_nodes(cluster, fault.taken))
+    for (const std::string& zone : zones_of_nodes(cluster, fault.impact.lost))
       plan.zone_hooks.push_back({hook.name, zone, fault.window.from + hook.after, fault.window.until});
   }
   return {};
@@ -41,10 +41,10 @@ Status require_failovers(const Cluster& cluster, const ResolvedFault& fault, con
 Status plan_zone_hooks(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan) {
   for (std::size_t i = 0; i < faults.size(); ++i) {
     const PlannedFault& planned = plan.faults[i];
-    if (!planned.packets || planned.taken.empty()) continue;
+    if (!planned.packets || planned.impact.lost.empty()) continue;
     if (faults[i].fault->runs_zone_hooks) ZQ_RETURN_IF_ERROR(add_zone_hooks(cluster, planned, plan));
     for (std::size_t side = 0; side < faults[i].sides.size(); ++side) {
-      if (!std::ranges::includes(planned.taken, faults[i].sides[side])) continue;
+      if (!std::ranges::includes(planned.impact.lost, faults[i].sides[side])) continue;
       ZQ_RETURN_IF_ERROR(require_failovers(cluster, faults[i], faults[i].places[side].zones, plan));
     }
   }

@@ -87,7 +87,7 @@ struct RunOptions {
   // Ends the last fault phase as soon as a service is certain to miss its objective in it.
   bool until_failed = false;
   std::optional<RepeatOptions> repeat = {};
-  bool samples_connections = false;           // even if the cluster has no service, signal or app to diagnose
+  bool samples_connections = false;  // even if the cluster has no service, signal or app to diagnose
   // Without faults, such a run does not wait until the services serve: whether they can is its result.
   std::optional<RateTest> rate_test = {};
   bool is_data_discarded = false;  // with the testbed, so an early end need not remove the test writes

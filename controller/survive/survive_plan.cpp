@@ -36,7 +36,9 @@ Result<CheckedStep> check_survive_step(const SurviveStep& step, const Cluster& c
     given = {reading->variables, {}, reading->inventories, reading->pods, reading->voters, reading->name_servers};
   ZQ_TRY(const OfflinePlan planned, plan_offline(step.experiment, cluster, given));
   const Plan& plan = planned.plan;
-  const auto takes_nodes = [](const PlannedFault& fault) { return !fault.taken.empty() && !fault.is_partial; };
+  const auto takes_nodes = [](const PlannedFault& fault) {
+    return !fault.impact.lost.empty() && !fault.impact.is_partial;
+  };
   CheckedStep checked{.length = plan.phases.back().until - plan.phases.front().from,
                       .of_faults = plan.fault_end(),
                       .takes_nodes = std::ranges::any_of(plan.faults, takes_nodes) && !plan.expects_outage};

@@ -43,8 +43,8 @@ Findings assess_hosts_left_out(const Cluster& cluster, const Plan& plan, const P
   NodeSet lost;
   for (const PlannedFault& fault : plan.faults) {
     const bool is_restart = fault.window.from == fault.window.until && fault.processes;  // in another zone
-    if (whole_zones && !is_restart && !fault.sides.empty())
-      lost.insert(fault.sides.front().begin(), fault.sides.front().end());
+    if (!whole_zones || is_restart) continue;
+    for (const NodeSet& side : fault.impact.targets) lost.insert(side.begin(), side.end());
   }
   const std::set<std::string> lost_zones = zones_of_nodes(cluster, lost);
   std::set<std::string> lost_labels, labels;

@@ -75,10 +75,8 @@ class PathRule {
     for (const UsedAddress& use : paths.used) add_use(use, paths.name_servers);
     require_zones();
     for (const PlannedFault& fault : plan_.faults) {
-      if (!fault.packets || fault.sides.empty()) continue;
-      require_enforcers(fault.sides.front());
-      // Both ends of a broken link are alike.
-      if (fault.taken.empty() && !fault.is_partial) require_enforcers(fault.sides.back());
+      if (!fault.packets) continue;
+      for (const NodeSet& side : fault.impact.targets) require_enforcers(side);
     }
     require_harmless_exemptions(paths);
     name_never_lost();

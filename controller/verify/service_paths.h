@@ -32,7 +32,7 @@ struct PathAssessment {
   std::set<IpAddress> undeclared = {};  // the addresses whose zones the user has to give
 };
 
-// The first side of each network fault stands for its zones.
+// The Impact::targets of each network fault stand for their zones.
 [[nodiscard]] PathAssessment assess_service_paths(const Cluster& cluster, const Plan& plan, const ServicePaths& paths);
 
 }  // namespace zq

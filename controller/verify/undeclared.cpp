@@ -96,8 +96,9 @@ std::vector<UndeclaredAddress> UndeclaredTraffic::clients_of_isolated_nodes(cons
   for (const auto& [sender, receiver] : plan.bypassable) open.insert(receiver);
   const auto is_isolated = [&](NodeId node) {
     return open.contains(plan.schedules[node].group) &&
-           std::ranges::any_of(plan.faults,
-                               [&](const PlannedFault& fault) { return fault.packets && fault.hit.contains(node); });
+           std::ranges::any_of(plan.faults, [&](const PlannedFault& fault) {
+             return fault.packets && fault.impact.harmed.contains(node);
+           });
   };
   std::vector<UndeclaredAddress> found;
   for (const auto& [address, talks] : talks_) {

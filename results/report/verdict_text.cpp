@@ -233,9 +233,7 @@ void describe_amounts(const RunReport& report, const VerdictRecord& verdict, Ver
 // Formats the result of a service, whose times count from the start of its stage.
 void describe_service_result(const VerdictRecord& verdict, VerdictDisplay& display) {
   if (!verdict.measured || !verdict.bound) {
-    display.measured = display.mark == "ok"  ? "held"
-                       : display.mark == "?" ? "undecided"
-                                             : "missed its objective";
+    display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "missed its objective";
   } else if (*verdict.measured == 0) {
     display.measured = "no outage";
   } else {

@@ -10,17 +10,6 @@
 namespace zq {
 namespace {
 
-// Returns the index of the larger side of a fault whose two sides hold all nodes: the one with more zones, or with
-// more nodes if both span the same zones. On a tie, that is the rest. Returns nothing for any other fault.
-std::optional<std::size_t> find_remaining_side(const Cluster& cluster, const ResolvedFault& fault) {
-  const std::vector<NodeSet>& sides = fault.sides;
-  if (sides.size() != 2 || sides[0].size() + sides[1].size() != cluster.nodes.size()) return {};
-  const std::set<std::string> zones[2] = {zones_of_nodes(cluster, sides[0]), zones_of_nodes(cluster, sides[1])};
-  const auto size = [&](std::size_t i) { return zones[0] == zones[1] ? sides[i].size() : zones[i].size(); };
-  if (size(0) == size(1) && !fault.opposes_the_rest()) return {};
-  return size(0) > size(1) ? 0U : 1U;
-}
-
 Status check_choices(const Cluster& cluster, const Fault& fault) {
   std::vector<std::string> known;
   for (const External& external : cluster.externals) {
@@ -82,14 +71,13 @@ Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, 
   const Fault& spec = *fault.fault;
   ZQ_RETURN_IF_ERROR(check_choices(cluster, spec));
   ExternalSides placed;
-  std::optional<std::size_t> usual = find_remaining_side(cluster, fault);
+  const std::optional<std::size_t> usual = fault.impact.side_of_externals;
   std::set<GroupId> taken;
   for (const Places& places : fault.places) {
     std::set<GroupId> groups = externals_in(plan, places.zones);
     if (places.outside) {
       groups.insert(plan.external_ids.outside);
       placed.treats_outside = true;
-      usual = placed.of_side.size();
     }
     for (const GroupId group : groups) {
       if (taken.insert(group).second) continue;

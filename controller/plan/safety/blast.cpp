@@ -11,7 +11,6 @@
 #include "controller/plan/safety/bystanders.h"
 #include "controller/plan/safety/evictions.h"
 #include "controller/plan/safety/quorum.h"
-#include "controller/plan/services.h"
 
 namespace zq {
 
@@ -39,7 +38,7 @@ std::vector<NodeId> killed_nodes(const Plan& plan) {
 
 // The owner has allowed that by the system's kind, as long as another instance remains.
 bool restarts_spare_instance(const Cluster& cluster, const Plan& plan, const ResolvedFault& fault) {
-  if (fault.fault->verb != ProcessVerb::kRestart || fault.sides.front().size() != 1) return false;
+  if (fault.fault->verb != ProcessVerb::kRestart || fault.process_nodes().size() != 1) return false;
   const SystemSpec* const system = cluster.find_system(fault.fault->system);
   if (system == nullptr || system->kind != kApplicationKind) return false;
   NodeSet others = system->nodes.resolve(cluster, {}, nullptr).value_or(NodeSet());
@@ -51,27 +50,6 @@ bool restarts_spare_instance(const Cluster& cluster, const Plan& plan, const Res
   return !others.empty();
 }
 
-// Returns the index of the side that does not count as cut off, if there is one.
-std::optional<std::size_t> spared_side(const Cluster& cluster, const ResolvedFault& fault) {
-  if (fault.fault->of_processes() || fault.fault->inside) return std::nullopt;
-  if (const std::optional<std::size_t> survivor = surviving_side(cluster, fault)) return survivor;
-  // Otherwise it is the largest side. On a tie, the last one is the largest.
-  std::vector<std::pair<std::size_t, std::size_t>> sizes;
-  std::size_t largest = 0;
-  for (std::size_t i = 0; i < fault.sides.size(); ++i) {
-    // The fault's side `outside` (addresses outside the cluster) counts as larger than any set of nodes.
-    const std::size_t zones =
-        fault.places[i].outside ? cluster.zones.size() + 1 : zones_of_nodes(cluster, fault.sides[i]).size();
-    sizes.emplace_back(zones, fault.sides[i].size());
-    if (sizes[i] >= sizes[largest]) largest = i;
-  }
-  if (fault.opposes_the_rest() && sizes[0].first == sizes[1].first) return 1;
-  // If a fault has three or more sides, the largest is cut off too, unless it has more zones than each other one.
-  const auto is_as_wide = [&](const auto& size) { return size.first == sizes[largest].first; };
-  if (sizes.size() > 2 && std::ranges::count_if(sizes, is_as_wide) > 1) return std::nullopt;
-  return largest;
-}
-
 std::vector<std::string> zones_cut(const Cluster& cluster, const Plan& plan, const std::vector<ResolvedFault>& faults,
                                    const FaultDemands& demands) {
   const std::set<const Fault*> partitioning = partitioning_faults(demands);
@@ -79,10 +57,7 @@ std::vector<std::string> zones_cut(const Cluster& cluster, const Plan& plan, con
   for (const ResolvedFault& fault : faults) {
     if (!fault.fault->of_processes() && !partitioning.contains(fault.fault)) continue;
     if (restarts_spare_instance(cluster, plan, fault)) continue;
-    const std::optional<std::size_t> spared = spared_side(cluster, fault);
-    for (std::size_t i = 0; i < fault.sides.size(); ++i) {
-      if (i != spared) cut.merge(zones_of_nodes(cluster, fault.sides[i]));
-    }
+    cut.merge(zones_of_nodes(cluster, fault.impact.cut));
   }
   std::vector<std::string> ordered;
   for (const Zone& zone : cluster.zones) {

@@ -18,7 +18,7 @@ std::vector<NodeSet> possible_losses(const Plan& plan) {
   std::vector<NodeSet> losses{plan.taken_nodes()};
   for (const PlannedFault& fault : plan.faults) {
     if (fault.is_of_dns()) losses.push_back(fault.nodes);
-    if (fault.processes || fault.is_partial || !fault.taken.empty()) continue;
+    if (fault.processes || fault.impact.is_partial || !fault.impact.lost.empty()) continue;
     losses.insert(losses.end(), fault.sides.begin(), fault.sides.end());
   }
   return losses;

@@ -75,7 +75,7 @@ NodeLoss find_node_loss(const Cluster& cluster, const SystemSpec& system, const 
   }
   // The cluster file need not say where the API is.
   for (std::size_t i = 0; i < faults.size(); ++i) {
-    const NodeSet& nodes = plan.faults[i].taken.empty() ? plan.faults[i].nodes : plan.faults[i].taken;
+    const NodeSet& nodes = plan.faults[i].impact.lost.empty() ? plan.faults[i].nodes : plan.faults[i].impact.lost;
     if (cutting.contains(faults[i].fault)) loss.nodes.insert(nodes.begin(), nodes.end());
   }
   for (const ProcessStep& step : plan.processes) {
@@ -133,7 +133,8 @@ std::optional<EvictionOutlook> foresee_eviction(const PlanInput& input, const Sy
 // The instances in a group follow the leading master, which stays with the majority of the masters.
 NodeLoss narrow_to_agents(const Cluster& cluster, const SystemSpec& masters, const Plan& plan, NodeLoss loss) {
   loss.is_everywhere = false;
-  if (std::ranges::any_of(plan.faults, [](const PlannedFault& fault) { return fault.taken.empty(); })) return loss;
+  if (std::ranges::any_of(plan.faults, [](const PlannedFault& fault) { return fault.impact.lost.empty(); }))
+    return loss;
   NodeSet taken = plan.taken_nodes();
   const NodeSet voters = voters_of(cluster, masters).value_or(NodeSet());
   if (2 * std::ranges::count_if(voters, [&](NodeId id) { return taken.contains(id); }) < std::ssize(voters))
@@ -203,9 +204,9 @@ std::map<std::string, std::size_t> count_other_pods(const PlanInput& input, cons
   NodeSet harmed;
   for (std::size_t i = 0; i < faults.size(); ++i) {
     const PlannedFault& fault = plan.faults[i];
-    harmed.insert(fault.taken.begin(), fault.taken.end());
-    if (fault.taken.empty() && fault.packets && faults[i].fault->pods.empty())
-      harmed.insert(fault.hit.begin(), fault.hit.end());
+    harmed.insert(fault.impact.lost.begin(), fault.impact.lost.end());
+    if (fault.impact.lost.empty() && fault.packets && faults[i].fault->pods.empty())
+      harmed.insert(fault.impact.harmed.begin(), fault.impact.harmed.end());
   }
   std::map<std::string, std::size_t> counts;
   for (const PodPlacement::Host& host : input.pods.placement->hosts) {

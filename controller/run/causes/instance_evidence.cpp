@@ -11,7 +11,7 @@ void record_instances(const RunContext& run, const Plan& plan, const PlatformWat
   FaultTimes times{.start = fault_at, .end = run.clock.now()};
   for (const PlannedFault& fault : plan.faults) {
     const Nanos until = std::min<Nanos>(fault.window.until, healed_at - fault_at);
-    times.losses.push_back({fault_at + fault.window.from, fault_at + until, fault.taken});
+    times.losses.push_back({fault_at + fault.window.from, fault_at + until, fault.impact.lost});
   }
   RecordedInstances records;
   for (const auto& platform : platforms) platform->add_instances(fault_at, records);

@@ -19,7 +19,7 @@ constexpr Nanos kDeliveryTimeout = std::chrono::seconds(10);
 // Adds the texts to an update that has its state and times.
 void describe_update(const RunContext& run, const PlannedFault& fault, FaultUpdate& update) {
   std::vector<std::string> nodes, zones;
-  for (const NodeId node : fault.hit.empty() ? fault.nodes : fault.hit) {
+  for (const NodeId node : fault.impact.harmed.empty() ? fault.nodes : fault.impact.harmed) {
     nodes.push_back(run.cluster.nodes[node].name);
     add_once(zones, run.cluster.nodes[node].zone);
   }

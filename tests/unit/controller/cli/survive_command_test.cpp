@@ -258,16 +258,16 @@ TEST_F(SurviveSteps, LastUntilTheSurvivingClientsHaveSentEnough) {
 TEST_F(SurviveSteps, SpareTheMastersThatTheQuorumOrTheControllerNeeds) {
   cluster_ = find_cluster("kubernetes-small").value();
   cluster_.apps[0].selector = "app=web";
-  EXPECT_THAT(plan_without_a().faults[0].taken, ElementsAre(1U));
+  EXPECT_THAT(plan_without_a().faults[0].impact.lost, ElementsAre(1U));
   cluster_.limits.quorum_loss = true;
-  EXPECT_THAT(plan_without_a().faults[0].taken, ElementsAre(0U, 1U));
+  EXPECT_THAT(plan_without_a().faults[0].impact.lost, ElementsAre(0U, 1U));
   const ControlPath forwarded{.through_api = true};
   EXPECT_FALSE(check_control_path(cluster_, plan_without_a(), forwarded));
   const auto steps = survive_steps(cluster_, {}, {forwarded}).value();
   for (const SurviveStep& step : steps)
     EXPECT_TRUE(check_control_path(cluster_, plan_offline(step.experiment, cluster_, {}).value().plan, forwarded));
   cluster_.nodes[0].agent = kNoAgent;
-  EXPECT_THAT(plan_without_a().faults[0].taken, ElementsAre(1U));
+  EXPECT_THAT(plan_without_a().faults[0].impact.lost, ElementsAre(1U));
   cluster_.nodes[1].agent = kNoAgent;
   EXPECT_FALSE(survive_steps(cluster_, {})) << "a zone with workers must not be skipped";
 }

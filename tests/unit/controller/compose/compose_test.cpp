@@ -57,7 +57,7 @@ class ComposeProject : public testing::Test {
     Plan plan;
     PlannedFault& fault = plan.faults.emplace_back();
     fault.processes = kills;
-    fault.sides.push_back(NodeSet{id_of(cluster, "db-1")});
+    fault.impact.targets = fault.sides = {NodeSet{id_of(cluster, "db-1")}};
     return assess_containers(cluster, plan, containers);
   }
 

@@ -128,7 +128,7 @@ TEST_F(PlannedServices, LoseTheClientsOfTheIsolatedSide) {
   const auto between = [this](const char* a, const char* b) { return lost_by(fault(FaultKind::kPartition, a, b)); };
   EXPECT_THAT(between("zone:a", "!zone:a"), ElementsAre("a1", "a2"));
   EXPECT_THAT(between("!zone:a", "zone:a"), ElementsAre("a1", "a2"));
-  EXPECT_THAT(between("zone:a | outside", "!zone:a"), ElementsAre("a1", "a2"));
+  EXPECT_THAT(between("zone:a | outside", "!zone:a"), ElementsAre("b1", "b2", "c1", "c2"));
   EXPECT_THAT(between("!zone:c", "zone:c | outside"), ElementsAre("a1", "a2", "b1", "b2"));
   EXPECT_THAT(between("node:b2", "!node:b2"), ElementsAre("b2"));
   EXPECT_THAT(lost_by(fault(FaultKind::kZoneDown, "zone:c")), ElementsAre("c1", "c2"));

@@ -10,7 +10,7 @@ namespace {
 TEST(NeverLost, APodThatOutlivesItsZonePreventsAPass) {
   Cluster cluster = test::three_zones();
   Plan plan;
-  plan.faults.emplace_back().sides = {NodeSet{1}, NodeSet{0, 2, 3, 4, 5}};
+  plan.faults.emplace_back().impact.targets = {NodeSet{1}};
   const std::vector<PodPlacement::Pod> app{{"shop", "web", 300, true}};
   std::string incomplete;
   const auto codes = [&](const PodPlacement::Host& host, bool whole_zones = true) {

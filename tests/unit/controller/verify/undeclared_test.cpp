@@ -52,7 +52,7 @@ TEST_F(UndeclaredTrafficTest, ATargetPreventsAPassOnlyIfItTalksToBothSides) {
 
 TEST_F(UndeclaredTrafficTest, ATargetThatIsNoNodeMayConnectFromAnotherAddress) {
   plan_.groups = {{0, 1}, {2}};
-  plan_.faults.push_back({.kind = "partition", .phase = "off", .packets = true, .hit = {2}});
+  plan_.faults.push_back({.kind = "partition", .phase = "off", .packets = true, .impact = {.harmed = {2}}});
   plan_.address_map = {{*IpPrefix::parse("10.66.0.11"), 0}};
   const auto codes_with = [&](const char* target) {
     return assess_clients(cluster_, plan_, traffic_.clients_of_isolated_nodes(plan_),

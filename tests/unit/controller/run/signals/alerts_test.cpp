@@ -28,7 +28,7 @@ FaultOutlook loss_of_first_node() {
   PlannedFault& fault = plan.faults.emplace_back();
   fault.packets = true;
   fault.window.until = 1min;
-  fault.taken.insert(0);
+  fault.impact.lost.insert(0);
   return {cluster, plan, kFault};
 }
 
