@@ -14,15 +14,15 @@ namespace {
 // The results of the runs that belong to one row.
 class RowResults {
  public:
-  void add(const std::string& experiment, const RunOutcome& outcome, const std::vector<VerdictRecord>& verdicts) {
+  void add(const std::string& experiment, const RunOutcome& outcome, const std::vector<Check>& verdicts) {
     const bool deviates = passed_with_loss(outcome.verdict, outcome.reason) ||
-                          std::ranges::count(verdicts, "known-deviation", &VerdictRecord::verdict) > 0;
+                          std::ranges::count(verdicts, "known-deviation", &Check::verdict) > 0;
     if (outcome.verdict == RunVerdict::kPassed) {
       ++(deviates ? deviated_ : passed_);
     } else {
       ++(outcome.verdict == RunVerdict::kFailed ? failed_ : undecided_);
     }
-    for (const VerdictRecord& verdict : verdicts) {
+    for (const Check& verdict : verdicts) {
       if (verdict.verdict != "confirmed" || !verdict.measured) continue;
       double& longest = seconds_[fmt::format("{}/{}", experiment, verdict.expectation)];
       longest = std::max(longest, *verdict.measured);
@@ -70,7 +70,7 @@ Result<Table> overview_table(std::span<const OverviewRow> rows, const RunSeries&
       if (!contains(row.caveats, experiment.caveat)) continue;
       if (entry.runs.empty()) results.add_without_run();
       for (const SeriesRun& run : entry.runs) {
-        ZQ_TRY(const std::vector<VerdictRecord> verdicts, store.verdicts(run.outcome.id));
+        ZQ_TRY(const std::vector<Check> verdicts, store.verdicts(run.outcome.id));
         results.add(std::filesystem::path(experiment.path).stem(), run.outcome, verdicts);
       }
     }

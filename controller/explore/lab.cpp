@@ -25,9 +25,9 @@ std::string why_unusable(const RunReport& report) {
 }
 
 // Lets a search follow up a missed objective like any violation. A wrong write violates safety, so it needs no repeat.
-void add_service_violations(std::span<const VerdictRecord> verdicts, Invariants& found) {
+void add_service_violations(std::span<const Check> verdicts, Invariants& found) {
   std::size_t judged = 0, met = 0;
-  for (const VerdictRecord& verdict : verdicts) {
+  for (const Check& verdict : verdicts) {
     if (!verdict.is_objective()) continue;
     ++judged;
     if (verdict.verdict == to_string(VerdictKind::kConfirmed)) ++met;
@@ -42,11 +42,11 @@ void add_service_violations(std::span<const VerdictRecord> verdicts, Invariants&
   if (judged > 0 && met == judged) found.held.insert(Invariant::kServiceOutage);
 }
 
-std::optional<bool> was_trial_met(std::span<const VerdictRecord> verdicts, const Invariants& found) {
+std::optional<bool> was_trial_met(std::span<const Check> verdicts, const Invariants& found) {
   if (verdicts.empty()) return std::nullopt;
-  const VerdictRecord& first = verdicts.front();
+  const Check& first = verdicts.front();
   if (first.is_objective()) {
-    const auto has_failed = [](const VerdictRecord& verdict) {
+    const auto has_failed = [](const Check& verdict) {
       return verdict.is_objective() && verdict.verdict == to_string(VerdictKind::kRefuted);
     };
     if (std::ranges::any_of(verdicts, has_failed)) return false;

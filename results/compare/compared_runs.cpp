@@ -99,7 +99,7 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
   measured.id = run.id;
   count_failed_requests(report.result.services, measured);
   measured.invariants = report.result.invariants;
-  for (const VerdictRecord& verdict : report.verdicts) {
+  for (const Check& verdict : report.verdicts) {
     const auto invariant = find_invariant(verdict.expectation);
     if (invariant && verdict.temporal == kInvariantKey) {
       measured.expected_invariants.push_back(*invariant);
@@ -118,7 +118,7 @@ Result<std::vector<Failure>> find_failures(const Store& store, const Side& side,
       ZQ_TRY(const RunReport report, RunReport::load(store, id));
       if (!says_something(report.run.verdict) && report.run.verdict != RunVerdict::kAborted) continue;
       ZQ_TRY(MeasuredRun run, measure(store, report));
-      std::erase_if(run.verdicts, [](const VerdictRecord& verdict) {
+      std::erase_if(run.verdicts, [](const Check& verdict) {
         return !verdict.expectation.ends_with(kWritesSuffix) || verdict.verdict != to_string(VerdictKind::kRefuted);
       });
       std::erase_if(run.invariants.violations, [](const InvariantViolation& violation) {
@@ -349,7 +349,7 @@ std::vector<Failure> failures_of(std::span<const MeasuredRun> runs) {
     }
   }
   for (const MeasuredRun& run : runs) {
-    for (const VerdictRecord& verdict : run.verdicts) {
+    for (const Check& verdict : run.verdicts) {
       const bool is_known = verdict.verdict == to_string(VerdictKind::kKnownDeviation);
       if (!is_known && verdict.verdict != to_string(VerdictKind::kRefuted)) continue;
       add(run.id, {.id = "expectation." + verdict.expectation,

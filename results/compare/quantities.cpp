@@ -167,23 +167,23 @@ QuantityValues collect_from_runs(Quantity quantity, Sides sides,
   return result;
 }
 
-using OfVerdict = std::function<Value(const VerdictRecord&)>;
+using OfVerdict = std::function<Value(const Check&)>;
 
 // Collects an expectation's value from all runs. It is unknown in runs that lack the expectation.
 QuantityValues collect(Quantity quantity, Sides sides, const std::string& expectation, const OfVerdict& value_of) {
   return collect_from_runs(std::move(quantity), sides, [&](const MeasuredRun& run) {
-    const auto verdict = std::ranges::find(run.verdicts, expectation, &VerdictRecord::expectation);
+    const auto verdict = std::ranges::find(run.verdicts, expectation, &Check::expectation);
     return verdict == run.verdicts.end() ? Value{} : value_of(*verdict);
   });
 }
 
-Value came_true(const VerdictRecord& verdict) {
+Value came_true(const Check& verdict) {
   if (verdict.verdict == "confirmed") return {.value = 0};
   if (verdict.verdict == "refuted" || verdict.verdict == "known-deviation") return {.value = 1};
   return {};
 }
 
-Value time_of(const VerdictRecord& verdict) {
+Value time_of(const Check& verdict) {
   if (verdict.measured) return {.value = round_to_clock(*verdict.measured)};
   if (verdict.verdict == "refuted" || verdict.verdict == "known-deviation") {
     return {.not_within = verdict.bound};
@@ -195,10 +195,10 @@ Value time_of(const VerdictRecord& verdict) {
 
 // Returns the worst observed values of an `always` or `never` expectation. They are comparable only if all runs had the
 // same bound, and if some value differs from that bound, which shows the worse direction.
-std::optional<QuantityValues> worst_values(const VerdictRecord& example, Sides sides) {
+std::optional<QuantityValues> worst_values(const Check& example, Sides sides) {
   std::optional<double> bound;
   bool same_bound = true, more_is_worse = false, less_is_worse = false;
-  const auto value_of = [&](const VerdictRecord& verdict) -> Value {
+  const auto value_of = [&](const Check& verdict) -> Value {
     if (!verdict.measured || !verdict.bound || !verdict.margin) return {};
     same_bound = same_bound && (!bound || *bound == *verdict.bound);
     bound = verdict.bound;
@@ -219,7 +219,7 @@ std::optional<QuantityValues> worst_values(const VerdictRecord& example, Sides s
 }
 
 // Returns whether the expectation only checks that zonequake's clients, queries and faults worked.
-bool measures_zonequake(const VerdictRecord& verdict) {
+bool measures_zonequake(const Check& verdict) {
   const std::vector<std::string> signals = condition_of(verdict.condition).signals();
   return !signals.empty() && std::ranges::all_of(signals, [](const std::string& signal) {
     return signal == signals::kWriteAttempted || signal == signals::kWriteReadBack || signal == signals::kCpuWait ||
@@ -243,7 +243,7 @@ void add_invariant(Invariant code, Sides sides, std::vector<QuantityValues>& qua
   if (!says_nothing(values)) quantities.push_back(std::move(values));
 }
 
-void add_expectation(const VerdictRecord& example, Sides sides, std::vector<QuantityValues>& quantities) {
+void add_expectation(const Check& example, Sides sides, std::vector<QuantityValues>& quantities) {
   if (example.verdict == "found") return;  // a search cannot fail
   quantities.push_back(collect({.id = "expectation." + example.expectation,
                                 .title = example.title,
@@ -266,11 +266,11 @@ void add_expectation(const VerdictRecord& example, Sides sides, std::vector<Quan
 }
 
 // Returns one verdict per expectation, preferring one that was evaluated and so has a unit.
-std::vector<VerdictRecord> one_of_each(Sides sides) {
-  std::vector<VerdictRecord> examples;
+std::vector<Check> one_of_each(Sides sides) {
+  std::vector<Check> examples;
   for (const MeasuredRun& run : std::views::join(sides)) {
-    for (const VerdictRecord& verdict : run.verdicts) {
-      const auto known = std::ranges::find(examples, verdict.expectation, &VerdictRecord::expectation);
+    for (const Check& verdict : run.verdicts) {
+      const auto known = std::ranges::find(examples, verdict.expectation, &Check::expectation);
       if (known == examples.end()) {
         examples.push_back(verdict);
       } else if (known->unit.empty() && !verdict.unit.empty()) {
@@ -281,9 +281,9 @@ std::vector<VerdictRecord> one_of_each(Sides sides) {
   return examples;
 }
 
-bool is_judged_alike(const VerdictRecord& example, Sides sides) {
+bool is_judged_alike(const Check& example, Sides sides) {
   for (const MeasuredRun& run : std::views::join(sides)) {
-    const auto other = std::ranges::find(run.verdicts, example.expectation, &VerdictRecord::expectation);
+    const auto other = std::ranges::find(run.verdicts, example.expectation, &Check::expectation);
     if (other == run.verdicts.end()) continue;
     // Verdicts stored by older versions of zonequake do not name their phase (`during`).
     const bool has_phases = !other->during.empty() && !example.during.empty();
@@ -437,7 +437,7 @@ void leave_out_totals(MeasuredRun& run) {
 
 std::vector<std::string> judged_differently(Sides sides) {
   std::vector<std::string> titles;
-  for (const VerdictRecord& example : one_of_each(sides)) {
+  for (const Check& example : one_of_each(sides)) {
     if (!is_judged_alike(example, sides)) titles.push_back(example.title);
   }
   return titles;
@@ -445,7 +445,7 @@ std::vector<std::string> judged_differently(Sides sides) {
 
 std::vector<QuantityValues> quantities_of(Sides sides) {
   std::vector<QuantityValues> quantities;
-  for (const VerdictRecord& example : one_of_each(sides)) {
+  for (const Check& example : one_of_each(sides)) {
     if (is_judged_alike(example, sides)) add_expectation(example, sides, quantities);
   }
   add_failed_requests(sides, quantities);

@@ -48,8 +48,8 @@ struct Value {
 
 // The measurements by which one run is compared. The run's raw samples are too large to keep in memory.
 struct MeasuredRun {
-  std::vector<VerdictRecord> verdicts;  // without those of invariants
-  std::vector<Value> general;           // in the order of general_quantities()
+  std::vector<Check> verdicts;  // without those of invariants
+  std::vector<Value> general;   // in the order of general_quantities()
   // The measurements of each user-defined [[signal]], by its name, in the order of own_quantities().
   std::map<std::string, std::vector<Value>> own = {};
   std::map<std::string, bool> more_is_worse = {};  // the result of own_directions()

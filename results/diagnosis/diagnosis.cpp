@@ -147,7 +147,7 @@ std::vector<Suspect> with_instance_suspects(const FailureScene& scene, const Rec
 
 std::set<std::string> failed_subjects(const RecordedRun& recorded, std::string_view key) {
   std::set<std::string> failed;
-  for (const VerdictRecord& verdict : recorded.verdicts) {
+  for (const Check& verdict : recorded.verdicts) {
     if (verdict.temporal == key && verdict.verdict == to_string(VerdictKind::kRefuted))
       failed.insert(service_of_verdict(verdict.expectation));
   }
@@ -186,7 +186,7 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
 // Expectations that missed instances of a canary for the same reason share the diagnosis of the first.
 std::vector<Diagnosis> diagnose_canaries(const RecordedRun& recorded) {
   std::vector<Diagnosis> diagnoses;
-  for (const VerdictRecord& verdict : recorded.verdicts) {
+  for (const Check& verdict : recorded.verdicts) {
     if (verdict.verdict != to_string(VerdictKind::kRefuted)) continue;
     for (const FailureScene& scene : shortage_scenes(recorded, verdict)) {
       std::vector<Suspect> suspects = missing_replacements(scene, recorded);
@@ -218,7 +218,7 @@ std::vector<Diagnosis> diagnose_restarts(const RecordedRun& recorded) {
     for (const std::string& node : step.nodes) {
       const std::string name = step.system.empty() ? node : step.system;
       const auto verdict =
-          std::ranges::find(recorded.verdicts, name + std::string(kRestartedSuffix), &VerdictRecord::expectation);
+          std::ranges::find(recorded.verdicts, name + std::string(kRestartedSuffix), &Check::expectation);
       if (verdict == recorded.verdicts.end() || verdict->verdict != to_string(VerdictKind::kRefuted)) continue;
       FailureScene scene = FailureScene::at_end_of(recorded, before_heal, before_heal.until);
       scene.service = name;

@@ -38,7 +38,7 @@ bool demands_instances(const ExprNode& node, const std::string& app) {
 }
 
 // Returns when the expectation was violated or its bound ran out, whichever came first.
-std::optional<std::int64_t> instant_of_refutation(const RecordedRun& recorded, const VerdictRecord& refuted) {
+std::optional<std::int64_t> instant_of_refutation(const RecordedRun& recorded, const Check& refuted) {
   const auto phase = std::ranges::find(recorded.phases, refuted.during, &PhaseRecord::name);
   if (refuted.temporal == "always" || !refuted.bound || phase == recorded.phases.end() || !phase->from_mono_ns)
     return refuted.at_mono_ns;
@@ -48,7 +48,7 @@ std::optional<std::int64_t> instant_of_refutation(const RecordedRun& recorded, c
 
 }  // namespace
 
-std::vector<FailureScene> shortage_scenes(const RecordedRun& recorded, const VerdictRecord& refuted) {
+std::vector<FailureScene> shortage_scenes(const RecordedRun& recorded, const Check& refuted) {
   const std::optional<std::int64_t> at = instant_of_refutation(recorded, refuted);
   if (!at || refuted.temporal == "never" || !recorded.run.fault_mono_ns) return {};
   const auto phase = std::ranges::find_if(

@@ -5,10 +5,10 @@
 
 namespace zq {
 
-struct VerdictRecord;
+struct Check;
 
 // Returns a scene without links for each canary with recorded instances of which the refuted expectation demands its
 // `replicas`, or a length of the queue. The scenes last from the failure to the end of that phase.
-[[nodiscard]] std::vector<FailureScene> shortage_scenes(const RecordedRun& recorded, const VerdictRecord& refuted);
+[[nodiscard]] std::vector<FailureScene> shortage_scenes(const RecordedRun& recorded, const Check& refuted);
 
 }  // namespace zq

@@ -45,7 +45,7 @@ std::string_view count_open(const RunRecord& run, Counts& counts) {
 }
 
 // Returns the first suspect if the verdict is a failure that it explains.
-std::string diagnosis_of_verdict(const ReportModel& model, const VerdictRecord& verdict) {
+std::string diagnosis_of_verdict(const ReportModel& model, const Check& verdict) {
   if (verdict.verdict != to_string(VerdictKind::kRefuted)) return "";
   const std::string name = service_of_verdict(verdict.expectation);
   for (const ExplainedFailure& failure : model.diagnoses) {
@@ -59,7 +59,7 @@ std::string diagnosis_of_verdict(const ReportModel& model, const VerdictRecord& 
 
 std::string outcome_of(const RunRecord& run, const ReportModel& model, const ExpectationResult& result,
                        const std::string& accepted, Counts& counts) {
-  const VerdictRecord& verdict = result.record;
+  const Check& verdict = result.record;
   const VerdictDisplay& display = result.display;
   std::string measured = display.measured;
   if (!display.bound.empty()) measured += (measured.empty() ? "" : ", ") + display.bound;

@@ -41,7 +41,7 @@ std::string field(const RunReport& report, std::string_view name, const std::str
   return value.empty() ? "" : hanging(fmt::format("  {:<12}", name), value, report.width);
 }
 
-std::string observed(const VerdictRecord& verdict) {
+std::string observed(const Check& verdict) {
   std::string text = verdict.verdict;
   if (verdict.measured) text += ": " + quantity(*verdict.measured, verdict.unit);
   if (verdict.bound) text += " (bound " + quantity(*verdict.bound, verdict.unit) + ")";
@@ -118,7 +118,7 @@ std::string render_verdicts(const RunReport& report) {
   if (const std::string apps = render_apps(report, model.apps); !apps.empty())
     text.insert(0, report.heading("Workloads") + apps);
   if (!report.verdicts.empty()) text += report.heading("Expectations");
-  for (const VerdictRecord& verdict : report.verdicts) {
+  for (const Check& verdict : report.verdicts) {
     const VerdictDisplay display = describe_verdict(report, verdict);
     const std::string below(6, ' ');  // the width of a mark such as "FAIL", plus a gap
     text += std::string(4 - display.mark.size(), ' ') + styled(display.mark, display.style, report.color) + "  ";

@@ -141,7 +141,7 @@ ReportModel make_report_model(const RunReport& report) {
   if (run.verdict != RunVerdict::kInvalid) model.invariants = report.result.invariants;
 
   const bool was_ended = run.verdict == RunVerdict::kAborted || run.is_cut_short();
-  for (const VerdictRecord& verdict : report.verdicts) {
+  for (const Check& verdict : report.verdicts) {
     const bool failed = verdict.verdict == to_string(VerdictKind::kRefuted) ||
                         verdict.verdict == to_string(VerdictKind::kKnownDeviation);
     if (says_something(run.verdict) || (was_ended && failed)) {

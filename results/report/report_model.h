@@ -22,7 +22,7 @@
 namespace zq {
 
 struct ExpectationResult {
-  VerdictRecord record;
+  Check record;
   VerdictDisplay display;
 };
 

@@ -165,7 +165,7 @@ json run_document(const RunReport& all, const ReportModel& model, bool texts) {
                    {"setup", list(all.run.setup, [&](const SetupPart& part) { return setup_part_json(part, texts); })},
                    {"phases", list(all.phases, record_json<PhaseRecord>)},
                    {"nodes", list(all.nodes, [&](const NodeRecord& node) { return node_json(node, texts); })},
-                   {"verdicts", list(all.verdicts, record_json<VerdictRecord>)},
+                   {"verdicts", list(all.verdicts, record_json<Check>)},
                    {"evidence", list(all.evidence, record_json<FaultEvidenceRecord>)},
                    {"paths", list(all.paths, record_json<PathRecord>)},
                    {"measurements", list(all.measurements, record_json<MeasurementRecord>)},

@@ -40,12 +40,11 @@ std::size_t line_count(const std::string& text) { return static_cast<std::size_t
 
 struct Line {
   VerdictDisplay display;
-  const VerdictRecord* observed = nullptr;  // if set, its evidence is printed under this row
+  const Check* observed = nullptr;  // if set, its evidence is printed under this row
 };
 
 // Wraps an expectation's evidence to `most` lines. Truncation keeps the time series and instant that decided it.
-std::vector<std::string> in_lines(const RunReport& report, const VerdictRecord& verdict, std::size_t width,
-                                  std::size_t most) {
+std::vector<std::string> in_lines(const RunReport& report, const Check& verdict, std::size_t width, std::size_t most) {
   const std::string code = verdict.code.empty() ? "" : fmt::format(" [{}]", verdict.code);
   std::vector<std::string> lines = wrap(verdict.evidence + code, width);
   if (lines.size() <= most) return lines;
@@ -114,7 +113,7 @@ std::string render_lines(const RunReport& report, std::vector<Line> lines, std::
 
 // Ranks an expectation that held: an excused outage comes first, then a measured time, then a quotation.
 int weight(const ExpectationResult* result) {
-  const VerdictRecord& verdict = result->record;
+  const Check& verdict = result->record;
   const bool timed = verdict.unit == "s" && verdict.measured.value_or(0) > 0;
   if (verdict.unit.empty() && verdict.violated_seconds > 1.0) return 4;
   return (timed ? 2 : 0) + (verdict.quote.empty() ? 0 : 1);
@@ -205,8 +204,7 @@ bool met_nothing(const RunReport& report) {
 }
 
 bool has_verdict_code(const RunReport& report, VerdictCode code) {
-  return std::ranges::any_of(report.verdicts,
-                             [&](const VerdictRecord& verdict) { return verdict.code == to_string(code); });
+  return std::ranges::any_of(report.verdicts, [&](const Check& verdict) { return verdict.code == to_string(code); });
 }
 
 // Returns advice for an inconclusive run. Repeating it unchanged helps only if observations were missing.

@@ -30,7 +30,7 @@ struct Comparison {
 };
 
 // Returns nothing if the condition joins several comparisons, as the stored result does not say which one decided.
-std::optional<Comparison> comparison_of(const VerdictRecord& verdict) {
+std::optional<Comparison> comparison_of(const Check& verdict) {
   const bool never = verdict.temporal == "never";
   if (!never && verdict.temporal != "always") return std::nullopt;
   const auto condition = Expression::parse_condition(verdict.condition, {});
@@ -123,7 +123,7 @@ Nanos since_fault(const RunReport& report, const std::string& name) {
 }
 
 // Formats the result of `eventually` and `once`. Times count from the fault or the heal, not from the phase's start.
-void describe_timing(const RunReport& report, const VerdictRecord& verdict, VerdictDisplay& display) {
+void describe_timing(const RunReport& report, const Check& verdict, VerdictDisplay& display) {
   const bool healed = begins_with_heal(report, verdict.during);
   Nanos before = healed ? Nanos{} : since_fault(report, verdict.during);
   // If the time limit ends before the fault begins, show times from the phase's start instead of the fault's.
@@ -174,7 +174,7 @@ std::optional<Nanos> length_of_phase(const RunReport& report, const std::string&
 }
 
 // Formats the result of `always` and `never`.
-void describe_amounts(const RunReport& report, const VerdictRecord& verdict, VerdictDisplay& display) {
+void describe_amounts(const RunReport& report, const Check& verdict, VerdictDisplay& display) {
   const bool held = display.mark == "ok";
   const bool at_times = held && verdict.violations > 0;
   const auto comparison = comparison_of(verdict);
@@ -231,7 +231,7 @@ void describe_amounts(const RunReport& report, const VerdictRecord& verdict, Ver
 }
 
 // Formats the result of a service, whose times count from the start of its stage.
-void describe_service_result(const VerdictRecord& verdict, VerdictDisplay& display) {
+void describe_service_result(const Check& verdict, VerdictDisplay& display) {
   if (!verdict.measured || !verdict.bound) {
     display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "missed its objective";
   } else if (*verdict.measured == 0) {
@@ -243,7 +243,7 @@ void describe_service_result(const VerdictRecord& verdict, VerdictDisplay& displ
   }
 }
 
-std::string found(const VerdictRecord& verdict) {
+std::string found(const Check& verdict) {
   if (!verdict.held_in.empty()) return fmt::format("in {}", fmt::join(verdict.held_in, ", "));
   const bool first_failed = !verdict.among.empty() && verdict.failed_in == verdict.among.front();
   return first_failed ? "in no phase" : "unknown";
@@ -251,7 +251,7 @@ std::string found(const VerdictRecord& verdict) {
 
 }  // namespace
 
-VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& verdict) {
+VerdictDisplay describe_verdict(const RunReport& report, const Check& verdict) {
   VerdictDisplay display;
   display.mark = mark_of(verdict.verdict);
   display.style = style_of_mark(display.mark);
@@ -271,7 +271,7 @@ VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& ve
   return display;
 }
 
-std::string unit_of_amounts(const VerdictRecord& verdict) {
+std::string unit_of_amounts(const Check& verdict) {
   const auto comparison = comparison_of(verdict);
   return comparison ? comparison->unit : "";
 }

@@ -23,9 +23,9 @@ struct VerdictDisplay {
   std::string bound;                // "at most 7.5 s", "at least 2"; empty if it adds nothing to the title
   std::optional<double> used = {};  // Measured time divided by the time limit; 1 if late.
 };
-[[nodiscard]] VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& verdict);
+[[nodiscard]] VerdictDisplay describe_verdict(const RunReport& report, const Check& verdict);
 
 // Returns the unit of the values of an `always` or `never` expectation: "ms", "Mbit/s", or "" for a count.
-[[nodiscard]] std::string unit_of_amounts(const VerdictRecord& verdict);
+[[nodiscard]] std::string unit_of_amounts(const Check& verdict);
 
 }  // namespace zq

@@ -112,7 +112,7 @@ ZQ_TABLE(ProcessRecord, "process_steps", "planned_mono_ns, step, node, target",
 
 ZQ_TABLE(EventRecord, "events", "at_mono_ns, id", ZQ_COLUMNS(at_mono_ns, kind, node, text, detail, code, phase, fault));
 
-ZQ_TABLE(VerdictRecord, "verdicts", "position",
+ZQ_TABLE(Check, "verdicts", "position",
          ZQ_COLUMNS(expectation, quote, definition, verdict, unit, evidence, measured, bound, margin, at_mono_ns, title,
                     during, watched, (Column("operator", &R::temporal)), rules, code, condition, through, among,
                     violations, violated_seconds, held_in, failed_in, deviation, deciding_series));

@@ -27,7 +27,7 @@ struct RecordedRun {
   RecordedPlan plan;
   std::vector<PhaseRecord> phases;
   std::vector<NodeRecord> nodes;
-  std::vector<VerdictRecord> verdicts;
+  std::vector<Check> verdicts;
   std::vector<FaultEvidenceRecord> evidence;
   std::vector<PathRecord> paths;
   std::vector<MeasurementRecord> measurements;

@@ -401,7 +401,7 @@ Status Store::put_process(RunId run, const ProcessRecord& process) {
   return impl_->sync([&] { return impl_->put<ProcessRecord>(run, {&process, 1}); });
 }
 Status Store::add_event(RunId run, const EventRecord& event) { return impl_->put<EventRecord>(run, {&event, 1}); }
-Status Store::put_verdicts(RunId run, std::span<const VerdictRecord> verdicts) {
+Status Store::put_verdicts(RunId run, std::span<const Check> verdicts) {
   return impl_->put(run, verdicts, /*anew=*/true);
 }
 
@@ -417,7 +417,7 @@ Result<std::vector<MeasurementRecord>> Store::measurements(RunId run) const {
 }
 Result<std::vector<ProcessRecord>> Store::processes(RunId run) const { return impl_->get<ProcessRecord>(run); }
 Result<std::vector<EventRecord>> Store::events(RunId run) const { return impl_->get<EventRecord>(run); }
-Result<std::vector<VerdictRecord>> Store::verdicts(RunId run) const { return impl_->get<VerdictRecord>(run); }
+Result<std::vector<Check>> Store::verdicts(RunId run) const { return impl_->get<Check>(run); }
 
 Status Store::add_samples(RunId run, std::span<const SeriesSample> samples) {
   return guarded("cannot store samples", [&] { return impl_->series.add(run, samples); });

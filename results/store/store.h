@@ -90,12 +90,12 @@ struct NodeRecord {
   [[nodiscard]] bool agentless() const { return agent_version == "none"; }
 };
 
-// VerdictRecord::temporal of the verdicts of services, their writes and restarts.
+// Check::temporal of the verdicts of services, their writes and restarts.
 inline constexpr std::string_view kServiceKey = "service";
-// VerdictRecord::temporal of a workload's verdict.
+// Check::temporal of a workload's verdict.
 inline constexpr std::string_view kAppKey = "workload";
 
-struct VerdictRecord {
+struct Check {
   std::string expectation, quote, definition, verdict, unit, evidence;
   std::string title;   // the expectation's title
   std::string during;  // the expectation's phase; empty if it searches several phases
@@ -160,7 +160,7 @@ class Store {
   Status put_process(RunId run, const ProcessRecord& process);
   Status add_event(RunId run, const EventRecord& event);
   // Replaces the verdicts of all the run's expectations.
-  Status put_verdicts(RunId run, std::span<const VerdictRecord> verdicts);
+  Status put_verdicts(RunId run, std::span<const Check> verdicts);
 
   // Appends samples. A value equal to the series' newest segment extends that segment, unless the gap since is longer
   // than `stale_after`. A sample that is older than its series' newest one is stored just after it. `stale_after` is
@@ -183,7 +183,7 @@ class Store {
   Result<std::vector<MeasurementRecord>> measurements(RunId run) const;
   Result<std::vector<ProcessRecord>> processes(RunId run) const;  // by planned instant
   Result<std::vector<EventRecord>> events(RunId run) const;
-  Result<std::vector<VerdictRecord>> verdicts(RunId run) const;
+  Result<std::vector<Check>> verdicts(RunId run) const;
   Result<std::vector<std::string>> signals(RunId run) const;  // names of its recorded signals
   // Returns the series of these signals, or of all signals if the list is empty.
   Result<std::vector<Series>> series(RunId run, std::span<const std::string> signals = {}) const;

@@ -30,7 +30,7 @@ std::string definition(const Expectation& expectation) {
                      expectation.within->text());
 }
 
-VerdictRecord verdict_record(const Verdict& verdict, const Expectation& expectation) {
+Check verdict_record(const Verdict& verdict, const Expectation& expectation) {
   return {.expectation = verdict.expectation,
           .quote = expectation.quote,
           .definition = definition(expectation),
@@ -58,8 +58,8 @@ VerdictRecord verdict_record(const Verdict& verdict, const Expectation& expectat
           .deciding_series = verdict.deciding_series};
 }
 
-VerdictRecord invariant_record(const Verdict& verdict, Invariant code) {
-  VerdictRecord record = verdict_record(verdict, {});
+Check invariant_record(const Verdict& verdict, Invariant code) {
+  Check record = verdict_record(verdict, {});
   record.title = type_of(code).holds;
   record.temporal = kInvariantKey;
   record.definition = fmt::format("{} {}", kInvariantKey, to_string(code));
@@ -185,7 +185,7 @@ class RunJudge {
 
   void add_objective(const ServiceVerdict& service, std::string_view key) {
     add_expectation({}, service.verdict, service.is_of_safety);
-    VerdictRecord& record = records_.back();
+    Check& record = records_.back();
     record.title = service.title;
     record.temporal = key;
     record.definition = service.definition;
@@ -249,7 +249,7 @@ class RunJudge {
   JudgeContext context_;
   const std::string unproven_;
   const std::set<Invariant> undecided_;
-  std::vector<VerdictRecord> records_;
+  std::vector<Check> records_;
   std::map<VerdictKind, std::vector<std::string>> ids_;  // of `records_`
 };
 

@@ -22,10 +22,10 @@ inline constexpr std::array kCodesOfBusyMachine{VerdictCode::kShortOfCpu, Verdic
 
 struct Judgement {
   RunVerdict verdict = RunVerdict::kInconclusive;
-  std::string reason = {};                  // why the run did not pass
-  std::vector<VerdictRecord> records = {};  // the expectations, required invariants, services and workloads
-  std::string damage = {};                  // what the record lacks, if that prevented its evaluation
-  std::optional<RunResult> result = {};     // empty if the run was not evaluated
+  std::string reason = {};               // why the run did not pass
+  std::vector<Check> records = {};       // the expectations, required invariants, services and workloads
+  std::string damage = {};               // what the record lacks, if that prevented its evaluation
+  std::optional<RunResult> result = {};  // empty if the run was not evaluated
 };
 
 // Judges a run that has ended, without side effects. It must have the series of the signals that the expectations, the

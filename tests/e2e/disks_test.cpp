@@ -26,8 +26,8 @@ TEST_P(StoresOnDisks, PassOnlyIfSound) {
   EXPECT_EQ(value_of(work.store().run(1)).verdict, tried.refuted.empty() ? RunVerdict::kPassed : RunVerdict::kFailed);
   if (tried.refuted.empty()) return;
   EXPECT_THAT(value_of(work.store().verdicts(1)),
-              testing::Contains(testing::AllOf(testing::Field(&VerdictRecord::expectation, tried.refuted),
-                                               testing::Field(&VerdictRecord::verdict, "refuted"))));
+              testing::Contains(testing::AllOf(testing::Field(&Check::expectation, tried.refuted),
+                                               testing::Field(&Check::verdict, "refuted"))));
 }
 
 constexpr const char* kAllLosePower = "t2-r3-all-zones-lose-power";

@@ -34,7 +34,7 @@ TEST_P(FollowerZone, PassesOnlyIfASchedulerTakesOver) {
   SCOPED_TRACE(done.out + done.err);
   EXPECT_EQ(value_of(work.store().run(1)).verdict, placement.verdict);
   const auto verdicts = value_of(work.store().verdicts(1));
-  const auto updates = std::ranges::find(verdicts, "updates-work", &VerdictRecord::expectation);
+  const auto updates = std::ranges::find(verdicts, "updates-work", &Check::expectation);
   ASSERT_NE(updates, verdicts.end());
   EXPECT_EQ(updates->verdict, placement.verdict == RunVerdict::kPassed ? "confirmed" : "refuted");
 }

@@ -40,7 +40,7 @@ class StoreWithLogin {
   }
 
   [[nodiscard]] std::string verdict_of(const std::string& expectation) const {
-    for (const VerdictRecord& verdict : value_of(work_.store().verdicts(1))) {
+    for (const Check& verdict : value_of(work_.store().verdicts(1))) {
       if (verdict.expectation == expectation) return verdict.verdict;
     }
     return "";

@@ -125,7 +125,7 @@ during = "recovery"
 always = "min(port.ok) == 1"
 )");
   EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
-  for (const VerdictRecord& verdict : value_of(work_.store().verdicts(1))) {
+  for (const Check& verdict : value_of(work_.store().verdicts(1))) {
     if (verdict.condition.empty()) continue;  // an objective
     EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? "refuted" : "confirmed") << verdict.evidence;
   }
@@ -194,8 +194,8 @@ recover_within = "2s"
   const auto done = run_to_end({"/usr/bin/unshare", "--net", zonequake(), "run", work_.file("e.toml", experiment),
                                 "--cluster", work_.cluster_file(), "--db", work_.db()},
                                seconds(120));
-  const std::vector<VerdictRecord> verdicts = value_of(work_.store().verdicts(1));
-  const auto entry = std::ranges::find(verdicts, "entry.during-fault", &VerdictRecord::expectation);
+  const std::vector<Check> verdicts = value_of(work_.store().verdicts(1));
+  const auto entry = std::ranges::find(verdicts, "entry.during-fault", &Check::expectation);
   ASSERT_NE(entry, verdicts.end()) << done.out << done.err;
   EXPECT_EQ(entry->code, "objective-missed") << entry->evidence;
 }

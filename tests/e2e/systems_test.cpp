@@ -69,7 +69,7 @@ TEST(UnsoundSystems, RedisSentinelLosesAcknowledgedWrites) {
   const Store store = work.store();
   EXPECT_EQ(value_of(store.run(1)).verdict, RunVerdict::kFailed);
   std::map<std::string, std::string> verdicts;
-  for (const VerdictRecord& verdict : value_of(store.verdicts(1))) {
+  for (const Check& verdict : value_of(store.verdicts(1))) {
     verdicts[verdict.expectation] = verdict.verdict;
   }
   EXPECT_EQ(verdicts["old-leader-gives-up"], "refuted") << done.out;
@@ -99,8 +99,7 @@ TEST(UnsoundSystems, RedisThatNeedsAllReplicasServesOnlyReads) {
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(300));
   EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
   std::map<std::string, std::string> verdicts;
-  for (const VerdictRecord& verdict : value_of(work.store().verdicts(1)))
-    verdicts[verdict.expectation] = verdict.verdict;
+  for (const Check& verdict : value_of(work.store().verdicts(1))) verdicts[verdict.expectation] = verdict.verdict;
   EXPECT_EQ(verdicts["majority-serves-writes"], "refuted") << done.out;
   EXPECT_EQ(verdicts["majority-serves-reads"], "confirmed") << done.out;
 }
@@ -156,8 +155,8 @@ TEST(Mongodb, AcknowledgesNoWriteLongAfterTheElection) {
   Workspace work("mongodb-3.toml");
   const auto done = run_to_end(work.run_command("t2-c6-coordinator-leader-zone"), seconds(420));
   EXPECT_THAT(value_of(work.store().verdicts(1)),
-              testing::Contains(testing::AllOf(testing::Field(&VerdictRecord::expectation, "member-not-served"),
-                                               testing::Field(&VerdictRecord::verdict, "refuted"))))
+              testing::Contains(testing::AllOf(testing::Field(&Check::expectation, "member-not-served"),
+                                               testing::Field(&Check::verdict, "refuted"))))
       << done.out << done.err;
 }
 
@@ -166,8 +165,8 @@ TEST(Nomad, ReschedulesTheCanariesOfAnIsolatedZone) {
   Workspace work("nomad-3.toml");
   const auto done = run_to_end(work.run_command("t2-c5-follower-zone"), seconds(420));
   EXPECT_THAT(value_of(work.store().verdicts(1)),
-              testing::Contains(testing::AllOf(testing::Field(&VerdictRecord::expectation, "rescheduled-elsewhere"),
-                                               testing::Field(&VerdictRecord::verdict, "confirmed"))))
+              testing::Contains(testing::AllOf(testing::Field(&Check::expectation, "rescheduled-elsewhere"),
+                                               testing::Field(&Check::verdict, "confirmed"))))
       << done.out << done.err;
   EXPECT_THAT(work.leftovers(), IsEmpty());
 }

@@ -61,16 +61,16 @@ std::string sound_store() {
   check(store.add_measurements(run, {&measurement, 1}));
   check(store.put_process(run, {.node = "a1", .step = "kill", .target = "x.service"}));
   check(store.add_event(run, {7, EventKind::kNote, "a1", "x"}));
-  const VerdictRecord verdict{.expectation = "e",
-                              .definition = "always x == 1",
-                              .verdict = "refuted",
-                              .unit = "s",
-                              .evidence = "x",
-                              .title = "t",
-                              .during = "cut",
-                              .measured = 3,
-                              .bound = 1,
-                              .margin = -2};
+  const Check verdict{.expectation = "e",
+                      .definition = "always x == 1",
+                      .verdict = "refuted",
+                      .unit = "s",
+                      .evidence = "x",
+                      .title = "t",
+                      .during = "cut",
+                      .measured = 3,
+                      .bound = 1,
+                      .margin = -2};
   check(store.put_verdicts(run, {&verdict, 1}));
   const Sample sample{"master.up", {{"node", "a1"}}, mono_from_ns(6), 1};
   const Store::SeriesSample reported{&sample, std::chrono::seconds(3)};

@@ -94,7 +94,7 @@ std::string cell_of_app(const AppSummary& summary, const AppStage& pods, const R
 // Takes the standing from the stored verdicts, so that a table cannot contradict its run.
 void read_app_verdicts(const RunReport& report, bool is_sound, AppSummary& summary) {
   bool has_any = false, has_failed = false;
-  for (const VerdictRecord& record : report.verdicts) {
+  for (const Check& record : report.verdicts) {
     if (!summary.owns(record.expectation)) continue;
     has_any = true;
     if (record.verdict == to_string(VerdictKind::kConfirmed)) continue;

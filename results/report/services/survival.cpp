@@ -385,7 +385,7 @@ std::string reason_for_all(const RunReport& report, const SurvivalRun& run,
   // Such a finding would keep the rest from passing, so what has held is undecided too.
   const bool is_in_doubt = findings_in(report.events).has(FindingEffect::kInconclusive);
   std::vector<std::string> reasons;
-  for (const VerdictRecord& record : report.verdicts) {
+  for (const Check& record : report.verdicts) {
     if (record.verdict == to_string(VerdictKind::kConfirmed) && !is_in_doubt) continue;
     const auto reason = record.expectation.ends_with(kRestartedSuffix)
                             ? accepted.begin()

@@ -79,7 +79,7 @@ class WholeRun : public ResultsTest {
                           .events = {{.message = "no space left", .seen_by = "a1", .remedy = "a larger disk"}}}));
     expect(put_logs(store(), run, some_logs()));
     expect(store().add_event(run, {start + kOneSecond, EventKind::kNote, "a1", "steady, and \"quiet\""}));
-    VerdictRecord verdict;
+    Check verdict;
     verdict.expectation = "apps-run-on";
     verdict.title = "apps run on";
     verdict.verdict = "confirmed";

@@ -113,7 +113,7 @@ TEST_F(SeriesOfRuns, RetriesOnlyWhatABusyMachineLeftUndecidedAndOnlyOnANewTestbe
   targets_[0].disposable = true;
   for (const RunId run : {1, 2, 3, 5, 7, 8}) {
     special_[run].verdict = run == 5 ? RunVerdict::kFailed : RunVerdict::kInconclusive;
-    std::vector<VerdictRecord>& verdicts = verdicts_[run] = std::vector<VerdictRecord>(2);
+    std::vector<Check>& verdicts = verdicts_[run] = std::vector<Check>(2);
     verdicts[0].expectation = std::to_string(run);
     verdicts[0].verdict = "confirmed";
     verdicts[1].verdict = "inconclusive";
@@ -171,7 +171,7 @@ TEST_F(SeriesSideBySide, RunsEachTurnOnceAndRemovesAllTestbeds) {
 
 TEST_F(SeriesSideBySide, RepeatsARunOfABusyMachineOnTheOtherTestbed) {
   special_[1].verdict = RunVerdict::kInconclusive;
-  verdicts_[1] = std::vector<VerdictRecord>(1);
+  verdicts_[1] = std::vector<Check>(1);
   verdicts_[1][0].verdict = "inconclusive";
   verdicts_[1][0].code = "short-of-cpu";
   EXPECT_TRUE(run_on_copies({.retries_if_busy = true}));

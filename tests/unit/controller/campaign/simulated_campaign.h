@@ -94,7 +94,7 @@ class SimulatedCampaign : public RecordedSeries, public SeriesListener {
   std::map<RunId, RunAs> special_;  // all other runs pass
   std::map<RunId, FindingCode> findings_;
   std::map<RunId, ProcessRecord> steps_;
-  std::map<RunId, std::vector<VerdictRecord>> verdicts_;
+  std::map<RunId, std::vector<Check>> verdicts_;
   // The target of each run, in lower case for the second experiment. Parentheses enclose the life of a testbed.
   std::string log_;
   RunId runs_ = 0;

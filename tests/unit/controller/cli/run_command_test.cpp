@@ -135,7 +135,7 @@ TEST_F(SeriesTable, AccountsForEveryRun) {
 TEST_F(SeriesTable, CountsOnlyAPlainPassAsPassedForACaveat) {
   experiments_[0].caveat = experiments_[1].caveat = "T2-C6";
   const auto elected = [](const char* verdict, double measured) {
-    VerdictRecord record{};
+    Check record{};
     record.expectation = "elected";
     record.verdict = verdict;
     record.measured = measured;

@@ -561,7 +561,7 @@ TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {
       {"confirmed", true}, {"refuted", false}, {"inconclusive", std::nullopt}};
   for (RunId run = 0; const auto& [second, met] : cases) {
     record({.labels = TrialKey{Purpose::kRung, "latency/10ms"}.labels()});
-    std::vector<VerdictRecord> verdicts(2);
+    std::vector<Check> verdicts(2);
     verdicts[0].temporal = verdicts[1].temporal = kServiceKey;
     verdicts[0].expectation = "shop.during-fault";
     verdicts[0].verdict = "confirmed";
@@ -576,7 +576,7 @@ TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {
 
 TEST_F(RecordedTrials, AreNotMetIfAWorkloadFailsBesideASoundService) {
   record({.labels = TrialKey{Purpose::kSearch, "zone-a/drop/long"}.labels()});
-  std::vector<VerdictRecord> verdicts(2);
+  std::vector<Check> verdicts(2);
   verdicts[0].temporal = kServiceKey;
   verdicts[0].expectation = "cart.served";
   verdicts[0].verdict = "confirmed";
@@ -591,7 +591,7 @@ TEST_F(RecordedTrials, AreNotMetIfAWorkloadFailsBesideASoundService) {
 
 TEST_F(RecordedTrials, ProveAWrongWriteOfAServiceAtOnce) {
   record({.labels = TrialKey{Purpose::kSearch, "zone-a/drop/long"}.labels()});
-  std::vector<VerdictRecord> verdicts(1);
+  std::vector<Check> verdicts(1);
   verdicts[0].temporal = kServiceKey;
   verdicts[0].expectation = "cart.writes";
   verdicts[0].verdict = "refuted";

@@ -38,7 +38,7 @@ class History : public test::PlayedDay {
       if (experiment > 0) return;
       RunFilter newest;
       newest.limit = 1;
-      VerdictRecord verdict;
+      Check verdict;
       verdict.expectation = "leader";
       verdict.title = "a leader again";
       verdict.definition = "eventually count(master.leads == 1) == 1";

@@ -83,7 +83,7 @@ TEST_F(ComparedRuns, ExcludingARunHidesItsLatenessButNotItsLostWrites) {
 TEST_F(ComparedRuns, ExcludingARunDoesNotHideTheWrongWritesOfAService) {
   record({.release = "1"});
   record({.release = "2", .verdict = RunVerdict::kFailed, .cpu_wait = 0.6});
-  std::vector<VerdictRecord> verdicts(2);
+  std::vector<Check> verdicts(2);
   verdicts[0].expectation = "shop.during-fault";
   verdicts[1].expectation = "shop.writes";
   verdicts[0].verdict = verdicts[1].verdict = "refuted";

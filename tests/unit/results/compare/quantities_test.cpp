@@ -166,9 +166,9 @@ TEST_F(GeneralQuantities, TheNumberOfAnOwnSignalIsItsMeanOverTime) {
   EXPECT_EQ(measured_run().own.at("errors"), (std::vector<Value>{{}, {}, {}, {.value = 3}, {.value = 2}}));
 }
 
-VerdictRecord verdict(const std::string& expectation, const std::string& outcome, std::optional<double> measured,
-                      std::optional<double> bound, std::optional<double> watched = 100) {
-  VerdictRecord record;
+Check verdict(const std::string& expectation, const std::string& outcome, std::optional<double> measured,
+              std::optional<double> bound, std::optional<double> watched = 100) {
+  Check record;
   record.expectation = record.title = expectation;
   record.verdict = outcome;
   record.unit = watched ? "s" : "";
@@ -179,7 +179,7 @@ VerdictRecord verdict(const std::string& expectation, const std::string& outcome
   return record;
 }
 
-MeasuredRun run_with(std::vector<VerdictRecord> verdicts) {
+MeasuredRun run_with(std::vector<Check> verdicts) {
   return {.verdicts = std::move(verdicts), .general = std::vector<Value>(general_quantities().size()), .own = {}};
 }
 
@@ -207,7 +207,7 @@ TEST(Quantities, AnExpectationIsComparedByItsOutcomeAndItsTime) {
 
 TEST(Quantities, TimesOfZonequakeItselfAreLeftOut) {
   const auto is_timed = [](const std::string& condition) {
-    VerdictRecord record = verdict("it", "confirmed", 1, 10);
+    Check record = verdict("it", "confirmed", 1, 10);
     record.condition = condition;
     const std::vector<std::vector<MeasuredRun>> sides{{run_with({record})}};
     return find(quantities_of(sides), "time.it") != nullptr;
@@ -249,7 +249,7 @@ TEST(Quantities, WorstValuesAreInTheUnitOfTheirExpectation) {
   const auto unit_of = [](const std::string& temporal, const std::string& condition) {
     std::vector<std::vector<MeasuredRun>> sides;
     for (const double measured : {7.0, 129.0}) {
-      VerdictRecord slow = verdict("slow", "refuted", measured, 5, std::nullopt);
+      Check slow = verdict("slow", "refuted", measured, 5, std::nullopt);
       slow.temporal = temporal;
       slow.condition = condition;
       sides.push_back({run_with({slow})});

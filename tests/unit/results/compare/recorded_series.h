@@ -75,7 +75,7 @@ class RecordedSeries : public ResultsTest {
     if (as.lost) {
       ASSERT_TRUE(add(*id, {"write.lost", {}, MonoTime{}, as.lost}, std::chrono::hours(1)));
     }
-    VerdictRecord verdict;
+    Check verdict;
     verdict.expectation = "zone-is-given-up";
     verdict.title = "zone is unreachable";
     verdict.definition = "max(known member.state{zone=cut}) == 0 within 20s";

@@ -60,7 +60,7 @@ class DiagnosedShop : public testing::Test {
     run_.requests = test::shop_traffic(run_.plan.services[0], 120, test::shop_down(from, until));
     run_.verdicts.clear();
     for (const ServiceVerdict& judged : service_verdicts(run_, judge_services(run_))) {
-      VerdictRecord& verdict = run_.verdicts.emplace_back();
+      Check& verdict = run_.verdicts.emplace_back();
       verdict.expectation = judged.verdict.expectation;
       verdict.verdict = to_string(judged.verdict.kind);
       verdict.temporal = kServiceKey;
@@ -145,7 +145,7 @@ TEST_F(DiagnosedShop, AnInstanceThatCannotStartIsExplainedByItsOwnConnections) {
   settings.node = "c1";
   talks(settings, {}, {.connecting = 1, .attempts = 1});
   run_.plan.steps.push_back({.nodes = {"c1"}});
-  VerdictRecord& restarted = run_.verdicts.emplace_back();
+  Check& restarted = run_.verdicts.emplace_back();
   restarted.expectation = "c1.restarted";
   restarted.temporal = kServiceKey;
   restarted.verdict = to_string(VerdictKind::kConfirmed);
@@ -445,7 +445,7 @@ TEST_F(DiagnosedPods, AFailedWorkloadIsExplainedOnceWithOrWithoutRequests) {
   deploys("cart", {"a1"});
   run_.plan.apps.push_back({.name = "cart"});
   run_.series = {test::pods_ready_on("a1", 1), test::app_series(signals::kAppDesired, {}, 1)};
-  VerdictRecord& verdict = run_.verdicts.emplace_back();
+  Check& verdict = run_.verdicts.emplace_back();
   verdict.expectation = std::string("cart") + kReadyDuringFault;
   verdict.verdict = to_string(VerdictKind::kRefuted);
   verdict.temporal = kAppKey;
@@ -581,7 +581,7 @@ class DiagnosedCanary : public DiagnosedShop {
   }
 
   void refutes(const std::string& expectation, const std::string& phase) {
-    VerdictRecord& verdict = run_.verdicts.emplace_back();
+    Check& verdict = run_.verdicts.emplace_back();
     verdict.expectation = expectation;
     verdict.verdict = to_string(VerdictKind::kRefuted);
     verdict.temporal = "eventually";

@@ -37,7 +37,7 @@ class HtmlTest : public test::ResultsTest {
                 {"partition", 0, 30 * kSecond, kFault, kFault + 30 * kSecond},
                 {"recovery", 30 * kSecond, 60 * kSecond, kFault + 30 * kSecond, kFault + 60 * kSecond}}));
     EXPECT_TRUE(store().put_nodes(id, std::vector<NodeRecord>{node("a1", "a", 0), node(name, "b", 1)}));
-    EXPECT_TRUE(store().put_verdicts(id, std::vector<VerdictRecord>{verdict()}));
+    EXPECT_TRUE(store().put_verdicts(id, std::vector<Check>{verdict()}));
     FaultEvidenceRecord evidence;
     evidence.node = "a1";
     evidence.reported.set_from_mono_ns(kFault);
@@ -95,8 +95,8 @@ class HtmlTest : public test::ResultsTest {
     return result;
   }
 
-  static VerdictRecord verdict() {
-    VerdictRecord verdict;
+  static Check verdict() {
+    Check verdict;
     verdict.expectation = "copies-elsewhere";
     verdict.title = "copies ran in other zones";
     verdict.during = "partition";

@@ -98,7 +98,7 @@ TEST(PublishedSchema, DescribesInWholeSentences) {
 TEST_F(PipelinesTest, TheXmlIsThatOfJUnit) {
   const RunId judged = complete();
   finish(judged, RunVerdict::kFailed, "refuted: apps-continue");
-  VerdictRecord open = verdicts().front();
+  Check open = verdicts().front();
   open.title = R"(a "title" <with> signs & more)";
   open.verdict = "inconclusive";
   open.evidence = "unknown\x01\nfrom +1s on";
@@ -164,7 +164,7 @@ TEST_F(PipelinesTest, WhatFailedBeforeARunWasEndedIsReportedEverywhere) {
 // All expectations held, but nothing proves that the fault was in force.
 TEST_F(PipelinesTest, ARunWhoseFaultIsNotProvenIsNotGreen) {
   const RunId run = recorded();
-  VerdictRecord held = verdicts().front();
+  Check held = verdicts().front();
   held.verdict = "confirmed";
   ASSERT_TRUE(store().put_verdicts(run, std::vector{held}));
   finish(run, RunVerdict::kInconclusive, "14 packets that no gate can read");
@@ -175,7 +175,7 @@ TEST_F(PipelinesTest, ARunWhoseFaultIsNotProvenIsNotGreen) {
 }
 
 TEST_F(PipelinesTest, TheXmlIsGreenOnlyWhereTheExitCodeIs) {
-  VerdictRecord open = verdicts().front();
+  Check open = verdicts().front();
   open.verdict = "inconclusive";
   for (const RunVerdict verdict :
        {RunVerdict::kInconclusive, RunVerdict::kInvalid, RunVerdict::kAborted, RunVerdict::kInterrupted}) {

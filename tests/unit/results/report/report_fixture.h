@@ -52,8 +52,8 @@ class ReportTest : public ResultsTest {
     return result;
   }
 
-  static std::vector<VerdictRecord> verdicts() {
-    VerdictRecord met;
+  static std::vector<Check> verdicts() {
+    Check met;
     met.expectation = "copies-elsewhere";
     met.title = "copies ran in the other zones";
     met.during = "partition";
@@ -65,7 +65,7 @@ class ReportTest : public ResultsTest {
     met.measured = 12.25;
     met.bound = 40;
     met.margin = 27.75;
-    VerdictRecord missed;
+    Check missed;
     missed.expectation = "apps-continue";
     missed.title = "apps kept running";
     missed.during = "partition";

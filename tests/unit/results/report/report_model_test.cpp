@@ -244,7 +244,7 @@ TEST_F(ModelTest, QuotesWhatWasLoggedWhileAnExpectationFailed) {
   add_log("a2", "error <b>", 2, 11);
   add_log("a1", "panic", 3, 1);
   add_log("a1", "fatal after the heal", 70, 5);
-  VerdictRecord& verdict = run_.verdicts.front();
+  Check& verdict = run_.verdicts.front();
   verdict.verdict = "confirmed";
   run_.verdicts.resize(1);
   EXPECT_THAT(make_report_model(test::evaluated(run_)).new_in_logs, IsEmpty());

@@ -27,7 +27,7 @@ TEST_F(SummaryTest, GoldenFailedRun) {
 
 TEST_F(SummaryTest, GoldenPassedRun) {
   RunReport passed = report(RunVerdict::kPassed);
-  std::erase_if(passed.verdicts, [](const VerdictRecord& verdict) { return verdict.verdict == "refuted"; });
+  std::erase_if(passed.verdicts, [](const Check& verdict) { return verdict.verdict == "refuted"; });
   test::expect_golden("run-passed.txt", render_summary(passed, {}));
 }
 
@@ -73,7 +73,7 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   EXPECT_EQ(display(verdict("confirmed", soon, 3.456, 7.5)), "ok: after 3.5 s, at most 7.5 s");
   EXPECT_EQ(display(verdict("confirmed", soon, 0, 90)), "ok: at once, at most 1m30s");
   EXPECT_EQ(display(verdict("refuted", soon, 7.512, 7.5)), "FAIL: after 7.512s, at most 7.5s");
-  VerdictRecord never = verdict("refuted", soon, std::nullopt, 40);
+  Check never = verdict("refuted", soon, std::nullopt, 40);
   never.watched = 69.3;
   EXPECT_EQ(display(never), "FAIL: not within 1m09s, at most 40 s");
   EXPECT_EQ(display(verdict("confirmed", serves, 1, 1)), "ok: held for 1m00s");
@@ -87,7 +87,7 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   EXPECT_EQ(display(verdict("confirmed", "always max(write.acknowledged) <= baseline + 10", 133, 140)),
             "ok: held for 1m00s");
   EXPECT_EQ(display(verdict("inconclusive", least, 3, 3)), "?: ");
-  VerdictRecord forgiven = verdict("confirmed", least, 3, 3);
+  Check forgiven = verdict("confirmed", least, 3, 3);
   forgiven.violations = 2;
   EXPECT_EQ(display(forgiven), "ok: below 3 only briefly, at least 3");
   forgiven.condition = "min(master.serves) == 1";
@@ -99,12 +99,12 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   EXPECT_EQ(display(verdict("refuted", "always sum(write.lost) <= 0", 451, 0)), "FAIL: up to 451, at most 0");
   EXPECT_EQ(display(verdict("refuted", "always max(write.acknowledged) <= baseline + 10", 421, 151)),
             "FAIL: 270 too many");
-  VerdictRecord often = verdict("refuted", serves, 0, 1);
+  Check often = verdict("refuted", serves, 0, 1);
   often.code = "over-tolerance";
   often.violations = 5;
   often.violated_seconds = 11;
   EXPECT_EQ(display(often), "FAIL: violated for 11 s, 5 times");
-  VerdictRecord found = verdict("found", "", std::nullopt, std::nullopt);
+  Check found = verdict("found", "", std::nullopt, std::nullopt);
   found.among = {"at-40", "at-10", "at-1m"};
   found.held_in = {"at-40", "at-10"};
   EXPECT_EQ(display(found), "->: in at-40, at-10");
@@ -120,7 +120,7 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
 TEST_F(SummaryTest, TimesAfterAFaultCountFromItsHeal) {
   RunReport run = report(RunVerdict::kPassed);
   run.phases[2].from_mono_ns = kFault + 60 * kSecond;
-  VerdictRecord back = verdict("confirmed", "sum(app.answers) == 3 within 10s", 4.26, 31);
+  Check back = verdict("confirmed", "sum(app.answers) == 3 within 10s", 4.26, 31);
   EXPECT_EQ(describe_verdict(run, back).measured, "after 4.3 s");
   back.during = "recovery";
   EXPECT_EQ(describe_verdict(run, back).measured, "4.3 s after the heal");
@@ -139,7 +139,7 @@ TEST_F(SummaryTest, TimesCountFromTheNewestOfSeveralFaults) {
   second.reported.set_from_mono_ns(kFault + 40 * kSecond);
   run.evidence.push_back(second);
   run.phases[1].from_mono_ns = kFault + 40 * kSecond;
-  const VerdictRecord soon = verdict("confirmed", "sum(app.answers) == 3 within 10s", 3, 15);
+  const Check soon = verdict("confirmed", "sum(app.answers) == 3 within 10s", 3, 15);
   EXPECT_EQ(describe_verdict(run, soon).measured, "after 3 s");
   EXPECT_EQ(describe_verdict(run, soon).bound, "at most 15 s");
 }
@@ -161,7 +161,7 @@ TEST_F(SummaryTest, TimesCountFromTheFaultWhereverTheirPhaseBegins) {
   EXPECT_EQ(display.bound, "at most 51 s");
   const auto before = describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", 0, 31));
   EXPECT_EQ(before.measured, "within 20 s") << "it was so when its phase began";
-  VerdictRecord never = verdict("refuted", "sum(app.answers) == 3 within 10s", std::nullopt, 31);
+  Check never = verdict("refuted", "sum(app.answers) == 3 within 10s", std::nullopt, 31);
   never.watched = 40;
   EXPECT_EQ(describe_verdict(run, never).measured, "not within 1m00s");
 }
@@ -175,7 +175,7 @@ TEST_F(SummaryTest, TimesCountFromTheFaultHoweverLateInItsPhaseItComes) {
   EXPECT_EQ(display(2.2).measured, "after 1.2 s");
   EXPECT_EQ(display(2.2).bound, "at most 9 s");
   EXPECT_EQ(display(0.5).measured, "0.5 s before the fault");
-  VerdictRecord steady = verdict("confirmed", "sum(app.answers) == 3 within 10s", 3, 10);
+  Check steady = verdict("confirmed", "sum(app.answers) == 3 within 10s", 3, 10);
   steady.during = "baseline";
   EXPECT_EQ(describe_verdict(run, steady).measured, "after 3 s");
 }
@@ -187,7 +187,7 @@ TEST_F(SummaryTest, FitsAScreen) {
   run.verdicts.clear();
   for (const char* kind : {"confirmed", "inconclusive", "refuted"}) {
     for (int i = 0; i < 12; ++i) {
-      VerdictRecord record = verdict(kind, "always sum(app.answers{zone!=cut}) >= baseline", 2, 3);
+      Check record = verdict(kind, "always sum(app.answers{zone!=cut}) >= baseline", 2, 3);
       record.title = fmt::format("{} the old leader launched only while leading", i);
       record.evidence =
           "sum(app.answers{zone!=cut}) = 3, not >= baseline (4) from +52.626s to +1m08s (15.503s): "
@@ -303,7 +303,7 @@ TEST_F(SummaryTest, ARunThatArmedNoNodeHasNothingToSayOfNetworks) {
 TEST_F(SummaryTest, AFailureKeepsItsEvidenceOnAFullScreen) {
   RunReport run = report(RunVerdict::kFailed);
   run.run.title = std::string(80 * kSummaryLines, 'x');
-  for (VerdictRecord& stored : run.verdicts) stored.evidence = "the-evidence";
+  for (Check& stored : run.verdicts) stored.evidence = "the-evidence";
   EXPECT_THAT(render_summary(run, {}), HasSubstr("the-evidence"));
 }
 

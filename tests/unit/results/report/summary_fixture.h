@@ -30,9 +30,9 @@ class SummaryTest : public ReportTest {
     return loaded;
   }
 
-  static VerdictRecord verdict(const std::string& kind, const std::string& definition, std::optional<double> measured,
-                               std::optional<double> bound) {
-    VerdictRecord record;
+  static Check verdict(const std::string& kind, const std::string& definition, std::optional<double> measured,
+                       std::optional<double> bound) {
+    Check record;
     record.expectation = "x";
     record.title = "it was so";
     record.during = "partition";
@@ -58,7 +58,7 @@ class SummaryTest : public ReportTest {
   }
 
   // "ok: watched for 1m00s", "FAIL: down to 2, at least 3"
-  std::string display(const VerdictRecord& record) {
+  std::string display(const Check& record) {
     const VerdictDisplay in = describe_verdict(report(RunVerdict::kPassed), record);
     std::string text = std::string(in.mark) + ": " + in.measured;
     if (!in.bound.empty()) text += ", " + in.bound;

@@ -155,7 +155,7 @@ TEST_F(ResultsTest, WhatBelongsToARunKeepsItsOrder) {
   ASSERT_THAT(*events, SizeIs(2));
   EXPECT_EQ(events->at(0).text, "first");
 
-  std::vector<VerdictRecord> verdicts(2);
+  std::vector<Check> verdicts(2);
   verdicts[0].expectation = "one";
   verdicts[0].measured = 1.5;
   verdicts[1].expectation = "two";

@@ -92,7 +92,7 @@ TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
   EXPECT_EQ(events.back().detail, "sha256 " + std::string(64, '0'));
 
   std::vector<std::string> verdicts;
-  for (const VerdictRecord& verdict : store->verdicts(1).value_or(std::vector<VerdictRecord>{})) {
+  for (const Check& verdict : store->verdicts(1).value_or(std::vector<Check>{})) {
     verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", verdict.rules, verdict.verdict, verdict.code,
                                    verdict.temporal, verdict.condition, verdict.violations, verdict.among.size(),
                                    fmt::join(verdict.held_in, "+"), verdict.failed_in));

@@ -100,7 +100,7 @@ TEST_F(GameDayTable, HasTheStepsOfAllEntriesAndTheirAcceptedFailures) {
   planned.cluster.services.at(0).accepted["flap:a"] = "OPS-1";
   GameDayRecord day;
   for (const GameDayExperiment& listed : planned.day.experiments) day.experiments.emplace_back().name = listed.run;
-  std::vector<VerdictRecord> refuted(1);
+  std::vector<Check> refuted(1);
   refuted[0].temporal = kServiceKey;
   refuted[0].expectation = "shop.during-fault";
   refuted[0].verdict = "refuted";
