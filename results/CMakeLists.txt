@@ -3,7 +3,8 @@ zq_library(zq_judge DIRS verdict/expectations verdict/history LINK zq_experiment
 target_compile_options(zq_judge PRIVATE $<$<CONFIG:Release>:-O2>)  # its inner loops visit every sample
 set_target_properties(zq_judge PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # g++ 12 crashes on one that was made with -O1
 zq_library(zq_store DIRS records store verdict/invariants verdict/proofs verdict/services verdict/workloads
-           FILES verdict/run_result.cpp verdict/verdict.cpp LINK zq_codec zq_judge PkgConfig::SQLITE SQLiteCpp)
+           FILES verdict/experiment_checks.cpp verdict/run_result.cpp verdict/verdict.cpp
+           LINK zq_codec zq_judge PkgConfig::SQLITE SQLiteCpp)
 zq_library(zq_results DIRS compare diagnosis report LINK zq_store)
 # A separate library, so that only the zonequake command links libpq.
 zq_library(zq_server DIRS server LINK zq_results PkgConfig::PQ)

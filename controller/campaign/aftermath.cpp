@@ -70,7 +70,7 @@ std::string find_damage(const Findings& findings, const Invariants& invariants) 
 
 bool was_machine_busy(const RecordedRun& recorded) {
   for (const VerdictCode code : kCodesOfBusyMachine) {
-    if (std::ranges::count(recorded.verdicts, to_string(code), &Check::code) > 0) return true;
+    if (std::ranges::count(recorded.verdicts, code, &Check::code) > 0) return true;
   }
   return !times_of_starvation(recorded).empty();
 }

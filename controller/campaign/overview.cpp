@@ -16,14 +16,14 @@ class RowResults {
  public:
   void add(const std::string& experiment, const RunOutcome& outcome, const std::vector<Check>& verdicts) {
     const bool deviates = passed_with_loss(outcome.verdict, outcome.reason) ||
-                          std::ranges::count(verdicts, "known-deviation", &Check::verdict) > 0;
+                          std::ranges::count(verdicts, VerdictKind::kKnownDeviation, &Check::verdict) > 0;
     if (outcome.verdict == RunVerdict::kPassed) {
       ++(deviates ? deviated_ : passed_);
     } else {
       ++(outcome.verdict == RunVerdict::kFailed ? failed_ : undecided_);
     }
     for (const Check& verdict : verdicts) {
-      if (verdict.verdict != "confirmed" || !verdict.measured) continue;
+      if (!verdict.is_confirmed() || !verdict.measured) continue;
       double& longest = seconds_[fmt::format("{}/{}", experiment, verdict.expectation)];
       longest = std::max(longest, *verdict.measured);
     }

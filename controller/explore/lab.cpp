@@ -30,11 +30,11 @@ void add_service_violations(std::span<const Check> verdicts, Invariants& found) 
   for (const Check& verdict : verdicts) {
     if (!verdict.is_objective()) continue;
     ++judged;
-    if (verdict.verdict == to_string(VerdictKind::kConfirmed)) ++met;
-    if (verdict.verdict != to_string(VerdictKind::kRefuted)) continue;
-    const std::string service = service_of_verdict(verdict.expectation);
+    if (verdict.is_confirmed()) ++met;
+    if (!verdict.is_refuted()) continue;
+    const std::string service = verdict.subject;
     const std::int64_t at = verdict.at_mono_ns.value_or(0);
-    const bool is_of_writes = verdict.expectation.ends_with(kWritesSuffix);
+    const bool is_of_writes = verdict.question == Question::kWrites;
     const char* const failure = is_of_writes ? "did not keep its writes" : "missed its objective";
     found.violations.push_back({is_of_writes ? Invariant::kWritesLost : Invariant::kServiceOutage,
                                 fmt::format("{} {}: {}", service, failure, verdict.evidence), at, at, service});
@@ -47,13 +47,13 @@ std::optional<bool> was_trial_met(std::span<const Check> verdicts, const Invaria
   const Check& first = verdicts.front();
   if (first.is_objective()) {
     const auto has_failed = [](const Check& verdict) {
-      return verdict.is_objective() && verdict.verdict == to_string(VerdictKind::kRefuted);
+      return verdict.is_objective() && verdict.is_refuted();
     };
     if (std::ranges::any_of(verdicts, has_failed)) return false;
     return found.held.contains(Invariant::kServiceOutage) ? std::optional(true) : std::nullopt;
   }
-  if (first.verdict == to_string(VerdictKind::kInconclusive)) return std::nullopt;
-  return first.verdict == to_string(VerdictKind::kConfirmed);
+  if (first.is_undecided()) return std::nullopt;
+  return first.is_confirmed();
 }
 
 }  // namespace

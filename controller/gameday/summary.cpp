@@ -74,7 +74,7 @@ std::string counted(const GameDayRecord& day) {
 }
 
 // Describes the run's expectations with the verdict `wanted`: "a new leader is elected: after 52 s, at most 45 s".
-std::vector<std::string> expectations_with(const ReportModel& model, std::string_view wanted) {
+std::vector<std::string> expectations_with(const ReportModel& model, VerdictKind wanted) {
   std::vector<std::string> found;
   for (const auto& [verdict, words] : model.expectations) {
     if (verdict.verdict != wanted) continue;
@@ -96,7 +96,7 @@ Refutations refuted_in(const Store& store, std::optional<RunId> run) {
   const auto report = RunReport::load(store, *run);
   if (!report) return {};
   const ReportModel model = make_report_model(*report);
-  return {expectations_with(model, "refuted"), expectations_with(model, "known-deviation")};
+  return {expectations_with(model, VerdictKind::kRefuted), expectations_with(model, VerdictKind::kKnownDeviation)};
 }
 
 // An entry in a game day's timeline: an experiment or an event. Experiments that did not run come last.

@@ -101,7 +101,7 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
   measured.invariants = report.result.invariants;
   for (const Check& verdict : report.verdicts) {
     const auto invariant = find_invariant(verdict.expectation);
-    if (invariant && verdict.temporal == kInvariantKey) {
+    if (invariant && verdict.kind == CheckKind::kInvariant) {
       measured.expected_invariants.push_back(*invariant);
     } else {
       measured.verdicts.push_back(verdict);
@@ -119,7 +119,7 @@ Result<std::vector<Failure>> find_failures(const Store& store, const Side& side,
       if (!says_something(report.run.verdict) && report.run.verdict != RunVerdict::kAborted) continue;
       ZQ_TRY(MeasuredRun run, measure(store, report));
       std::erase_if(run.verdicts, [](const Check& verdict) {
-        return !verdict.expectation.ends_with(kWritesSuffix) || verdict.verdict != to_string(VerdictKind::kRefuted);
+        return verdict.question != Question::kWrites || !verdict.is_refuted();
       });
       std::erase_if(run.invariants.violations, [](const InvariantViolation& violation) {
         return type_of(violation.code).of != InvariantClass::kSafety;
@@ -350,8 +350,8 @@ std::vector<Failure> failures_of(std::span<const MeasuredRun> runs) {
   }
   for (const MeasuredRun& run : runs) {
     for (const Check& verdict : run.verdicts) {
-      const bool is_known = verdict.verdict == to_string(VerdictKind::kKnownDeviation);
-      if (!is_known && verdict.verdict != to_string(VerdictKind::kRefuted)) continue;
+      const bool is_known = verdict.verdict == VerdictKind::kKnownDeviation;
+      if (!is_known && !verdict.is_refuted()) continue;
       add(run.id, {.id = "expectation." + verdict.expectation,
                    .text = fmt::format("The expectation \"{}\" did not hold{}", verdict.title,
                                        is_known ? " (a known deviation)" : ""),

@@ -178,14 +178,14 @@ QuantityValues collect(Quantity quantity, Sides sides, const std::string& expect
 }
 
 Value came_true(const Check& verdict) {
-  if (verdict.verdict == "confirmed") return {.value = 0};
-  if (verdict.verdict == "refuted" || verdict.verdict == "known-deviation") return {.value = 1};
+  if (verdict.is_confirmed()) return {.value = 0};
+  if (verdict.did_not_hold()) return {.value = 1};
   return {};
 }
 
 Value time_of(const Check& verdict) {
   if (verdict.measured) return {.value = round_to_clock(*verdict.measured)};
-  if (verdict.verdict == "refuted" || verdict.verdict == "known-deviation") {
+  if (verdict.did_not_hold()) {
     return {.not_within = verdict.bound};
   }
   const bool ended = verdict.watched && verdict.bound && *verdict.watched < *verdict.bound;
@@ -244,7 +244,7 @@ void add_invariant(Invariant code, Sides sides, std::vector<QuantityValues>& qua
 }
 
 void add_expectation(const Check& example, Sides sides, std::vector<QuantityValues>& quantities) {
-  if (example.verdict == "found") return;  // a search cannot fail
+  if (example.verdict == VerdictKind::kFound) return;  // a search cannot fail
   quantities.push_back(collect({.id = "expectation." + example.expectation,
                                 .title = example.title,
                                 .unit = "",

@@ -13,7 +13,6 @@
 #include "results/diagnosis/rules.h"
 #include "results/diagnosis/shortage.h"
 #include "results/store/recorded_run.h"
-#include "results/verdict/services/restarts.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -145,11 +144,11 @@ std::vector<Suspect> with_instance_suspects(const FailureScene& scene, const Rec
   return of_links;
 }
 
-std::set<std::string> failed_subjects(const RecordedRun& recorded, std::string_view key) {
+std::set<std::string> failed_subjects(const RecordedRun& recorded, CheckKind kind) {
   std::set<std::string> failed;
   for (const Check& verdict : recorded.verdicts) {
-    if (verdict.temporal == key && verdict.verdict == to_string(VerdictKind::kRefuted))
-      failed.insert(service_of_verdict(verdict.expectation));
+    if (verdict.kind == kind && verdict.is_refuted())
+      failed.insert(verdict.subject);
   }
   return failed;
 }
@@ -187,7 +186,7 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
 std::vector<Diagnosis> diagnose_canaries(const RecordedRun& recorded) {
   std::vector<Diagnosis> diagnoses;
   for (const Check& verdict : recorded.verdicts) {
-    if (verdict.verdict != to_string(VerdictKind::kRefuted)) continue;
+    if (!verdict.is_refuted()) continue;
     for (const FailureScene& scene : shortage_scenes(recorded, verdict)) {
       std::vector<Suspect> suspects = missing_replacements(scene, recorded);
       if (suspects.empty()) continue;
@@ -217,9 +216,10 @@ std::vector<Diagnosis> diagnose_restarts(const RecordedRun& recorded) {
   for (const RecordedStep& step : recorded.plan.steps) {
     for (const std::string& node : step.nodes) {
       const std::string name = step.system.empty() ? node : step.system;
-      const auto verdict =
-          std::ranges::find(recorded.verdicts, name + std::string(kRestartedSuffix), &Check::expectation);
-      if (verdict == recorded.verdicts.end() || verdict->verdict != to_string(VerdictKind::kRefuted)) continue;
+      const auto did_not_start = [&](const Check& check) {
+        return check.question == Question::kRestarted && check.subject == name && check.is_refuted();
+      };
+      if (std::ranges::none_of(recorded.verdicts, did_not_start)) continue;
       FailureScene scene = FailureScene::at_end_of(recorded, before_heal, before_heal.until);
       scene.service = name;
       scene.failure_rate = kTriesToStart;
@@ -237,8 +237,8 @@ std::vector<Diagnosis> diagnose_restarts(const RecordedRun& recorded) {
 }  // namespace
 
 std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
-  const std::set<std::string> failed = failed_subjects(recorded, kServiceKey);
-  std::set<std::string> unexplained = failed_subjects(recorded, kAppKey);
+  const std::set<std::string> failed = failed_subjects(recorded, CheckKind::kService);
+  std::set<std::string> unexplained = failed_subjects(recorded, CheckKind::kWorkload);
   if (recorded.run.verdict == RunVerdict::kInvalid) return {};
   std::vector<Diagnosis> diagnoses = diagnose_canaries(recorded);
   if (failed.empty() && unexplained.empty()) return diagnoses;

@@ -40,7 +40,7 @@ bool demands_instances(const ExprNode& node, const std::string& app) {
 // Returns when the expectation was violated or its bound ran out, whichever came first.
 std::optional<std::int64_t> instant_of_refutation(const RecordedRun& recorded, const Check& refuted) {
   const auto phase = std::ranges::find(recorded.phases, refuted.during, &PhaseRecord::name);
-  if (refuted.temporal == "always" || !refuted.bound || phase == recorded.phases.end() || !phase->from_mono_ns)
+  if (refuted.kind == CheckKind::kAlways || !refuted.bound || phase == recorded.phases.end() || !phase->from_mono_ns)
     return refuted.at_mono_ns;
   const std::int64_t deadline = *phase->from_mono_ns + from_seconds(*refuted.bound).count();
   return std::min(deadline, refuted.at_mono_ns.value_or(deadline));
@@ -50,7 +50,7 @@ std::optional<std::int64_t> instant_of_refutation(const RecordedRun& recorded, c
 
 std::vector<FailureScene> shortage_scenes(const RecordedRun& recorded, const Check& refuted) {
   const std::optional<std::int64_t> at = instant_of_refutation(recorded, refuted);
-  if (!at || refuted.temporal == "never" || !recorded.run.fault_mono_ns) return {};
+  if (!at || refuted.kind == CheckKind::kNever || !recorded.run.fault_mono_ns) return {};
   const auto phase = std::ranges::find_if(
       recorded.phases, [&](const PhaseRecord& of) { return of.until_mono_ns && *of.until_mono_ns > *at; });
   const Result<Expression> condition = Expression::parse_condition(refuted.condition, {});

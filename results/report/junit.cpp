@@ -46,11 +46,11 @@ std::string_view count_open(const RunRecord& run, Counts& counts) {
 
 // Returns the first suspect if the verdict is a failure that it explains.
 std::string diagnosis_of_verdict(const ReportModel& model, const Check& verdict) {
-  if (verdict.verdict != to_string(VerdictKind::kRefuted)) return "";
-  const std::string name = service_of_verdict(verdict.expectation);
+  if (!verdict.is_refuted()) return "";
+  const std::string name = verdict.subject;
   for (const ExplainedFailure& failure : model.diagnoses) {
-    if ((verdict.temporal == kServiceKey && failure.diagnosis.service == name) ||
-        (verdict.temporal == kAppKey && contains(failure.diagnosis.apps, name)) ||
+    if ((verdict.kind == CheckKind::kService && failure.diagnosis.service == name) ||
+        (verdict.kind == CheckKind::kWorkload && contains(failure.diagnosis.apps, name)) ||
         contains(failure.diagnosis.expectations, verdict.expectation))
       return render_first_suspects({&failure, 1}, kWholeLines);
   }
@@ -64,7 +64,7 @@ std::string outcome_of(const RunRecord& run, const ReportModel& model, const Exp
   std::string measured = display.measured;
   if (!display.bound.empty()) measured += (measured.empty() ? "" : ", ") + display.bound;
   const auto outcome = [&](std::string_view element) {
-    return fmt::format(R"(<{0} type="{1}" message="{2}">{3}</{0}>)", element, escape_markup(verdict.code),
+    return fmt::format(R"(<{0} type="{1}" message="{2}">{3}</{0}>)", element, to_string(verdict.code),
                        escape_markup(measured), escape_markup(verdict.evidence + diagnosis_of_verdict(model, verdict)));
   };
   ++counts.tests;

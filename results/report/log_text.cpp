@@ -58,7 +58,7 @@ std::vector<std::string> describe_new_patterns(const RunReport& report, const st
 std::vector<std::string> describe_patterns_of_failures(const RunReport& report) {
   MonoTime from = MonoTime::max(), until = MonoTime::min();
   for (const Check& verdict : report.verdicts) {
-    if (verdict.verdict != to_string(VerdictKind::kRefuted) || verdict.is_objective()) continue;
+    if (!verdict.is_refuted() || verdict.is_objective()) continue;
     for (const PhaseRecord& phase : report.phases) {
       const bool is_judged = verdict.during.empty() || phase.name == verdict.during || phase.name == verdict.through;
       if (!is_judged || !phase.from_mono_ns || !phase.until_mono_ns) continue;

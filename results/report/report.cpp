@@ -42,7 +42,7 @@ std::string field(const RunReport& report, std::string_view name, const std::str
 }
 
 std::string observed(const Check& verdict) {
-  std::string text = verdict.verdict;
+  std::string text(to_string(verdict.verdict));
   if (verdict.measured) text += ": " + quantity(*verdict.measured, verdict.unit);
   if (verdict.bound) text += " (bound " + quantity(*verdict.bound, verdict.unit) + ")";
   if (verdict.margin) {
@@ -126,8 +126,7 @@ std::string render_verdicts(const RunReport& report) {
     if (!verdict.quote.empty()) text += hanging(below, fmt::format("“{}”", verdict.quote), report.width);
     text += hanging(below, fmt::format("{}: {}", verdict.expectation, verdict.definition), report.width);
     text += hanging(below,
-                    fmt::format("{}: {}{}", observed(verdict), verdict.evidence,
-                                verdict.code.empty() ? "" : " [" + verdict.code + "]"),
+                    fmt::format("{}: {} [{}]", observed(verdict), verdict.evidence, to_string(verdict.code)),
                     report.width);
   }
   if (!model.new_in_logs.empty()) text += report.heading("Logs");

@@ -21,7 +21,7 @@ namespace {
 
 std::size_t count_of(const ReportModel& model, VerdictKind kind) {
   return static_cast<std::size_t>(std::ranges::count(
-      model.expectations, to_string(kind), [](const auto& expectation) { return expectation.record.verdict; }));
+      model.expectations, kind, [](const auto& expectation) { return expectation.record.verdict; }));
 }
 
 std::string score_of(const RunReport& report, const ReportModel& model) {
@@ -56,7 +56,7 @@ bool is_about_alerts(const ExpectationResult& expectation) {
 std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& model) {
   std::vector<std::string> remarks = service_remarks(report, model.services);
   for (const auto& [record, display] : model.expectations) {
-    if (record.verdict != to_string(VerdictKind::kKnownDeviation)) continue;
+    if (record.verdict != VerdictKind::kKnownDeviation) continue;
     remarks.push_back(fmt::format("KNOWN DEVIATION{}{}: '{}' did not hold", record.deviation.empty() ? "" : " ",
                                   record.deviation, display.title));
   }
@@ -142,9 +142,7 @@ ReportModel make_report_model(const RunReport& report) {
 
   const bool was_ended = run.verdict == RunVerdict::kAborted || run.is_cut_short();
   for (const Check& verdict : report.verdicts) {
-    const bool failed = verdict.verdict == to_string(VerdictKind::kRefuted) ||
-                        verdict.verdict == to_string(VerdictKind::kKnownDeviation);
-    if (says_something(run.verdict) || (was_ended && failed)) {
+    if (says_something(run.verdict) || (was_ended && verdict.did_not_hold())) {
       model.expectations.push_back({verdict, describe_verdict(report, verdict)});
     }
   }
@@ -207,8 +205,8 @@ nlohmann::json model_json(const ReportModel& model) {
   for (const auto& [record, display] : model.expectations) {
     expectations.push_back({{"expectation", record.expectation},
                             {"title", display.title},
-                            {"verdict", record.verdict},
-                            {"code", record.code},
+                            {"verdict", to_string(record.verdict)},
+                            {"code", to_string(record.code)},
                             {"measured", display.measured},
                             {"bound", display.bound},
                             {"used", or_null(display.used)}});

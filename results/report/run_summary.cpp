@@ -45,7 +45,7 @@ struct Line {
 
 // Wraps an expectation's evidence to `most` lines. Truncation keeps the time series and instant that decided it.
 std::vector<std::string> in_lines(const RunReport& report, const Check& verdict, std::size_t width, std::size_t most) {
-  const std::string code = verdict.code.empty() ? "" : fmt::format(" [{}]", verdict.code);
+  const std::string code = fmt::format(" [{}]", to_string(verdict.code));
   std::vector<std::string> lines = wrap(verdict.evidence + code, width);
   if (lines.size() <= most) return lines;
   const std::string end = (verdict.at_mono_ns ? " at " + report.instant(*verdict.at_mono_ns) : "") + code;
@@ -204,7 +204,7 @@ bool met_nothing(const RunReport& report) {
 }
 
 bool has_verdict_code(const RunReport& report, VerdictCode code) {
-  return std::ranges::any_of(report.verdicts, [&](const Check& verdict) { return verdict.code == to_string(code); });
+  return std::ranges::count(report.verdicts, code, &Check::code) > 0;
 }
 
 // Returns advice for an inconclusive run. Repeating it unchanged helps only if observations were missing.

@@ -12,7 +12,6 @@
 #include "experiments/format/expression/expression.h"
 #include "results/report/run_report.h"
 #include "results/verdict/expectations/judge.h"
-#include "results/verdict/services/restarts.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
 
@@ -31,8 +30,8 @@ struct Comparison {
 
 // Returns nothing if the condition joins several comparisons, as the stored result does not say which one decided.
 std::optional<Comparison> comparison_of(const Check& verdict) {
-  const bool never = verdict.temporal == "never";
-  if (!never && verdict.temporal != "always") return std::nullopt;
+  const bool never = verdict.kind == CheckKind::kNever;
+  if (!never && verdict.kind != CheckKind::kAlways) return std::nullopt;
   const auto condition = Expression::parse_condition(verdict.condition, {});
   if (!condition) return std::nullopt;
   const auto* const compared = std::get_if<CompareExpr>(&condition->root().value);
@@ -55,11 +54,11 @@ std::optional<Comparison> comparison_of(const Check& verdict) {
   return comparison;
 }
 
-std::string_view mark_of(std::string_view verdict) {
-  if (verdict == "confirmed") return "ok";
-  if (verdict == "refuted") return "FAIL";
-  if (verdict == "known-deviation") return "bug";
-  return verdict == "found" ? "->" : "?";
+std::string_view mark_of(VerdictKind verdict) {
+  if (verdict == VerdictKind::kConfirmed) return "ok";
+  if (verdict == VerdictKind::kRefuted) return "FAIL";
+  if (verdict == VerdictKind::kKnownDeviation) return "bug";
+  return verdict == VerdictKind::kFound ? "->" : "?";
 }
 
 Style style_of_mark(std::string_view mark) {
@@ -134,7 +133,7 @@ void describe_timing(const RunReport& report, const Check& verdict, VerdictDispl
   if (!verdict.measured) {
     if (display.mark != "?" && verdict.watched) {
       display.measured = fmt::format("not within {}", rounded(before + from_seconds(*verdict.watched)));
-      if (verdict.code == to_string(VerdictCode::kRelapsed)) display.measured = "did not last";
+      if (verdict.code == VerdictCode::kRelapsed) display.measured = "did not last";
       display.used = 1;
     }
     return;
@@ -183,7 +182,7 @@ void describe_amounts(const RunReport& report, const Check& verdict, VerdictDisp
   const std::string unit = comparison && !comparison->unit.empty() ? " " + comparison->unit : "";
   const auto amount = [&unit](double value) { return short_number(value) + unit; };
   const bool ordered = compared && comparison->op != CompareOp::kEqual && comparison->op != CompareOp::kNotEqual;
-  if (verdict.code == to_string(VerdictCode::kOverTolerance) && verdict.violated_seconds) {
+  if (verdict.code == VerdictCode::kOverTolerance && verdict.violated_seconds) {
     display.measured = "violated for " + rounded(from_seconds(*verdict.violated_seconds));
     display.bound = plural(verdict.violations, "time");
     return;
@@ -258,8 +257,8 @@ VerdictDisplay describe_verdict(const RunReport& report, const Check& verdict) {
   display.title = verdict.title.empty() ? verdict.expectation : verdict.title;
   if (display.mark == "->") {
     display.measured = found(verdict);
-  } else if (verdict.temporal == kInvariantKey || verdict.expectation.ends_with(kWritesSuffix) ||
-             verdict.expectation.ends_with(kRestartedSuffix)) {
+  } else if (verdict.kind == CheckKind::kInvariant || verdict.question == Question::kWrites ||
+             verdict.question == Question::kRestarted) {
     display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "violated";
   } else if (verdict.is_objective()) {
     describe_service_result(verdict, display);

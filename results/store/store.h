@@ -21,6 +21,7 @@
 #include "results/records/setup.h"
 #include "results/store/events.h"
 #include "results/store/run_verdict.h"
+#include "results/records/check.h"
 
 namespace SQLite {
 class Database;
@@ -88,34 +89,6 @@ struct NodeRecord {
 
   // Returns whether the node is configured without an agent, so it has no packet filter, capabilities or network dump.
   [[nodiscard]] bool agentless() const { return agent_version == "none"; }
-};
-
-// Check::temporal of the verdicts of services, their writes and restarts.
-inline constexpr std::string_view kServiceKey = "service";
-// Check::temporal of a workload's verdict.
-inline constexpr std::string_view kAppKey = "workload";
-
-struct Check {
-  std::string expectation, quote, definition, verdict, unit, evidence;
-  std::string title;   // the expectation's title
-  std::string during;  // the expectation's phase; empty if it searches several phases
-  std::optional<double> measured, bound, margin;
-  std::optional<double> watched;  // Verdict::watched
-  std::optional<std::int64_t> at_mono_ns;
-  int rules = 0;  // The version (kJudgeRules) of the evaluation rules that gave this result.
-  // Copied from the fields of Expectation. `temporal` is one of kTemporalKeys, and `condition` an expression. In other
-  // verdicts, `temporal` is kInvariantKey, kServiceKey or kAppKey.
-  std::string temporal = {}, condition = {}, through = {};
-  std::vector<std::string> among = {};
-  // The fields of Verdict. Version 1 of the judge did not record `violated_seconds`, `deviation` and `deciding_series`.
-  std::string code = {};
-  unsigned violations = 0;
-  std::optional<double> violated_seconds = {};
-  std::vector<std::string> held_in = {};
-  std::string failed_in = {}, deviation = {}, deciding_series = {};
-
-  // Returns whether it judges a service or a workload, and not an expectation or invariant.
-  [[nodiscard]] bool is_objective() const { return temporal == kServiceKey || temporal == kAppKey; }
 };
 
 struct RunFilter {

@@ -2,9 +2,8 @@
 //
 // 1. aborted, invalid: a finding has that effect. Such a run, or an interrupted one, keeps its stored verdict.
 // 2. A run whose record is damaged is not evaluated. It stays failed, or else it is inconclusive.
-// 3. failed: an expectation, a required invariant or the objective of a service or a workload is refuted. Only safety
-//    can be refuted without proven faults.
-// 4. inconclusive: a fault is unproven, one of those is undecided, there is none, or a finding says so.
+// 3. failed: a check is refuted; all_checks() lists them. Only safety can be refuted without proven faults.
+// 4. inconclusive: a fault is unproven, a check is undecided, there is none, or a finding says so.
 // 5. passed.
 #pragma once
 

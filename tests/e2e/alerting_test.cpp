@@ -153,7 +153,7 @@ within = "13s"
   EXPECT_THAT(done.out, testing::Not(HasSubstr("notice-failed")));
   EXPECT_TRUE(has_one_silence("expired"));
   std::map<std::string, std::string> judged;
-  for (const Check& verdict : value_of(work_.store().verdicts(1))) judged[verdict.title] = verdict.verdict;
+  for (const Check& verdict : value_of(work_.store().verdicts(1))) judged[verdict.title] = to_string(verdict.verdict);
   EXPECT_THAT(judged, testing::IsSupersetOf(verdicts));
 
   const json shown = parse_json(run_to_end({zonequake(), "show", "1", "--json", "--db", work_.db()}, 60s).out);

@@ -27,7 +27,7 @@ TEST_P(StoresOnDisks, PassOnlyIfSound) {
   if (tried.refuted.empty()) return;
   EXPECT_THAT(value_of(work.store().verdicts(1)),
               testing::Contains(testing::AllOf(testing::Field(&Check::expectation, tried.refuted),
-                                               testing::Field(&Check::verdict, "refuted"))));
+                                               testing::Field(&Check::verdict, VerdictKind::kRefuted))));
 }
 
 constexpr const char* kAllLosePower = "t2-r3-all-zones-lose-power";

@@ -39,11 +39,11 @@ class StoreWithLogin {
     return value_of(work_.store().run(1));
   }
 
-  [[nodiscard]] std::string verdict_of(const std::string& expectation) const {
+  [[nodiscard]] std::optional<VerdictKind> verdict_of(const std::string& expectation) const {
     for (const Check& verdict : value_of(work_.store().verdicts(1))) {
       if (verdict.expectation == expectation) return verdict.verdict;
     }
-    return "";
+    return std::nullopt;
   }
 
   // Returns whether a node has logged the text since the baseline.
@@ -83,7 +83,7 @@ TEST(Rabbitmq, FailsOverAndPassesUnlessItsLogShowsAHang) {
   // Writes pause for up to 1.25 net ticks, and the recipe's 20 s can exceed what an election explains.
   const RunRecord run = rabbitmq.run("t2-c6-coordinator-leader-zone", {"--set", "net_ticktime=12"});
   for (const char* id : {"new-leader-elsewhere", "old-leader-gives-up", "member-not-served"})
-    EXPECT_EQ(rabbitmq.verdict_of(id), "confirmed") << id;
+    EXPECT_EQ(rabbitmq.verdict_of(id), VerdictKind::kConfirmed) << id;
   const bool hangs = rabbitmq.has_logged("Global hang workaround") && !rabbitmq.has_logged("Server startup complete");
   EXPECT_EQ(run.verdict, hangs ? RunVerdict::kFailed : RunVerdict::kPassed);
 }
@@ -101,7 +101,7 @@ TEST(Mongodb, PassesWithALoginIfTcpGivesUpSoon) {
 TEST(Nomad, ReschedulesWithALogin) {
   StoreWithLogin nomad("nomad");
   nomad.run("t2-c5-follower-zone");
-  EXPECT_EQ(nomad.verdict_of("rescheduled-elsewhere"), "confirmed");
+  EXPECT_EQ(nomad.verdict_of("rescheduled-elsewhere"), VerdictKind::kConfirmed);
 }
 
 TEST(WithLogin, SynchronousPatroniPasses) {
@@ -114,21 +114,21 @@ TEST(WithLogin, APrimaryThatCannotRewindNeverServesAgain) {
   StoreWithLogin patroni("patroni");
   patroni.edit("recipe.toml", ": true", ": false");
   EXPECT_EQ(patroni.run().verdict, RunVerdict::kFailed);
-  EXPECT_EQ(patroni.verdict_of("all-serve-again"), "refuted");
+  EXPECT_EQ(patroni.verdict_of("all-serve-again"), VerdictKind::kRefuted);
 }
 
 TEST(WithLogin, RedisLosesWritesAsWithoutOne) {
   StoreWithLogin redis("redis-sentinel");
   EXPECT_EQ(redis.run().verdict, RunVerdict::kFailed);
-  EXPECT_EQ(redis.verdict_of("nothing-acknowledged-is-lost"), "refuted");
-  EXPECT_EQ(redis.verdict_of("all-serve-again"), "confirmed");
+  EXPECT_EQ(redis.verdict_of("nothing-acknowledged-is-lost"), VerdictKind::kRefuted);
+  EXPECT_EQ(redis.verdict_of("all-serve-again"), VerdictKind::kConfirmed);
 }
 
 TEST(WithLogin, ARedisMasterWithoutMasterauthNeverServesAgain) {
   StoreWithLogin redis("redis-sentinel");
   redis.edit("recipe.toml", "echo masterauth", "[ {name} = r1 ] || echo masterauth");
   EXPECT_EQ(redis.run().verdict, RunVerdict::kFailed);
-  EXPECT_EQ(redis.verdict_of("all-serve-again"), "refuted");
+  EXPECT_EQ(redis.verdict_of("all-serve-again"), VerdictKind::kRefuted);
 }
 
 TEST(WithLogin, RedisIsNotBlamedIfOnlyTheFirstMasterAllowsTheKeys) {
@@ -175,7 +175,7 @@ TEST(WithLogin, NothingExcusesTheLostWritesOfAPatroniThatSaysItIsSynchronous) {
   patroni.edit("recipe.toml", "{label:synchronous|false}", "true");
   patroni.edit("recipe.toml", "wal_sender_timeout:", "synchronous_commit: local\n        wal_sender_timeout:");
   const RunRecord run = patroni.run();
-  EXPECT_EQ(patroni.verdict_of("nothing-acknowledged-is-lost"), "refuted");
+  EXPECT_EQ(patroni.verdict_of("nothing-acknowledged-is-lost"), VerdictKind::kRefuted);
   EXPECT_THAT(RecordedPlan::parse(run.plan_json).systems.at(0).documented,
               testing::Each(testing::Field(&DocumentedWeakness::invariant, testing::Ne(Invariant::kWritesLost))));
 }

@@ -127,7 +127,7 @@ always = "min(port.ok) == 1"
   EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
   for (const Check& verdict : value_of(work_.store().verdicts(1))) {
     if (verdict.condition.empty()) continue;  // an objective
-    EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? "refuted" : "confirmed") << verdict.evidence;
+    EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? VerdictKind::kRefuted : VerdictKind::kConfirmed) << verdict.evidence;
   }
 }
 

@@ -70,7 +70,7 @@ TEST(UnsoundSystems, RedisSentinelLosesAcknowledgedWrites) {
   EXPECT_EQ(value_of(store.run(1)).verdict, RunVerdict::kFailed);
   std::map<std::string, std::string> verdicts;
   for (const Check& verdict : value_of(store.verdicts(1))) {
-    verdicts[verdict.expectation] = verdict.verdict;
+    verdicts[verdict.expectation] = to_string(verdict.verdict);
   }
   EXPECT_EQ(verdicts["old-leader-gives-up"], "refuted") << done.out;
   EXPECT_EQ(verdicts["nothing-acknowledged-is-lost"], "refuted") << done.out;
@@ -99,7 +99,7 @@ TEST(UnsoundSystems, RedisThatNeedsAllReplicasServesOnlyReads) {
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(300));
   EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
   std::map<std::string, std::string> verdicts;
-  for (const Check& verdict : value_of(work.store().verdicts(1))) verdicts[verdict.expectation] = verdict.verdict;
+  for (const Check& verdict : value_of(work.store().verdicts(1))) verdicts[verdict.expectation] = to_string(verdict.verdict);
   EXPECT_EQ(verdicts["majority-serves-writes"], "refuted") << done.out;
   EXPECT_EQ(verdicts["majority-serves-reads"], "confirmed") << done.out;
 }
@@ -156,7 +156,7 @@ TEST(Mongodb, AcknowledgesNoWriteLongAfterTheElection) {
   const auto done = run_to_end(work.run_command("t2-c6-coordinator-leader-zone"), seconds(420));
   EXPECT_THAT(value_of(work.store().verdicts(1)),
               testing::Contains(testing::AllOf(testing::Field(&Check::expectation, "member-not-served"),
-                                               testing::Field(&Check::verdict, "refuted"))))
+                                               testing::Field(&Check::verdict, VerdictKind::kRefuted))))
       << done.out << done.err;
 }
 
@@ -166,7 +166,7 @@ TEST(Nomad, ReschedulesTheCanariesOfAnIsolatedZone) {
   const auto done = run_to_end(work.run_command("t2-c5-follower-zone"), seconds(420));
   EXPECT_THAT(value_of(work.store().verdicts(1)),
               testing::Contains(testing::AllOf(testing::Field(&Check::expectation, "rescheduled-elsewhere"),
-                                               testing::Field(&Check::verdict, "confirmed"))))
+                                               testing::Field(&Check::verdict, VerdictKind::kConfirmed))))
       << done.out << done.err;
   EXPECT_THAT(work.leftovers(), IsEmpty());
 }

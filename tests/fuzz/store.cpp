@@ -63,7 +63,7 @@ std::string sound_store() {
   check(store.add_event(run, {7, EventKind::kNote, "a1", "x"}));
   const Check verdict{.expectation = "e",
                       .definition = "always x == 1",
-                      .verdict = "refuted",
+                      .verdict = VerdictKind::kRefuted,
                       .unit = "s",
                       .evidence = "x",
                       .title = "t",

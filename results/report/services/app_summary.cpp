@@ -95,18 +95,19 @@ std::string cell_of_app(const AppSummary& summary, const AppStage& pods, const R
 void read_app_verdicts(const RunReport& report, bool is_sound, AppSummary& summary) {
   bool has_any = false, has_failed = false;
   for (const Check& record : report.verdicts) {
-    if (!summary.owns(record.expectation)) continue;
+    if (!is_about_workload(record, summary.result.app)) continue;
     has_any = true;
-    if (record.verdict == to_string(VerdictKind::kConfirmed)) continue;
+    if (record.is_confirmed()) continue;
     // What is undecided adds nothing to a failure.
-    const bool is_refuted = record.verdict == to_string(VerdictKind::kRefuted);
+    const bool is_refuted = record.is_refuted();
     if (has_failed && !is_refuted) continue;
     if (!has_failed && is_refuted) summary.details.clear();
     has_failed = is_refuted;
     std::string detail = record.evidence;
-    if (record.temporal == kServiceKey && summary.result.app.services.size() > 1)
-      detail = fmt::format("at {}, {}", service_of_verdict(record.expectation), detail);
-    if (record.expectation.ends_with("after-heal") && record.code != to_string(VerdictCode::kBrokenBefore))
+    if (record.kind == CheckKind::kService && summary.result.app.services.size() > 1)
+      detail = fmt::format("at {}, {}", record.subject, detail);
+    const bool is_after_heal = record.question == Question::kAfterHeal || record.question == Question::kReadyAfterHeal;
+    if (is_after_heal && record.code != VerdictCode::kBrokenBefore)
       detail.insert(0, "after the heal, ");
     add_once(summary.details, detail);
   }
@@ -158,12 +159,6 @@ std::vector<std::string> caveats_of_group(std::span<const AppSummary> apps) {
 }
 
 }  // namespace
-
-bool AppSummary::owns(const std::string& verdict) const {
-  const std::string name = service_of_verdict(verdict);
-  if (verdict == name + kReadyDuringFault || verdict == name + kReadyAfterHeal) return name == result.app.name;
-  return name != verdict && !verdict.ends_with(kWritesSuffix) && contains(result.app.services, name);
-}
 
 Style AppSummary::style() const {
   if (standing == Standing::kSurvived) return outage > Nanos{} ? Style::kPlain : Style::kGood;

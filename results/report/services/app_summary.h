@@ -16,8 +16,6 @@ struct AppSummary {
   std::string cell = {};                  // "ok", "errors for 48 s", "DOWN 137 s"
   std::vector<std::string> details = {};  // the evidence of its verdicts that did not hold
 
-  // Returns whether the id is that of one of its verdicts. Lost writes are not: another workload may store them.
-  [[nodiscard]] bool owns(const std::string& verdict) const;
   [[nodiscard]] Style style() const;
   // Returns "requests", "probe", "lease", "endpoints", "pod status", "health check" or "task status".
   [[nodiscard]] std::string judged_by() const;

@@ -17,7 +17,7 @@
 #include "results/report/report.h"
 #include "results/report/report_model.h"
 #include "results/report/services/fault_table.h"
-#include "results/verdict/services/restarts.h"
+#include "results/verdict/workloads/app_verdict.h"
 #include "results/verdict/services/service_verdict.h"
 
 namespace zq {
@@ -386,11 +386,11 @@ std::string reason_for_all(const RunReport& report, const SurvivalRun& run,
   const bool is_in_doubt = findings_in(report.events).has(FindingEffect::kInconclusive);
   std::vector<std::string> reasons;
   for (const Check& record : report.verdicts) {
-    if (record.verdict == to_string(VerdictKind::kConfirmed) && !is_in_doubt) continue;
-    const auto reason = record.expectation.ends_with(kRestartedSuffix)
+    if (record.is_confirmed() && !is_in_doubt) continue;
+    const auto reason = record.question == Question::kRestarted
                             ? accepted.begin()
-                            : accepted.find(service_of_verdict(record.expectation));
-    if (record.temporal != kServiceKey || record.expectation.ends_with(kWritesSuffix) || reason == accepted.end())
+                            : accepted.find(record.subject);
+    if (record.kind != CheckKind::kService || record.question == Question::kWrites || reason == accepted.end())
       return "";
     add_once(reasons, reason->second);
   }
@@ -457,21 +457,21 @@ SurvivalRun SurvivalRun::of(const ZoneCase& step, const RunReport& report,
   if (!model.reason.empty())
     run.notes.push_back(model.codes.empty() ? model.reason : fmt::format("{} [{}]", model.reason, model.codes.front()));
   for (const auto& [record, display] : model.expectations) {
-    const std::string& verdict_id = record.expectation;
-    if (record.verdict == to_string(VerdictKind::kRefuted) && verdict_id.ends_with(kWritesSuffix)) {
-      run.with_wrong_writes.insert(service_of_verdict(verdict_id));
+    if (record.is_refuted() && record.question == Question::kWrites) {
+      run.with_wrong_writes.insert(record.subject);
       continue;
     }
-    if (verdict_id.ends_with(kRestartedSuffix)) run.restarted.insert(service_of_verdict(verdict_id));
-    if (record.verdict == to_string(VerdictKind::kRefuted) && verdict_id.ends_with(kRestartedSuffix)) {
-      run.not_restarted.insert(service_of_verdict(verdict_id));
-      run.notes.push_back(fmt::format("{} cannot start: {}", service_of_verdict(verdict_id), record.evidence));
+    if (record.question == Question::kRestarted) run.restarted.insert(record.subject);
+    if (record.is_refuted() && record.question == Question::kRestarted) {
+      run.not_restarted.insert(record.subject);
+      run.notes.push_back(fmt::format("{} cannot start: {}", record.subject, record.evidence));
     }
-    if (std::ranges::any_of(run.apps, [&](const AppSummary& app) { return app.owns(verdict_id); })) continue;
+    const auto is_its = [&check = record](const AppSummary& app) { return is_about_workload(check, app.result.app); };
+    if (std::ranges::any_of(run.apps, is_its)) continue;
     // Any other refuted verdict is among the violations.
-    if (record.verdict == to_string(VerdictKind::kRefuted) && record.temporal == kServiceKey)
-      run.failed.insert(service_of_verdict(record.expectation));
-    if (record.verdict == to_string(VerdictKind::kInconclusive))
+    if (record.is_refuted() && record.kind == CheckKind::kService)
+      run.failed.insert(record.subject);
+    if (record.is_undecided())
       run.notes.push_back(fmt::format("cannot tell whether {}: {}", record.title, record.evidence));
   }
   for (const ServiceSummary& summary : model.services) {

@@ -1,5 +1,6 @@
 #include "results/verdict/expectations/verdict_codes.h"
 
+#include <algorithm>
 #include <array>
 
 #include "results/records/enum_names.h"
@@ -86,5 +87,11 @@ std::span<const VerdictCodeInfo> verdict_codes() { return kVerdictCodes; }
 const VerdictCodeInfo& info_of(VerdictCode code) { return kVerdictCodes[static_cast<std::size_t>(code)]; }
 
 std::string_view to_string(VerdictCode code) { return info_of(code).name; }
+
+void read_stored(std::string_view name, VerdictCode& code) {
+  const auto* const known = std::ranges::find(kVerdictCodes, name, &VerdictCodeInfo::name);
+  code = known == kVerdictCodes.end() ? VerdictCode::kNotEvaluated
+                                      : static_cast<VerdictCode>(known - kVerdictCodes.begin());
+}
 
 }  // namespace zq

@@ -43,5 +43,7 @@ struct VerdictCodeInfo {
 [[nodiscard]] std::span<const VerdictCodeInfo> verdict_codes();
 [[nodiscard]] const VerdictCodeInfo& info_of(VerdictCode code);
 [[nodiscard]] std::string_view to_string(VerdictCode code);
+// Inverts to_string() for the store. The code of a newer version becomes kNotEvaluated.
+void read_stored(std::string_view name, VerdictCode& code);
 
 }  // namespace zq

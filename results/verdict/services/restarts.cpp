@@ -164,31 +164,28 @@ std::pair<VerdictCode, std::string> judge_restart(const RecordedRun& recorded, c
           share + ", but the others still did its work; its log may show that it answered with errors"};
 }
 
-ServiceVerdict verdict_of_restart(const RecordedRun& recorded, const std::string& node, const std::string& system,
-                                  MonoTime at) {
-  Verdict verdict;
-  verdict.expectation = (system.empty() ? node : system) + std::string(kRestartedSuffix);
-  std::tie(verdict.code, verdict.evidence) = judge_restart(recorded, {recorded, node, at}, at);
-  const std::set<MonoTime> starved = times_of_starvation(recorded);
-  if (verdict.code == VerdictCode::kViolated &&
-      starved.lower_bound(at) != starved.lower_bound(mono_from_ns(recorded.healed_mono_ns())))
-    verdict.code = VerdictCode::kShortOfCpu;
-  verdict.kind = info_of(verdict.code).kind;
-  return {verdict, (system.empty() ? node : system + " on " + node) + " served again after its restart",
-          "it listens on its ports again, and has its traffic back before the heal"};
+Check check_of_restart(const RecordedRun& recorded, const std::string& node, const std::string& system, MonoTime at) {
+  Check check = Check::of(CheckKind::kService, system.empty() ? node : system, Question::kRestarted);
+  check.title = (system.empty() ? node : system + " on " + node) + " served again after its restart";
+  check.definition = "it listens on its ports again, and has its traffic back before the heal";
+  check.needed_cpu = {at, mono_from_ns(recorded.healed_mono_ns())};
+  auto [code, evidence] = judge_restart(recorded, {recorded, node, at}, at);
+  check.decide(code);
+  check.evidence = std::move(evidence);
+  return check;
 }
 
 }  // namespace
 
-std::vector<ServiceVerdict> restart_verdicts(const RecordedRun& recorded) {
+std::vector<Check> check_restarts(const RecordedRun& recorded) {
   if (!recorded.run.fault_mono_ns) return {};
-  std::vector<ServiceVerdict> verdicts;
+  std::vector<Check> checks;
   for (const RecordedStep& step : recorded.plan.steps) {
     if (step.at_ns != step.undo_at_ns) continue;
     const MonoTime at = mono_from_ns(*recorded.run.fault_mono_ns + step.at_ns);
-    for (const std::string& node : step.nodes) verdicts.push_back(verdict_of_restart(recorded, node, step.system, at));
+    for (const std::string& node : step.nodes) checks.push_back(check_of_restart(recorded, node, step.system, at));
   }
-  return verdicts;
+  return checks;
 }
 
 }  // namespace zq

@@ -6,11 +6,9 @@
 
 namespace zq {
 
-inline constexpr std::string_view kRestartedSuffix = ".restarted";
-
-// Returns the verdict "NAME.restarted" for each restart, where NAME is its system or else its node. Until the faults
+// Returns the check "NAME.restarted" for each restart, where NAME is its system or else its node. Until the faults
 // end, the instance must listen on its ports again, and take half of its traffic back from the other instances. A miss
 // is refuted only if the instance has tried the lost zone. docs/reference/zone-faults.md has all cases.
-[[nodiscard]] std::vector<ServiceVerdict> restart_verdicts(const RecordedRun& recorded);
+[[nodiscard]] std::vector<Check> check_restarts(const RecordedRun& recorded);
 
 }  // namespace zq

@@ -9,6 +9,7 @@
 #include "agent/base/list.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/services/service_text.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq {
 namespace {
@@ -119,24 +120,30 @@ const StageResult* deciding_stage(const RecordedRun& recorded, const ServiceResu
   return worst;
 }
 
-Verdict verdict_of_stage(const RecordedRun& recorded, const PlannedService& service, const StageResult* result) {
-  Verdict verdict;
-  verdict.unit = "s";
-  verdict.bound = to_seconds(service.objective.time_to_recover(result != nullptr && result->stage.has_fault));
+Check check_of_stage(const RecordedRun& recorded, const PlannedService& service, const StageResult* result,
+                     Question question) {
+  Check check = Check::of(CheckKind::kService, service.name, question);
+  const bool is_undisturbed = result != nullptr && result->stage.is_undisturbed;
+  check.title = fmt::format("{} served {}", service.name,
+                            question == Question::kDuringFault ? "during the fault"
+                            : is_undisturbed                   ? "without a fault"
+                                                               : "after the heal");
+  check.definition = describe_objective(service);
+  check.unit = "s";
+  check.bound = to_seconds(service.objective.time_to_recover(question == Question::kDuringFault));
   if (result == nullptr) {
-    verdict.evidence = "the run ended before that time";
-    return verdict;
+    check.evidence = "the run ended before that time";
+    return check;
   }
-  verdict.code = code_of_stage(*result);
-  verdict.kind = info_of(verdict.code).kind;
-  verdict.evidence = explain_stage(service, *result, recorded.failed_requests);
-  verdict.watched = to_seconds(result->stage.until - result->stage.from);
-  verdict.at = result->missed_at;
+  check.decide(code_of_stage(*result));
+  check.evidence = explain_stage(service, *result, recorded.failed_requests);
+  check.watched = to_seconds(result->stage.until - result->stage.from);
+  if (result->missed_at) check.at_mono_ns = to_ns(*result->missed_at);
   if (result->recovered_after) {
-    verdict.measured = to_seconds(*result->recovered_after);
-    verdict.margin = *verdict.bound - *verdict.measured;
+    check.measured = to_seconds(*result->recovered_after);
+    check.margin = *check.bound - *check.measured;
   }
-  return verdict;
+  return check;
 }
 
 // A deposed leader still shows the writes that it is going to discard.
@@ -160,18 +167,19 @@ std::string why_writes_are_unread(const RecordedRun& recorded, const PlannedServ
   return fmt::to_string(fmt::join(causes, "; or "));
 }
 
-ServiceVerdict verdict_of_writes(const RecordedRun& recorded, const ServiceResult& result) {
+Check check_of_writes(const RecordedRun& recorded, const ServiceResult& result) {
   const WriteResult& writes = result.writes;
-  Verdict verdict;
-  verdict.expectation = result.service.name + std::string(kWritesSuffix);
-  verdict.evidence = fmt::to_string(fmt::join(describe_writes(result.service, writes), "; "));
-  if (writes.unread > 0) verdict.evidence += ": " + why_writes_are_unread(recorded, result.service);
-  if (const std::optional<std::string> why = why_unsteady(recorded)) verdict.evidence += "; but " + *why;
-  verdict.code = fails_by_writes(result.service, writes) ? VerdictCode::kViolated
-                 : are_writes_known(recorded, writes)    ? VerdictCode::kHeld
-                                                         : VerdictCode::kNoData;
-  verdict.kind = info_of(verdict.code).kind;
-  return {verdict, result.service.name + " kept its writes", "each acknowledged write took effect once", true};
+  Check check = Check::of(CheckKind::kService, result.service.name, Question::kWrites);
+  check.title = result.service.name + " kept its writes";
+  check.definition = "each acknowledged write took effect once";
+  check.is_of_safety = true;
+  check.evidence = fmt::to_string(fmt::join(describe_writes(result.service, writes), "; "));
+  if (writes.unread > 0) check.evidence += ": " + why_writes_are_unread(recorded, result.service);
+  if (const std::optional<std::string> why = why_unsteady(recorded)) check.evidence += "; but " + *why;
+  check.decide(fails_by_writes(result.service, writes) ? VerdictCode::kViolated
+               : are_writes_known(recorded, writes)    ? VerdictCode::kHeld
+                                                       : VerdictCode::kNoData);
+  return check;
 }
 
 }  // namespace
@@ -230,24 +238,18 @@ bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service, 
   return result.stage.has_fault || (is_pause && result.miss == ObjectiveMiss::kNone);
 }
 
-std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded, std::span<const ServiceResult> results) {
-  std::vector<ServiceVerdict> verdicts;
+std::vector<Check> check_services(const RecordedRun& recorded, std::span<const ServiceResult> results) {
+  std::vector<Check> checks;
   for (const ServiceResult& result : results) {
     const PlannedService& service = result.service;
-    const auto add = [&](const StageResult* stage, const char* suffix, const char* when) {
-      verdicts.push_back({verdict_of_stage(recorded, service, stage), fmt::format("{} served {}", service.name, when),
-                          describe_objective(service)});
-      verdicts.back().verdict.expectation = service.name + suffix;
-    };
-    const StageResult* const faulty = deciding_stage(recorded, result, true);
-    if (faulty != nullptr) add(faulty, ".during-fault", "during the fault");
+    if (const StageResult* const faulty = deciding_stage(recorded, result, true))
+      checks.push_back(check_of_stage(recorded, service, faulty, Question::kDuringFault));
     const bool saw_heal = !result.stages.empty() && !result.stages.back().stage.has_fault;
     const StageResult* const healed = saw_heal ? deciding_stage(recorded, result, false) : nullptr;
-    add(healed, ".after-heal",
-        healed != nullptr && healed->stage.is_undisturbed ? "without a fault" : "after the heal");
-    if (service.checks_writes || !result.writes.wrong.empty()) verdicts.push_back(verdict_of_writes(recorded, result));
+    checks.push_back(check_of_stage(recorded, service, healed, Question::kAfterHeal));
+    if (service.checks_writes || !result.writes.wrong.empty()) checks.push_back(check_of_writes(recorded, result));
   }
-  return verdicts;
+  return checks;
 }
 
 }  // namespace zq

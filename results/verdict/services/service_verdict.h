@@ -1,7 +1,7 @@
-// Turns the stages of a run's services into verdicts like those of expectations.
+// Turns the stages of a run's services into checks.
 #pragma once
 
-#include "results/verdict/expectations/judge.h"
+#include "results/records/check.h"
 #include "results/verdict/services/objective.h"
 
 namespace zq {
@@ -14,23 +14,13 @@ struct RecordedRun;  // results/store/recorded_run.h
 // Returns the times of the requests at which a testbed's machine starved it or its clients of CPU.
 [[nodiscard]] std::set<MonoTime> times_of_starvation(const RecordedRun& recorded);
 
-inline constexpr std::string_view kWritesSuffix = ".writes";
 // Returns whether some writes were acknowledged, and all were read back from a steady cluster.
 [[nodiscard]] bool are_writes_known(const RecordedRun& recorded, const WriteResult& writes);
 
-struct ServiceVerdict {
-  Verdict verdict;  // `measured` is the recovery time in seconds
-  std::string title, definition;
-  bool is_of_safety = false;  // a refutation is a fact, whatever has caused it
-};
-
-// Returns the verdicts "NAME.during-fault" and "NAME.after-heal" of each service, each from its worst stage. The first
+// Returns the checks "NAME.during-fault" and "NAME.after-heal" of each service, each from its worst stage. The first
 // is left out if the run has no fault, or expects an outage. A service that checks its writes, or whose
 // program has seen wrong data, also gets "NAME.writes".
-[[nodiscard]] std::vector<ServiceVerdict> service_verdicts(const RecordedRun& recorded,
-                                                           std::span<const ServiceResult> results);
-// Returns the NAME of such a verdict. That of a restart may be a host name with dots.
-[[nodiscard]] inline std::string service_of_verdict(const std::string& id) { return id.substr(0, id.rfind('.')); }
+[[nodiscard]] std::vector<Check> check_services(const RecordedRun& recorded, std::span<const ServiceResult> results);
 
 // Returns whether a stage's outcome does not count, because the experiment expects an outage.
 [[nodiscard]] bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service,

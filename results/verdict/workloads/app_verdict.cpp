@@ -147,11 +147,8 @@ bool is_withdrawn(std::span<const Series> all, const PlannedApp& app, MonoTime f
          });
 }
 
-VerdictCode code_of_app_stage(const RecordedRun& recorded, const AppStage& result) {
-  if (is_failure(result.outcome)) {
-    return was_short_of_cpu(recorded.series, result.stage.from, result.stage.until) ? VerdictCode::kShortOfCpu
-                                                                                    : VerdictCode::kPodsNotReady;
-  }
+VerdictCode code_of_app_stage(const AppStage& result) {
+  if (is_failure(result.outcome)) return VerdictCode::kPodsNotReady;
   if (result.outcome == AppOutcome::kBrokenBefore) return VerdictCode::kBrokenBefore;
   if (result.outcome == AppOutcome::kNoMajority) return VerdictCode::kNoMajority;
   if (result.outcome == AppOutcome::kNotDue || result.outcome == AppOutcome::kUnsettled)
@@ -159,30 +156,36 @@ VerdictCode code_of_app_stage(const RecordedRun& recorded, const AppStage& resul
   return result.outcome == AppOutcome::kMet ? VerdictCode::kHeld : VerdictCode::kNoData;
 }
 
-Verdict verdict_of_app_stage(const RecordedRun& recorded, const PlannedApp& app, const AppStage* result,
-                             const char* suffix) {
-  Verdict verdict;
-  verdict.expectation = app.name + suffix;
-  verdict.unit = "s";
-  if (result == nullptr) {
-    verdict.evidence = "the run ended before that time";
-    return verdict;
+Check check_of_app_stage(const RecordedRun& recorded, const PlannedApp& app, const AppStage* result,
+                         Question question) {
+  Check check = Check::of(CheckKind::kWorkload, app.name, question);
+  if (question == Question::kReadyDuringFault) {
+    check.title = fmt::format("{} had enough ready {}s", app.name, app.unit());
+    check.definition = describe_app_objective(app);
+  } else {
+    check.title = fmt::format("{} got its {}s back", app.name, app.unit());
+    check.definition =
+        fmt::format("have as many ready {}s as before within {}", app.unit(), format_duration(app.return_within));
   }
-  verdict.code = code_of_app_stage(recorded, *result);
-  verdict.kind = info_of(verdict.code).kind;
-  verdict.evidence = explain_app_stage(app, *result);
-  if (verdict.code == VerdictCode::kShortOfCpu) verdict.evidence += "; but the testbed was short of CPU";
+  check.unit = "s";
+  if (result == nullptr) {
+    check.evidence = "the run ended before that time";
+    return check;
+  }
+  check.decide(code_of_app_stage(*result));
+  check.needed_cpu = {result->stage.from, result->stage.until};
+  check.evidence = explain_app_stage(app, *result);
   if (result->outcome != AppOutcome::kMet &&
       is_withdrawn(recorded.series, app, result->stage.from, result->stage.until))
-    verdict.evidence += "; it was deleted or scaled to 0 during the run";
-  verdict.watched = to_seconds(result->stage.until - result->stage.from);
-  verdict.at = result->missed_at;
-  verdict.bound = to_seconds(result->stage.has_fault ? app.recover_within : app.return_within);
+    check.evidence += "; it was deleted or scaled to 0 during the run";
+  check.watched = to_seconds(result->stage.until - result->stage.from);
+  if (result->missed_at) check.at_mono_ns = to_ns(*result->missed_at);
+  check.bound = to_seconds(result->stage.has_fault ? app.recover_within : app.return_within);
   if (result->outcome == AppOutcome::kMet) {
-    verdict.measured = to_seconds(result->outage);
-    verdict.margin = *verdict.bound - *verdict.measured;
+    check.measured = to_seconds(result->outage);
+    check.margin = *check.bound - *check.measured;
   }
-  return verdict;
+  return check;
 }
 
 }  // namespace
@@ -244,25 +247,26 @@ const AppStage* worst_app_stage(const AppResult& result, bool has_fault) {
   return worst;
 }
 
-std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded, std::span<const AppResult> results) {
-  std::vector<ServiceVerdict> verdicts;
+bool is_about_workload(const Check& check, const PlannedApp& app) {
+  if (check.kind == CheckKind::kWorkload) return check.subject == app.name;
+  const bool is_of_requests = check.question == Question::kDuringFault || check.question == Question::kAfterHeal;
+  return is_of_requests && contains(app.services, check.subject);
+}
+
+std::vector<Check> check_workloads(const RecordedRun& recorded, std::span<const AppResult> results) {
+  std::vector<Check> checks;
   for (const AppResult& result : results) {
     const PlannedApp& app = result.app;
     const AppStage* const faulty = recorded.plan.expects_outage ? nullptr : worst_app_stage(result, true);
     // Requests show more than the scheduler does, but no replacements, and a probe shows no quorum.
     const bool requests_suffice = app.has_sole_service && app.stale_balancers.empty() && !app.replace_within &&
                                   (app.has_own_requests || !app.needs_majority);
-    if (faulty != nullptr && !(faulty->outcome == AppOutcome::kNotObserved && requests_suffice)) {
-      verdicts.push_back({verdict_of_app_stage(recorded, app, faulty, kReadyDuringFault),
-                          fmt::format("{} had enough ready {}s", app.name, app.unit()), describe_app_objective(app)});
-    }
-    if (!app.must_return) continue;
-    verdicts.push_back(
-        {verdict_of_app_stage(recorded, app, worst_app_stage(result, false), kReadyAfterHeal),
-         fmt::format("{} got its {}s back", app.name, app.unit()),
-         fmt::format("have as many ready {}s as before within {}", app.unit(), format_duration(app.return_within))});
+    if (faulty != nullptr && !(faulty->outcome == AppOutcome::kNotObserved && requests_suffice))
+      checks.push_back(check_of_app_stage(recorded, app, faulty, Question::kReadyDuringFault));
+    if (app.must_return)
+      checks.push_back(check_of_app_stage(recorded, app, worst_app_stage(result, false), Question::kReadyAfterHeal));
   }
-  return verdicts;
+  return checks;
 }
 
 }  // namespace zq

@@ -1,4 +1,4 @@
-// Turns the stages of a run's workloads into verdicts like those of expectations.
+// Turns the stages of a run's workloads into checks.
 #pragma once
 
 #include "results/verdict/services/service_verdict.h"
@@ -18,12 +18,11 @@ namespace zq {
 // Returns the stable name that JSON has, such as "not-replaced".
 [[nodiscard]] std::string_view to_string(AppOutcome outcome);
 
-// The id of a workload's verdict is the workload's name and one of these; service_of_verdict() returns the name.
-inline constexpr const char* kReadyDuringFault = ".ready-during-fault";
-inline constexpr const char* kReadyAfterHeal = ".ready-after-heal";
+// Returns whether the check is of the workload or of its services. Lost writes are not: another workload may store them.
+[[nodiscard]] bool is_about_workload(const Check& check, const PlannedApp& app);
 
-// Returns both verdicts of each workload; `measured` is the outage in seconds. The first is left out if the run has no
+// Returns both checks of each workload; `measured` is the outage in seconds. The first is left out if the run has no
 // fault or expects an outage, and if only the workload's requests were observed.
-[[nodiscard]] std::vector<ServiceVerdict> app_verdicts(const RecordedRun& recorded, std::span<const AppResult> results);
+[[nodiscard]] std::vector<Check> check_workloads(const RecordedRun& recorded, std::span<const AppResult> results);
 
 }  // namespace zq

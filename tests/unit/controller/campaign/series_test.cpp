@@ -115,9 +115,9 @@ TEST_F(SeriesOfRuns, RetriesOnlyWhatABusyMachineLeftUndecidedAndOnlyOnANewTestbe
     special_[run].verdict = run == 5 ? RunVerdict::kFailed : RunVerdict::kInconclusive;
     std::vector<Check>& verdicts = verdicts_[run] = std::vector<Check>(2);
     verdicts[0].expectation = std::to_string(run);
-    verdicts[0].verdict = "confirmed";
-    verdicts[1].verdict = "inconclusive";
-    verdicts[1].code = "short-of-cpu";
+    verdicts[0].verdict = VerdictKind::kConfirmed;
+    verdicts[1].verdict = VerdictKind::kInconclusive;
+    verdicts[1].code = VerdictCode::kShortOfCpu;
   }
   EXPECT_EQ(turns_of({.repeat = 2, .retries_if_busy = true}, 1, 1), "(A)(A)(AA)");
   special_[6].verdict = RunVerdict::kInconclusive;
@@ -172,8 +172,8 @@ TEST_F(SeriesSideBySide, RunsEachTurnOnceAndRemovesAllTestbeds) {
 TEST_F(SeriesSideBySide, RepeatsARunOfABusyMachineOnTheOtherTestbed) {
   special_[1].verdict = RunVerdict::kInconclusive;
   verdicts_[1] = std::vector<Check>(1);
-  verdicts_[1][0].verdict = "inconclusive";
-  verdicts_[1][0].code = "short-of-cpu";
+  verdicts_[1][0].verdict = VerdictKind::kInconclusive;
+  verdicts_[1][0].code = VerdictCode::kShortOfCpu;
   EXPECT_TRUE(run_on_copies({.retries_if_busy = true}));
   EXPECT_EQ(runs_, 3);
   EXPECT_EQ(done_, 2U);

@@ -134,14 +134,14 @@ TEST_F(SeriesTable, AccountsForEveryRun) {
 
 TEST_F(SeriesTable, CountsOnlyAPlainPassAsPassedForACaveat) {
   experiments_[0].caveat = experiments_[1].caveat = "T2-C6";
-  const auto elected = [](const char* verdict, double measured) {
+  const auto elected = [](VerdictKind verdict, double measured) {
     Check record{};
     record.expectation = "elected";
     record.verdict = verdict;
     record.measured = measured;
     return std::vector{record};
   };
-  verdicts_ = {{1, elected("confirmed", 1.5)}, {2, elected("known-deviation", 9)}, {3, elected("refuted", 30)}};
+  verdicts_ = {{1, elected(VerdictKind::kConfirmed, 1.5)}, {2, elected(VerdictKind::kKnownDeviation, 9)}, {3, elected(VerdictKind::kRefuted, 30)}};
   special_[3].verdict = RunVerdict::kFailed;
   special_[4].verdict = RunVerdict::kInconclusive;
   keeps_going_ = true;

@@ -557,15 +557,14 @@ TEST_F(SpareCapacity, NeedsAMaximumAndTheLimitsOfARealCluster) {
 }
 
 TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {
-  const std::map<std::string, std::optional<bool>> cases{
-      {"confirmed", true}, {"refuted", false}, {"inconclusive", std::nullopt}};
+  const std::map<VerdictKind, std::optional<bool>> cases{
+      {VerdictKind::kConfirmed, true}, {VerdictKind::kRefuted, false}, {VerdictKind::kInconclusive, std::nullopt}};
   for (RunId run = 0; const auto& [second, met] : cases) {
     record({.labels = TrialKey{Purpose::kRung, "latency/10ms"}.labels()});
     std::vector<Check> verdicts(2);
-    verdicts[0].temporal = verdicts[1].temporal = kServiceKey;
-    verdicts[0].expectation = "shop.during-fault";
-    verdicts[0].verdict = "confirmed";
-    verdicts[1].expectation = "cart.during-fault";
+    verdicts[0] = Check::of(CheckKind::kService, "shop", Question::kDuringFault);
+    verdicts[0].verdict = VerdictKind::kConfirmed;
+    verdicts[1] = Check::of(CheckKind::kService, "cart", Question::kDuringFault);
     verdicts[1].verdict = second;
     ASSERT_TRUE(store().put_verdicts(++run, verdicts));
     const TrialRecord trial = read_trial(store(), run).value();
@@ -577,12 +576,10 @@ TEST_F(RecordedTrials, AreMetOnlyIfEveryServiceIs) {
 TEST_F(RecordedTrials, AreNotMetIfAWorkloadFailsBesideASoundService) {
   record({.labels = TrialKey{Purpose::kSearch, "zone-a/drop/long"}.labels()});
   std::vector<Check> verdicts(2);
-  verdicts[0].temporal = kServiceKey;
-  verdicts[0].expectation = "cart.served";
-  verdicts[0].verdict = "confirmed";
-  verdicts[1].temporal = kAppKey;
-  verdicts[1].expectation = "mailer.ready";
-  verdicts[1].verdict = "refuted";
+  verdicts[0] = Check::of(CheckKind::kService, "cart", Question::kDuringFault);
+  verdicts[0].verdict = VerdictKind::kConfirmed;
+  verdicts[1] = Check::of(CheckKind::kWorkload, "mailer", Question::kReadyDuringFault);
+  verdicts[1].verdict = VerdictKind::kRefuted;
   ASSERT_TRUE(store().put_verdicts(1, verdicts));
   const TrialRecord trial = read_trial(store(), 1).value();
   EXPECT_EQ(trial.met, false);
@@ -592,9 +589,8 @@ TEST_F(RecordedTrials, AreNotMetIfAWorkloadFailsBesideASoundService) {
 TEST_F(RecordedTrials, ProveAWrongWriteOfAServiceAtOnce) {
   record({.labels = TrialKey{Purpose::kSearch, "zone-a/drop/long"}.labels()});
   std::vector<Check> verdicts(1);
-  verdicts[0].temporal = kServiceKey;
-  verdicts[0].expectation = "cart.writes";
-  verdicts[0].verdict = "refuted";
+  verdicts[0] = Check::of(CheckKind::kService, "cart", Question::kWrites);
+  verdicts[0].verdict = VerdictKind::kRefuted;
   ASSERT_TRUE(store().put_verdicts(1, verdicts));
   const TrialRecord trial = read_trial(store(), 1).value();
   EXPECT_EQ(trial.met, false);

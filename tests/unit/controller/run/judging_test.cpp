@@ -56,7 +56,7 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
   const Judgement open = again_with(FindingCode::kFaultNotHit, "no packet matched the fault");
   EXPECT_EQ(open.verdict, RunVerdict::kInconclusive);
   EXPECT_EQ(open.records.front().code, "fault-unproven");
-  EXPECT_EQ(open.records.front().temporal, "always");
+  EXPECT_EQ(open.records.front().kind, CheckKind::kAlways);
   EXPECT_EQ(open.records.front().rules, kJudgeRules);
   EXPECT_EQ(open.reason, "no packet matched the fault");
   EXPECT_EQ(open.records.front().verdict, "inconclusive");

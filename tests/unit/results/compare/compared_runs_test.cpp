@@ -84,9 +84,9 @@ TEST_F(ComparedRuns, ExcludingARunDoesNotHideTheWrongWritesOfAService) {
   record({.release = "1"});
   record({.release = "2", .verdict = RunVerdict::kFailed, .cpu_wait = 0.6});
   std::vector<Check> verdicts(2);
-  verdicts[0].expectation = "shop.during-fault";
-  verdicts[1].expectation = "shop.writes";
-  verdicts[0].verdict = verdicts[1].verdict = "refuted";
+  verdicts[0] = Check::of(CheckKind::kService, "shop", Question::kDuringFault);
+  verdicts[1] = Check::of(CheckKind::kService, "shop", Question::kWrites);
+  verdicts[0].verdict = verdicts[1].verdict = VerdictKind::kRefuted;
   ASSERT_TRUE(store().put_verdicts(store().runs({}).value().front().id, verdicts));
   const Comparison comparison = compare({"release=1", "release=2"});
   ASSERT_THAT(comparison.failures, SizeIs(1));

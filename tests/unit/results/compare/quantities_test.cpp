@@ -166,7 +166,7 @@ TEST_F(GeneralQuantities, TheNumberOfAnOwnSignalIsItsMeanOverTime) {
   EXPECT_EQ(measured_run().own.at("errors"), (std::vector<Value>{{}, {}, {}, {.value = 3}, {.value = 2}}));
 }
 
-Check verdict(const std::string& expectation, const std::string& outcome, std::optional<double> measured,
+Check verdict(const std::string& expectation, VerdictKind outcome, std::optional<double> measured,
               std::optional<double> bound, std::optional<double> watched = 100) {
   Check record;
   record.expectation = record.title = expectation;
@@ -190,9 +190,9 @@ const QuantityValues* find(const std::vector<QuantityValues>& all, const std::st
 
 TEST(Quantities, AnExpectationIsComparedByItsOutcomeAndItsTime) {
   const std::vector<std::vector<MeasuredRun>> sides{
-      {run_with({verdict("up", "confirmed", 3.2504, 10)}), run_with({verdict("up", "refuted", 12, 10)})},
-      {run_with({verdict("up", "refuted", {}, 10)}), run_with({verdict("up", "inconclusive", {}, 10, 7)}),
-       run_with({verdict("up", "inconclusive", {}, 10)}), run_with({})}};
+      {run_with({verdict("up", VerdictKind::kConfirmed, 3.2504, 10)}), run_with({verdict("up", VerdictKind::kRefuted, 12, 10)})},
+      {run_with({verdict("up", VerdictKind::kRefuted, {}, 10)}), run_with({verdict("up", VerdictKind::kInconclusive, {}, 10, 7)}),
+       run_with({verdict("up", VerdictKind::kInconclusive, {}, 10)}), run_with({})}};
   const auto quantities = quantities_of(sides);
   const auto* const outcome = find(quantities, "expectation.up");
   ASSERT_NE(outcome, nullptr);
@@ -207,7 +207,7 @@ TEST(Quantities, AnExpectationIsComparedByItsOutcomeAndItsTime) {
 
 TEST(Quantities, TimesOfZonequakeItselfAreLeftOut) {
   const auto is_timed = [](const std::string& condition) {
-    Check record = verdict("it", "confirmed", 1, 10);
+    Check record = verdict("it", VerdictKind::kConfirmed, 1, 10);
     record.condition = condition;
     const std::vector<std::vector<MeasuredRun>> sides{{run_with({record})}};
     return find(quantities_of(sides), "time.it") != nullptr;
@@ -219,7 +219,7 @@ TEST(Quantities, TimesOfZonequakeItselfAreLeftOut) {
 }
 
 TEST(Failures, IncludeViolationsThatFailNoRunButNoNotes) {
-  std::vector runs{run_with({verdict("up", "known-deviation", {}, 10)})};
+  std::vector runs{run_with({verdict("up", VerdictKind::kKnownDeviation, {}, 10)})};
   runs[0].invariants.violations = {{.code = Invariant::kWritesLost, .text = "lost", .documented = "w=1"},
                                    {.code = Invariant::kNeedlessElection, .text = "deposed"},
                                    {.code = Invariant::kTwoLeaders, .text = "two"}};
@@ -235,7 +235,7 @@ TEST(Failures, IncludeViolationsThatFailNoRunButNoNotes) {
 
 TEST(Quantities, WorstValuesAreComparedWhereTheBoundIsTheSame) {
   const auto side = [](double measured, double bound) {
-    return std::vector{run_with({verdict("few", "refuted", measured, bound, std::nullopt)})};
+    return std::vector{run_with({verdict("few", VerdictKind::kRefuted, measured, bound, std::nullopt)})};
   };
   const auto same = quantities_of(std::vector{side(3, 1), side(1, 1)});
   const auto* const worst = find(same, "worst.few");
@@ -246,19 +246,19 @@ TEST(Quantities, WorstValuesAreComparedWhereTheBoundIsTheSame) {
 }
 
 TEST(Quantities, WorstValuesAreInTheUnitOfTheirExpectation) {
-  const auto unit_of = [](const std::string& temporal, const std::string& condition) {
+  const auto unit_of = [](CheckKind kind, const std::string& condition) {
     std::vector<std::vector<MeasuredRun>> sides;
     for (const double measured : {7.0, 129.0}) {
-      Check slow = verdict("slow", "refuted", measured, 5, std::nullopt);
-      slow.temporal = temporal;
+      Check slow = verdict("slow", VerdictKind::kRefuted, measured, 5, std::nullopt);
+      slow.kind = kind;
       slow.condition = condition;
       sides.push_back({run_with({slow})});
     }
     return quantities_of(sides).back().quantity.unit;
   };
-  EXPECT_EQ(unit_of("always", "max(shop.latency_ms) < 5"), "ms");
-  EXPECT_EQ(unit_of("never", "min(write.latency_ms) > 5"), "ms");
-  EXPECT_EQ(unit_of("always", "sum(app.answers) <= 5"), "");
+  EXPECT_EQ(unit_of(CheckKind::kAlways, "max(shop.latency_ms) < 5"), "ms");
+  EXPECT_EQ(unit_of(CheckKind::kNever, "min(write.latency_ms) > 5"), "ms");
+  EXPECT_EQ(unit_of(CheckKind::kAlways, "sum(app.answers) <= 5"), "");
 }
 
 TEST(Quantities, NameTheCoordinatorIfThereIsOnlyOne) {
@@ -294,7 +294,7 @@ TEST(Quantities, NothingIsComparedTwice) {
   const std::size_t unreachable_after = 0;
   ASSERT_EQ(general_quantities()[unreachable_after].id, "members-unreachable");
   const auto run = [&](double expectation_time, Value general) {
-    MeasuredRun measured_run = run_with({verdict("given-up", "confirmed", expectation_time, 10)});
+    MeasuredRun measured_run = run_with({verdict("given-up", VerdictKind::kConfirmed, expectation_time, 10)});
     measured_run.general[unreachable_after] = general;
     return std::vector{measured_run};
   };

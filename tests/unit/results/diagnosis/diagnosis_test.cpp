@@ -58,13 +58,7 @@ class DiagnosedShop : public testing::Test {
 
   void fails(double from, double until) {
     run_.requests = test::shop_traffic(run_.plan.services[0], 120, test::shop_down(from, until));
-    run_.verdicts.clear();
-    for (const ServiceVerdict& judged : service_verdicts(run_, judge_services(run_))) {
-      Check& verdict = run_.verdicts.emplace_back();
-      verdict.expectation = judged.verdict.expectation;
-      verdict.verdict = to_string(judged.verdict.kind);
-      verdict.temporal = kServiceKey;
-    }
+    run_.verdicts = check_services(run_, judge_services(run_));
   }
 
   static ConnectionGroup link(const std::string& owner, const std::string& peer, std::uint16_t port,
@@ -145,12 +139,10 @@ TEST_F(DiagnosedShop, AnInstanceThatCannotStartIsExplainedByItsOwnConnections) {
   settings.node = "c1";
   talks(settings, {}, {.connecting = 1, .attempts = 1});
   run_.plan.steps.push_back({.nodes = {"c1"}});
-  Check& restarted = run_.verdicts.emplace_back();
-  restarted.expectation = "c1.restarted";
-  restarted.temporal = kServiceKey;
-  restarted.verdict = to_string(VerdictKind::kConfirmed);
+  Check& restarted = run_.verdicts.emplace_back(Check::of(CheckKind::kService, "c1", Question::kRestarted));
+  restarted.verdict = VerdictKind::kConfirmed;
   EXPECT_THAT(diagnose_services(test::evaluated(run_)), IsEmpty());
-  restarted.verdict = to_string(VerdictKind::kRefuted);
+  restarted.verdict = VerdictKind::kRefuted;
   EXPECT_EQ(first().kind, CauseKind::kSingleZone);
   EXPECT_EQ(first().to.port, 9000);
 }
@@ -445,10 +437,8 @@ TEST_F(DiagnosedPods, AFailedWorkloadIsExplainedOnceWithOrWithoutRequests) {
   deploys("cart", {"a1"});
   run_.plan.apps.push_back({.name = "cart"});
   run_.series = {test::pods_ready_on("a1", 1), test::app_series(signals::kAppDesired, {}, 1)};
-  Check& verdict = run_.verdicts.emplace_back();
-  verdict.expectation = std::string("cart") + kReadyDuringFault;
-  verdict.verdict = to_string(VerdictKind::kRefuted);
-  verdict.temporal = kAppKey;
+  Check& verdict = run_.verdicts.emplace_back(Check::of(CheckKind::kWorkload, "cart", Question::kReadyDuringFault));
+  verdict.verdict = VerdictKind::kRefuted;
   const Diagnosis cart = diagnose_services(test::evaluated(run_)).at(1);
   EXPECT_FALSE(cart.has_requests);
   EXPECT_EQ(cart.suspects.at(0).instances.at(0).name, "cart-a1");
@@ -583,8 +573,8 @@ class DiagnosedCanary : public DiagnosedShop {
   void refutes(const std::string& expectation, const std::string& phase) {
     Check& verdict = run_.verdicts.emplace_back();
     verdict.expectation = expectation;
-    verdict.verdict = to_string(VerdictKind::kRefuted);
-    verdict.temporal = "eventually";
+    verdict.verdict = VerdictKind::kRefuted;
+    verdict.kind = CheckKind::kEventually;
     verdict.condition = "sum(app.answers{zone!=cut}) >= replicas";
     verdict.during = phase;
     verdict.bound = 50;

@@ -174,7 +174,7 @@ TEST_F(SummaryTest, OnlyWhatWasMeasuredDuringAnImpairmentCounts) {
 
 TEST_F(SummaryTest, RepeatingARunIsAdvisedOnlyIfThatCanDecideIt) {
   RunReport run = report(RunVerdict::kInconclusive, "inconclusive: apps-continue");
-  run.verdicts.back().verdict = "inconclusive";
+  run.verdicts.back().verdict = VerdictKind::kInconclusive;
   constexpr const char* kAgain = "Run it again to decide it.";
   EXPECT_THAT(render_summary(run, {}), HasSubstr(kAgain));
   run.run.reason = "no gate is on the interfaces that containers have of their own";
@@ -186,8 +186,8 @@ TEST_F(SummaryTest, RepeatingARunIsAdvisedOnlyIfThatCanDecideIt) {
 
 TEST_F(SummaryTest, TheAdviceForAnAssumedBoundNamesItsOption) {
   RunReport run = report(RunVerdict::kInconclusive, "inconclusive: apps-continue");
-  run.verdicts.back().verdict = "inconclusive";
-  run.verdicts.back().code = "assumed-bound";
+  run.verdicts.back().verdict = VerdictKind::kInconclusive;
+  run.verdicts.back().code = VerdictCode::kAssumption;
   run.plan.settings["db"].bounds["election_max"]["lease_ms"] = SettingOrigin::kAssumed;
   EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("set lease_ms"), Not(HasSubstr("it again"))));
 }

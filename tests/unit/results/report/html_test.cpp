@@ -100,8 +100,8 @@ class HtmlTest : public test::ResultsTest {
     verdict.expectation = "copies-elsewhere";
     verdict.title = "copies ran in other zones";
     verdict.during = "partition";
-    verdict.verdict = "confirmed";
-    verdict.code = "held";
+    verdict.verdict = VerdictKind::kConfirmed;
+    verdict.code = VerdictCode::kHeld;
     verdict.rules = kJudgeRules;
     verdict.unit = "s";
     verdict.measured = 12.25;

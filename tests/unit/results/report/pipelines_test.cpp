@@ -100,7 +100,7 @@ TEST_F(PipelinesTest, TheXmlIsThatOfJUnit) {
   finish(judged, RunVerdict::kFailed, "refuted: apps-continue");
   Check open = verdicts().front();
   open.title = R"(a "title" <with> signs & more)";
-  open.verdict = "inconclusive";
+  open.verdict = VerdictKind::kInconclusive;
   open.evidence = "unknown\x01\nfrom +1s on";
   auto all = verdicts();
   all.push_back(open);
@@ -165,7 +165,7 @@ TEST_F(PipelinesTest, WhatFailedBeforeARunWasEndedIsReportedEverywhere) {
 TEST_F(PipelinesTest, ARunWhoseFaultIsNotProvenIsNotGreen) {
   const RunId run = recorded();
   Check held = verdicts().front();
-  held.verdict = "confirmed";
+  held.verdict = VerdictKind::kConfirmed;
   ASSERT_TRUE(store().put_verdicts(run, std::vector{held}));
   finish(run, RunVerdict::kInconclusive, "14 packets that no gate can read");
   EXPECT_THAT(junit_suite(loaded(run)),
@@ -176,7 +176,7 @@ TEST_F(PipelinesTest, ARunWhoseFaultIsNotProvenIsNotGreen) {
 
 TEST_F(PipelinesTest, TheXmlIsGreenOnlyWhereTheExitCodeIs) {
   Check open = verdicts().front();
-  open.verdict = "inconclusive";
+  open.verdict = VerdictKind::kInconclusive;
   for (const RunVerdict verdict :
        {RunVerdict::kInconclusive, RunVerdict::kInvalid, RunVerdict::kAborted, RunVerdict::kInterrupted}) {
     const RunId run = recorded();

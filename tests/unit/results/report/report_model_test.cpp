@@ -142,7 +142,7 @@ TEST_F(ModelTest, APlanAloneProvesNothing) {
 
 TEST_F(ModelTest, EveryFormatHasTheCodesAndWhatQualifiesAPass) {
   EXPECT_THAT(all_formats(), Each(AllOf(Not(HasSubstr("DEVIATION")), Not(HasSubstr("CPU")))));
-  run_.verdicts[0].verdict = "known-deviation";
+  run_.verdicts[0].verdict = VerdictKind::kKnownDeviation;
   run_.verdicts[0].deviation = "etcd-no-prevote";
   observe(signals::kCpuWait, {}, {{0, 0}, {90, 80}});
   observe("write.lost", {}, {{70, 451}});
@@ -245,11 +245,11 @@ TEST_F(ModelTest, QuotesWhatWasLoggedWhileAnExpectationFailed) {
   add_log("a1", "panic", 3, 1);
   add_log("a1", "fatal after the heal", 70, 5);
   Check& verdict = run_.verdicts.front();
-  verdict.verdict = "confirmed";
+  verdict.verdict = VerdictKind::kConfirmed;
   run_.verdicts.resize(1);
   EXPECT_THAT(make_report_model(test::evaluated(run_)).new_in_logs, IsEmpty());
 
-  verdict.verdict = "refuted";
+  verdict.verdict = VerdictKind::kRefuted;
   verdict.during = verdict.through = run_.phases[1].name;
   EXPECT_THAT(make_report_model(test::evaluated(run_)).new_in_logs,
               ElementsAre(HasSubstr("panic"), AllOf(HasSubstr("error"), HasSubstr("21")), HasSubstr("voting")));

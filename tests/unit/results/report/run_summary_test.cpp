@@ -70,24 +70,24 @@ TEST_F(SummaryTest, EveryFormatNamesEveryChangedSysctl) {
 TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   const std::string soon = "sum(app.answers) == 3 within 10s", least = "always sum(app.answers) >= 3",
                     serves = "always min(master.serves) == 1", most = "never max(net.rtt_ms) > 20";
-  EXPECT_EQ(display(verdict("confirmed", soon, 3.456, 7.5)), "ok: after 3.5 s, at most 7.5 s");
-  EXPECT_EQ(display(verdict("confirmed", soon, 0, 90)), "ok: at once, at most 1m30s");
-  EXPECT_EQ(display(verdict("refuted", soon, 7.512, 7.5)), "FAIL: after 7.512s, at most 7.5s");
-  Check never = verdict("refuted", soon, std::nullopt, 40);
+  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, soon, 3.456, 7.5)), "ok: after 3.5 s, at most 7.5 s");
+  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, soon, 0, 90)), "ok: at once, at most 1m30s");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, soon, 7.512, 7.5)), "FAIL: after 7.512s, at most 7.5s");
+  Check never = verdict(VerdictKind::kRefuted, soon, std::nullopt, 40);
   never.watched = 69.3;
   EXPECT_EQ(display(never), "FAIL: not within 1m09s, at most 40 s");
-  EXPECT_EQ(display(verdict("confirmed", serves, 1, 1)), "ok: held for 1m00s");
-  EXPECT_EQ(display(verdict("refuted", serves, 0, 1)), "FAIL: was 0, must stay 1");
-  EXPECT_EQ(display(verdict("refuted", "always min(shop.ok) == 1", 0, 1)), "FAIL: was unhealthy, must stay healthy");
-  EXPECT_EQ(display(verdict("confirmed", least, 4, 3)), "ok: never below 4, at least 3");
-  EXPECT_EQ(display(verdict("refuted", least, 2, 3)), "FAIL: down to 2, at least 3");
-  EXPECT_EQ(display(verdict("confirmed", most, 12.5, 20)), "ok: never above 12.5 ms, at most 20 ms");
-  EXPECT_EQ(display(verdict("refuted", most, 21, 20)), "FAIL: up to 21 ms, at most 20 ms");
+  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, serves, 1, 1)), "ok: held for 1m00s");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, serves, 0, 1)), "FAIL: was 0, must stay 1");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, "always min(shop.ok) == 1", 0, 1)), "FAIL: was unhealthy, must stay healthy");
+  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, least, 4, 3)), "ok: never below 4, at least 3");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, least, 2, 3)), "FAIL: down to 2, at least 3");
+  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, most, 12.5, 20)), "ok: never above 12.5 ms, at most 20 ms");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, most, 21, 20)), "FAIL: up to 21 ms, at most 20 ms");
   // "The minority acknowledged no writes: never above 133" would contradict itself.
-  EXPECT_EQ(display(verdict("confirmed", "always max(write.acknowledged) <= baseline + 10", 133, 140)),
+  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, "always max(write.acknowledged) <= baseline + 10", 133, 140)),
             "ok: held for 1m00s");
-  EXPECT_EQ(display(verdict("inconclusive", least, 3, 3)), "?: ");
-  Check forgiven = verdict("confirmed", least, 3, 3);
+  EXPECT_EQ(display(verdict(VerdictKind::kInconclusive, least, 3, 3)), "?: ");
+  Check forgiven = verdict(VerdictKind::kConfirmed, least, 3, 3);
   forgiven.violations = 2;
   EXPECT_EQ(display(forgiven), "ok: below 3 only briefly, at least 3");
   forgiven.condition = "min(master.serves) == 1";
@@ -95,16 +95,16 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   forgiven.violated_seconds = 17;
   EXPECT_EQ(display(forgiven), "ok: except for 17 s");
   // The numbers could belong to either of the two comparisons.
-  EXPECT_EQ(display(verdict("refuted", least + " and sum(master.leads) == 1", 0, 1)), "FAIL: was 0, limit 1");
-  EXPECT_EQ(display(verdict("refuted", "always sum(write.lost) <= 0", 451, 0)), "FAIL: up to 451, at most 0");
-  EXPECT_EQ(display(verdict("refuted", "always max(write.acknowledged) <= baseline + 10", 421, 151)),
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, least + " and sum(master.leads) == 1", 0, 1)), "FAIL: was 0, limit 1");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, "always sum(write.lost) <= 0", 451, 0)), "FAIL: up to 451, at most 0");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, "always max(write.acknowledged) <= baseline + 10", 421, 151)),
             "FAIL: 270 too many");
-  Check often = verdict("refuted", serves, 0, 1);
-  often.code = "over-tolerance";
+  Check often = verdict(VerdictKind::kRefuted, serves, 0, 1);
+  often.code = VerdictCode::kOverTolerance;
   often.violations = 5;
   often.violated_seconds = 11;
   EXPECT_EQ(display(often), "FAIL: violated for 11 s, 5 times");
-  Check found = verdict("found", "", std::nullopt, std::nullopt);
+  Check found = verdict(VerdictKind::kFound, "", std::nullopt, std::nullopt);
   found.among = {"at-40", "at-10", "at-1m"};
   found.held_in = {"at-40", "at-10"};
   EXPECT_EQ(display(found), "->: in at-40, at-10");
@@ -114,13 +114,13 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   found.failed_in = "at-40";
   EXPECT_EQ(display(found), "->: in no phase");
   // The number may stand on either side.
-  EXPECT_EQ(display(verdict("confirmed", "always 3 <= sum(app.answers)", 4, 3)), "ok: never below 4, at least 3");
+  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, "always 3 <= sum(app.answers)", 4, 3)), "ok: never below 4, at least 3");
 }
 
 TEST_F(SummaryTest, TimesAfterAFaultCountFromItsHeal) {
   RunReport run = report(RunVerdict::kPassed);
   run.phases[2].from_mono_ns = kFault + 60 * kSecond;
-  Check back = verdict("confirmed", "sum(app.answers) == 3 within 10s", 4.26, 31);
+  Check back = verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", 4.26, 31);
   EXPECT_EQ(describe_verdict(run, back).measured, "after 4.3 s");
   back.during = "recovery";
   EXPECT_EQ(describe_verdict(run, back).measured, "4.3 s after the heal");
@@ -139,7 +139,7 @@ TEST_F(SummaryTest, TimesCountFromTheNewestOfSeveralFaults) {
   second.reported.set_from_mono_ns(kFault + 40 * kSecond);
   run.evidence.push_back(second);
   run.phases[1].from_mono_ns = kFault + 40 * kSecond;
-  const Check soon = verdict("confirmed", "sum(app.answers) == 3 within 10s", 3, 15);
+  const Check soon = verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", 3, 15);
   EXPECT_EQ(describe_verdict(run, soon).measured, "after 3 s");
   EXPECT_EQ(describe_verdict(run, soon).bound, "at most 15 s");
 }
@@ -147,7 +147,7 @@ TEST_F(SummaryTest, TimesCountFromTheNewestOfSeveralFaults) {
 TEST_F(SummaryTest, WhatHadToBeBeforeALateFaultCountsFromItsPhase) {
   RunReport run = report(RunVerdict::kPassed);
   for (FaultEvidenceRecord& evidence : run.evidence) evidence.reported.set_from_mono_ns(kFault + 5 * kSecond);
-  const auto display = describe_verdict(run, verdict("confirmed", "min(net.reachable) == 1 within 4s", 0, 4));
+  const auto display = describe_verdict(run, verdict(VerdictKind::kConfirmed, "min(net.reachable) == 1 within 4s", 0, 4));
   EXPECT_EQ(display.measured, "at once");
   EXPECT_EQ(display.bound, "at most 4 s");
 }
@@ -156,12 +156,12 @@ TEST_F(SummaryTest, TimesCountFromTheFaultWhereverTheirPhaseBegins) {
   RunReport run = report(RunVerdict::kPassed);
   run.phases[1].from_mono_ns = kFault + 20 * kSecond;
   const VerdictDisplay display =
-      describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", 4.26, 31));
+      describe_verdict(run, verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", 4.26, 31));
   EXPECT_EQ(display.measured, "after 24 s");
   EXPECT_EQ(display.bound, "at most 51 s");
-  const auto before = describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", 0, 31));
+  const auto before = describe_verdict(run, verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", 0, 31));
   EXPECT_EQ(before.measured, "within 20 s") << "it was so when its phase began";
-  Check never = verdict("refuted", "sum(app.answers) == 3 within 10s", std::nullopt, 31);
+  Check never = verdict(VerdictKind::kRefuted, "sum(app.answers) == 3 within 10s", std::nullopt, 31);
   never.watched = 40;
   EXPECT_EQ(describe_verdict(run, never).measured, "not within 1m00s");
 }
@@ -170,12 +170,12 @@ TEST_F(SummaryTest, TimesCountFromTheFaultHoweverLateInItsPhaseItComes) {
   RunReport run = report(RunVerdict::kPassed);
   for (FaultEvidenceRecord& evidence : run.evidence) evidence.reported.set_from_mono_ns(kFault + kSecond);
   const auto display = [&run](double measured) {
-    return describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", measured, 10));
+    return describe_verdict(run, verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", measured, 10));
   };
   EXPECT_EQ(display(2.2).measured, "after 1.2 s");
   EXPECT_EQ(display(2.2).bound, "at most 9 s");
   EXPECT_EQ(display(0.5).measured, "0.5 s before the fault");
-  Check steady = verdict("confirmed", "sum(app.answers) == 3 within 10s", 3, 10);
+  Check steady = verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", 3, 10);
   steady.during = "baseline";
   EXPECT_EQ(describe_verdict(run, steady).measured, "after 3 s");
 }
@@ -185,7 +185,7 @@ TEST_F(SummaryTest, FitsAScreen) {
   RunReport run = report(RunVerdict::kFailed, "refuted: many");
   run.run.title = "The leading coordinator stands still and goes on as if nothing had been, under writes";
   run.verdicts.clear();
-  for (const char* kind : {"confirmed", "inconclusive", "refuted"}) {
+  for (const VerdictKind kind : {VerdictKind::kConfirmed, VerdictKind::kInconclusive, VerdictKind::kRefuted}) {
     for (int i = 0; i < 12; ++i) {
       Check record = verdict(kind, "always sum(app.answers{zone!=cut}) >= baseline", 2, 3);
       record.title = fmt::format("{} the old leader launched only while leading", i);
@@ -214,7 +214,7 @@ TEST_F(SummaryTest, WhatDecidedKeepsItsTimeHoweverLittleRoomThereIs) {
   for (const std::string decided :
        {"was 1 until +3.102s and is unknown since", "went from 1 to 0 at +3.102s",
         "went from 1 to 0 at +3.102s; at worst, sum(app.answers{node=others}) = 5, at +7.607s"}) {
-    run.verdicts = {verdict("refuted", "always sum(app.answers) >= 3", 2, 3)};
+    run.verdicts = {verdict(VerdictKind::kRefuted, "always sum(app.answers) >= 3", 2, 3)};
     run.verdicts.front().evidence = statement + decided;
     run.verdicts.front().deciding_series = "app.instances{app=web,source=node,state=running,zone=b}";
     run.verdicts.front().at_mono_ns = kFault + 3'102'000'000;

@@ -46,7 +46,7 @@ class ServicesInReports : public test::SummaryTest {
     run_.verdicts = judgement.records;
     run_.result = judgement.result.value();
     std::vector<std::string> codes{std::string(to_string(judgement.verdict))};
-    for (const Check& result : judgement.records) codes.push_back(result.code);
+    for (const Check& result : judgement.records) codes.emplace_back(to_string(result.code));
     return codes;
   }
 

@@ -30,7 +30,7 @@ class SummaryTest : public ReportTest {
     return loaded;
   }
 
-  static Check verdict(const std::string& kind, const std::string& definition, std::optional<double> measured,
+  static Check verdict(VerdictKind kind, const std::string& definition, std::optional<double> measured,
                        std::optional<double> bound) {
     Check record;
     record.expectation = "x";
@@ -41,7 +41,8 @@ class SummaryTest : public ReportTest {
     record.measured = measured;
     record.bound = bound;
     record.unit = definition.find("within") == std::string::npos ? "" : "s";
-    record.temporal = record.unit.empty() ? definition.substr(0, definition.find(' ')) : "eventually";
+    record.kind = parse_enum<CheckKind>(definition.substr(0, definition.find(' '))).value_or(CheckKind::kEventually);
+    record.code = kind == VerdictKind::kConfirmed ? VerdictCode::kHeld : kind == VerdictKind::kRefuted ? VerdictCode::kViolated : VerdictCode::kNoData;
     record.condition = definition.substr(definition.find(' ') + 1);
     record.rules = kJudgeRules;
     return record;

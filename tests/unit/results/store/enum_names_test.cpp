@@ -37,6 +37,8 @@ TEST(EnumNames, StayAsTheyAreStored) {
   expect_enum_names<EventKind>(
       "note phase fault process violation abort clock address name bound external-traffic early-end other-page "
       "rate-test undeclared silent unhealthy-before unhealthy-at-end finding judged series-finished");
+  expect_enum_names<CheckKind>("always never eventually once invariant service workload");
+  expect_enum_names<Question>("holds during-fault after-heal writes restarted ready-during-fault ready-after-heal");
   expect_enum_names<GameDayEnd>("running completed stopped halted blocked interrupted");
   expect_enum_names<RunVerdict>("running passed failed inconclusive invalid aborted interrupted");
   expect_enum_names<ProofStatus>("proven incomplete unproven pending not-injected");

@@ -93,8 +93,8 @@ TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
 
   std::vector<std::string> verdicts;
   for (const Check& verdict : store->verdicts(1).value_or(std::vector<Check>{})) {
-    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", verdict.rules, verdict.verdict, verdict.code,
-                                   verdict.temporal, verdict.condition, verdict.violations, verdict.among.size(),
+    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", verdict.rules, to_string(verdict.verdict), to_string(verdict.code),
+                                   to_string(verdict.kind), verdict.condition, verdict.violations, verdict.among.size(),
                                    fmt::join(verdict.held_in, "+"), verdict.failed_in));
   }
   EXPECT_THAT(

@@ -101,9 +101,8 @@ TEST_F(GameDayTable, HasTheStepsOfAllEntriesAndTheirAcceptedFailures) {
   GameDayRecord day;
   for (const GameDayExperiment& listed : planned.day.experiments) day.experiments.emplace_back().name = listed.run;
   std::vector<Check> refuted(1);
-  refuted[0].temporal = kServiceKey;
-  refuted[0].expectation = "shop.during-fault";
-  refuted[0].verdict = "refuted";
+  refuted[0] = Check::of(CheckKind::kService, "shop", Question::kDuringFault);
+  refuted[0].verdict = VerdictKind::kRefuted;
   for (const std::size_t i : {0U, 1U}) {
     record({.verdict = RunVerdict::kFailed});
     ASSERT_TRUE(store().put_verdicts(day.experiments[i].run.emplace(i + 1), refuted));

@@ -47,7 +47,7 @@ class RestartedApp : public testing::Test {
   VerdictKind judged(const Life& life, std::uint16_t port = 8000) {
     run_ = {};
     add("b1", life, port);
-    return restart_verdicts(run_).at(0).verdict.kind;
+    return check_restarts(run_).at(0).verdict;
   }
 
   RecordedRun run_;
@@ -76,7 +76,7 @@ TEST_F(RestartedApp, MustRelieveTheOtherInstances) {
     add("b1", own);
     add("c1", other);
     run_.plan.steps.pop_back();
-    return restart_verdicts(run_).at(0).verdict.kind;
+    return check_restarts(run_).at(0).verdict;
   };
   EXPECT_EQ(beside({}, {}), VerdictKind::kConfirmed);
   EXPECT_EQ(beside({.during = kBusy * 3 / 4}, {.during = kBusy * 5 / 4}), VerdictKind::kConfirmed) << "a slow start";
@@ -89,13 +89,11 @@ TEST_F(RestartedApp, AWorkerMustResumeItsOwnCalls) {
   EXPECT_EQ(judged({.during = kBusy / 3}, 0), VerdictKind::kRefuted) << "only its heartbeat";
 }
 
-TEST(RestartVerdict, NamesTheWholeHost) { EXPECT_EQ(service_of_verdict("web.b.example.restarted"), "web.b.example"); }
-
 TEST_F(RestartedApp, IsUndecidedIfItWasIdle) {
   for (const bool tries : {false, true}) {
     EXPECT_EQ(judged({kHealthChecks, kHealthChecks, kHealthChecks, tries}), VerdictKind::kInconclusive);
     add("c1", {});
-    EXPECT_EQ(restart_verdicts(run_).at(0).verdict.kind, VerdictKind::kInconclusive)
+    EXPECT_EQ(check_restarts(run_).at(0).verdict, VerdictKind::kInconclusive)
         << "a busy one proves nothing for it";
   }
 }
@@ -103,7 +101,7 @@ TEST_F(RestartedApp, IsUndecidedIfItWasIdle) {
 TEST_F(RestartedApp, IsUndecidedWithoutSamples) {
   judged({});
   std::erase_if(run_.connections.samples, [](const ConnectionSample& sample) { return sample.at_mono_ns > at(60); });
-  EXPECT_EQ(restart_verdicts(run_).at(0).verdict.kind, VerdictKind::kInconclusive);
+  EXPECT_EQ(check_restarts(run_).at(0).verdict, VerdictKind::kInconclusive);
 }
 
 }  // namespace
