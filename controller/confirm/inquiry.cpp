@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "agent/base/list.h"
-#include "results/diagnosis/failure_scene.h"
+#include "results/traffic/failure_scene.h"
 #include "results/store/inventory.h"
 #include "results/verdict/proofs/proofs.h"
 #include "results/verdict/services/service_text.h"

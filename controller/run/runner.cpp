@@ -22,7 +22,7 @@
 #include "controller/run/settlement.h"
 #include "controller/run/undeclared.h"
 #include "experiments/format/refusal.h"
-#include "results/diagnosis/risks.h"
+#include "results/traffic/risks.h"
 #include "results/store/identity.h"
 #include "results/store/inventory.h"
 

@@ -22,7 +22,7 @@
 #include "experiments/format/experiment/deviations.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/gameday/gameday.h"
-#include "results/diagnosis/roles.h"
+#include "results/records/roles.h"
 #include "results/store/store.h"
 
 namespace zq {

@@ -5,7 +5,7 @@
 #include "agent/api/address_codec.h"
 #include "controller/plan/store_names.h"
 #include "controller/verify/undeclared.h"
-#include "results/diagnosis/links.h"
+#include "results/traffic/links.h"
 #include "results/store/connections.h"
 
 namespace zq {

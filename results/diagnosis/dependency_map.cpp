@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "agent/base/list.h"
-#include "results/diagnosis/instance_index.h"
+#include "results/traffic/instance_index.h"
 #include "results/store/recorded_run.h"
 
 namespace zq {

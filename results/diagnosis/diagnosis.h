@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "results/diagnosis/links.h"
+#include "results/traffic/links.h"
 #include "results/records/instances.h"
 #include "results/verdict/services/objective.h"
 
@@ -47,12 +47,6 @@ struct QuotedLog {
   std::string node, source, example;
   std::uint64_t count = 0;
   bool is_from_loss = false;  // the lines are instead those that the node wrote while it was lost
-};
-
-// A server that took over from a suspect's peer.
-struct NewLeader {
-  std::string node;
-  Nanos after{};  // since the start of the faults
 };
 
 // The traffic to one port of one server, and those who depended on it; or the instances of one workload.

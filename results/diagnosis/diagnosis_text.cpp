@@ -11,7 +11,7 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/toml/hint.h"
-#include "results/diagnosis/instance_index.h"
+#include "results/traffic/instance_index.h"
 #include "results/records/rounded.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/services/service_text.h"

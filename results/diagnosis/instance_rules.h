@@ -1,7 +1,7 @@
 // The rules that make the instances of a workload a suspect, from what their scheduler reported.
 #pragma once
 
-#include "results/diagnosis/failure_scene.h"
+#include "results/traffic/failure_scene.h"
 
 namespace zq {
 

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "results/diagnosis/failure_scene.h"
+#include "results/traffic/failure_scene.h"
 #include "results/records/logs.h"
 
 namespace zq {

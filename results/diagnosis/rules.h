@@ -1,7 +1,8 @@
 // The rules that make a link a suspect. None of them knows a program.
 #pragma once
 
-#include "results/diagnosis/failure_scene.h"
+#include "results/traffic/failure_scene.h"
+#include "results/diagnosis/diagnosis.h"
 
 namespace zq {
 

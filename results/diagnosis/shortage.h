@@ -1,7 +1,7 @@
 // Finds the failed expectations that a lack of instances could explain.
 #pragma once
 
-#include "results/diagnosis/failure_scene.h"
+#include "results/traffic/failure_scene.h"
 
 namespace zq {
 

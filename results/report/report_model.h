@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "results/diagnosis/diagnosis_text.h"
-#include "results/diagnosis/risks.h"
+#include "results/traffic/risks.h"
 #include "results/records/findings.h"
 #include "results/report/alerts.h"
 #include "results/report/services/app_summary.h"

@@ -12,7 +12,7 @@
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
-#include "results/diagnosis/roles.h"
+#include "results/records/roles.h"
 #include "results/records/rounded.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "experiments/format/experiment/survive_spec.h"
-#include "results/diagnosis/risks.h"
+#include "results/traffic/risks.h"
 #include "results/report/run_report.h"
 #include "results/report/services/app_summary.h"
 #include "results/report/services/predicted_survival.h"

@@ -11,8 +11,8 @@
 #include "agent/base/url.h"
 #include "agent/toml/hint.h"
 #include "experiments/format/cluster/cluster.h"
-#include "results/diagnosis/links.h"
-#include "results/diagnosis/roles.h"
+#include "results/traffic/links.h"
+#include "results/records/roles.h"
 #include "results/records/rounded.h"
 #include "results/verdict/services/service_verdict.h"
 

@@ -1,4 +1,4 @@
-#include "results/diagnosis/links.h"
+#include "results/traffic/links.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

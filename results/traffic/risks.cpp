@@ -1,11 +1,11 @@
-#include "results/diagnosis/risks.h"
+#include "results/traffic/risks.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "agent/base/url.h"
-#include "results/diagnosis/failure_scene.h"
+#include "results/traffic/failure_scene.h"
 #include "results/store/recorded_run.h"
 
 namespace zq {

@@ -1,7 +1,7 @@
 // Finds a scheduler's instances behind the owners and addresses that agents see.
 #pragma once
 
-#include "results/diagnosis/links.h"
+#include "results/traffic/links.h"
 #include "results/records/instances.h"
 
 namespace zq {

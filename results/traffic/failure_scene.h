@@ -1,9 +1,9 @@
 // What the rules of the diagnosis know about one failure: when it was, and what each link did before and during it.
 #pragma once
 
-#include "results/diagnosis/diagnosis.h"
-#include "results/diagnosis/instance_index.h"
+#include "results/traffic/instance_index.h"
 #include "results/verdict/workloads/readiness.h"
+#include "results/verdict/services/objective.h"
 
 namespace zq {
 

@@ -1,4 +1,4 @@
-#include "results/diagnosis/failure_scene.h"
+#include "results/traffic/failure_scene.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "results/diagnosis/roles.h"
+#include "results/records/roles.h"
 
 #include <fmt/format.h>
 

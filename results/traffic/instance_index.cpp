@@ -1,4 +1,4 @@
-#include "results/diagnosis/instance_index.h"
+#include "results/traffic/instance_index.h"
 
 #include "agent/base/list.h"
 

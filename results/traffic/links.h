@@ -27,6 +27,12 @@ struct Party {
   auto operator<=>(const Party&) const = default;
 };
 
+// A server that took over from a suspect's peer.
+struct NewLeader {
+  std::string node;
+  Nanos after{};  // since the start of the faults
+};
+
 // A port of a server, as packets between nodes name it. For kUnix, the address is a path.
 struct ServerPort {
   SocketKind kind = SocketKind::kTcp;
