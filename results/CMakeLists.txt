@@ -5,7 +5,7 @@ set_target_properties(zq_judge PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # g++ 
 zq_library(zq_store DIRS records store traffic verdict/invariants verdict/proofs verdict/services verdict/workloads
            FILES verdict/experiment_checks.cpp verdict/run_result.cpp verdict/verdict.cpp
            LINK zq_codec zq_judge PkgConfig::SQLITE SQLiteCpp)
-zq_library(zq_results DIRS compare diagnosis report LINK zq_store)
+zq_library(zq_results DIRS answer compare diagnosis report LINK zq_store)
 # A separate library, so that only the zonequake command links libpq.
 zq_library(zq_server DIRS server LINK zq_results PkgConfig::PQ)
 

@@ -1,7 +1,7 @@
 #include "controller/campaign/aftermath.h"
 
 #include "agent/base/list.h"
-#include "results/report/run_report.h"
+#include "results/store/recorded_run.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
@@ -94,8 +94,8 @@ Aftermath aftermath_of(const RecordedRun& recorded) {
 }
 
 Aftermath read_aftermath(const Store& store, RunId run) {
-  const Result<RunReport> report = RunReport::load(store, run);
-  return report ? aftermath_of(*report) : Aftermath{.unhealed = report.error().message};
+  const Result<RecordedRun> recorded = RecordedRun::load(store, run, is_used_by_result);
+  return recorded ? aftermath_of(*recorded) : Aftermath{.unhealed = recorded.error().message};
 }
 
 }  // namespace zq

@@ -9,7 +9,7 @@
 
 #include "experiments/format/expression/signal_names.h"
 #include "results/records/recorded_plan.h"
-#include "results/report/run_report.h"
+#include "results/store/recorded_run.h"
 #include "results/store/recorded_context.h"
 
 namespace zq {
@@ -236,8 +236,8 @@ Result<bool> RunSeries::end_run(Worker& worker, SeriesListener& listener) {
   run.took = mono_now() - worker.began;  // with the testbed's start, which an estimate must include
   const bool is_undecided = outcome.verdict == RunVerdict::kInconclusive || outcome.verdict == RunVerdict::kInvalid;
   if (plan_.retries_if_busy && worker.turn.tries < kMostTries && is_undecided && worker.target().is_replaceable()) {
-    ZQ_TRY(const RunReport report, RunReport::load(campaign_.store(), outcome.id));
-    if (was_machine_busy(report)) run.retry = SeriesRun::Retry::kBusyMachine;
+    ZQ_TRY(const RecordedRun recorded, RecordedRun::load(campaign_.store(), outcome.id, is_used_by_result));
+    if (was_machine_busy(recorded)) run.retry = SeriesRun::Retry::kBusyMachine;
   }
   if (record->end_cause == FindingCode::kNotSteady && outcome.guard.empty() && worker.turn.tries == 1 &&
       worker.target().is_replaceable())
@@ -305,6 +305,14 @@ std::size_t RunSeries::done() const {
   std::size_t runs = 0;
   for (const SeriesEntry& entry : entries_) runs += entry.done;
   return runs;
+}
+
+std::vector<RunOutcome> RunSeries::outcomes() const {
+  std::vector<RunOutcome> all;
+  for (const SeriesEntry& entry : entries_) {
+    for (const SeriesRun& run : entry.runs) all.push_back(run.outcome);
+  }
+  return all;
 }
 
 std::size_t RunSeries::most_at_once() const {

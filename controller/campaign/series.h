@@ -113,6 +113,7 @@ class RunSeries {
   // These return the number of runs that the series should have, without skipped ones, and how many of them it has.
   [[nodiscard]] std::size_t planned() const;
   [[nodiscard]] std::size_t done() const;
+  [[nodiscard]] std::vector<RunOutcome> outcomes() const;  // of the runs that the entries have
   // Returns the number of groups, and of entries that are not tied to one, that lack runs.
   [[nodiscard]] std::size_t most_at_once() const;
   // Estimates the time for the missing runs and their replacements. Returns nothing before a run has counted.

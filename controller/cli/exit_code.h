@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 
 #include "agent/base/error.h"
 #include "controller/run/runner.h"
 #include "results/store/store.h"
+#include "results/answer/survive_answer.h"
 
 namespace zq {
 
@@ -59,6 +61,22 @@ inline constexpr std::array kWorstFirst{kExitInternal, kExitBadInput,  kExitAbor
 [[nodiscard]] inline int worse_exit_code(int a, int b) {
   return *std::min(
       {std::find(kWorstFirst.begin(), kWorstFirst.end(), a), std::find(kWorstFirst.begin(), kWorstFirst.end(), b)});
+}
+
+// Returns the worst of the runs' exit codes and of `least`, which is that of the error that ended them, if any.
+[[nodiscard]] inline int exit_code_of(std::span<const RunOutcome> runs, int least) {
+  for (const RunOutcome& run : runs) least = worse_exit_code(least, exit_code_of(run));
+  return least;
+}
+
+// Accepted failures do not count.
+[[nodiscard]] inline int exit_code_of(const SurviveAnswer& answer) {
+  std::vector<RunOutcome> runs;
+  for (const StepResult& step : answer.steps) {
+    if (step.was_run() && step.accepted.empty())
+      runs.push_back({.id = step.id, .verdict = step.verdict, .reason = {}, .unfit = step.is_unfit});
+  }
+  return exit_code_of(runs, answer.ended_by ? exit_code_of(Error{*answer.ended_by, answer.ended}) : kExitPassed);
 }
 
 }  // namespace zq

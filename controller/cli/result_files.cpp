@@ -180,7 +180,7 @@ Status ResultFiles::add(const Survival& survival, const Store& store) {
     if (run.accepted.empty() || !run_suites_.contains(run.id)) continue;
     ZQ_TRY(const RunReport report, RunReport::load(store, run.id));
     auto [index, classes] = run_suites_.at(run.id);
-    suites_[index] = junit_suite(report, &classes, run.accepted);
+    suites_[index] = junit_suite(report, &classes);
   }
   suites_.push_back(junit_suite(survival));
   head_ = render_markdown(survival);

@@ -23,6 +23,7 @@
 #include "results/server/server.h"
 #include "results/store/identity.h"
 #include "results/store/run_copy.h"
+#include "results/answer/stored_answer.h"
 
 namespace zq {
 
@@ -94,11 +95,12 @@ EventRecord judged_event(const RunRecord& before, const Experiment& experiment, 
 
 Status replace_verdict(Store& store, const RunRecord& before, const Experiment& experiment,
                        const Judgement& judgement) {
-  return store.write_at_once([&]() -> Status {
+  ZQ_RETURN_IF_ERROR(store.write_at_once([&]() -> Status {
     ZQ_RETURN_IF_ERROR(put_judgement(store, before.id, judgement));
     ZQ_RETURN_IF_ERROR(store.add_event(before.id, judged_event(before, experiment, judgement.verdict)));
     return says_something(before.verdict) ? store.finish_run(before.id, judgement.verdict, judgement.reason) : Status{};
-  });
+  }));
+  return update_answer(store, before.id);
 }
 
 Status save_verdict(const std::string& db, const RunRecord& before, const Experiment& experiment,
@@ -176,7 +178,8 @@ Result<int> judge_again(const ResultsArguments& arguments) {
   } else if (judgement.verdict != record.verdict && judgement.damage.empty()) {
     fmt::print(stderr, "The stored verdict is still '{}'; --save replaces it.\n", to_string(record.verdict));
   }
-  return exit_code_of(judgement.verdict);
+  ZQ_TRY(const std::optional<SurviveAnswer> answer, stored_answer(copy, id));
+  return answer && !answer->step_of(id)->accepted.empty() ? kExitPassed : exit_code_of(judgement.verdict);
 }
 
 }  // namespace
@@ -222,8 +225,8 @@ void add_results_commands(CLI::App& app, int& exit_code) {
   judge->footer(
       "Changes nothing without --save. An invalid, aborted or interrupted run keeps that verdict. A run whose record "
       "is damaged is not evaluated: it stays failed, or else it is inconclusive.\n"
-      "Exit code: 0 passed, 1 failed, 2 invalid or inconclusive, 3 aborted or interrupted, 64 bad input, 70 "
-      "internal error.");
+      "Exit code: 0 passed or accepted, 1 failed, 2 invalid or inconclusive, 3 aborted or interrupted, 64 bad input, "
+      "70 internal error.");
   judge->add_option("run", arguments->run, "Number of the run, or 'last'")->required();
   judge->add_option(
       "--experiment", arguments->experiment,

@@ -275,11 +275,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   if (ended) ZQ_RETURN_IF_ERROR(printed);  // a store that has failed may be what ended the series
   // The error that ends a series must not hide a failed run before it.
   if (!ended) files.add(ended.error());
-  int code = ended ? kExitPassed : report_error(ended.error());
-  for (const SeriesEntry& entry : series.entries()) {
-    for (const SeriesRun& run : entry.runs) code = worse_exit_code(code, exit_code_of(run.outcome));
-  }
-  return code;
+  return exit_code_of(series.outcomes(), ended ? kExitPassed : report_error(ended.error()));
 }
 
 Result<int> run_and_write(const RunArguments& arguments) {

@@ -32,6 +32,7 @@
 #include "results/report/services/survival.h"
 #include "results/store/logs.h"
 #include "results/store/redact.h"
+#include "results/answer/stored_answer.h"
 
 namespace zq {
 namespace {
@@ -222,7 +223,8 @@ class SurviveCommand {
     ZQ_TRY(const ComparedVariants compared, series.compare());
     const int fd = ::fileno(out_);
     for (std::size_t side = 0; side < sides_.size(); ++side) {
-      ZQ_TRY(const Survival survival, read_survival(plan_, series, store, side));
+      ZQ_TRY(SurviveAnswer answer, read_answer(plan_, series, store, side));
+      ZQ_TRY(const Survival survival, Survival::load(store, std::move(answer)));
       const SurvivalTable table = table_of_faults(survival);
       print_now(out_, fmt::format("\nVariant {}:\n{}\n", sides_[side].variant.name,
                                   table.render(terminal_width(fd), wants_color(fd))));
@@ -235,30 +237,26 @@ class SurviveCommand {
     return exit_code_of(verdict);
   }
 
-  Result<int> show_answer(const RunSeries& series, const Store& store, const Status& ended) {
-    ZQ_TRY(Survival survival, read_survival(plan_, series, store));
-    survival.predicted = predicted_;
+  Result<int> show_answer(const RunSeries& series, Store& store, const Status& ended) {
+    ZQ_TRY(SurviveAnswer answer, read_answer(plan_, series, store));
     if (!ended) {
-      survival.ended = redact_line(ended.error().message);
+      answer.ended = redact_line(ended.error().message);
+      answer.ended_by = ended.error().code;
       files_.add(ended.error());
     }
+    // A full disk must not hide the answer.
+    if (const Status stored = put_answer(store, answer); !stored) print_now(out_, stored.error().message + "\n");
+    ZQ_TRY(Survival survival, Survival::load(store, std::move(answer)));
+    survival.predicted = predicted_;
     ZQ_RETURN_IF_ERROR(files_.add(survival, store));
     const int fd = ::fileno(out_);
     print_now(out_, "\n" + survival.text(terminal_width(fd), wants_color(fd)) + "\n");
     nlohmann::json document = survival.json();
     if (arguments_.json) ZQ_RETURN_IF_ERROR(print_json(document, survival, store));
 
-    int code = ended ? kExitPassed : exit_code_of(ended.error());
     std::set<RunId> ids;
-    for (const SeriesEntry& entry : series.entries()) {
-      for (const SeriesRun& done : entry.runs) {
-        if (std::ranges::find(survival.runs, done.outcome.id, &SurvivalRun::id)->accepted.empty())
-          code = worse_exit_code(code, exit_code_of(done.outcome));
-        ids.insert(done.outcome.id);
-        ZQ_TRY(document["pages"][std::to_string(done.outcome.id)],
-               report_document(store, done.outcome.id, arguments_.listen.logs));
-      }
-    }
+    for (const RunOutcome& run : series.outcomes()) ids.insert(run.id);
+    ZQ_TRY(document["pages"], pages_of_runs(survival, store, arguments_.listen.logs));
     std::filesystem::path beside_db = arguments_.db;
     beside_db.replace_filename(fmt::format("zonequake-survive-{}.html", *ids.rbegin()));
     write_page(arguments_.page.empty() ? beside_db.string() : arguments_.page, std::move(document));
@@ -271,7 +269,7 @@ class SurviveCommand {
     const RunId example = failed != survival.runs.end() ? failed->id : *ids.begin();
     const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", example));
     print_now(out_, fmt::format("Proof and details of a run: {}\n", show));
-    return code;
+    return exit_code_of(survival);
   }
 
   Status print_json(nlohmann::json document, const Survival& survival, const Store& store) const {

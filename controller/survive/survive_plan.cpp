@@ -11,6 +11,8 @@
 #include "controller/run/service_uses.h"
 #include "controller/survive/zone_fault.h"
 #include "controller/verify/never_lost.h"
+#include "results/records/roles.h"
+#include "results/store/recorded_run.h"
 
 namespace zq {
 namespace {
@@ -99,24 +101,24 @@ bool may_have_leaders(const Cluster& cluster) {
 }
 
 // Returns nothing if the run had neither a new leader nor an outage.
-std::optional<Nanos> time_of_failover(const RunReport& report) {
-  if (!report.run.fault_mono_ns || report.result.services.empty()) return std::nullopt;
-  const MonoTime start = mono_from_ns(*report.run.fault_mono_ns);
-  const HeldRoles before = roles_at(report.series, start);
+std::optional<Nanos> time_of_failover(const RecordedRun& recorded) {
+  if (!recorded.run.fault_mono_ns || recorded.result.services.empty()) return std::nullopt;
+  const MonoTime start = mono_from_ns(*recorded.run.fault_mono_ns);
+  const HeldRoles before = roles_at(recorded.series, start);
   const auto is_new_leader = [&](const HeldRole& role) { return role.instances == 0 && !before.contains(role); };
-  for (Nanos after{}; start + after < mono_from_ns(report.healed_mono_ns()); after += kFailoverSteps) {
-    if (std::ranges::any_of(roles_at(report.series, start + after), is_new_leader)) return after;
+  for (Nanos after{}; start + after < mono_from_ns(recorded.healed_mono_ns()); after += kFailoverSteps) {
+    if (std::ranges::any_of(roles_at(recorded.series, start + after), is_new_leader)) return after;
   }
   std::optional<Nanos> outage;
-  for (const ServiceResult& service : report.result.services) {
+  for (const ServiceResult& service : recorded.result.services) {
     if (!service.stages.empty()) outage = std::max(outage, service.stages.front().recovered_after);
   }
   return outage > Nanos{} ? outage : std::nullopt;
 }
 
-Survival only_fault(const std::string& fault, Survival survival) {
-  std::erase_if(survival.runs, [&](const SurvivalRun& run) { return run.fault != fault; });
-  return survival;
+SurviveAnswer only_fault(const std::string& fault, SurviveAnswer answer) {
+  std::erase_if(answer.steps, [&](const StepResult& run) { return run.fault != fault; });
+  return answer;
 }
 
 std::size_t position_of(const SurvivePlan& plan, const ZoneCase& of) {
@@ -126,12 +128,12 @@ std::size_t position_of(const SurvivePlan& plan, const ZoneCase& of) {
 
 using TriedLeaders = std::set<std::pair<std::string, std::string>>;  // faults and systems
 
-// `survival` has the runs of one fault, which have passed.
-std::optional<std::size_t> step_with_spared_leader(const SurvivePlan& plan, const Survival& survival,
+// `answer` has the runs of one fault, which have passed.
+std::optional<std::size_t> step_with_spared_leader(const SurvivePlan& plan, const SurviveAnswer& answer,
                                                    TriedLeaders& tried) {
-  const auto spared = survival.leaders_never_lost();
-  for (const auto& [system, node] : std::ranges::max_element(survival.runs, {}, &SurvivalRun::id)->last_leaders) {
-    for (const SurvivalRun& run : survival.runs) {
+  const auto spared = answer.leaders_never_lost();
+  for (const auto& [system, node] : std::ranges::max_element(answer.steps, {}, &StepResult::id)->last_leaders) {
+    for (const StepResult& run : answer.steps) {
       if (spared.contains(system) && run.nodes.contains(node) && tried.emplace(run.fault, system).second)
         return position_of(plan, run);
     }
@@ -232,9 +234,9 @@ SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) 
     SurviveStep& step = plan.steps[next.position];
     const auto isolated = std::ranges::find(series.entries(), next.follows, &SeriesEntry::position);
     if (isolated == series.entries().end() || isolated->runs.empty()) return {};
-    ZQ_TRY(const RunReport report, RunReport::load(store, isolated->runs.back().outcome.id));
+    ZQ_TRY(const RecordedRun recorded, RecordedRun::load(store, isolated->runs.back().outcome.id, shows_roles));
     StepFacts facts = plan.facts;
-    facts.failover = time_of_failover(report);
+    facts.failover = time_of_failover(recorded);
     if (facts.failover) facts.failover = std::max(*facts.failover, kShortestFailover);
     ZQ_TRY(std::vector<SurviveStep> steps, survive_steps(plan.cluster, plan.spec, facts));
     for (SurviveStep& timed : steps) {
@@ -244,12 +246,12 @@ SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) 
   };
 }
 
-std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const Survival& survival) {
-  const Survival losses = only_fault(ZoneCase::kIsolate, survival);
+std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const SurviveAnswer& answer) {
+  const SurviveAnswer losses = only_fault(ZoneCase::kIsolate, answer);
   if (losses.verdict() != RunVerdict::kPassed) return std::nullopt;
-  for (const SurvivalRun& run : losses.runs) {
+  for (const StepResult& run : losses.steps) {
     const std::size_t position = position_of(plan, run);
-    if (plan.steps[position].longer && std::ranges::any_of(run.risks, &Risk::may_fail_later)) return position;
+    if (plan.steps[position].longer && run.needs_longer) return position;
   }
   return std::nullopt;
 }
@@ -258,8 +260,8 @@ SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, Prin
   return [&plan, &store, print = std::move(print), tried = TriedLeaders()](
              const RunSeries& series, const SeriesEntry& last) mutable -> Result<ExtraRuns> {
     const std::string& fault = plan.steps[last.position].fault;
-    ZQ_TRY(const Survival survival, read_survival(plan, series, store).map(std::bind_front(only_fault, fault)));
-    if (survival.verdict() != RunVerdict::kPassed) return ExtraRuns();
+    ZQ_TRY(const SurviveAnswer answer, read_answer(plan, series, store).map(std::bind_front(only_fault, fault)));
+    if (answer.verdict() != RunVerdict::kPassed) return ExtraRuns();
     const auto again = [&](const std::function<bool(const SeriesEntry&)>& is_meant, bool need_new_testbed) {
       ExtraRuns extra{.need_new_testbed = need_new_testbed};
       for (std::size_t i = 0; i < series.entries().size(); ++i) {
@@ -267,15 +269,15 @@ SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, Prin
       }
       return extra;
     };
-    if (last.may_spread && survival.runs.size() > plan.repeat && !last.runs.empty()) {
-      ZQ_TRY(const RunReport report, RunReport::load(store, last.runs.back().outcome.id));
-      if (!observed_stores(plan.cluster, report.connections).empty()) {
+    if (last.may_spread && answer.steps.size() > plan.repeat && !last.runs.empty()) {
+      ZQ_TRY(const RecordedRun recorded, RecordedRun::load(store, last.runs.back().outcome.id, shows_roles));
+      if (!observed_stores(plan.cluster, recorded.connections).empty()) {
         print(fmt::format("Repeating {} on one copy: some instances may be stores, and have a leader.", fault));
         return again([&](const SeriesEntry& entry) { return entry.group == last.group && !entry.is_skipped; }, true);
       }
     }
-    const std::optional<std::size_t> longer = step_to_prolong(plan, survival);
-    const std::optional<std::size_t> position = longer ? longer : step_with_spared_leader(plan, survival, tried);
+    const std::optional<std::size_t> longer = step_to_prolong(plan, answer);
+    const std::optional<std::size_t> position = longer ? longer : step_with_spared_leader(plan, answer, tried);
     if (!position) return ExtraRuns();
     SurviveStep& step = plan.steps[*position];
     print(fmt::format("Repeating {} in {} {}{}.", fault, plan.spec.noun_of(step), step.where(),
@@ -301,54 +303,57 @@ SeriesEntry entry_of_step(const SurvivePlan& plan, std::size_t position, RunRequ
   return entry;
 }
 
-Result<SurvivalRun> read_step_run(const Cluster& cluster, const ZoneCase& step, const Store& store, RunId run) {
-  std::map<std::string, std::string> accepted;
+Status add_step_run(const Cluster& cluster, const ZoneCase& step, const Store& store, RunId run,
+                    SurviveAnswer& answer) {
+  Acceptances accepts;
   for (const ServiceSpec& service : cluster.services) {
-    if (const std::string* const reason = reason_to_accept(service, step)) accepted[service.name] = *reason;
+    if (const std::string* const reason = reason_to_accept(service, step)) accepts[service.name] = *reason;
   }
-  ZQ_TRY(const RunReport report, RunReport::load(store, run));
-  return SurvivalRun::of(step, report, accepted);
+  ZQ_TRY(const RecordedRun recorded, RecordedRun::load(store, run, shows_roles));
+  answer.add_step(step, recorded, std::move(accepts));
+  return {};
 }
 
-Result<Survival> survival_of(const Cluster& cluster, const SurviveSpec& spec, std::vector<SurvivalRun> runs) {
-  Survival survival{
-      .spec = spec, .cluster = cluster.name, .services = names_of(cluster.services), .runs = std::move(runs)};
-  survival.not_judged = cluster.not_judged;
-  if (cluster.has_file) survival.cluster_file = cluster.path;
+Status complete_answer(const Cluster& cluster, SurviveAnswer& answer) {
+  answer.cluster = cluster.name;
+  answer.services = names_of(cluster.services);
+  answer.not_judged = cluster.not_judged;
+  if (cluster.has_file) answer.cluster_file = cluster.path;
   for (const Zone& zone : cluster.zones) {
     if (zone.name == kNeverLostZone) continue;
-    survival.zones.push_back(zone.name);
-    const std::string& place = spec.regions ? zone.region : zone.name;
-    const auto hits_it = [&](const SurvivalRun& run) { return run.place == place || run.other == place; };
-    if (std::ranges::none_of(survival.runs, hits_it)) add_once(survival.skipped, place);
+    answer.zones.push_back(zone.name);
+    const std::string& place = answer.spec.regions ? zone.region : zone.name;
+    const auto hits_it = [&](const StepResult& step) { return step.place == place || step.other == place; };
+    if (std::ranges::none_of(answer.steps, hits_it)) add_once(answer.skipped, place);
   }
-  survival.never_restarted = applications_left_out(cluster, survival.restarted());
+  answer.never_restarted = applications_left_out(cluster, answer.restarted());
   ZQ_TRY(const std::vector<ZoneFault> all, load_zone_faults({SurviveSpec::kAll}));
   for (const ZoneFault& fault : all) {
-    if (!contains(survival.faults(), fault.name)) survival.untried.push_back(fault.name);
+    if (!contains(answer.faults(), fault.name)) answer.untried.push_back(fault.name);
   }
-  return survival;
+  return {};
 }
 
-Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store, std::size_t side) {
-  std::vector<SurvivalRun> runs;
+Result<SurviveAnswer> read_answer(const SurvivePlan& plan, const RunSeries& series, const Store& store,
+                                  std::size_t side) {
+  SurviveAnswer answer{.spec = plan.spec};
   for (std::size_t position = 0; position < plan.steps.size(); ++position) {
     const SurviveStep& step = plan.steps[position];
-    SurvivalRun missing{step};
+    StepResult missing{step};
     missing.why_not = step.why_not;
     const auto entry = std::ranges::find_if(
         series.entries(), [&](const SeriesEntry& of) { return of.side == side && of.position == position; });
     if (entry == series.entries().end()) {
-      runs.push_back(missing);
+      answer.steps.push_back(missing);
       continue;
     }
-    for (const SeriesRun& done : entry->runs) {
-      ZQ_TRY(runs.emplace_back(), read_step_run(plan.cluster, step, store, done.outcome.id));
-    }
+    for (const SeriesRun& done : entry->runs)
+      ZQ_RETURN_IF_ERROR(add_step_run(plan.cluster, step, store, done.outcome.id, answer));
     missing.why_not = entry->why_unfit;
-    if (entry->done < plan.repeat + entry->extra) runs.push_back(missing);
+    if (entry->done < plan.repeat + entry->extra) answer.steps.push_back(missing);
   }
-  return survival_of(plan.cluster, plan.spec, std::move(runs));
+  ZQ_RETURN_IF_ERROR(complete_answer(plan.cluster, answer));
+  return answer;
 }
 
 }  // namespace zq

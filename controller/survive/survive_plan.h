@@ -4,7 +4,7 @@
 #include "controller/campaign/series.h"
 #include "controller/run/live_reading.h"
 #include "controller/survive/steps.h"
-#include "results/report/services/survival.h"
+#include "results/answer/survive_answer.h"
 
 namespace zq {
 
@@ -39,7 +39,7 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
 
 // Returns the position of a step to repeat with its `longer` experiment: all runs of `isolate` have passed, but in this
 // one a survivor still needed the lost zone.
-[[nodiscard]] std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const Survival& survival);
+[[nodiscard]] std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const SurviveAnswer& answer);
 
 // Returns a SeriesPlan::extra_runs, for faults whose runs have all passed, and prints its reasons. It repeats:
 // - all steps of a fault that was spread over testbeds although there are observed_stores();
@@ -48,13 +48,13 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
 // The arguments must outlive it.
 [[nodiscard]] SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, PrintLine print);
 
-// Reads a run of the step, with the reasons for which the cluster's services accept its failure.
-Result<SurvivalRun> read_step_run(const Cluster& cluster, const ZoneCase& step, const Store& store, RunId run);
+// Adds a run of the step, with the reasons for which the cluster's services accept its failure.
+Status add_step_run(const Cluster& cluster, const ZoneCase& step, const Store& store, RunId run, SurviveAnswer& answer);
 
-// Returns the answer of the runs, which include the steps that were not run. Fails like load_zone_faults().
-Result<Survival> survival_of(const Cluster& cluster, const SurviveSpec& spec, std::vector<SurvivalRun> runs);
+// Adds what the cluster has, and what the answer's steps leave out. Fails like load_zone_faults().
+Status complete_answer(const Cluster& cluster, SurviveAnswer& answer);
 // Returns the answer so far for one side of the series.
-Result<Survival> read_survival(const SurvivePlan& plan, const RunSeries& series, const Store& store,
-                               std::size_t side = 0);
+Result<SurviveAnswer> read_answer(const SurvivePlan& plan, const RunSeries& series, const Store& store,
+                                  std::size_t side = 0);
 
 }  // namespace zq

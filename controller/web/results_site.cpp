@@ -16,6 +16,9 @@
 #include "results/report/html_template.h"
 #include "results/report/report.h"
 #include "results/store/logs.h"
+#include "results/answer/stored_answer.h"
+#include "results/report/services/answer_headline.h"
+#include "results/report/services/survival.h"
 
 namespace zq {
 namespace {
@@ -52,6 +55,7 @@ Result<json> standings_of(const Store& store, RunId id, std::span<const Deviatio
 
 Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std::string> selections) {
   ResultsSite site;
+  std::vector<std::set<RunId>> answers;
   if (ResultsServer::is_address(db)) {
     ZQ_TRY(site.server_, ResultsServer::connect(db));
     ZQ_TRY(site.runs_, site.server_->runs());
@@ -59,6 +63,7 @@ Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std
     ZQ_TRY(site.store_, Store::open_to_read(db));
     ZQ_TRY(site.runs_, site.store_->runs({{}, RunFilter::kAll}));
     ZQ_TRY(site.days_, game_days(*site.store_, site.runs_));
+    ZQ_TRY(answers, runs_of_answers(*site.store_));
   }
   if (!selections.empty()) {
     ZQ_TRY(site.runs_, comparison::select_any(selections, std::move(site.runs_)));
@@ -73,6 +78,13 @@ Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std
     if (const std::string name = exploration_of(run); !name.empty() && !run.goes_on())
       site.explorations_[name].push_back(run);
   }
+  std::map<RunId, const RunRecord*> shown;
+  for (const RunRecord& run : site.runs_) shown[run.id] = &run;
+  for (const std::set<RunId>& steps : answers) {
+    // An answer has the pages of all its runs.
+    if (!std::ranges::all_of(steps, [&](RunId id) { return shown.contains(id); })) continue;
+    for (const RunId id : steps) site.answers_[fmt::format("survive-{}.html", *steps.rbegin())].push_back(*shown[id]);
+  }
   return site;
 }
 
@@ -81,11 +93,13 @@ std::vector<std::string> ResultsSite::page_names() const {
   for (const RunRecord& run : runs_) names.push_back(page_name(run));
   for (const GameDayRecord& day : days_) names.push_back(page_name(day));
   for (const auto& [name, trials] : explorations_) names.push_back(name);
+  for (const auto& [name, steps] : answers_) names.push_back(name);
   return names;
 }
 
 Result<json> ResultsSite::page(const std::string& name) {
   if (name == "index.html") return index();
+  if (answers_.contains(name)) return answer_page(answers_.at(name));
   if (explorations_.contains(name)) return exploration_page(explorations_.at(name));
   for (const GameDayRecord& day : days_) {
     if (page_name(day) == name) return day_page(day);
@@ -138,6 +152,16 @@ json ResultsSite::index() const {
                             {"started", format_wall(trials.front().started_wall_ns)},
                             {"trials", trials.size()}});
   }
+  json& answers = document["answers"] = json::array();
+  for (const auto& [name, steps] : answers_) {
+    const auto answer = stored_answer(*store_, steps.back().id).value_or(std::nullopt);
+    if (!answer) continue;
+    answers.push_back({{"page", name},
+                       {"title", headline_of(*answer)},
+                       {"cluster", answer->cluster},
+                       {"started", format_wall(steps.front().started_wall_ns)},
+                       {"verdict", to_string(answer->verdict())}});
+  }
   return document;
 }
 
@@ -157,10 +181,24 @@ json ResultsSite::day_page(const GameDayRecord& day) const {
 Result<json> ResultsSite::run_page(const RunRecord& run) {
   ZQ_TRY(const Store* store, store_with({&run, 1}));
   ZQ_TRY(json document, report_document(*store, run.id, log_detail_));
+  for (const auto& [name, steps] : answers_) {
+    if (std::ranges::count(steps, run.id, &RunRecord::id) > 0)
+      document["part_of"] = {{"page", name}, {"title", "All steps of survive"}};
+  }
   if (const GameDayRecord* day = day_of(run.id))
     document["part_of"] = {{"page", page_name(*day)}, {"title", "Game day: " + day->title}};
   if (const std::string name = exploration_of(run); explorations_.contains(name))
     document["part_of"] = {{"page", name}, {"title", "Exploration: " + run.labels.at("explore")}};
+  return document;
+}
+
+Result<json> ResultsSite::answer_page(const Runs& steps) {
+  ZQ_TRY(const Store* store, store_with(steps));
+  ZQ_TRY(std::optional<SurviveAnswer> answer, stored_answer(*store, steps.back().id));
+  if (!answer) return fail(ErrorCode::kInput, "the answer is damaged, or from a newer version of zonequake");
+  ZQ_TRY(const Survival survival, Survival::load(*store, *std::move(answer)));
+  json document = survival.json();
+  ZQ_TRY(document["pages"], pages_of_runs(survival, *store, log_detail_));
   return document;
 }
 

@@ -23,7 +23,7 @@ class ResultsSite {
   // Keeps all log lines out of the pages, even masked ones.
   void leave_out_logs() { shows_logs_ = false; }
 
-  // Returns the names of the index, the runs, the game days and the explorations, like "run-7.html".
+  // Returns the names of the index, the runs, the answers, the game days and the explorations, like "run-7.html".
   [[nodiscard]] std::vector<std::string> page_names() const;
   // Returns kNotFound for any other name.
   Result<nlohmann::json> page(const std::string& name);
@@ -42,6 +42,7 @@ class ResultsSite {
   [[nodiscard]] const GameDayRecord* day_of(RunId run) const;
   [[nodiscard]] nlohmann::json day_page(const GameDayRecord& day) const;
   Result<nlohmann::json> run_page(const RunRecord& run);
+  Result<nlohmann::json> answer_page(const Runs& steps);
   Result<nlohmann::json> exploration_page(const Runs& trials);
 
   std::optional<ResultsServer> server_;
@@ -49,6 +50,7 @@ class ResultsSite {
   Runs runs_;                                 // newest first
   std::vector<GameDayRecord> days_;           // a server has none
   std::map<std::string, Runs> explorations_;  // by page name; oldest trial first
+  std::map<std::string, Runs> answers_;       // of `survive`, likewise; a server has none
   LogDetail log_detail_ = LogDetail::kMasked;
   bool shows_logs_ = true;
 };

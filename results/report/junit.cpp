@@ -92,7 +92,7 @@ std::string suite(const std::string& name, const Counts& counts, Nanos took, std
 
 }  // namespace
 
-std::string junit_suite(const RunReport& report, std::set<std::string>* classes, const std::string& accepted) {
+std::string junit_suite(const RunReport& report, std::set<std::string>* classes) {
   const RunRecord& run = report.run;
   const ReportModel model = make_report_model(report);
   const std::string experiment = std::filesystem::path(run.experiment_path).stem().string();
@@ -115,7 +115,7 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes,
   std::string cases = test_case(place, unique_name("the fault was injected and healed", &names), content);
   for (const ExpectationResult& expectation : model.expectations) {
     cases += test_case(place, unique_name(expectation.display.title, &names),
-                       outcome_of(run, model, expectation, accepted, counts));
+                       outcome_of(run, model, expectation, report.accepted(), counts));
   }
   if (passed_with_loss(run.verdict, run.reason)) {
     // CI servers do not show properties.

@@ -15,9 +15,8 @@ struct Survival;  // results/report/services/survival.h
 // aborted run is an <error>. A refuted expectation is a <failure>; an inconclusive one is an <error>, or <skipped> if
 // the run failed anyway. The `type` attribute is the code. CI servers keep one test case per class and name, so a class
 // that is already in `classes` gets the suffix "-2", "-3" and so on, and is added to the set. Names are stable between
-// invocations. With a reason in `accepted`, failures are <skipped>.
-[[nodiscard]] std::string junit_suite(const RunReport& report, std::set<std::string>* classes = nullptr,
-                                      const std::string& accepted = {});
+// invocations. Failures that the run's answer accepts are <skipped>.
+[[nodiscard]] std::string junit_suite(const RunReport& report, std::set<std::string>* classes = nullptr);
 // Returns a <testsuite> with an <error> for an error that ended a command.
 [[nodiscard]] std::string junit_suite(const Error& error, std::set<std::string>* classes = nullptr);
 // Returns a <testsuite> whose first test case prints the headline, the table of faults and the scope. The others are

@@ -9,6 +9,7 @@
 #include "results/store/columns.h"
 #include "results/store/message_json.h"
 #include "results/store/migrations.h"
+#include "results/report/services/answer_headline.h"
 
 namespace zq {
 
@@ -172,6 +173,11 @@ json run_document(const RunReport& all, const ReportModel& model, bool texts) {
                    {"queues", list(all.queues, record_json<QueueRecord>)},
                    {"processes", list(all.processes, record_json<ProcessRecord>)},
                    {"events", list(all.events, record_json<EventRecord>)}};
+  if (all.answer) {
+    document["answer"] = {{"verdict", to_string(all.answer->verdict())},
+                          {"headline", headline_of(*all.answer)},
+                          {"accepted", all.answer->is_accepted()}};
+  }
   if (texts) {
     document["run"]["experiment_text"] = all.run.experiment_text;
     document["run"]["cluster_text"] = all.run.cluster_text;

@@ -10,6 +10,7 @@
 #include "agent/base/list.h"
 #include "results/report/alerts.h"
 #include "results/report/table.h"
+#include "results/answer/stored_answer.h"
 
 namespace zq {
 namespace {
@@ -30,8 +31,14 @@ Result<RunReport> RunReport::load(const Store& store, RunId run, LogDetail detai
   report.log_detail = detail;
   RecordedRun& recorded = report;
   ZQ_TRY(recorded, RecordedRun::load(store, run, is_alert_signal));
+  ZQ_TRY(report.answer, stored_answer(store, run));
   name_groups(report);
   return report;
+}
+
+std::string RunReport::accepted() const {
+  const StepResult* const step = answer ? answer->step_of(run.id) : nullptr;
+  return step != nullptr ? step->accepted : "";
 }
 
 std::string signed_duration(std::int64_t ns) { return (ns < 0 ? "-" : "+") + format_duration(Nanos{std::abs(ns)}); }

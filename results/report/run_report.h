@@ -10,6 +10,7 @@
 
 #include "results/diagnosis/log_mask.h"
 #include "results/store/recorded_run.h"
+#include "results/answer/survive_answer.h"
 
 namespace zq {
 
@@ -17,6 +18,7 @@ struct RunReport : RecordedRun {
   // Loads a run with the series that make_report_model() needs. Returns kNotFound if it does not exist.
   static Result<RunReport> load(const Store& store, RunId run, LogDetail detail = LogDetail::kMasked);
 
+  std::optional<SurviveAnswer> answer;  // that of the command whose step it is
   std::size_t width = 100;
   bool color = false;
   // What outputs may show. The records are whole, so an output that copies them must call withhold_logs().
@@ -26,6 +28,8 @@ struct RunReport : RecordedRun {
   std::map<std::uint32_t, std::string> group_names;
   std::map<std::string, std::string> group_of_node;
 
+  // Returns the user's reason if the answer accepts its failure, or else nothing.
+  [[nodiscard]] std::string accepted() const;
   // Returns the experiment's title. One about a caveat fits many systems, so it gets their names: "TITLE (redis)".
   [[nodiscard]] std::string full_title() const;
   // Formats a time as "T+1.5s" from the fault's start, or as "+1.5s" from the run's start if there was no fault.

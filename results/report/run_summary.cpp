@@ -17,6 +17,7 @@
 #include "results/report/verdict_text.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
+#include "results/report/services/answer_headline.h"
 
 namespace zq {
 namespace {
@@ -311,7 +312,7 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
       render_first_suspects(model.diagnoses, text_width(report)) + "\n" + paragraph(report, model.fault_summary()) +
       (model.alerts.rules.empty() ? "" : paragraph(report, model.alerts.summary)) +
       (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +
-      next_steps(report, model, invocation);
+      (report.answer ? paragraph(report, describe_answer(*report.answer)) : "") + next_steps(report, model, invocation);
   std::string middle = render_apps(report, model.apps);
   for (const ServiceSummary& service : model.services) {
     if (is_service_of_app(report.plan.apps, service.service.name)) continue;

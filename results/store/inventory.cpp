@@ -21,7 +21,7 @@ std::string with_counts(SQLite::Database& database) {
         FROM json_tree((SELECT plan_json FROM runs WHERE id = ?1 AND json_valid(plan_json)))
       UNION ALL SELECT 'events', count(*) FROM events WHERE run = ?1 AND kind NOT IN ('judged', 'series-finished'))";
   for (const std::string& table : tables_of_runs(database)) {
-    if (table == "series" || table == "events" || table == "verdicts") continue;
+    if (table == "series" || table == "events" || table == "verdicts" || table == "answers") continue;
     sql += fmt::format(" UNION ALL SELECT '{0}', count(*) FROM \"{0}\" WHERE run = ?1", table);
   }
   return sql + ") ";

@@ -90,11 +90,13 @@ Result<bool> is_disputed(const Store& source, RunId run, const Store& other, Run
 
 Result<std::vector<RunIdentity>> identify_runs(const Store& store) {
   return guarded("cannot list the runs", [&]() -> Result<std::vector<RunIdentity>> {
-    // The third column is the revision. It grows with each event (judging again adds one) and when the run ends.
+    // The third column is the revision. It grows with each event (judging again adds one), when the run ends, and when
+    // its command has an answer.
     SQLite::Statement select(store.database(),
                              "SELECT id, boot_id || '/' || controller_pid || '/' || started_mono_ns || '/' || "
                              "started_wall_ns || '/' || cluster_name, "
-                             "2 * (SELECT count(*) FROM events WHERE run = runs.id) + (ended_wall_ns IS NOT NULL) "
+                             "2 * (SELECT count(*) FROM events WHERE run = runs.id) + (ended_wall_ns IS NOT NULL) + "
+                             "(SELECT count(*) FROM answers WHERE run = runs.id) "
                              "FROM runs ORDER BY started_wall_ns, id");
     std::vector<RunIdentity> runs;
     while (select.executeStep()) {

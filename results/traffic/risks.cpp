@@ -66,17 +66,6 @@ void add_lost_servers(const RecordedRun& recorded, const FailureScene& scene, st
   }
 }
 
-// All services and workloads of a run have the same stages.
-std::vector<ServiceStage> stages_of_run(const RunResult& result) {
-  std::vector<ServiceStage> stages;
-  if (!result.services.empty()) {
-    for (const StageResult& judged : result.services.front().stages) stages.push_back(judged.stage);
-  } else if (!result.apps.empty()) {
-    for (const AppStage& judged : result.apps.front().stages) stages.push_back(judged.stage);
-  }
-  return stages;
-}
-
 }  // namespace
 
 std::string Risk::text() const {

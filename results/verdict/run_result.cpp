@@ -20,4 +20,14 @@ RunResult evaluate_run(const RecordedRun& recorded) {
   return result;
 }
 
+std::vector<ServiceStage> stages_of_run(const RunResult& result) {
+  std::vector<ServiceStage> stages;
+  if (!result.services.empty()) {
+    for (const StageResult& judged : result.services.front().stages) stages.push_back(judged.stage);
+  } else if (!result.apps.empty()) {
+    for (const AppStage& judged : result.apps.front().stages) stages.push_back(judged.stage);
+  }
+  return stages;
+}
+
 }  // namespace zq

@@ -17,6 +17,9 @@ struct RunResult {
   std::vector<AppResult> apps = {};
 };
 
+// Returns the stages, which are the same for all its services and workloads.
+[[nodiscard]] std::vector<ServiceStage> stages_of_run(const RunResult& result);
+
 // Returns whether evaluate_run() needs the series of this signal in RecordedRun::series.
 [[nodiscard]] bool is_used_by_result(const std::string& signal);
 

@@ -28,6 +28,8 @@
 #include "results/report/report.h"
 #include "results/report/services/fault_table.h"
 #include "results/report/table.h"
+#include "results/answer/stored_answer.h"
+#include "results/report/services/survival.h"
 
 namespace zq {
 namespace {
@@ -85,22 +87,19 @@ ClusterUse current_use(const ClusterTarget& target, const Store& store, const Pr
   return use;
 }
 
-// Returns the worst exit code of the runs that are not accepted. A game day that ended early counts as aborted, or
-// undecided if blocked.
-int exit_code_of(const GameDayRecord& day, const std::vector<Survival>& survivals) {
-  std::set<std::optional<RunId>> accepted;
-  for (const Survival& survival : survivals) {
-    for (const SurvivalRun& run : survival.runs) {
-      if (!run.accepted.empty()) accepted.insert(run.id);
-    }
-  }
-  int code = kExitPassed;
+// The answers stand for their runs. A game day that ended early counts as aborted, or undecided if blocked.
+int exit_code_of(const GameDayRecord& day, const std::vector<SurviveAnswer>& answers) {
+  int code = day.end == GameDayEnd::kBlocked ? kExitUndecided : kExitAborted;
+  if (day.end == GameDayEnd::kCompleted) code = kExitPassed;
+  for (const SurviveAnswer& answer : answers) code = worse_exit_code(code, exit_code_of(answer));
   for (const GameDayExperimentRecord& experiment : day.experiments) {
-    if (experiment.verdict && !accepted.contains(experiment.run))
+    const auto has_it = [&](const SurviveAnswer& answer) {
+      return experiment.run && answer.step_of(*experiment.run) != nullptr;
+    };
+    if (experiment.verdict && std::ranges::none_of(answers, has_it))
       code = worse_exit_code(code, exit_code_of(*experiment.verdict));
   }
-  if (day.end == GameDayEnd::kCompleted) return code;
-  return worse_exit_code(code, day.end == GameDayEnd::kBlocked ? kExitUndecided : kExitAborted);
+  return code;
 }
 
 // Runs the game day. The caller holds the lock that keeps it from running twice at once.
@@ -193,10 +192,13 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   ZQ_TRY(GameDayRecord record, run_planned(arguments, planned, *target, store, web ? web->runs() : unserved, out));
   const Status removed = target->release();
   const bool color = wants_color(::fileno(out));
-  const std::vector<Survival> survivals = read_survivals(planned, record, store);
+  const std::vector<SurviveAnswer> answers = read_answers(planned, record, store);
   std::string text = render_game_day(store, record, width, color) + "\n";
   nlohmann::json tables = nlohmann::json::array();
-  for (const Survival& survival : survivals) {
+  for (const SurviveAnswer& answer : answers) {
+    // A failed store must not keep the recipients from their notice.
+    if (const Status stored = put_answer(store, answer); !stored) text += stored.error().message + "\n";
+    const Survival survival = Survival::load(store, answer).value_or(Survival());
     SurvivalTable table = table_of_faults(survival);
     // An earlier step may have moved a leader out of the way of the later ones.
     std::ranges::move(survival.scope().lines(), std::back_inserter(table.notes));
@@ -209,7 +211,7 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   document["tables"] = std::move(tables);
   if (arguments.json) fmt::print("{}\n", json_indented(document));
   ZQ_RETURN_IF_ERROR(removed);
-  return exit_code_of(record, survivals);
+  return exit_code_of(record, answers);
 }
 
 }  // namespace

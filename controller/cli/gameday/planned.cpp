@@ -183,22 +183,22 @@ Status check_lengths(const PlannedGameDay& planned, std::chrono::sys_seconds now
               day.experiments[index].position.to_string(), longest->experiment.title, format_duration(longest->lasts));
 }
 
-std::vector<Survival> read_survivals(const PlannedGameDay& planned, const GameDayRecord& record, const Store& store) {
+std::vector<SurviveAnswer> read_answers(const PlannedGameDay& planned, const GameDayRecord& record, const Store& store) {
   // The record may be that of an interrupted game day, whose file has changed since.
   if (!std::ranges::equal(record.experiments, planned.day.experiments, {}, &GameDayExperimentRecord::name,
                           &GameDayExperiment::run))
     return {};
-  std::map<bool, std::vector<SurvivalRun>> by_level;
+  std::map<bool, SurviveAnswer> by_level;
   for (const GameDayStep& step : planned.steps) {
-    SurvivalRun missing{step};
-    missing.why_not = step.why_not;
+    SurviveAnswer& answer = by_level[step.regions];
+    answer.spec.regions = step.regions;
     const std::optional<RunId> run = step.experiment ? record.experiments[*step.experiment].run : std::nullopt;
-    by_level[step.regions].push_back(run ? read_step_run(planned.cluster, step, store, *run).value_or(missing)
-                                         : missing);
+    if (run && add_step_run(planned.cluster, step, store, *run, answer)) continue;
+    answer.steps.emplace_back(StepResult{step}).why_not = step.why_not;
   }
-  std::vector<Survival> all;
-  for (const auto& [regions, runs] : by_level) {
-    if (auto survival = survival_of(planned.cluster, {.regions = regions}, runs)) all.push_back(*std::move(survival));
+  std::vector<SurviveAnswer> all;
+  for (auto& [regions, answer] : by_level) {
+    if (complete_answer(planned.cluster, answer)) all.push_back(std::move(answer));
   }
   return all;
 }

@@ -12,7 +12,7 @@
 #include "controller/plan/plan.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/gameday/gameday.h"
-#include "results/report/services/survival.h"
+#include "results/answer/survive_answer.h"
 #include "results/store/game_days.h"
 
 namespace zq {
@@ -58,7 +58,7 @@ Status check_lengths(const PlannedGameDay& planned, std::chrono::sys_seconds now
 
 // Returns the answers of the steps: one for zones and one for regions, if there are such steps. A step whose run
 // is missing or unreadable counts as not run.
-[[nodiscard]] std::vector<Survival> read_survivals(const PlannedGameDay& planned, const GameDayRecord& record,
+[[nodiscard]] std::vector<SurviveAnswer> read_answers(const PlannedGameDay& planned, const GameDayRecord& record,
                                                    const Store& store);
 
 // Renders the plan as text or as JSON. `window` says whether the game day may run now.

@@ -107,7 +107,7 @@ std::string cause_of_run(const SurvivalRun& run) {
 }  // namespace
 
 Table::Cell cell_of_run(const SurvivalRun& run) {
-  if (run.id == 0) return {"", "not run", run.why_not.empty() ? Style::kWarning : Style::kFaint};
+  if (!run.was_run()) return {"", "not run", run.why_not.empty() ? Style::kWarning : Style::kFaint};
   if (!run.accepted.empty()) return {"", describe_failure_briefly(run) + ", accepted", Style::kWarning};
   if (run.verdict == RunVerdict::kFailed) return {"", describe_failure_briefly(run), Style::kBad};
   if (run.verdict != RunVerdict::kPassed) return {"", std::string(to_string(run.verdict)), Style::kWarning};

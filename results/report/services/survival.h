@@ -1,8 +1,7 @@
-// The answer of `zonequake survive`: the runs in which a cluster lost its zones, side by side. It only lays out their
-// verdicts.
+// Puts the answer of `zonequake survive` into words: the runs in which a cluster lost its zones, side by side.
 #pragma once
 
-#include "experiments/format/experiment/survive_spec.h"
+#include "results/answer/survive_answer.h"
 #include "results/traffic/risks.h"
 #include "results/report/run_report.h"
 #include "results/report/services/app_summary.h"
@@ -12,34 +11,17 @@
 
 namespace zq {
 
-struct SurvivalRun : ZoneCase {
-  RunId id = 0;  // 0 if it was not run
-  RunVerdict verdict = RunVerdict::kInconclusive;
+// A step with what the report of its run says.
+struct SurvivalRun : StepResult {
   std::vector<ServiceSummary> services = {};
-  std::set<std::string> failed = {};    // the workloads and restarts that failed, and the services of none
+  std::vector<AppSummary> apps = {};
   std::vector<std::string> notes = {};  // why it did not pass, and all that qualifies its verdict
   std::string proof = {};               // see ReportModel::fault_summary()
-  Nanos fault_lasted = {};
   std::vector<ExplainedFailure> diagnoses = {};
-  std::vector<AppSummary> apps = {};
-  bool spared_nodes = false;  // `scope` names them
   std::vector<Risk> risks = {};
   VerdictScope scope = {};
-  std::set<std::string> undeclared = {};  // the addresses that need a declaration
-  std::set<std::string> nodes = {};       // those that the fault took away or slowed down
-  // The nodes that led each system when the fault began, and at the end of the run.
-  std::multimap<std::string, std::string> leaders = {}, last_leaders = {};
-  std::set<std::string> with_wrong_writes = {};  // the services whose writes failed the run
-  std::set<std::string> restarted = {};          // the instances
-  std::set<std::string> not_restarted = {};      // those that did not serve again
-  std::string why_not = {};                      // why an optional step was left out; a pass does not need it
-  std::string accepted = {};                     // the user's reason, if all that has not passed is accepted
 
-  // Returns the systems whose leader the fault hit.
-  [[nodiscard]] std::vector<std::string> leaders_hit() const;
-  // `accepted` has the reasons of the services that accept a failure. No service can accept wrong writes.
-  [[nodiscard]] static SurvivalRun of(const ZoneCase& step, const RunReport& report,
-                                      const std::map<std::string, std::string>& accepted = {});
+  [[nodiscard]] static SurvivalRun of(const StepResult& step, const RunReport& report);
 };
 
 // The table of the faults or of the workloads by places, or that of one service, with a row for each run.
@@ -53,35 +35,19 @@ struct SurvivalTable {
   [[nodiscard]] nlohmann::json json() const;
 };
 
-struct Survival {
-  SurviveSpec spec;
-  std::string cluster;
-  std::vector<std::string> services;
-  std::vector<SurvivalRun> runs = {};
-  std::string ended = {};  // the error that ended the command early
+struct Survival : SurviveAnswer {
+  std::vector<SurvivalRun> runs = {};  // one for each of the `steps`
   PredictedSurvival predicted = {};
-  std::string cluster_file = {};          // empty if the cluster has none
-  std::vector<std::string> zones = {};    // those in which an address can be placed
-  std::vector<std::string> skipped = {};  // the places that have no step
-  std::vector<std::string> untried = {};  // the built-in faults that were not chosen
-  // The applications with several instances of which none was restarted, if any other was.
-  std::vector<std::string> never_restarted = {};
-  std::map<std::string, std::string> not_judged = {};  // see Cluster
 
-  [[nodiscard]] std::vector<std::string> faults() const;
-  // Returns SurvivalRun::restarted of all runs.
-  [[nodiscard]] std::set<std::string> restarted() const;
-  // One failure answers the question. A pass needs every planned run.
-  [[nodiscard]] RunVerdict verdict() const;
-  // Returns whether it has failed, but each run has either passed or is accepted.
-  [[nodiscard]] bool is_accepted() const;
-  // Returns "shop does not survive the loss of zone a".
+  // Reads the reports of the answer's runs.
+  static Result<Survival> load(const Store& store, SurviveAnswer answer);
+
+  [[nodiscard]] bool has_leaders() const;
+  // Returns whether any run has checked the service's writes.
+  [[nodiscard]] bool has_writes(const std::string& service) const;
   [[nodiscard]] std::string headline() const;
-  // For several faults, that is only table_of_faults(). Otherwise it leaves out a service that no run has measured
-  // during a fault, and those of workloads unless they have writes.
+  // Returns table_of_faults() for several faults, or else tables_of_zones().
   [[nodiscard]] std::vector<SurvivalTable> tables() const;
-  // Returns the systems that had a leader, each with the faults that never hit it, if there are any.
-  [[nodiscard]] std::map<std::string, std::vector<std::string>> leaders_never_lost() const;
   // Returns the weightiest kMaxRisks of all runs, as sentences.
   [[nodiscard]] std::vector<std::string> risks() const;
   [[nodiscard]] VerdictScope scope() const;
@@ -93,5 +59,8 @@ struct Survival {
   // Returns `Survival` of web/src/survival.ts, without the pages of the runs.
   [[nodiscard]] nlohmann::json json() const;
 };
+
+// Returns the key "pages" of that document.
+Result<nlohmann::json> pages_of_runs(const SurviveAnswer& answer, const Store& store, LogDetail detail);
 
 }  // namespace zq

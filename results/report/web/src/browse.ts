@@ -9,6 +9,7 @@ export interface Index {
   format: 'zonequake-index';
   descriptions: [title: string, caveat: string, cluster: string, labels: Pairs, versions: Pairs][];
   runs: [id: number, startedMs: number, verdict: string, description: number][]; // newest first
+  answers?: (Linked & { verdict: string })[];
   days: (Linked & { end: string; verdicts: string[] })[];
   explorations: (Linked & { trials: number })[];
 }
@@ -229,6 +230,11 @@ export function showIndex(index: Index, served: boolean, into: HTMLElement) {
         return ['Verdicts by version', ...filtered(view, query, runs)];
       case 'compare':
         return ['Compare two groups of runs', ...compareForm(runs, served)];
+      case 'answers':
+        return [
+          'Answers of survive',
+          linkList(index.answers ?? [], 'verdict', ({ verdict }) => [badge(verdict)], 'These results have no answer.'),
+        ];
       case 'days':
         return [
           'Game days',

@@ -25,6 +25,7 @@ main.before(
     { 'aria-label': 'Site' },
     h('b', {}, 'zonequake'),
     link('index.html#runs', 'Runs'),
+    link('index.html#answers', 'Answers'),
     link('index.html#matrix', 'Versions'),
     link(data.has_comparison ? 'compare.html' : 'index.html#compare', 'Compare'),
     link('index.html#days', 'Game days'),

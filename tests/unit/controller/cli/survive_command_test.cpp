@@ -20,6 +20,8 @@
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/cli/command_call.h"
 #include "tests/unit/results/results_fixture.h"
+#include "results/report/services/answer_headline.h"
+#include "results/traffic/risks.h"
 
 namespace zq {
 namespace {
@@ -215,11 +217,11 @@ TEST_F(SurviveSteps, AreRepeatedForLongerIfASurvivorStillNeedsTheZoneAndTheLimit
     SurvivePlan plan{spec};
     plan.steps = survive_steps(cluster_, spec).value();
     const std::string intent = check_survive_plan(plan, cluster_, nullptr).value();
-    Survival survival;
+    SurviveAnswer answer;
     for (const SurviveStep& step : plan.steps)
-      survival.runs.push_back({step, 1, step.place == "c" ? of_c : RunVerdict::kPassed});
-    survival.runs.at(1).risks = {{risk, "worker on a1", "b1:9000"}};
-    const std::optional<std::size_t> position = step_to_prolong(plan, survival);
+      answer.steps.push_back({step, 1, step.place == "c" ? of_c : RunVerdict::kPassed});
+    answer.steps.at(1).needs_longer = Risk{risk, "worker on a1", "b1:9000"}.may_fail_later();
+    const std::optional<std::size_t> position = step_to_prolong(plan, answer);
     if (!position) return Nanos{};
     EXPECT_EQ(position, 1U);
     EXPECT_THAT(intent, testing::HasSubstr("repeated for 3m57s"));
@@ -237,9 +239,11 @@ TEST_F(SurviveSteps, AreRepeatedForLongerIfASurvivorStillNeedsTheZoneAndTheLimit
 TEST_F(SurviveSteps, ThatPassNameTheApplicationsThatWereNeverRestarted) {
   cluster_.applications = {{"web", {0, 1}}, {"chat", {0, 2}}, {"proxy", {2}}};
   const auto headline = [&](std::set<std::string> restarted) {
-    SurvivalRun run{{"a", "restart", "a restart during the loss of"}, 1, RunVerdict::kPassed};
+    StepResult run{{"a", "restart", "a restart during the loss of"}, 1, RunVerdict::kPassed};
     run.restarted = std::move(restarted);
-    return survival_of(cluster_, {}, {run}).value().headline();
+    SurviveAnswer answer{.steps = {run}};
+    EXPECT_TRUE(complete_answer(cluster_, answer));
+    return headline_of(answer);
   };
   EXPECT_THAT(headline({cluster_.nodes[1].name}), testing::EndsWith(", but chat was never restarted"));
   EXPECT_THAT(headline({cluster_.nodes[0].name}), testing::Not(testing::HasSubstr("never restarted")));

@@ -23,6 +23,23 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 
 // Zone b is lost for 60 s, and the recovery lasts as long.
+void add_run(Survival& survival, const ZoneCase& step, RunReport run, const Acceptances& accepts = {}) {
+  run.run.started_wall_ns = 1;
+  survival.add_step(step, run, accepts);
+  survival.runs.push_back(SurvivalRun::of(survival.steps.back(), run));
+}
+
+void add_missing_run(Survival& survival, const ZoneCase& step) {
+  survival.steps.push_back({step});
+  survival.runs.push_back({{step}});
+}
+
+Survival answer_without_b(const RunReport& run) {
+  Survival survival{{.cluster = "prod", .services = {"shop"}}};
+  add_run(survival, {"b"}, run);
+  return survival;
+}
+
 class ServicesInReports : public test::SummaryTest {
  protected:
   void SetUp() override {
@@ -101,8 +118,7 @@ TEST_F(WritesInReports, OneWrongWriteFailsTheRun) {
     writes() = right;
     spoil(writes()[70]);
     EXPECT_THAT(judged(), ElementsAre("failed", "held", "held", "violated")) << text;
-    const Survival survival{
-        .spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
+    const Survival survival = answer_without_b(run_);
     EXPECT_EQ(survival.headline(), "shop does not keep its writes through the loss of zone b");
     EXPECT_THAT(survival.text(200, false), testing::AllOf(HasSubstr(text), HasSubstr("10 s after the heal")));
     EXPECT_THAT(junit_suite(run_, nullptr), HasSubstr(text));
@@ -142,7 +158,7 @@ TEST_F(WritesInReports, TheWorkloadThatAnswersIsNotBlamedForLostWrites) {
                  test::app_series(signals::kAppDesired, {{"app", "front"}}, 1)};
   writes()[70].copies = 0;
   ASSERT_EQ(judged().front(), "failed");
-  const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
+  const Survival survival = answer_without_b(run_);
   EXPECT_EQ(survival.headline(), "shop does not keep its writes through the loss of zone b");
   EXPECT_EQ(survival.tables().at(0).rows.at(0).at(1).text, "ok");
   EXPECT_THAT(survival.text(80, false), HasSubstr("writes kept"));
@@ -151,12 +167,12 @@ TEST_F(WritesInReports, TheWorkloadThatAnswersIsNotBlamedForLostWrites) {
 TEST_F(WritesInReports, TheHeadlineNamesAServiceOnceForEachZone) {
   writes()[70].copies = 0;
   ASSERT_EQ(judged().front(), "failed");
-  Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
+  Survival survival = answer_without_b(run_);
   Survival several = survival;
   several.services.emplace_back("cart");
-  several.runs.front().with_wrong_writes.insert("cart");
+  several.steps.front().with_wrong_writes.insert("cart");
   EXPECT_EQ(several.headline(), "shop and cart do not keep their writes through the loss of zone b");
-  survival.runs.front().failed = {"shop"};
+  survival.steps.front().failed = {"shop"};
   EXPECT_EQ(survival.headline(), "shop does not survive the loss of zone b");
   EXPECT_THAT(survival.text(200, false), HasSubstr("was gone after the heal"));
 }
@@ -231,8 +247,7 @@ TEST_F(ServicesInReports, EveryFormatShowsTheFirstSuspectOfAMiss) {
   const auto outputs = [&](double outage) {
     send(shop_down(0, outage));
     judged();
-    const Survival survival{
-        .spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
+    const Survival survival = answer_without_b(run_);
     std::vector<std::string> all = formats();
     all.insert(all.end(), {model_json(make_report_model(run_)).dump(), survival.text(80, false),
                            render_markdown(survival), survival.json().dump()});
@@ -355,17 +370,17 @@ TEST_F(ServicesInReports, ARunThatJudgedNothingDoesNotPass) {
 }
 
 TEST_F(ServicesInReports, SurvivalNeedsAPassForEveryZoneAndNamesTheFailures) {
-  Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}};
+  Survival survival{{.cluster = "prod", .services = {"shop"}}};
   const auto lose = [&](const std::string& zone, double outage) {
     send(shop_down(0, outage));
     judged();
-    survival.runs.push_back(SurvivalRun::of({zone}, run_));
+    add_run(survival, {zone}, run_);
     return survival.verdict();
   };
   EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
   EXPECT_EQ(lose("a", 3), RunVerdict::kPassed);
   EXPECT_THAT(survival.headline(), testing::EndsWith("zone a for 1m00s"));
-  survival.runs.push_back({{"c"}});
+  add_missing_run(survival, {"c"});
   EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
   EXPECT_THAT(survival.headline(), testing::EndsWith("zone c"));
   EXPECT_EQ(lose("b", 62), RunVerdict::kFailed);
@@ -382,7 +397,7 @@ TEST_F(ServicesInReports, SurvivalSaysWhyGoodNumbersDoNotPass) {
   run_.events.push_back(finding_event(kFault, {FindingCode::kServiceAroundFault, "through 10.66.9.9"}));
   EXPECT_THAT(judged(), ElementsAre("inconclusive", "held", "held"));
   run_.run.reason = judge_run(run_, Experiment{}, {}).reason;
-  const Survival survival{.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
+  const Survival survival = answer_without_b(run_);
   EXPECT_EQ(survival.verdict(), RunVerdict::kInconclusive);
   EXPECT_THAT(survival.text(80, false), HasSubstr("10.66.9.9"));
 }
@@ -394,7 +409,7 @@ class FaultsInReports : public WritesInReports {
     send(fails);
     judged();
     ++run_.run.id;
-    survival_.runs.push_back(SurvivalRun::of(step, run_, accepted));
+    add_run(survival_, step, run_, accepted);
   }
   std::vector<std::string> row(std::size_t index) const {
     std::vector<std::string> texts;
@@ -403,7 +418,7 @@ class FaultsInReports : public WritesInReports {
     return texts;
   }
 
-  Survival survival_{.spec = {}, .cluster = "prod", .services = {"shop"}};
+  Survival survival_{{.cluster = "prod", .services = {"shop"}}};
 };
 
 TEST_F(FaultsInReports, ShareOneTableInEveryFormat) {
@@ -422,11 +437,18 @@ TEST_F(FaultsInReports, ShareOneTableInEveryFormat) {
   EXPECT_THAT(survival_.text(200, false), HasSubstr("lossy in zone a (likewise lossy in b)"));
 }
 
+TEST_F(FaultsInReports, TheHeadlineBlamesOnlyTheServicesThatFailed) {
+  survival_.services.emplace_back("cart");
+  add({"b"}, shop_down(0, 0));
+  add({"b", "lossy"}, shop_down(0, 60));
+  EXPECT_THAT(survival_.headline(), testing::AllOf(HasSubstr("shop"), testing::Not(HasSubstr("cart"))));
+}
+
 TEST_F(FaultsInReports, APassNamesWhatWasLeftOutAndNeedsAllElse) {
   add({"b"}, shop_down(0, 0));
-  survival_.runs.push_back({{"b", "down"}});
+  add_missing_run(survival_, {"b", "down"});
   EXPECT_EQ(survival_.verdict(), RunVerdict::kInconclusive);
-  survival_.runs.back().why_not = "it needs node_kills";
+  survival_.steps.back().why_not = survival_.runs.back().why_not = "it needs node_kills";
   survival_.untried = {"flap"};
   EXPECT_EQ(survival_.verdict(), RunVerdict::kPassed);
   EXPECT_EQ(survival_.headline(), "shop survives 1 zone fault, without down");
@@ -441,9 +463,10 @@ TEST_F(FaultsInReports, TheScopeNamesAFaultOnlyWhereItRan) {
   add({"a"}, shop_down(0, 60));
   add({"b"}, shop_down(0, 60));
   add({"a", "lossy"}, shop_down(0, 60));
-  survival_.runs.push_back({{"b", "lossy"}});  // as after Ctrl-C
+  add_missing_run(survival_, {"b", "lossy"});  // as after Ctrl-C
   EXPECT_THAT(survival_.scope().tested, testing::StartsWith("lossy in zone a; isolate in zone a and b, one at a time"));
   EXPECT_EQ(survival_.headline(), "shop survives 0 of 2 zone faults: not isolate or lossy");
+  survival_.steps.pop_back();
   survival_.runs.pop_back();
   add({"b", "lossy"}, shop_down(0, 0));
   EXPECT_THAT(survival_.scope().tested, testing::StartsWith("isolate, lossy in zone a and b, one at a time"));
@@ -453,8 +476,8 @@ TEST_F(FaultsInReports, TheScopeNamesAFaultOnlyWhereItRan) {
 TEST_F(FaultsInReports, EachFaultMustHitTheLeader) {
   add({"b"}, shop_down(0, 0));
   add({"b", "flap"}, shop_down(0, 0));
-  survival_.runs[0].leaders = {{"redis", "b1"}};
-  survival_.runs[1].leaders = {{"redis", "c1"}};
+  survival_.steps[0].leaders = {{"redis", "b1"}};
+  survival_.steps[1].leaders = {{"redis", "c1"}};
   EXPECT_THAT(survival_.headline(), testing::EndsWith("but the leader of redis (under flap) was never lost"));
 }
 
@@ -462,7 +485,8 @@ TEST_F(FaultsInReports, OnlyTheOutageOfTheAcceptingServiceIsAccepted) {
   add({"b", "flap"}, shop_down(0, 60), {{"shop", "OPS-1"}});
   EXPECT_EQ(survival_.verdict(), RunVerdict::kFailed);
   EXPECT_TRUE(survival_.is_accepted());
-  EXPECT_THAT(junit_suite(run_, nullptr, "OPS-1"), testing::AllOf(HasSubstr("failures=\"0\""), HasSubstr("OPS-1")));
+  run_.answer = survival_;
+  EXPECT_THAT(junit_suite(run_), testing::AllOf(HasSubstr("failures=\"0\""), HasSubstr("OPS-1")));
   add({"b", "lossy"}, shop_down(0, 60), {{"cart", "OPS-2"}});
   EXPECT_FALSE(survival_.is_accepted());
   writes()[70].copies = 0;
@@ -491,7 +515,7 @@ class WorkloadsInReports : public ServicesInReports {
   }
   Survival answer() {
     judged();
-    return {.spec = {}, .cluster = "prod", .services = {"shop"}, .runs = {SurvivalRun::of({"b"}, run_)}};
+    return answer_without_b(run_);
   }
   // Returns the verdict and the cells of both workloads.
   std::vector<std::string> cells() {

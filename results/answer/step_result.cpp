@@ -1,0 +1,104 @@
+#include "results/answer/step_result.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "agent/base/list.h"
+#include "results/records/roles.h"
+#include "results/store/recorded_run.h"
+#include "results/traffic/risks.h"
+#include "results/verdict/workloads/app_verdict.h"
+
+namespace zq {
+namespace {
+
+std::multimap<std::string, std::string> leaders_at(const RecordedRun& recorded, std::int64_t mono_ns) {
+  std::multimap<std::string, std::string> leaders;
+  for (const HeldRole& role : roles_at(recorded.series, mono_from_ns(mono_ns))) {
+    if (role.instances == 0) leaders.emplace(role.subject, role.place);
+  }
+  return leaders;
+}
+
+Nanos length_of_faults(const RecordedRun& recorded) {
+  const std::vector<ServiceStage> stages = stages_of_run(recorded.result);
+  Nanos length{};
+  for (const ServiceStage& stage : stages) {
+    if (stage.has_fault) length = stage.until - stages.front().from;
+  }
+  return length;
+}
+
+// A workload answers for the services that lead to it.
+void add_refuted_check(const RecordedRun& recorded, const Check& check, StepResult& step) {
+  if (check.question == Question::kWrites) {
+    step.with_wrong_writes.insert(check.subject);
+    return;
+  }
+  if (check.question == Question::kRestarted) step.not_restarted.insert(check.subject);
+  bool has_workload = false;
+  for (const AppResult& result : recorded.result.apps) {
+    if (!is_about_workload(check, result.app)) continue;
+    has_workload = true;
+    if (recorded.run.verdict != RunVerdict::kInvalid) step.failed.insert(result.app.name);
+  }
+  if (!has_workload && check.kind == CheckKind::kService) step.failed.insert(check.subject);
+}
+
+// Returns the user's reason, unless anything else is refuted or undecided. A restart belongs to no one service.
+std::string reason_for_all(const RecordedRun& recorded, const StepResult& step) {
+  if (step.verdict != RunVerdict::kFailed || step.accepts.empty() || !step.undeclared.empty()) return "";
+  // Such a finding would keep the rest from passing, so what has held is undecided too.
+  const bool is_in_doubt = findings_in(recorded.events).has(FindingEffect::kInconclusive);
+  std::vector<std::string> reasons;
+  for (const Check& check : recorded.verdicts) {
+    if (check.is_confirmed() && !is_in_doubt) continue;
+    const auto reason =
+        check.question == Question::kRestarted ? step.accepts.begin() : step.accepts.find(check.subject);
+    if (check.kind != CheckKind::kService || check.question == Question::kWrites || reason == step.accepts.end())
+      return "";
+    add_once(reasons, reason->second);
+  }
+  return fmt::to_string(fmt::join(reasons, "; "));
+}
+
+}  // namespace
+
+StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acceptances accepts) {
+  const RunRecord& run = recorded.run;
+  StepResult result{step, run.id, run.verdict, run.started_wall_ns};
+  result.is_unfit = run.end_cause == FindingCode::kExperimentUnfit;
+  result.accepts = std::move(accepts);
+  for (const Check& check : recorded.verdicts) {
+    if (check.question == Question::kRestarted) result.restarted.insert(check.subject);
+    if (check.is_refuted()) add_refuted_check(recorded, check, result);
+  }
+  for (const EventRecord& event : recorded.events) {
+    if (event.kind == EventKind::kUndeclared) result.undeclared.insert(event.text);
+  }
+  result.accepted = reason_for_all(recorded, result);
+  result.spared_nodes = std::ranges::any_of(findings_in(recorded.events).nodes(FindingCode::kNeverLost),
+                                            [](const std::string& node) { return !node.empty(); });
+  result.fault_lasted = length_of_faults(recorded);
+  if (!run.fault_mono_ns) return result;
+  for (const RecordedFault& fault : recorded.plan.faults) {
+    result.nodes.insert(fault.lost.begin(), fault.lost.end());
+    result.nodes.insert(fault.degraded.begin(), fault.degraded.end());
+    if (!step.other.empty()) result.nodes.insert(fault.nodes.begin(), fault.nodes.end());
+  }
+  result.leaders = leaders_at(recorded, *run.fault_mono_ns);
+  result.last_leaders = leaders_at(recorded, recorded.end_of_phases_mono_ns());
+  result.needs_longer = std::ranges::any_of(find_risks(recorded), &Risk::may_fail_later);
+  return result;
+}
+
+std::vector<std::string> StepResult::leaders_hit() const {
+  std::vector<std::string> systems;
+  for (const auto& [system, node] : leaders) {
+    if (nodes.contains(node)) add_once(systems, system);
+  }
+  return systems;
+}
+
+}  // namespace zq

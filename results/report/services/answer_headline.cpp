@@ -1,0 +1,167 @@
+#include "results/report/services/answer_headline.h"
+
+#include <absl/strings/ascii.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <functional>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/toml/hint.h"
+#include "results/records/rounded.h"
+
+namespace zq {
+namespace {
+
+using StepFilter = std::function<bool(const StepResult&)>;
+
+// Returns "the loss of zone a or b" for the steps that `is_meant` accepts, or nothing if there is none.
+std::string losses_in(const SurviveAnswer& answer, const StepFilter& is_meant) {
+  std::vector<std::string> places;
+  for (const StepResult& step : answer.steps) {
+    if (is_meant(step)) add_once(places, step.where());
+  }
+  if (places.empty()) return "";
+  const StepResult& first = answer.steps.front();
+  return fmt::format("{} {} {}", first.event, answer.spec.noun_of(first), join_or(places));
+}
+
+// Returns the services, workloads and instances that can fail.
+std::vector<std::string> subjects_of(const SurviveAnswer& answer) {
+  std::vector<std::string> names = answer.services_without_workload();
+  for (const TestedWorkload& workload : answer.workloads) add_once(names, workload.name);
+  for (const StepResult& step : answer.steps) {
+    for (const std::string& instance : step.not_restarted) add_once(names, instance);
+  }
+  return names;
+}
+
+std::string headline_of_failure(const SurviveAnswer& answer) {
+  std::vector<std::string> parts;
+  std::map<std::string, std::vector<std::string>> by_losses, by_losses_of_writes;
+  for (const std::string& name : answer.services) {
+    const auto losses = losses_in(answer, [&](const StepResult& step) {
+      return step.with_wrong_writes.contains(name) && !step.failed.contains(name);
+    });
+    if (!losses.empty()) by_losses_of_writes[losses].push_back(name);
+  }
+  parts.reserve(by_losses_of_writes.size());
+  for (const auto& [losses, who] : by_losses_of_writes) {
+    parts.push_back(fmt::format("{} {} writes through {}", some_names(who),
+                                who.size() == 1 ? "does not keep its" : "do not keep their", losses));
+  }
+  for (const std::string& name : subjects_of(answer))
+    by_losses[losses_in(answer, [&](const StepResult& step) { return step.failed.contains(name); })].push_back(name);
+  const auto failed_otherwise = [](const StepResult& step) {
+    return step.verdict == RunVerdict::kFailed && step.failed.empty() && step.with_wrong_writes.empty();
+  };
+  by_losses[losses_in(answer, failed_otherwise)].push_back("cluster " + answer.cluster);
+  by_losses.erase("");
+  for (const auto& [losses, who] : by_losses)
+    parts.push_back(fmt::format("{} {} not survive {}", some_names(who), who.size() == 1 ? "does" : "do", losses));
+  return fmt::to_string(fmt::join(parts, "; "));
+}
+
+// Returns "shop survives" or "all 5 workloads survive".
+std::string who_survives(const SurviveAnswer& answer) {
+  std::vector<std::string> names = answer.services_without_workload(), own;
+  for (const TestedWorkload& workload : answer.workloads) {
+    if (!workload.is_shared) own.push_back(workload.name);
+  }
+  const bool is_single = names.size() + own.size() <= 1;
+  if (!own.empty()) names.push_back(own.size() == 1 ? own.front() : fmt::format("all {} workloads", own.size()));
+  if (names.empty()) names.push_back("cluster " + answer.cluster);
+  return fmt::format("{} survive{}", join_and(names), is_single ? "s" : "");
+}
+
+// Like who_survives(), but names only the services and workloads that have failed, if there are any.
+std::string who_has_failed(const SurviveAnswer& answer) {
+  std::vector<std::string> names;
+  for (const StepResult& step : answer.steps) {
+    for (const std::string& name : step.with_wrong_writes) add_once(names, name);
+    for (const std::string& name : step.failed) {
+      if (!step.not_restarted.contains(name)) add_once(names, name);
+    }
+  }
+  if (names.empty()) return who_survives(answer);
+  return fmt::format("{} survive{}", some_names(names), names.size() == 1 ? "s" : "");
+}
+
+// Returns "shop survives 9 of 11 zone faults, but not lossy or flap".
+std::string headline_of_faults(const SurviveAnswer& answer) {
+  const auto faults_with = [&](const StepFilter& is_meant) {
+    std::vector<std::string> names;
+    for (const StepResult& step : answer.steps) {
+      if (is_meant(step)) add_once(names, step.fault);
+    }
+    return names;
+  };
+  const auto tried = faults_with([](const StepResult& step) { return step.why_not.empty(); });
+  const auto left_out = faults_with([](const StepResult& step) { return !step.why_not.empty(); });
+  const auto open =
+      faults_with([](const StepResult& step) { return step.why_not.empty() && step.verdict != RunVerdict::kPassed; });
+  const auto failed = faults_with([](const StepResult& step) { return step.verdict == RunVerdict::kFailed; });
+  const std::string who = who_survives(answer), level = answer.spec.level();
+  std::vector<std::string> places;
+  for (const StepResult& step : answer.steps) add_once(places, step.place);
+  const std::string where = answer.spec.zones.empty() ? "" : fmt::format(" in {} {}", level, join_and(places));
+  const std::size_t undecided = open.size() - failed.size();
+  if (!failed.empty()) {
+    return fmt::format("{} {} of {} {} faults{}{} not {}{}", who_has_failed(answer), tried.size() - open.size(),
+                       tried.size(), level, where, open.size() < tried.size() ? ", but" : ":", join_or(failed),
+                       undecided > 0 ? fmt::format("; {} undecided", undecided) : "");
+  }
+  if (answer.verdict() != RunVerdict::kPassed)
+    return fmt::format("cannot tell whether {} {}{}", who, join_or(open.empty() ? tried : open), where);
+  if (left_out.empty()) return fmt::format("{} all {} {} faults{}", who, tried.size(), level, where);
+  return fmt::format("{} {}{}, without {}", who, plural(tried.size(), level + " fault"), where, join_and(left_out));
+}
+
+// Many read only the headline, so it must say what a pass leaves open.
+std::string limits_of_pass(const SurviveAnswer& answer) {
+  std::vector<std::string> spared = name_spared_leaders(answer);
+  const bool has_nodes = std::ranges::any_of(answer.steps, &StepResult::spared_nodes);
+  if (has_nodes) spared.emplace_back("some nodes");
+  std::string text;
+  if (!spared.empty())
+    text = fmt::format(", but {} {} never lost", join_and(spared), has_nodes || spared.size() > 1 ? "were" : "was");
+  if (const auto& names = answer.never_restarted; !names.empty()) {
+    text += fmt::format(", {} {} {} never restarted", text.empty() ? "but" : "and", some_names(names),
+                        names.size() == 1 ? "was" : "were");
+  }
+  if (!answer.not_judged.empty()) text += "; not judged: " + some_names(names_of(answer.not_judged));
+  if (answer.only_probed().empty()) return text;
+  if (!answer.has_real_requests()) return text + "; only readiness was tested, not real requests";
+  return text + "; only readiness was tested for " + some_names(answer.only_probed());
+}
+
+}  // namespace
+
+std::vector<std::string> name_spared_leaders(const SurviveAnswer& answer) {
+  std::vector<std::string> names;
+  for (const auto& [system, faults] : answer.leaders_never_lost())
+    names.push_back("the leader of " + system + (answer.faults().size() > 1 ? " (under " + join_and(faults) + ")" : ""));
+  return names;
+}
+
+std::string headline_of(const SurviveAnswer& answer) {
+  const bool passed = answer.verdict() == RunVerdict::kPassed;
+  const char* const known = answer.is_accepted() ? "; that is known and accepted" : "";
+  if (answer.faults().size() > 1) return headline_of_faults(answer) + (passed ? limits_of_pass(answer) : known);
+  if (answer.verdict() == RunVerdict::kFailed) return headline_of_failure(answer) + known;
+  std::string losses = losses_in(answer, [](const StepResult& step) { return step.verdict != RunVerdict::kPassed; });
+  if (passed || losses.empty()) losses = losses_in(answer, [](const StepResult&) { return true; });
+  const std::string claim = who_survives(answer) + " " + losses;
+  if (!passed) return "cannot tell whether " + claim;
+  // A pass says nothing about a longer fault.
+  const Nanos shortest = std::ranges::min_element(answer.steps, {}, &StepResult::fault_lasted)->fault_lasted;
+  return fmt::format("{} for {}{}", claim, rounded(shortest), limits_of_pass(answer));
+}
+
+std::string describe_answer(const SurviveAnswer& answer) {
+  return fmt::format("Answer of survive: {}, {}", absl::AsciiStrToUpper(std::string(to_string(answer.verdict()))),
+                     headline_of(answer));
+}
+
+}  // namespace zq
