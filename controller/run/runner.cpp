@@ -22,7 +22,6 @@
 #include "controller/run/settlement.h"
 #include "controller/run/undeclared.h"
 #include "experiments/format/refusal.h"
-#include "results/traffic/risks.h"
 #include "results/store/identity.h"
 #include "results/store/inventory.h"
 
@@ -196,23 +195,8 @@ void record_end(const RunContext& run, const RunProgress& conducted) {
   run.recorder.finish();
 }
 
-// A replica that stays apart may have other data than the one that answered the read-back. Only the connections show
-// that, and they arrive when the run is over.
-Status doubt_writes_of_servers_apart(const RunContext& run, Store& store) {
-  if (std::ranges::none_of(run.cluster.services, &ServiceSpec::checks_writes)) return {};
+Result<Judgement> judge_and_store(const RunContext& run, Store& store) {
   const RunId id = run.records.run().id;
-  ZQ_TRY(const RecordedRun recorded, RecordedRun::load_without_result(store, id, [](const auto&) { return false; }));
-  for (const Risk& risk : find_servers_apart(recorded)) {
-    const RunFinding finding{FindingCode::kWritersStoppedEarly, risk.text()};
-    run.log.add(finding);
-    ZQ_RETURN_IF_ERROR(store.add_event(id, finding_event(to_ns(run.clock.now()), finding)));
-  }
-  return {};
-}
-
-Result<Judgement> judge_and_store(const RunContext& run, const RunProgress& conducted, Store& store) {
-  const RunId id = run.records.run().id;
-  if (!conducted.early) ZQ_RETURN_IF_ERROR(doubt_writes_of_servers_apart(run, store));
   ZQ_TRY(Judgement judgement, judge_recorded(store, id, run.experiment, run.options.deviations));
   ZQ_RETURN_IF_ERROR(put_judgement(store, id, judgement));
   ZQ_RETURN_IF_ERROR(take_inventory(store, id));
@@ -233,7 +217,7 @@ RunOutcome conclude(const RunContext& run, const RunProgress& conducted, Store& 
     store_failed(std::move(problem));
   }
 
-  const Result<Judgement> stored = judge_and_store(run, conducted, store);
+  const Result<Judgement> stored = judge_and_store(run, store);
   if (!stored) store_failed("cannot compute or store the verdicts: " + stored.error().message);
   Judgement judgement = stored.value_or(Judgement{});
   // A store that has failed may lack the findings that say so.

@@ -39,6 +39,7 @@ lasts = "5s"
 // The cluster's limits still decide on the quorum.
 constexpr const char* kAfterFault = R"toml(limits.quorum_loss = true
 {churn}verify.service_paths = true
+verify.zone_rules = true
 {steady}
 [[phase]]
 name  = "recovery"
@@ -221,6 +222,11 @@ Result<double> seconds_for_requests(const Cluster& cluster, const SurviveSpec& s
     const double journey = service.has_steps ? to_seconds(service.objective.timeout) : 0;
     seconds = std::max(
         seconds, journey + kSpareRequests * static_cast<double>(requests_needed(service.objective)) / service.rate());
+    // The survivors are asked for the earlier writes only once those have settled.
+    const Nanos settling = std::ranges::find(cluster.services, service.name, &ServiceSpec::name)->settle -
+                           service.objective.recover_within;
+    if (service.checks_writes && settling > Nanos{})
+      seconds = std::max(seconds, to_seconds(settling + kLeastTimeToMeasure));
   }
   return std::ceil(seconds);
 }

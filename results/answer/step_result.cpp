@@ -33,7 +33,8 @@ Nanos length_of_faults(const RecordedRun& recorded) {
 // A workload answers for the services that lead to it.
 void add_refuted_check(const RecordedRun& recorded, const Check& check, StepResult& step) {
   if (check.question == Question::kWrites) {
-    step.with_wrong_writes.insert(check.subject);
+    // Reads that fail are an outage, and say nothing about the data.
+    (check.code == VerdictCode::kViolated ? step.with_wrong_writes : step.failed).insert(check.subject);
     return;
   }
   if (check.question == Question::kRestarted) step.not_restarted.insert(check.subject);

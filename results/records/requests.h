@@ -83,6 +83,7 @@ enum class FailureCause {
   kNotSent,      // why a request is unknown
   kPage,         // the response came from another URL than in the baseline
   kSimilarPage,  // likewise, but only the node or the value of a parameter differs
+  kWrongData,    // the step's `wrong` holds
 };
 [[nodiscard]] inline std::string_view to_string(FailureCause cause) { return enum_name(cause); }
 
@@ -107,13 +108,18 @@ enum class WriteOutcome {
   kAcknowledged,
   kRefused,     // by a response that the file says has had no effect
   kUnanswered,  // or with any other failure, so it may have either result
-  kWrongData,   // no write: the user's program has reported wrong data
+  kWrongData,   // no write: a step or the user's program has seen wrong data
 };
 [[nodiscard]] inline std::string_view to_string(WriteOutcome outcome) { return enum_name(outcome); }
 
 // What a surviving client has seen of a write from before the first fault, once the time to recover was over.
 // The values are those of zonequake::ServiceReport::ReadBack::Reach.
-enum class WriteReach { kUnread, kFound, kMissed };
+enum class WriteReach {
+  kUnread,
+  kFound,
+  kMissed,      // a server has said that it is not there
+  kUnanswered,  // its reads have failed, or took too long
+};
 [[nodiscard]] inline std::string_view to_string(WriteReach reach) { return enum_name(reach); }
 
 // One write of a journey. A later record with the same service, unique value and step replaces it.
@@ -130,6 +136,7 @@ struct ServiceWrite {
   std::string detail = {};
   std::string repeats = {};  // a value that had to be unique, and that an earlier write also got: "number 17"
   std::optional<WriteReach> reach = {};  // only of those that EarlierWrites has chosen
+  bool is_partly_found = false;  // some reads of the read-back have found it, and others have not
 
   bool operator==(const ServiceWrite&) const = default;
 };

@@ -67,7 +67,7 @@ ZQ_TABLE(FailedRequest, "failed_requests", "position",
 
 ZQ_TABLE(ServiceWrite, "service_writes", "from_mono_ns, service, unique_value, step",
          ZQ_COLUMNS(service, node, (Column("unique_value", &R::unique)), step, outcome, from_mono_ns, until_mono_ns,
-                    peer, must_be_read, copies, detail, repeats, reach));
+                    peer, must_be_read, copies, detail, repeats, reach, is_partly_found));
 
 ZQ_TABLE(ConnectionSample, "connection_samples", "position",
          ZQ_COLUMNS(node, at_mono_ns, interval_ns, omitted, missing));

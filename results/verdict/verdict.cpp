@@ -51,7 +51,7 @@ std::vector<Check> all_checks(const RecordedRun& recorded, const Experiment& exp
   const auto add = [&](std::vector<Check> more) { std::ranges::move(more, std::back_inserter(checks)); };
   const bool has_failed = is_proven && std::ranges::any_of(checks, &Check::is_refuted);
   add(check_promises(recorded, experiment, result.invariants, has_failed));
-  add(check_services(recorded, result.services));
+  add(check_services(recorded, result.services, experiment.verify.zone_rules));
   if (experiment.expects_restarts) add(check_restarts(recorded));
   add(check_workloads(recorded, result.apps));
   return checks;

@@ -51,6 +51,7 @@ void RequestTally::add_failure(MonoTime scheduled, SessionNumber session, Reques
     case ServiceReport::RESPONSE:
     case ServiceReport::PAGE:
     case ServiceReport::SIMILAR_PAGE:
+    case ServiceReport::WRONG_DATA:
       counts.set_wrong(counts.wrong() + 1);
       break;
     case ServiceReport::TIMEOUT:

@@ -40,7 +40,7 @@ void EarlierWrites::follow(const zonequake::ServiceReport::ReadBack& reported, s
   for (auto& [at, write] : writes_) {
     const int seen = reported.earlier(index++);
     // A client that has restarted reports all as unread.
-    if (seen != zonequake::ServiceReport::ReadBack::FOUND && seen != zonequake::ServiceReport::ReadBack::MISSED)
+    if (seen == zonequake::ServiceReport::ReadBack::UNREAD || !zonequake::ServiceReport::ReadBack::Reach_IsValid(seen))
       continue;
     const auto reach = static_cast<WriteReach>(seen);
     if (std::exchange(write.record.reach, reach) != reach) changed.push_back(write.record);

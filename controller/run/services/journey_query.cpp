@@ -30,6 +30,7 @@ WireStep wire_step(const StepSpec& spec, const PlaceholderValues& of_node) {
   step.set_status(spec.status);
   step.set_contains(spec.contains);
   step.set_expect(spec.expect);
+  step.set_wrong(spec.wrong);
   step.mutable_keep()->insert(spec.keep.begin(), spec.keep.end());
   step.set_timeout_ms(whole_milliseconds(spec.timeout));
   step.set_within_ms(whole_milliseconds(spec.within));
@@ -75,7 +76,11 @@ std::optional<zonequake::Journey> journey_of(const ServiceSpec& service, const P
   zonequake::Journey journey;
   for (const StepSpec& spec : service.steps) {
     WireStep& step = *journey.add_steps() = wire_step(spec, of_node);
-    for (const StepSpec& part : spec.read_back) *step.mutable_read_back() = wire_step(part, of_reader);
+    for (const StepSpec& part : spec.read_back) {
+      *step.mutable_read_back() = wire_step(part, of_reader);
+      if (WireStep own = wire_step(part, of_node); own.http().url() != step.read_back().http().url())
+        *step.mutable_read_on_own_node() = std::move(own);
+    }
     for (const StepSpec& part : spec.remove) *step.mutable_remove() = wire_step(part, of_reader);
   }
   for (const StepSpec& spec : service.steps) {

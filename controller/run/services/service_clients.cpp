@@ -175,17 +175,6 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
   describe_earlier_writes(client, service);
 }
 
-// Returns a client that counts, and whose reads do not go to a node that the fault affects; null if there is none.
-const PlannedClient* ServiceClients::reader_of_earlier_writes(const ServiceStage& fault) const {
-  const bool reads_on_next = std::ranges::any_of(spec_.steps, [&](const StepSpec& step) {
-    return (step.once && names_node(step.http)) || std::ranges::any_of(step.read_back, names_node, &StepSpec::http);
-  });
-  const auto reader = std::ranges::find_if(planned_, [&](const PlannedClient& client) {
-    return fault.counts(client.node) && (!reads_on_next || fault.counts(client_in_next_zone(planned_, client).node));
-  });
-  return reader == planned_.end() ? nullptr : &*reader;
-}
-
 const ServiceStage* ServiceClients::first_fault() const {
   const auto fault = std::ranges::find_if(stages_, &ServiceStage::has_fault);
   return fault == stages_.end() ? nullptr : &*fault;
@@ -199,8 +188,8 @@ MonoTime ServiceClients::cutoff_for(MonoTime fault) const {
 void ServiceClients::describe_earlier_writes(const Client& client, zonequake::ServiceClient& service) const {
   const ServiceStage* const fault = first_fault();
   if (!earlier_.are_chosen() || fault == nullptr) return;
-  const PlannedClient* const reader = reader_of_earlier_writes(*fault);
-  if (reader == nullptr || reader->node != client.planned.node) return;
+  const auto reader = std::ranges::find_if(planned_, [&](const PlannedClient& of) { return fault->counts(of.node); });
+  if (reader == planned_.end() || reader->node != client.planned.node) return;
   zonequake::ServiceClient::EarlierWrites& earlier = *service.mutable_earlier();
   earlier.set_from_mono_ns(to_ns(fault->from + std::max(recover_within_, spec_.settle) - client.shift));
   earlier.set_until_mono_ns(to_ns(fault->until - 2 * kClockStep - client.shift));
@@ -299,7 +288,8 @@ void ServiceClients::add_writes(const Client& client, const zonequake::ServiceRe
                        .peer = printable_excerpt(reported.peer()),
                        .must_be_read = reported.must_be_read(),
                        .copies = reported.has_copies() ? std::optional(reported.copies()) : std::nullopt,
-                       .detail = redacted_excerpt(reported.detail())};
+                       .detail = redacted_excerpt(reported.detail()),
+                       .is_partly_found = reported.is_partly_found()};
     for (const std::string& value : reported.unique_values()) {
       if (unique_values_.insert(write.step + " " + value).second) continue;
       repeats_[{write.unique, write.step}] = redacted_excerpt(value);

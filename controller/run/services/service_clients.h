@@ -45,7 +45,6 @@ class ServiceClients final : public QuerySource {
     std::map<std::pair<FailureCause, std::int32_t>, MonoTime> next_example = {};  // by cause and status
   };
   void describe_client(const Client& client, zonequake::ServiceClient& service) const;
-  [[nodiscard]] const PlannedClient* reader_of_earlier_writes(const ServiceStage& fault) const;
   void describe_earlier_writes(const Client& client, zonequake::ServiceClient& service) const;
   [[nodiscard]] const ServiceStage* first_fault() const;
   [[nodiscard]] MonoTime cutoff_for(MonoTime fault) const;

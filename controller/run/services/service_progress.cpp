@@ -270,7 +270,8 @@ Status read_back_writes(const RunContext& run, Watch& watch, const Plan& plan) {
     for (std::uint64_t left = pending_writes(run, service, stopped); left > 0 && run.clock.now() < deadline;) {
       ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
       const std::uint64_t before = std::exchange(left, pending_writes(run, service, stopped));
-      if (left < before) deadline = run.clock.now() + timeout;
+      // A missing write adds reads.
+      if (left != before) deadline = run.clock.now() + timeout;
     }
     for (const auto& [node, state] : run.hub.clients().recent(service.name).read_backs) {
       if (state.pending > 0 && !state.problem.empty())

@@ -289,7 +289,7 @@ struct StepSpec : HttpSpec {
   std::optional<IpAddress> cluster_ip = {};  // as in ServiceSpec
 
   std::vector<std::string> unique = {}, identity = {};
-  std::string refused = {}, found = {};
+  std::string refused = {}, found = {}, wrong = {};
   bool needs_response = false;
   std::vector<StepSpec> read_back = {}, remove = {};  // at most one each
 };

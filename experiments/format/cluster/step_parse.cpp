@@ -65,6 +65,7 @@ class StepReader {
     }
     step.contains = read_text(table, "contains");
     step.expect = read_expression(table, "expect");
+    step.wrong = read_expression(table, "wrong");
     if (step.kind == StepKind::kHttp) step.within = read_time(table, "within").value_or(Nanos{});
     step.refused = read_expression(table, "refused");
     read_kept_values(table, step);

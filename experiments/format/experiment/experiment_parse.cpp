@@ -210,6 +210,7 @@ class ExperimentReader {
     verify.position = table->position();
     verify.throughput = table->boolean("throughput").value_or(false);
     verify.service_paths = table->boolean("service_paths").value_or(false);
+    verify.zone_rules = table->boolean("zone_rules").value_or(false);
     if (const auto tolerance = table->duration("delay_tolerance")) {
       verify.delay_tolerance = *tolerance;
       if (*tolerance <= Nanos{0}) {

@@ -45,6 +45,7 @@ std::string describe_failure_briefly(const SurvivalRun& run) {
     for (const StageRow& row : summary.rows) {
       if (row.style() == Style::kBad) return of_service(summary, describe_missed_stage(row.result));
     }
+    if (summary.write_counts.unanswered > 0) return of_service(summary, "reads failed");
   }
   return run.not_restarted.empty() ? "failed" : *run.not_restarted.begin() + " cannot start";
 }

@@ -14,7 +14,7 @@
 #include "results/traffic/links.h"
 #include "results/records/roles.h"
 #include "results/records/rounded.h"
-#include "results/verdict/services/service_verdict.h"
+#include "results/verdict/services/writes.h"
 
 namespace zq {
 namespace {
@@ -148,7 +148,11 @@ WriteSummary summarize_writes(const RecordedRun& recorded, const ServiceResult& 
   const WriteResult& writes = result.writes;
   if (writes.wrong.empty()) {
     if (!result.service.checks_writes) return {};
-    if (!are_writes_known(recorded, writes)) return {"unknown", Style::kWarning};
+    if (writes.unanswered > 0) return {"not readable", Style::kBad, describe_writes(result.service, writes)};
+    const auto confirms_them = [&](const Check& check) {
+      return check.question == Question::kWrites && check.subject == result.service.name && check.is_confirmed();
+    };
+    if (std::ranges::none_of(recorded.verdicts, confirms_them)) return {"unknown", Style::kWarning};
     return {"all " + grouped(writes.acknowledged), Style::kGood};
   }
   const std::size_t lost = writes.count(WriteFlaw::kLost);

@@ -10,6 +10,7 @@
 #include "results/store/recorded_run.h"
 #include "results/verdict/services/service_text.h"
 #include "results/verdict/expectations/judge.h"
+#include "results/traffic/risks.h"
 
 namespace zq {
 namespace {
@@ -146,11 +147,33 @@ Check check_of_stage(const RecordedRun& recorded, const PlannedService& service,
   return check;
 }
 
-// A deposed leader still shows the writes that it is going to discard.
-std::optional<std::string> why_unsteady(const RecordedRun& recorded) {
+// A deposed leader still shows the writes that it is going to discard. A replica that stays apart may have other data
+// than the one that answered the read-back.
+std::string why_unsteady(const RecordedRun& recorded) {
   const Findings findings = findings_in(recorded.events);
   const auto found = std::ranges::find(findings.all(), FindingCode::kWritersStoppedEarly, &RunFinding::code);
-  return found == findings.all().end() ? std::nullopt : std::optional(found->text);
+  if (found != findings.all().end()) return found->text;
+  const std::set<Risk> apart = find_servers_apart(recorded);
+  return apart.empty() ? "" : apart.begin()->text();
+}
+
+// Returns why the run cannot show that the writes are safe without the lost zone, or nothing.
+std::string why_survivors_are_unchecked(const RecordedRun& recorded, const ServiceResult& result) {
+  const auto must_be_read = [&](const ServiceWrite& write) {
+    return write.service == result.service.name && write.must_be_read;
+  };
+  if (result.writes.were_in_reach || std::ranges::none_of(recorded.service_writes, must_be_read)) return "";
+  const auto is_served_without_zone = [](const StageResult& judged) {
+    return judged.stage.has_fault && !judged.stage.lost.empty() && judged.outcome == ObjectiveOutcome::kMet;
+  };
+  const auto takes_zone = [](const RecordedFault& fault) { return !fault.lost.empty() && !fault.is_partial; };
+  if (!recorded.plan.expects_outage && std::ranges::any_of(recorded.plan.faults, takes_zone) &&
+      std::ranges::any_of(result.stages, is_served_without_zone))
+    return "the fault ended before the survivors had shown the writes from before it; raise --measure, or lower `settle`";
+  const bool has_kept_cache = contains(findings_in(recorded.events).codes(), FindingCode::kMilderThanPowerLoss);
+  return has_kept_cache && recorded.plan.expects_outage
+             ? "the lost nodes kept their unsynced writes, which a real power failure would have lost"
+             : "";
 }
 
 // A client gives the cause with each write that it has read, but could not decide.
@@ -167,26 +190,30 @@ std::string why_writes_are_unread(const RecordedRun& recorded, const PlannedServ
   return fmt::to_string(fmt::join(causes, "; or "));
 }
 
-Check check_of_writes(const RecordedRun& recorded, const ServiceResult& result) {
+Check check_of_writes(const RecordedRun& recorded, const ServiceResult& result, bool is_zone_test) {
   const WriteResult& writes = result.writes;
   Check check = Check::of(CheckKind::kService, result.service.name, Question::kWrites);
   check.title = result.service.name + " kept its writes";
   check.definition = "each acknowledged write took effect once";
-  check.is_of_safety = true;
   check.evidence = fmt::to_string(fmt::join(describe_writes(result.service, writes), "; "));
   if (writes.unread > 0) check.evidence += ": " + why_writes_are_unread(recorded, result.service);
-  if (const std::optional<std::string> why = why_unsteady(recorded)) check.evidence += "; but " + *why;
-  check.decide(fails_by_writes(result.service, writes) ? VerdictCode::kViolated
-               : are_writes_known(recorded, writes)    ? VerdictCode::kHeld
-                                                       : VerdictCode::kNoData);
+  if (fails_by_writes(result.service, writes)) {
+    check.is_of_safety = true;
+    check.decide(VerdictCode::kViolated);
+  } else if (writes.unanswered > 0) {
+    check.needed_cpu = {result.stages.front().judged_from, result.stages.front().stage.until};
+    check.decide(VerdictCode::kObjectiveMissed);
+  } else {
+    std::string doubt = why_unsteady(recorded);
+    if (doubt.empty() && is_zone_test) doubt = why_survivors_are_unchecked(recorded, result);
+    if (!doubt.empty()) check.evidence += "; but " + doubt;
+    const bool are_known = doubt.empty() && writes.unread == 0 && writes.acknowledged > 0;
+    check.decide(are_known ? VerdictCode::kHeld : VerdictCode::kNoData);
+  }
   return check;
 }
 
 }  // namespace
-
-bool are_writes_known(const RecordedRun& recorded, const WriteResult& writes) {
-  return !why_unsteady(recorded) && writes.unread == 0 && writes.acknowledged > 0;
-}
 
 std::set<MonoTime> times_of_starvation(const RecordedRun& recorded) {
   std::set<MonoTime> times;
@@ -238,7 +265,7 @@ bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service, 
   return result.stage.has_fault || (is_pause && result.miss == ObjectiveMiss::kNone);
 }
 
-std::vector<Check> check_services(const RecordedRun& recorded, std::span<const ServiceResult> results) {
+std::vector<Check> check_services(const RecordedRun& recorded, std::span<const ServiceResult> results, bool is_zone_test) {
   std::vector<Check> checks;
   for (const ServiceResult& result : results) {
     const PlannedService& service = result.service;
@@ -247,7 +274,7 @@ std::vector<Check> check_services(const RecordedRun& recorded, std::span<const S
     const bool saw_heal = !result.stages.empty() && !result.stages.back().stage.has_fault;
     const StageResult* const healed = saw_heal ? deciding_stage(recorded, result, false) : nullptr;
     checks.push_back(check_of_stage(recorded, service, healed, Question::kAfterHeal));
-    if (service.checks_writes || !result.writes.wrong.empty()) checks.push_back(check_of_writes(recorded, result));
+    if (service.checks_writes || !result.writes.wrong.empty()) checks.push_back(check_of_writes(recorded, result, is_zone_test));
   }
   return checks;
 }

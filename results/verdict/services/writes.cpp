@@ -14,6 +14,7 @@ std::optional<WriteFlaw> flaw_of_write(const ServiceWrite& write) {
   if (write.outcome == WriteOutcome::kRefused && write.copies > 0U) return WriteFlaw::kUnwanted;
   if (write.copies > 1U) return WriteFlaw::kDoubled;
   if (write.outcome == WriteOutcome::kAcknowledged && write.copies == 0U) return WriteFlaw::kLost;
+  if (write.is_partly_found) return WriteFlaw::kPartlyFound;
   return std::nullopt;
 }
 
@@ -49,6 +50,7 @@ WriteResult judge_writes(const PlannedService& service, std::span<const ServiceW
     if (write.reach) reaches.insert(*write.reach);
     if (write.reach == WriteReach::kMissed && has_served)
       result.wrong.push_back({WriteFlaw::kOutOfReach, write.unique, write.step});
+    if (write.reach == WriteReach::kUnanswered && has_served) ++result.unanswered;
     if (flaw != WriteFlaw::kLost) continue;
     if (lost_clients.contains(write.node)) ++result.lost_by_lost_clients;
     if (!first_loss) first_loss = write.from_mono_ns;
@@ -74,7 +76,10 @@ std::vector<std::string> describe_writes(const PlannedService& service, const Wr
   add(result.count(WriteFlaw::kRepeated), "write", "got a value that another one already had");
   add(result.count(WriteFlaw::kWrongData), "request", "saw wrong data");
   add(result.count(WriteFlaw::kOutOfReach), "write",
-      "from before the fault could not be read during it, so the survivors may have no copy");
+      "from before the fault could not be found during it, so the survivors may have no copy");
+  add(result.count(WriteFlaw::kPartlyFound), "write",
+      "appeared in only some reads after the heal, so replicas differ, or lag by more than `settle`");
+  add(result.unanswered, "write", "from before the fault could not be read during it: the reads failed or timed out");
   add(result.unread, "write", "could not be confirmed");
   if (!parts.empty()) return parts;
   if (result.acknowledged == 0) return {"no write was acknowledged"};

@@ -85,6 +85,8 @@ class JourneyDriver : public RequestDriver {
       const bool is_of_readers = step.operation() == kReadBackOperation;
       (is_of_readers ? login_of_readers_ : step.once() ? route_.once : route_.each).push_back(&step);
     }
+    // Readers log in with as many of the journeys' steps as need no stream.
+    login_on_own_node_.assign(route_.once.begin(), route_.once.begin() + std::ssize(login_of_readers_));
   }
 
   std::unique_ptr<Attempt> send(SessionNumber number) override {
@@ -131,6 +133,7 @@ class JourneyDriver : public RequestDriver {
     std::shared_ptr<UserSession> session = {};
     MonoTime began = {};
     unsigned tasks = 0;  // of this session
+    bool is_on_own_node = false;
     std::optional<Task> task = {};
     std::unique_ptr<RunningJourney> journey = {};
   };
@@ -138,8 +141,8 @@ class JourneyDriver : public RequestDriver {
   std::unique_ptr<Attempt> begin_journey(SessionNumber number) {
     if (number && !sessions_.at(*number)) sessions_[*number] = sender_.new_session(*number);
     std::shared_ptr<UserSession> session = number ? sessions_[*number] : sender_.new_session(++last_caller_);
-    // The length is fixed, so that no value contains another.
-    const json values{{kUniqueValue, fmt::format("zonequake{:08x}{:07x}", client_id_, ++journeys_)}};
+    // The length is fixed, so that no value contains another. Random digits reach every shard of a range.
+    const json values{{kUniqueValue, fmt::format("zonequake{:015x}", random_() >> 4U)}};
     const auto on_step = [this, number, user = session.get()](const StepEnd& end) {
       note_write(end, *user);
       note_exchange(end.step.name(), end);
@@ -153,7 +156,9 @@ class JourneyDriver : public RequestDriver {
 
   void note_write(const StepEnd& end, const UserSession& session) {
     const JourneyStep& step = end.step;
-    const bool saw_wrong_data = step.kind() == JourneyStep::PROGRAM && end.response.status == kWrongDataStatus;
+    const bool saw_wrong_data = step.kind() == JourneyStep::PROGRAM
+                                    ? end.response.status == kWrongDataStatus
+                                    : end.failure != nullptr && end.failure->cause == ServiceReport::WRONG_DATA;
     if (!step.has_read_back() && step.unique().empty() && !saw_wrong_data) return;
     WriteLedger::Write write{&step, ServiceReport::Write::ACKNOWLEDGED, end.from, mono_now(), end.response.peer};
     if (end.failure != nullptr) write.outcome = ServiceReport::Write::UNANSWERED;
@@ -202,9 +207,11 @@ class JourneyDriver : public RequestDriver {
     if (!reader.task) return;
     // A program chooses its servers itself, and may be slow to start.
     const bool is_worn = reader.task->step->kind() != JourneyStep::PROGRAM &&
-                         (reader.tasks >= kTasksOfSession || now - reader.began > kLongestSessionOfReader);
+                         (reader.tasks >= kTasksOfSession || now - reader.began > kLongestSessionOfReader ||
+                          reader.is_on_own_node != (reader.task->kind == Task::Kind::kFindEarlier));
     if (!reader.session || is_worn)
       reader = {.session = sender_.new_session(++last_caller_), .began = now, .task = std::move(reader.task)};
+    reader.is_on_own_node = reader.task->kind == Task::Kind::kFindEarlier;
     send_task(reader);
   }
 
@@ -214,6 +221,11 @@ class JourneyDriver : public RequestDriver {
     RunningJourney::Route route{.once = login_of_readers_,
                                 .each = {removes ? &reader.task->step->remove() : &reader.task->step->read_back()},
                                 .checks_last = removes};
+    // The node on which this client reads its own writes back may be lost.
+    if (const JourneyStep& write = *reader.task->step; reader.task->kind == Task::Kind::kFindEarlier) {
+      route.once = login_on_own_node_;
+      if (write.has_read_on_own_node()) route.each = {&write.read_on_own_node()};
+    }
     const auto on_step = [this, kind = reader.task->kind](const StepEnd& end) {
       const bool is_repeat = kind == Task::Kind::kRead || kind == Task::Kind::kFindToRemove;
       if ((!end.step.once() && !is_repeat) || end.failure != nullptr) note_exchange(title_of_task(kind), end);
@@ -259,9 +271,8 @@ class JourneyDriver : public RequestDriver {
   StepSender sender_;
   WriteLedger ledger_;
   RunningJourney::Route route_;
-  std::vector<const JourneyStep*> login_of_readers_;
-  const std::uint32_t client_id_ = std::random_device()();
-  std::uint32_t journeys_ = 0;
+  std::vector<const JourneyStep*> login_of_readers_, login_on_own_node_;
+  std::mt19937_64 random_{std::uint64_t{std::random_device()()} << 32U | std::random_device()()};
   std::vector<std::shared_ptr<UserSession>> sessions_;  // null until their next turn
   std::size_t last_caller_ = service_.sessions();
   std::array<Reader, kReaders> readers_;

@@ -241,8 +241,18 @@ std::optional<QueryResult> StepSender::check(const JourneyStep& step, const Quer
     if (answer.status == 0) return std::nullopt;
     return refuse(answer.error.empty() ? answer.body : answer.error);
   }
+  if (step.kind() == JourneyStep::HTTP && !has_wanted_status(step.http(), step.status(), answer))
+    return refuse(answer.body);
+  if (!step.wrong().empty()) {
+    Result<json> is_wrong = evaluate(step.wrong(), answer, values);
+    if (!is_wrong) return failure_of(std::move(is_wrong).error().with_context("`wrong`"), answer);
+    if (is_true(*is_wrong)) {
+      QueryResult failure = refuse("`wrong` holds for the response");
+      failure.cause = ServiceReport::WRONG_DATA;
+      return failure;
+    }
+  }
   if (step.kind() == JourneyStep::HTTP) {
-    if (!has_wanted_status(step.http(), step.status(), answer)) return refuse(answer.body);
     if (const Status content = check_content(step, answer, values); !content) {
       // The response may have the very token that the step was going to keep.
       const bool hides = !step.keep().empty() && !jq_failure_;

@@ -16,11 +16,13 @@ using nlohmann::json;
 using ReportedWrite = zonequake::ServiceReport::Write;
 
 constexpr Nanos kPauseOfProof = std::chrono::milliseconds(250), kPauseOfReads = std::chrono::seconds(1);
-constexpr Nanos kPauseAfterMiss = std::chrono::milliseconds(250);
 // A read that consumes its data would make the proof's own write look lost.
 constexpr unsigned kFindsOfProof = 2;
 // One read may be answered by a replica that is unlike the others.
 constexpr std::uint8_t kReadsOfWrite = 2;
+// A write is lost only if all these reads lack it. Once the replicas are known to differ, the second number applies: a
+// write that one of three has is then taken for lost in one case of 17,000.
+constexpr std::uint8_t kReadsOfMissingWrite = 5, kReadsOfDifferentReplicas = 24;
 // A write without an answer may have either result, so it does not hold up the others for long.
 constexpr std::uint8_t kTriesOfUnanswered = 3;
 constexpr std::uint8_t kTriesOfRemoval = 3;
@@ -120,6 +122,7 @@ void WriteLedger::add(Write write, const json& values, const std::string& detail
   if (is_acknowledged) proofs_.at(&step).latest = entries_.size();
   const MonoTime until = write.until;
   Entry& entry = entries_.emplace_back(Entry{std::move(write), json_line(values), kReadsOfWrite});
+  entry.reads_wanted = kReadsOfWrite;
   entry.is_there = is_acknowledged;
   if (is_acknowledged && entry.values.size() <= kLargestSharedValues) reported.set_values(entry.values);
   if (step.has_remove()) ++entry.tasks_left;
@@ -185,7 +188,7 @@ void WriteLedger::follow(const zonequake::ServiceClient::EarlierWrites& earlier)
       if (step->name() != write.step()) continue;
       json values = parse_exact_json(write.values());
       if (!values.is_object() || !values.contains(kUniqueValue)) continue;
-      earlier_.turns.push_back(earlier_.writes.size());
+      earlier_.turns.emplace(MonoTime{}, earlier_.writes.size());
       earlier_.writes.push_back({step, std::move(values)});
     }
   }
@@ -216,11 +219,10 @@ std::optional<WriteLedger::Task> WriteLedger::take_proof(MonoTime now) {
 std::optional<WriteLedger::Task> WriteLedger::take(MonoTime now) {
   if (std::optional<Task> task = take_proof(now)) return task;
   earlier_.is_over = now >= earlier_.until || is_abandoned_;
-  if (!earlier_.turns.empty() && !earlier_.is_over && !earlier_.is_busy &&
-      now >= std::max(earlier_.from, earlier_.due)) {
-    earlier_.is_busy = true;
-    const EarlierWrite& write = earlier_.writes[earlier_.turns.front()];
-    return Task{Task::Kind::kFindEarlier, earlier_.turns.front(), write.step, write.values, now};
+  if (!earlier_.turns.empty() && !earlier_.is_over && now >= std::max(earlier_.from, earlier_.turns.top().first)) {
+    const std::size_t write = earlier_.turns.top().second;
+    earlier_.turns.pop();
+    return Task{Task::Kind::kFindEarlier, write, earlier_.writes[write].step, earlier_.writes[write].values, now};
   }
   if (!reads_from_) return std::nullopt;
   const auto take_due = [&](DueWrites& writes, Task::Kind kind) -> std::optional<Task> {
@@ -315,18 +317,23 @@ bool WriteLedger::is_proven(const Step* step, const Reading& reading) const {
          });
 }
 
-// One read at a time adds next to no load. The second follows the first at once, because a round of reads that time
-// out would outlast the fault.
+// A write that was not found is read again before those that have had no turn, because a round of reads that time out
+// could outlast the fault. From then on it waits for the others.
 void WriteLedger::finish_earlier(const Task& task, const Result<Reading>& reading, MonoTime now) {
-  earlier_.is_busy = false;
   if (now >= earlier_.until) return;  // the lost zone may have answered
   EarlierWrite& write = earlier_.writes[task.write];
-  write.is_found = reading && reading->copies > 0 && is_proven(task.step, *reading);
-  if (write.is_found) return earlier_.turns.pop_front();
-  earlier_.due = now + kPauseAfterMiss;
-  if (++write.misses < kReadsOfWrite) return;
-  earlier_.turns.pop_front();
-  earlier_.turns.push_back(task.write);
+  const bool is_answer = reading && is_proven(task.step, *reading);
+  write.is_found = is_answer && reading->copies > 0;
+  if (write.is_found) return;
+  ++(is_answer ? write.misses : write.errors);
+  earlier_.turns.emplace(write.misses + write.errors < kReadsOfWrite ? MonoTime::min() : now + kPauseOfReads, task.write);
+}
+
+zonequake::ServiceReport::ReadBack::Reach WriteLedger::EarlierWrite::reach() const {
+  using State = zonequake::ServiceReport::ReadBack;
+  if (is_found) return State::FOUND;
+  if (misses >= kReadsOfWrite) return State::MISSED;
+  return errors >= kReadsOfWrite ? State::UNANSWERED : State::UNREAD;
 }
 
 // Another's data may look unlike all of the baseline's responses, so each reading counts here.
@@ -349,30 +356,42 @@ void WriteLedger::finish_read(const Task& task, const Result<Reading>& reading, 
     return schedule(task.write, now + kPauseOfReads);
   }
   last_read_ = now;
-  end_tasks(entry, 1);
-  if (entry.first_copies) return judge(task, reading->copies, now);
-  entry.first_copies = reading->copies;
-  schedule(task.write, now + kPauseOfReads);
+  entry.most_copies = std::max(entry.most_copies, reading->copies);
+  entry.was_absent |= reading->copies == 0;
+  // The reads that it needs by now replace those that were pending.
+  const int still_wanted = entry.reads_wanted - entry.reads++;
+  entry.reads_wanted = std::max(entry.reads, reads_needed(entry));
+  end_tasks(entry, static_cast<std::uint8_t>(still_wanted));
+  const auto more = static_cast<std::uint8_t>(entry.reads_wanted - entry.reads);
+  entry.tasks_left += more;
+  pending_ += more;
+  if (more == 0) return judge(task, now);
+  schedule(task.write, now + (entry.reads < kReadsOfWrite ? kPauseOfReads : kPauseOfProof));
 }
 
-// Takes the second read of a write.
-void WriteLedger::judge(const Task& task, std::uint32_t second_copies, MonoTime now) {
+std::uint8_t WriteLedger::reads_needed(const Entry& entry) {
+  if (entry.write.outcome != ReportedWrite::ACKNOWLEDGED || entry.most_copies > 0 || is_abandoned_)
+    return kReadsOfWrite;
+  return writes_[entry.write.step].do_replicas_differ ? kReadsOfDifferentReplicas : kReadsOfMissingWrite;
+}
+
+// Follows the last read of a write.
+void WriteLedger::judge(const Task& task, MonoTime now) {
   Entry& entry = entries_[task.write];
   const bool is_acknowledged = entry.write.outcome == ReportedWrite::ACKNOWLEDGED;
-  const auto [fewest, copies] = std::minmax(*entry.first_copies, second_copies);
-  const bool is_unsteady = is_acknowledged && fewest == 0 && copies == 1;
+  const std::uint32_t copies = entry.most_copies;
+  const bool is_unsteady = is_acknowledged && entry.was_absent && copies == 1;
   const bool is_right =
       entry.write.outcome == ReportedWrite::UNANSWERED ? copies <= 1 : copies == (is_acknowledged ? 1 : 0);
   set_there(entry, copies > 0);
   if (!is_abandoned_) {
     ReportedWrite& reported = announce(entry.write, task.values);
-    if (is_unsteady) {
-      reported.set_detail("only one of two reads found them, as when replicas differ or lag by more than `settle`");
-    } else if (is_acknowledged && is_right && !proofs_.at(task.step).is_marked) {
+    if (is_acknowledged && is_right && !is_unsteady && !proofs_.at(task.step).is_marked) {
       reported.set_detail(fmt::format("the check {}; {}", kUnmarked, kHowToMark));
     } else {
       reported.set_copies(copies);
-      if (!is_right) reported.set_detail(describe_values(task.step->identity(), task.values));
+      reported.set_is_partly_found(is_unsteady);
+      if (!is_right || is_unsteady) reported.set_detail(describe_values(task.step->identity(), task.values));
     }
   }
   if (copies == 0 || !task.step->has_remove()) return end_tasks(entry, entry.tasks_left);
@@ -382,7 +401,7 @@ void WriteLedger::judge(const Task& task, std::uint32_t second_copies, MonoTime 
     return leave(entry, "`remove` needs a value from a response that never came");
   const bool is_by_number = is_removed_by_number(*task.step);
   if (is_by_number) ++writes_[task.step].names[name_in_removal(*task.step, task.values)];
-  if (!is_abandoned_ && (is_unsteady || !is_right)) return leave(entry, "wrong and undecided writes stay as evidence");
+  if (!is_abandoned_ && (is_unsteady || !is_right)) return leave(entry, "wrong writes stay as evidence");
   entry.errors = 0;
   (is_by_number ? removals_by_number_ : removals_).emplace(now, task.write);
 }
@@ -451,10 +470,8 @@ void WriteLedger::report(zonequake::ServiceReport& report) {
   std::uint32_t there = 0;
   for (const auto& [step, writes] : writes_) there += writes.there;
   state.set_not_removed(there);
-  using State = zonequake::ServiceReport::ReadBack;
-  for (const EarlierWrite& write : earlier_.writes)
-    state.add_earlier(write.is_found ? State::FOUND : write.misses >= kReadsOfWrite ? State::MISSED : State::UNREAD);
-  state.set_reads_earlier(!earlier_.turns.empty() && !earlier_.is_over);
+  for (const EarlierWrite& write : earlier_.writes) state.add_earlier(write.reach());
+  state.set_reads_earlier(!earlier_.is_over && !std::ranges::all_of(earlier_.writes, &EarlierWrite::is_found));
   if (reads_from_) state.set_pending(static_cast<std::uint32_t>(pending_));
 }
 

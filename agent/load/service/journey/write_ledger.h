@@ -89,12 +89,16 @@ class WriteLedger {
   void report(zonequake::ServiceReport& report);
 
  private:
+  using DueWrite = std::pair<MonoTime, std::size_t>;
+  using DueWrites = std::priority_queue<DueWrite, std::vector<DueWrite>, std::greater<>>;
   struct Entry {
     Write write;
     std::string values;  // as JSON, which takes a fraction of the memory
     std::uint8_t tasks_left;
     std::uint8_t errors = 0;
-    std::optional<std::uint32_t> first_copies = {};
+    std::uint8_t reads = 0, reads_wanted = 0;  // those that count, and how many it needs by now
+    std::uint32_t most_copies = 0;             // that one of those has found
+    bool was_absent = false;                   // one of those has found none
     bool is_there = false;  // it counts in Writes::there
     bool was_found = false, was_missed = false;
   };
@@ -117,17 +121,17 @@ class WriteLedger {
   struct EarlierWrite {
     const Step* step;
     nlohmann::json values;
-    std::uint32_t misses = 0;
+    std::uint32_t misses = 0, errors = 0;
     bool is_found = false;
+
+    [[nodiscard]] zonequake::ServiceReport::ReadBack::Reach reach() const;
   };
   struct Earlier {
     std::vector<EarlierWrite> writes = {};
-    std::deque<std::size_t> turns = {};  // the writes that it has yet to find
-    MonoTime from = {}, until = {}, due = {};
-    bool is_busy = false, is_over = false;
+    DueWrites turns = {};  // the writes that it has yet to find, unless they are being read
+    MonoTime from = {}, until = {};
+    bool is_over = false;
   };
-  using DueWrite = std::pair<MonoTime, std::size_t>;
-  using DueWrites = std::priority_queue<DueWrite, std::vector<DueWrite>, std::greater<>>;
 
   [[nodiscard]] Task task_for(Task::Kind kind, std::size_t write, MonoTime now) const;
   [[nodiscard]] std::optional<Task> take_proof(MonoTime now);
@@ -137,7 +141,8 @@ class WriteLedger {
   void finish_earlier(const Task& task, const Result<Reading>& reading, MonoTime now);
   void finish_read(const Task& task, const Result<Reading>& reading, MonoTime now);
   void advance_proof(const Task& task, const Reading& reading);
-  void judge(const Task& task, std::uint32_t second_copies, MonoTime now);
+  [[nodiscard]] std::uint8_t reads_needed(const Entry& entry);
+  void judge(const Task& task, MonoTime now);
   [[nodiscard]] std::optional<Task> finish_search(const Task& task, const Result<Reading>& reading, MonoTime now);
   [[nodiscard]] std::string why_removal_is_unsafe(const Task& task, const Reading& reading);
   void note_reading(Entry& entry, const Reading& reading);

@@ -58,7 +58,7 @@ class DiagnosedShop : public testing::Test {
 
   void fails(double from, double until) {
     run_.requests = test::shop_traffic(run_.plan.services[0], 120, test::shop_down(from, until));
-    run_.verdicts = check_services(run_, judge_services(run_));
+    run_.verdicts = check_services(run_, judge_services(run_), false);
   }
 
   static ConnectionGroup link(const std::string& owner, const std::string& peer, std::uint16_t port,

@@ -30,7 +30,7 @@ TEST(EnumNames, StayAsTheyAreStored) {
   expect_enum_names<SocketKind>("tcp udp unix");
   expect_enum_names<FindingEffect>("aborted invalid unproven inconclusive note");
   expect_enum_names<InstanceTrouble>("not-created not-placed not-due liveness restart readiness warning");
-  expect_enum_names<FailureCause>("response timeout connection name tls not-sent page similar-page");
+  expect_enum_names<FailureCause>("response timeout connection name tls not-sent page similar-page wrong-data");
   expect_enum_names<ObjectiveOutcome>(
       "met missed still-failing too-few-requests not-observed short-of-cpu similar-page");
   expect_enum_names<SetupKind>("experiment cluster system recipe parameter program file version option sysctl disk");
@@ -47,8 +47,8 @@ TEST(EnumNames, StayAsTheyAreStored) {
       "restarted down");
   expect_enum_names<VerdictKind>("confirmed refuted inconclusive known-deviation found");
   expect_enum_names<WriteOutcome>("acknowledged refused unanswered wrong-data");
-  expect_enum_names<WriteReach>("unread found missed");
-  expect_enum_names<WriteFlaw>("lost doubled unwanted repeated wrong-data out-of-reach");
+  expect_enum_names<WriteReach>("unread found missed unanswered");
+  expect_enum_names<WriteFlaw>("lost doubled unwanted repeated wrong-data out-of-reach partly-found");
   expect_enum_names<AlertResult::State>("fired preexisting unknown quiet");
   expect_enum_names<AppSummary::Standing>("survived undecided failed");
   expect_enum_names<MapComponent::Kind>("service program unknown outside");
