@@ -60,6 +60,7 @@ nav:
       - Configuration: reference/config.md
       - Agent: reference/agent.md
   - Explanations:
+      - explanation/verdict.md
       - Safety: explanation/safety.md
       - explanation/quorum.md
       - explanation/proof.md

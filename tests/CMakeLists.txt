@@ -119,8 +119,8 @@ target_link_options(experiments_test PRIVATE
 target_link_options(judge_test PRIVATE LINKER:--whole-archive,$<TARGET_FILE:zq_judge>,--no-whole-archive)
 target_link_options(plan_test PRIVATE LINKER:--whole-archive,$<TARGET_FILE:zq_plan>,--no-whole-archive)
 zq_test(check_test PURE DIRS unit/controller/check LINK zq_cluster LABELS unit)
-zq_test(results_test DIRS unit/results/compare unit/results/report unit/results/store unit/results/verdict/invariants
-        unit/results/verdict/services unit/results/verdict/workloads unit/results/diagnosis
+zq_test(results_test DIRS unit/results/answer unit/results/compare unit/results/report unit/results/store unit/results/verdict/invariants
+        unit/results/verdict/services unit/results/verdict/workloads unit/results/diagnosis unit/results/traffic
         LINK zq_results zq_plan LABELS unit TIMED timed)
 zq_test(systems_test PURE DIRS unit/controller/systems LINK zq_cluster zq_systems zq_judge LABELS unit)
 zq_test(fleet_test DIRS unit/controller/fleet LINK zq_cluster LABELS unit)

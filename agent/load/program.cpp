@@ -89,7 +89,9 @@ SubprocessOptions client_child(std::vector<std::string> command) {
 
 Status ClientProgram::send(json request, Nanos timeout) {
   if (!process_) {
-    Result<Coprocess> started = Coprocess::start(client_child(command_));
+    SubprocessOptions child = client_child(command_);
+    child.is_offline = is_offline_;
+    Result<Coprocess> started = Coprocess::start(std::move(child));
     if (!started) return tl::unexpected(std::move(started).error().with_context("must be executable for all users"));
     process_ = std::move(*started);
   }

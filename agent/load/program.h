@@ -34,7 +34,9 @@ Result<ClientReply> parse_client_reply(const std::string& line, std::uint64_t id
 // One copy of the program, which handles one request at a time. Error messages continue a sentence about it.
 class ClientProgram {
  public:
-  explicit ClientProgram(std::vector<std::string> command) : command_(std::move(command)) {}
+  // See SubprocessOptions for `is_offline`.
+  explicit ClientProgram(std::vector<std::string> command, bool is_offline = false)
+      : command_(std::move(command)), is_offline_(is_offline) {}
 
   // Completes the request and sends it. Fails if the program does not run and cannot start.
   Status send(nlohmann::json request, Nanos timeout);
@@ -50,6 +52,7 @@ class ClientProgram {
   Result<ClientReply> read_reply(const Result<std::string>& line);
 
   std::vector<std::string> command_;
+  bool is_offline_;
   std::optional<Coprocess> process_;
   std::uint64_t last_id_ = 0;
   bool awaits_value_ = false;

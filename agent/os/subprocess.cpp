@@ -2,11 +2,14 @@
 
 #include <fcntl.h>
 #include <linux/capability.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -102,6 +105,32 @@ struct ChildSetup {
     require(::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0, "no_new_privs: ");
   }
 
+  void refuse_connections() const {
+    constexpr unsigned kTypeOfSocket = 0xf;  // without its flags
+    // The lower half of an argument comes first on all supported processors.
+    const auto load = [](std::size_t offset) {
+      return sock_filter{BPF_LD | BPF_W | BPF_ABS, 0, 0, static_cast<std::uint32_t>(offset)};
+    };
+    const auto skip_unless = [](std::uint32_t value, std::uint8_t count) {
+      return sock_filter{BPF_JMP | BPF_JEQ | BPF_K, 0, count, value};
+    };
+    const auto answer = [](std::uint32_t action) { return sock_filter{BPF_RET | BPF_K, 0, 0, action}; };
+    std::array program{load(offsetof(seccomp_data, nr)),
+                       skip_unless(SYS_connect, 1),
+                       answer(SECCOMP_RET_ERRNO | ECONNREFUSED),
+                       skip_unless(SYS_io_uring_setup, 1),
+                       answer(SECCOMP_RET_ERRNO | ENOSYS),
+                       skip_unless(SYS_socket, 4),
+                       load(offsetof(seccomp_data, args[1])),
+                       sock_filter{BPF_ALU | BPF_AND | BPF_K, 0, 0, kTypeOfSocket},
+                       skip_unless(SOCK_DGRAM, 1),
+                       answer(SECCOMP_RET_ERRNO | ENETUNREACH),
+                       answer(SECCOMP_RET_ALLOW)};
+    const sock_fprog filter{.len = program.size(), .filter = program.data()};
+    require(::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0, "no_new_privs: ");
+    require(::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0, "seccomp: ");
+  }
+
   // Not inlined, so that it cannot overwrite the stack frame that a child of vfork() shares with its parent.
   [[gnu::noinline]] void become_program() const {
     using Group = SubprocessOptions::Group;
@@ -112,6 +141,7 @@ struct ChildSetup {
     require(options.directory.empty() || ::chdir(options.directory.c_str()) == 0, "chdir: ");
     const int opened = options.unprivileged ? ::open(path.c_str(), O_PATH | O_CLOEXEC) : -1;
     if (options.unprivileged) drop_privileges();
+    if (options.is_offline) refuse_connections();
     die_with_parent(options.death_signal);  // set last: a change of user clears this signal
     for (int number = 1; number < NSIG; ++number) (void)::signal(number, SIG_DFL);
     const sigset_t none{};

@@ -43,6 +43,9 @@ struct SubprocessOptions {
   // prints the cause and exits with kCannotStart.
   bool unprivileged = false;
   int death_signal = 0;  // sent to the child when the starting thread ends
+  // All its connections are refused, also those to loopback and to Unix sockets, and it cannot send datagrams. That
+  // needs no privileges, unlike a namespace. It shows how a program behaves, and confines none that is hostile.
+  bool is_offline = false;
 };
 
 inline constexpr int kCannotStart = 126;  // the shell's exit code for "cannot execute"

@@ -2,6 +2,7 @@
 
 #include "agent/base/list.h"
 #include "results/store/recorded_run.h"
+#include "results/traffic/risks.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
@@ -56,6 +57,17 @@ std::string find_service_not_back(const RunResult& result) {
   return "";
 }
 
+// Outside `survive`, only a replica that stays apart matters, as it may hold other data.
+std::string find_program_not_back(const RecordedRun& recorded) {
+  for (const Check& check : recorded.verdicts) {
+    if (check.question == Question::kWhole && !check.is_confirmed() && check.code != VerdictCode::kNoData)
+      return fmt::format("{}: {}", check.subject, check.evidence);
+  }
+  if (std::ranges::none_of(recorded.plan.services, &PlannedService::checks_writes) || recorded.run.end_cause) return "";
+  const std::set<Risk> apart = find_servers_apart(recorded);
+  return apart.empty() ? "" : apart.begin()->text();
+}
+
 }  // namespace
 
 std::string find_damage(const Findings& findings, const Invariants& invariants) {
@@ -86,7 +98,8 @@ Invariants unintended_invariants(const RecordedRun& recorded) {
 
 Aftermath aftermath_of(const RecordedRun& recorded) {
   const Findings findings = findings_in(recorded.events);
-  const std::string damage = find_damage(findings, unintended_invariants(recorded));
+  std::string damage = find_damage(findings, unintended_invariants(recorded));
+  if (damage.empty()) damage = find_program_not_back(recorded);
   return {.unhealed = find_unhealed(findings, recorded.processes),
           .damage = damage.empty() ? find_app_not_back(recorded) : damage,
           .violation = find_safety_violation(recorded.result),

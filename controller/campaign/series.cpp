@@ -9,8 +9,8 @@
 
 #include "experiments/format/expression/signal_names.h"
 #include "results/records/recorded_plan.h"
-#include "results/store/recorded_run.h"
 #include "results/store/recorded_context.h"
+#include "results/store/recorded_run.h"
 
 namespace zq {
 namespace {

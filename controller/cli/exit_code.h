@@ -7,8 +7,8 @@
 
 #include "agent/base/error.h"
 #include "controller/run/runner.h"
-#include "results/store/store.h"
 #include "results/answer/survive_answer.h"
+#include "results/store/store.h"
 
 namespace zq {
 
@@ -76,7 +76,8 @@ inline constexpr std::array kWorstFirst{kExitInternal, kExitBadInput,  kExitAbor
     if (step.was_run() && step.accepted.empty())
       runs.push_back({.id = step.id, .verdict = step.verdict, .reason = {}, .unfit = step.is_unfit});
   }
-  return exit_code_of(runs, answer.ended_by ? exit_code_of(Error{*answer.ended_by, answer.ended}) : kExitPassed);
+  if (answer.ended_by) return exit_code_of(runs, exit_code_of(Error{*answer.ended_by, answer.ended}));
+  return exit_code_of(runs, answer.doubts().empty() ? kExitPassed : kExitUndecided);
 }
 
 }  // namespace zq

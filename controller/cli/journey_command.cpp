@@ -62,13 +62,13 @@ Result<zonequake::Observation> query_own_machine(const zonequake::Query& query, 
 // `testbed` may be null.
 Result<ServiceReport> run_one_journey(const Cluster& cluster, const Testbed* testbed, const ServiceSpec& service) {
   ClientLog unused;
-  NodeQuery client = ServiceClients(cluster, service, &unused).queries().front();
+  NodeQuery client = ServiceClients(cluster, service, &unused, /*proves_failure=*/true).queries().front();
   ZQ_TRY(const Access access, resolve_access(service));
   access.attach(client.query);
   client.query.mutable_service()->set_is_trial(true);
   client.query.mutable_service()->set_fresh_rate(0);
-  client.query.set_timeout_ms(static_cast<std::uint32_t>((service.deadline() + service.settle + kTimeBesidesJourney) /
-                                                         std::chrono::milliseconds(1)));
+  client.query.set_timeout_ms(static_cast<std::uint32_t>(
+      (2 * service.deadline() + service.settle + kTimeBesidesJourney) / std::chrono::milliseconds(1)));
   Result<zonequake::Observation> seen;
   if (client.node == kController) {
     seen = query_own_machine(client.query, testbed == nullptr ? DistantTestbed() : distant_testbed(cluster, *testbed));
@@ -100,6 +100,7 @@ Result<ServiceReport> run_once_started(const Cluster& cluster, const ClusterTarg
 
 // Returns why the journey or the proof of its read-back has failed, or nothing.
 std::string problem_of_journey(const ServiceReport& report) {
+  if (!report.failures().empty() && !report.failures(0).detail().empty()) return report.failures(0).detail();
   if (!report.failures().empty())
     return report.failures(0).step().empty() ? "the request failed"
                                              : fmt::format("step {} failed", report.failures(0).step());

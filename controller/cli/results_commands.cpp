@@ -16,6 +16,7 @@
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/action_difference.h"
 #include "experiments/format/expression/signal.h"
+#include "results/answer/stored_answer.h"
 #include "results/report/junit.h"
 #include "results/report/markdown.h"
 #include "results/report/report.h"
@@ -23,7 +24,6 @@
 #include "results/server/server.h"
 #include "results/store/identity.h"
 #include "results/store/run_copy.h"
-#include "results/answer/stored_answer.h"
 
 namespace zq {
 

@@ -25,6 +25,7 @@
 #include "controller/platforms/declarations.h"
 #include "controller/survive/survive_plan.h"
 #include "controller/survive/url_services.h"
+#include "results/answer/stored_answer.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/html.h"
 #include "results/report/run_json.h"
@@ -32,7 +33,6 @@
 #include "results/report/services/survival.h"
 #include "results/store/logs.h"
 #include "results/store/redact.h"
-#include "results/answer/stored_answer.h"
 
 namespace zq {
 namespace {
@@ -56,8 +56,10 @@ struct SurviveArguments {
 
 class SurviveCommand {
  public:
-  // Both arguments must outlive the command.
-  SurviveCommand(const SurviveArguments& arguments, ResultFiles& files) : arguments_(arguments), files_(files) {}
+  // The arguments must outlive the command. If `lost_entries` is empty, and the runs on a copy show that an entry point
+  // needs a zone, the command adds that there instead of answering.
+  SurviveCommand(const SurviveArguments& arguments, ResultFiles& files, std::set<std::string>& lost_entries)
+      : arguments_(arguments), files_(files), lost_entries_(lost_entries) {}
 
   Result<int> run() {
     ZQ_RETURN_IF_ERROR(files_.check());
@@ -109,7 +111,8 @@ class SurviveCommand {
       ClusterChoice chosen{.cluster = variant.cluster,
                            .name_space = arguments_.name_space,
                            .group = arguments_.group,
-                           .urls = arguments_.urls};
+                           .urls = arguments_.urls,
+                           .lost_entries = lost_entries_};
       ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
       ZQ_TRY(Cluster cluster, find_cluster(chosen));
       ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
@@ -239,6 +242,14 @@ class SurviveCommand {
 
   Result<int> show_answer(const RunSeries& series, Store& store, const Status& ended) {
     ZQ_TRY(SurviveAnswer answer, read_answer(plan_, series, store));
+    if (ended && lost_entries_.empty() && contains(answer.doubts(), AnswerDoubt::kSparedEntry) &&
+        sides_.front().target->is_disposable() && !arguments_.testbed.keep) {
+      lost_entries_ = answer.entries_to_lose();
+      print_now(out_,
+                fmt::format("\nRepeating all steps with a zone for {}, which is no balancer; --exclude spares it.\n",
+                            fmt::join(lost_entries_, ", ")));
+      return kExitUndecided;
+    }
     if (!ended) {
       answer.ended = redact_line(ended.error().message);
       answer.ended_by = ended.error().code;
@@ -290,6 +301,7 @@ class SurviveCommand {
 
   const SurviveArguments& arguments_;
   ResultFiles& files_;
+  std::set<std::string>& lost_entries_;
   std::FILE* const out_ = arguments_.json ? stderr : stdout;
   SurvivePlan plan_{arguments_.spec, arguments_.repeat, arguments_.variants.given()};  // with the parsed --measure
   std::vector<Side> sides_;
@@ -312,7 +324,13 @@ void add_service_options(CLI::App& command, std::map<std::string, std::string>& 
 
 Result<int> run_survive(const SurviveArguments& arguments) {
   ResultFiles files = arguments.files;
-  return files.finish(SurviveCommand(arguments, files).run());
+  std::set<std::string> lost_entries;
+  Result<int> code = SurviveCommand(arguments, files, lost_entries).run();
+  if (!lost_entries.empty()) {
+    files = arguments.files;
+    code = SurviveCommand(arguments, files, lost_entries).run();
+  }
+  return files.finish(std::move(code));
 }
 
 }  // namespace
@@ -342,6 +360,8 @@ void add_survive_command(CLI::App& app, int& exit_code) {
       ->option_text("TIME");
   command->add_flag("--replacements", arguments->spec.replacements,
                     "Wait until the lost pods or instances are replaced; this evicts all of the zone");
+  command->add_flag("--probes-only", arguments->spec.accepts_probes,
+                    "Let a namespace or a group pass on readiness probes alone, without a real request");
   command->add_option("--save", arguments->save, "Write each step as an experiment file, and run nothing")
       ->option_text("DIR");
   arguments->project.add_options(*command);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <ranges>
 
 #include "agent/base/list.h"
@@ -120,8 +121,9 @@ void add_applications(Cluster& cluster, const std::vector<Container>& containers
   for (const NodeId id : stores) cluster.applications.erase(family_of(cluster.nodes[id]));
 }
 
-// Gives the remaining nodes a zone in turn, but keeps those of a family apart.
-void spread_over_zones(std::vector<Node>& nodes) {
+// Gives the remaining nodes a zone in turn, but keeps those of a family apart. The entry points come last, so that the
+// others have the same zones whether or not those are spared.
+void spread_over_zones(std::vector<Node>& nodes, const std::set<std::string>& entries) {
   std::set<std::string> names;
   for (const Node& node : nodes) {
     if (!node.zone.empty() && node.zone != kNeverLostZone) names.insert(node.zone);
@@ -130,7 +132,9 @@ void spread_over_zones(std::vector<Node>& nodes) {
     for (char letter = 'a'; names.size() < kDefaultZones; ++letter) names.emplace(1, letter);
   }
   std::vector<std::string> turns(names.begin(), names.end());
-  for (Node& node : nodes) {
+  std::vector<std::reference_wrapper<Node>> order(nodes.begin(), nodes.end());
+  std::ranges::stable_partition(order, [&](const Node& node) { return !entries.contains(node.name); });
+  for (Node& node : order) {
     if (!node.zone.empty()) continue;
     const auto relatives_in = [&](const std::string& zone) {
       return std::ranges::count_if(
@@ -142,7 +146,8 @@ void spread_over_zones(std::vector<Node>& nodes) {
   }
 }
 
-std::vector<Node> nodes_of(const std::vector<Container>& containers, std::map<std::string, std::string> zones) {
+std::vector<Node> nodes_of(const std::vector<Container>& containers, std::map<std::string, std::string> zones,
+                           const std::set<std::string>& entries) {
   std::vector<Node> nodes;
   for (const Container& owner : containers) {
     if (!owner.owns_network) continue;
@@ -157,8 +162,28 @@ std::vector<Node> nodes_of(const std::vector<Container>& containers, std::map<st
         add_once(node.roles, plain_name(container.service, NameRule::kPlain));
     }
   }
-  spread_over_zones(nodes);
+  spread_over_zones(nodes, entries);
   return nodes;
+}
+
+// Returns the entry points that stay outside the zones, although the user has not said so. A balancer is no store, and
+// has servers in several zones. Only the runs can show that it connects to them.
+std::set<std::string> entries_to_spare(const ComposeSpec& spec, const std::vector<Container>& containers,
+                                       const std::set<std::string>& entries, std::map<std::string, std::string> zones) {
+  std::set<std::string> spared = entries;
+  std::erase_if(spared, [&](const std::string& node) { return zones.contains(node); });
+  if (!spec.lost_entries) return spared;
+  const nlohmann::json model = parse_json(spec.model);
+  for (const Container& container : containers) {
+    if (container.owns_network &&
+        (spec.lost_entries->contains(container.node) || may_be_store(model, container.service)))
+      spared.erase(container.node);
+  }
+  for (const std::string& node : spared) zones.emplace(node, kNeverLostZone);
+  std::set<std::string> behind;
+  for (const Node& node : nodes_of(containers, zones, entries)) behind.insert(node.zone);
+  behind.erase(kNeverLostZone);
+  return behind.size() > 1 ? spared : std::set<std::string>();
 }
 
 // The callers of an entry point are outside the zones, so its clients run beside it. A name of a container that can be
@@ -299,6 +324,7 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   for (std::error_code error; std::string & file : spec.files)
     file = std::filesystem::absolute(file, error).lexically_normal();
   for (const auto& [name, zone] : options.zones) spec.zones[name] = zone;
+  spec.lost_entries = options.lost_entries;
   ZQ_TRY(const Engine engine, Engine::connect());
   spec.engine = engine.host;
   spec.has_systemd_cgroups = engine.has_systemd_cgroups;
@@ -326,11 +352,19 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
 Result<Cluster> cluster_of(const std::string& path, const std::string& head, ComposeSpec spec,
                            const std::vector<Container>& containers, const std::vector<std::string>& urls) {
   ZQ_TRY(auto zones, chosen_zones(spec, containers));
+  std::set<std::string> entries;
   for (const std::string& url : urls) {
-    ZQ_TRY(const std::set<std::string> entries, entry_points(url, containers));
-    for (const std::string& node : entries) zones.try_emplace(node, kNeverLostZone);
+    ZQ_TRY(std::set<std::string> named, entry_points(url, containers));
+    entries.merge(named);
   }
-  const std::vector<Node> nodes = nodes_of(containers, zones);
+  std::set<std::string> spared = entries_to_spare(spec, containers, entries, zones);
+  std::set<std::string> placed;
+  for (const Container& container : containers) {
+    if (container.owns_network && !zones.contains(container.node) && !spared.contains(container.node))
+      placed.insert(container.node);
+  }
+  for (const std::string& node : spared) zones.emplace(node, kNeverLostZone);
+  const std::vector<Node> nodes = nodes_of(containers, zones, entries);
   if (std::ranges::count(nodes, std::string(kNeverLostZone), &Node::zone) == std::ssize(nodes)) {
     return fail(ErrorCode::kInput,
                 "cannot lose any container of {}: each is an entry point, is excluded or has no network of its own; "
@@ -339,6 +373,8 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
   }
   ZQ_TRY(Cluster cluster, parse_cluster(head + listed_text(spec, nodes), path));
   ZQ_RETURN_IF_ERROR(refuse_health_checks(cluster));
+  cluster.placed = std::move(placed);
+  cluster.spared_entries = std::move(spared);
   for (const Container& container : containers) {
     if (container.node.empty()) add_once(spec.unfiltered, container.service);
   }

@@ -12,6 +12,7 @@ struct Options {
   std::vector<std::string> more_files = {};
   std::map<std::string, std::string> zones = {};  // see ComposeSpec::zones
   std::vector<std::string> urls = {};             // their hosts are entry points, like those of the file's services
+  std::optional<std::set<std::string>> lost_entries = {};  // see ComposeSpec
 };
 
 // Returns whether the text of a cluster file has a [compose] table.

@@ -1,5 +1,7 @@
 #include "controller/compose/containers.h"
 
+#include <absl/time/time.h>
+
 #include <algorithm>
 
 #include "agent/base/text.h"
@@ -113,10 +115,15 @@ Container inspected_container(const json& object, std::map<std::string, std::str
                       .health = text_at(object, {"State", "Health", "Status"}),
                       .pid = integer_at(object, {"State", "Pid"}),
                       .exit_code = integer_at(object, {"State", "ExitCode"}),
+                      .restarts = integer_at(object, {"RestartCount"}),
+                      .ran_out_of_memory = json_bool(object, {"State", "OOMKilled"}).value_or(false),
                       .restart = text_at(object, {"HostConfig", "RestartPolicy", "Name"}),
                       .log = text_at(object, {"LogPath"}),
                       .hosts = text_at(object, {"HostsPath"}),
                       .resolv_conf = text_at(object, {"ResolvConfPath"})};
+  if (absl::Time finished;
+      absl::ParseTime(absl::RFC3339_full, text_at(object, {"State", "FinishedAt"}), &finished, nullptr))
+    container.finished_wall_ns = absl::ToUnixNanos(std::max(finished, absl::UnixEpoch()));
   if (container.restart.empty()) container.restart = "no";
   if (const int most = integer_at(object, {"HostConfig", "RestartPolicy", "MaximumRetryCount"}); most > 0)
     container.restart += fmt::format(":{}", most);

@@ -53,6 +53,9 @@ struct Container {
   std::string state = {};   // such as "running", "restarting" or "exited"
   std::string health = {};  // "starting", "healthy" or "unhealthy"; empty without a health check
   int pid = 0, exit_code = 0;
+  int restarts = 0;                                    // by its restart policy
+  bool ran_out_of_memory = false;                      // at its last exit
+  std::int64_t finished_wall_ns = 0;                   // that exit
   std::string restart = {};                            // the policy, as for `docker update --restart`
   std::string log = {}, hosts = {}, resolv_conf = {};  // paths; `log` is empty unless the driver is json-file
   std::vector<ContainerMount> mounts = {};             // also those of its image and of `volumes_from`

@@ -6,8 +6,8 @@
 #include <tuple>
 
 #include "agent/base/list.h"
-#include "results/traffic/failure_scene.h"
 #include "results/store/inventory.h"
+#include "results/traffic/failure_scene.h"
 #include "results/verdict/proofs/proofs.h"
 #include "results/verdict/services/service_text.h"
 #include "results/verdict/services/service_verdict.h"

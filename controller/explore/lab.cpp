@@ -46,9 +46,7 @@ std::optional<bool> was_trial_met(std::span<const Check> verdicts, const Invaria
   if (verdicts.empty()) return std::nullopt;
   const Check& first = verdicts.front();
   if (first.is_objective()) {
-    const auto has_failed = [](const Check& verdict) {
-      return verdict.is_objective() && verdict.is_refuted();
-    };
+    const auto has_failed = [](const Check& verdict) { return verdict.is_objective() && verdict.is_refuted(); };
     if (std::ranges::any_of(verdicts, has_failed)) return false;
     return found.held.contains(Invariant::kServiceOutage) ? std::optional(true) : std::nullopt;
   }

@@ -145,6 +145,7 @@ json planned_services_json(const Plan& plan) {
                     {"has_steps", service.has_steps},
                     {"checks_writes", service.checks_writes},
                     {"clients", std::move(clients)}});
+    if (service.only_connects) list.back()["only_connects"] = true;
     if (service.allowed_loss) list.back()["allowed_loss_ns"] = service.allowed_loss->count();
   }
   return list;

@@ -159,7 +159,8 @@ std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map
          .clients = place_clients(cluster, spec),
          .has_steps = !spec.steps.empty(),
          .checks_writes = spec.checks_writes(),
-         .allowed_loss = spec.allowed_loss});
+         .allowed_loss = spec.allowed_loss,
+         .only_connects = !spec.tcp.empty() && !spec.is_probe});
   }
   return services;
 }

@@ -34,8 +34,9 @@ struct ClusterChoice {
   std::string testbed_name = {};                  // see TestbedSpec::name
   std::vector<std::string> more_files = {};       // of a Compose project
   std::map<std::string, std::string> zones = {};  // see ComposeSpec::zones
-  std::map<std::string, std::string> addresses = {};  // see declare_addresses()
-  std::vector<std::string> urls = {};                 // of the services to test
+  std::map<std::string, std::string> addresses = {};       // see declare_addresses()
+  std::vector<std::string> urls = {};                      // of the services to test
+  std::optional<std::set<std::string>> lost_entries = {};  // see ComposeSpec
   // The command needs only the agents, and must work during a fault, which may have taken DNS or an API away. It does
   // not store the file, which may therefore contain secrets.
   bool is_urgent = false;
@@ -65,8 +66,10 @@ class PlatformWatch {
   [[nodiscard]] virtual Findings find_detours(const Plan& /*plan*/, const RecordedConnections& /*connections*/) const {
     return {};
   }
-  // Adds what happened to the instances. It is called after disarming.
-  virtual void add_instances(MonoTime /*fault_at*/, RecordedInstances& /*records*/) const {}
+  // Adds the instances that have ended since the baseline, and that nothing is going to start again.
+  virtual void add_ended_instances(RecordedInstances& /*records*/) const {}
+  // Adds all that happened to the instances. It is called after disarming.
+  virtual void add_instances(MonoTime /*fault_at*/, RecordedInstances& records) const { add_ended_instances(records); }
 };
 
 // Has no state. Each function does nothing unless the platform overrides it, and each `Site` or `Testbed` may be null.

@@ -322,9 +322,9 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   const bool must_serve = !run.options.rate_test || !preparation.plan.faults.empty();
   if (must_serve) ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation));
   SampledConnections sampled = begin_sampling_connections(run);
-  ZQ_RETURN_IF_ERROR(look_up_name_servers(run, preparation, sampled.first));
-  ZQ_RETURN_IF_ERROR(look_up_stores(run, preparation, sampled.first));
-  ZQ_RETURN_IF_ERROR(require_service_paths(run, preparation, *watch.addresses(), sampled.first));
+  ZQ_RETURN_IF_ERROR(look_up_name_servers(run, preparation, sampled.all));
+  ZQ_RETURN_IF_ERROR(look_up_stores(run, preparation, sampled.all));
+  ZQ_RETURN_IF_ERROR(require_service_paths(run, preparation, *watch.addresses(), sampled.all));
   ZQ_TRY(PlatformWatches platforms, watch_platforms(run));
   FollowedLogs logs = follow_logs(run);
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));

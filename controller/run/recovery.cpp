@@ -8,6 +8,7 @@
 #include "agent/base/assert.h"
 #include "controller/run/judging.h"
 #include "controller/run/services/service_progress.h"
+#include "controller/run/services/wholeness.h"
 #include "controller/verify/evidence.h"
 #include "results/verdict/workloads/readiness.h"
 
@@ -343,7 +344,7 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
   return healed;
 }
 
-Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
+Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, FaultInForce& fault,
                       const HealResult& healed) {
   const PlannedPhase& phase = preparation.plan.phases.back();
   const MonoTime from = fault.at + phase.from;
@@ -352,6 +353,7 @@ Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& pr
   run.log.event(EventKind::kPhase, phase.name);
   run.records.put_phase(phase, from, fault.at + phase.until);
   Status status = watch_phase(run, watch, preparation, fault, healed);
+  if (status && run.experiment.verify.zone_rules) status = await_whole_service(run, watch, preparation, fault);
   run.records.put_phase(phase, from, run.clock.now());
   ZQ_RETURN_IF_ERROR(std::move(status));
   ZQ_RETURN_IF_ERROR(await_requests(run, watch, preparation.plan));

@@ -22,7 +22,7 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
 
 // Runs the phase `recovery` until its time is over, or until Phase::until_steady ends it. It prolongs the phase by up
 // to 30 s while a verdict lacks data.
-Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
+Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, FaultInForce& fault,
                       const HealResult& healed);
 
 // Replaces watch_recovery() when the run ended early: verifies that traffic flows, without waiting for the cluster.

@@ -5,8 +5,8 @@
 #include "agent/api/address_codec.h"
 #include "controller/plan/store_names.h"
 #include "controller/verify/undeclared.h"
-#include "results/traffic/links.h"
 #include "results/store/connections.h"
+#include "results/traffic/links.h"
 
 namespace zq {
 namespace {

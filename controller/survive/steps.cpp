@@ -245,9 +245,10 @@ class StepWriter {
         ZQ_TRY(others, places_to_lose(cluster_, {.regions = spec_.regions}));
       }
       for (const std::string& place : places) {
-        std::erase(others, place);  // each link is tested once
-        for (const std::string& other : others)
-          ZQ_RETURN_IF_ERROR(add_step(fault, {place, fault.name, fault.event, other}));
+        if (!fault.is_directed) std::erase(others, place);  // each link is tested once
+        for (const std::string& other : others) {
+          if (other != place) ZQ_RETURN_IF_ERROR(add_step(fault, {place, fault.name, fault.event, other}));
+        }
       }
     }
     return std::move(steps_);

@@ -248,7 +248,7 @@ SeriesPlan::BeforeRun timing_by_failover(SurvivePlan& plan, const Store& store) 
 
 std::optional<std::size_t> step_to_prolong(const SurvivePlan& plan, const SurviveAnswer& answer) {
   const SurviveAnswer losses = only_fault(ZoneCase::kIsolate, answer);
-  if (losses.verdict() != RunVerdict::kPassed) return std::nullopt;
+  if (!losses.have_all_passed()) return std::nullopt;
   for (const StepResult& run : losses.steps) {
     const std::size_t position = position_of(plan, run);
     if (plan.steps[position].longer && run.needs_longer) return position;
@@ -261,7 +261,7 @@ SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, Prin
              const RunSeries& series, const SeriesEntry& last) mutable -> Result<ExtraRuns> {
     const std::string& fault = plan.steps[last.position].fault;
     ZQ_TRY(const SurviveAnswer answer, read_answer(plan, series, store).map(std::bind_front(only_fault, fault)));
-    if (answer.verdict() != RunVerdict::kPassed) return ExtraRuns();
+    if (!answer.have_all_passed()) return ExtraRuns();
     const auto again = [&](const std::function<bool(const SeriesEntry&)>& is_meant, bool need_new_testbed) {
       ExtraRuns extra{.need_new_testbed = need_new_testbed};
       for (std::size_t i = 0; i < series.entries().size(); ++i) {
@@ -318,6 +318,8 @@ Status complete_answer(const Cluster& cluster, SurviveAnswer& answer) {
   answer.cluster = cluster.name;
   answer.services = names_of(cluster.services);
   answer.not_judged = cluster.not_judged;
+  answer.placed = cluster.placed;
+  answer.spared_entries = cluster.spared_entries;
   if (cluster.has_file) answer.cluster_file = cluster.path;
   for (const Zone& zone : cluster.zones) {
     if (zone.name == kNeverLostZone) continue;

@@ -69,6 +69,7 @@ Result<ZoneFault> load_zone_fault(const std::string& path) {
   fault.event = root.optional_text("event", "words like \"the loss of\"");
   if (fault.event.empty()) fault.event = "the fault " + fault.name + " in";
   fault.rank = root.integer("rank", {1, 1000}).value_or(0);
+  fault.is_directed = root.boolean("directed").value_or(false);
   root.optional_text("source", "where its figures come from");
   root.strings("resembles");
   const std::vector<TomlTable> phases = root.tables("phase");
@@ -77,7 +78,7 @@ Result<ZoneFault> load_zone_fault(const std::string& path) {
     report.add(root.position(),
                "a zone fault needs a [[phase]] with a [[phase.fault]] on {{zone}}; see `zonequake help zone-faults`");
   ZQ_RETURN_IF_ERROR(report.status());
-  for (const char* const key : {"event", "rank", "source", "resembles"}) erase_member(fault.document, key);
+  for (const char* const key : {"event", "rank", "directed", "source", "resembles"}) erase_member(fault.document, key);
   return fault;
 }
 

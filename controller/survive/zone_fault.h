@@ -31,9 +31,10 @@ struct ZoneFault {
   static constexpr const char* kFailover = "failover";
   static constexpr const char* kSample = "sample";
 
-  std::string name;   // of its file
-  std::string event;  // precedes "zone a" in a sentence: "the loss of"
-  unsigned rank = 0;  // its place in `all`, from 1; 0 = it is not part of that
+  std::string name;          // of its file
+  std::string event;         // precedes "zone a" in a sentence: "the loss of"
+  unsigned rank = 0;         // its place in `all`, from 1; 0 = it is not part of that
+  bool is_directed = false;  // with {other}, each direction of a link has a step
   std::string text;
   TomlValue document;        // without the keys that only describe it
   bool is_optional = false;  // only `all` has chosen it, so it is left out where it cannot run

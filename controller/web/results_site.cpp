@@ -10,15 +10,15 @@
 #include "controller/gameday/summary.h"
 #include "controller/run/judging.h"
 #include "controller/systems/files.h"
+#include "results/answer/stored_answer.h"
 #include "results/compare/comparison_json.h"
 #include "results/compare/selection.h"
 #include "results/report/html.h"
 #include "results/report/html_template.h"
 #include "results/report/report.h"
-#include "results/store/logs.h"
-#include "results/answer/stored_answer.h"
 #include "results/report/services/answer_headline.h"
 #include "results/report/services/survival.h"
+#include "results/store/logs.h"
 
 namespace zq {
 namespace {

@@ -7,6 +7,7 @@
 #include "agent/base/list.h"
 #include "results/records/roles.h"
 #include "results/store/recorded_run.h"
+#include "results/traffic/request_paths.h"
 #include "results/traffic/risks.h"
 #include "results/verdict/workloads/app_verdict.h"
 
@@ -37,6 +38,10 @@ void add_refuted_check(const RecordedRun& recorded, const Check& check, StepResu
     (check.code == VerdictCode::kViolated ? step.with_wrong_writes : step.failed).insert(check.subject);
     return;
   }
+  if (check.question == Question::kWhole) {
+    step.not_whole.insert(check.subject);
+    return;
+  }
   if (check.question == Question::kRestarted) step.not_restarted.insert(check.subject);
   bool has_workload = false;
   for (const AppResult& result : recorded.result.apps) {
@@ -47,7 +52,7 @@ void add_refuted_check(const RecordedRun& recorded, const Check& check, StepResu
   if (!has_workload && check.kind == CheckKind::kService) step.failed.insert(check.subject);
 }
 
-// Returns the user's reason, unless anything else is refuted or undecided. A restart belongs to no one service.
+// Returns the user's reason, unless anything else is refuted or undecided. An instance belongs to no one service.
 std::string reason_for_all(const RecordedRun& recorded, const StepResult& step) {
   if (step.verdict != RunVerdict::kFailed || step.accepts.empty() || !step.undeclared.empty()) return "";
   // Such a finding would keep the rest from passing, so what has held is undecided too.
@@ -55,8 +60,8 @@ std::string reason_for_all(const RecordedRun& recorded, const StepResult& step) 
   std::vector<std::string> reasons;
   for (const Check& check : recorded.verdicts) {
     if (check.is_confirmed() && !is_in_doubt) continue;
-    const auto reason =
-        check.question == Question::kRestarted ? step.accepts.begin() : step.accepts.find(check.subject);
+    const bool is_of_instance = check.question == Question::kRestarted || check.question == Question::kWhole;
+    const auto reason = is_of_instance ? step.accepts.begin() : step.accepts.find(check.subject);
     if (check.kind != CheckKind::kService || check.question == Question::kWrites || reason == step.accepts.end())
       return "";
     add_once(reasons, reason->second);
@@ -90,7 +95,12 @@ StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acc
   }
   result.leaders = leaders_at(recorded, *run.fault_mono_ns);
   result.last_leaders = leaders_at(recorded, recorded.end_of_phases_mono_ns());
-  result.needs_longer = std::ranges::any_of(find_risks(recorded), &Risk::may_fail_later);
+  const std::vector<Risk> risks = find_risks(recorded);
+  result.needs_longer = std::ranges::any_of(risks, &Risk::may_fail_later);
+  if (!risks.empty() && risks.front().kind == RiskKind::kOnlyWaited) result.waiting = risks.front().text();
+  const FailureScene scene = scene_after_heal(recorded);
+  result.hit_used_program = has_hit_used_program(recorded, scene);
+  result.balancers = find_balancers(recorded, scene);
   return result;
 }
 

@@ -31,6 +31,7 @@ struct StepResult : ZoneCase {
   std::set<std::string> with_wrong_writes = {};  // the services whose writes failed the run
   std::set<std::string> restarted = {};          // the instances
   std::set<std::string> not_restarted = {};      // those that did not serve again
+  std::set<std::string> not_whole = {};          // the nodes with lasting damage
   std::set<std::string> undeclared = {};         // the addresses that need a declaration
 
   Nanos fault_lasted = {};
@@ -38,7 +39,10 @@ struct StepResult : ZoneCase {
   bool spared_nodes = false;         // some nodes of the cluster are never lost
   // The nodes that led each system when the fault began, and at the end of the run.
   std::multimap<std::string, std::string> leaders = {}, last_leaders = {};
-  bool needs_longer = false;  // it has passed, but a survivor still needed the lost zone
+  bool needs_longer = false;             // it has passed, but a survivor still needed the lost zone
+  std::string waiting = {};              // a sentence about a program that did nothing but wait for it; may be empty
+  bool hit_used_program = false;         // see has_hit_used_program()
+  std::set<std::string> balancers = {};  // see find_balancers()
 
   // The run must have the series that shows_roles() accepts. No service can accept wrong writes.
   [[nodiscard]] static StepResult of(const ZoneCase& step, const RecordedRun& recorded, Acceptances accepts = {});

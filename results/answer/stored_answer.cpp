@@ -8,8 +8,8 @@
 namespace zq {
 
 ZQ_MEMBERS(SurviveAnswer, spec, cluster, services, workloads, steps, ended, ended_by, cluster_file, zones, skipped,
-           untried, never_restarted, not_judged)
-ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements)
+           untried, never_restarted, not_judged, placed, spared_entries)
+ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes)
 ZQ_MEMBERS(TestedWorkload, name, services, is_shared, has_own_requests)
 ZQ_MEMBERS(ZoneCase, place, fault, event, other)
 
@@ -21,6 +21,8 @@ static void copy_members(MemberJson& json, StepResult& step) {  // NOLINT(misc-u
                step.restarted, step.not_restarted, step.undeclared);
   json.members("fault_lasted, nodes, spared_nodes, leaders, last_leaders, needs_longer", step.fault_lasted, step.nodes,
                step.spared_nodes, step.leaders, step.last_leaders, step.needs_longer);
+  json.members("not_whole, waiting, hit_used_program, balancers", step.not_whole, step.waiting, step.hit_used_program,
+               step.balancers);
 }
 
 Status put_answer(Store& store, SurviveAnswer answer) {

@@ -20,9 +20,41 @@ RunVerdict SurviveAnswer::verdict() const {
   for (const RunVerdict worst : {RunVerdict::kFailed, RunVerdict::kAborted, RunVerdict::kInvalid}) {
     if (std::ranges::count(steps, worst, &StepResult::verdict) > 0) return worst;
   }
+  return have_all_passed() && doubts().empty() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
+}
+
+std::vector<AnswerDoubt> SurviveAnswer::doubts() const {
+  std::vector<AnswerDoubt> all;
+  if (!have_all_passed()) return all;
+  if (!entries_to_lose().empty()) all.push_back(AnswerDoubt::kSparedEntry);
+  if (std::ranges::none_of(steps, &StepResult::hit_used_program)) all.push_back(AnswerDoubt::kNothingHit);
+  if (!has_real_requests() && !spec.accepts_probes) all.push_back(AnswerDoubt::kOnlyProbes);
+  if (!steps_with_waiting().empty()) all.push_back(AnswerDoubt::kProgramWaited);
+  return all;
+}
+
+std::set<std::string> SurviveAnswer::entries_to_lose() const {
+  std::set<std::string> nodes = spared_entries;
+  for (const StepResult& step : steps)
+    std::erase_if(nodes, [&](const auto& node) { return step.balancers.contains(node); });
+  return nodes;
+}
+
+std::vector<const StepResult*> SurviveAnswer::steps_with_waiting() const {
+  std::map<std::string, const StepResult*> last;
+  for (const StepResult& step : steps) {
+    if (step.fault == ZoneCase::kIsolate) last[step.place] = &step;
+  }
+  std::vector<const StepResult*> found;
+  for (const auto& [place, step] : last) {
+    if (!step->waiting.empty()) found.push_back(step);
+  }
+  return found;
+}
+
+bool SurviveAnswer::have_all_passed() const {
   const auto passed = std::ranges::count(steps, RunVerdict::kPassed, &StepResult::verdict);
-  const bool have_all_passed = passed > 0 && passed == std::ranges::count(steps, "", &StepResult::why_not);
-  return have_all_passed ? RunVerdict::kPassed : RunVerdict::kInconclusive;
+  return passed > 0 && passed == std::ranges::count(steps, "", &StepResult::why_not);
 }
 
 bool SurviveAnswer::is_accepted() const {

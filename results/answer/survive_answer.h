@@ -1,5 +1,5 @@
-// The answer of `zonequake survive`: what was asked, and the result of each step. Its verdict is decided here, and it is
-// stored with its runs. Reports only put it into words.
+// The answer of `zonequake survive`: what was asked, and the result of each step. Its verdict is decided here, and it
+// is stored with its runs. Reports only put it into words.
 #pragma once
 
 #include <optional>
@@ -14,6 +14,14 @@ struct TestedWorkload {
   std::string name;
   std::vector<std::string> services = {};
   bool is_shared = false, has_own_requests = false;
+};
+
+// Why an answer is no pass, although each of its runs has passed.
+enum class AnswerDoubt {
+  kSparedEntry,    // see SurviveAnswer::entries_to_lose()
+  kNothingHit,     // no step has hit a program that the requests use
+  kOnlyProbes,     // no workload has got a real request, and the user has not accepted that
+  kProgramWaited,  // see SurviveAnswer::steps_with_waiting()
 };
 
 // results/answer/stored_answer.cpp lists its members.
@@ -31,19 +39,28 @@ struct SurviveAnswer {
   std::vector<std::string> untried = {};  // the built-in faults that were not chosen
   // The applications with several instances of which none was restarted, if any other was.
   std::vector<std::string> never_restarted = {};
-  std::map<std::string, std::string> not_judged = {};  // see Cluster
+  std::map<std::string, std::string> not_judged = {};  // these three are those of Cluster
+  std::set<std::string> placed = {}, spared_entries = {};
 
   // Appends StepResult::of(), and takes the workloads from the first run with a fault.
   void add_step(const ZoneCase& step, const RecordedRun& recorded, Acceptances accepts = {});
 
-  // One failure answers the question. A pass needs every planned run.
+  // One failure answers the question. A pass needs every planned run, and no doubt.
   [[nodiscard]] RunVerdict verdict() const;
+  // Returns none unless all runs have passed.
+  [[nodiscard]] std::vector<AnswerDoubt> doubts() const;
+  // Returns whether each planned run has passed.
+  [[nodiscard]] bool have_all_passed() const;
   // Returns whether it has failed, but each run has either passed or is accepted.
   [[nodiscard]] bool is_accepted() const;
 
   // Returns null if the run is not one of its steps.
   [[nodiscard]] const StepResult* step_of(std::int64_t run) const;
   [[nodiscard]] std::vector<std::string> faults() const;
+  // Returns the spared entry points that no run has shown to be balancers.
+  [[nodiscard]] std::set<std::string> entries_to_lose() const;
+  // Returns the last runs of `isolate` in each place, if a program did nothing but wait in them.
+  [[nodiscard]] std::vector<const StepResult*> steps_with_waiting() const;
   // Returns the services that no workload answers for.
   [[nodiscard]] std::vector<std::string> services_without_workload() const;
   // Returns the user's own workloads that got no real request, but only probes.

@@ -7,8 +7,8 @@
 #include <tuple>
 
 #include "agent/base/list.h"
-#include "results/traffic/instance_index.h"
 #include "results/store/recorded_run.h"
+#include "results/traffic/instance_index.h"
 
 namespace zq {
 namespace {

@@ -147,8 +147,7 @@ std::vector<Suspect> with_instance_suspects(const FailureScene& scene, const Rec
 std::set<std::string> failed_subjects(const RecordedRun& recorded, CheckKind kind) {
   std::set<std::string> failed;
   for (const Check& verdict : recorded.verdicts) {
-    if (verdict.kind == kind && verdict.is_refuted())
-      failed.insert(verdict.subject);
+    if (verdict.kind == kind && verdict.is_refuted()) failed.insert(verdict.subject);
   }
   return failed;
 }

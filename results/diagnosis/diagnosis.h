@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "results/traffic/links.h"
 #include "results/records/instances.h"
+#include "results/traffic/links.h"
 #include "results/verdict/services/objective.h"
 
 namespace zq {

@@ -11,9 +11,9 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/toml/hint.h"
-#include "results/traffic/instance_index.h"
 #include "results/records/rounded.h"
 #include "results/store/recorded_run.h"
+#include "results/traffic/instance_index.h"
 #include "results/verdict/services/service_text.h"
 
 namespace zq {
@@ -162,6 +162,10 @@ std::string trouble_of_pods(const Suspect& suspect, const InstanceEvent& event) 
     case InstanceTrouble::kNotPlaced:
     case InstanceTrouble::kNotDue:
       return pods + " stayed Pending";
+    case InstanceTrouble::kCrash:
+    case InstanceTrouble::kExit:
+      return fmt::format("{} ended{} and stayed down", some_node_names(names_of(suspect.instances)),
+                         event.reason.empty() ? "" : " with " + event.reason);
     case InstanceTrouble::kLiveness:
       return fmt::format("{} failed the liveness probe, with {}", pods, plural(suspect.restarts, "restart"));
     case InstanceTrouble::kRestart:
@@ -200,6 +204,8 @@ std::string_view remedy_of_suspect(const Suspect& suspect) {
     if (event->reason == "OOMKilled") return "a higher memory limit";
     if (event->trouble == InstanceTrouble::kRestart)
       return "retries instead of an exit, and probes that test no dependency";
+    if (event->trouble == InstanceTrouble::kCrash || event->trouble == InstanceTrouble::kExit)
+      return "retries instead of an exit, and a restart policy";
     if (event->trouble == InstanceTrouble::kWarning) return "";
   }
   // No timeout helps a server that sends to its client and needs the acknowledgement.

@@ -128,6 +128,7 @@ std::optional<Suspect> failing_instances(const FailureScene& scene, const Record
     if (!instance.was_ready || scene.stage.lost.contains(instance.node) || !hops_to_instance(scene, instance))
       return false;
     if (precedes_launch(event.trouble)) return false;
+    if (event.trouble == InstanceTrouble::kCrash || event.trouble == InstanceTrouble::kExit) return true;
     // An instance stays down for a while after it was killed, whereas other trouble is harmless once it is over.
     const bool is_fatal = event.trouble == InstanceTrouble::kLiveness || event.trouble == InstanceTrouble::kRestart;
     const auto shows_effect = [&](const InstanceEvent& other) {

@@ -16,20 +16,6 @@ constexpr int kFewestLetters = 5;
 // The frames of a stack trace and the lines of an access log outnumber the error that explains them.
 constexpr std::uint64_t kWeightOfErrorLine = 10;
 
-constexpr std::array<std::string_view, 8> kDemotionPhrases{
-    "readonly", "notleader", "nottheleader", "notaleader", "notprimary", "nottheprimary", "notmaster", "notwritable"};
-constexpr std::array<std::string_view, 3> kFatalPhrases{"panic", "fatal", "assert"};
-constexpr std::array<std::string_view, 10> kErrorPhrases{"error",    "warn",   "exception", "fail",    "timeout",
-                                                         "timedout", "cannot", "refused",   "toomany", "unavailable"};
-
-// Compares only letters, without their case.
-bool has_any_phrase(std::string_view message, std::span<const std::string_view> phrases) {
-  std::string letters = lower_case(message);
-  std::erase_if(letters, [](char c) { return !is_letter(c); });
-  return std::ranges::any_of(phrases,
-                             [&](std::string_view phrase) { return letters.find(phrase) != std::string::npos; });
-}
-
 bool has_whole_word(std::string_view text, std::string_view word) {
   if (word.empty()) return false;
   const auto is_inside_word = [&](std::size_t i) {
@@ -49,13 +35,6 @@ bool is_log_of_suspect(const LogPattern& pattern, const Suspect& suspect) {
 }
 
 }  // namespace
-
-LogSeverity log_severity(std::string_view message) {
-  if (has_any_phrase(message, kFatalPhrases)) return LogSeverity::kFatal;
-  return has_any_phrase(message, kErrorPhrases) ? LogSeverity::kError : LogSeverity::kOther;
-}
-
-bool tells_of_demotion(std::string_view message) { return has_any_phrase(message, kDemotionPhrases); }
 
 bool LogClues::Clue::is_about(const Suspect& suspect) const {
   if (!suspect.has_peer()) return false;

@@ -3,17 +3,10 @@
 
 #include <string_view>
 
-#include "results/traffic/failure_scene.h"
 #include "results/records/logs.h"
+#include "results/traffic/failure_scene.h"
 
 namespace zq {
-
-enum class LogSeverity { kOther, kError, kFatal };
-// Guesses the severity from the English words of a message, as programs have no common format for it.
-[[nodiscard]] LogSeverity log_severity(std::string_view message);
-
-// Returns whether a message says that a server is read-only or not the leader, in any usual spelling.
-[[nodiscard]] bool tells_of_demotion(std::string_view message);
 
 class LogClues {
  public:

@@ -1,8 +1,8 @@
 // The rules that make a link a suspect. None of them knows a program.
 #pragma once
 
-#include "results/traffic/failure_scene.h"
 #include "results/diagnosis/diagnosis.h"
+#include "results/traffic/failure_scene.h"
 
 namespace zq {
 

@@ -24,6 +24,7 @@ enum class Question {
   kAfterHeal,
   kWrites,            // the service kept its writes
   kRestarted,         // an instance served again after its restart; the subject is its system, or else its node
+  kWhole,             // after the heal, the programs of a node were as before; the subject is "cluster" if all were
   kReadyDuringFault,  // the workload had enough ready instances
   kReadyAfterHeal,
 };
@@ -53,7 +54,7 @@ struct Check {
   Question question = Question::kHolds;
 
   // These tell the judge what can cast doubt on a refutation, and are not stored.
-  bool is_of_safety = false;  // it is a fact, whatever has caused it
+  bool is_of_safety = false;                                     // it is a fact, whatever has caused it
   std::optional<std::pair<MonoTime, MonoTime>> needed_cpu = {};  // a busy machine in this time explains it
 
   // Returns an undecided check with its ID.

@@ -15,6 +15,9 @@
 
 namespace zq {
 
+// Bounds the work of the controller and the size of a recorded run, whatever the size of the cluster.
+inline constexpr std::size_t kMostSampledNodes = 200;
+
 enum class SocketKind { kTcp, kUdp, kUnix };
 [[nodiscard]] inline std::string_view to_string(SocketKind kind) { return enum_name(kind); }
 

@@ -38,7 +38,17 @@ struct VirtualAddress {
 };
 
 // Those that explain more come first: a failed liveness probe causes a restart, which makes the instance unready.
-enum class InstanceTrouble { kNotCreated, kNotPlaced, kNotDue, kLiveness, kRestart, kReadiness, kWarning };
+enum class InstanceTrouble {
+  kNotCreated,
+  kNotPlaced,
+  kNotDue,
+  kCrash,  // it has ended with an error, and was still down at the end of the run
+  kExit,   // likewise, but with the exit code 0
+  kLiveness,
+  kRestart,
+  kReadiness,
+  kWarning,
+};
 [[nodiscard]] inline std::string_view to_string(InstanceTrouble trouble) { return enum_name(trouble); }
 
 // Something that happened to an instance since the baseline, at unknown times from the first to the last. With

@@ -41,6 +41,13 @@ struct LogPattern {
 // Returns the message of a log line, cut to `most_bytes` and "..." if it is longer.
 [[nodiscard]] std::string short_log_quote(std::string_view line, std::size_t most_bytes);
 
+enum class LogSeverity { kOther, kError, kFatal };
+// Guesses the severity from the English words of a message, as programs have no common format for it.
+[[nodiscard]] LogSeverity log_severity(std::string_view message);
+
+// Returns whether a message says that a server is read-only or not the leader, in any usual spelling.
+[[nodiscard]] bool tells_of_demotion(std::string_view message);
+
 struct RecordedLogs {
   std::vector<LogExcerpt> excerpts = {};
   std::vector<LogPattern> patterns = {};

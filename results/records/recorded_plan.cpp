@@ -125,6 +125,7 @@ PlannedService read_planned_service(const PlanObject& stored) {
   if (stored.object.contains("rejoin_within_ns"))  // older versions did not record it
     service.objective.rejoin_within = Nanos{stored.get<std::int64_t>("rejoin_within_ns")};
   stored.read_optional("has_steps", service.has_steps);
+  stored.read_optional("only_connects", service.only_connects);
   stored.read_optional("checks_writes", service.checks_writes);
   if (stored.object.contains("allowed_loss_ns"))
     service.allowed_loss = Nanos{stored.get<std::int64_t>("allowed_loss_ns")};

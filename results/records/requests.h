@@ -44,6 +44,7 @@ struct PlannedService {
   bool has_steps = false;      // a request is a journey, and the objective's timeout is the sum of its steps' times
   bool checks_writes = false;  // see ServiceSpec
   std::optional<Nanos> allowed_loss = {};  // the longest window of lost writes that passes
+  bool only_connects = false;              // a request is an accepted TCP connection
 
   [[nodiscard]] double rate() const;  // of all clients; during a fault, of those that count
 };
@@ -81,8 +82,8 @@ enum class FailureCause {
   kName,
   kTls,
   kNotSent,      // why a request is unknown
-  kPage,         // the response came from another URL than in the baseline
-  kSimilarPage,  // likewise, but only the node or the value of a parameter differs
+  kPage,         // the response came from another URL than in the baseline, or is of another kind
+  kSimilarPage,  // only the node or the value of a parameter in that URL differs
   kWrongData,    // the step's `wrong` holds
 };
 [[nodiscard]] inline std::string_view to_string(FailureCause cause) { return enum_name(cause); }
@@ -136,7 +137,7 @@ struct ServiceWrite {
   std::string detail = {};
   std::string repeats = {};  // a value that had to be unique, and that an earlier write also got: "number 17"
   std::optional<WriteReach> reach = {};  // only of those that EarlierWrites has chosen
-  bool is_partly_found = false;  // some reads of the read-back have found it, and others have not
+  bool is_partly_found = false;          // some reads of the read-back have found it, and others have not
 
   bool operator==(const ServiceWrite&) const = default;
 };

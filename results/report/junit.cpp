@@ -10,6 +10,7 @@
 #include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
+#include "results/report/services/answer_headline.h"
 #include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
 #include "results/verdict/workloads/app_verdict.h"
@@ -165,6 +166,13 @@ std::string junit_suite(const Survival& survival) {
   Counts counts{.tests = 1};
   std::string cases =
       test_case("scope", "what the answer covers", "<system-out>" + escape_markup(text) + "</system-out>");
+  if (const std::vector<std::string> doubts = describe_doubts(survival); !doubts.empty()) {
+    ++counts.tests;
+    ++counts.errors;
+    cases += test_case("scope", "the runs show enough for a pass",
+                       fmt::format(R"(<error type="inconclusive" message="{}"/>)",
+                                   escape_markup(fmt::to_string(fmt::join(doubts, ". ")))));
+  }
   for (const SurvivalRun& run : survival.runs) {
     if (run.why_not.empty()) continue;
     ++counts.tests;

@@ -20,7 +20,7 @@ struct Survival;  // results/report/services/survival.h
 // Returns a <testsuite> with an <error> for an error that ended a command.
 [[nodiscard]] std::string junit_suite(const Error& error, std::set<std::string>* classes = nullptr);
 // Returns a <testsuite> whose first test case prints the headline, the table of faults and the scope. The others are
-// the steps that were left out, as <skipped>. The suites of the runs decide.
+// the steps that were left out, as <skipped>. The suites of the runs decide, unless the answer has doubts.
 [[nodiscard]] std::string junit_suite(const Survival& survival);
 // Returns a <testsuite> for a comparison. Unless it passed, `text` is in a <failure> or, if inconclusive, an <error>.
 [[nodiscard]] std::string junit_comparison(RunVerdict verdict, const std::string& text);

@@ -6,6 +6,7 @@
 #include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
+#include "results/report/services/answer_headline.h"
 #include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
 
@@ -107,6 +108,7 @@ std::string render_markdown(const Survival& survival) {
   };
   const RunVerdict verdict = survival.verdict();
   std::string text = fmt::format("## {} {}: {}\n\n", icon_of(verdict), to_string(verdict), plain(survival.headline()));
+  for (const std::string& doubt : describe_doubts(survival)) text += plain(doubt) + ".\n\n";
   for (const SurvivalTable& table : survival.tables()) {
     text += fmt::format("{}:\n\n{}|", plain(table.heading), line(table.rows.front(), &Table::Cell::title));
     for (const Table::Cell& cell : table.rows.front()) text += cell.align == Table::Align::kRight ? "--:|" : "---|";

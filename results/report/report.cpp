@@ -125,8 +125,7 @@ std::string render_verdicts(const RunReport& report) {
     text += hanging(below, display.title, report.width).substr(below.size());
     if (!verdict.quote.empty()) text += hanging(below, fmt::format("“{}”", verdict.quote), report.width);
     text += hanging(below, fmt::format("{}: {}", verdict.expectation, verdict.definition), report.width);
-    text += hanging(below,
-                    fmt::format("{}: {} [{}]", observed(verdict), verdict.evidence, to_string(verdict.code)),
+    text += hanging(below, fmt::format("{}: {} [{}]", observed(verdict), verdict.evidence, to_string(verdict.code)),
                     report.width);
   }
   if (!model.new_in_logs.empty()) text += report.heading("Logs");

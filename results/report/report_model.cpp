@@ -20,8 +20,8 @@ namespace zq {
 namespace {
 
 std::size_t count_of(const ReportModel& model, VerdictKind kind) {
-  return static_cast<std::size_t>(std::ranges::count(
-      model.expectations, kind, [](const auto& expectation) { return expectation.record.verdict; }));
+  return static_cast<std::size_t>(
+      std::ranges::count(model.expectations, kind, [](const auto& expectation) { return expectation.record.verdict; }));
 }
 
 std::string score_of(const RunReport& report, const ReportModel& model) {

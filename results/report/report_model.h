@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "results/diagnosis/diagnosis_text.h"
-#include "results/traffic/risks.h"
 #include "results/records/findings.h"
 #include "results/report/alerts.h"
 #include "results/report/services/app_summary.h"
@@ -16,6 +15,7 @@
 #include "results/report/services/verdict_scope.h"
 #include "results/report/verdict_text.h"
 #include "results/store/store.h"
+#include "results/traffic/risks.h"
 #include "results/verdict/invariants/invariants.h"
 #include "results/verdict/proofs/proofs.h"
 

@@ -6,10 +6,10 @@
 #include "results/report/masked_records.h"
 #include "results/report/report_model.h"
 #include "results/report/run_report.h"
+#include "results/report/services/answer_headline.h"
 #include "results/store/columns.h"
 #include "results/store/message_json.h"
 #include "results/store/migrations.h"
-#include "results/report/services/answer_headline.h"
 
 namespace zq {
 

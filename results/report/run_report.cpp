@@ -8,9 +8,9 @@
 #include <set>
 
 #include "agent/base/list.h"
+#include "results/answer/stored_answer.h"
 #include "results/report/alerts.h"
 #include "results/report/table.h"
-#include "results/answer/stored_answer.h"
 
 namespace zq {
 namespace {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "results/answer/survive_answer.h"
 #include "results/diagnosis/log_mask.h"
 #include "results/store/recorded_run.h"
-#include "results/answer/survive_answer.h"
 
 namespace zq {
 

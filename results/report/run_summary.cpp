@@ -13,11 +13,11 @@
 #include "results/report/report.h"
 #include "results/report/report_model.h"
 #include "results/report/run_report.h"
+#include "results/report/services/answer_headline.h"
 #include "results/report/table.h"
 #include "results/report/verdict_text.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
-#include "results/report/services/answer_headline.h"
 
 namespace zq {
 namespace {

@@ -258,7 +258,7 @@ VerdictDisplay describe_verdict(const RunReport& report, const Check& verdict) {
   if (display.mark == "->") {
     display.measured = found(verdict);
   } else if (verdict.kind == CheckKind::kInvariant || verdict.question == Question::kWrites ||
-             verdict.question == Question::kRestarted) {
+             verdict.question == Question::kRestarted || verdict.question == Question::kWhole) {
     display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "violated";
   } else if (verdict.is_objective()) {
     describe_service_result(verdict, display);

@@ -114,7 +114,7 @@ ZQ_TABLE(EventRecord, "events", "at_mono_ns, id", ZQ_COLUMNS(at_mono_ns, kind, n
 
 ZQ_TABLE(Check, "verdicts", "position",
          ZQ_COLUMNS(expectation, quote, definition, verdict, unit, evidence, measured, bound, margin, at_mono_ns, title,
-                    during, watched, (Column("operator", &R::kind)), rules, code, condition, through, among,
-                    violations, violated_seconds, held_in, failed_in, deviation, deciding_series, subject, question));
+                    during, watched, (Column("operator", &R::kind)), rules, code, condition, through, among, violations,
+                    violated_seconds, held_in, failed_in, deviation, deciding_series, subject, question));
 
 }  // namespace zq

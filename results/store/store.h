@@ -17,11 +17,11 @@
 #include "agent/base/operation.h"
 #include "agent/base/time.h"
 #include "experiments/format/expression/signal.h"
+#include "results/records/check.h"
 #include "results/records/records.h"
 #include "results/records/setup.h"
 #include "results/store/events.h"
 #include "results/store/run_verdict.h"
-#include "results/records/check.h"
 
 namespace SQLite {
 class Database;

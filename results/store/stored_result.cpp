@@ -28,7 +28,7 @@ ZQ_MEMBERS(Operation, system, node, sequence, kind, key, value, old, outcome, er
 
 ZQ_MEMBERS(ServiceResult, service, stages, writes)
 ZQ_MEMBERS(WriteResult, acknowledged, unread, wrong, lost_by_lost_clients, window_of_loss, were_in_reach, unanswered)
-ZQ_MEMBERS(PlannedService, name, target, objective, clients, has_steps, checks_writes, allowed_loss)
+ZQ_MEMBERS(PlannedService, name, target, objective, clients, has_steps, checks_writes, allowed_loss, only_connects)
 ZQ_MEMBERS(WrongWrite, flaw, unique, step)
 ZQ_MEMBERS(Objective, recover_within, success, timeout, rejoin_within)
 ZQ_MEMBERS(PlannedClient, node, zone, fresh_rate, kept_rate, sessions)

@@ -148,12 +148,12 @@ void measure_server_queues(FailureScene& scene, std::span<const ListenerRecord> 
 
 // Returns where the requests of a service without known instances reach the nodes: at its address, or else behind its
 // balancer, or else wherever a client program or any other caller from outside arrives.
-std::set<Party> first_servers(const FailureScene& scene, const RecordedConnections& connections,
+std::set<Party> first_servers(const std::string& service, bool has_instances, const RecordedConnections& connections,
                               std::span<const PartyLink> links) {
-  std::set<Party> servers = entry_parties(connections, scene.service);
-  if (!servers.empty() || !scene.apps.empty()) return servers;
+  std::set<Party> servers = entry_parties(connections, service);
+  if (!servers.empty() || has_instances) return servers;
   std::set<std::string> balancer;
-  for (const PartyLink& entry : entry_links(connections, scene.service)) balancer.insert(entry.to.address);
+  for (const PartyLink& entry : entry_links(connections, service)) balancer.insert(entry.to.address);
   servers = servers_called_from(links, [&](const PartyLink& link) { return balancer.contains(link.to.address); });
   if (!servers.empty()) return servers;
   servers = servers_called_from(links, [](const PartyLink& link) { return link.peer.node.empty(); });
@@ -180,9 +180,11 @@ std::set<Party> possible_consumers(const FailureScene& scene) {
   return consumers;
 }
 
-void find_reached_parties(FailureScene& scene, const RecordedConnections& connections,
-                          std::span<const PartyLink> links) {
-  std::set<Party> entries = first_servers(scene, connections, links);
+void find_reached_parties(FailureScene& scene, const RecordedConnections& connections, std::span<const PartyLink> links,
+                          std::span<const std::string> services) {
+  std::set<Party> entries;
+  for (const std::string& service : services)
+    entries.merge(first_servers(service, !scene.apps.empty(), connections, links));
   for (const InstanceRecord* const backend : scene.backends) {
     // If no socket has the name of a task, the samples do not show where it connects.
     const Party party{backend->node, backend->owner};
@@ -287,8 +289,8 @@ void resolve_empty_services(FailureScene& scene) {
                 [&](const LinkFacts& facts) { return facts.via == nullptr && untranslated(facts) != nullptr; });
 }
 
-// The scene must have its times, its backends and the links of its entries.
-void add_sampled_links(FailureScene& scene, const RecordedRun& recorded) {
+// The scene must have its times, its backends and the links of its entries. It follows the requests of the `services`.
+void add_sampled_links(FailureScene& scene, const RecordedRun& recorded, const std::vector<std::string>& services) {
   const RecordedConnections& connections = recorded.connections;
   const MonoTime start = scene.start = mono_from_ns(recorded.run.fault_mono_ns.value_or(0));
   const SampledTime before(connections.samples, MonoTime::min(), MonoTime::min(), start);
@@ -311,7 +313,7 @@ void add_sampled_links(FailureScene& scene, const RecordedRun& recorded) {
   resolve_empty_services(scene);
   mark_crossing_links(scene, recorded.plan.faults);
   measure_server_queues(scene, connections.listeners, before, now);
-  find_reached_parties(scene, connections, all);
+  find_reached_parties(scene, connections, all, services);
   find_successors(scene, recorded);
 }
 
@@ -345,7 +347,7 @@ FailureScene FailureScene::of(const RecordedRun& recorded, const PlannedService&
     scene.links.push_back({.link = link, .is_entry = true});
     if (const VirtualAddress* const entry = scene.index.service_at(link.to.address)) narrow_backends(scene, *entry);
   }
-  add_sampled_links(scene, recorded);
+  add_sampled_links(scene, recorded, {scene.service});
   return scene;
 }
 
@@ -363,7 +365,7 @@ FailureScene FailureScene::of(const RecordedRun& recorded, const PlannedApp& pla
       .restarts = missed.restarts};
   scene.backends = scene.index.of_apps(scene.apps);
   narrow_backends(scene, {missed.empty_balancer, planned.name_space, ""});
-  add_sampled_links(scene, recorded);
+  add_sampled_links(scene, recorded, {scene.service});
   return scene;
 }
 
@@ -373,7 +375,16 @@ FailureScene FailureScene::at_end_of(const RecordedRun& recorded, const ServiceS
                      .stage = stage,
                      .from = stage.until - (stage.until - stage.from) / 3,
                      .until = until};
-  add_sampled_links(scene, recorded);
+  add_sampled_links(scene, recorded, {scene.service});
+  return scene;
+}
+
+FailureScene FailureScene::of_all_requests(const RecordedRun& recorded, const ServiceStage& stage, MonoTime from) {
+  FailureScene scene{
+      .index = InstanceIndex(recorded.instances), .service = "", .stage = stage, .from = from, .until = stage.until};
+  scene.apps = names_of(recorded.plan.apps);
+  scene.backends = scene.index.of_apps(scene.apps);
+  add_sampled_links(scene, recorded, names_of(recorded.plan.services));
   return scene;
 }
 
@@ -445,21 +456,34 @@ bool FailureScene::has_never_returned(const LinkFacts& facts) const {
   return exists && (is_called || !was_called);  // without requests, a server needs nothing
 }
 
-bool FailureScene::has_never_rejoined(const LinkFacts& facts) const {
-  const PartyLink& link = facts.link;
+bool FailureScene::joins_peers(const PartyLink& link) const {
   const auto members = servers.find({link.to.kind, link.to.port});
-  if (!facts.crossed_fault || facts.before.delivered() < kBusyReplies || members == servers.end()) return false;
-  const auto joins_members = [&](const PartyLink& each) {
-    if (each.inbound || each.to.kind != link.to.kind || each.to.port != link.to.port) return false;
-    const auto caller = members->second.find(each.party), called = members->second.find(each.peer);
-    // A balancer often has the port of its servers.
-    return caller != members->second.end() && called != members->second.end() && each.party.node != each.peer.node &&
-           may_be_same_program(caller->second.program, called->second.program);
+  if (link.inbound || members == servers.end() || link.party.node == link.peer.node) return false;
+  const auto caller = members->second.find(link.party), called = members->second.find(link.peer);
+  // A balancer often has the port of its servers.
+  return caller != members->second.end() && called != members->second.end() &&
+         may_be_same_program(caller->second.program, called->second.program);
+}
+
+bool FailureScene::are_peers(const Party& party, const Party& other) const {
+  const auto calls = [this](const Party& caller, const Party& called) {
+    return std::ranges::any_of(std::ranges::equal_range(links, caller, {}, party_of_facts), [&](const LinkFacts& own) {
+      if (own.link.peer != called) return false;
+      // The links of a lost node show only at their servers.
+      return joins_peers(own.link.inbound ? PartyLink{called, caller, false, own.link.to} : own.link);
+    });
   };
-  if (!joins_members(link) || !facts.is_counted || !members->second.at(link.peer).is_present) return false;
+  return calls(party, other) || calls(other, party);
+}
+
+bool FailureScene::stays_apart(const LinkFacts& facts, const Party& member) const {
+  const PartyLink& link = facts.link;
+  if (!facts.crossed_fault || facts.before.delivered() < kBusyReplies || !joins_peers(link)) return false;
+  if (!facts.is_counted || !servers.at({link.to.kind, link.to.port}).at(member).is_present) return false;
   return std::ranges::none_of(links, [&](const LinkFacts& other) {
-    return joins_members(other.link) && (other.link.party == link.peer || other.link.peer == link.peer) &&
-           (other.now.delivered() > 0 || !other.is_counted);
+    const PartyLink& each = other.link;
+    return each.to.kind == link.to.kind && each.to.port == link.to.port && joins_peers(each) &&
+           (each.party == member || each.peer == member) && (other.now.delivered() > 0 || !other.is_counted);
   });
 }
 

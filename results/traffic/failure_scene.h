@@ -2,8 +2,8 @@
 #pragma once
 
 #include "results/traffic/instance_index.h"
-#include "results/verdict/workloads/readiness.h"
 #include "results/verdict/services/objective.h"
+#include "results/verdict/workloads/readiness.h"
 
 namespace zq {
 
@@ -59,6 +59,9 @@ struct FailureScene {
   // For the last third of a stage, and the time from then to `until`, whether or not anything failed. It has no
   // service, and so no entries.
   [[nodiscard]] static FailureScene at_end_of(const RecordedRun& recorded, const ServiceStage& stage, MonoTime until);
+  // Likewise for the end of the stage from `from`, with the entries of all services and the instances of all workloads.
+  [[nodiscard]] static FailureScene of_all_requests(const RecordedRun& recorded, const ServiceStage& stage,
+                                                    MonoTime from);
 
   InstanceIndex index;
   std::string service;
@@ -91,9 +94,13 @@ struct FailureScene {
   [[nodiscard]] bool has_lost_its_server(const LinkFacts& facts) const;
   // Returns whether that is so for a link that was busy before a fault crossed it, although its party is still at work.
   [[nodiscard]] bool has_never_returned(const LinkFacts& facts) const;
-  // Returns whether a link between two servers on the same port was busy before a fault crossed it, and its peer now
+  // Returns whether a link between two peers was busy before a fault crossed it, and `member`, one of its ends, now
   // neither calls nor is called by any such server.
-  [[nodiscard]] bool has_never_rejoined(const LinkFacts& facts) const;
+  [[nodiscard]] bool stays_apart(const LinkFacts& facts, const Party& member) const;
+  // Returns whether both ends listen on the link's port with the same program, as the members of a store do.
+  [[nodiscard]] bool joins_peers(const PartyLink& link) const;
+  // Returns whether any link of either direction joins the two as peers.
+  [[nodiscard]] bool are_peers(const Party& party, const Party& other) const;
   // Returns the queue of the link's server, which is empty if that was not seen.
   [[nodiscard]] ServerQueue queue_of(const PartyLink& link) const;
 };

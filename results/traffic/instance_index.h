@@ -1,8 +1,8 @@
 // Finds a scheduler's instances behind the owners and addresses that agents see.
 #pragma once
 
-#include "results/traffic/links.h"
 #include "results/records/instances.h"
+#include "results/traffic/links.h"
 
 namespace zq {
 

@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "agent/base/url.h"
-#include "results/traffic/failure_scene.h"
+#include "results/records/replicas.h"
 #include "results/store/recorded_run.h"
+#include "results/traffic/failure_scene.h"
+#include "results/traffic/request_paths.h"
 
 namespace zq {
 namespace {
@@ -17,14 +19,61 @@ Risk risk_of_link(RiskKind kind, const FailureScene& scene, const PartyLink& lin
           join_host_port(link.peer.node.empty() ? link.to.address : link.peer.node, link.to.port)};
 }
 
-bool is_still_waiting(const FailureScene& scene, const LinkFacts& facts) {
-  if (!facts.crosses_fault || facts.only_sends()) return false;
-  const bool waits =
-      facts.now.established >= kMostlyOneSocket &&
-      (facts.now.stalled + facts.now.awaiting >= kMostlyOneSocket || facts.before.received >= kBusyReplies);
-  // A health check connects too, but has had no reply with data.
-  const bool keeps_trying = facts.now.attempts > 0 && facts.before.received > 0;
-  return (waits || keeps_trying) && scene.has_lost_its_server(facts);
+// A server on the same port may hold other data, as one Redis for the cache and another for the sessions do. Health
+// checks are too rare to show where the work went.
+bool is_replaced(const FailureScene& scene, const LinkFacts& facts) {
+  constexpr double kShareOfWork = 0.25;
+  const double lost = facts.before.delivered();
+  if (scene.has_lost_its_server(facts)) return false;
+  if (lost < kLeastRequests || facts.now.delivered() > 0 || !facts.is_counted || facts.link.inbound ||
+      !facts.link.party.is_of_user() || facts.link.to.kind != SocketKind::kTcp || scene.joins_peers(facts.link))
+    return true;
+  double taken_over = 0;
+  for (const LinkFacts* const other : scene.siblings(facts)) {
+    if (other->now.delivered() > 0 && scene.are_peers(other->link.peer, facts.link.peer)) return true;
+    taken_over += other->now.delivered() - other->before.delivered();
+  }
+  return taken_over >= kShareOfWork * lost;
+}
+
+bool does_nothing_else(const FailureScene& scene, const Party& party) {
+  return std::ranges::none_of(scene.links, [&](const LinkFacts& facts) {
+    // A container's health check calls it from inside.
+    const bool is_work = facts.link.party == party && facts.link.peer.node != party.node;
+    return is_work && (facts.now.delivered() > 0 || facts.now.attempts > 0);
+  });
+}
+
+std::optional<RiskKind> risk_in_fault(const FailureScene& scene, const LinkFacts& facts) {
+  const PartyLink& link = facts.link;
+  if (!facts.crosses_fault || facts.only_sends() || is_replaced(scene, facts)) return std::nullopt;
+  const bool is_client = !scene.are_peers(link.party, link.peer) && scene.reached.contains(link.party);
+  if (facts.now.established >= kMostlyOneSocket &&
+      (facts.now.stalled + facts.now.awaiting >= kMostlyOneSocket || facts.before.received >= kBusyReplies))
+    return is_client && does_nothing_else(scene, link.party) ? RiskKind::kOnlyWaited : RiskKind::kStillWaiting;
+  if (facts.now.attempts == 0) return std::nullopt;
+  if (facts.before.received > 0) return RiskKind::kStillWaiting;
+  // A health check connects too, but did so in the baseline.
+  const bool is_new = facts.before.offered() == 0 && facts.before.established == 0;
+  return is_new && is_client ? std::optional(RiskKind::kKeptFailing) : std::nullopt;
+}
+
+// A program that only checks a lost server, or is its peer, complains about it for good reasons.
+void add_repeated_errors(const RecordedRun& recorded, const FailureScene& scene, std::set<Risk>& risks) {
+  constexpr std::uint64_t kRepeatedErrors = 3;
+  for (const LogPattern& pattern : recorded.logs.patterns) {
+    const Party writer{pattern.node, pattern.owner};
+    if (scene.stage.lost.contains(writer.node) || !scene.reached.contains(writer) ||
+        pattern.count(scene.from, scene.until) < kRepeatedErrors ||
+        log_severity(pattern.example) == LogSeverity::kOther)
+      continue;
+    const auto misses_peer_or_backend = [&](const LinkFacts& facts) {
+      return facts.link.party == writer && facts.crosses_fault &&
+             (scene.are_peers(writer, facts.link.peer) || (facts.now.attempts > 0 && is_replaced(scene, facts)));
+    };
+    if (std::ranges::none_of(scene.links, misses_peer_or_backend))
+      risks.insert({RiskKind::kRepeatedError, risk_of_link({}, scene, {writer, {}}).program, ""});
+  }
 }
 
 void add_lost_servers(const RecordedRun& recorded, const FailureScene& scene, std::set<Risk>& risks) {
@@ -69,6 +118,11 @@ void add_lost_servers(const RecordedRun& recorded, const FailureScene& scene, st
 }  // namespace
 
 std::string Risk::text() const {
+  if (kind == RiskKind::kOnlyWaited)
+    return fmt::format("{} did nothing but wait for {} when the fault ended", program, server);
+  if (kind == RiskKind::kKeptFailing)
+    return fmt::format("{} began to need {} during the fault, and kept failing to reach it", program, server);
+  if (kind == RiskKind::kRepeatedError) return fmt::format("{} repeated a new error until the heal", program);
   if (kind == RiskKind::kStillWaiting)
     return fmt::format("{} still waited for {} when the fault ended, and used no other server", program, server);
   if (kind == RiskKind::kNeverReturned)
@@ -86,7 +140,7 @@ std::set<Risk> find_servers_apart(const RecordedRun& recorded) {
   const FailureScene scene = FailureScene::at_end_of(recorded, healed, MonoTime::max());
   std::set<Risk> risks;
   for (const LinkFacts& facts : scene.links) {
-    if (scene.has_never_rejoined(facts))
+    if (scene.stays_apart(facts, facts.link.peer))
       risks.insert({RiskKind::kNeverRejoined, "", risk_of_link({}, scene, facts.link).server});
   }
   return risks;
@@ -100,17 +154,21 @@ std::vector<Risk> find_risks(const RecordedRun& recorded) {
   for (const ServiceStage& stage : stages) {
     const bool is_heal = !stage.has_fault && !stage.is_undisturbed && &stage == &stages.back();
     if (stage.lost.empty() && !is_heal) continue;
-    const FailureScene scene = FailureScene::at_end_of(recorded, stage, stage.until);
+    const auto scene = FailureScene::of_all_requests(recorded, stage, stage.until - (stage.until - stage.from) / 3);
     for (const LinkFacts& facts : scene.links) {
-      if (is_heal ? scene.has_never_returned(facts) : is_still_waiting(scene, facts))
-        risks.insert(risk_of_link(is_heal ? RiskKind::kNeverReturned : RiskKind::kStillWaiting, scene, facts.link));
+      if (is_heal && scene.has_never_returned(facts))
+        risks.insert(risk_of_link(RiskKind::kNeverReturned, scene, facts.link));
+      if (const auto kind = is_heal ? std::nullopt : risk_in_fault(scene, facts))
+        risks.insert(risk_of_link(*kind, scene, facts.link));
     }
-    if (!is_heal) add_lost_servers(recorded, scene, risks);
+    if (is_heal) continue;
+    add_lost_servers(recorded, scene, risks);
+    add_repeated_errors(recorded, scene, risks);
   }
   std::vector<Risk> first;
   for (const Risk& risk : risks) {
     const auto is_same = [&](const Risk& other) {
-      return other.program == risk.program && other.server == risk.server;
+      return other.program == risk.program && (other.server == risk.server || risk.server.empty());
     };
     if (first.size() < kMaxRisks && std::ranges::none_of(first, is_same)) first.push_back(risk);
   }

@@ -13,7 +13,10 @@ inline constexpr std::size_t kMaxRisks = 3;
 
 // The weightiest comes first.
 enum class RiskKind {
+  kOnlyWaited,      // like the next, but the requests reach it, and it did nothing but wait on one connection
   kStillWaiting,    // at the end of a fault, a program waited for a lost server and used no other
+  kKeptFailing,     // a program first needed a lost server during the fault, and tried to its end
+  kRepeatedError,   // a program logged a new error until the heal
   kUsedServerLost,  // all instances of a server were lost, and a survivor had used it
   kNeverReturned,   // a busy connection across the fault had no successor after the heal
   kNeverRejoined,   // a server exchanged no data with its replicas after the heal
@@ -23,7 +26,7 @@ enum class RiskKind {
 struct Risk {
   RiskKind kind = RiskKind::kStillWaiting;
   std::string program;  // "worker on b1"; for a lost server, its name
-  std::string server;   // "a1:6379"
+  std::string server;   // "a1:6379"; empty for kRepeatedError
 
   // Returns whether a survivor needed the lost zone, so that a longer fault may harm the requests.
   [[nodiscard]] bool may_fail_later() const { return kind <= RiskKind::kUsedServerLost; }

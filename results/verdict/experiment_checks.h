@@ -13,7 +13,8 @@ namespace zq {
                                                     std::span<const KnownDeviation> deviations);
 
 // Returns a check for each invariant that the experiment names, or that its clients should have decided. Those whose
-// violation fails any run are added unless it `has_failed` anyway, often for the same fact: reports list all violations.
+// violation fails any run are added unless it `has_failed` anyway, often for the same fact: reports list all
+// violations.
 [[nodiscard]] std::vector<Check> check_promises(const RecordedRun& recorded, const Experiment& experiment,
                                                 const Invariants& found, bool has_failed);
 

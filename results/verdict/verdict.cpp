@@ -11,6 +11,7 @@
 #include "results/verdict/invariants/invariants.h"
 #include "results/verdict/services/restarts.h"
 #include "results/verdict/services/service_verdict.h"
+#include "results/verdict/services/wholeness.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -54,6 +55,7 @@ std::vector<Check> all_checks(const RecordedRun& recorded, const Experiment& exp
   add(check_services(recorded, result.services, experiment.verify.zone_rules));
   if (experiment.expects_restarts) add(check_restarts(recorded));
   add(check_workloads(recorded, result.apps));
+  if (experiment.verify.zone_rules) add(check_wholeness(recorded));
   return checks;
 }
 

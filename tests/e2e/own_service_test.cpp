@@ -127,7 +127,8 @@ always = "min(port.ok) == 1"
   EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
   for (const Check& verdict : value_of(work_.store().verdicts(1))) {
     if (verdict.condition.empty()) continue;  // an objective
-    EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? VerdictKind::kRefuted : VerdictKind::kConfirmed) << verdict.evidence;
+    EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? VerdictKind::kRefuted : VerdictKind::kConfirmed)
+        << verdict.evidence;
   }
 }
 
@@ -197,7 +198,7 @@ recover_within = "2s"
   const std::vector<Check> verdicts = value_of(work_.store().verdicts(1));
   const auto entry = std::ranges::find(verdicts, "entry.during-fault", &Check::expectation);
   ASSERT_NE(entry, verdicts.end()) << done.out << done.err;
-  EXPECT_EQ(entry->code, "objective-missed") << entry->evidence;
+  EXPECT_EQ(entry->code, VerdictCode::kObjectiveMissed) << entry->evidence;
 }
 
 TEST(SilentCheck, EndsARunAndIsSaidToBeSilent) {

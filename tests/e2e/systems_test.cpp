@@ -99,7 +99,8 @@ TEST(UnsoundSystems, RedisThatNeedsAllReplicasServesOnlyReads) {
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(300));
   EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
   std::map<std::string, std::string> verdicts;
-  for (const Check& verdict : value_of(work.store().verdicts(1))) verdicts[verdict.expectation] = to_string(verdict.verdict);
+  for (const Check& verdict : value_of(work.store().verdicts(1)))
+    verdicts[verdict.expectation] = to_string(verdict.verdict);
   EXPECT_EQ(verdicts["majority-serves-writes"], "refuted") << done.out;
   EXPECT_EQ(verdicts["majority-serves-reads"], "confirmed") << done.out;
 }

@@ -8,6 +8,7 @@
 #include "agent/base/base64.h"
 #include "agent/load/running_client.h"
 #include "agent/load/service/drivers.h"
+#include "agent/load/service/journey/failure_proof.h"
 #include "agent/load/service/journey/journey_driver.h"
 #include "agent/query/client_process.h"
 #include "agent/query/cloud_secrets.h"
@@ -40,6 +41,7 @@ Status run_service_client() {
     while (!has_input(stop.get())) http.wait({{.fd = stop.get()}}, MonoTime::max());  // an exit would count as an error
     return {};
   }
+  ZQ_RETURN_IF_ERROR(prove_program_can_fail(query, http));
   const std::unique_ptr<RequestDriver> driver = make_driver(query, http);
   OpenLoop loop(query, *driver, mono_now, std::random_device()());
   while (true) {

@@ -81,11 +81,11 @@ class NetworkDriver : public RequestDriver {
     if (!request_.has_http()) return std::nullopt;
     if (std::optional<std::string> detail = flaw_of_content(answer)) return RequestFlaw{std::move(*detail)};
     if (!wanted_text_.empty()) return std::nullopt;
-    return flaw_of_page(page_, request_.http(), answer.final_url, is_baseline_);
+    return flaw_of_page(page_, request_.http(), answer, is_baseline_);
   }
 
   void complete(ServiceReport& report) override {
-    if (request_.http().follow_redirects()) report.set_other_page(page_.other_page());
+    if (request_.http().follow_redirects()) describe_page(page_, report);
     for (KeptConnection& session : sessions_) {
       if (session.take_dead_peer())
         report.mutable_intervals()->rbegin()->set_hanging_ns(Nanos(kDeadPeerTimeout).count());

@@ -1,7 +1,10 @@
 #include "agent/load/service/expected_page.h"
 
 #include <algorithm>
+#include <array>
+#include <span>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 
 namespace zq {
@@ -13,6 +16,9 @@ constexpr Nanos kEndOfBaseline = std::chrono::seconds(5);
 constexpr std::size_t kMostAlternatives = 2;
 constexpr std::size_t kMostUrls = 100;
 constexpr double kFewestSamples = 8;  // of a client that sends rarely
+constexpr auto kWordsOfLogin =
+    std::to_array<std::string_view>({"login", "logon", "signin", "sso", "auth", "authorize", "authenticate"});
+constexpr auto kWordsOfLogout = std::to_array<std::string_view>({"logout", "logoff", "signout"});
 
 bool have_same_form(const std::string& a, const std::string& b) {
   const auto is_number = [](const std::string& text) {
@@ -38,7 +44,35 @@ std::pair<std::vector<std::string>, std::vector<std::string>> shape_and_values(c
   return {shape, values};
 }
 
+// Compares whole words, so that /authors is no login.
+bool has_any_word(const std::string& text, std::span<const std::string_view> words) {
+  std::string letters = lower_case(text);
+  for (const char* const verb : {"log", "sign"}) {
+    for (const char* const gap : {"-", "_"}) replace_all(letters, verb + std::string(gap), verb);
+  }
+  std::ranges::replace_if(letters, [](char letter) { return !is_letter(letter); }, ' ');
+  return std::ranges::any_of(split(letters, ' '), [&](std::string_view word) { return contains(words, word); });
+}
+
+bool has_password_field(std::string_view body) {
+  return std::ranges::any_of(std::array{"type=\"password\"", "type='password'", "type=password"},
+                             [&](const char* field) { return body.find(field) != std::string_view::npos; });
+}
+
 }  // namespace
+
+BodyKind kind_of_body(std::string_view body) {
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  if (body.starts_with(kByteOrderMark)) body.remove_prefix(kByteOrderMark.size());
+  body.remove_prefix(std::min(body.find_first_not_of(" \t\r\n"), body.size()));
+  if (body.empty()) return BodyKind::kEmpty;
+  // Binary data may begin with any byte, but soon has a control character.
+  constexpr std::size_t kSampled = 256;
+  const auto is_control = [](unsigned char byte) { return byte < ' ' && byte != '\t' && byte != '\r' && byte != '\n'; };
+  if (std::ranges::any_of(body.substr(0, kSampled), is_control)) return BodyKind::kOther;
+  if (body.front() == '<') return BodyKind::kMarkup;
+  return body.front() == '{' || body.front() == '[' ? BodyKind::kJson : BodyKind::kOther;
+}
 
 ExpectedPage::ExpectedPage(const zonequake::Query& query)
     : named_(query.http().url()),
@@ -47,7 +81,8 @@ ExpectedPage::ExpectedPage(const zonequake::Query& query)
           kEndOfBaseline,
           from_seconds(kFewestSamples / std::max(query.service().fresh_rate() + query.service().kept_rate(), 1e-3)))),
       members_are_one_(query.service().names_member()),
-      latest_(named_) {}
+      latest_(named_),
+      accepts_any_body_(query.service().is_probe()) {}
 
 PageMatch ExpectedPage::match(const std::string& url, MonoTime now, bool is_baseline) {
   if (is_baseline) learns_until_ = now;
@@ -101,6 +136,25 @@ std::string ExpectedPage::other_page() const {
   const bool is_same_site =
       found.host == named.host ? found.port == named.port || found.scheme != named.scheme : is_member(found.host);
   return is_same_path && is_same_site ? "" : found.server + found.path;
+}
+
+std::optional<BodyKind> ExpectedPage::expected_instead_of(std::string_view body, MonoTime now) {
+  const BodyKind kind = kind_of_body(body);
+  if (now <= learns_until_.value_or(now)) {
+    kinds_[kind] = now;
+    std::erase_if(kinds_, [&](const auto& entry) { return now - entry.second > memory_; });
+    asks_for_password_ = latest_ != named_ && has_password_field(body);
+  }
+  if (accepts_any_body_ || kinds_.empty() || kinds_.contains(kind)) return std::nullopt;
+  return kinds_.begin()->first;
+}
+
+bool ExpectedPage::ends_on_login() const {
+  const std::string page = other_page();
+  if (page.empty()) return false;
+  const std::string named = parse_url(named_).path;
+  return !has_any_word(named, kWordsOfLogin) && !has_any_word(named, kWordsOfLogout) &&
+         (asks_for_password_ || has_any_word(parse_url(page).path, kWordsOfLogin));
 }
 
 bool ExpectedPage::is_member(const std::string& host) const {

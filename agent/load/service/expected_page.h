@@ -1,4 +1,5 @@
-// Learns in the baseline at which URLs a service's requests end, so that a maintenance page does not count later.
+// Learns in the baseline at which URLs a service's requests end, and with which kind of body, so that a maintenance
+// page does not count later.
 #pragma once
 
 #include <map>
@@ -20,6 +21,11 @@ enum class PageMatch {
   kSame,
 };
 
+// Missing keys make no other kind, as a service may degrade. Many servers send no Content-Type, or the same for an
+// error.
+enum class BodyKind { kEmpty, kJson, kMarkup, kOther };
+[[nodiscard]] BodyKind kind_of_body(std::string_view body);
+
 // A URL must have the scheme, host and port of one from the end of the baseline, and the same segments of the path and
 // values in the query or fragment, except for those that varied there. If the service's members pass requests on, as to
 // a leader, they are one host. That is so if the baseline was redirected to a node, or each client's URL names another
@@ -33,6 +39,10 @@ class ExpectedPage {
   [[nodiscard]] PageMatch match(const std::string& url, MonoTime now, bool is_baseline);
   // Returns the latest URL of the baseline without its parameters, if that is another page than the user named.
   [[nodiscard]] std::string other_page() const;
+  // Takes the body of the response that match() has just seen. Returns a kind of the baseline if it has none of those.
+  [[nodiscard]] std::optional<BodyKind> expected_instead_of(std::string_view body, MonoTime now);
+  // Returns whether other_page() asks for a login, although the named URL is not about one.
+  [[nodiscard]] bool ends_on_login() const;
 
  private:
   using Shape = std::vector<std::string>;  // a "/" for each segment, and the names in the query
@@ -50,6 +60,9 @@ class ExpectedPage {
   std::optional<MonoTime> learns_until_;
   std::map<std::string, MonoTime> last_seen_;  // by URL
   std::string latest_;
+  std::map<BodyKind, MonoTime> kinds_;  // when each was last seen
+  const bool accepts_any_body_;
+  bool asks_for_password_ = false;                              // the latest body does
   std::map<std::string, Url> servers_;                          // by Url::server
   std::map<Shape, std::vector<std::set<std::string>>> values_;  // empty until the baseline is over
   std::set<std::pair<std::size_t, std::string>> unusual_;       // later values of another form, with their positions

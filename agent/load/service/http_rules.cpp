@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 namespace zq {
 namespace {
@@ -18,6 +19,11 @@ std::optional<IpAddress> source_of(std::size_t caller) {
 
 bool opens_stream(const zonequake::Journey::Step& step) {
   return step.kind() == zonequake::Journey::Step::WEBSOCKET || step.kind() == zonequake::Journey::Step::EVENTS;
+}
+
+const char* words_for(BodyKind kind) {
+  constexpr std::array kWords{"an empty body", "JSON", "HTML or XML", "plain text or data"};
+  return kWords.at(static_cast<std::size_t>(kind));
 }
 
 }  // namespace
@@ -50,17 +56,30 @@ bool has_wanted_status(const zonequake::HttpQuery& request, std::uint32_t wanted
 }
 
 std::optional<RequestFlaw> flaw_of_page(ExpectedPage& page, const zonequake::HttpQuery& request,
-                                        const std::string& final_url, bool is_baseline) {
+                                        const QueryResult& answer, bool is_baseline) {
+  const std::string& final_url = answer.final_url;
   std::string url = final_url.empty() ? request.url() : final_url;
   // A form that is shown again is another page than the answer to its POST.
   if (may_write(request) && final_url == request.url()) url += "#form";
-  const PageMatch match = page.match(url, mono_now(), is_baseline);
+  const MonoTime now = mono_now();
+  const PageMatch match = page.match(url, now, is_baseline);
+  if (const auto expected = page.expected_instead_of(answer.body, now); expected && match != PageMatch::kOther) {
+    return RequestFlaw{
+        fmt::format("answered with {}, but with {} in the baseline; if that is a success, set `contains`",
+                    words_for(kind_of_body(answer.body)), words_for(*expected)),
+        zonequake::ServiceReport::PAGE};
+  }
   if (match == PageMatch::kSame) return std::nullopt;
   const Url parts = parse_url(url);  // its query may hold a token
   return RequestFlaw{
       fmt::format("answered from {}{}{}, unlike in the baseline; if that is a success, set `contains`", parts.server,
                   parts.path, url.find_first_of("?#") == url.npos ? "" : "..."),
       match == PageMatch::kSimilar ? zonequake::ServiceReport::SIMILAR_PAGE : zonequake::ServiceReport::PAGE};
+}
+
+void describe_page(const ExpectedPage& page, zonequake::ServiceReport& report) {
+  report.set_other_page(page.other_page());
+  report.set_ends_on_login(page.ends_on_login());
 }
 
 }  // namespace zq

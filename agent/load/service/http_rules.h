@@ -32,8 +32,10 @@ class Callers {
 // `wanted` is as in ServiceClient::status.
 [[nodiscard]] bool has_wanted_status(const zonequake::HttpQuery& request, std::uint32_t wanted,
                                      const QueryResult& answer);
-// Returns why a response came from another page than in the baseline. `final_url` is that of its QueryResult.
+// Returns why a response came from another page than in the baseline, or is of another kind.
 [[nodiscard]] std::optional<RequestFlaw> flaw_of_page(ExpectedPage& page, const zonequake::HttpQuery& request,
-                                                      const std::string& final_url, bool is_baseline);
+                                                      const QueryResult& answer, bool is_baseline);
+// Tells the controller if the baseline has ended on another page than the user named.
+void describe_page(const ExpectedPage& page, zonequake::ServiceReport& report);
 
 }  // namespace zq

@@ -83,7 +83,8 @@ Status add_listed_experiments(PlannedGameDay& planned, GameDayExperiment listed)
       if (!added && !step.is_optional) return added;
       if (!added) step.why_not = added.error().message;
     }
-    planned.steps.push_back({step, listed.survive->regions, step.outlasts_failure, step.why_not});
+    planned.steps.push_back(
+        {step, listed.survive->regions, listed.survive->accepts_probes, step.outlasts_failure, step.why_not});
     if (step.why_not.empty()) {
       planned.steps.back().experiment = index;
     } else {
@@ -183,7 +184,8 @@ Status check_lengths(const PlannedGameDay& planned, std::chrono::sys_seconds now
               day.experiments[index].position.to_string(), longest->experiment.title, format_duration(longest->lasts));
 }
 
-std::vector<SurviveAnswer> read_answers(const PlannedGameDay& planned, const GameDayRecord& record, const Store& store) {
+std::vector<SurviveAnswer> read_answers(const PlannedGameDay& planned, const GameDayRecord& record,
+                                        const Store& store) {
   // The record may be that of an interrupted game day, whose file has changed since.
   if (!std::ranges::equal(record.experiments, planned.day.experiments, {}, &GameDayExperimentRecord::name,
                           &GameDayExperiment::run))
@@ -192,6 +194,7 @@ std::vector<SurviveAnswer> read_answers(const PlannedGameDay& planned, const Gam
   for (const GameDayStep& step : planned.steps) {
     SurviveAnswer& answer = by_level[step.regions];
     answer.spec.regions = step.regions;
+    answer.spec.accepts_probes |= step.accepts_probes;
     const std::optional<RunId> run = step.experiment ? record.experiments[*step.experiment].run : std::nullopt;
     if (run && add_step_run(planned.cluster, step, store, *run, answer)) continue;
     answer.steps.emplace_back(StepResult{step}).why_not = step.why_not;

@@ -19,10 +19,10 @@ namespace zq {
 
 // A step of an [[experiment]] with `survive`.
 struct GameDayStep : ZoneCase {
-  bool regions = false;
-  bool outlasts_failure = false;               // see SurviveStep
-  std::string why_not = {};                    // likewise
-  std::optional<std::size_t> experiment = {};  // its index in the game day, unless it is left out
+  bool regions = false, accepts_probes = false;  // see SurviveSpec
+  bool outlasts_failure = false;                 // see SurviveStep
+  std::string why_not = {};                      // likewise
+  std::optional<std::size_t> experiment = {};    // its index in the game day, unless it is left out
 };
 
 struct PlannedGameDay {
@@ -59,7 +59,7 @@ Status check_lengths(const PlannedGameDay& planned, std::chrono::sys_seconds now
 // Returns the answers of the steps: one for zones and one for regions, if there are such steps. A step whose run
 // is missing or unreadable counts as not run.
 [[nodiscard]] std::vector<SurviveAnswer> read_answers(const PlannedGameDay& planned, const GameDayRecord& record,
-                                                   const Store& store);
+                                                      const Store& store);
 
 // Renders the plan as text or as JSON. `window` says whether the game day may run now.
 [[nodiscard]] std::string describe(const PlannedGameDay& planned, const WindowAnswer& window);

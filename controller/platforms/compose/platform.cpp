@@ -6,6 +6,7 @@
 #include "agent/base/url.h"
 #include "agent/os/file.h"
 #include "controller/compose/cluster.h"
+#include "controller/compose/container_events.h"
 #include "controller/compose/gaps.h"
 #include "controller/compose/sandbox/exposure.h"
 #include "controller/compose/sandbox/inside.h"
@@ -56,6 +57,11 @@ class ContainerWatch final : public PlatformWatch {
   [[nodiscard]] Findings find_detours(const Plan& plan, const RecordedConnections& connections) const override {
     return assess_published_ports(run_.cluster, plan, connections.groups);
   }
+  // Without an answer from Docker, the connections still show a server that is gone.
+  void add_ended_instances(RecordedInstances& records) const override {
+    if (const auto now = testbed::project_containers(run_.cluster))
+      add_container_events(inspected_, *now, {to_ns(run_.clock.now()), run_.clock.wall_ns()}, records);
+  }
 
  private:
   const RunContext& run_;
@@ -74,7 +80,8 @@ class ComposePlatform final : public Platform {
     }
     const std::vector<std::string> removed =
         ::geteuid() == 0 ? remove_abandoned_testbeds() : std::vector<std::string>();
-    ZQ_TRY(Cluster cluster, read_cluster(choice.cluster, text, {choice.more_files, choice.zones, choice.urls}));
+    ZQ_TRY(Cluster cluster,
+           read_cluster(choice.cluster, text, {choice.more_files, choice.zones, choice.urls, choice.lost_entries}));
     cluster.warnings.insert(cluster.warnings.begin(), removed.begin(), removed.end());
     const Result<Testbed> running = Testbed::open(cluster);
     if (running && running->check_environment(cluster)) ZQ_RETURN_IF_ERROR(update_nodes(cluster));
@@ -95,9 +102,13 @@ class ComposePlatform final : public Platform {
     for (const Node& node : cluster.nodes) zones[node.zone].push_back(node.name);
     std::vector<std::string> lines;
     for (const auto& [zone, nodes] : zones) lines.push_back(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
-    if (const std::vector<std::string> singles = single_containers(cluster); !singles.empty())
-      lines.push_back(fmt::format("without a replica: {}; use --exclude for what is managed in production",
-                                  fmt::join(singles, ", ")));
+    const std::vector<std::string> singles = single_containers(cluster);
+    if (singles.empty()) return lines;
+    lines.push_back(fmt::format("without a replica: {}; use --exclude for what is managed in production",
+                                fmt::join(singles, ", ")));
+    if (singles.size() + zones[kNeverLostZone].size() == cluster.nodes.size())
+      lines.emplace_back(
+          "no container seems to have a replica that could take over; the test shows what each loss does");
     return lines;
   }
 

@@ -212,7 +212,7 @@ SampledConnections begin_along_requests(const RunContext& run, const ConnectionC
     for (const ConnectionGroup& group : first.groups) {
       if (!group.inbound) reached.insert(group.peer_node);
     }
-    append_samples(first, begun.first);
+    append_samples(first, begun.all);
   }
   return begun;
 }
@@ -240,21 +240,28 @@ SampledConnections begin_sampling_connections(const RunContext& run) {
   if (run.cluster.nodes.size() > kMostSampledNodes) begun = begin_along_requests(run, collector);
   NodeSet others = fill_sampled_nodes(run.cluster, begun.nodes);
   for (const NodeId node : begun.nodes) others.erase(node);
-  append_samples(collector.call(ConnectionsRequest::BEGIN, others, run.stop), begun.first);
+  append_samples(collector.call(ConnectionsRequest::BEGIN, others, run.stop), begun.all);
   begun.nodes.merge(others);
-  run.recorder.add_connections(begun.first);
-  begun.first.entries = collector.entries(run.hub);
+  run.recorder.add_connections(begun.all);
+  begun.all.entries = collector.entries(run.hub);
   return begun;
 }
 
-RecordedConnections record_connections(const RunContext& run, SampledConnections begun, const Inventories& before) {
-  if (begun.nodes.empty()) return std::move(begun.first);
+void end_sampling_connections(const RunContext& run, const Inventories& before, SampledConnections& sampled) {
+  if (sampled.nodes.empty() || std::exchange(sampled.has_ended, true)) return;
   const ConnectionCollector collector(run.cluster, run.platforms, run.fleet, before);
-  RecordedConnections later = collector.call(ConnectionsRequest::END, begun.nodes, run.stop);
-  begun.first.entries = later.entries = collector.entries(run.hub);
-  append_samples(later, begun.first);
+  RecordedConnections later = collector.call(ConnectionsRequest::END, sampled.nodes, run.stop);
+  sampled.all.entries = later.entries = collector.entries(run.hub);
+  append_samples(later, sampled.all);
   run.recorder.add_connections(std::move(later));
-  return std::move(begun.first);
+}
+
+void sample_connections_again(const RunContext& run, const Inventories& before, Nanos length,
+                              SampledConnections& sampled) {
+  const ConnectionCollector collector(run.cluster, run.platforms, run.fleet, before);
+  RecordedConnections later = collector.call(ConnectionsRequest::WATCH, sampled.nodes, run.stop, length);
+  append_samples(later, sampled.all);
+  run.recorder.add_connections(std::move(later));
 }
 
 RecordedConnections watch_connections(const Cluster& cluster, const Platforms& platforms, Fleet& fleet, Nanos length,

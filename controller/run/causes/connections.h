@@ -10,24 +10,24 @@
 
 namespace zq {
 
-// Bounds the work of the controller and the size of a recorded run, whatever the size of the cluster.
-inline constexpr std::size_t kMostSampledNodes = 200;
-
 // Adds nodes with an agent to `chosen`, from each zone in turn, until there are kMostSampledNodes or no others.
 [[nodiscard]] NodeSet fill_sampled_nodes(const Cluster& cluster, NodeSet chosen);
 
 struct SampledConnections {
-  NodeSet nodes = {};              // whose agents take samples
-  RecordedConnections first = {};  // with the services' entries
+  NodeSet nodes = {};            // whose agents take samples
+  RecordedConnections all = {};  // so far, with the services' entries
+  bool has_ended = false;        // the agents take no more by themselves
 };
 
 // Records a first sample, and makes the armed agents continue by themselves. It takes none if the cluster has no
 // service, signal or own app. A large cluster prefers the nodes that the services' requests reach.
 [[nodiscard]] SampledConnections begin_sampling_connections(const RunContext& run);
-// Records the later samples and the services' entries, and returns them after the first. Call it after disarming, so
-// that it cannot delay a heal. `before` has the addresses at the start of the run.
-[[nodiscard]] RecordedConnections record_connections(const RunContext& run, SampledConnections begun,
-                                                     const Inventories& before);
+// Ends that sampling, and records its samples and the services' entries, unless that is done. Call it after the heal,
+// so that it cannot delay one. `before` has the addresses at the start of the run.
+void end_sampling_connections(const RunContext& run, const Inventories& before, SampledConnections& sampled);
+// After that, records two more samples of each node, and blocks for the `length` between them.
+void sample_connections_again(const RunContext& run, const Inventories& before, Nanos length,
+                              SampledConnections& sampled);
 
 // Returns two samples of each node, without entries. Blocks for the `length` between them, which is at most 30 s. The
 // agents need not be armed. Without heartbeats, the times are the nodes' own, and other nodes' containers are outside.

@@ -110,8 +110,12 @@ RequestInterval recorded_interval(const std::string& service, const std::string&
           .hanging_ns = interval.hanging_ns()};
 }
 
-ServiceClients::ServiceClients(const Cluster& cluster, ServiceSpec spec, ClientLog* log)
-    : cluster_(cluster), spec_(std::move(spec)), log_(log), planned_(place_clients(cluster, spec_)) {
+ServiceClients::ServiceClients(const Cluster& cluster, ServiceSpec spec, ClientLog* log, bool proves_failure)
+    : cluster_(cluster),
+      spec_(std::move(spec)),
+      log_(log),
+      proves_failure_(proves_failure),
+      planned_(place_clients(cluster, spec_)) {
   for (const PlannedClient& planned : planned_) {
     const Node* const node = cluster.find_node(planned.node);
     const NodeId id = node == nullptr ? kController : static_cast<NodeId>(node - cluster.nodes.data());
@@ -154,6 +158,8 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
   service.set_kept_rate(client.planned.kept_rate);
   service.set_sessions(client.planned.sessions);
   service.set_status(spec_.status);
+  service.set_is_probe(spec_.is_probe);
+  service.set_proves_failure(proves_failure_ && !spec_.command.empty());
   service.set_waits_forever(spec_.waits_forever);
   service.set_reads_back(reads_back_);
   if (spec_.client_pods && !client.planned.node.empty())
@@ -226,7 +232,8 @@ std::vector<Sample> ServiceClients::interpret(const Answer& answer) {
     has_changed_ = !stages_.empty();
   }
   RequestBatch batch;
-  if (!report.other_page().empty()) log_->add_other_page(spec_.name, redacted_excerpt(report.other_page()), answer.at);
+  if (!report.other_page().empty())
+    log_->add_other_page(spec_.name, {redacted_excerpt(report.other_page()), report.ends_on_login()}, answer.at);
   for (const auto& interval : report.intervals()) {
     batch.intervals.push_back(recorded_interval(spec_.name, client.planned.node, interval, shift));
   }

@@ -23,7 +23,8 @@ class ServiceClients final : public QuerySource {
  public:
   // `cluster` and `log` must outlive this object. Without a log, the queries are ordinary periodic ones. They measure
   // nothing and cause no load, but show to which addresses the clients would connect.
-  ServiceClients(const Cluster& cluster, ServiceSpec spec, ClientLog* log);
+  // With `proves_failure`, a program must first show that it fails while it cannot reach anything.
+  ServiceClients(const Cluster& cluster, ServiceSpec spec, ClientLog* log, bool proves_failure = false);
 
   [[nodiscard]] const std::string& name() const { return spec_.name; }
   [[nodiscard]] std::vector<NodeQuery> queries() const override;
@@ -55,6 +56,7 @@ class ServiceClients final : public QuerySource {
   const Cluster& cluster_;
   const ServiceSpec spec_;
   ClientLog* const log_;
+  const bool proves_failure_;
   const std::vector<PlannedClient> planned_;
   std::map<NodeId, Client> clients_;
   std::vector<ServiceStage> stages_;

@@ -125,6 +125,23 @@ Status require_proven_read_back(const RunContext& run, Watch& watch, const Plann
   return {};
 }
 
+// A login page needs nothing of what the user has asked about. An entry that discovery has found gets only a warning.
+Status require_named_page(const RunContext& run, const PlannedService& service, MonoTime since) {
+  const ClientLog::OtherPage page = run.hub.clients().other_page(service.name, since);
+  if (page.url.empty()) return {};
+  const ServiceSpec& spec = *std::ranges::find(run.cluster.services, service.name, &ServiceSpec::name);
+  if (page.asks_for_login && run.experiment.verify.zone_rules && !spec.is_discovered_entry) {
+    return run.log.end_with(
+        {FindingCode::kNotReady,
+         fmt::format("{} redirects to a login page, so a test would show nothing about what is behind it; log in with "
+                     "steps (`zonequake help steps`), or use the URL {} to test that page; no fault was injected",
+                     service.target, page.url)});
+  }
+  run.log.announce(EventKind::kOtherPage,
+                   fmt::format("{} redirects to {}, so that is the page that was tested", service.name, page.url));
+  return {};
+}
+
 // Returns the reads and removals that the clients still have to do. A client that has not begun counts as many.
 std::uint64_t pending_writes(const RunContext& run, const PlannedService& service, MonoTime stopped) {
   constexpr std::uint64_t kMany = 1'000'000'000;
@@ -203,10 +220,7 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
   }
   for (const PlannedService& service : preparation.plan.services) {
     if (service.checks_writes) ZQ_RETURN_IF_ERROR(require_proven_read_back(run, watch, service));
-    const std::string page = run.hub.clients().other_page(service.name, from);
-    if (page.empty()) continue;
-    run.log.announce(EventKind::kOtherPage,
-                     fmt::format("{} redirects to {}, so that is the page that was tested", service.name, page));
+    ZQ_RETURN_IF_ERROR(require_named_page(run, service, from));
   }
   return {};
 }

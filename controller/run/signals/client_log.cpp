@@ -34,15 +34,15 @@ void ClientLog::add(RequestBatch batch) {
   arrived_.push_back(std::move(batch));
 }
 
-void ClientLog::add_other_page(const std::string& service, std::string url, MonoTime at) {
+void ClientLog::add_other_page(const std::string& service, OtherPage page, MonoTime at) {
   const MutexLock lock(mutex_);
-  other_pages_[service] = {at, std::move(url)};
+  other_pages_[service] = {at, std::move(page)};
 }
 
-std::string ClientLog::other_page(const std::string& service, MonoTime since) {
+ClientLog::OtherPage ClientLog::other_page(const std::string& service, MonoTime since) {
   const MutexLock lock(mutex_);
-  const auto& [at, url] = other_pages_[service];
-  return at >= since ? url : "";
+  const auto& [at, page] = other_pages_[service];
+  return at >= since ? page : OtherPage();
 }
 
 void ClientLog::depart(const std::string& node) {

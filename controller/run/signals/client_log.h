@@ -28,10 +28,14 @@ class ClientLog {
 
   void add(std::vector<Operation> operations);
   void add(RequestBatch batch);
-  // Notes that a service's requests end on another page than its URL names.
-  void add_other_page(const std::string& service, std::string url, MonoTime at);
-  // Returns the latest of those pages, or an empty string if there was none since then.
-  [[nodiscard]] std::string other_page(const std::string& service, MonoTime since);
+  // A page on which a service's requests end, although its URL names another.
+  struct OtherPage {
+    std::string url = {};
+    bool asks_for_login = false;
+  };
+  void add_other_page(const std::string& service, OtherPage page, MonoTime at);
+  // Returns the latest of those pages, or one without a URL if there was none since then.
+  [[nodiscard]] OtherPage other_page(const std::string& service, MonoTime since);
 
   // Asks the clients of services to stop and read their writes back. Any thread may call these two.
   void begin_read_back() { reads_back_ = true; }
@@ -56,7 +60,7 @@ class ClientLog {
   Mutex mutex_;
   std::vector<Operation> operations_ ZQ_GUARDED_BY(mutex_);
   std::vector<RequestBatch> arrived_ ZQ_GUARDED_BY(mutex_);
-  std::map<std::string, std::pair<MonoTime, std::string>> other_pages_ ZQ_GUARDED_BY(mutex_);
+  std::map<std::string, std::pair<MonoTime, OtherPage>> other_pages_ ZQ_GUARDED_BY(mutex_);
   std::set<std::string> departed_ ZQ_GUARDED_BY(mutex_);
   RequestBatch unstored_;
   std::map<std::string, Recent> recent_;  // by service

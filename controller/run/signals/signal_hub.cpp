@@ -103,7 +103,8 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
   }
   for (const ServiceSpec& service : cluster.services) {
     ZQ_TRY(const Access access, resolve_access(service));
-    const auto producer = std::make_shared<ServiceClients>(cluster, service, may_write ? &hub->clients_ : nullptr);
+    const auto producer = std::make_shared<ServiceClients>(cluster, service, may_write ? &hub->clients_ : nullptr,
+                                                           experiment.verify.zone_rules);
     hub->services_.push_back(producer);
     const std::string use = "the target of service '" + service.name + "'";
     Source& source = hub->add_source({producer, access, user_of(service), use, service.name});

@@ -422,6 +422,8 @@ struct ComposeSpec {
   bool is_attached = false;                       // the user has started the project
 
   // The rest is not in the cluster's text.
+  // With a value, only the entry points that may be balancers are spared, and never these nodes.
+  std::optional<std::set<std::string>> lost_entries = {};
   std::string engine = {};                   // as in $DOCKER_HOST
   bool has_systemd_cgroups = false;          // the engine leaves its cgroups to systemd
   std::string model = {};                    // the JSON of `docker compose config`, which may contain secrets
@@ -489,6 +491,8 @@ struct Cluster {
   // The command that lists further subnets and externals; see experiments/format/cluster/inventory.h.
   std::vector<std::string> inventory = {};
   std::map<std::string, std::string> not_judged = {};  // what discovery has left out, like "Job backup", and why
+  // The nodes whose zones the platform has chosen, and the entry points that it has excluded as possible balancers.
+  std::set<std::string> placed = {}, spared_entries = {};
   std::set<IpAddress> cluster_ips = {};  // those that lead only to pods or to the API, as discovery has found
 
   // Returns whether it is a testbed whose network, processes and disks zonequake makes from a recipe.

@@ -34,7 +34,8 @@ struct SurviveSpec {
   bool regions = false;                                    // the regions of those zones are lost as a whole
   // How long each fault and each recovery go on after the time to recover. With a value, none of them ends early.
   std::optional<Nanos> measure = {};
-  bool replacements = false;  // each fault lasts until the scheduler can have replaced the lost instances
+  bool replacements = false;    // each fault lasts until the scheduler can have replaced the lost instances
+  bool accepts_probes = false;  // workloads can pass although none has got a real request
 
   [[nodiscard]] std::string level() const { return regions ? "region" : "zone"; }
   // Returns what ZoneCase::where() names: "zone", "region" or "link".

@@ -188,6 +188,7 @@ class GameDayReader {
     for (const TomlString& zone : table.strings("zones")) spec.zones.push_back(zone.value);
     spec.measure = table.duration("measure");
     spec.replacements = table.boolean("replacements").value_or(false);
+    spec.accepts_probes = table.boolean("probes_only").value_or(false);
     return spec;
   }
 

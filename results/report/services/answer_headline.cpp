@@ -33,6 +33,7 @@ std::vector<std::string> subjects_of(const SurviveAnswer& answer) {
   for (const TestedWorkload& workload : answer.workloads) add_once(names, workload.name);
   for (const StepResult& step : answer.steps) {
     for (const std::string& instance : step.not_restarted) add_once(names, instance);
+    for (const std::string& node : step.not_whole) add_once(names, node);
   }
   return names;
 }
@@ -51,10 +52,17 @@ std::string headline_of_failure(const SurviveAnswer& answer) {
     parts.push_back(fmt::format("{} {} writes through {}", some_names(who),
                                 who.size() == 1 ? "does not keep its" : "do not keep their", losses));
   }
-  for (const std::string& name : subjects_of(answer))
-    by_losses[losses_in(answer, [&](const StepResult& step) { return step.failed.contains(name); })].push_back(name);
+  for (const std::string& name : subjects_of(answer)) {
+    // A service that has failed matters more than what is left of its instances.
+    const auto has_failed = [&](const StepResult& step) {
+      return step.failed.contains(name) ||
+             (step.failed.empty() && step.with_wrong_writes.empty() && step.not_whole.contains(name));
+    };
+    by_losses[losses_in(answer, has_failed)].push_back(name);
+  }
   const auto failed_otherwise = [](const StepResult& step) {
-    return step.verdict == RunVerdict::kFailed && step.failed.empty() && step.with_wrong_writes.empty();
+    return step.verdict == RunVerdict::kFailed && step.failed.empty() && step.with_wrong_writes.empty() &&
+           step.not_whole.empty();
   };
   by_losses[losses_in(answer, failed_otherwise)].push_back("cluster " + answer.cluster);
   by_losses.erase("");
@@ -141,7 +149,8 @@ std::string limits_of_pass(const SurviveAnswer& answer) {
 std::vector<std::string> name_spared_leaders(const SurviveAnswer& answer) {
   std::vector<std::string> names;
   for (const auto& [system, faults] : answer.leaders_never_lost())
-    names.push_back("the leader of " + system + (answer.faults().size() > 1 ? " (under " + join_and(faults) + ")" : ""));
+    names.push_back("the leader of " + system +
+                    (answer.faults().size() > 1 ? " (under " + join_and(faults) + ")" : ""));
   return names;
 }
 
@@ -157,6 +166,41 @@ std::string headline_of(const SurviveAnswer& answer) {
   // A pass says nothing about a longer fault.
   const Nanos shortest = std::ranges::min_element(answer.steps, {}, &StepResult::fault_lasted)->fault_lasted;
   return fmt::format("{} for {}{}", claim, rounded(shortest), limits_of_pass(answer));
+}
+
+std::vector<std::string> describe_doubts(const SurviveAnswer& answer) {
+  std::vector<std::string> texts;
+  for (const AnswerDoubt doubt : answer.doubts()) {
+    switch (doubt) {
+      case AnswerDoubt::kSparedEntry:
+        for (const std::string& node : answer.entries_to_lose()) {
+          texts.push_back(fmt::format(
+              "{0} was never lost, and is no balancer: it did not connect to one port in several zones. Give it a zone "
+              "with --place {0}=ZONE, or use --exclude {0} if production has several",
+              node));
+        }
+        break;
+      case AnswerDoubt::kNothingHit:
+        texts.emplace_back(
+            "No step lost a program that the requests use, or a replica of one. Send requests that need more of the "
+            "service, or lose the zones in which it runs");
+        break;
+      case AnswerDoubt::kOnlyProbes:
+        texts.emplace_back(
+            "The workloads got only readiness probes, which rarely need what real requests do. Add a URL, or accept "
+            "that with --probes-only");
+        break;
+      case AnswerDoubt::kProgramWaited:
+        for (const StepResult* const step : answer.steps_with_waiting()) {
+          texts.push_back(fmt::format(
+              "Without {} {}, {}. These requests do not show whether its work gets done: add a step that checks it "
+              "(zonequake help steps)",
+              answer.spec.level(), step->place, step->waiting));
+        }
+        break;
+    }
+  }
+  return texts;
 }
 
 std::string describe_answer(const SurviveAnswer& answer) {

@@ -8,6 +8,9 @@ namespace zq {
 // Returns "shop does not survive the loss of zone a".
 [[nodiscard]] std::string headline_of(const SurviveAnswer& answer);
 
+// Returns a sentence with its remedy for each of SurviveAnswer::doubts().
+[[nodiscard]] std::vector<std::string> describe_doubts(const SurviveAnswer& answer);
+
 // Returns "Answer of survive: FAILED, shop does not ...", for the report of one run.
 [[nodiscard]] std::string describe_answer(const SurviveAnswer& answer);
 

@@ -107,8 +107,7 @@ void read_app_verdicts(const RunReport& report, bool is_sound, AppSummary& summa
     if (record.kind == CheckKind::kService && summary.result.app.services.size() > 1)
       detail = fmt::format("at {}, {}", record.subject, detail);
     const bool is_after_heal = record.question == Question::kAfterHeal || record.question == Question::kReadyAfterHeal;
-    if (is_after_heal && record.code != VerdictCode::kBrokenBefore)
-      detail.insert(0, "after the heal, ");
+    if (is_after_heal && record.code != VerdictCode::kBrokenBefore) detail.insert(0, "after the heal, ");
     add_once(summary.details, detail);
   }
   if (has_failed && report.run.verdict != RunVerdict::kInvalid) summary.standing = AppSummary::Standing::kFailed;

@@ -47,7 +47,8 @@ std::string describe_failure_briefly(const SurvivalRun& run) {
     }
     if (summary.write_counts.unanswered > 0) return of_service(summary, "reads failed");
   }
-  return run.not_restarted.empty() ? "failed" : *run.not_restarted.begin() + " cannot start";
+  if (!run.not_restarted.empty()) return *run.not_restarted.begin() + " cannot start";
+  return run.not_whole.empty() ? "failed" : *run.not_whole.begin() + " not back";
 }
 
 Nanos longest_recovery(const SurvivalRun& run) {

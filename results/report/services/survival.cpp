@@ -12,13 +12,13 @@
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "results/records/rounded.h"
+#include "results/report/html.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
-#include "results/report/services/fault_table.h"
-#include "results/verdict/workloads/app_verdict.h"
 #include "results/report/services/answer_headline.h"
+#include "results/report/services/fault_table.h"
 #include "results/report/services/zone_tables.h"
-#include "results/report/html.h"
+#include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
 namespace {
@@ -76,6 +76,29 @@ std::string describe_tested(const Survival& survival) {
                      are_journeys ? "journeys" : "requests", survival.services.size() > 1 ? " to each service" : "");
 }
 
+// Returns "zone a: app-1, redis-1 (placed by zonequake)" for each place that a fault has hit.
+std::vector<std::string> describe_lost_places(const SurviveAnswer& answer) {
+  constexpr std::size_t kNodesNamed = 8;
+  std::map<std::string, std::set<std::string>> nodes_in;
+  for (const StepResult& step : answer.steps) {
+    if (step.fault_lasted > Nanos{} && step.other.empty())
+      nodes_in[step.place].insert(step.nodes.begin(), step.nodes.end());
+  }
+  std::vector<std::string> texts;
+  for (auto& [place, nodes] : nodes_in) {
+    nodes.erase("");  // the controller
+    std::vector<std::string> chosen;
+    std::ranges::set_intersection(nodes, answer.placed, std::back_inserter(chosen));
+    if (nodes.empty()) continue;
+    texts.push_back(
+        fmt::format("{} {} had {}", answer.spec.level(), place, join_and({nodes.begin(), nodes.end()}, kNodesNamed)));
+    if (chosen.empty()) continue;
+    texts.back() += chosen.size() == nodes.size() ? " (zonequake's choice)"
+                                                  : fmt::format(" (zonequake chose {})", join_and(chosen, kNodesNamed));
+  }
+  return texts;
+}
+
 void add_notes_of_apps(SurvivalRun& run) {
   Nanos bridged{};
   for (const AppSummary& summary : run.apps) {
@@ -117,6 +140,10 @@ void add_notes_of_checks(const ReportModel& model, SurvivalRun& run) {
   for (const auto& [check, display] : model.expectations) {
     if (check.is_refuted() && check.question == Question::kRestarted)
       run.notes.push_back(fmt::format("{} cannot start: {}", check.subject, check.evidence));
+    if (check.is_refuted() && check.question == Question::kWhole)
+      run.notes.push_back(fmt::format("{} is not whole again: {}", check.subject, check.evidence));
+    // The run did not wait for the programs of a service that had failed.
+    if (check.question == Question::kWhole && run.verdict == RunVerdict::kFailed) continue;
     const auto is_its = [&its = check](const AppSummary& app) { return is_about_workload(its, app.result.app); };
     if (check.is_undecided() && std::ranges::none_of(run.apps, is_its))
       run.notes.push_back(fmt::format("cannot tell whether {}: {}", check.title, check.evidence));
@@ -217,6 +244,7 @@ std::vector<std::string> Survival::risks() const {
 VerdictScope Survival::scope() const {
   VerdictScope all{.tested = describe_tested(*this)};
   if (std::ranges::all_of(runs, [](const SurvivalRun& run) { return run.fault_lasted == Nanos{}; })) return all;
+  all.held = describe_lost_places(*this);
   std::vector<std::string> places = skipped;
   for (const SurvivalRun& run : runs) add_once(places, run.place);
   for (const SurvivalRun& run : runs) {
@@ -269,6 +297,7 @@ std::string Survival::text(std::size_t width, bool color) const {
   const std::string word = absl::AsciiStrToUpper(std::string(to_string(verdict())));
   std::string lines = hanging(word + "  ", headline(), width);
   lines.replace(0, word.size(), styled(word, style_of(verdict()), color));
+  for (const std::string& doubt : describe_doubts(*this)) lines += "\n" + hanging("", doubt + ".", width);
   std::set<std::string> said;  // the notes that follow the headline
   for (const SurvivalRun& run : runs) {
     for (const ServiceSummary& summary : run.services) {
@@ -341,10 +370,12 @@ nlohmann::json Survival::json() const {
           {"runs", std::move(listed)},
           {"tables", std::move(shown)},
           {"ended", ended},
+          {"doubts", describe_doubts(*this)},
           {"risks", risks()},
           {"declarations", declarations()},
           {"scope",
            {{"tested", covered.tested},
+            {"held", covered.held},
             {"never_lost", covered.never_lost},
             {"blocked", covered.blocked},
             {"not_checked", covered.not_checked},

@@ -2,12 +2,12 @@
 #pragma once
 
 #include "results/answer/survive_answer.h"
-#include "results/traffic/risks.h"
 #include "results/report/run_report.h"
 #include "results/report/services/app_summary.h"
 #include "results/report/services/predicted_survival.h"
 #include "results/report/services/service_summary.h"
 #include "results/report/services/verdict_scope.h"
+#include "results/traffic/risks.h"
 
 namespace zq {
 

@@ -75,6 +75,7 @@ void VerdictScope::merge(const VerdictScope& other) {
 std::vector<std::string> VerdictScope::lines() const {
   std::vector<std::string> all, shares;
   if (!tested.empty()) all.push_back("Tested: " + tested);
+  if (!held.empty()) all.push_back("Lost: " + join_first(held, kScopeItemsShown));
   if (!never_lost.empty()) all.push_back("Never lost: " + join_first(never_lost, kScopeItemsShown));
   if (!blocked.empty())
     all.push_back("Blocked (--exclude HOST allows a call to the outside): " + join_first(blocked, kScopeItemsShown));

@@ -16,6 +16,7 @@ struct VerdictScope {
   std::map<std::string, double> served_inside = {};
   std::vector<std::string> not_judged = {};  // only for a series: what discovery has left out, and why
   std::vector<std::string> blocked = {};     // the calls to the outside that a sandbox refused
+  std::vector<std::string> held = {};        // only for a series: what each lost zone had, and who chose that
 
   // Returns whether of() takes the findings with this code.
   [[nodiscard]] static bool shows(FindingCode code) {
@@ -24,7 +25,7 @@ struct VerdictScope {
   [[nodiscard]] static VerdictScope of(const Findings& findings, std::span<const ServiceSummary> services);
   // Adds that of another run. The worst share stays.
   void merge(const VerdictScope& other);
-  // Returns up to six sentences, such as "Never lost: proxy-1; 10.0.0.2 (resolver)".
+  // Returns up to seven sentences, such as "Never lost: proxy-1; 10.0.0.2 (resolver)".
   [[nodiscard]] std::vector<std::string> lines() const;
 };
 

@@ -11,9 +11,9 @@
 #include "agent/base/url.h"
 #include "agent/toml/hint.h"
 #include "experiments/format/cluster/cluster.h"
-#include "results/traffic/links.h"
 #include "results/records/roles.h"
 #include "results/records/rounded.h"
+#include "results/traffic/links.h"
 #include "results/verdict/services/writes.h"
 
 namespace zq {

@@ -141,11 +141,13 @@ std::vector<Table::Cell> survival_row(const SurviveSpec& spec, const SurvivalRun
   if (after.result.outcome == ObjectiveOutcome::kMet)
     healed = after.result.recovered_after > Nanos{} ? "ok after " + after.recovery : "ok";
   if (!run.accepted.empty()) place += " (accepted)";
+  const bool is_damaged = !run.not_whole.empty() && after.style() != Style::kBad;
+  if (is_damaged) healed = *run.not_whole.begin() + " not back";
   return {{(run.fault == ZoneCase::kIsolate ? "lost " : "") + spec.noun_of(run), place},
           {"failed requests", during.failed, Style::kPlain, Table::Align::kRight},
           {"recovered after", during.recovery, during.style()},
           {"p99 then", during.p99},
-          {"after the heal", healed, after.style()}};
+          {"after the heal", healed, is_damaged ? Style::kBad : after.style()}};
 }
 
 }  // namespace

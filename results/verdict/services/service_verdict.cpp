@@ -8,9 +8,10 @@
 
 #include "agent/base/list.h"
 #include "results/store/recorded_run.h"
-#include "results/verdict/services/service_text.h"
-#include "results/verdict/expectations/judge.h"
+#include "results/traffic/request_paths.h"
 #include "results/traffic/risks.h"
+#include "results/verdict/expectations/judge.h"
+#include "results/verdict/services/service_text.h"
 
 namespace zq {
 namespace {
@@ -147,6 +148,19 @@ Check check_of_stage(const RecordedRun& recorded, const PlannedService& service,
   return check;
 }
 
+// A proxy accepts connections with nothing behind it.
+void doubt_accepted_connections(const RecordedRun& recorded, const PlannedService& service, const ServiceStage& stage,
+                                Check& check) {
+  if (!service.only_connects || !check.is_confirmed()) return;
+  const std::optional<Party> proxy = find_proxy_of_lost_server(recorded, service.name, stage);
+  if (!proxy) return;
+  check.decide(VerdictCode::kNoData);
+  check.evidence = fmt::format(
+      "{} on {} accepted the connections, which shows nothing about the servers behind it; send a real request, with a "
+      "URL like http://, redis:// or postgres://, or with a command",
+      proxy->owner, proxy->node);
+}
+
 // A deposed leader still shows the writes that it is going to discard. A replica that stays apart may have other data
 // than the one that answered the read-back.
 std::string why_unsteady(const RecordedRun& recorded) {
@@ -169,7 +183,8 @@ std::string why_survivors_are_unchecked(const RecordedRun& recorded, const Servi
   const auto takes_zone = [](const RecordedFault& fault) { return !fault.lost.empty() && !fault.is_partial; };
   if (!recorded.plan.expects_outage && std::ranges::any_of(recorded.plan.faults, takes_zone) &&
       std::ranges::any_of(result.stages, is_served_without_zone))
-    return "the fault ended before the survivors had shown the writes from before it; raise --measure, or lower `settle`";
+    return "the fault ended before the survivors had shown the writes from before it; raise --measure, or lower "
+           "`settle`";
   const bool has_kept_cache = contains(findings_in(recorded.events).codes(), FindingCode::kMilderThanPowerLoss);
   return has_kept_cache && recorded.plan.expects_outage
              ? "the lost nodes kept their unsynced writes, which a real power failure would have lost"
@@ -265,16 +280,20 @@ bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service, 
   return result.stage.has_fault || (is_pause && result.miss == ObjectiveMiss::kNone);
 }
 
-std::vector<Check> check_services(const RecordedRun& recorded, std::span<const ServiceResult> results, bool is_zone_test) {
+std::vector<Check> check_services(const RecordedRun& recorded, std::span<const ServiceResult> results,
+                                  bool is_zone_test) {
   std::vector<Check> checks;
   for (const ServiceResult& result : results) {
     const PlannedService& service = result.service;
-    if (const StageResult* const faulty = deciding_stage(recorded, result, true))
+    if (const StageResult* const faulty = deciding_stage(recorded, result, true)) {
       checks.push_back(check_of_stage(recorded, service, faulty, Question::kDuringFault));
+      if (is_zone_test) doubt_accepted_connections(recorded, service, faulty->stage, checks.back());
+    }
     const bool saw_heal = !result.stages.empty() && !result.stages.back().stage.has_fault;
     const StageResult* const healed = saw_heal ? deciding_stage(recorded, result, false) : nullptr;
     checks.push_back(check_of_stage(recorded, service, healed, Question::kAfterHeal));
-    if (service.checks_writes || !result.writes.wrong.empty()) checks.push_back(check_of_writes(recorded, result, is_zone_test));
+    if (service.checks_writes || !result.writes.wrong.empty())
+      checks.push_back(check_of_writes(recorded, result, is_zone_test));
   }
   return checks;
 }

@@ -17,7 +17,8 @@ struct RecordedRun;  // results/store/recorded_run.h
 // Returns the checks "NAME.during-fault" and "NAME.after-heal" of each service, each from its worst stage. The first
 // is left out if the run has no fault, or expects an outage. A service that checks its writes, or whose
 // program has seen wrong data, also gets "NAME.writes". `is_zone_test` adds the rules of `survive`.
-[[nodiscard]] std::vector<Check> check_services(const RecordedRun& recorded, std::span<const ServiceResult> results, bool is_zone_test);
+[[nodiscard]] std::vector<Check> check_services(const RecordedRun& recorded, std::span<const ServiceResult> results,
+                                                bool is_zone_test);
 
 // Returns whether a stage's outcome does not count, because the experiment expects an outage.
 [[nodiscard]] bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service,

@@ -13,11 +13,11 @@ namespace zq {
 
 enum class WriteFlaw {
   kLost,
-  kDoubled,     // it took effect more than once
-  kUnwanted,    // it took effect although it was refused
-  kRepeated,    // see ServiceWrite::repeats
-  kWrongData,   // see WriteOutcome
-  kOutOfReach,  // it is from before a fault, and the survivors said that they do not have it
+  kDoubled,      // it took effect more than once
+  kUnwanted,     // it took effect although it was refused
+  kRepeated,     // see ServiceWrite::repeats
+  kWrongData,    // see WriteOutcome
+  kOutOfReach,   // it is from before a fault, and the survivors said that they do not have it
   kPartlyFound,  // see ServiceWrite
 };
 [[nodiscard]] inline std::string_view to_string(WriteFlaw flaw) { return enum_name(flaw); }
@@ -33,7 +33,7 @@ struct WriteResult {
   std::vector<WrongWrite> wrong = {};      // in the order of the writes; one may have two flaws
   std::uint64_t lost_by_lost_clients = 0;  // the lost writes of clients that a fault had lost with their zone
   Nanos window_of_loss{};                  // from the start of the first lost write to the end of the last
-  bool were_in_reach = false;  // a survivor of the first fault has found all earlier writes that it was given
+  bool were_in_reach = false;    // a survivor of the first fault has found all earlier writes that it was given
   std::uint64_t unanswered = 0;  // the earlier writes whose reads only failed, although the service had recovered
 
   [[nodiscard]] std::size_t count(WriteFlaw flaw) const;

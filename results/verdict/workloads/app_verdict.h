@@ -18,7 +18,8 @@ namespace zq {
 // Returns the stable name that JSON has, such as "not-replaced".
 [[nodiscard]] std::string_view to_string(AppOutcome outcome);
 
-// Returns whether the check is of the workload or of its services. Lost writes are not: another workload may store them.
+// Returns whether the check is of the workload or of its services. Lost writes are not: another workload may store
+// them.
 [[nodiscard]] bool is_about_workload(const Check& check, const PlannedApp& app);
 
 // Returns both checks of each workload; `measured` is the outage in seconds. The first is left out if the run has no

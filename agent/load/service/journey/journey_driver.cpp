@@ -7,6 +7,7 @@
 #include <random>
 
 #include "agent/base/json.h"
+#include "agent/load/service/journey/failure_proof.h"
 #include "agent/load/service/journey/running_journey.h"
 #include "agent/load/service/journey/shown_mark.h"
 #include "agent/load/service/journey/write_ledger.h"
@@ -119,7 +120,7 @@ class JourneyDriver : public RequestDriver {
   std::optional<RequestFlaw> flaw_of(const QueryResult& /*answer*/) override { return std::nullopt; }
 
   void complete(ServiceReport& report) override {
-    report.set_other_page(sender_.other_page());
+    sender_.describe_pages(report);
     ledger_.report(report);
     report.MergeFrom(std::exchange(exchanges_, {}));
   }
@@ -307,6 +308,14 @@ std::unique_ptr<RequestDriver> make_journey_driver(const zonequake::Query& query
 }
 
 Observation try_journey(const zonequake::Query& query, HttpClient& http) {
+  if (const Status proven = prove_program_can_fail(query, http); !proven) {
+    if (proven.error().code != ErrorCode::kInput) return observation_of(failed_result(proven.error().message));
+    Observation seen;
+    ServiceReport::Failure& failure = *seen.mutable_service()->add_failures();
+    failure.set_status(200);  // no wait for the service would help
+    failure.set_detail(proven.error().message);
+    return seen;
+  }
   JourneyDriver driver(query, http);
   const MonoTime start = mono_now();
   const std::unique_ptr<Attempt> journey = driver.send(std::nullopt);

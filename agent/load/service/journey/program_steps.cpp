@@ -128,12 +128,13 @@ std::unique_ptr<Attempt> start_program_step(const zonequake::Query& query, const
     SubprocessOptions child = client_child(command);
     child.env = {"ZONEQUAKE_OP=" + step.operation(), "ZONEQUAKE_UNIQUE=" + unique};
     for (char** variable = environ; *variable != nullptr; ++variable) child.env->emplace_back(*variable);
+    child.is_offline = session.is_offline;
     return start_command(std::move(child));
   }
   if (session.is_program_busy)
     return start_known(
         failed_result("the client programs cannot carry this rate; lower 'rate', or send from more nodes"));
-  if (!session.program) session.program.emplace(command);
+  if (!session.program) session.program.emplace(command, session.is_offline);
   const Status sent = session.program->send({{"op", step.operation()}, {kUniqueValue, unique}},
                                             std::chrono::milliseconds(step.timeout_ms()));
   if (!sent) return start_known(failed_result("the client program " + sent.error().message));

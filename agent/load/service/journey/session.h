@@ -32,6 +32,7 @@ struct UserSession {
   std::shared_ptr<MessageStream> stream;
   std::optional<ClientProgram> program;
   bool is_program_busy = false;
+  bool is_offline = false;             // its programs cannot reach anything
   std::unique_ptr<WriteTarget> store;  // null while an operation has it
 };
 

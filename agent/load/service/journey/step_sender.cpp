@@ -260,7 +260,7 @@ std::optional<QueryResult> StepSender::check(const JourneyStep& step, const Quer
     }
   }
   if (const auto page = pages_.find(step.name()); page != pages_.end()) {
-    if (const auto flaw = flaw_of_page(page->second, step.http(), answer.final_url, state_.is_baseline)) {
+    if (const auto flaw = flaw_of_page(page->second, step.http(), answer, state_.is_baseline)) {
       QueryResult failure = refuse(flaw->detail);
       failure.cause = flaw->cause;
       return failure;
@@ -322,13 +322,16 @@ std::string StepSender::masked(std::string text, const json& values) const {
   return text;
 }
 
-std::string StepSender::other_page() const {
+void StepSender::describe_pages(ServiceReport& report) const {
   for (const JourneyStep& step : query_.service().journey().steps()) {
     const auto page = pages_.find(step.name());
     if (page == pages_.end() || step.once() || may_write(step.http()) || !step.http().follow_redirects()) continue;
-    if (std::string other = page->second.other_page(); !other.empty()) return other;
+    describe_page(page->second, report);
+    // A journey may begin with the form of its own login.
+    const auto posts = [](const JourneyStep& other) { return !other.once() && may_write(other.http()); };
+    if (std::ranges::any_of(query_.service().journey().steps(), posts)) report.set_ends_on_login(false);
+    if (!report.other_page().empty()) return;
   }
-  return "";
 }
 
 }  // namespace zq

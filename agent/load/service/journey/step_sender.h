@@ -43,8 +43,8 @@ class StepSender {
   [[nodiscard]] std::string describe(const JourneyStep& step, const nlohmann::json& values);
   // Returns the text without the secrets, and without `values` other than the unique one.
   [[nodiscard]] std::string masked(std::string text, const nlohmann::json& values) const;
-  // See ExpectedPage::other_page(); only steps that read are expected to stay on their page.
-  [[nodiscard]] std::string other_page() const;
+  // See describe_page(); only steps that read are expected to stay on their page.
+  void describe_pages(zonequake::ServiceReport& report) const;
 
  private:
   [[nodiscard]] Result<zonequake::Query> query_of(const JourneyStep& step, const nlohmann::json& values);

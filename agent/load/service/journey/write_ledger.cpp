@@ -326,7 +326,8 @@ void WriteLedger::finish_earlier(const Task& task, const Result<Reading>& readin
   write.is_found = is_answer && reading->copies > 0;
   if (write.is_found) return;
   ++(is_answer ? write.misses : write.errors);
-  earlier_.turns.emplace(write.misses + write.errors < kReadsOfWrite ? MonoTime::min() : now + kPauseOfReads, task.write);
+  earlier_.turns.emplace(write.misses + write.errors < kReadsOfWrite ? MonoTime::min() : now + kPauseOfReads,
+                         task.write);
 }
 
 zonequake::ServiceReport::ReadBack::Reach WriteLedger::EarlierWrite::reach() const {

@@ -99,7 +99,7 @@ class WriteLedger {
     std::uint8_t reads = 0, reads_wanted = 0;  // those that count, and how many it needs by now
     std::uint32_t most_copies = 0;             // that one of those has found
     bool was_absent = false;                   // one of those has found none
-    bool is_there = false;  // it counts in Writes::there
+    bool is_there = false;                     // it counts in Writes::there
     bool was_found = false, was_missed = false;
   };
   struct Proof {

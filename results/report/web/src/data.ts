@@ -234,6 +234,7 @@ export interface Path {
 export interface Document {
   format?: 'zonequake-run';
   zonequake_version: string;
+  answer?: { verdict: string; headline: string };
   setup?: { kind: string; name: string; value: string; text: string }[];
   run: {
     id: number;

@@ -220,7 +220,7 @@ function files(run: Run): HTMLElement {
 
 export function showRun(run: Run, into: HTMLElement) {
   useZones(run.zones);
-  const { run: record } = run.document;
+  const { run: record, answer } = run.document;
   document.title = `${run.verdict}: ${record.title} (run ${record.id})`;
   const timeline = new Timeline(run, moments(run));
   into.className = record.verdict;
@@ -228,6 +228,7 @@ export function showRun(run: Run, into: HTMLElement) {
     beside = reach && !reach.classList.contains('broad');
   into.replaceChildren(
     header(run, timeline),
+    answer ? hintLine(`Answer of survive: ${answer.verdict.toUpperCase()}, ${answer.headline}`) : '',
     violations(run, timeline),
     marksSuspect(run.document) ? runDependencies(run) : '',
     timeline.element,

@@ -16,6 +16,7 @@ export interface Survival {
   cluster: string;
   level: string;
   ended: string;
+  doubts?: string[];
   risks?: string[];
   declarations?: string;
   scope?: { lines: string[] };
@@ -133,6 +134,7 @@ export function showSurvival(data: Survival, into: HTMLElement) {
   showPage(
     into,
     { verdict, failed: verdict === 'failed', title: headline, meta: [cluster], ended },
+    ...(data.doubts ?? []).map(doubt => warningLine(`${doubt}.`)),
     ...data.tables.map(table),
     ...(data.risks ?? []).map(risk => warningLine(risk)),
     !!data.declarations && h('pre', {}, data.declarations),

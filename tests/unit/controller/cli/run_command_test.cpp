@@ -141,7 +141,9 @@ TEST_F(SeriesTable, CountsOnlyAPlainPassAsPassedForACaveat) {
     record.measured = measured;
     return std::vector{record};
   };
-  verdicts_ = {{1, elected(VerdictKind::kConfirmed, 1.5)}, {2, elected(VerdictKind::kKnownDeviation, 9)}, {3, elected(VerdictKind::kRefuted, 30)}};
+  verdicts_ = {{1, elected(VerdictKind::kConfirmed, 1.5)},
+               {2, elected(VerdictKind::kKnownDeviation, 9)},
+               {3, elected(VerdictKind::kRefuted, 30)}};
   special_[3].verdict = RunVerdict::kFailed;
   special_[4].verdict = RunVerdict::kInconclusive;
   keeps_going_ = true;

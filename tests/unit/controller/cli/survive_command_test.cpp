@@ -17,11 +17,11 @@
 #include "controller/verify/service_paths.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/refusal.h"
+#include "results/report/services/answer_headline.h"
+#include "results/traffic/risks.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/cli/command_call.h"
 #include "tests/unit/results/results_fixture.h"
-#include "results/report/services/answer_headline.h"
-#include "results/traffic/risks.h"
 
 namespace zq {
 namespace {
@@ -241,6 +241,7 @@ TEST_F(SurviveSteps, ThatPassNameTheApplicationsThatWereNeverRestarted) {
   const auto headline = [&](std::set<std::string> restarted) {
     StepResult run{{"a", "restart", "a restart during the loss of"}, 1, RunVerdict::kPassed};
     run.restarted = std::move(restarted);
+    run.hit_used_program = true;
     SurviveAnswer answer{.steps = {run}};
     EXPECT_TRUE(complete_answer(cluster_, answer));
     return headline_of(answer);

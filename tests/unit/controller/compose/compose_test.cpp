@@ -6,6 +6,7 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "controller/compose/cluster.h"
+#include "controller/compose/container_events.h"
 #include "controller/compose/copy.h"
 #include "controller/compose/gaps.h"
 #include "controller/compose/inputs.h"
@@ -78,6 +79,43 @@ TEST_F(ComposeProject, SpreadsAllButTheEntryPointOverZones) {
   EXPECT_EQ(zones_with(), (Zones{{"app-1", "a"}, {"app-2", "b"}, {"db-1", "c"}, {"proxy-1", kNeverLostZone}}));
   EXPECT_THAT(read().value().find_node("db-1")->roles, ElementsAre("db", "exporter"));
   EXPECT_THAT(read().value().text, testing::Not(HasSubstr("hunter2")));
+}
+
+TEST_F(ComposeProject, SurviveSparesOnlyAnEntryPointThatMayBeABalancer) {
+  using Nodes = std::set<std::string>;
+  const auto spared = [&](const Nodes& lost, const Zones& zones = {}) {
+    const Cluster cluster = cluster_of("compose.yaml", "name = \"shop\"\n[compose]\nfiles = [\"compose.yaml\"]\n",
+                                       {.zones = zones, .lost_entries = lost, .model = model_.dump()},
+                                       planned_containers(model_), {"http://proxy:8080/", "redis://db:6379"})
+                                .value();
+    EXPECT_NE(cluster.find_node("db-1")->zone, kNeverLostZone) << "a store is no balancer";
+    EXPECT_EQ(cluster.find_node("app-1")->zone, "a") << "the others keep their zones";
+    EXPECT_EQ(cluster.find_node("proxy-1")->zone == kNeverLostZone, !cluster.placed.contains("proxy-1"));
+    return cluster.spared_entries;
+  };
+  EXPECT_EQ(spared({}), Nodes{"proxy-1"});
+  EXPECT_EQ(spared({"proxy-1"}), Nodes());
+  EXPECT_EQ(spared({}, {{"app", "a"}, {"db", "a"}}), Nodes()) << "it has only one zone behind it";
+  EXPECT_EQ(spared({}, {{"proxy", kNeverLostZone}}), Nodes()) << "the user has decided";
+}
+
+TEST_F(ComposeProject, TwoInspectionsShowExitsRestartsAndLostHealth) {
+  std::vector<Container> before = running();
+  for (Container& container : before) container.id = container.name();
+  std::vector<Container> now = before;
+  const auto named = [&](const char* id) -> Container& { return *std::ranges::find(now, id, &Container::id); };
+  named("app-1").pid = 0;
+  named("app-1").exit_code = 1;
+  named("app-1").finished_wall_ns = 900;
+  named("db-1").restarts = 2;
+  named("db-1").health = "unhealthy";
+  RecordedInstances records;
+  add_container_events(before, now, {.mono_ns = 500, .wall_ns = 1000}, records);
+  EXPECT_THAT(names_of(records.all), ElementsAre("app-1", "app-2", "db-1"));
+  std::vector<InstanceTrouble> troubles;
+  for (const InstanceEvent& event : records.events) troubles.push_back(event.trouble);
+  EXPECT_THAT(troubles, ElementsAre(InstanceTrouble::kCrash, InstanceTrouble::kRestart, InstanceTrouble::kReadiness));
+  EXPECT_EQ(records.events.at(0).first_mono_ns, 400);
 }
 
 TEST_F(ComposeProject, OptionsBeatLabelsWhichBeatTheEntryPoint) {

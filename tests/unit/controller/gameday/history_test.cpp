@@ -42,7 +42,9 @@ class History : public test::PlayedDay {
       verdict.expectation = "leader";
       verdict.title = "a leader again";
       verdict.definition = "eventually count(master.leads == 1) == 1";
-      verdict.verdict = elected_ <= 45 ? VerdictKind::kConfirmed : is_known_ ? VerdictKind::kKnownDeviation : VerdictKind::kRefuted;
+      verdict.verdict = elected_ <= 45 ? VerdictKind::kConfirmed
+                        : is_known_    ? VerdictKind::kKnownDeviation
+                                       : VerdictKind::kRefuted;
       verdict.unit = "s";
       verdict.measured = elected_;
       verdict.bound = 45;

@@ -55,11 +55,11 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
       << "what was seen is certain";
   const Judgement open = again_with(FindingCode::kFaultNotHit, "no packet matched the fault");
   EXPECT_EQ(open.verdict, RunVerdict::kInconclusive);
-  EXPECT_EQ(open.records.front().code, "fault-unproven");
+  EXPECT_EQ(open.records.front().code, VerdictCode::kFaultUnproven);
   EXPECT_EQ(open.records.front().kind, CheckKind::kAlways);
   EXPECT_EQ(open.records.front().rules, kJudgeRules);
   EXPECT_EQ(open.reason, "no packet matched the fault");
-  EXPECT_EQ(open.records.front().verdict, "inconclusive");
+  EXPECT_EQ(open.records.front().verdict, VerdictKind::kInconclusive);
   EXPECT_THAT(open.records.front().evidence, testing::HasSubstr("cannot attribute that to the fault"));
 }
 

@@ -190,8 +190,10 @@ const QuantityValues* find(const std::vector<QuantityValues>& all, const std::st
 
 TEST(Quantities, AnExpectationIsComparedByItsOutcomeAndItsTime) {
   const std::vector<std::vector<MeasuredRun>> sides{
-      {run_with({verdict("up", VerdictKind::kConfirmed, 3.2504, 10)}), run_with({verdict("up", VerdictKind::kRefuted, 12, 10)})},
-      {run_with({verdict("up", VerdictKind::kRefuted, {}, 10)}), run_with({verdict("up", VerdictKind::kInconclusive, {}, 10, 7)}),
+      {run_with({verdict("up", VerdictKind::kConfirmed, 3.2504, 10)}),
+       run_with({verdict("up", VerdictKind::kRefuted, 12, 10)})},
+      {run_with({verdict("up", VerdictKind::kRefuted, {}, 10)}),
+       run_with({verdict("up", VerdictKind::kInconclusive, {}, 10, 7)}),
        run_with({verdict("up", VerdictKind::kInconclusive, {}, 10)}), run_with({})}};
   const auto quantities = quantities_of(sides);
   const auto* const outcome = find(quantities, "expectation.up");

@@ -87,7 +87,9 @@ class RecordedSeries : public ResultsTest {
     verdict.bound = 20;
     verdict.watched = 30;
     if (as.judged) verdict.measured = as.unreachable_after;
-    verdict.verdict = !as.judged ? VerdictKind::kInconclusive : as.unreachable_after ? VerdictKind::kConfirmed : VerdictKind::kRefuted;
+    verdict.verdict = !as.judged             ? VerdictKind::kInconclusive
+                      : as.unreachable_after ? VerdictKind::kConfirmed
+                                             : VerdictKind::kRefuted;
     if (!as.unproven.empty()) {
       ASSERT_TRUE(store().add_event(*id, finding_event(30 * kSecond, {FindingCode::kFaultNotHit, as.unproven})));
     }

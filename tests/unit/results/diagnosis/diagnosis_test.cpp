@@ -5,10 +5,10 @@
 
 #include "agent/base/list.h"
 #include "results/diagnosis/diagnosis_text.h"
-#include "results/traffic/failure_scene.h"
 #include "results/diagnosis/instance_rules.h"
-#include "results/traffic/risks.h"
 #include "results/store/recorded_run.h"
+#include "results/traffic/failure_scene.h"
+#include "results/traffic/risks.h"
 #include "results/verdict/workloads/app_verdict.h"
 #include "tests/unit/results/evaluated.h"
 #include "tests/unit/results/verdict/services/shop_traffic.h"

@@ -156,16 +156,17 @@ TEST_F(ModelTest, EveryFormatHasTheCodesAndWhatQualifiesAPass) {
 }
 
 TEST_F(ModelTest, TheScoreCountsOnlyWhatWasConfirmedAsHeld) {
-  const auto score = [&](const std::vector<std::string>& kinds) {
+  using enum VerdictKind;
+  const auto score = [&](const std::vector<VerdictKind>& kinds) {
     run_.verdicts.clear();
-    for (const std::string& kind : kinds) run_.verdicts.push_back(verdict(kind, "", {}, {}));
+    for (const VerdictKind kind : kinds) run_.verdicts.push_back(verdict(kind, "", {}, {}));
     return make_report_model(test::evaluated(run_)).score;
   };
-  EXPECT_EQ(score({"confirmed"}), "the expectation held");
-  EXPECT_EQ(score({"confirmed", "found", "confirmed"}), "all 2 expectations held");
-  EXPECT_EQ(score({"confirmed", "known-deviation"}),
+  EXPECT_EQ(score({kConfirmed}), "the expectation held");
+  EXPECT_EQ(score({kConfirmed, kFound, kConfirmed}), "all 2 expectations held");
+  EXPECT_EQ(score({kConfirmed, kKnownDeviation}),
             "1 of 2 expectations held; 1 of 2 expectations did not hold, which is a known deviation");
-  EXPECT_EQ(score({"refuted", "inconclusive", "confirmed"}),
+  EXPECT_EQ(score({kRefuted, kInconclusive, kConfirmed}),
             "1 of 3 expectations did not hold; 1 of 3 expectations could not be decided");
 }
 

@@ -27,7 +27,7 @@ TEST_F(SummaryTest, GoldenFailedRun) {
 
 TEST_F(SummaryTest, GoldenPassedRun) {
   RunReport passed = report(RunVerdict::kPassed);
-  std::erase_if(passed.verdicts, [](const Check& verdict) { return verdict.verdict == "refuted"; });
+  std::erase_if(passed.verdicts, [](const Check& verdict) { return verdict.is_refuted(); });
   test::expect_golden("run-passed.txt", render_summary(passed, {}));
 }
 
@@ -78,7 +78,8 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   EXPECT_EQ(display(never), "FAIL: not within 1m09s, at most 40 s");
   EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, serves, 1, 1)), "ok: held for 1m00s");
   EXPECT_EQ(display(verdict(VerdictKind::kRefuted, serves, 0, 1)), "FAIL: was 0, must stay 1");
-  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, "always min(shop.ok) == 1", 0, 1)), "FAIL: was unhealthy, must stay healthy");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, "always min(shop.ok) == 1", 0, 1)),
+            "FAIL: was unhealthy, must stay healthy");
   EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, least, 4, 3)), "ok: never below 4, at least 3");
   EXPECT_EQ(display(verdict(VerdictKind::kRefuted, least, 2, 3)), "FAIL: down to 2, at least 3");
   EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, most, 12.5, 20)), "ok: never above 12.5 ms, at most 20 ms");
@@ -95,8 +96,10 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   forgiven.violated_seconds = 17;
   EXPECT_EQ(display(forgiven), "ok: except for 17 s");
   // The numbers could belong to either of the two comparisons.
-  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, least + " and sum(master.leads) == 1", 0, 1)), "FAIL: was 0, limit 1");
-  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, "always sum(write.lost) <= 0", 451, 0)), "FAIL: up to 451, at most 0");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, least + " and sum(master.leads) == 1", 0, 1)),
+            "FAIL: was 0, limit 1");
+  EXPECT_EQ(display(verdict(VerdictKind::kRefuted, "always sum(write.lost) <= 0", 451, 0)),
+            "FAIL: up to 451, at most 0");
   EXPECT_EQ(display(verdict(VerdictKind::kRefuted, "always max(write.acknowledged) <= baseline + 10", 421, 151)),
             "FAIL: 270 too many");
   Check often = verdict(VerdictKind::kRefuted, serves, 0, 1);
@@ -114,7 +117,8 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   found.failed_in = "at-40";
   EXPECT_EQ(display(found), "->: in no phase");
   // The number may stand on either side.
-  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, "always 3 <= sum(app.answers)", 4, 3)), "ok: never below 4, at least 3");
+  EXPECT_EQ(display(verdict(VerdictKind::kConfirmed, "always 3 <= sum(app.answers)", 4, 3)),
+            "ok: never below 4, at least 3");
 }
 
 TEST_F(SummaryTest, TimesAfterAFaultCountFromItsHeal) {
@@ -147,7 +151,8 @@ TEST_F(SummaryTest, TimesCountFromTheNewestOfSeveralFaults) {
 TEST_F(SummaryTest, WhatHadToBeBeforeALateFaultCountsFromItsPhase) {
   RunReport run = report(RunVerdict::kPassed);
   for (FaultEvidenceRecord& evidence : run.evidence) evidence.reported.set_from_mono_ns(kFault + 5 * kSecond);
-  const auto display = describe_verdict(run, verdict(VerdictKind::kConfirmed, "min(net.reachable) == 1 within 4s", 0, 4));
+  const auto display =
+      describe_verdict(run, verdict(VerdictKind::kConfirmed, "min(net.reachable) == 1 within 4s", 0, 4));
   EXPECT_EQ(display.measured, "at once");
   EXPECT_EQ(display.bound, "at most 4 s");
 }
@@ -159,7 +164,8 @@ TEST_F(SummaryTest, TimesCountFromTheFaultWhereverTheirPhaseBegins) {
       describe_verdict(run, verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", 4.26, 31));
   EXPECT_EQ(display.measured, "after 24 s");
   EXPECT_EQ(display.bound, "at most 51 s");
-  const auto before = describe_verdict(run, verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", 0, 31));
+  const auto before =
+      describe_verdict(run, verdict(VerdictKind::kConfirmed, "sum(app.answers) == 3 within 10s", 0, 31));
   EXPECT_EQ(before.measured, "within 20 s") << "it was so when its phase began";
   Check never = verdict(VerdictKind::kRefuted, "sum(app.answers) == 3 within 10s", std::nullopt, 31);
   never.watched = 40;

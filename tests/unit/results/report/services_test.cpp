@@ -7,6 +7,7 @@
 #include "results/report/markdown.h"
 #include "results/report/run_summary.h"
 #include "results/report/services/survival.h"
+#include "results/verdict/services/service_verdict.h"
 #include "results/verdict/verdict.h"
 #include "tests/unit/results/report/summary_fixture.h"
 #include "tests/unit/results/verdict/services/shop_traffic.h"
@@ -25,7 +26,9 @@ using testing::HasSubstr;
 // Zone b is lost for 60 s, and the recovery lasts as long.
 void add_run(Survival& survival, const ZoneCase& step, RunReport run, const Acceptances& accepts = {}) {
   run.run.started_wall_ns = 1;
+  survival.spec.accepts_probes = true;
   survival.add_step(step, run, accepts);
+  survival.steps.back().hit_used_program = true;  // these runs have no connections
   survival.runs.push_back(SurvivalRun::of(survival.steps.back(), run));
 }
 
@@ -113,6 +116,7 @@ TEST_F(WritesInReports, OneWrongWriteFailsTheRun) {
       {"more than once", [](ServiceWrite& write) { write.outcome = WriteOutcome::kUnanswered, write.copies = 2; }},
       {"1 refused write took effect", [](ServiceWrite& write) { write.outcome = WriteOutcome::kRefused; }},
       {"another one already had", [](ServiceWrite& write) { write.repeats = "number 17"; }},
+      {"only some reads", [](ServiceWrite& write) { write.is_partly_found = true; }},
       {"wrong data", [](ServiceWrite& write) { write.outcome = WriteOutcome::kWrongData; }}};
   for (const auto& [text, spoil] : flaws) {
     writes() = right;
@@ -132,6 +136,26 @@ TEST_F(WritesInReports, AnEarlierWriteMustBeInReachOnceTheServiceHasRecovered) {
   EXPECT_EQ(judged().front(), "failed") << "the writes that it covers are not read";
   writes().front().copies = 0;
   EXPECT_EQ(judged().front(), "failed") << "nor does it cover one that is also gone after the heal";
+}
+
+TEST_F(WritesInReports, ReadsThatFailAreAnOutageAndNoLoss) {
+  writes().front().reach = WriteReach::kUnanswered;
+  EXPECT_THAT(judged(), ElementsAre("failed", "held", "held", "objective-missed"));
+  EXPECT_EQ(answer_without_b(run_).headline(), "shop does not survive the loss of zone b");
+}
+
+TEST_F(WritesInReports, AStepOfSurviveCannotPassUnlessTheSurvivorsHaveShownTheEarlierWrites) {
+  const auto verdict_of_writes = [&] {
+    return check_services(run_, judge_services(run_), /*is_zone_test=*/true).back().verdict;
+  };
+  EXPECT_EQ(verdict_of_writes(), VerdictKind::kInconclusive);
+  writes().front().reach = WriteReach::kFound;
+  EXPECT_EQ(verdict_of_writes(), VerdictKind::kConfirmed);
+  writes().front().reach.reset();
+  run_.plan.expects_outage = true;
+  EXPECT_EQ(verdict_of_writes(), VerdictKind::kConfirmed) << "a brief loss has no time for that";
+  run_.events.push_back(finding_event(kFault, {FindingCode::kMilderThanPowerLoss, "unsynced writes were kept"}));
+  EXPECT_EQ(verdict_of_writes(), VerdictKind::kInconclusive);
 }
 
 TEST_F(WritesInReports, APassSaysSoUnlessTheSurvivorsHaveFoundAllEarlierWrites) {

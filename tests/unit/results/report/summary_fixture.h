@@ -42,7 +42,9 @@ class SummaryTest : public ReportTest {
     record.bound = bound;
     record.unit = definition.find("within") == std::string::npos ? "" : "s";
     record.kind = parse_enum<CheckKind>(definition.substr(0, definition.find(' '))).value_or(CheckKind::kEventually);
-    record.code = kind == VerdictKind::kConfirmed ? VerdictCode::kHeld : kind == VerdictKind::kRefuted ? VerdictCode::kViolated : VerdictCode::kNoData;
+    record.code = kind == VerdictKind::kConfirmed ? VerdictCode::kHeld
+                  : kind == VerdictKind::kRefuted ? VerdictCode::kViolated
+                                                  : VerdictCode::kNoData;
     record.condition = definition.substr(definition.find(' ') + 1);
     record.rules = kJudgeRules;
     return record;

@@ -29,7 +29,7 @@ TEST(EnumNames, StayAsTheyAreStored) {
   expect_enum_names<explore::Purpose>("survey control search confirm shrink rate rung");
   expect_enum_names<SocketKind>("tcp udp unix");
   expect_enum_names<FindingEffect>("aborted invalid unproven inconclusive note");
-  expect_enum_names<InstanceTrouble>("not-created not-placed not-due liveness restart readiness warning");
+  expect_enum_names<InstanceTrouble>("not-created not-placed not-due crash exit liveness restart readiness warning");
   expect_enum_names<FailureCause>("response timeout connection name tls not-sent page similar-page wrong-data");
   expect_enum_names<ObjectiveOutcome>(
       "met missed still-failing too-few-requests not-observed short-of-cpu similar-page");
@@ -38,7 +38,8 @@ TEST(EnumNames, StayAsTheyAreStored) {
       "note phase fault process violation abort clock address name bound external-traffic early-end other-page "
       "rate-test undeclared silent unhealthy-before unhealthy-at-end finding judged series-finished");
   expect_enum_names<CheckKind>("always never eventually once invariant service workload");
-  expect_enum_names<Question>("holds during-fault after-heal writes restarted ready-during-fault ready-after-heal");
+  expect_enum_names<Question>(
+      "holds during-fault after-heal writes restarted whole ready-during-fault ready-after-heal");
   expect_enum_names<GameDayEnd>("running completed stopped halted blocked interrupted");
   expect_enum_names<RunVerdict>("running passed failed inconclusive invalid aborted interrupted");
   expect_enum_names<ProofStatus>("proven incomplete unproven pending not-injected");

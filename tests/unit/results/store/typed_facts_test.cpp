@@ -93,9 +93,10 @@ TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
 
   std::vector<std::string> verdicts;
   for (const Check& verdict : store->verdicts(1).value_or(std::vector<Check>{})) {
-    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", verdict.rules, to_string(verdict.verdict), to_string(verdict.code),
-                                   to_string(verdict.kind), verdict.condition, verdict.violations, verdict.among.size(),
-                                   fmt::join(verdict.held_in, "+"), verdict.failed_in));
+    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", verdict.rules, to_string(verdict.verdict),
+                                   to_string(verdict.code), to_string(verdict.kind), verdict.condition,
+                                   verdict.violations, verdict.among.size(), fmt::join(verdict.held_in, "+"),
+                                   verdict.failed_in));
   }
   EXPECT_THAT(
       verdicts,

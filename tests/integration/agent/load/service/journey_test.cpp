@@ -571,6 +571,33 @@ TEST(JourneyWrites, IncludeTheWrongDataThatAProgramReports) {
   }
 }
 
+TEST(JourneyWrites, IncludeTheWrongDataThatAStepDeclares) {
+  std::atomic<int> version{2};
+  const Server server = http_server([&](const Request&) { return Response{200, fmt::format("[{}]", version.load())}; });
+  DrivenClient client(client_for("[[service.step]]\nhttp = 'URL/'\nwrong = '.body[0] < 2'", server.url("")));
+  ASSERT_TRUE(client.is_served());
+  EXPECT_TRUE(client.writes.empty());
+  version = 1;
+  ASSERT_TRUE(client.run_until([&] { return !client.writes.empty(); }));
+  EXPECT_EQ(client.writes.begin()->second.outcome(), ServiceReport::Write::WRONG_DATA);
+}
+
+TEST(JourneyPrograms, MustFailWhileTheyCannotReachAnything) {
+  const Server server = http_server([](const Request&) { return Response{}; });
+  const auto problem_of = [&](const std::string& keys) {
+    zonequake::Query query = client_for(keys, server.url("/"));
+    query.mutable_service()->set_proves_failure(true);
+    const ServiceReport report = trial_of(query);
+    return report.failures().empty() ? "" : "failed: " + report.failures(0).detail();
+  };
+  EXPECT_EQ(problem_of("command = ['curl', '-s', '--noproxy', '*', 'URL']"), "");
+  EXPECT_THAT(problem_of("command = ['sh', '-c', 'curl -s --noproxy \\* URL; true']"), HasSubstr("succeeds even when"));
+  const char* const program = R"(client = ['sh', '-c', '''while IFS=:, read -r _ id _; do
+    curl -s --noproxy \* URL && outcome=ok || outcome={}; echo "{{\"id\":$id,\"outcome\":\"$outcome\"}}"; done'''])";
+  EXPECT_EQ(problem_of(fmt::format(fmt::runtime(program), "fail")), "");
+  EXPECT_THAT(problem_of(fmt::format(fmt::runtime(program), "ok")), HasSubstr("succeeds even when"));
+}
+
 TEST(JourneyWrites, GoToAStoreByItsUrl) {
   for (const auto make : {make_redis, make_postgres}) {
     const std::unique_ptr<Store> store = make();

@@ -28,6 +28,35 @@ class PageOfBaseline : public testing::Test {
   std::optional<ExpectedPage> page_;
 };
 
+TEST_F(PageOfBaseline, HasAKindOfBody) {
+  const auto accepts_after = [&](const std::string& usual, const std::string& later) {
+    learn({"http://shop/cart"});
+    EXPECT_FALSE(page_->expected_instead_of(usual, now_));
+    return accepts("http://shop/cart") && !page_->expected_instead_of(later, now_);
+  };
+  EXPECT_TRUE(accepts_after(R"({"order": 1, "total": 2})", "\xef\xbb\xbf []"));
+  EXPECT_TRUE(accepts_after("17", "ok"));
+  EXPECT_TRUE(accepts_after("\x89PNG\x1a", "<\x01\x02")) << "binary data may begin with any byte";
+  for (const char* const later : {"<h1>Could not connect</h1>", "", "Service unavailable"})
+    EXPECT_FALSE(accepts_after("{}", later)) << later;
+  query_.mutable_service()->set_is_probe(true);
+  EXPECT_TRUE(accepts_after("{}", "ok"));
+}
+
+TEST_F(PageOfBaseline, MayBeALoginThatTheUserDidNotName) {
+  const auto ends_on_login = [&](const std::string& url, const char* body = "<p>") {
+    learn({url});
+    EXPECT_FALSE(page_->expected_instead_of(body, now_));
+    return page_->ends_on_login();
+  };
+  EXPECT_TRUE(ends_on_login("http://shop/users/sign_in?next=/cart"));
+  EXPECT_TRUE(ends_on_login("http://shop/anmelden", "<input type=password>"));
+  EXPECT_FALSE(ends_on_login("http://shop/authors"));
+  EXPECT_FALSE(ends_on_login("http://shop/cart", "<input type=password>"));
+  query_.mutable_http()->set_url("http://shop/logout");
+  EXPECT_FALSE(ends_on_login("http://shop/login"));
+}
+
 TEST_F(PageOfBaseline, IsTheWholeUrl) {
   learn({"http://shop/cart"});
   EXPECT_EQ(page_->other_page(), "");

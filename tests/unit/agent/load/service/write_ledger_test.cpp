@@ -39,6 +39,7 @@ class WriteLedgerTest : public testing::Test {
     for (const LedgerWrite& each : report.writes()) {
       if (each.has_copies()) copies_[each.unique()] = each.copies();
       details_[each.unique()] = each.detail();
+      if (each.is_partly_found()) partly_found_.insert(each.unique());
     }
     state_ = report.read_back();
   }
@@ -61,6 +62,7 @@ class WriteLedgerTest : public testing::Test {
   };
   std::map<std::string, std::uint32_t> copies_;
   std::map<std::string, std::string> details_;
+  std::set<std::string> partly_found_;
   zonequake::ServiceReport::ReadBack state_;
 };
 
@@ -91,6 +93,17 @@ TEST_F(EarlierWritesTest, AreFoundOnceTheServiceHasRecovered) {
   run_for(10s);
   EXPECT_THAT(state_.earlier(), testing::Each(State::FOUND));
   EXPECT_FALSE(state_.reads_earlier());
+}
+
+TEST_F(EarlierWritesTest, AreNotMissingBecauseTheirReadsFail) {
+  begin_fault({{}, {}});
+  answer_ = [&, first =
+                    fmt::format("other{}", server_.size() - 2)](const std::string& id) -> Result<WriteLedger::Reading> {
+    if (id == first) return fail(ErrorCode::kUnavailable, "timeout");
+    return truth(id);
+  };
+  run_for(1min);
+  EXPECT_THAT(state_.earlier(), testing::ElementsAre(State::UNANSWERED, State::FOUND));
 }
 
 TEST_F(EarlierWritesTest, StayMissedIfOnlyTheHealBringsThemBack) {
@@ -137,14 +150,14 @@ TEST_F(WriteLedgerTest, ReadsOnlyAfterTheTimeToSettle) {
   run_for(9s);
   server_[cached].copies = 0;
   server_[redelivered].copies = 2;
-  run_for(3s);
+  run_for(4s);
   EXPECT_EQ(copies_.at(lagging), 1U);
   EXPECT_EQ(copies_.at(lost), 0U);
   EXPECT_EQ(copies_.at(cached), 0U);
   EXPECT_EQ(copies_.at(redelivered), 2U);
 }
 
-TEST_F(WriteLedgerTest, AWriteThatOnlyOneReadFindsIsUndecided) {
+TEST_F(WriteLedgerTest, AWriteThatOnlySomeReadsFindIsAFlawOfItsOwn) {
   prove();
   const std::string late = write({.visible_from = now_ + 10'500ms}), early = write({});
   ledger_.read_back(now_);
@@ -152,9 +165,19 @@ TEST_F(WriteLedgerTest, AWriteThatOnlyOneReadFindsIsUndecided) {
   server_[early].copies = 0;
   run_for(1min);
   EXPECT_EQ(state_.pending(), 0U);
-  EXPECT_FALSE(copies_.contains(late));
-  EXPECT_FALSE(copies_.contains(early));
-  EXPECT_THAT(details_.at(late), testing::HasSubstr("one of two reads"));
+  EXPECT_THAT(partly_found_, testing::ElementsAre(late, early));
+}
+
+TEST_F(WriteLedgerTest, CallsNoWriteLostThatOneOfThreeReplicasHas) {
+  prove();
+  for (int i = 0; i < 300; ++i) write({});
+  std::mt19937 random(1);
+  answer_ = [&](const std::string& id) { return random() % 3 == 0 ? truth(id) : WriteLedger::Reading{0, 404}; };
+  ledger_.read_back(now_);
+  run_for(1min);
+  EXPECT_EQ(state_.pending(), 0U);
+  EXPECT_THAT(copies_, testing::Each(testing::Pair(testing::_, 1U)));
+  EXPECT_GT(partly_found_.size(), 200U);
 }
 
 // The controller gives up on a client that shows no progress for some time.

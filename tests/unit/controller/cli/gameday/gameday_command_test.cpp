@@ -107,7 +107,8 @@ TEST_F(GameDayTable, HasTheStepsOfAllEntriesAndTheirAcceptedFailures) {
     record({.verdict = RunVerdict::kFailed});
     ASSERT_TRUE(store().put_verdicts(day.experiments[i].run.emplace(i + 1), refuted));
   }
-  const std::string table = table_of_faults(Survival::load(store(), read_answers(planned, day, store()).at(0)).value()).render(200, false);
+  const std::string table =
+      table_of_faults(Survival::load(store(), read_answers(planned, day, store()).at(0)).value()).render(200, false);
   EXPECT_THAT(table, AllOf(testing::ContainsRegex("flap +failed, accepted +failed +not run"),
                            HasSubstr("Not run: restart in c")));
   EXPECT_THAT(read_answers(planned, day, store()).at(0).services, testing::ElementsAre("shop"));

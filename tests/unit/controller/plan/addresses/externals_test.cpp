@@ -107,7 +107,7 @@ TEST(Externals, StayWithTheRestOfTwoZonesEvenIfThatHasFewerNodes) {
   EXPECT_NE(test::find_entry(plan.schedules[0], Direction::kEgress, plan.external_ids.first), nullptr);
   EXPECT_EQ(test::find_entry(plan.schedules[2], Direction::kEgress, plan.external_ids.first), nullptr);
   EXPECT_THAT(plan.blast.zones_cut, testing::ElementsAre("a"));
-  EXPECT_TRUE(plan.faults[0].hit.contains(0));
+  EXPECT_TRUE(plan.faults[0].impact.harmed.contains(0));
 }
 
 TEST(Externals, OnlyTheWordOutsideSelectsIt) {

@@ -93,8 +93,7 @@ TEST_F(RestartedApp, IsUndecidedIfItWasIdle) {
   for (const bool tries : {false, true}) {
     EXPECT_EQ(judged({kHealthChecks, kHealthChecks, kHealthChecks, tries}), VerdictKind::kInconclusive);
     add("c1", {});
-    EXPECT_EQ(check_restarts(run_).at(0).verdict, VerdictKind::kInconclusive)
-        << "a busy one proves nothing for it";
+    EXPECT_EQ(check_restarts(run_).at(0).verdict, VerdictKind::kInconclusive) << "a busy one proves nothing for it";
   }
 }
 

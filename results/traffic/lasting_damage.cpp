@@ -1,0 +1,189 @@
+#include "results/traffic/lasting_damage.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "results/records/replicas.h"
+#include "results/store/recorded_run.h"
+#include "results/traffic/request_paths.h"
+
+namespace zq {
+namespace {
+
+using Kind = LastingDamage::Kind;
+
+// A program may choose another port from here on at each start. It is Linux's default.
+constexpr std::uint16_t kFirstEphemeralPort = 32768;
+// Equals have shared the work if each had between a half and twice of their mean.
+constexpr double kSpreadOfEquals = 2;
+// Health checks go on, and a balancer may bring an instance back slowly.
+constexpr double kShareAfterReturn = 0.25;
+
+// A program's listening socket.
+struct OpenPort {
+  Party party;
+  std::uint16_t port = 0;
+  std::string program;
+
+  [[nodiscard]] auto key() const { return std::tie(party, port); }
+  bool operator<(const OpenPort& other) const { return key() < other.key(); }
+};
+
+// The new connections a second that a server got.
+struct ServerShare {
+  double before = 0, now = 0;
+};
+
+class DamageSearch {
+ public:
+  explicit DamageSearch(const RecordedRun& recorded)
+      : recorded_(recorded), scene_(scene_after_heal(recorded)), departed_(departed_nodes(recorded)) {
+    for (const ConnectionSample& sample : recorded.connections.samples) {
+      const MonoTime at = mono_from_ns(sample.at_mono_ns);
+      if (at <= scene_.start) last_before_[sample.node] = &sample;
+      if (at > scene_.stage.from && at <= scene_.until) last_after_[sample.node] = &sample;
+    }
+    for (const RecordedFault& fault : recorded.plan.faults) {
+      harmed_.insert(fault.lost.begin(), fault.lost.end());
+      harmed_.insert(fault.degraded.begin(), fault.degraded.end());
+      if (fault.processes) harmed_.insert(fault.hit.begin(), fault.hit.end());
+    }
+  }
+
+  std::set<LastingDamage> find() {
+    add_exits();
+    add_closed_ports();
+    add_servers_apart();
+    add_unused_servers();
+    add_nodes_without_samples();
+    return std::move(found_);
+  }
+
+ private:
+  static std::set<std::string> departed_nodes(const RecordedRun& recorded) {
+    return findings_in(recorded.events).nodes(FindingCode::kNodeLost);
+  }
+
+  [[nodiscard]] bool is_judged(const Party& party) const {
+    return scene_.reached.contains(party) && party.is_of_user() && !party.is_pod() && !party.is_task() &&
+           !departed_.contains(party.node);
+  }
+
+  // A job may end by itself, and a fault may have ended what the requests do not need.
+  void add_exits() {
+    for (const InstanceEvent& event : recorded_.instances.events) {
+      if (event.trouble != InstanceTrouble::kCrash && event.trouble != InstanceTrouble::kExit) continue;
+      const InstanceRecord& instance = recorded_.instances.all[event.instance];
+      const Party party{instance.node, instance.owner};
+      const bool is_crash_of_survivor = event.trouble == InstanceTrouble::kCrash && !harmed_.contains(party.node);
+      if (is_crash_of_survivor || is_judged(party)) found_.insert({Kind::kExited, party, 0, event.reason});
+    }
+  }
+
+  [[nodiscard]] std::set<OpenPort> ports_in(const std::map<std::string, const ConnectionSample*>& samples) const {
+    std::set<OpenPort> ports;
+    for (const ListenerRecord& listener : recorded_.connections.listeners) {
+      const auto sample = samples.find(listener.node);
+      if (sample != samples.end() && sample->second->at_mono_ns == listener.at_mono_ns &&
+          listens_to_other_hosts(listener))
+        ports.insert({{listener.node, listener.owner}, listener.port, listener.program});
+    }
+    return ports;
+  }
+
+  // Only a leader may have a port, and a scheduler may give a replacement another one.
+  void add_closed_ports() {
+    const std::set<OpenPort> before = ports_in(last_before_), now = ports_in(last_after_);
+    std::set<std::pair<Party, std::uint16_t>> called;
+    for (const LinkFacts& facts : scene_.links) {
+      const PartyLink& link = facts.link;
+      if (facts.before.established > 0 || facts.before.opened > 0)
+        called.emplace(link.inbound ? link.party : link.peer, link.to.port);
+    }
+    for (const OpenPort& old : before) {
+      const auto sample = last_after_.find(old.party.node);
+      if (!is_judged(old.party) || old.port >= kFirstEphemeralPort || !called.contains({old.party, old.port}) ||
+          now.contains(old) || sample == last_after_.end() || sample->second->omitted > 0)
+        continue;
+      const bool is_gone = std::ranges::count(now, old.party, &OpenPort::party) == 0;
+      const auto replaces_it = [&](const OpenPort& other) {
+        if (before.contains(other)) return false;
+        if (other.port == old.port) return may_be_same_program(other.program, old.program);
+        return is_gone && other.program == old.program &&
+               std::ranges::count(before, other.party, &OpenPort::party) == 0;
+      };
+      if (std::ranges::none_of(now, replaces_it)) found_.insert({Kind::kNotListening, old.party, old.port});
+    }
+  }
+
+  void add_servers_apart() {
+    for (const LinkFacts& facts : scene_.links) {
+      const PartyLink& link = facts.link;
+      if (!scene_.joins_peers(link) || (!is_judged(link.party) && !is_judged(link.peer))) continue;
+      // Either end may be the one that stays alone.
+      for (const Party& member : {link.party, link.peer}) {
+        if (harmed_.contains(member.node) && scene_.stays_apart(facts, member))
+          found_.insert({Kind::kApart, member, link.to.port});
+      }
+    }
+  }
+
+  // Only new connections count, because a pool may keep those that it has. Peers get work according to their roles.
+  void add_unused_servers() {
+    std::map<std::pair<std::string, std::uint16_t>, std::map<Party, ServerShare>> equals;
+    std::set<Party> members;
+    for (const LinkFacts& facts : scene_.links) {
+      const PartyLink& link = facts.link;
+      if (scene_.joins_peers(link) && without_numbers(link.party.owner) == without_numbers(link.peer.owner))
+        members.insert({link.party, link.peer});
+      if (link.inbound || link.party.owner == kOwnPrograms || !facts.is_counted || !is_judged(link.peer)) continue;
+      ServerShare& share = equals[{without_numbers(link.peer.owner), link.to.port}][link.peer];
+      share.before += facts.before.opened;
+      share.now += facts.now.opened;
+    }
+    for (const auto& [kind, servers] : equals) {
+      ServerShare all;
+      for (const auto& [server, share] : servers) all = {all.before + share.before, all.now + share.now};
+      const double mean = all.before / static_cast<double>(servers.size());
+      for (const auto& [server, share] : servers) {
+        const bool has_shared =
+            share.before >= std::max(kLeastRequests, mean / kSpreadOfEquals) && share.before <= mean * kSpreadOfEquals;
+        const double taken_over = (all.now - share.now) - (all.before - share.before);
+        if (has_shared && harmed_.contains(server.node) && !members.contains(server) &&
+            share.now < kShareAfterReturn * share.before && taken_over >= share.before / kSpreadOfEquals)
+          found_.insert({Kind::kUnused, server, kind.second});
+      }
+    }
+  }
+
+  // A large cluster has samples of only some nodes.
+  void add_nodes_without_samples() {
+    const bool are_all_sampled = recorded_.nodes.size() <= kMostSampledNodes;
+    for (const NodeRecord& node : recorded_.nodes) {
+      if (node.agentless() || departed_.contains(node.name)) continue;
+      const bool had_sample = last_before_.contains(node.name);
+      if (had_sample ? !last_after_.contains(node.name) : are_all_sampled || last_before_.empty())
+        found_.insert({Kind::kNotSampled, {node.name, ""}});
+    }
+  }
+
+  const RecordedRun& recorded_;
+  const FailureScene scene_;
+  const std::set<std::string> departed_;
+  std::map<std::string, const ConnectionSample*> last_before_, last_after_;  // by node
+  std::set<std::string> harmed_;
+  std::set<LastingDamage> found_;
+};
+
+}  // namespace
+
+std::vector<LastingDamage> find_lasting_damage(const RecordedRun& recorded) {
+  std::vector<LastingDamage> weightiest;
+  std::set<std::string> nodes;
+  for (const LastingDamage& damage : DamageSearch(recorded).find()) {
+    if (nodes.insert(damage.party.node).second) weightiest.push_back(damage);
+  }
+  return weightiest;
+}
+
+}  // namespace zq

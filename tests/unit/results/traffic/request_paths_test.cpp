@@ -1,0 +1,119 @@
+#include "results/traffic/request_paths.h"
+
+#include <gmock/gmock.h>
+
+#include "results/traffic/risks.h"
+#include "tests/unit/results/traffic/sampled_project.h"
+
+namespace zq {
+namespace {
+
+using test::balanced_project;
+using test::SampledProject;
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+// `web` gets the requests and uses db2. `lost` is the only node of zone a.
+SampledProject project_that_loses(const std::string& lost) {
+  SampledProject project({{"web", "never-lost"}, {"db2", "b"}, {lost, "a"}});
+  project.enter_at("web", 8000);
+  project.listen("db2", 5432, "postgres");
+  project.call("web", "db2", 5432, {});
+  return project;
+}
+
+bool has_hit(SampledProject project) { return has_hit_used_program(project.run(), scene_after_heal(project.run())); }
+
+std::set<std::string> balancers_of(SampledProject project) {
+  return find_balancers(project.run(), scene_after_heal(project.run()));
+}
+
+std::vector<RiskKind> kinds_of_risks(SampledProject project) {
+  std::vector<RiskKind> kinds;
+  for (const Risk& risk : find_risks(project.run())) kinds.push_back(risk.kind);
+  return kinds;
+}
+
+TEST(RequestPaths, AFaultMattersIfItTakesAUsedProgramOrItsReplicaOrPeer) {
+  EXPECT_TRUE(has_hit(balanced_project()));
+  SampledProject admin = project_that_loses("admin");
+  admin.listen("admin", 9000, "php");
+  EXPECT_FALSE(has_hit(admin));
+  SampledProject replica = project_that_loses("db1");
+  replica.listen("db1", 5432, "postgres");
+  EXPECT_TRUE(has_hit(replica));
+  SampledProject peer = project_that_loses("standby");
+  peer.listen("standby", 5432, "postgres");
+  peer.call("standby", "db2", 5432, {10, 0, 10});
+  EXPECT_TRUE(has_hit(peer));
+  SampledProject unsampled = balanced_project();
+  unsampled.run().connections = {};
+  EXPECT_FALSE(has_hit(unsampled));
+}
+
+TEST(RequestPaths, ABalancerConnectsToOnePortInSeveralZones) {
+  EXPECT_THAT(balancers_of(balanced_project()), ElementsAre("proxy"));
+  SampledProject project = project_that_loses("cache");
+  project.listen("cache", 6379, "redis-server");
+  project.call("web", "cache", 6379, {});
+  EXPECT_THAT(balancers_of(project), IsEmpty());
+  project.call("web", "db2", 6379, {0, 1, 0});
+  EXPECT_THAT(balancers_of(project), ElementsAre("web")) << "a backup that only the fault shows";
+}
+
+TEST(RequestPaths, AProxyIsFoundOnlyIfAServerBehindItWasLost) {
+  const auto proxy_of = [](SampledProject project) {
+    const ServiceStage& stage = project.run().result.services.at(0).stages.at(0).stage;
+    return find_proxy_of_lost_server(project.run(), "shop", stage).value_or(Party()).node;
+  };
+  EXPECT_EQ(proxy_of(balanced_project()), "proxy");
+  EXPECT_EQ(proxy_of(project_that_loses("admin")), "");
+}
+
+TEST(RisksOfPass, AWorkerThatDoesNothingButWaitIsToldFromOneThatGoesOn) {
+  for (const bool has_other_work : {false, true}) {
+    SampledProject project = balanced_project({{"queue1", "a"}, {"queue2", "b"}, {"worker", "b"}, {"mail", "c"}});
+    for (const char* const queue : {"queue1", "queue2"}) project.listen(queue, 6379, "redis-server");
+    project.call("app2", "queue1", 6379, {10, 0, 10});
+    project.call("app2", "queue2", 6379, {0, 10, 0});
+    project.call("worker", "queue1", 6379, {10, 0, 10}, SampledProject::Use::kKeptConnection,
+                 [](ConnectionGroup& group) { group.established = 1; });
+    if (has_other_work) project.call("worker", "mail", 25, {});
+    EXPECT_THAT(kinds_of_risks(project), ElementsAre(has_other_work ? RiskKind::kStillWaiting : RiskKind::kOnlyWaited));
+  }
+}
+
+TEST(RisksOfPass, AServerOnTheSamePortReplacesALostOneOnlyIfItDoesItsWork) {
+  for (const std::uint32_t rate : {10U, 20U}) {
+    SampledProject project = balanced_project({{"cache", "a"}, {"sessions", "b"}});
+    for (const char* const server : {"cache", "sessions"}) project.listen(server, 6379, "redis-server");
+    project.call("app2", "cache", 6379, {10, 0, 10}, SampledProject::Use::kKeptConnection,
+                 [](ConnectionGroup& group) { group.dropped = group.attempts = 4; });
+    project.call("app2", "sessions", 6379, {10, rate, 10});
+    EXPECT_EQ(kinds_of_risks(project), rate == 10 ? std::vector{RiskKind::kStillWaiting} : std::vector<RiskKind>());
+  }
+}
+
+TEST(RisksOfPass, ANewNeedOfTheLostZoneAndANewErrorCallForALongerFault) {
+  SampledProject project = balanced_project({{"tokens", "a"}});
+  const auto logs = [&](const std::string& node) {
+    SampledProject logging = project;
+    logging.call("proxy", "app1", 8000, {0, 0, 0}, SampledProject::Use::kKeptConnection,
+                 [](ConnectionGroup& group) { group.dropped = group.attempts = 4; });
+    logging.run().logs.patterns = {{.node = node,
+                                    .source = "log",
+                                    .owner = node,
+                                    .example = "error: cannot renew the lease",
+                                    .first_mono_ns = SampledProject::at(1),
+                                    .counts = std::vector<std::uint32_t>(SampledProject::kHeal, 1)}};
+    return kinds_of_risks(logging);
+  };
+  EXPECT_THAT(logs("app2"), ElementsAre(RiskKind::kRepeatedError));
+  EXPECT_THAT(logs("proxy"), IsEmpty()) << "it checks the health of a lost server";
+  project.call("app2", "tokens", 443, {0, 0, 0}, SampledProject::Use::kKeptConnection,
+               [](ConnectionGroup& group) { group.dropped = group.attempts = 4; });
+  EXPECT_THAT(kinds_of_risks(project), ElementsAre(RiskKind::kKeptFailing));
+}
+
+}  // namespace
+}  // namespace zq

@@ -1,0 +1,104 @@
+#include "results/verdict/services/wholeness.h"
+
+#include <gmock/gmock.h>
+
+#include <random>
+
+#include "tests/unit/results/traffic/sampled_project.h"
+
+namespace zq {
+namespace {
+
+using test::balanced_project;
+using test::SampledProject;
+using testing::ElementsAre;
+
+std::vector<std::string> wholeness_of(SampledProject project) {
+  std::vector<std::string> texts;
+  for (const Check& check : check_wholeness(project.run()))
+    texts.push_back(check.subject + " " + std::string(to_string(check.verdict)));
+  return texts;
+}
+
+// Three members of a store, of which the apps use the second. The first listens until `listens_until`.
+SampledProject project_with_store(int listens_until, std::uint32_t after, int end = SampledProject::kHeal + 152) {
+  SampledProject project = balanced_project({{"vault1", "a"}, {"vault2", "b"}, {"vault3", "c"}}, {10, 0, 10}, end);
+  for (const std::string member : {"vault1", "vault2", "vault3"})
+    project.listen(member, 8201, "vault", SampledProject::kStart, member == "vault1" ? listens_until : end);
+  project.call("app2", "vault2", 8201, {});
+  project.call("vault2", "vault3", 8201, {});
+  project.call("vault2", "vault1", 8201, {10, 0, after});
+  return project;
+}
+
+TEST(Wholeness, HoldsIfAllIsAsBefore) {
+  EXPECT_THAT(wholeness_of(balanced_project()), ElementsAre("cluster confirmed"));
+  EXPECT_THAT(wholeness_of(project_with_store(1000, 10)), ElementsAre("cluster confirmed"));
+}
+
+TEST(Wholeness, AUsedServerMustListenAgainAndHaveItsPeers) {
+  EXPECT_THAT(wholeness_of(project_with_store(0, 0)), ElementsAre("vault1 refuted"));
+  EXPECT_THAT(wholeness_of(project_with_store(1000, 0)), ElementsAre("vault1 refuted"));
+  EXPECT_THAT(wholeness_of(project_with_store(0, 0, 100)), ElementsAre("vault1 inconclusive")) << "it may be slow";
+}
+
+TEST(Wholeness, APortThatOnlyTheLeaderHasMayMove) {
+  for (const bool has_successor : {true, false}) {
+    SampledProject project = project_with_store(1000, 10);
+    project.listen("vault1", 2888, "vault", SampledProject::kStart, 0);
+    project.call("vault2", "vault1", 2888, {10, 0, 0});
+    if (has_successor) project.listen("vault3", 2888, "vault", 8);
+    EXPECT_THAT(wholeness_of(project), ElementsAre(has_successor ? "cluster confirmed" : "vault1 refuted"));
+  }
+}
+
+TEST(Wholeness, AServerThatNoRequestUsesMayStayAway) {
+  SampledProject project = balanced_project({{"admin", "a"}, {"monitor", "b"}});
+  project.listen("admin", 9000, "php", SampledProject::kStart, 0);
+  project.call("monitor", "admin", 9000, {1, 0, 0});
+  project.end_program("admin", InstanceTrouble::kCrash);
+  EXPECT_THAT(wholeness_of(project), ElementsAre("cluster confirmed"));
+}
+
+TEST(Wholeness, ASurvivorMustNotCrashButAJobMayEnd) {
+  const auto after_end = [](const std::string& node, InstanceTrouble trouble) {
+    SampledProject project = balanced_project({{"job", "b"}}, {10, 0, 10}, 100);
+    project.end_program(node, trouble);
+    return wholeness_of(project);
+  };
+  EXPECT_THAT(after_end("job", InstanceTrouble::kCrash), ElementsAre("job refuted"));
+  EXPECT_THAT(after_end("job", InstanceTrouble::kExit), ElementsAre("cluster confirmed"));
+  EXPECT_THAT(after_end("job", InstanceTrouble::kRestart), ElementsAre("cluster confirmed"));
+  EXPECT_THAT(after_end("app2", InstanceTrouble::kExit), ElementsAre("app2 refuted"));
+}
+
+TEST(Wholeness, AnInstanceGetsItsShareAgainUnlessItWasAStandbyOrItsCallersKeepTheirConnections) {
+  EXPECT_THAT(wholeness_of(balanced_project({}, {10, 0, 1})), ElementsAre("app1 refuted"));
+  EXPECT_THAT(wholeness_of(balanced_project({}, {1, 0, 0})), ElementsAre("cluster confirmed"));
+  SampledProject pooled = balanced_project({}, {10, 0, 0});
+  for (ConnectionGroup& group : pooled.run().connections.groups) group.opened = 0;
+  EXPECT_THAT(wholeness_of(pooled), ElementsAre("cluster confirmed"));
+}
+
+// An agent that is lost takes all its samples of a time with it.
+TEST(Wholeness, MissingSamplesNeverTurnDamageIntoAPass) {
+  constexpr unsigned kSeed = 113;
+  std::mt19937 random(kSeed);  // NOLINT(cert-msc32-c,cert-msc51-cpp): a failure must be repeatable
+  for (int round = 0; round < 60; ++round) {
+    SampledProject project =
+        round % 3 == 0 ? balanced_project({}, {10, 0, 0}) : project_with_store(round % 3 * 999 - 999, 0);
+    RecordedConnections& connections = project.run().connections;
+    for (std::size_t losses = 1 + (random() % 3); losses > 0; --losses) {
+      const std::string node = project.run().nodes.at(random() % project.run().nodes.size()).name;
+      const std::int64_t from = SampledProject::at(static_cast<double>(random() % 200) - 20);
+      const auto is_missing = [&](const auto& record) { return record.node == node && record.at_mono_ns >= from; };
+      std::erase_if(connections.samples, is_missing);
+      std::erase_if(connections.groups, is_missing);
+      std::erase_if(connections.listeners, is_missing);
+    }
+    EXPECT_THAT(wholeness_of(project), testing::Not(testing::Contains("cluster confirmed"))) << "round " << round;
+  }
+}
+
+}  // namespace
+}  // namespace zq
