@@ -82,7 +82,7 @@ class WholeRun : public ResultsTest {
     Check verdict;
     verdict.expectation = "apps-run-on";
     verdict.title = "apps run on";
-    verdict.verdict = VerdictKind::kConfirmed;
+    verdict.decide(VerdictCode::kHeld);
     verdict.unit = "s";
     verdict.measured = 1.5;
     verdict.at_mono_ns = start + 2 * kOneSecond;

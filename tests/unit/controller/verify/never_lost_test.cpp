@@ -43,7 +43,7 @@ TEST(NeverLost, APodThatOutlivesItsZonePreventsAPass) {
   EXPECT_EQ(codes({"a1", "1a", 0U}), named);
   cluster.nodes[0].roles.emplace_back("agent");
   EXPECT_EQ(codes({"a1", "1a", 0U}), undecided);
-  plan.faults[0].sides[0].insert(0);
+  plan.faults[0].impact.targets[0].insert(0);
   EXPECT_THAT(codes({"b1", "1b", 2U, true, app}), testing::IsEmpty());
 }
 

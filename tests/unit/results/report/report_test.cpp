@@ -37,7 +37,7 @@ TEST_F(ReportTest, TheNewestJudgingIsInTheHeader) {
       run, {kFault + 300 * kSecond, EventKind::kJudged, "", "judged again under b.toml: failed -> passed"}));
   ASSERT_TRUE(store().finish_run(run, RunVerdict::kPassed, ""));
   EXPECT_THAT(rendered(run), HasSubstr("verdict     passed\n"
-                                       "  judged by   rules 5\n"
+                                       "  judged by   rules 6\n"
                                        "              judged again under b.toml: failed -> passed\n"
                                        "  cluster "));
 }

@@ -47,11 +47,12 @@ TEST_F(RunCsv, NoTextIsAFormula) {
 
 TEST_F(RunCsv, RecordsAreTablesWithInstantsInSeconds) {
   const RunId run = recorded();
-  EXPECT_THAT(file("expectations.csv", run),
-              HasSubstr(",measured,bound,margin,at_utc,at_s,title,during,watched,operator,rules,code,condition,through,"
-                        "among,violations,violated_seconds,held_in,failed_in,deviation,deciding_series\r\n"
-                        "1,apps-run-on,,,confirmed,s,,1.5,,,2026-11-24T22:30:33.000Z,2.000000,"
-                        "apps run on,,,,0,,,,,0,,,,,\r\n"));
+  EXPECT_THAT(
+      file("expectations.csv", run),
+      HasSubstr(",measured,bound,margin,at_utc,at_s,title,during,watched,operator,rules,code,condition,through,"
+                "among,violations,violated_seconds,held_in,failed_in,deviation,deciding_series,subject,question\r\n"
+                "1,apps-run-on,,,confirmed,s,,1.5,,,2026-11-24T22:30:33.000Z,2.000000,"
+                "apps run on,,,always,0,held,,,,0,,,,,,,holds\r\n"));
   EXPECT_THAT(file("measurements.csv", run),
               HasSubstr("\r\n1,during:slow,a1,b1,10.66.1.2,delay_ms,50,50.5,45,55,100,yes\r\n"));
   EXPECT_EQ(file("events.csv", run),

@@ -209,7 +209,7 @@ TEST_F(SummaryTest, FitsAScreen) {
   // Logs get everything.
   run.width = kWholeLines;
   run.verdicts.resize(25);
-  EXPECT_THAT(render_summary(run, {}), HasSubstr(run.verdicts.back().evidence + "\n"));
+  EXPECT_THAT(render_summary(run, {}), HasSubstr(run.verdicts.back().evidence + " [violated]\n"));
 }
 
 TEST_F(SummaryTest, WhatDecidedKeepsItsTimeHoweverLittleRoomThereIs) {

@@ -413,7 +413,7 @@ TEST_F(ServicesInReports, SurvivalNeedsAPassForEveryZoneAndNamesTheFailures) {
   const std::vector<std::string> outputs{survival.text(80, false), render_markdown(survival), survival.json().dump()};
   EXPECT_THAT(outputs,
               Each(testing::AllOf(HasSubstr("60 of 1,200"), HasSubstr("1,200 of 1,200"), HasSubstr("not run"))));
-  expect_fits(outputs.front(), kSummaryLines, 80);
+  expect_fits(outputs.front(), kSummaryLines + 1, 80);
 }
 
 TEST_F(ServicesInReports, SurvivalSaysWhyGoodNumbersDoNotPass) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "results/answer/stored_answer.h"
 #include "results/records/records.h"
 #include "results/report/run_json.h"
 #include "tests/unit/results/whole_run.h"
@@ -33,6 +34,7 @@ class RunCopy : public WholeRun {
 
 TEST_F(RunCopy, HasAllThatBelongsToTheRun) {
   const RunId run = recorded();
+  ASSERT_TRUE(put_answer(store(), {.steps = {{{"a"}, run, RunVerdict::kPassed, store().run(run)->started_wall_ns}}}));
   const auto copy = copy_run(store(), run, other_, 7);
   ASSERT_TRUE(copy) << copy.error().message;
   EXPECT_EQ(*copy, 7);
