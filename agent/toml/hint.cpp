@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <map>
 #include <vector>
 
 #include "agent/base/text.h"
@@ -51,30 +50,10 @@ std::string without_middle(std::string_view text, std::size_t longest) {
 }  // namespace
 
 std::string_view nearest_name(std::string_view word, std::span<const std::string> candidates) {
-  static const std::map<std::string_view, std::string_view> kRenamed{
-      {"workload", "client"},  // former name
-      {"clients", "also"},     // former name
-      {"probe", "query"},      // former name
-      {"--bystanders", "--allow"},
-      {"--each-node", "--all"},
-      {"--evictions", "--allow"},
-      {"--full", "--all"},
-      {"--keep-last", "--keep"},
-      {"--kinds", "--fault"},
-      {"--longest-fault", "--max-fault-length"},
-      {"--node-kills", "--allow"},
-      {"--out", "--output"},
-      {"--quorum-loss", "--allow"},
-      {"--sparing", "--allow"},
-      {"--days", "--for"},
-      {"--overdue", "--older-than"},
-      {"--site", "--format"},
-  };
   std::string_view best;
   if (word.empty() || word.size() > kLongestName) return best;
   std::size_t best_distance = kLongestName;
   for (const std::string_view candidate : candidates) {
-    if (kRenamed.contains(word) && kRenamed.at(word) == candidate) return candidate;
     if (candidate.size() > kLongestName) continue;
     const std::size_t longest = std::max(word.size(), candidate.size());
     const std::size_t distance = edit_distance(word, candidate);

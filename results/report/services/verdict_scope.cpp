@@ -1,6 +1,5 @@
 #include "results/report/services/verdict_scope.h"
 
-#include <absl/strings/strip.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -37,9 +36,7 @@ bool has_unchecked_survivors(const ServiceSummary& summary) {
 VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceSummary> services) {
   VerdictScope scope;
   for (const RunFinding& finding : findings.all()) {
-    // Version 0.3 stored a whole sentence.
-    if (finding.code == FindingCode::kNeverLost)
-      add_once(scope.never_lost, std::string(absl::StripPrefix(finding.text, "never lost: ")));
+    if (finding.code == FindingCode::kNeverLost) add_once(scope.never_lost, finding.text);
     if (finding.code == FindingCode::kCallBlocked) add_once(scope.blocked, finding.text);
   }
   const std::set<std::string> departed = findings.nodes(FindingCode::kNodeLost);

@@ -27,7 +27,6 @@ TEST(DescribeMistake, NamesWhatWasMeant) {
   EXPECT_EQ(mistake("run --cluster x"), "none");
   EXPECT_THAT(mistake("rnu --cluster x"), HasSubstr("there is no 'rnu'; did you mean 'run'?"));
   EXPECT_THAT(mistake("run --clutser x"), HasSubstr("did you mean '--cluster'?"));
-  EXPECT_THAT(mistake("run --cluster x --evictions"), HasSubstr("did you mean '--allow'?")) << "a former option";
   EXPECT_THAT(mistake("dance"), HasSubstr("there is no command or option 'dance'"));
   EXPECT_THAT(mistake("run"), HasSubstr("--cluster is required"));
   EXPECT_THAT(mistake("run --cluster x --weather"), HasSubstr("--weather"));

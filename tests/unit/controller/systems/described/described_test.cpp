@@ -62,7 +62,6 @@ TEST_F(SystemFileTest, MistakesHaveAPositionAndARemedy) {
            {"[[documented]]\ncode = 'writes-lost'\nreason = 'r'\nwhen = 'always'", "max_writes"},
            {"[[documented]]\ncode = 'writes-lost'\nreason = 'r'\nwhen = 'stale-read'", "cannot explain"},
            {"endpoint = 'http://{ip}:1'", "whole URL as 'http'"},
-           {"[[probe]]", "did you mean 'query'?"},  // former name
            {"method = 'put'", "not an HTTP method"},
            {"headers = { 'A B' = 'c' }", "not a header name"},
            {"body = 'a {password}'", "acme.toml:8:11"},
