@@ -14,6 +14,7 @@ void add_limit_options(CLI::App& command, ClusterLimits& flags) {
       {"node_kills", &ClusterLimits::node_kills},
       {"evictions", &ClusterLimits::evictions},
       {"bystanders", &ClusterLimits::bystanders},
+      {"lost_writes", &ClusterLimits::lost_writes},
       {"sparing", &ClusterLimits::sparing}};
   const auto allow = [&flags](const std::vector<std::string>& keys) {
     for (const std::string& key : keys) flags.*kPermissions.at(key) = true;

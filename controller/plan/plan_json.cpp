@@ -231,6 +231,7 @@ json systems_json(const Plan& plan, const Cluster& cluster, const ClusterSetting
                     {"consistency", kConsistencyNames[static_cast<std::size_t>(promises.consistency)]},
                     {"watches", kWatchesNames[static_cast<std::size_t>(promises.watches)]},
                     {"exits_by_design", promises.exits_by_design},
+                    {"may_lose_writes", promises.are_of_user || cluster.limits.lost_writes.value_or(false)},
                     {"documented", std::move(documented)}});
   }
   return list;

@@ -38,12 +38,12 @@ class Registry {
 #define ZQ_ADD(folder) kinds_.emplace(folder::kKind.name, &folder::kKind);
     ZQ_SYSTEMS(ZQ_ADD)
 #undef ZQ_ADD
-    for (const auto& [name, path] : shipped_files("systems")) (void)add(path);
+    for (const auto& [name, path] : shipped_files("systems")) (void)add(path, /*is_of_user=*/false);
   }
 
-  Result<const SystemKind*> add(const std::string& path) {
+  Result<const SystemKind*> add(const std::string& path, bool is_of_user) {
     const auto file = read_trusted_file(path).and_then(
-        [&](std::string text) { return described::parse_system_file(std::move(text), path); });
+        [&](std::string text) { return described::parse_system_file(std::move(text), path, is_of_user); });
     const MutexLock lock(mutex_);
     if (file) files_.push_back(*file);
     return kinds_[std::filesystem::path(path).stem()] = file.map([](const auto& parsed) { return &parsed->kind; });
@@ -67,7 +67,7 @@ Registry& registry() {
 
 }  // namespace
 
-Result<const SystemKind*> add_system_file(const std::string& path) { return registry().add(path); }
+Result<const SystemKind*> add_system_file(const std::string& path) { return registry().add(path, /*is_of_user=*/true); }
 
 Status add_system_folder(const std::string& folder) {
   std::error_code error;

@@ -108,6 +108,7 @@ RecordedSystem read_system(const PlanObject& stored) {
   RecordedSystem system{.name = stored.get("name")};
   stored.read("voters", system.voters);
   stored.read_optional("ports", system.ports);
+  stored.read_optional("may_lose_writes", system.may_lose_writes);
   // Runs that took their voters from the cluster file lack this key.
   stored.read_optional("unobserved_voters", system.unobserved_voters);
   stored.read_enum("consistency", system.promises.consistency, kConsistencyNames);

@@ -97,6 +97,12 @@ std::set<Invariant> undecided_histories(const RecordedPlan& plan, const Experime
   return undecided;
 }
 
+// A manual that admits a loss of writes does not mean that the user accepts one.
+bool is_loss_without_consent(const RecordedPlan& plan, const InvariantViolation& violation) {
+  const auto system = std::ranges::find(plan.systems, violation.system, &RecordedSystem::name);
+  return violation.code == Invariant::kWritesLost && system != plan.systems.end() && !system->may_lose_writes;
+}
+
 Check check_of_invariant(Invariant code, const Invariants& found, bool is_named, bool is_undecided) {
   Check check{.expectation = std::string(to_string(code)),
               .definition = fmt::format("{} {}", to_string(CheckKind::kInvariant), to_string(code)),
@@ -151,10 +157,18 @@ std::vector<Check> check_promises(const RecordedRun& recorded, const Experiment&
   for (const InvariantViolation& violation : found.violations) {
     if (violation.fails_run() && !has_failed) add_once(required, violation.code);
   }
+  const bool lacks_consent = std::ranges::any_of(found.violations, [&](const InvariantViolation& violation) {
+    return !violation.documented.empty() && is_loss_without_consent(recorded.plan, violation);
+  });
+  if (lacks_consent) add_once(required, Invariant::kWritesLost);
   const std::vector<PhaseWindow> phases = recorded_context(recorded.run, recorded.phases).phases;
   std::vector<Check> checks;
   for (const Invariant code : required) {
-    checks.push_back(check_of_invariant(code, found, contains(experiment.invariants, code), undecided.contains(code)));
+    const bool is_unwanted_loss = lacks_consent && code == Invariant::kWritesLost;
+    checks.push_back(check_of_invariant(code, found, is_unwanted_loss || contains(experiment.invariants, code),
+                                        undecided.contains(code)));
+    if (is_unwanted_loss && !contains(experiment.invariants, code))
+      checks.back().evidence += "; the system documents such a loss, so --allow lost_writes would accept it";
     if (phases.size() > 1) checks.back().needed_cpu = {phases[1].from, phases.back().until};
   }
   return checks;

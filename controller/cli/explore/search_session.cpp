@@ -66,6 +66,8 @@ std::string SearchSession::folder() const {
 Status SearchSession::prepare(bool only_services) {
   const ClusterChoice choice{.cluster = arguments_.cluster, .testbed_name = arguments_.testbed_name};
   ZQ_TRY(cluster_, find_limited_cluster(choice, arguments_.safety.limits));
+  // A search exists to show losses, and lists the documented ones as such.
+  cluster_.limits.lost_writes = cluster_.limits.lost_writes.value_or(true);
   ZQ_TRY(subject_,
          only_services ? explore::subject_of_services(cluster_) : explore::choose_subject(cluster_, arguments_.system));
   if (arguments_.no_writes) subject_.traits.writes = false;

@@ -124,6 +124,7 @@ Status add_limit_flags(Cluster& cluster, const ClusterLimits& flags) {
   ZQ_RETURN_IF_ERROR(add("node_kills", cluster.limits.node_kills, flags.node_kills));
   ZQ_RETURN_IF_ERROR(add("bystanders", cluster.limits.bystanders, flags.bystanders));
   ZQ_RETURN_IF_ERROR(add("max_fault_length", cluster.limits.max_fault_length, flags.max_fault_length));
+  ZQ_RETURN_IF_ERROR(add("lost_writes", cluster.limits.lost_writes, flags.lost_writes));
   return add("evictions", cluster.limits.evictions, flags.evictions);
 }
 

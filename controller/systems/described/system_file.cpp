@@ -429,7 +429,7 @@ std::string timeout_name(const Option& option) {
   return std::string(option.key.substr(0, option.key.size() - kSuffix.size()));
 }
 
-Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, const std::string& path) {
+Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, const std::string& path, bool is_of_user) {
   auto file = std::make_shared<SystemFile>();
   file->path = path;
   file->text = std::move(text);
@@ -437,6 +437,7 @@ Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, co
   TomlReport report(file->text);
   SystemFileReader(*file, report).read(TomlTable(document, "the system file", report));
   ZQ_RETURN_IF_ERROR(report.status());
+  file->kind.traits.promises.are_of_user = is_of_user;
   return file;
 }
 

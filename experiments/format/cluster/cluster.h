@@ -450,6 +450,7 @@ struct ClusterLimits {
   std::optional<bool> sparing = {};     // see RepeatOptions::spared
   std::optional<bool> bystanders = {};  // see BlastRadius::bystanders
   std::optional<Nanos> max_fault_length = {};
+  std::optional<bool> lost_writes = {};  // a run may pass with a loss that its system documents; a testbed needs it too
 };
 
 // The options of a command that replace the keys of every service. The rate is not that of readiness probes.

@@ -94,6 +94,7 @@ class ClusterReader {
     limits.node_kills = table.boolean("node_kills");
     limits.evictions = table.boolean("evictions");
     limits.sparing = table.boolean("sparing");
+    limits.lost_writes = table.boolean("lost_writes");
     limits.bystanders = table.boolean("bystanders");
     limits.max_fault_length = table.duration("max_fault_length");
     table.finish();

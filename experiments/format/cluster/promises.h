@@ -95,6 +95,7 @@ struct Promises {
   bool exits_by_design = false;  // a server may exit, as a scheduler does that loses the lead
   unsigned log_entries = 0;      // writes that a member may miss before it needs a snapshot; 0 = unknown
   std::span<const DocumentedWeakness> documented = {};
+  bool are_of_user = false;  // the user's own file has them
 
   // Returns whether the system promises what this kind of client would test.
   [[nodiscard]] bool supports(ClientKind client) const;

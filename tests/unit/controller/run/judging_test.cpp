@@ -98,16 +98,19 @@ TEST_F(Judging, EachClientMustDecideItsOwnHistory) {
   EXPECT_EQ(judge_recorded(store(), run, *experiment, {})->verdict, RunVerdict::kPassed);
 }
 
-TEST_F(Judging, ADocumentedLossQualifiesAPassAndALargerOneFails) {
+TEST_F(Judging, ADocumentedLossQualifiesAPassOnlyIfTheUserAllowsIt) {
   const Experiment experiment = parse_experiment(kExperiment, "x.toml").value();
   const std::vector<PhaseRecord> phases{{"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
-  for (const auto& [lost, word] :
-       {std::pair<double, std::string>{0, "passed"}, {2, "passed with loss"}, {3, "failed"}}) {
+  for (const auto& [lost, is_allowed, word] : {std::tuple<double, bool, std::string>{0, false, "passed"},
+                                               {2, true, "passed with loss"},
+                                               {2, false, "failed"},
+                                               {3, true, "failed"}}) {
     RunRecord planned = record();
     planned.plan_json = test::kPlanWithoutFaults;
     planned.plan_json.insert(planned.plan_json.find(']', planned.plan_json.find("systems")), R"({"name": "db",
         "voters": [], "consistency": "durable", "watches": "none", "exits_by_design": false, "documented": [
         {"code": "writes-lost", "reason": "async", "versions": [], "when": "always", "lag_ns": 0, "max_writes": 2}]})");
+    planned.plan_json.insert(planned.plan_json.find("\"voters"), fmt::format(R"("may_lose_writes": {}, )", is_allowed));
     const RunId run = store().begin_run(planned).value();
     ASSERT_TRUE(store().put_phases(run, phases));
     for (int second = 1; second < 12; ++second) ASSERT_TRUE(add(run, sample(second, 1)));
