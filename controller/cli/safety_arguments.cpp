@@ -10,12 +10,9 @@ namespace zq {
 void add_limit_options(CLI::App& command, ClusterLimits& flags) {
   constexpr const char* kGroup = "Limits, where the cluster file sets none";
   static const std::map<std::string, std::optional<bool> ClusterLimits::*> kPermissions{
-      {"quorum_loss", &ClusterLimits::quorum_loss},
-      {"node_kills", &ClusterLimits::node_kills},
-      {"evictions", &ClusterLimits::evictions},
-      {"bystanders", &ClusterLimits::bystanders},
-      {"lost_writes", &ClusterLimits::lost_writes},
-      {"sparing", &ClusterLimits::sparing}};
+      {"quorum_loss", &ClusterLimits::quorum_loss}, {"node_kills", &ClusterLimits::node_kills},
+      {"evictions", &ClusterLimits::evictions},     {"bystanders", &ClusterLimits::bystanders},
+      {"lost_writes", &ClusterLimits::lost_writes}, {"sparing", &ClusterLimits::sparing}};
   const auto allow = [&flags](const std::vector<std::string>& keys) {
     for (const std::string& key : keys) flags.*kPermissions.at(key) = true;
   };

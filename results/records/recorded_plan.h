@@ -44,7 +44,7 @@ struct RecordedSystem {
   Promises promises = {};                           // without `documented`
   std::vector<DocumentedWeakness> documented = {};  // those that apply to its known modes
   std::set<std::uint16_t> ports = {};               // see SystemSpec::ports(); older versions did not record them
-  bool may_lose_writes = true;  // the user allows the losses that are `documented`
+  bool may_lose_writes = true;                      // the user allows the losses that are `documented`
 };
 
 struct RecordedPlan {

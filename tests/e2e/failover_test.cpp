@@ -36,7 +36,8 @@ TEST_P(FollowerZone, PassesOnlyIfASchedulerTakesOver) {
   const auto verdicts = value_of(work.store().verdicts(1));
   const auto updates = std::ranges::find(verdicts, "updates-work", &Check::expectation);
   ASSERT_NE(updates, verdicts.end());
-  EXPECT_EQ(updates->verdict, placement.verdict == RunVerdict::kPassed ? VerdictKind::kConfirmed : VerdictKind::kRefuted);
+  EXPECT_EQ(updates->verdict,
+            placement.verdict == RunVerdict::kPassed ? VerdictKind::kConfirmed : VerdictKind::kRefuted);
 }
 
 const std::vector<LeaderPlacement> kLeaderPlacements{

@@ -206,6 +206,7 @@ void Access::attach(zonequake::Journey& journey) const {
   for (zonequake::Journey::Step& step : *journey.mutable_steps()) {
     attach(*step.mutable_http());
     if (step.has_read_back()) attach(*step.mutable_read_back()->mutable_http());
+    if (step.has_read_on_own_node()) attach(*step.mutable_read_on_own_node()->mutable_http());
     if (step.has_remove()) attach(*step.mutable_remove()->mutable_http());
   }
 }

@@ -429,7 +429,8 @@ std::string timeout_name(const Option& option) {
   return std::string(option.key.substr(0, option.key.size() - kSuffix.size()));
 }
 
-Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, const std::string& path, bool is_of_user) {
+Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, const std::string& path,
+                                                            bool is_of_user) {
   auto file = std::make_shared<SystemFile>();
   file->path = path;
   file->text = std::move(text);

@@ -98,6 +98,7 @@ struct SystemFile {
 
 // Parses the text, without compiling its jq expressions. The file name in `path` is the kind. Fails with kInput and one
 // line per mistake.
-Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, const std::string& path, bool is_of_user = false);
+Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, const std::string& path,
+                                                            bool is_of_user = false);
 
 }  // namespace zq::described
