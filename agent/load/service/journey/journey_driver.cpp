@@ -70,8 +70,18 @@ std::string keys_of_object(const std::string& text) {
 
 const char* title_of_task(Task::Kind kind) {
   if (kind == Task::Kind::kRemove) return "remove";
+  if (kind == Task::Kind::kFindTarget) return "what remove would delete";
   if (kind == Task::Kind::kFindOtherMark) return "read_back with another {unique}";
   return kind == Task::Kind::kFindUnwritten ? "read_back of a write that was never made" : "read_back";
+}
+
+JourneyStep as_read(const JourneyStep& request) {
+  JourneyStep read;
+  *read.mutable_http() = request.http();
+  read.mutable_http()->set_method("GET");
+  read.mutable_http()->clear_body();
+  read.set_timeout_ms(request.timeout_ms());
+  return read;
 }
 
 bool is_of_proof(Task::Kind kind) {
@@ -136,6 +146,7 @@ class JourneyDriver : public RequestDriver {
     unsigned tasks = 0;  // of this session
     bool is_on_own_node = false;
     std::optional<Task> task = {};
+    JourneyStep read_of_target = {};
     std::unique_ptr<RunningJourney> journey = {};
   };
 
@@ -227,6 +238,10 @@ class JourneyDriver : public RequestDriver {
       route.once = login_on_own_node_;
       if (write.has_read_on_own_node()) route.each = {&write.read_on_own_node()};
     }
+    if (reader.task->kind == Task::Kind::kFindTarget) {
+      reader.read_of_target = as_read(reader.task->step->remove());
+      route.each = {&reader.read_of_target};
+    }
     const auto on_step = [this, kind = reader.task->kind](const StepEnd& end) {
       const bool is_repeat = kind == Task::Kind::kRead || kind == Task::Kind::kFindToRemove;
       if ((!end.step.once() && !is_repeat) || end.failure != nullptr) note_exchange(title_of_task(kind), end);
@@ -258,10 +273,14 @@ class JourneyDriver : public RequestDriver {
     }
     if (reader.task->kind == Task::Kind::kRemove) return WriteLedger::Reading{};
     const json& values = reader.journey->values();
+    const std::string mark = text_of_value(values.at(kUniqueValue));
+    if (reader.task->kind == Task::Kind::kFindTarget) {
+      const bool is_there = result.status / 100 == 2 && result.final_url.empty();
+      return WriteLedger::Reading{.copies = is_there ? 1U : 0U, .shows_mark = shows_mark(result.body, mark)};
+    }
     const Result<std::uint32_t> copies = sender_.count_copies(*reader.task->step, result, values);
     if (!copies) return fail(ErrorCode::kUnavailable, "{}", sender_.masked(copies.error().message, values));
     WriteLedger::Reading reading{*copies, result.status, !result.final_url.empty(), keys_of_object(result.body)};
-    const std::string mark = text_of_value(values.at(kUniqueValue));
     reading.shows_mark = shows_mark(result.body, mark);
     const std::vector<std::string> name = name_in_removal(*reader.task->step, values);
     reading.shows_name = !name.empty() && shows_beside_mark(result.body, mark, name);

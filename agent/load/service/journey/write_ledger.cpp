@@ -33,10 +33,27 @@ constexpr Nanos kOldestReadOfRemoval = std::chrono::seconds(5);
 constexpr std::size_t kLargestSharedValues = 4096;
 
 constexpr const char* kUnmarked = "cannot tell its writes from other data";
+constexpr const char* kUnsafeRemoval = ", so `remove` might delete other data; let it name the write by {unique} alone";
 constexpr const char* kHowToMark = "write {unique}, and let `read_back` ask for it or show it";
 
 bool is_removed_by_number(const WriteLedger::Step& step) {
   return std::ranges::any_of(step.remove().identity(), [](const std::string& name) { return name != kUniqueValue; });
+}
+
+bool is_read_by_name_in_removal(const WriteLedger::Step& step) {
+  return std::ranges::all_of(step.remove().identity(), [&](const std::string& name) {
+    return name == kUniqueValue || contains(step.identity(), name);
+  });
+}
+
+// A GET of any other request's URL might change something, or show another thing than it deletes.
+bool has_readable_target(const WriteLedger::Step& step) {
+  const zonequake::HttpQuery& request = step.remove().http();
+  const auto is_in_url = [&](const std::string& name) {
+    return name != kUniqueValue && request.url().find("{" + name + "}") != std::string::npos;
+  };
+  return request.method() == "DELETE" && request.url() != step.read_back().http().url() &&
+         std::ranges::any_of(step.remove().identity(), is_in_url);
 }
 
 // Returns "number 17, cart 5".
@@ -246,15 +263,27 @@ std::uint32_t WriteLedger::copies_in(const Task& task, const Reading& reading) c
 }
 
 std::optional<WriteLedger::Task> WriteLedger::finish(const Task& task, Result<Reading> reading, MonoTime now) {
+  if (task.kind == Task::Kind::kFindTarget) return finish_target(task, reading, now);
   if (reading) reading->copies = copies_in(task, *reading);
   if (task.kind == Task::Kind::kFindToRemove) return finish_search(task, reading, now);
   if (task.kind == Task::Kind::kRead) {
     finish_read(task, reading, now);
   } else if (task.kind == Task::Kind::kFindEarlier) {
     finish_earlier(task, reading, now);
-  } else if (task.kind != Task::Kind::kRemove) {
+  } else if (task.kind == Task::Kind::kRemove) {
+    finish_removal(task, reading, now);
+  } else {
     finish_proof(task, reading, now);
-  } else if (Entry& entry = entries_[task.write]; reading) {
+  }
+  return std::nullopt;
+}
+
+void WriteLedger::finish_removal(const Task& task, const Result<Reading>& reading, MonoTime now) {
+  Entry& entry = entries_[task.write];
+  if (reading && writes_[task.step].first_removed == task.write) {
+    entry.removed_at = now;
+    removals_by_number_.emplace(now, task.write);
+  } else if (reading) {
     set_there(entry, false);
     end_tasks(entry, entry.tasks_left);
   } else if (is_abandoned_) {  // the service has had no time to recover
@@ -262,7 +291,6 @@ std::optional<WriteLedger::Task> WriteLedger::finish(const Task& task, Result<Re
   } else {
     leave(entry, "`remove` failed: " + reading.error().message);
   }
-  return std::nullopt;
 }
 
 void WriteLedger::advance_proof(const Task& task, const Reading& reading) {
@@ -415,11 +443,8 @@ std::string WriteLedger::why_removal_is_unsafe(const Task& task, const Reading& 
   if (reading.copies > 1 || writes.names[name_in_removal(*task.step, task.values)] > 1)
     return "several writes have the same values";
   if (proofs_.at(task.step).shows_name) return reading.shows_name ? "" : "a write no longer has the values that it got";
-  const auto is_read_by = [&](const std::string& name) {
-    return name == kUniqueValue || contains(task.step->identity(), name);
-  };
-  const bool is_confirmed = std::ranges::all_of(task.step->remove().identity(), is_read_by);
-  return is_confirmed ? "" : "`read_back` neither uses the kept values nor shows them beside the write's {unique}";
+  if (is_read_by_name_in_removal(*task.step)) return "";
+  return "`read_back` neither uses the kept values nor shows them beside the write's {unique}";
 }
 
 void WriteLedger::retry_removal(std::size_t write, std::string why, MonoTime now) {
@@ -433,6 +458,10 @@ std::optional<WriteLedger::Task> WriteLedger::finish_search(const Task& task, co
                                                             MonoTime now) {
   Entry& entry = entries_[task.write];
   const bool is_by_number = is_removed_by_number(*task.step);
+  if (entry.removed_at) {
+    check_first_removal(task, reading, now);
+    return std::nullopt;
+  }
   if (reading && is_by_number) note_reading(entry, *reading);
   if (!proofs_.at(task.step).is_done) {
     removals_.emplace(now + kPauseOfProof, task.write);
@@ -443,10 +472,11 @@ std::optional<WriteLedger::Task> WriteLedger::finish_search(const Task& task, co
   } else if (is_by_number && now - task.began > kOldestReadOfRemoval) {
     retry_removal(task.write, "`read_back` was too slow to show whose data `remove` would delete", now);
   } else if (const std::string why = why_removal_is_unsafe(task, *reading); !why.empty()) {
-    leave(entry, why + ", so `remove` might delete other data; let it name the write by {unique} alone");
+    leave(entry, why + kUnsafeRemoval);
   } else if (reading->copies > 0) {
     set_there(entry, true);
-    return task_for(Task::Kind::kRemove, task.write, now);
+    if (has_readable_target(*task.step)) return task_for(Task::Kind::kFindTarget, task.write, task.began);
+    return remove_unseen(task, now);
   } else if (!is_by_number && (!std::exchange(entry.was_missed, true) || (entry.is_there && now < *reads_from_))) {
     // A replica or a queue may still be catching up.
     removals_.emplace(entry.is_there ? std::min(now + settle_ / 4, *reads_from_) : now + kPauseOfReads, task.write);
@@ -455,6 +485,48 @@ std::optional<WriteLedger::Task> WriteLedger::finish_search(const Task& task, co
     end_tasks(entry, entry.tasks_left);
   }
   return std::nullopt;
+}
+
+std::optional<WriteLedger::Task> WriteLedger::finish_target(const Task& task, const Result<Reading>& reading,
+                                                            MonoTime now) {
+  if (now - task.began > kOldestReadOfRemoval) {
+    retry_removal(task.write, "the reads were too slow to show whose data `remove` would delete", now);
+  } else if (!reading || reading->copies == 0) {
+    return remove_unseen(task, now);
+  } else if (reading->shows_mark) {
+    return task_for(Task::Kind::kRemove, task.write, now);
+  } else {
+    leave(entries_[task.write],
+          std::string("a GET of the URL of `remove` lacks the write's {unique}") + kUnsafeRemoval);
+  }
+  return std::nullopt;
+}
+
+// A number beside the mark may still not be the one by which `remove` finds its record.
+std::optional<WriteLedger::Task> WriteLedger::remove_unseen(const Task& task, MonoTime now) {
+  Writes& writes = writes_[task.step];
+  if (is_read_by_name_in_removal(*task.step) || writes.does_removal_work == true)
+    return task_for(Task::Kind::kRemove, task.write, now);
+  const std::size_t first = writes.first_removed.value_or(task.write);
+  if (writes.does_removal_work == false) {
+    end_tasks(entries_[task.write], entries_[task.write].tasks_left);
+  } else if (first != task.write && entries_[first].tasks_left > 0) {
+    removals_by_number_.emplace(now + kPauseOfReads, task.write);
+  } else {
+    writes.first_removed = task.write;
+    return task_for(Task::Kind::kRemove, task.write, now);
+  }
+  return std::nullopt;
+}
+
+void WriteLedger::check_first_removal(const Task& task, const Result<Reading>& reading, MonoTime now) {
+  Entry& entry = entries_[task.write];
+  const bool is_gone = reading && is_proven(task.step, *reading) && reading->copies == 0;
+  if (!is_gone && now < *entry.removed_at + settle_)
+    return removals_by_number_.emplace(now + kPauseOfProof, task.write);
+  writes_[task.step].does_removal_work = is_gone;
+  if (is_gone) set_there(entry, false);
+  leave(entry, std::string("a write was still there after its removal") + kUnsafeRemoval);
 }
 
 void WriteLedger::report(zonequake::ServiceReport& report) {

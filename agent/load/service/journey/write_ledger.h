@@ -55,6 +55,7 @@ class WriteLedger {
       kFindEarlier,
       kRead,
       kFindToRemove,
+      kFindTarget,  // a GET of the URL that `remove` would DELETE; any success is one copy
       kRemove,
     };
     Kind kind;
@@ -101,6 +102,7 @@ class WriteLedger {
     bool was_absent = false;                   // one of those has found none
     bool is_there = false;                     // it counts in Writes::there
     bool was_found = false, was_missed = false;
+    std::optional<MonoTime> removed_at = {};  // set only if a read has yet to show that it is gone
   };
   struct Proof {
     std::optional<std::size_t> write = {}, latest = {};  // the one to find, and the last acknowledged one
@@ -117,6 +119,9 @@ class WriteLedger {
     std::uint32_t there = 0;  // acknowledged or found, and not known to be gone
     bool do_replicas_differ = false;
     std::map<std::vector<std::string>, std::uint32_t> names = {};  // how many that were found have each name
+    // If no read shows what a number names, one write must be gone before `remove` is sent for the others.
+    std::optional<std::size_t> first_removed = {};
+    std::optional<bool> does_removal_work = {};
   };
   struct EarlierWrite {
     const Step* step;
@@ -144,6 +149,10 @@ class WriteLedger {
   [[nodiscard]] std::uint8_t reads_needed(const Entry& entry);
   void judge(const Task& task, MonoTime now);
   [[nodiscard]] std::optional<Task> finish_search(const Task& task, const Result<Reading>& reading, MonoTime now);
+  [[nodiscard]] std::optional<Task> finish_target(const Task& task, const Result<Reading>& reading, MonoTime now);
+  [[nodiscard]] std::optional<Task> remove_unseen(const Task& task, MonoTime now);
+  void finish_removal(const Task& task, const Result<Reading>& reading, MonoTime now);
+  void check_first_removal(const Task& task, const Result<Reading>& reading, MonoTime now);
   [[nodiscard]] std::string why_removal_is_unsafe(const Task& task, const Reading& reading);
   void note_reading(Entry& entry, const Reading& reading);
   void retry_removal(std::size_t write, std::string why, MonoTime now);

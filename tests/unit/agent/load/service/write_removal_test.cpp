@@ -37,8 +37,9 @@ struct Shop {
   }
   Result<WriteLedger::Reading> answer(const WriteLedger::Task& task) {
     if (is_down) return fail(ErrorCode::kUnavailable, "refused");
-    const std::string& name = task.kind == Kind::kRemove ? task.step->remove().identity(0) : task.step->identity(0);
-    Orders& orders = replicas.at(choose_replica());
+    const bool is_of_removal = task.kind == Kind::kRemove || task.kind == Kind::kFindTarget;
+    const std::string& name = is_of_removal ? task.step->remove().identity(0) : task.step->identity(0);
+    Orders& orders = is_of_removal && !by_id.empty() ? by_id : replicas.at(choose_replica());
     const auto order = std::ranges::find_if(orders, [&](const auto& each) {
       return task.values.at(name) == (name == "unique" ? each.second : each.first);
     });
@@ -74,6 +75,7 @@ struct Shop {
   WriteLedger ledger{journey};
   MonoTime now = MonoTime{} + 1h;
   std::array<Orders, 2> replicas = {};
+  Orders by_id;  // if there are any, `remove` takes the number for one of these
   int last = 0, made = 0;
   bool is_down = false, shows_number = false;
   std::function<std::size_t()> choose_replica = [] { return std::size_t{0}; };
@@ -123,6 +125,32 @@ TEST(WriteRemoval, ByANumberThatNoReadConfirmsIsNotSent) {
     EXPECT_EQ(shop.removed.size(), shows_number ? 10U : 0U);
     EXPECT_EQ(shop.report.read_back().not_removed(), shows_number ? 0U : 10U);
   }
+}
+
+TEST(WriteRemoval, SparesARecordThatTheUrlOfTheDeleteShowsWithoutTheMark) {
+  for (const bool deletes_by_id : {false, true}) {
+    Shop shop("unique", "number");
+    shop.shows_number = true;
+    zonequake::HttpQuery& request = *shop.journey.mutable_steps(0)->mutable_remove()->mutable_http();
+    request.set_method("DELETE");
+    request.set_url("http://shop/orders/{number}");
+    for (int id = 1; id <= 10 && deletes_by_id; ++id) shop.by_id[std::to_string(id)] = "customer";
+    shop.write(10);
+    shop.read_back();
+    EXPECT_EQ(shop.removed.size(), deletes_by_id ? 0U : 10U);
+    EXPECT_EQ(shop.report.read_back().not_removed(), deletes_by_id ? 10U : 0U);
+  }
+}
+
+TEST(WriteRemoval, StopsIfTheFirstWriteStays) {
+  Shop shop("unique", "number");
+  shop.shows_number = true;
+  for (int id = 1; id <= 10; ++id) shop.by_id[std::to_string(id)] = "other";
+  shop.write(10);
+  shop.read_back();
+  EXPECT_EQ(shop.removed.size(), 1U);
+  EXPECT_EQ(shop.report.read_back().not_removed(), 10U);
+  EXPECT_THAT(shop.report.read_back().problem(), testing::HasSubstr("still there"));
 }
 
 TEST(WriteRemoval, ByANumberThatTwoWritesShareIsNotSent) {
