@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 #include <span>
 
 #include "agent/base/list.h"
@@ -129,13 +130,31 @@ bool ExpectedPage::is_expected(const std::set<std::string>& seen, std::size_t po
   return unusual_.emplace(position, value).second;
 }
 
+std::string name_of_page(const Url& url) {
+  constexpr std::size_t kLongestName = 24;
+  constexpr std::ptrdiff_t kMostOddCharacters = 3;  // as in "503.html" and "SignIn"
+  const auto is_plain = [](char letter) { return (letter >= 'a' && letter <= 'z') || contains("-._", letter); };
+  const auto is_odd = [&](char letter) { return !is_plain(letter) && (is_letter(letter) || is_digit(letter)); };
+  std::string name = url.server;
+  for (const std::string_view segment : split(url.path, '/') | std::views::drop(1)) {
+    const std::string_view word = segment.substr(0, segment.find(';'));
+    const std::ptrdiff_t odd = std::ranges::count_if(word, is_odd);
+    if (word.size() > kLongestName || odd > kMostOddCharacters ||
+        odd + std::ranges::count_if(word, is_plain) < std::ssize(word))
+      return name + "/...";
+    name.append("/").append(word);
+    if (word != segment) return name + "...";
+  }
+  return name;
+}
+
 std::string ExpectedPage::other_page() const {
   if (latest_ == named_) return "";
   const Url named = parse_url(named_), found = parse_url(latest_);
   const bool is_same_path = found.path == named.path || found.path == named.path + "/";
   const bool is_same_site =
       found.host == named.host ? found.port == named.port || found.scheme != named.scheme : is_member(found.host);
-  return is_same_path && is_same_site ? "" : found.server + found.path;
+  return is_same_path && is_same_site ? "" : name_of_page(found);
 }
 
 std::optional<BodyKind> ExpectedPage::expected_instead_of(std::string_view body, MonoTime now) {

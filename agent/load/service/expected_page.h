@@ -26,6 +26,9 @@ enum class PageMatch {
 enum class BodyKind { kEmpty, kJson, kMarkup, kOther };
 [[nodiscard]] BodyKind kind_of_body(std::string_view body);
 
+// Returns the URL for people to read. It ends with "..." where an ID, a token or a parameter would begin.
+[[nodiscard]] std::string name_of_page(const Url& url);
+
 // A URL must have the scheme, host and port of one from the end of the baseline, and the same segments of the path and
 // values in the query or fragment, except for those that varied there. If the service's members pass requests on, as to
 // a leader, they are one host. That is so if the baseline was redirected to a node, or each client's URL names another
@@ -37,7 +40,7 @@ class ExpectedPage {
   // Takes the final URL of a response that is otherwise a success. A client that saw no baseline, as after a reboot,
   // takes its first seconds for one.
   [[nodiscard]] PageMatch match(const std::string& url, MonoTime now, bool is_baseline);
-  // Returns the latest URL of the baseline without its parameters, if that is another page than the user named.
+  // Returns the name of the latest URL of the baseline, if that is another page than the user named.
   [[nodiscard]] std::string other_page() const;
   // Takes the body of the response that match() has just seen. Returns a kind of the baseline if it has none of those.
   [[nodiscard]] std::optional<BodyKind> expected_instead_of(std::string_view body, MonoTime now);

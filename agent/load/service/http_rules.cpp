@@ -70,10 +70,10 @@ std::optional<RequestFlaw> flaw_of_page(ExpectedPage& page, const zonequake::Htt
         zonequake::ServiceReport::PAGE};
   }
   if (match == PageMatch::kSame) return std::nullopt;
-  const Url parts = parse_url(url);  // its query may hold a token
+  const std::string name = name_of_page(parse_url(url));
   return RequestFlaw{
-      fmt::format("answered from {}{}{}, unlike in the baseline; if that is a success, set `contains`", parts.server,
-                  parts.path, url.find_first_of("?#") == url.npos ? "" : "..."),
+      fmt::format("answered from {}{}, unlike in the baseline; if that is a success, set `contains`", name,
+                  name.ends_with("...") || url.find_first_of("?#") == url.npos ? "" : "..."),
       match == PageMatch::kSimilar ? zonequake::ServiceReport::SIMILAR_PAGE : zonequake::ServiceReport::PAGE};
 }
 

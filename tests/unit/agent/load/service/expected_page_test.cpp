@@ -57,6 +57,14 @@ TEST_F(PageOfBaseline, MayBeALoginThatTheUserDidNotName) {
   EXPECT_FALSE(ends_on_login("http://shop/login"));
 }
 
+TEST(NameOfPage, HasNoIdOrToken) {
+  const std::map<std::string, std::string> names{
+      {"/Account/SignIn/", "/Account/SignIn/"},    {"/errors/503.html", "/errors/503.html"},
+      {"/login;jsessionid=D35ADA72", "/login..."}, {"/login/dave@example.com", "/login/..."},
+      {"/orders/48213/sorry", "/orders/..."},      {"/reset/QxLmZpWnAbKd", "/reset/..."}};
+  for (const auto& [path, name] : names) EXPECT_EQ(name_of_page(parse_url("http://shop" + path)), "http://shop" + name);
+}
+
 TEST_F(PageOfBaseline, IsTheWholeUrl) {
   learn({"http://shop/cart"});
   EXPECT_EQ(page_->other_page(), "");
