@@ -255,8 +255,10 @@ Result<std::string> read_model(const Engine& engine, const std::vector<std::stri
   ZQ_TRY(const auto variable_files, check_project_files(files, std::bind_front(interpolate, engine)));
   arguments.insert(arguments.end(), {"config", "--format", "json"});
   Result<std::string> model = engine.compose(arguments);
-  if (!model)
-    return fail(ErrorCode::kInput, "cannot read the Compose project of {}: {}", files.front(), model.error().message);
+  if (!model) {
+    return fail(ErrorCode::kInput, "cannot read the Compose project of {}: {}", files.front(),
+                without_values_of(variable_files, model.error().message));
+  }
   for (const std::string& secret : secrets_of(parse_json(*model), variable_files)) remember_secret(secret);
   return model;
 }

@@ -262,4 +262,23 @@ std::set<std::string> secrets_of(const nlohmann::json& model, const std::vector<
   return std::move(secrets.found);
 }
 
+std::string without_values_of(const std::vector<std::string>& variable_files, std::string_view error) {
+  std::set<std::string> values;
+  for (const std::string& file : variable_files) {
+    const std::string text = text_of_regular_file(file);
+    for (const std::string_view line : lines_of(text)) {
+      // A line that has no name is a part of a value, such as a key.
+      const std::size_t name =
+          line.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.- ");
+      const bool has_name = name != line.npos && line[name] == '=';
+      const std::string_view value = trim(has_name ? line.substr(name + 1) : line.substr(0, line.find('=')));
+      for (const std::string_view part : parts_between(value, "\"'")) {
+        const bool is_short_word = part.size() < kShortestSecretValue && is_plain_value(part);
+        if (part.size() >= kShortestOddPassword && !is_short_word) values.emplace(part);
+      }
+    }
+  }
+  return replace_secrets(error, values, kRedacted);
+}
+
 }  // namespace zq::compose

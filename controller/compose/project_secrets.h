@@ -4,6 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace zq::compose {
@@ -14,5 +15,8 @@ namespace zq::compose {
 // such as the password "postgres".
 [[nodiscard]] std::set<std::string> secrets_of(const nlohmann::json& model,
                                                const std::vector<std::string>& variable_files);
+
+// Returns Compose's error about a project without the values of these files. It quotes the line that it cannot read.
+[[nodiscard]] std::string without_values_of(const std::vector<std::string>& variable_files, std::string_view error);
 
 }  // namespace zq::compose

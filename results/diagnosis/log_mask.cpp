@@ -44,6 +44,8 @@ bool is_field_about_failure(std::string_view name) {
 
 // Returns where the value ends if the text follows the name of a field, as in `=x` or `": "x y"`, and otherwise 0.
 std::size_t end_of_field_value(std::string_view text) {
+  // PostgreSQL names a row as in `Key (name)=(x)`.
+  if (text.starts_with(")=(")) return std::min(text.find(')', 1), text.size());
   const std::size_t sign = text.find_first_not_of("\\\"'");
   if (sign == std::string_view::npos || (text[sign] != '=' && (text[sign] != ':' || sign == 0))) return 0;
   const std::size_t open = text.find_first_not_of(sign == 0 ? ">\\" : ">\\ ", sign + 1);

@@ -41,6 +41,11 @@ Escape form_escape_at(std::string_view text) { return text.starts_with('+') ? Es
 
 Escape json_escape_at(std::string_view text) {
   if (!text.starts_with('\\')) return {};
+  // JSON has no such escape, but Python and Go print bytes like that.
+  if (text.starts_with("\\x")) {
+    const auto byte = parse_integer<unsigned char>(text.substr(2, 2), 16);
+    return text.size() < 4 ? Escape{text.size()} : byte ? Escape{4, {static_cast<char>(*byte)}} : Escape();
+  }
   // As in "\n", "\u00e4" and a pair of surrogates.
   for (const std::size_t size : {2U, 6U, 12U}) {
     if (text.size() < size) return text.size() == 1 || text[1] == 'u' ? Escape{text.size()} : Escape();
@@ -168,6 +173,10 @@ void remember_secret(const std::string& value) {
 
 std::string replace_secret(std::string_view text, const std::string& secret, std::string_view by) {
   return secret.empty() ? std::string(text) : replace_secrets(text, {secret}, SecretParts::kAlsoCutOff, by);
+}
+
+std::string replace_secrets(std::string_view text, const std::set<std::string>& secrets, std::string_view by) {
+  return replace_secrets(text, secrets, SecretParts::kAlsoCutOff, by);
 }
 
 std::string without_url_escapes(std::string_view text) { return decode_escapes(undecoded(text), url_escape_at).text; }

@@ -1,6 +1,7 @@
 // Masks secrets in texts that come from other programs. The user's own files contain none (see file_secrets.h).
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,8 @@ void remember_secret(const std::string& value);
 // Replaces the secret in the text, also where any of its characters are escaped as in a URL, a form or a JSON string,
 // and where the text is cut off inside it.
 [[nodiscard]] std::string replace_secret(std::string_view text, const std::string& secret, std::string_view by);
+[[nodiscard]] std::string replace_secrets(std::string_view text, const std::set<std::string>& secrets,
+                                          std::string_view by);
 
 // Returns the text with the escapes of a URL decoded, such as "%40".
 [[nodiscard]] std::string without_url_escapes(std::string_view text);

@@ -103,5 +103,12 @@ TEST(SecretsOfProject, AreInItsFilesItsBuildsAndTheShell) {
   EXPECT_FALSE(secrets.contains("Comment-77x"));
 }
 
+TEST(SecretsOfProject, AreNotInTheErrorAboutTheirFile) {
+  const test::TemporaryDirectory folder;
+  std::ofstream(folder.file(".env")) << "MODE=line\nA=\"sunshine\nKEY=-----BEGIN\nMIIEvQ+Qv7r/abc==\nB=Qv7rTz${91k\n";
+  EXPECT_EQ(without_values_of({folder.file(".env")}, R"(line 2: "sunshine, "MIIEvQ+Qv7r/abc==", "Qv7rTz${91k")"),
+            R"(line 2: "[redacted], "[redacted]==", "[redacted]")");
+}
+
 }  // namespace
 }  // namespace zq::compose

@@ -37,6 +37,7 @@ TEST(MaskedLogLine, HasNoAddressTokenOrId) {
       {"no mail to jörg@example.de or ann%40example.com", "no mail to # or #"},
       {"order 48213 of order:4711 failed", "order # of order:# failed"},
       {"request 0f8fad5b-dacb-469f-a165-70867728950e failed", "request # failed"},
+      {"Key (name)=(bobjones) already exists", "Key (name)=(#) already exists"},
       {"report 4711 for postcode=10115", "report # for postcode=#"},
       {"bad sk_live_51HxQ2eKz", "bad #"},
       {"bad eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.QxLmZpWnAbKd", "bad #"},

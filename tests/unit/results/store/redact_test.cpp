@@ -50,7 +50,7 @@ TEST(Redact, ASecretHoweverItIsEscaped) {
   for (const char* const spelling :
        {"k7/ä \"<x>+", "k7%2F%C3%A4%20%22%3Cx%3E%2B", "k7/%c3%a4+%22%3cx%3e%2b", "k7/%C3%A4%20%22%3Cx%3E+",
         "k7/ä &quot;&lt;x&gt;+", "k7&#x2F;ä &#34;&#060;x&gt;&#43;", R"(k7\/ä \"<x>+)", R"(k7/\u00e4 \"\u003cx\u003e+)",
-        R"(k7/\\u00e4 \\\"<x>+)", R"(k7\/%C3%A4%20%22<x>%2B)"})
+        R"(k7/\xc3\xa4 "<x>+)", R"(k7/\\u00e4 \\\"<x>+)", R"(k7\/%C3%A4%20%22<x>%2B)"})
     EXPECT_EQ(replace_secret(fmt::format("a%20b ({}) c\\n", spelling), secret, "*"), "a%20b (*) c\\n") << spelling;
   EXPECT_EQ(replace_secret("cut at k7%2F%C3%A4%2", secret, "*"), "cut at *");
   EXPECT_EQ(replace_secret("no database", "base64:Xq81", "*"), "no database");
