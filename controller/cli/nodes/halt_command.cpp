@@ -296,11 +296,13 @@ Result<int> halt_or_lift(const HaltArguments& arguments) {
     ZQ_TRY(const std::unique_ptr<Testbed> testbed, testbed_to_halt(cluster));
     return lift_halt(arguments, with_listed_nodes(cluster, {}), testbed.get());
   }
-  Result<int> halted = testbed_to_halt(cluster).and_then(
-      [&](const std::unique_ptr<Testbed>& testbed) { return halt(arguments, cluster, testbed.get()); });
+  const Result<std::unique_ptr<Testbed>> testbed = testbed_to_halt(cluster);
+  Result<int> halted =
+      testbed.and_then([&](const std::unique_ptr<Testbed>& found) { return halt(arguments, cluster, found.get()); });
   std::fflush(stdout);
   // A hook's fault stays even if no agent answers. A controller that is alive undoes its own hooks.
-  const Status undone = complete_undos(cluster, longest_undo(cluster) + kHaltNoticed, [](const std::string& line) {
+  const Status undone = complete_undos(cluster, longest_undo(cluster) + kHaltNoticed, [&](const std::string& line) {
+    if (!testbed) halted = 0;  // the hooks were all that there was to halt
     fmt::print("{}\n", line);
     std::fflush(stdout);
   });
