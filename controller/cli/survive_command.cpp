@@ -341,7 +341,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   command->footer(
       "Exit code: 0 it survives, 1 it does not, 2 undecided, 3 stopped, 64 refused.\n"
       "The rules are in `zonequake help survive`. Examples:\n"
-      "zonequake survive --namespace shop\n"
+      "zonequake survive --namespace shop http://front/checkout\n"
       "sudo zonequake survive --compose compose.yaml http://proxy:8080/");
   command->add_option("url", arguments->urls, "URLs or files of steps (default: the cluster's services)");
   command->add_option("--cluster,-c", arguments->cluster, "Cluster file")->required();
