@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "results/records/gate_records.h"
 #include "results/store/database.h"
@@ -32,10 +33,26 @@ TEST(Migration, FormerCodesKeepTheirEffects) {
        {"undeclared-address", "externals-not-separated", "exempt-contact", "unit-not-enabled", "unsynced-writes-kept"}},
       {FindingEffect::kAborted, {"guard-broken"}},
   };
+  const test::TemporaryDirectory directory;
+  const std::string path = directory.file("old.db");
+  {
+    auto old = open_database(path, migrations().first(25));
+    ASSERT_TRUE(old) << old.error().message;
+    for (const std::string& name : former | std::views::values | std::views::join) {
+      (*old)->exec(fmt::format(R"sql(
+        INSERT INTO runs (title, caveat, experiment_path, experiment_text, cluster_name, cluster_path, cluster_text,
+            plan_json, started_wall_ns, started_mono_ns, uncertainty_ns, verdict, reason, controller_pid,
+            controller_start_ticks, boot_id, end_cause)
+          VALUES ('', '', '', '', '', '', '', '{{}}', 1, 1, 1, 'aborted', '', 1, 1, 'b', '{}'))sql",
+                               name));
+    }
+  }
+  const auto store = Store::open(path);
+  ASSERT_TRUE(store) << store.error().message;
+  RunId run = 0;
   for (const auto& [effect, names] : former) {
     for (const std::string& name : names) {
-      FindingCode code{};
-      read_stored(name, code);
+      const FindingCode code = store->run(++run).value().end_cause.value();
       EXPECT_NE(code, FindingCode::kUnknownFinding) << name;
       EXPECT_EQ(type_of(code).effect, effect) << name;
     }
