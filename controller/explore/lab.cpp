@@ -35,7 +35,7 @@ void add_service_violations(std::span<const Check> verdicts, Invariants& found) 
     const std::string service = verdict.subject;
     const std::int64_t at = verdict.at_mono_ns.value_or(0);
     const bool is_of_writes = verdict.question == Question::kWrites;
-    const char* const failure = is_of_writes ? "did not keep its writes" : "missed its objective";
+    const char* const failure = is_of_writes ? "failed the check of its writes" : "missed its objective";
     found.violations.push_back({is_of_writes ? Invariant::kWritesLost : Invariant::kServiceOutage,
                                 fmt::format("{} {}: {}", service, failure, verdict.evidence), at, at, service});
   }

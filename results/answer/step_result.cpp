@@ -9,6 +9,7 @@
 #include "results/store/recorded_run.h"
 #include "results/traffic/request_paths.h"
 #include "results/traffic/risks.h"
+#include "results/verdict/services/service_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -69,6 +70,14 @@ std::string reason_for_all(const RecordedRun& recorded, const StepResult& step) 
   return fmt::to_string(fmt::join(reasons, "; "));
 }
 
+std::set<std::string> services_with_missing_writes(const RecordedRun& recorded) {
+  std::set<std::string> names;
+  for (const ServiceResult& result : judge_services(recorded)) {
+    if (result.writes.has_missing()) names.insert(result.service.name);
+  }
+  return names;
+}
+
 }  // namespace
 
 StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acceptances accepts) {
@@ -80,6 +89,7 @@ StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acc
     if (check.question == Question::kRestarted) result.restarted.insert(check.subject);
     if (check.is_refuted()) add_refuted_check(recorded, check, result);
   }
+  if (!result.with_wrong_writes.empty()) result.with_missing_writes = services_with_missing_writes(recorded);
   for (const EventRecord& event : recorded.events) {
     if (event.kind == EventKind::kUndeclared) result.undeclared.insert(event.text);
   }

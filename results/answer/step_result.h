@@ -27,12 +27,13 @@ struct StepResult : ZoneCase {
   Acceptances accepts = {};
   std::string accepted = {};  // the user's reason, if all that has not passed is accepted
 
-  std::set<std::string> failed = {};             // the workloads and restarts that failed, and the services of none
-  std::set<std::string> with_wrong_writes = {};  // the services whose writes failed the run
-  std::set<std::string> restarted = {};          // the instances
-  std::set<std::string> not_restarted = {};      // those that did not serve again
-  std::set<std::string> not_whole = {};          // the nodes with lasting damage
-  std::set<std::string> undeclared = {};         // the addresses that need a declaration
+  std::set<std::string> failed = {};               // the workloads and restarts that failed, and the services of none
+  std::set<std::string> with_wrong_writes = {};    // the services whose writes failed the run
+  std::set<std::string> with_missing_writes = {};  // those of them that said that a write is not there
+  std::set<std::string> restarted = {};            // the instances
+  std::set<std::string> not_restarted = {};        // those that did not serve again
+  std::set<std::string> not_whole = {};            // the nodes with lasting damage
+  std::set<std::string> undeclared = {};           // the addresses that need a declaration
 
   Nanos fault_lasted = {};
   std::set<std::string> nodes = {};  // those that the fault took away or slowed down

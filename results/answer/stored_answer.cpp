@@ -21,8 +21,8 @@ static void copy_members(MemberJson& json, StepResult& step) {  // NOLINT(misc-u
                step.restarted, step.not_restarted, step.undeclared);
   json.members("fault_lasted, nodes, spared_nodes, leaders, last_leaders, needs_longer", step.fault_lasted, step.nodes,
                step.spared_nodes, step.leaders, step.last_leaders, step.needs_longer);
-  json.members("not_whole, waiting, hit_used_program, balancers", step.not_whole, step.waiting, step.hit_used_program,
-               step.balancers);
+  json.members("not_whole, waiting, hit_used_program, balancers, with_missing_writes", step.not_whole, step.waiting,
+               step.hit_used_program, step.balancers, step.with_missing_writes);
 }
 
 Status put_answer(Store& store, SurviveAnswer answer) {

@@ -38,20 +38,29 @@ std::vector<std::string> subjects_of(const SurviveAnswer& answer) {
   return names;
 }
 
-std::string headline_of_failure(const SurviveAnswer& answer) {
-  std::vector<std::string> parts;
-  std::map<std::string, std::vector<std::string>> by_losses, by_losses_of_writes;
+// Adds a sentence for the services whose only failure is that of their data.
+void add_wrong_data(const SurviveAnswer& answer, bool is_missing, std::vector<std::string>& parts) {
+  std::map<std::string, std::vector<std::string>> by_losses;
   for (const std::string& name : answer.services) {
     const auto losses = losses_in(answer, [&](const StepResult& step) {
-      return step.with_wrong_writes.contains(name) && !step.failed.contains(name);
+      return step.with_wrong_writes.contains(name) && !step.failed.contains(name) &&
+             step.with_missing_writes.contains(name) == is_missing;
     });
-    if (!losses.empty()) by_losses_of_writes[losses].push_back(name);
+    if (!losses.empty()) by_losses[losses].push_back(name);
   }
-  parts.reserve(by_losses_of_writes.size());
-  for (const auto& [losses, who] : by_losses_of_writes) {
-    parts.push_back(fmt::format("{} {} writes through {}", some_names(who),
-                                who.size() == 1 ? "does not keep its" : "do not keep their", losses));
+  for (const auto& [losses, who] : by_losses) {
+    const char* const missing =
+        who.size() == 1 ? "does not keep its writes through" : "do not keep their writes through";
+    const char* const wrong = who.size() == 1 ? "has wrong data after" : "have wrong data after";
+    parts.push_back(fmt::format("{} {} {}", some_names(who), is_missing ? missing : wrong, losses));
   }
+}
+
+std::string headline_of_failure(const SurviveAnswer& answer) {
+  std::vector<std::string> parts;
+  add_wrong_data(answer, /*is_missing=*/true, parts);
+  add_wrong_data(answer, /*is_missing=*/false, parts);
+  std::map<std::string, std::vector<std::string>> by_losses;
   for (const std::string& name : subjects_of(answer)) {
     // A service that has failed matters more than what is left of its instances.
     const auto has_failed = [&](const StepResult& step) {

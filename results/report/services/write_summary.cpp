@@ -174,7 +174,8 @@ WriteSummary summarize_writes(const RecordedRun& recorded, const ServiceResult& 
 
 std::string render_wrong_writes(const RecordedRun& recorded, const ServiceResult& result, std::size_t width,
                                 bool color) {
-  std::string text = styled(result.service.name + " did not keep its writes", Style::kBad, color) + "\n";
+  const char* const flaw = result.writes.has_missing() ? " did not keep its writes" : " had wrong data";
+  std::string text = styled(result.service.name + flaw, Style::kBad, color) + "\n";
   for (const std::string& sentence : summarize_writes(recorded, result).sentences)
     text += hanging("  ", sentence + ".", width);
   const std::vector<PlacedWrite> all = place_wrong_writes(recorded, result);

@@ -37,6 +37,8 @@ struct WriteResult {
   std::uint64_t unanswered = 0;  // the earlier writes whose reads only failed, although the service had recovered
 
   [[nodiscard]] std::size_t count(WriteFlaw flaw) const;
+  // Only then may a report speak of writes that were not kept.
+  [[nodiscard]] bool has_missing() const { return count(WriteFlaw::kLost) + count(WriteFlaw::kOutOfReach) > 0; }
 };
 
 // `writes` are ordered by time, and may include those of other services. `lost_clients` are their nodes.

@@ -123,7 +123,8 @@ TEST_F(WritesInReports, OneWrongWriteFailsTheRun) {
     spoil(writes()[70]);
     EXPECT_THAT(judged(), ElementsAre("failed", "held", "held", "violated")) << text;
     const Survival survival = answer_without_b(run_);
-    EXPECT_EQ(survival.headline(), "shop does not keep its writes through the loss of zone b");
+    EXPECT_EQ(survival.headline(), text.ends_with("gone") ? "shop does not keep its writes through the loss of zone b"
+                                                          : "shop has wrong data after the loss of zone b");
     EXPECT_THAT(survival.text(200, false), testing::AllOf(HasSubstr(text), HasSubstr("10 s after the heal")));
     EXPECT_THAT(junit_suite(run_, nullptr), HasSubstr(text));
   }
@@ -195,6 +196,7 @@ TEST_F(WritesInReports, TheHeadlineNamesAServiceOnceForEachZone) {
   Survival several = survival;
   several.services.emplace_back("cart");
   several.steps.front().with_wrong_writes.insert("cart");
+  several.steps.front().with_missing_writes.insert("cart");
   EXPECT_EQ(several.headline(), "shop and cart do not keep their writes through the loss of zone b");
   survival.steps.front().failed = {"shop"};
   EXPECT_EQ(survival.headline(), "shop does not survive the loss of zone b");
