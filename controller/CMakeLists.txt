@@ -1,19 +1,20 @@
 # A release build compiles each library as one unit, so small folders share one. scripts/house-rules checks the
 # dependencies between folders.
-zq_library(zq_plan DIRS plan verify LINK zq_codec zq_store)
+zq_library(zq_plan DIRS plan site verify LINK zq_codec zq_store)
 zq_library(zq_systems DIRS systems LINK zq_jq zq_plan)
 target_compile_definitions(zq_systems PRIVATE ZQ_DATA_DIR="${PROJECT_SOURCE_DIR}/experiments")
-zq_library(zq_cluster DIRS check compose fleet kubernetes testbed
-           APART fleet/tunnel/port_forward.cpp  # Beast takes long to compile
-           LINK zq_query zq_results zq_systems absl::time OpenSSL::SSL PkgConfig::LIBBPF PkgConfig::NL yaml-cpp)
-zq_bpf_skeleton(zq_firewall compose/sandbox/firewall.bpf.c HEADERS compose/sandbox/firewall_shared.h)
-add_custom_target(zq_firewall_skeleton DEPENDS zq_firewall.skel.h)
-add_dependencies(zq_cluster zq_firewall_skeleton)
-add_dependencies(zq_gate_skeleton zq_firewall_skeleton)  # the linter builds that for all generated BPF headers
-target_include_directories(zq_cluster SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+zq_library(zq_cluster DIRS check fleet LINK zq_query zq_results zq_systems absl::time OpenSSL::SSL)
 zq_library(zq_run DIRS run LINK zq_cluster)
-zq_library(zq_campaign DIRS campaign confirm discover explore gameday inspect platforms survive web
-           LINK zq_run zq_server PkgConfig::ICAL)
+zq_library(zq_platforms DIRS inspect platforms
+           APART platforms/kubernetes/api/port_forward.cpp  # Beast takes long to compile
+           LINK zq_run PkgConfig::LIBBPF PkgConfig::NL yaml-cpp)
+zq_bpf_skeleton(zq_firewall platforms/compose/sandbox/firewall.bpf.c
+                HEADERS platforms/compose/sandbox/firewall_shared.h)
+add_custom_target(zq_firewall_skeleton DEPENDS zq_firewall.skel.h)
+add_dependencies(zq_platforms zq_firewall_skeleton)
+add_dependencies(zq_gate_skeleton zq_firewall_skeleton)  # the linter builds that for all generated BPF headers
+target_include_directories(zq_platforms SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+zq_library(zq_campaign DIRS campaign confirm explore gameday survive LINK zq_platforms zq_server PkgConfig::ICAL)
 zq_library(zq_cli DIRS cli ../agent/usage LINK zq_campaign)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")

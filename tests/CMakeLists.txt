@@ -124,18 +124,21 @@ zq_test(results_test DIRS unit/results/answer unit/results/compare unit/results/
         LINK zq_results zq_plan LABELS unit TIMED timed)
 zq_test(systems_test PURE DIRS unit/controller/systems LINK zq_cluster zq_systems zq_judge LABELS unit)
 zq_test(fleet_test DIRS unit/controller/fleet LINK zq_cluster LABELS unit)
-zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controller/verify LINK zq_campaign LABELS unit
+zq_test(run_test DIRS unit/controller/run unit/controller/verify FILES unit/controller/inspect/query_once_test.cpp
+        LINK zq_campaign LABELS unit
         APART unit/controller/verify/measure_test.cpp
               unit/controller/verify/path_request_test.cpp)  # their seconds() is not that of plan_builder.h
 add_test(NAME run.all_random_members COMMAND run_test --gtest_filter=RandomMembers.*)
 set_tests_properties(run.all_random_members PROPERTIES LABELS crashes TIMEOUT 1800 ENVIRONMENT ZQ_QUORUM_CASES=10000)
-zq_test(discover_test DIRS unit/controller/discover unit/controller/kubernetes unit/controller/platforms
+zq_test(discover_test DIRS unit/controller/inspect/discover unit/controller/platforms/kubernetes
+        FILES unit/controller/platforms/declarations_test.cpp unit/controller/platforms/group_apps_test.cpp
         LINK zq_campaign LABELS unit)
 zq_test(gameday_test DIRS unit/controller/gameday LINK zq_campaign LABELS unit)
 zq_test(cli_test DIRS unit/controller/cli unit/controller/campaign unit/controller/confirm unit/controller/explore
         LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)
-zq_test(testbed_unit_test DIRS unit/controller/compose unit/controller/testbed LINK zq_cluster zq_systems LABELS unit)
+zq_test(testbed_unit_test DIRS unit/controller/platforms/compose unit/controller/platforms/testbed
+        LINK zq_platforms LABELS unit)
 foreach(script house_rules release run_tests setup setup_kubernetes usage)
   add_test(NAME scripts.${script} COMMAND unit/scripts/${script}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(scripts.${script} PROPERTIES LABELS unit)
@@ -171,15 +174,15 @@ add_dependencies(adapters_clusters_test zq-calibration-master zq-calibration-age
 zq_test(adapters_test DIRS ${controller}/systems LINK zq_query zq_systems LABELS integration)
 zq_test(treatment_test DIRS ${controller}/run LINK zq_run zq_agent TIMED vm)
 add_dependencies(treatment_test zonequake-agent)
-zq_test(testbed_clusters_test FILES ${controller}/testbed/real_systems_test.cpp
-        LINK zq_cluster zq_systems zq_dataplane LABELS clusters TIMEOUT 300)
+zq_test(testbed_clusters_test FILES ${controller}/platforms/testbed/real_systems_test.cpp
+        LINK zq_platforms zq_dataplane LABELS clusters TIMEOUT 300)
 add_dependencies(testbed_clusters_test zonequake-agent zonequake-load)
-zq_test(testbed_systems_test FILES ${controller}/testbed/systems_test.cpp
-        LINK zq_cluster zq_systems zq_dataplane LABELS clusters TIMEOUT 300)
+zq_test(testbed_systems_test FILES ${controller}/platforms/testbed/systems_test.cpp
+        LINK zq_platforms zq_dataplane LABELS clusters TIMEOUT 300)
 add_dependencies(testbed_systems_test zonequake-agent zonequake-load)
-zq_test(testbed_test DIRS ${controller}/testbed LINK zq_cluster zq_systems zq_dataplane LABELS integration TIMEOUT 300 TIMED vm)
+zq_test(testbed_test DIRS ${controller}/platforms/testbed LINK zq_platforms zq_dataplane LABELS integration TIMEOUT 300 TIMED vm)
 add_dependencies(testbed_test zonequake-agent zonequake-load)
-zq_test(sandbox_test DIRS ${controller}/compose LINK zq_cluster zq_systems LABELS integration)
+zq_test(sandbox_test DIRS ${controller}/platforms/compose LINK zq_platforms LABELS integration)
 zq_test(server_test DIRS integration/results LINK zq_cli LABELS integration)
 zq_test(commands_test DIRS ${controller}/cli LINK zq_cli LABELS integration)
 add_dependencies(commands_test zonequake)
@@ -266,7 +269,7 @@ function(zq_bench name)
   set_target_properties(bench_${name} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
 endfunction()
 zq_bench(fleet FILES bench/fleet.cpp LINK zq_simulated_agents)
-zq_bench(kubernetes DIRS bench/kubernetes LINK zq_run)
+zq_bench(kubernetes DIRS bench/kubernetes LINK zq_platforms)
 zq_bench(writes FILES bench/writes.cpp LINK zq_load)
 zq_bench(rivals FILES bench/rivals.cpp LINK zq_codec)
 # These measure code of their own, so it is optimised like the product.

@@ -70,7 +70,7 @@ std::string owner_of_cgroup(std::string_view path) {
     return fmt::format("{} {}", kContainerOwner, id.substr(0, kIdDigits));
   }
   const std::vector<std::string_view> parts = split(path, '/');
-  // "/zonequake/CLUSTER/nodes/NODE/PROCESS"; see controller/testbed/layout.h.
+  // "/zonequake/CLUSTER/nodes/NODE/PROCESS"; see controller/site/layout.h.
   if (const auto root = std::ranges::find(parts, "zonequake"); parts.end() - root > 4 && root[2] == "nodes") {
     return std::string(root[4]);
   }

@@ -18,7 +18,7 @@ namespace zq {
 namespace {
 
 constexpr int kInit = 1;
-constexpr const char* kTestbeds = "/zonequake";  // controller/testbed/layout.h
+constexpr const char* kTestbeds = "/zonequake";  // controller/site/layout.h
 
 bool has_container_id(std::string_view text) { return !container_id_in(text).empty(); }
 bool is_service(std::string_view name) { return name.ends_with(".service"); }

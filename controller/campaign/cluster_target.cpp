@@ -7,16 +7,16 @@
 
 #include "controller/inspect/canaries.h"
 #include "controller/platforms/registry.h"
+#include "controller/platforms/testbed/arrangement.h"
+#include "controller/platforms/testbed/setup.h"
 #include "controller/run/abandoned.h"
 #include "controller/run/live_reading.h"
 #include "controller/run/processes/process_steps.h"
+#include "controller/site/files.h"
+#include "controller/site/layout.h"
+#include "controller/site/spawn.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
-#include "controller/testbed/arrangement.h"
-#include "controller/testbed/files.h"
-#include "controller/testbed/layout.h"
-#include "controller/testbed/setup.h"
-#include "controller/testbed/spawn.h"
 
 namespace zq {
 namespace {

@@ -13,8 +13,8 @@
 
 #include "agent/base/error.h"
 #include "controller/platforms/registry.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/systems/files.h"
-#include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/deviations.h"
 #include "experiments/format/experiment/experiment.h"

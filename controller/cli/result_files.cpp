@@ -16,7 +16,7 @@
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/os/unique_fd.h"
-#include "controller/testbed/files.h"
+#include "controller/site/files.h"
 #include "results/report/junit.h"
 #include "results/report/services/survival.h"
 #include "results/store/redact.h"

@@ -9,7 +9,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/cli/defaults.h"
-#include "controller/testbed/testbed.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "results/compare/selection.h"
 #include "results/server/server.h"
 #include "results/store/undos.h"

@@ -1,9 +1,9 @@
 #include "controller/explore/cluster_lab.h"
 
 #include "controller/explore/draft.h"
+#include "controller/platforms/testbed/disks.h"
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
-#include "controller/testbed/disks.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "results/report/report.h"
 

@@ -19,8 +19,8 @@
 #include "agent/os/file.h"
 #include "agent/os/names.h"
 #include "agent/os/unix_socket.h"
-#include "controller/fleet/release.h"
-#include "controller/fleet/tunnel/port_forward.h"
+#include "controller/platforms/kubernetes/api/port_forward.h"
+#include "controller/platforms/kubernetes/api/release.h"
 
 namespace zq {
 namespace {

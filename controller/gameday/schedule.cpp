@@ -8,7 +8,7 @@
 #include "controller/gameday/local_clock.h"
 #include "controller/gameday/windows.h"
 #include "controller/run/tool.h"
-#include "controller/testbed/spawn.h"
+#include "controller/site/spawn.h"
 
 namespace zq {
 namespace {

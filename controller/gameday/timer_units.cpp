@@ -11,7 +11,7 @@
 #include "agent/os/file.h"
 #include "controller/gameday/schedule.h"
 #include "controller/run/tool.h"
-#include "controller/testbed/files.h"
+#include "controller/site/files.h"
 
 namespace zq {
 namespace {

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "controller/fleet/session.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/run/signals/access.h"
 #include "controller/systems/adapter.h"
 #include "controller/systems/common/canary_scheduler.h"
 #include "controller/systems/common/endpoint.h"
 #include "controller/systems/common/placement.h"
-#include "controller/testbed/testbed.h"
 
 namespace zq {
 

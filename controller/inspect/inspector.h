@@ -9,10 +9,10 @@
 
 #include "agent/api/protocol.h"
 #include "controller/plan/plan.h"
-#include "controller/platforms/platform.h"
+#include "controller/platforms/testbed/testbed.h"
+#include "controller/run/platform.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/facts.h"
-#include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {

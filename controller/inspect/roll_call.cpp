@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "agent/base/list.h"
-#include "controller/kubernetes/client.h"
+#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/common/placement.h"

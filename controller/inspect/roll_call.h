@@ -8,8 +8,8 @@
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/systems/adapter.h"
-#include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "controller/fleet/session.h"
-#include "controller/testbed/testbed.h"
+#include "controller/platforms/testbed/testbed.h"
 
 namespace zq {
 

@@ -3,15 +3,15 @@
 #include <filesystem>
 
 #include "agent/toml/toml_document.h"
-#include "controller/kubernetes/member_pods.h"
 #include "controller/platforms/compose/platform.h"
 #include "controller/platforms/declarations.h"
 #include "controller/platforms/hosts/platform.h"
+#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/platforms/kubernetes/platform.h"
 #include "controller/platforms/marathon/platform.h"
 #include "controller/platforms/testbed/platform.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/systems/trusted_files.h"
-#include "controller/testbed/testbed.h"
 #include "experiments/format/file_secrets.h"
 
 namespace zq {

@@ -1,7 +1,7 @@
 // The list of platforms, and the steps that turn a command's choice into a cluster.
 #pragma once
 
-#include "controller/platforms/platform.h"
+#include "controller/run/platform.h"
 
 namespace zq {
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "controller/testbed/testbed.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
 #include "results/store/store.h"
 

@@ -5,11 +5,11 @@
 #include <algorithm>
 
 #include "controller/fleet/session.h"
-#include "controller/kubernetes/fault_targets.h"
-#include "controller/kubernetes/member_pods.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/services.h"
 #include "controller/plan/targets.h"
+#include "controller/platforms/kubernetes/api/fault_targets.h"
+#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/names.h"

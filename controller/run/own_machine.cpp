@@ -11,9 +11,9 @@
 #include "agent/os/netns.h"
 #include "agent/query/cloud_secrets.h"
 #include "controller/run/signals/names.h"
+#include "controller/site/files.h"
+#include "controller/site/layout.h"
 #include "controller/systems/adapter.h"
-#include "controller/testbed/files.h"
-#include "controller/testbed/layout.h"
 
 namespace zq {
 namespace {

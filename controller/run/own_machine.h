@@ -8,7 +8,7 @@
 #include "agent.pb.h"
 #include "agent/query/engine.h"
 #include "controller/plan/addresses/address_map.h"
-#include "controller/testbed/site.h"
+#include "controller/site/site.h"
 
 namespace zq {
 

@@ -8,8 +8,8 @@
 
 #include "agent/base/list.h"
 #include "controller/fleet/session.h"
-#include "controller/kubernetes/member_pods.h"
 #include "controller/plan/safety/limits.h"
+#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/run/announcer.h"
 #include "controller/run/causes/connections.h"
 #include "controller/run/causes/instance_evidence.h"

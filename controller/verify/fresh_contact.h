@@ -8,7 +8,7 @@
 #include "agent.pb.h"
 #include "agent/base/time.h"
 #include "controller/plan/plan.h"
-#include "controller/verify/contact.h"
+#include "controller/site/contact.h"
 #include "results/records/findings.h"
 
 namespace zq {

@@ -1,5 +1,5 @@
 // Fuzzes kubeconfig files, which users supply and clusters publish. It runs no exec plugin.
-#include "controller/kubernetes/kubeconfig.h"
+#include "controller/platforms/kubernetes/api/kubeconfig.h"
 
 #include "agent/base/text.h"
 #include "tests/fuzz/fuzz.h"

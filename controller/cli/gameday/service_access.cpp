@@ -14,7 +14,7 @@
 #include "controller/cli/gameday/planned.h"
 #include "controller/fleet/credentials.h"
 #include "controller/fleet/session.h"
-#include "controller/testbed/testbed.h"
+#include "controller/platforms/testbed/testbed.h"
 
 namespace zq {
 

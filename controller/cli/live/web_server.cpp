@@ -16,11 +16,11 @@
 #include "agent/base/url.h"
 #include "agent/os/names.h"
 #include "controller/cli/inputs.h"
+#include "controller/cli/live/results_site.h"
 #include "controller/cli/live/texts.h"
 #include "controller/cli/result_files.h"
 #include "controller/cli/terminal.h"
 #include "controller/run/signals/secrets.h"
-#include "controller/web/results_site.h"
 
 namespace zq {
 namespace {

@@ -9,14 +9,14 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
-#include "controller/discover/cluster_text.h"
-#include "controller/discover/drift.h"
-#include "controller/discover/survey.h"
 #include "controller/fleet/session.h"
+#include "controller/inspect/discover/cluster_text.h"
+#include "controller/inspect/discover/drift.h"
+#include "controller/inspect/discover/survey.h"
 #include "controller/inspect/query_once.h"
 #include "controller/platforms/kubernetes/node_listing.h"
+#include "controller/site/files.h"
 #include "controller/systems/files.h"
-#include "controller/testbed/files.h"
 #include "results/report/table.h"
 
 namespace zq {

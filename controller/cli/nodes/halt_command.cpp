@@ -20,7 +20,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/fleet/session.h"
-#include "controller/kubernetes/client.h"
+#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/run/processes/process_steps.h"
 #include "results/records/digest.h"

@@ -5,15 +5,15 @@
 
 #include "agent/base/url.h"
 #include "agent/os/file.h"
-#include "controller/compose/cluster.h"
-#include "controller/compose/container_events.h"
-#include "controller/compose/gaps.h"
-#include "controller/compose/sandbox/exposure.h"
-#include "controller/compose/sandbox/inside.h"
+#include "controller/platforms/compose/cluster.h"
+#include "controller/platforms/compose/container_events.h"
+#include "controller/platforms/compose/gaps.h"
+#include "controller/platforms/compose/sandbox/exposure.h"
+#include "controller/platforms/compose/sandbox/inside.h"
+#include "controller/platforms/testbed/project.h"
+#include "controller/platforms/testbed/sandbox.h"
 #include "controller/run/context.h"
 #include "controller/systems/files.h"
-#include "controller/testbed/project.h"
-#include "controller/testbed/sandbox.h"
 
 namespace zq::compose {
 namespace {

@@ -1,7 +1,7 @@
 // The containers of a Compose project, which is running or is started as a copy. A testbed gives them their agents.
 #pragma once
 
-#include "controller/platforms/platform.h"
+#include "controller/run/platform.h"
 
 namespace zq::compose {
 

@@ -1,7 +1,7 @@
 // Machines that a cluster file lists, each with the address of its agent.
 #pragma once
 
-#include "controller/platforms/platform.h"
+#include "controller/run/platform.h"
 
 namespace zq::hosts {
 

@@ -8,11 +8,11 @@
 
 #include "agent/base/text.h"
 #include "agent/toml/names.h"
-#include "controller/discover/cluster_text.h"
 #include "controller/fleet/credentials.h"
+#include "controller/inspect/discover/cluster_text.h"
 #include "controller/platforms/kubernetes/node_listing.h"
+#include "controller/site/files.h"
 #include "controller/systems/files.h"
-#include "controller/testbed/files.h"
 #include "experiments/format/cluster/cluster_parts.h"
 #include "experiments/format/cluster/signal_parse.h"
 

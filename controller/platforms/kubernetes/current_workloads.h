@@ -1,7 +1,7 @@
 // Reads the workloads of a cluster from the Kubernetes API.
 #pragma once
 
-#include "controller/testbed/testbed.h"
+#include "controller/platforms/testbed/testbed.h"
 
 namespace zq {
 

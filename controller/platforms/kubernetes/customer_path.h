@@ -1,7 +1,7 @@
 // Adds what lies between the customers and the workloads of a namespace to the cluster that a command tests.
 #pragma once
 
-#include "controller/kubernetes/client.h"
+#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/platforms/kubernetes/probe_requests.h"
 
 namespace zq::kubernetes {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "agent/os/names.h"
-#include "controller/discover/draft.h"
-#include "controller/kubernetes/client.h"
+#include "controller/inspect/discover/draft.h"
+#include "controller/platforms/kubernetes/api/client.h"
 
 namespace zq::kubernetes {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "controller/kubernetes/fault_targets.h"
+#include "controller/platforms/kubernetes/api/fault_targets.h"
 #include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/platforms/kubernetes/current_workloads.h"
 #include "controller/platforms/kubernetes/node_listing.h"

@@ -1,7 +1,7 @@
 // The nodes and the workloads that the Kubernetes API lists.
 #pragma once
 
-#include "controller/platforms/platform.h"
+#include "controller/run/platform.h"
 
 namespace zq::kubernetes {
 

@@ -3,7 +3,7 @@
 
 #include <stop_token>
 
-#include "controller/kubernetes/run_objects.h"
+#include "controller/platforms/kubernetes/api/run_objects.h"
 #include "controller/run/runner.h"
 
 namespace zq {

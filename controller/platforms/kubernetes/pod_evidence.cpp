@@ -5,8 +5,8 @@
 #include <set>
 
 #include "agent/base/list.h"
-#include "controller/kubernetes/client.h"
 #include "controller/plan/pods.h"
+#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/platforms/kubernetes/pod_history.h"
 #include "controller/run/causes/log_collection.h"
 #include "controller/systems/common/json.h"

@@ -6,7 +6,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "controller/kubernetes/fault_targets.h"
+#include "controller/platforms/kubernetes/api/fault_targets.h"
 #include "controller/run/causes/log_collection.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/workloads.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/ranges.h>
 
-#include "controller/kubernetes/client.h"
+#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/platforms/kubernetes/current_workloads.h"
 #include "controller/platforms/kubernetes/node_listing.h"
 #include "controller/systems/common/options.h"

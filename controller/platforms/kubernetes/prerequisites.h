@@ -1,7 +1,7 @@
 // Tests what a run needs of Kubernetes itself, for `zonequake agents doctor`.
 #pragma once
 
-#include "controller/testbed/testbed.h"
+#include "controller/platforms/testbed/testbed.h"
 
 namespace zq::kubernetes {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
-#include "controller/kubernetes/client.h"
+#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/run/services/service_clients.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"

@@ -1,8 +1,8 @@
 // Turns the workloads in a scheduler's groups into the apps of a cluster.
 #pragma once
 
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/systems/system_kind.h"
-#include "controller/testbed/testbed.h"
 
 namespace zq {
 

@@ -1,7 +1,7 @@
 // The apps and pods in the groups of Marathon. Its adapter reports their placement and their history.
 #pragma once
 
-#include "controller/platforms/platform.h"
+#include "controller/run/platform.h"
 
 namespace zq::marathon {
 

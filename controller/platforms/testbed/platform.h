@@ -1,7 +1,7 @@
 // Network namespaces on this machine, which run the processes of a recipe. The built-in clusters are such testbeds.
 #pragma once
 
-#include "controller/platforms/platform.h"
+#include "controller/run/platform.h"
 
 namespace zq::testbed {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "controller/kubernetes/fault_targets.h"
 #include "controller/plan/addresses/externals.h"
+#include "controller/platforms/kubernetes/api/fault_targets.h"
 
 namespace zq {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "controller/kubernetes/client.h"
 #include "controller/plan/addresses/address_moves.h"
 #include "controller/plan/addresses/pod_tracker.h"
+#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/run/context.h"
 #include "controller/run/monitors/churn.h"
 

@@ -4,8 +4,8 @@
 #include <future>
 #include <optional>
 
-#include "controller/kubernetes/member_pods.h"
 #include "controller/plan/plan.h"
+#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/systems/in_pods.h"
 #include "results/records/findings.h"
 

@@ -17,7 +17,7 @@
 #include "controller/run/clock.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/tool.h"
-#include "controller/testbed/spawn.h"
+#include "controller/site/spawn.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "results/store/redact.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "agent/base/capability.h"
-#include "controller/testbed/layout.h"
+#include "controller/site/layout.h"
 #include "experiments/format/refusal.h"
 #include "results/records/records.h"
 

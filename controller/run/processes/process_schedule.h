@@ -14,8 +14,8 @@
 #include "agent/base/process_action.h"
 #include "agent/base/time.h"
 #include "controller/plan/plan.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/run/signals/secrets.h"
-#include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {

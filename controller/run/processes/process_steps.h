@@ -17,7 +17,7 @@
 #include "controller/run/processes/process_schedule.h"
 #include "controller/run/processes/undo_check.h"
 #include "controller/run/processes/undo_record.h"
-#include "controller/testbed/spawn.h"
+#include "controller/site/spawn.h"
 #include "results/store/store.h"
 
 namespace zq {

@@ -12,7 +12,7 @@
 #include "agent/os/proc.h"
 #include "controller/fleet/credentials.h"
 #include "controller/run/clock.h"
-#include "controller/testbed/files.h"
+#include "controller/site/files.h"
 
 namespace zq {
 namespace {

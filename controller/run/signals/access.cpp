@@ -9,7 +9,7 @@
 #include "agent/base/json.h"
 #include "agent/query/dispatch.h"
 #include "agent/query/login.h"
-#include "controller/kubernetes/member_pods.h"
+#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/run/clock.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/options.h"

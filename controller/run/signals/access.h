@@ -9,7 +9,7 @@
 #include "agent/base/error.h"
 #include "agent/base/template.h"
 #include "agent/query/attempt.h"
-#include "controller/kubernetes/agent_accounts.h"
+#include "controller/platforms/kubernetes/api/agent_accounts.h"
 #include "controller/run/signals/secrets.h"
 #include "experiments/format/cluster/cluster.h"
 

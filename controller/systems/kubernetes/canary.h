@@ -1,5 +1,5 @@
-// The Kubernetes objects that zonequake creates for a run. controller/kubernetes/run_objects.h creates and deletes
-// them.
+// The Kubernetes objects that zonequake creates for a run. controller/platforms/kubernetes/api/run_objects.h creates
+// and deletes them.
 #pragma once
 
 #include <nlohmann/json.hpp>

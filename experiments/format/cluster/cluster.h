@@ -133,7 +133,8 @@ struct SystemSpec {
   std::vector<std::string> groups = {};      // likewise, with their subgroups; see SystemTraits::groups
   // The namespace and the labels of the pods that are its members; both empty for a system on hosts.
   std::string name_space = {}, selector = {};
-  // Filled in by controller/kubernetes/member_pods.h, which also narrows `nodes` from all nodes to theirs.
+  // Filled in by controller/platforms/kubernetes/api/member_pods.h, which also narrows `nodes` from all nodes to
+  // theirs.
   std::vector<MemberPod> members = {};
 
   [[nodiscard]] bool is_in_pods() const { return !selector.empty(); }
@@ -415,7 +416,7 @@ struct TestbedLink {
 // No generated experiment takes this zone away. It holds a Compose project's entry points and excluded containers.
 inline constexpr const char* kNeverLostZone = "never-lost";
 
-// The table [compose]: the nodes are the containers of a Compose project. See controller/compose/cluster.h.
+// The table [compose]: the nodes are the containers of a Compose project. See controller/platforms/compose/cluster.h.
 struct ComposeSpec {
   std::vector<std::string> files = {};            // absolute paths
   std::map<std::string, std::string> zones = {};  // by service or node; kNeverLostZone for an excluded one

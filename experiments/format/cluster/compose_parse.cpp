@@ -12,7 +12,7 @@ void read_compose(TomlTable& table, Cluster& cluster) {
   if (table.lacks("files")) table.add_missing("files", "at least one, like [\"compose.yaml\"]");
   spec.zones = table.scalars("place");
   for (const TomlString& name : table.strings("exclude")) spec.zones[name.value] = kNeverLostZone;
-  // controller/compose/cluster.h appends this table with the nodes.
+  // controller/platforms/compose/cluster.h appends this table with the nodes.
   if (auto listed = table.table("listed")) {
     spec.is_attached = listed->boolean("attached").value_or(false);
     for (const auto& [subnet, network] : listed->scalars("subnets")) {

@@ -4,7 +4,7 @@
 #include <signal.h>
 
 #include "agent/os/disk.h"
-#include "controller/testbed/layout.h"
+#include "controller/site/layout.h"
 #include "tests/e2e/crash/struck_cluster.h"
 
 namespace zq::e2e {

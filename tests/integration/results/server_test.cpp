@@ -13,7 +13,7 @@
 #include "agent/os/file.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
-#include "controller/web/results_site.h"
+#include "controller/cli/live/results_site.h"
 #include "results/report/run_json.h"
 #include "tests/support/harness.h"
 #include "tests/unit/controller/cli/command_call.h"

@@ -5,7 +5,7 @@
 {{- $clusterObserver := dict "kind" "ServiceAccount" "name" "zonequake-cluster-observer" "namespace" $own }}
 {{- $watchers := concat $all (list $observer $clusterObserver) }}
 
-{{- /* The agents on masters get tokens of these accounts; see controller/kubernetes/agent_accounts.h. */}}
+{{- /* The agents on masters get tokens of these accounts; see controller/platforms/kubernetes/api/agent_accounts.h. */}}
 {{- range list $observer $clusterObserver $metrics }}
 ---
 apiVersion: v1

@@ -6,7 +6,7 @@
 #include "controller/campaign/cluster_target.h"
 #include "controller/confirm/same_inputs.h"
 #include "controller/plan/safety/limits.h"
-#include "controller/platforms/platform.h"
+#include "controller/run/platform.h"
 #include "controller/survive/url_services.h"
 
 namespace zq {

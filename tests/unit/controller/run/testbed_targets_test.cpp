@@ -4,9 +4,9 @@
 #include <filesystem>
 
 #include "agent/base/capability.h"
+#include "controller/platforms/testbed/recipe.h"
 #include "controller/run/processes/process_schedule.h"
 #include "controller/systems/built_in_clusters.h"
-#include "controller/testbed/recipe.h"
 #include "tests/support/refusal.h"
 
 namespace zq {

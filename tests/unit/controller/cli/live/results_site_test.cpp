@@ -1,4 +1,4 @@
-#include "controller/web/results_site.h"
+#include "controller/cli/live/results_site.h"
 
 #include <gmock/gmock.h>
 

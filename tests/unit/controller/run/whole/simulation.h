@@ -11,7 +11,7 @@
 #include "agent/base/schedule.h"
 #include "controller/fleet/fleet.h"
 #include "controller/run/clock.h"
-#include "controller/testbed/site.h"
+#include "controller/site/site.h"
 
 namespace zq::test {
 
