@@ -129,7 +129,7 @@ Status ClusterTarget::start(const CampaignContext& context) {
   // A zone that a hook still keeps away would be a second lost one.
   ZQ_RETURN_IF_ERROR(complete_undos(configured_, Nanos{}, context.print));
   ZQ_RETURN_IF_ERROR(bring_up(context.print, context.stop));
-  end_abandoned(context.store, current_, testbed_.get(), context.print);
+  end_abandoned(context.store, current_, hosting_of(current_, testbed_.get()), context.print);
   return {};
 }
 
@@ -143,7 +143,8 @@ Status ClusterTarget::prepare(const CampaignContext& context, const Experiment& 
   }
   ZQ_RETURN_IF_ERROR(
       testbed_->prepare_run(arranges ? current_ : configured_, options_with(context.print, context.stop)));
-  if (!arranges) spread_testbed_canaries(configured_, *testbed_, context.stop, context.print);
+  if (!arranges)
+    spread_testbed_canaries(configured_, hosting_of(configured_, testbed_.get()), context.stop, context.print);
   return {};
 }
 

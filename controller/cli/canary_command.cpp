@@ -41,7 +41,8 @@ Result<std::unique_ptr<CanaryContext>> open(const CanaryArguments& arguments, bo
     return fail(ErrorCode::kInput,
                 "on Kubernetes, `zonequake run` deploys the canaries itself and removes them afterwards");
   }
-  ZQ_TRY(opened->canaries, Canaries::make(opened->cluster, opened->testbed.get(), arguments.app, interrupt_token()));
+  ZQ_TRY(opened->canaries, Canaries::make(opened->cluster, hosting_of(opened->cluster, opened->testbed.get()),
+                                          arguments.app, interrupt_token()));
   return opened;
 }
 

@@ -274,8 +274,8 @@ Result<int> check_cluster(const CheckArguments& arguments) {
   if (!arguments.only.empty()) options.connections = Nanos{0};
   options.stop = interrupt_token();
   ZQ_TRY(const Facts facts, arguments.workloads_only()
-                                ? gather_workload_facts(cluster, platforms, testbed.get(), options.stop)
-                                : gather_facts(cluster, platforms, testbed.get(), options));
+                                ? gather_workload_facts(cluster, {platforms, testbed.get()}, options.stop)
+                                : gather_facts(cluster, {platforms, testbed.get()}, options));
   ZQ_TRY(const CheckReport report, run_chosen_checks(arguments, cluster, facts));
   ZQ_RETURN_IF_ERROR(print_checks(arguments, report, cluster, facts));
   if (report.checks.empty() && facts.connections.samples.empty())

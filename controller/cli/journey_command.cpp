@@ -16,6 +16,7 @@
 #include "controller/cli/kept_tokens.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/inspect/query_once.h"
+#include "controller/platforms/registry.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/services/service_clients.h"
 #include "controller/run/signals/access.h"
@@ -73,7 +74,7 @@ Result<ServiceReport> run_one_journey(const Cluster& cluster, const Testbed* tes
   if (client.node == kController) {
     seen = query_own_machine(client.query, testbed == nullptr ? DistantTestbed() : distant_testbed(cluster, *testbed));
   } else {
-    FleetSession fleet(cluster, agent_addresses(cluster, testbed), "try");
+    FleetSession fleet = hosting_of(cluster, testbed).connect(cluster, "try");
     seen = std::move(query_once(fleet, cluster, {client}, interrupt_token()).front());
   }
   if (seen && seen->outcome() == zonequake::Observation::FAILED)

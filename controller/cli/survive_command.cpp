@@ -183,7 +183,7 @@ class SurviveCommand {
         std::ranges::all_of(side.cluster.apps, &AppSpec::is_canary))
       return {};
     ZQ_TRY(const Facts facts,
-           gather_workload_facts(side.cluster, platforms_of(side.cluster), side.target->testbed(), interrupt_token()));
+           gather_workload_facts(side.cluster, hosting_of(side.cluster, side.target->testbed()), interrupt_token()));
     predicted_ = predict_survival(side.cluster, facts, {arguments_.spec.regions, arguments_.spec.replacements});
     return {};
   }

@@ -56,7 +56,8 @@ Result<int> bring_up(const TestbedCommandArguments& arguments) {
   options.stop = interrupt_token();
   options.progress = [](const std::string& line) { print_now(stdout, line + "\n"); };
   ZQ_TRY(const Testbed testbed, Testbed::up(cluster, options));
-  if (!arguments.no_agents) spread_testbed_canaries(cluster, testbed, options.stop, options.progress);
+  if (!arguments.no_agents)
+    spread_testbed_canaries(cluster, hosting_of(cluster, &testbed), options.stop, options.progress);
   return kExitPassed;
 }
 

@@ -14,6 +14,7 @@
 #include "controller/cli/result_files.h"
 #include "controller/inspect/query_once.h"
 #include "controller/plan/evaluate.h"
+#include "controller/platforms/registry.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/described/trial.h"
 #include "controller/systems/in_pods.h"
@@ -54,10 +55,10 @@ Result<SystemSpec> system_of(const Cluster& cluster, const SystemKind& kind) {
 
 Result<std::vector<Answer>> collect_answers(const Cluster& cluster, const Testbed* testbed, const SystemSpec& system,
                                             std::vector<NodeQuery> queries) {
-  ZQ_TRY(const Access access, resolve_access(cluster, system, testbed));
+  ZQ_TRY(const Access access, resolve_access(cluster, system, hosting_of(cluster, testbed)));
   std::erase_if(queries, [&](const NodeQuery& query) { return !cluster.nodes[query.node].has_agent(); });
   for (NodeQuery& query : queries) access.attach(query.query);
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "try");
+  FleetSession fleet = hosting_of(cluster, testbed).connect(cluster, "try");
   const auto is_testing = [](const zonequake::Observation& seen) {
     const json report = seen.query().ends_with("/write") ? parse_json(seen.body()) : json();
     return report.contains("untested") && !report.contains("broken");

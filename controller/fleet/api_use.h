@@ -1,4 +1,4 @@
-// How a session may use the Kubernetes API to reach the agents of zonequake's Helm release.
+// How a session may use a platform's API to reach its ManagedAgents.
 #pragma once
 
 #include <stop_token>

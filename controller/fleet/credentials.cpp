@@ -9,8 +9,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
-#include <map>
-#include <set>
 
 #include "agent/api/tls.h"
 #include "agent/base/mutex.h"
@@ -19,8 +17,6 @@
 #include "agent/os/file.h"
 #include "agent/os/names.h"
 #include "agent/os/unix_socket.h"
-#include "controller/platforms/kubernetes/api/port_forward.h"
-#include "controller/platforms/kubernetes/api/release.h"
 
 namespace zq {
 namespace {
@@ -169,68 +165,18 @@ std::string audit_path() {
   return folder + "/zonequake/audit.log";
 }
 
-struct Connector::Kubernetes {
-  std::string name_space;
-  std::set<std::uint16_t> agent_ports;
-  Result<kubernetes::Client> client = fail(ErrorCode::kUnavailable, "not logged in");
-  Result<HelmRelease> release = {};
-  std::unique_ptr<PortForwarder> forwarder = nullptr;
-  std::map<std::string, std::string> forwarded = {};  // the local address for each node
-
-  // Returns the node's agent pod, or why there is none.
-  [[nodiscard]] Result<AgentPod> pod_on(const std::string& node) const {
-    if (release && release->agents.contains(node)) return release->agents.at(node);
-    if (release) {
-      return fail(ErrorCode::kInput,
-                  "cannot connect to the agent of {}: no agent pod has started on that node; see "
-                  "`kubectl get pods -n {} -o wide`",
-                  node, name_space);
-    }
-    const ErrorCode code = release.error().code;
-    return fail(ErrorCode::kInput, "cannot get access to the agents in namespace {}: {}{}", name_space,
-                release.error().message,
-                code == ErrorCode::kNotFound  ? "; install zonequake's Helm chart there"
-                : code == ErrorCode::kRefused ? "; add your user to the chart's value 'operators'"
-                                              : "");
-  }
-};
-
-Connector::Connector(const Cluster& cluster, const std::vector<std::string>& addresses, const ApiUse& api) {
-  const SystemSpec* const system = kubernetes::pod_system(cluster);
-  std::set<std::uint16_t> ports;
-  for (const std::string& address : addresses) {
-    if (const auto endpoint = split_host_port(address)) ports.insert(endpoint->port);
-  }
-  if (system == nullptr || ports.empty()) return;
-  const auto named = system->options.find("namespace");
-  const std::string name_space = named == system->options.end() ? kOwnNamespace : named->second;
-  kubernetes_.reset(new Kubernetes{name_space, std::move(ports)});
-  const AccessSpec& access = system->access;
-  if (!api.is_allowed) {
-    kubernetes_->release =
-        kubernetes::load_context(access.kubeconfig, access.context).and_then([&](const kubernetes::Context& context) {
-          return saved_release(context, name_space);
-        });
-    return;
-  }
-  kubernetes_->client = kubernetes::Client::connect(access.kubeconfig, access.context, api.stop);
-  kubernetes_->release =
-      kubernetes_->client.and_then([&](const kubernetes::Client& client) { return read_release(client, name_space); });
-  if (!kubernetes_->release || kubernetes_->release->agents.empty()) return;
-  const kubernetes::Credentials& credentials = kubernetes_->client->credentials();
-  const bool is_service_account = credentials.context().name.empty();
-  if (is_service_account || reaches_pods(cluster, addresses, api.forwards_after)) return;
-  kubernetes_->forwarder =
-      std::make_unique<PortForwarder>(credentials.context(), [&credentials] { return credentials.current(); });
+Connector::Connector(const Cluster& cluster, const std::vector<std::string>& addresses,
+                     std::unique_ptr<ManagedAgents> managed)
+    : managed_(std::move(managed)) {
+  const std::optional<Nanos> timeout = managed_ ? managed_->forwards_after() : std::nullopt;
+  if (timeout && !reaches_managed(cluster, addresses, *timeout)) managed_->forward();
 }
 
-Connector::~Connector() = default;
-
-bool Connector::reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses, Nanos timeout) {
+bool Connector::reaches_managed(const Cluster& cluster, const std::vector<std::string>& addresses, Nanos timeout) {
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   for (std::size_t i = 0; i < addresses.size(); ++i) {
     const std::string& node = cluster.nodes[i].name;
-    if (!split_host_port(addresses[i]) || !kubernetes_->pod_on(node)) continue;
+    if (!split_host_port(addresses[i]) || !managed_->has_agent_on(node)) continue;
     if (auto channel = connect(node, addresses[i])) channels.push_back(std::move(*channel));
   }
   const auto is_ready = [](const auto& channel) {
@@ -247,24 +193,10 @@ bool Connector::reaches_pods(const Cluster& cluster, const std::vector<std::stri
 }
 
 std::string Connector::forwarding_failure(const std::string& node) const {
-  if (!kubernetes_ || !kubernetes_->forwarder) return "";
-  const auto pod = kubernetes_->pod_on(node);
-  const std::string why = pod ? kubernetes_->forwarder->failure(pod->path) : "";
-  return why.empty() ? "" : "; port forwarding through the API server failed: " + why;
+  return managed_ ? managed_->forwarding_failure(node) : "";
 }
 
-Result<ControlPath> Connector::control_path() const {
-  if (!kubernetes_ || !kubernetes_->client) return ControlPath{};
-  const kubernetes::Client& client = *kubernetes_->client;
-  ZQ_TRY(ControlPath path, kubernetes_->forwarder ? read_api_path(client) : ControlPath{});
-  if (std::getenv("KUBERNETES_SERVICE_HOST") == nullptr) return path;
-  // A pod's host name is its name by default. A pod that cannot be read counts as one without tolerations.
-  const auto own = client.get(
-      fmt::format("/api/v1/namespaces/{}/pods/{}", client.credentials().context().name_space, own_host_name()));
-  path.pod = own ? controller_pod(*own) : ControllerPod{};
-  path.ports.insert(kubernetes_->agent_ports.begin(), kubernetes_->agent_ports.end());
-  return path;
-}
+Result<ControlPath> Connector::control_path() const { return managed_ ? managed_->control_path() : ControlPath{}; }
 
 Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& node, const std::string& address) {
   configure_grpc();
@@ -276,20 +208,12 @@ Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& nod
   }
   // Agent certificates contain node names, not addresses.
   arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, node);
-  // A node without an agent pod may have an agent that was installed from a package.
+  // A node without a managed agent may have one that was installed from a package.
   std::error_code hidden;
-  if (kubernetes_ && (kubernetes_->pod_on(node) || !std::filesystem::exists(identity_path(), hidden))) {
-    ZQ_TRY(const AgentPod pod, kubernetes_->pod_on(node));
-    std::string target = address;
-    if (const auto endpoint = split_host_port(address); endpoint && kubernetes_->forwarder) {
-      std::string& local = kubernetes_->forwarded[node];
-      if (local.empty()) {
-        ZQ_TRY(local, kubernetes_->forwarder->forward(pod.path, endpoint->port));
-      }
-      target = local;
-    }
-    const std::string& own = kubernetes_->release->identity_pem;
-    return grpc::CreateCustomChannel(target, grpc::SslCredentials({pod.trusted_pem, own, own}), arguments);
+  if (managed_ && (managed_->has_agent_on(node) || !std::filesystem::exists(identity_path(), hidden))) {
+    ZQ_TRY(const AgentRoute route, managed_->route(node, address));
+    const std::string& own = route.identity_pem;
+    return grpc::CreateCustomChannel(route.target, grpc::SslCredentials({route.trusted_pem, own, own}), arguments);
   }
   if (!tls_) {
     auto identity = load_own_certificate();

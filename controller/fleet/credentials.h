@@ -1,6 +1,6 @@
 // The credentials that a controller presents to agents. A Unix socket needs none, because only root can be at either
-// end. TCP needs the controller's identity file, which `zonequake agents pki issue` writes, or access to the Helm
-// release.
+// end. TCP needs the controller's identity file, which `zonequake agents pki issue` writes, or the keys of
+// ManagedAgents.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -13,7 +13,7 @@
 #include "agent/base/error.h"
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
-#include "controller/fleet/api_use.h"
+#include "controller/fleet/managed_agents.h"
 #include "controller/plan/safety/control_path.h"
 
 namespace zq {
@@ -36,26 +36,23 @@ std::string audit_path();
 // Creates the gRPC channels to agents.
 class Connector {
  public:
-  // If the cluster runs pods and has agents on TCP, this reads zonequake's Helm release (see release.h). If none of the
-  // release's agents answers at its address within 2 s, their channels go through the API server.
-  Connector(const Cluster& cluster, const std::vector<std::string>& addresses, const ApiUse& api);
-  ~Connector();  // breaks the channels through the API server
+  // `managed` may be null. If none of its agents answers at its address, it has to forward their connections.
+  Connector(const Cluster& cluster, const std::vector<std::string>& addresses, std::unique_ptr<ManagedAgents> managed);
 
   // Connects to the agent of `node` at "unix:/PATH" or "HOST:PORT". Over TCP, the agent's certificate must name the
   // node, and the call fails with kInput if the controller has no valid identity. Thread-safe.
   Result<std::shared_ptr<grpc::Channel>> connect(const std::string& node, const std::string& address);
 
-  // Returns why the API server did not forward the latest connection to the node, as "; CAUSE"; else an empty string.
+  // See ManagedAgents::forwarding_failure().
   [[nodiscard]] std::string forwarding_failure(const std::string& node) const;
   // See Fleet::control_path().
   [[nodiscard]] Result<ControlPath> control_path() const;
 
  private:
-  struct Kubernetes;
-  // Returns whether one of the release's agents completes a handshake at its address.
-  bool reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses, Nanos timeout);
+  // Returns whether one of the managed agents completes a handshake at its address.
+  bool reaches_managed(const Cluster& cluster, const std::vector<std::string>& addresses, Nanos timeout);
 
-  std::unique_ptr<Kubernetes> kubernetes_;  // null for other clusters
+  const std::unique_ptr<ManagedAgents> managed_;
   Mutex connecting_;
   std::shared_ptr<grpc::ChannelCredentials> tls_ ZQ_GUARDED_BY(connecting_);  // created for the first TCP channel
 };

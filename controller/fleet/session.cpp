@@ -586,10 +586,10 @@ class FleetSession::Meters final : public FaultMeters {
 };
 
 FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string>& addresses, const std::string& name,
-                           const ApiUse& api)
+                           std::unique_ptr<ManagedAgents> managed)
     : cluster_(cluster),
       audit_(audit_path()),
-      connector_(std::make_unique<Connector>(cluster, addresses, api)),
+      connector_(std::make_unique<Connector>(cluster, addresses, std::move(managed))),
       streams_(std::make_unique<Streams>(*this)),
       faults_(std::make_unique<Faults>(*this)),
       meters_(std::make_unique<Meters>(*this)) {

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "agent/os/audit_log.h"
-#include "controller/fleet/api_use.h"
 #include "controller/fleet/fleet.h"
 #include "controller/fleet/life_signs.h"
+#include "controller/fleet/managed_agents.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {
@@ -27,7 +27,7 @@ class FleetSession final : public Fleet {
   // `addresses` has each node's agent address as agent_addresses() returns it: "unix:/path", "host:port", or empty for
   // a node without an agent. The session's ID starts with `name`. The cluster must outlive the session.
   FleetSession(const Cluster& cluster, const std::vector<std::string>& addresses, const std::string& name,
-               const ApiUse& api = {});
+               std::unique_ptr<ManagedAgents> managed = nullptr);
   ~FleetSession() override;  // calls close()
 
   AgentStreams& streams() override { return *streams_; }

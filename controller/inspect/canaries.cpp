@@ -24,7 +24,7 @@ constexpr Nanos kTestbedSpreadTime = std::chrono::seconds(30);
 
 }  // namespace
 
-Result<std::unique_ptr<Canaries>> Canaries::make(const Cluster& cluster, const Testbed* testbed, const std::string& app,
+Result<std::unique_ptr<Canaries>> Canaries::make(const Cluster& cluster, const Hosting& hosting, const std::string& app,
                                                  std::stop_token stop) {
   std::vector<AppSpec> apps;
   for (const AppSpec& spec : cluster.apps) {
@@ -36,7 +36,7 @@ Result<std::unique_ptr<Canaries>> Canaries::make(const Cluster& cluster, const T
                 names.empty() ? "there is no [[app]] in the cluster file to deploy canaries (test instances) for"
                               : fmt::format("there is no [[app]] '{}'{}", app, nearest_hint(app, names, "there are")));
   }
-  std::unique_ptr<Canaries> canaries(new Canaries(cluster, testbed, std::move(stop)));
+  std::unique_ptr<Canaries> canaries(new Canaries(cluster, hosting, std::move(stop)));
   ZQ_RETURN_IF_ERROR(canaries->check_agents());
   for (const AppSpec& spec : apps) {
     if (canaries->systems_.contains(spec.system)) continue;
@@ -148,7 +148,7 @@ Result<std::vector<TopologyClaim>> Canaries::topology() {
   const auto query = [this](const std::vector<NodeQuery>& queries) {
     return query_once(fleet_, cluster_, queries, stop_);
   };
-  ZQ_TRY(const RollCall roll, call_roll(cluster_, testbed_, query));
+  ZQ_TRY(const RollCall roll, call_roll(cluster_, hosting_, query));
   return roll.topology_labels();
 }
 
@@ -161,14 +161,14 @@ Result<std::string> Canaries::spread(const AppSpec& app, MonoTime deadline) {
   return scheduler(app).spread(app, {.locate = locate, .pause = pause});
 }
 
-void spread_testbed_canaries(const Cluster& cluster, const Testbed& testbed, const std::stop_token& stop,
+void spread_testbed_canaries(const Cluster& cluster, const Hosting& hosting, const std::stop_token& stop,
                              const std::function<void(const std::string&)>& print) {
   if (!cluster.has_recipe()) return;
   for (const AppSpec& app : cluster.apps) {
     const SystemKind* const kind = find_kind(cluster.find_system(app.system)->kind);
     if (!app.is_canary() || kind == nullptr || kind->make_scheduler == nullptr) continue;
     const auto spread = [&]() -> Result<std::string> {
-      ZQ_TRY(const auto canaries, Canaries::make(cluster, &testbed, app.name, stop));
+      ZQ_TRY(const auto canaries, Canaries::make(cluster, hosting, app.name, stop));
       return canaries->spread(app, mono_now() + kTestbedSpreadTime);
     }();
     const std::string& why_not = spread ? *spread : spread.error().message;

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "controller/fleet/session.h"
-#include "controller/platforms/testbed/testbed.h"
+#include "controller/run/hosting.h"
 #include "controller/run/signals/access.h"
 #include "controller/systems/adapter.h"
 #include "controller/systems/common/canary_scheduler.h"
@@ -32,8 +32,8 @@ class Canaries {
  public:
   // `app` names one of the cluster's [[app]]s, or is empty for all. Fails with kInput if there is no such app or its
   // system cannot run canaries, kUnavailable if an agent is unusable, kRefused if a run holds a node, or with an error
-  // of resolve_access(). The cluster and the testbed must outlive the result.
-  static Result<std::unique_ptr<Canaries>> make(const Cluster& cluster, const Testbed* testbed, const std::string& app,
+  // of resolve_access(). The cluster and its site must outlive the result.
+  static Result<std::unique_ptr<Canaries>> make(const Cluster& cluster, const Hosting& hosting, const std::string& app,
                                                 std::stop_token stop);
 
   [[nodiscard]] const std::vector<AppSpec>& apps() const { return apps_; }
@@ -55,10 +55,10 @@ class Canaries {
     std::unique_ptr<Scheduler> scheduler;
   };
 
-  Canaries(const Cluster& cluster, const Testbed* testbed, std::stop_token stop)
+  Canaries(const Cluster& cluster, const Hosting& hosting, std::stop_token stop)
       : cluster_(cluster),
-        testbed_(testbed),
-        fleet_(cluster, agent_addresses(cluster, testbed), "canary-" + cluster.name),
+        hosting_(hosting),
+        fleet_(hosting.connect(cluster, "canary-" + cluster.name)),
         stop_(std::move(stop)) {}
   Status check_agents();
   Status add_system(const SystemSpec& spec);
@@ -66,7 +66,7 @@ class Canaries {
                                        const zonequake::HttpQuery& request);
 
   const Cluster& cluster_;
-  const Testbed* const testbed_;  // may be null
+  const Hosting hosting_;
   FleetSession fleet_;
   const std::stop_token stop_;
   std::vector<AppSpec> apps_;
@@ -75,7 +75,7 @@ class Canaries {
 
 // Spreads the canaries that a testbed's recipe has deployed. A failure is only passed to `print`, because it need not
 // matter to the next run, which checks that its fault hits an instance.
-void spread_testbed_canaries(const Cluster& cluster, const Testbed& testbed, const std::stop_token& stop,
+void spread_testbed_canaries(const Cluster& cluster, const Hosting& hosting, const std::stop_token& stop,
                              const std::function<void(const std::string&)>& print);
 
 }  // namespace zq

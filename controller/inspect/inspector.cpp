@@ -15,6 +15,7 @@
 #include "controller/run/agent_messages.h"
 #include "controller/run/causes/connections.h"
 #include "controller/run/signals/names.h"
+#include "controller/verify/boot.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -36,10 +37,9 @@ Status require_inspection_wanted(const std::stop_token& stop) {
   return fail(ErrorCode::kCancelled, "stopped; nothing was changed");
 }
 
-Status add_platform_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
-                          const std::stop_token& stop, Facts& facts) {
-  for (const Platform* const platform : platforms)
-    ZQ_RETURN_IF_ERROR(platform->add_facts(cluster, testbed, stop, facts));
+Status add_platform_facts(const Cluster& cluster, const Hosting& hosting, const std::stop_token& stop, Facts& facts) {
+  for (const Platform* const platform : hosting.platforms)
+    ZQ_RETURN_IF_ERROR(platform->add_facts(cluster, hosting.site, stop, facts));
   return require_inspection_wanted(stop);
 }
 
@@ -105,18 +105,17 @@ class PortTrials {
 
 class Inspector {
  public:
-  Inspector(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed, const InspectOptions& options)
+  Inspector(const Cluster& cluster, const Hosting& hosting, const InspectOptions& options)
       : cluster_(cluster),
-        platforms_(platforms),
+        hosting_(hosting),
         options_(options),
-        testbed_(testbed),
-        fleet_(cluster, agent_addresses(cluster, testbed), "check-" + cluster.name) {}
+        fleet_(hosting.connect(cluster, "check-" + cluster.name)) {}
 
   Result<Facts> inspect() {
-    ZQ_TRY(hub_, make_read_only_hub(cluster_, testbed_));
+    ZQ_TRY(hub_, make_read_only_hub(cluster_, hosting_));
     ZQ_RETURN_IF_ERROR(describe());
     if (facts_.unchecked.size() < cluster_.nodes.size()) ZQ_RETURN_IF_ERROR(query_agents());
-    ZQ_RETURN_IF_ERROR(add_platform_facts(cluster_, platforms_, testbed_, options_.stop, facts_));
+    ZQ_RETURN_IF_ERROR(add_platform_facts(cluster_, hosting_, options_.stop, facts_));
     return std::move(facts_);
   }
 
@@ -249,7 +248,7 @@ class Inspector {
   }
 
   Status sample_connections() {
-    facts_.connections = watch_connections(cluster_, platforms_, fleet_, options_.connections, options_.stop);
+    facts_.connections = watch_connections(cluster_, hosting_.platforms, fleet_, options_.connections, options_.stop);
     facts_.connections.entries = service_entries(cluster_, fleet_, *hub_);
     return check_stop();
   }
@@ -371,9 +370,8 @@ class Inspector {
   }
 
   const Cluster& cluster_;
-  const Platforms& platforms_;
+  const Hosting& hosting_;
   const InspectOptions& options_;
-  const Testbed* const testbed_;  // may be null
   std::unique_ptr<SignalHub> hub_;
   std::vector<zonequake::QuerySet> queries_;
   PortTrials ports_;
@@ -401,18 +399,15 @@ Plan plan_without_faults(const Cluster& cluster) {
   return plan;
 }
 
-Result<Facts> gather_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
-                           const InspectOptions& options) {
-  return Inspector(cluster, platforms, testbed, options).inspect();
+Result<Facts> gather_facts(const Cluster& cluster, const Hosting& hosting, const InspectOptions& options) {
+  return Inspector(cluster, hosting, options).inspect();
 }
 
-Result<Facts> gather_workload_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
-                                    const std::stop_token& stop) {
+Result<Facts> gather_workload_facts(const Cluster& cluster, const Hosting& hosting, const std::stop_token& stop) {
   if (!cluster.workload_traits().has_api)
-    return gather_facts(cluster, platforms, testbed,
-                        {.paths = Nanos{0}, .connections = Nanos{0}, .ports = false, .stop = stop});
+    return gather_facts(cluster, hosting, {.paths = Nanos{0}, .connections = Nanos{0}, .ports = false, .stop = stop});
   Facts facts;
-  ZQ_RETURN_IF_ERROR(add_platform_facts(cluster, platforms, testbed, stop, facts));
+  ZQ_RETURN_IF_ERROR(add_platform_facts(cluster, hosting, stop, facts));
   return facts;
 }
 

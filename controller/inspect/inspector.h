@@ -9,8 +9,7 @@
 
 #include "agent/api/protocol.h"
 #include "controller/plan/plan.h"
-#include "controller/platforms/testbed/testbed.h"
-#include "controller/run/platform.h"
+#include "controller/run/hosting.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/facts.h"
 #include "experiments/format/cluster/cluster.h"
@@ -30,12 +29,10 @@ struct InspectOptions {
 
 // Collects the facts that the agents and systems report. Unreachable nodes and systems are listed in the result. Fails
 // with kInput if an adapter rejects its settings, kRefused if a run holds a node, or kCancelled on `stop`.
-Result<Facts> gather_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
-                           const InspectOptions& options);
+Result<Facts> gather_facts(const Cluster& cluster, const Hosting& hosting, const InspectOptions& options);
 
 // Like gather_facts(), but collects only the input of the table of workloads by zones. On Kubernetes it reads the API
-// and contacts no agent. `testbed` may be null.
-Result<Facts> gather_workload_facts(const Cluster& cluster, const Platforms& platforms, const Testbed* testbed,
-                                    const std::stop_token& stop);
+// and contacts no agent.
+Result<Facts> gather_workload_facts(const Cluster& cluster, const Hosting& hosting, const std::stop_token& stop);
 
 }  // namespace zq

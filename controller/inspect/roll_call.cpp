@@ -5,12 +5,10 @@
 #include <memory>
 
 #include "agent/base/list.h"
-#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/common/placement.h"
 #include "controller/systems/in_pods.h"
-#include "controller/systems/kubernetes/cluster_facts.h"
 #include "controller/systems/registry.h"
 #include "controller/systems/topology_labels.h"
 
@@ -24,10 +22,12 @@ std::string reason_in(const Result<zonequake::Observation>& answer) {
   return fmt::format("the response (status {}) lists no members of the system under test", answer->status());
 }
 
-Status list_kubernetes_nodes(const Cluster& cluster, const SystemSpec& system, const Testbed* testbed, RollCall& roll) {
-  ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
-  if (const auto nodes = client.list("/api/v1/nodes")) {
-    roll.members[system.name] = kubernetes::node_members(cluster, system, *nodes);
+// Fails if the user's credentials are unusable.
+Status list_nodes_of_api(ClusterApi& api, const SystemSpec& system, RollCall& roll) {
+  Result<std::vector<Member>> nodes = api.list_nodes(system);
+  if (!nodes && nodes.error().code == ErrorCode::kInput) return tl::unexpected(nodes.error());
+  if (nodes) {
+    roll.members[system.name] = std::move(*nodes);
   } else {
     roll.silent[system.name] = nodes.error().message;
   }
@@ -81,13 +81,13 @@ std::vector<TopologyClaim> RollCall::topology_labels() const {
   return all;
 }
 
-Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed, const QueryOnce& run_queries) {
+Result<RollCall> call_roll(const Cluster& cluster, const Hosting& hosting, const QueryOnce& run_queries) {
   std::vector<QueriedSystem> systems;
   RollCall roll;
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(const SystemKind* const kind, require_kind(spec.kind));
     if (spec.traits.pods) {
-      ZQ_RETURN_IF_ERROR(list_kubernetes_nodes(cluster, spec, testbed, roll));
+      ZQ_RETURN_IF_ERROR(list_nodes_of_api(*hosting.open_api(cluster), spec, roll));
       continue;
     }
     if (kind->member_queries.empty()) {
@@ -97,8 +97,8 @@ Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed, const
     QueriedSystem& queried = systems.emplace_back();
     queried.system = spec.name;
     queried.kind = kind;
-    ZQ_TRY(queried.adapter, make_adapter(cluster, with_dir(spec, testbed)));
-    ZQ_TRY(queried.access, resolve_access(cluster, spec, testbed));
+    ZQ_TRY(queried.adapter, make_adapter(cluster, with_dir(spec, hosting.site)));
+    ZQ_TRY(queried.access, resolve_access(cluster, spec, hosting));
   }
   ZQ_RETURN_IF_ERROR(query_members(cluster, systems, run_queries, &Adapter::queries));
   // Some lists come only from the leader, which the first answers have identified.

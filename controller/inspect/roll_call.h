@@ -8,7 +8,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
-#include "controller/platforms/testbed/testbed.h"
+#include "controller/run/hosting.h"
 #include "controller/systems/adapter.h"
 #include "experiments/format/cluster/cluster.h"
 
@@ -27,8 +27,8 @@ struct RollCall {
 // Runs each query once and returns the results in the same order. Query IDs must be unique per node.
 using QueryOnce = std::function<std::vector<Result<zonequake::Observation>>(const std::vector<NodeQuery>&)>;
 
-// Queries all systems of the cluster. `testbed` may be null. Fails with kInput if an adapter rejects its settings, or
+// Queries all systems of the cluster. Fails with kInput if an adapter rejects its settings, or
 // with an error of resolve_access().
-Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed, const QueryOnce& run_queries);
+Result<RollCall> call_roll(const Cluster& cluster, const Hosting& hosting, const QueryOnce& run_queries);
 
 }  // namespace zq

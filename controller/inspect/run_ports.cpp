@@ -42,8 +42,8 @@ class RunPortTest {
   RunPortTest(FleetSession& fleet, const Cluster& cluster, const std::stop_token& stop)
       : fleet_(fleet), cluster_(cluster), stop_(stop), blocked_(cluster.nodes.size()) {}
 
-  std::vector<std::vector<std::string>> run(const Testbed* testbed) {
-    if (const Status added = add_servers(testbed); !added) {
+  std::vector<std::vector<std::string>> run(const Hosting& hosting) {
+    if (const Status added = add_servers(hosting); !added) {
       for (auto& messages : blocked_) messages.push_back("cannot test the systems' ports: " + added.error().message);
     }
     Plan plan = plan_without_faults(cluster_);
@@ -62,8 +62,8 @@ class RunPortTest {
   }
 
  private:
-  Status add_servers(const Testbed* testbed) {
-    ZQ_TRY(const auto hub, make_read_only_hub(cluster_, testbed));
+  Status add_servers(const Hosting& hosting) {
+    ZQ_TRY(const auto hub, make_read_only_hub(cluster_, hosting));
     const std::vector<zonequake::QuerySet> sets = hub->query_sets(fleet_.run());
     for (NodeId node = 0; node < sets.size(); ++node) {
       for (const zonequake::Query& query : sets[node].queries()) {
@@ -144,8 +144,8 @@ class RunPortTest {
 }  // namespace
 
 std::vector<std::vector<std::string>> find_blocked_ports(FleetSession& fleet, const Cluster& cluster,
-                                                         const Testbed* testbed, const std::stop_token& stop) {
-  return RunPortTest(fleet, cluster, stop).run(testbed);
+                                                         const Hosting& hosting, const std::stop_token& stop) {
+  return RunPortTest(fleet, cluster, stop).run(hosting);
 }
 
 }  // namespace zq

@@ -6,7 +6,6 @@
 #include "controller/platforms/compose/platform.h"
 #include "controller/platforms/declarations.h"
 #include "controller/platforms/hosts/platform.h"
-#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/platforms/kubernetes/platform.h"
 #include "controller/platforms/marathon/platform.h"
 #include "controller/platforms/testbed/platform.h"
@@ -37,10 +36,10 @@ Result<std::string> read_chosen_file(const ClusterChoice& choice) {
 
 Result<Cluster> with_listed_members(Cluster cluster) {
   if (std::ranges::none_of(cluster.systems, &SystemSpec::is_in_pods)) return cluster;
-  if (!cluster.testbed) return kubernetes::with_member_pods(std::move(cluster), nullptr);
+  if (!cluster.testbed) return hosting_of(cluster, nullptr).with_members(cluster, {});
   // The command may be about to start the testbed. Each run lists the pods again.
   const auto running = Testbed::open(cluster);
-  return running ? kubernetes::with_member_pods(cluster, &*running).value_or(cluster) : cluster;
+  return running ? hosting_of(cluster, &*running).with_members(cluster, {}).value_or(cluster) : cluster;
 }
 
 }  // namespace
@@ -50,6 +49,8 @@ Platforms platforms_of(const Cluster& cluster) {
   std::erase_if(platforms, [&](const Platform* platform) { return !platform->has(cluster); });
   return platforms;
 }
+
+Hosting hosting_of(const Cluster& cluster, const Site* site) { return {platforms_of(cluster), site}; }
 
 bool names_a_file(const std::string& name) {
   return name.find('/') != std::string::npos || name.ends_with(".toml") || is_compose_file(name);

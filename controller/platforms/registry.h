@@ -1,12 +1,14 @@
 // The list of platforms, and the steps that turn a command's choice into a cluster.
 #pragma once
 
-#include "controller/run/platform.h"
+#include "controller/run/hosting.h"
 
 namespace zq {
 
 // Returns the platforms that the cluster is on.
 [[nodiscard]] Platforms platforms_of(const Cluster& cluster);
+// Likewise with its site, which may be null.
+[[nodiscard]] Hosting hosting_of(const Cluster& cluster, const Site* site);
 
 // Returns whether an argument has a slash or ends with ".toml", ".yaml" or ".yml". Any other is a built-in name,
 // whatever files exist, because another user may be able to create files in the current directory.

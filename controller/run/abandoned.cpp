@@ -26,13 +26,13 @@ bool is_abandoned(const RunRecord& run) {
 
 }  // namespace
 
-bool end_abandoned(const Store& store, const Cluster& cluster, const Testbed* testbed,
+bool end_abandoned(const Store& store, const Cluster& cluster, const Hosting& hosting,
                    const std::function<void(const std::string&)>& print) {
   auto runs = store.runs({});
   if (!runs) return false;
   std::erase_if(*runs, [](const RunRecord& run) { return !is_abandoned(run); });
   if (runs->empty()) return false;
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "heal-" + cluster.name);
+  FleetSession fleet = hosting.connect(cluster, "heal-" + cluster.name);
   std::map<std::string, std::size_t> nodes;  // number of nodes that each session holds
   for (const NodeDiagnosis& node : fleet.describe(kDescribeAgentsTimeout)) {
     const std::string& holder = node.reply.holder_run();

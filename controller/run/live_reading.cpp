@@ -8,8 +8,6 @@
 #include "controller/plan/evaluate.h"
 #include "controller/plan/services.h"
 #include "controller/plan/targets.h"
-#include "controller/platforms/kubernetes/api/fault_targets.h"
-#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/names.h"
@@ -244,7 +242,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   reading.units = boot_units(run.cluster, described);
   ZQ_RETURN_IF_ERROR(run.hub.systems().agents_login());
   ZQ_RETURN_IF_ERROR(pin_host_names(run));
-  ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
+  ZQ_TRY(reading.pods, run.hosting().open_api(run.cluster)->read_fault_targets(run.experiment));
   note_member_pods(run);
   watch.observe();
   if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
@@ -279,13 +277,14 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
 }
 
 Result<LiveReading> read_live(const Experiment& experiment, const Cluster& configured, const Platforms& platforms,
-                              Testbed* testbed, RunListener& listener, const std::stop_token& stop) {
-  ZQ_TRY(const Cluster cluster, kubernetes::with_member_pods(configured, testbed, stop));
+                              Site* testbed, RunListener& listener, const std::stop_token& stop) {
+  const Hosting hosting{platforms, testbed};
+  ZQ_TRY(const Cluster cluster, hosting.with_members(configured, stop));
   const RunOptions options;
   Recorder recorder;
   std::unique_ptr<SignalHub> hub;  // must outlive the agent streams that write to it
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "plan-" + cluster.name);
-  ZQ_TRY(hub, make_read_only_hub(cluster, testbed));
+  FleetSession fleet = hosting.connect(cluster, "plan-" + cluster.name);
+  ZQ_TRY(hub, make_read_only_hub(cluster, hosting));
   Site real;
   const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real, platforms};
   RunLog log(world.clock, recorder, listener, cluster);

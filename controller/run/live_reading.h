@@ -11,7 +11,6 @@
 #include "controller/plan/pods.h"
 #include "controller/plan/safety/control_path.h"
 #include "controller/plan/safety/voters.h"
-#include "controller/platforms/testbed/testbed.h"
 #include "controller/run/runner.h"
 #include "controller/verify/boot.h"
 #include "experiments/format/cluster/cluster.h"
@@ -52,6 +51,6 @@ Status read_placement(const RunContext& run, LiveReading& reading);
 // Reads the cluster outside a run: arms no node, stores nothing and starts no client. It holds the agents meanwhile,
 // so it fails while a run is in progress.
 Result<LiveReading> read_live(const Experiment& experiment, const Cluster& configured, const Platforms& platforms,
-                              Testbed* testbed, RunListener& listener, const std::stop_token& stop);
+                              Site* testbed, RunListener& listener, const std::stop_token& stop);
 
 }  // namespace zq

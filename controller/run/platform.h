@@ -9,6 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "controller/fleet/api_use.h"
+#include "controller/fleet/managed_agents.h"
+#include "controller/run/cluster_api.h"
 #include "controller/site/blocked_call.h"
 #include "experiments/format/cluster/cluster.h"
 #include "results/records/findings.h"
@@ -24,7 +27,6 @@ struct RunContext;
 class RunListener;
 struct RunRecord;
 class Site;
-class Testbed;
 
 // What a command says about its cluster.
 struct ClusterChoice {
@@ -72,7 +74,7 @@ class PlatformWatch {
   virtual void add_instances(MonoTime /*fault_at*/, RecordedInstances& records) const { add_ended_instances(records); }
 };
 
-// Has no state. Each function does nothing unless the platform overrides it, and each `Site` or `Testbed` may be null.
+// Has no state. Each function does nothing unless the platform overrides it, and each `Site` may be null.
 class Platform {
  public:
   virtual ~Platform() = default;
@@ -97,15 +99,27 @@ class Platform {
   virtual Status choose_like(const RunRecord& /*original*/, Cluster& /*cluster*/) const { return {}; }
   // Adds the user's workloads as apps, with their services and warnings. A command does that once, so that all its runs
   // judge the same ones.
-  virtual Status add_workloads(Cluster& /*cluster*/, const Testbed* /*testbed*/, AgentUse /*agents*/) const {
-    return {};
-  }
+  virtual Status add_workloads(Cluster& /*cluster*/, const Site* /*site*/, AgentUse /*agents*/) const { return {}; }
   // Lets a sandbox that another command has started call the hosts that this one declares.
   virtual Status allow_declared_hosts(const Cluster& /*cluster*/) const { return {}; }
   // Returns the calls to the outside that the running sandbox has refused since it started.
   [[nodiscard]] virtual std::set<BlockedCall> blocked_calls(const Cluster& /*cluster*/) const { return {}; }
   // Lists the nodes and their addresses again, as before each run.
   virtual Status update_nodes(Cluster& /*cluster*/) const { return {}; }
+  // Sets the members of the systems that run in its workloads. It may wait for some that are starting.
+  virtual Status add_members(Cluster& /*cluster*/, const Site* /*site*/, const std::stop_token& /*stop*/) const {
+    return {};
+  }
+  // Returns the agents that it has started, or null. `addresses` are those of agent_addresses().
+  [[nodiscard]] virtual std::unique_ptr<ManagedAgents> find_agents(const Cluster& /*cluster*/,
+                                                                   const std::vector<std::string>& /*addresses*/,
+                                                                   const ApiUse& /*api*/) const {
+    return nullptr;
+  }
+  // Returns its API, or null. The arguments must outlive the result.
+  [[nodiscard]] virtual std::unique_ptr<ClusterApi> open_api(const Cluster& /*cluster*/, const Site* /*site*/) const {
+    return nullptr;
+  }
   // Adds what it reports without agents, for `check`. What it cannot list is recorded in `facts`.
   virtual Status add_facts(const Cluster& /*cluster*/, const Site* /*site*/, const std::stop_token& /*stop*/,
                            Facts& /*facts*/) const {
@@ -113,13 +127,12 @@ class Platform {
   }
 
   // Returns what would keep a run from starting, apart from the agents, each with its remedy.
-  [[nodiscard]] virtual std::vector<std::string> diagnose(const Cluster& /*cluster*/,
-                                                          const Testbed* /*testbed*/) const {
+  [[nodiscard]] virtual std::vector<std::string> diagnose(const Cluster& /*cluster*/, const Site* /*site*/) const {
     return {};
   }
 
   // Creates what a run needs, such as canaries. The arguments must outlive the result, which may be null.
-  virtual Result<std::unique_ptr<Deployment>> deploy(const Cluster& /*cluster*/, const Testbed* /*testbed*/,
+  virtual Result<std::unique_ptr<Deployment>> deploy(const Cluster& /*cluster*/, const Site* /*site*/,
                                                      RunListener& /*listener*/, const std::stop_token& /*stop*/) const {
     return nullptr;
   }

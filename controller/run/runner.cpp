@@ -9,7 +9,6 @@
 #include "agent/base/list.h"
 #include "controller/fleet/session.h"
 #include "controller/plan/safety/limits.h"
-#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/run/announcer.h"
 #include "controller/run/causes/connections.h"
 #include "controller/run/causes/instance_evidence.h"
@@ -272,8 +271,9 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   record.started_mono_ns = to_ns(world.clock.now());
   std::vector<Expression> guards;
   for (const GameDayGuard& guard : options.guards) guards.push_back(guard.holds);
-  ZQ_TRY(hub, SignalHub::make(cluster, experiment, fleet.run().run(), &world.site, options.arm.probe_port, make_adapter,
-                              /*may_write=*/true, guards));
+  ZQ_TRY(hub,
+         SignalHub::make(cluster, experiment, fleet.run().run(), world.hosting(), options.arm.probe_port, make_adapter,
+                         /*may_write=*/true, guards));
   record.title = experiment.title;
   record.caveat = experiment.caveat;
   record.experiment_path = experiment.path;
@@ -308,15 +308,16 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
 }
 
 Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& configured, const Platforms& platforms,
-                                  Testbed* testbed, Store& store, const RunOptions& options, RunListener& listener,
+                                  Site* testbed, Store& store, const RunOptions& options, RunListener& listener,
                                   const std::stop_token& stop) {
-  ZQ_TRY(const Cluster cluster, kubernetes::with_member_pods(configured, testbed, stop));
+  const Hosting hosting{platforms, testbed};
+  ZQ_TRY(const Cluster cluster, hosting.with_members(configured, stop));
   std::vector<std::unique_ptr<Deployment>> deployed;
   for (const Platform* const platform : platforms) {
     ZQ_TRY(std::unique_ptr<Deployment> deployment, platform->deploy(cluster, testbed, listener, stop));
     deployed.push_back(std::move(deployment));
   }
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), cluster.testbed_name());
+  FleetSession fleet = hosting.connect(cluster, cluster.testbed_name());
   Site real;
   const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real, platforms};
   return run_experiment(experiment, cluster, world, store, options, listener, stop);

@@ -15,9 +15,8 @@
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "controller/plan/plan.h"
-#include "controller/platforms/testbed/testbed.h"
 #include "controller/run/clock.h"
-#include "controller/run/platform.h"
+#include "controller/run/hosting.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/deviations.h"
 #include "experiments/format/experiment/experiment.h"
@@ -27,14 +26,14 @@
 
 namespace zq {
 
-class Fleet;
-
 // Everything outside the process that a run acts on or reads, except for the store. Tests pass simulations.
 struct RunWorld {
   Clock& clock;
   Fleet& fleet;  // the connections to the agents; must be unused; the run closes them
   Site& site;
   Platforms platforms = {};  // those of the cluster
+
+  [[nodiscard]] Hosting hosting() const { return {platforms, &site}; }
 };
 
 inline constexpr double kProbeRate = 50;  // the default for short faults and for measurements
@@ -128,7 +127,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
                                   const std::stop_token& stop);
 // Runs an experiment on the real cluster. `testbed` may be null if the cluster file has the agents' addresses.
 Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& configured, const Platforms& platforms,
-                                  Testbed* testbed, Store& store, const RunOptions& options, RunListener& listener,
+                                  Site* testbed, Store& store, const RunOptions& options, RunListener& listener,
                                   const std::stop_token& stop);
 
 }  // namespace zq

@@ -8,6 +8,7 @@
 
 #include "agent/base/error.h"
 #include "agent/base/time.h"
+#include "experiments/format/cluster/cluster.h"
 
 namespace zq {
 
@@ -33,6 +34,8 @@ class Site {
   [[nodiscard]] virtual std::string disk(const std::string& /*node*/) const { return {}; }
   // Returns the name of the node's network namespace under /run/netns.
   [[nodiscard]] virtual std::string netns(const std::string& /*node*/) const { return {}; }
+  // Returns the address of the node's agent if the cluster file has none, such as "unix:/run/NODE/agent.sock".
+  [[nodiscard]] virtual std::string agent_endpoint(const std::string& /*node*/) const { return {}; }
   // Sends SIGKILL to all recipe processes of the nodes at once. Their agents keep running.
   virtual Status kill(const std::vector<std::string>& /*nodes*/) { return refuse(); }
   // Keeps a supervisor from restarting the nodes' processes before restart() does. Does not wait.
@@ -50,5 +53,16 @@ class Site {
  private:
   static Status refuse() { return fail(ErrorCode::kInternal, "the cluster is not a testbed"); }
 };
+
+// Returns each node's agent address: the one in the cluster file, or else that of `site`, which may be null. The
+// address is empty for a node without an agent.
+[[nodiscard]] inline std::vector<std::string> agent_addresses(const Cluster& cluster, const Site* site) {
+  std::vector<std::string> addresses;
+  for (const Node& node : cluster.nodes) {
+    const bool is_of_site = node.agent.empty() && site != nullptr;
+    addresses.push_back(!node.has_agent() ? "" : is_of_site ? site->agent_endpoint(node.name) : node.agent);
+  }
+  return addresses;
+}
 
 }  // namespace zq

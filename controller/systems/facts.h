@@ -13,7 +13,7 @@
 
 #include "agent/base/ip.h"
 #include "agent/base/scope.h"
-#include "controller/verify/boot.h"
+#include "controller/site/boot_unit.h"
 #include "experiments/format/cluster/cluster.h"
 #include "results/records/connections.h"
 

@@ -2,10 +2,9 @@
 // cluster can recover from it and still stay down after a real power failure.
 #pragma once
 
-#include <optional>
-#include <string>
 #include <vector>
 
+#include "controller/site/boot_unit.h"
 #include "experiments/format/cluster/cluster.h"
 #include "results/records/findings.h"
 
@@ -13,13 +12,6 @@ namespace zq {
 
 struct NodeDiagnosis;
 struct Plan;
-
-struct BootUnit {
-  NodeId node = 0;
-  std::string name;
-  bool is_default = false;          // the cluster file does not name it, so the node may have no such unit
-  std::optional<bool> starts = {};  // unset if the node's agent did not report it
-};
 
 // Returns the systemd unit of each system on each of its nodes; a testbed has none. `described` is by node, or empty.
 [[nodiscard]] std::vector<BootUnit> boot_units(const Cluster& cluster, const std::vector<NodeDiagnosis>& described);

@@ -24,6 +24,7 @@
 #include "controller/gameday/runner.h"
 #include "controller/gameday/summary.h"
 #include "controller/gameday/windows.h"
+#include "controller/platforms/registry.h"
 #include "controller/run/abandoned.h"
 #include "results/answer/stored_answer.h"
 #include "results/report/report.h"
@@ -68,7 +69,7 @@ class GameDayProgress final : public GameDayListener {
 };
 
 ClusterUse query_cluster_use(const Cluster& cluster, const Testbed* testbed) {
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "gameday-" + cluster.name);
+  FleetSession fleet = hosting_of(cluster, testbed).connect(cluster, "gameday-" + cluster.name);
   const std::vector<NodeDiagnosis> nodes = fleet.describe(kDescribeAgentsTimeout);
   return cluster_use(nodes, wall_now_ns());
 }
@@ -81,7 +82,8 @@ ClusterUse current_use(const ClusterTarget& target, const Store& store, const Pr
   known.inventory.clear();  // only the nodes matter here
   const Cluster cluster = with_updated_nodes(known).value_or(known);
   ClusterUse use = query_cluster_use(cluster, testbed);
-  if (!use.holder.empty() && end_abandoned(store, cluster, testbed, print)) use = query_cluster_use(cluster, testbed);
+  if (!use.holder.empty() && end_abandoned(store, cluster, hosting_of(cluster, testbed), print))
+    use = query_cluster_use(cluster, testbed);
   // Another campaign keeps a testbed reserved between its runs.
   const std::optional<int> user = testbed == nullptr ? std::nullopt : testbed->other_user();
   if (user && use.holder.empty()) use.holder = fmt::format("of process {}", *user);

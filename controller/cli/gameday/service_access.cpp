@@ -14,6 +14,7 @@
 #include "controller/cli/gameday/planned.h"
 #include "controller/fleet/credentials.h"
 #include "controller/fleet/session.h"
+#include "controller/platforms/registry.h"
 #include "controller/platforms/testbed/testbed.h"
 
 namespace zq {
@@ -60,7 +61,7 @@ Status check_service_access(const TimerCaller& caller, const std::string& path) 
 Result<int> connect_as_service(const std::string& path) {
   constexpr Nanos kServiceConnectTime = std::chrono::seconds(10);  // as at the start of a run
   ZQ_TRY(const PlannedGameDay planned, plan_game_day(path));
-  FleetSession fleet(planned.cluster, agent_addresses(planned.cluster, nullptr), "schedule");
+  FleetSession fleet = hosting_of(planned.cluster, nullptr).connect(planned.cluster, "schedule");
   std::vector<NodeDiagnosis> nodes = fleet.describe(kServiceConnectTime);
   for (NodeDiagnosis& node : nodes) {
     node.reply.clear_holder();

@@ -15,6 +15,7 @@
 #include "controller/inspect/discover/survey.h"
 #include "controller/inspect/query_once.h"
 #include "controller/platforms/kubernetes/node_listing.h"
+#include "controller/platforms/registry.h"
 #include "controller/site/files.h"
 #include "controller/systems/files.h"
 #include "results/report/table.h"
@@ -135,9 +136,10 @@ Result<int> show_drift(const DiscoverArguments& arguments) {
   }
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "discover");
+  FleetSession fleet = hosting_of(cluster, testbed.get()).connect(cluster, "discover");
   const std::vector<NodeDiagnosis> nodes = fleet.describe(kAgentsTimeout);
-  ZQ_TRY(const RollCall roll, call_roll(cluster, testbed.get(), [&](const std::vector<NodeQuery>& queries) {
+  ZQ_TRY(const RollCall roll,
+         call_roll(cluster, hosting_of(cluster, testbed.get()), [&](const std::vector<NodeQuery>& queries) {
            return query_once(fleet, cluster, queries, interrupt_token());
          }));
   const Attribution reported = attribute_containers(cluster, reported_inventories(nodes));

@@ -11,6 +11,7 @@
 #include "controller/inspect/query_once.h"
 #include "controller/inspect/roll_call.h"
 #include "controller/inspect/run_ports.h"
+#include "controller/platforms/registry.h"
 #include "controller/systems/topology_labels.h"
 #include "controller/verify/diagnosis.h"
 #include "results/records/digest.h"
@@ -35,7 +36,7 @@ void print(const std::vector<NodeDiagnosis>& nodes, bool json, const std::vector
 Result<int> examine_cluster(const DoctorArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.choice));
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "doctor");
+  FleetSession fleet = hosting_of(cluster, testbed.get()).connect(cluster, "doctor");
   std::vector<NodeDiagnosis> nodes = fleet.describe(kTimeLimit);
   for (NodeDiagnosis& node : nodes) node.needs_only_survive = cluster.path.starts_with(kContextPrefix);
   std::vector<std::string> of_cluster;
@@ -47,7 +48,7 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
         "machine, or run zonequake as a Job");
   }
   ZQ_RETURN_IF_ERROR(check_claims(cluster, attribute_containers(cluster, reported_inventories(nodes))));
-  const auto roll = call_roll(cluster, testbed.get(), [&](const std::vector<NodeQuery>& queries) {
+  const auto roll = call_roll(cluster, hosting_of(cluster, testbed.get()), [&](const std::vector<NodeQuery>& queries) {
     return query_once(fleet, cluster, queries, interrupt_token());
   });
   if (roll) {
@@ -59,7 +60,7 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
     fmt::print(stderr, "zonequake: cannot query the systems for the zones of their nodes: {}\n", roll.error().message);
   }
   if (common_obstacles(nodes).empty()) {
-    const auto blocked = find_blocked_ports(fleet, cluster, testbed.get(), interrupt_token());
+    const auto blocked = find_blocked_ports(fleet, cluster, hosting_of(cluster, testbed.get()), interrupt_token());
     for (std::size_t i = 0; i < nodes.size(); ++i) nodes[i].blocked_ports = blocked[i];
   }
   print(nodes, arguments.json, of_cluster);

@@ -22,6 +22,7 @@
 #include "controller/fleet/session.h"
 #include "controller/platforms/kubernetes/api/client.h"
 #include "controller/platforms/kubernetes/current_nodes.h"
+#include "controller/platforms/registry.h"
 #include "controller/run/processes/process_steps.h"
 #include "results/records/digest.h"
 
@@ -162,7 +163,7 @@ HaltRound halt_nodes(const Cluster& cluster, const Testbed* testbed, const ApiUs
   for (std::size_t i = 0; i < addresses.size(); ++i) {
     if (halted.contains(cluster.nodes[i].name)) addresses[i].clear();
   }
-  FleetSession fleet(cluster, addresses, "halt", api);
+  FleetSession fleet = hosting_of(cluster, testbed).connect(cluster, "halt", addresses, api);
   // Take each reply as it arrives, so that unreachable nodes do not delay the others.
   const auto take = [&](std::size_t node, const zonequake::HaltReply& reply) {
     progress.heard(cluster.nodes[node].name, reply);
@@ -268,7 +269,7 @@ Result<std::string> reason_to_lift(std::string reason) {
 
 Result<int> lift_halt(const HaltArguments& arguments, const Cluster& cluster, const Testbed* testbed) {
   ZQ_TRY(const std::string why, reason_to_lift(arguments.why));
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "halt");
+  FleetSession fleet = hosting_of(cluster, testbed).connect(cluster, "halt");
   const auto replies = fleet.resume(why);
   std::vector<NodeMessage> resumed;
   for (std::size_t i = 0; i < replies.size(); ++i) {

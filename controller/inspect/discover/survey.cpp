@@ -114,7 +114,7 @@ Result<RollCall> query_endpoint(const SystemSource& source, const std::optional<
   Cluster agent_cluster = cluster;  // the node name must match the agent's certificate
   if (through != nullptr) agent_cluster.nodes[0].name = through->name;
   FleetSession fleet(agent_cluster, {through == nullptr ? "" : through->agent}, "discover");
-  ZQ_TRY(RollCall roll, call_roll(cluster, nullptr, [&](const std::vector<NodeQuery>& queries) {
+  ZQ_TRY(RollCall roll, call_roll(cluster, {}, [&](const std::vector<NodeQuery>& queries) {
            return through == nullptr ? query_from_controller(queries) : query_once(fleet, agent_cluster, queries, stop);
          }));
   for (auto& [system, members] : roll.members) {
@@ -137,7 +137,7 @@ Result<RollCall> query_through_agents(const std::vector<AgentNode>& nodes, const
   std::vector<std::string> addresses;
   for (const AgentNode& node : nodes) addresses.push_back(node.agent);
   FleetSession fleet(cluster, addresses, "discover");
-  return call_roll(cluster, nullptr,
+  return call_roll(cluster, {},
                    [&](const std::vector<NodeQuery>& queries) { return query_once(fleet, cluster, queries, stop); });
 }
 

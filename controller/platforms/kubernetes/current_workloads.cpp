@@ -12,6 +12,7 @@
 #include "controller/platforms/kubernetes/namespace_apps.h"
 #include "controller/platforms/kubernetes/node_listing.h"
 #include "controller/platforms/kubernetes/service_requests.h"
+#include "controller/platforms/registry.h"
 #include "controller/systems/common/canary_scheduler.h"
 #include "controller/systems/common/options.h"
 #include "controller/systems/kubernetes/canary.h"
@@ -108,7 +109,7 @@ std::vector<std::string> workload_namespaces(const Cluster& cluster) {
 
 }  // namespace
 
-Status add_current_workloads(Cluster& cluster, const Testbed* testbed) {
+Status add_current_workloads(Cluster& cluster, const Site* testbed) {
   const std::vector<std::string> own = workload_namespaces(cluster);
   if (own.empty()) return {};
   ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
@@ -147,10 +148,10 @@ Status require_chart(const Cluster& cluster) {
   return fail(ErrorCode::kInput, "{}", kubernetes::describe_missing_agents(own, agents));
 }
 
-std::vector<std::string> remove_unanswered_probes(Cluster& cluster, const Testbed* testbed) {
+std::vector<std::string> remove_unanswered_probes(Cluster& cluster, const Site* testbed) {
   std::vector<NodeQuery> open = trial_requests(cluster);
   if (open.empty()) return {};
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "discover-" + cluster.name);
+  FleetSession fleet = hosting_of(cluster, testbed).connect(cluster, "discover-" + cluster.name);
   std::map<std::string, std::string> failures;  // of the last attempt, by service
   for (int attempt = 0; attempt < kTrialRequests && !open.empty(); ++attempt) {
     const std::vector<NodeQuery> sent = std::exchange(open, {});

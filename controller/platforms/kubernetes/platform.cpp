@@ -4,12 +4,15 @@
 #include <functional>
 
 #include "controller/platforms/kubernetes/api/fault_targets.h"
+#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/platforms/kubernetes/current_nodes.h"
 #include "controller/platforms/kubernetes/current_workloads.h"
 #include "controller/platforms/kubernetes/node_listing.h"
+#include "controller/platforms/kubernetes/pod_api.h"
 #include "controller/platforms/kubernetes/pod_canaries.h"
 #include "controller/platforms/kubernetes/pod_evidence.h"
 #include "controller/platforms/kubernetes/prerequisites.h"
+#include "controller/platforms/kubernetes/release_agents.h"
 #include "controller/run/live_reading.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
 
@@ -51,7 +54,7 @@ class KubernetesPlatform final : public Platform {
     return {};
   }
 
-  Status add_workloads(Cluster& cluster, const Testbed* testbed, AgentUse agents) const override {
+  Status add_workloads(Cluster& cluster, const Site* testbed, AgentUse agents) const override {
     ZQ_RETURN_IF_ERROR(add_current_workloads(cluster, testbed));
     for (const AppSpec& app : cluster.apps) {
       if (app.no_requests != NoRequests::kNeedsClientPods) continue;
@@ -72,6 +75,21 @@ class KubernetesPlatform final : public Platform {
     return {};
   }
 
+  Status add_members(Cluster& cluster, const Site* site, const std::stop_token& stop) const override {
+    ZQ_TRY(cluster, with_member_pods(cluster, site, stop));
+    return {};
+  }
+
+  [[nodiscard]] std::unique_ptr<ManagedAgents> find_agents(const Cluster& cluster,
+                                                           const std::vector<std::string>& addresses,
+                                                           const ApiUse& api) const override {
+    return find_release_agents(cluster, addresses, api);
+  }
+
+  [[nodiscard]] std::unique_ptr<ClusterApi> open_api(const Cluster& cluster, const Site* site) const override {
+    return open_pod_api(cluster, site);
+  }
+
   Status add_facts(const Cluster& cluster, const Site* site, const std::stop_token& stop, Facts& facts) const override {
     ZQ_TRY(const auto client, Client::connect(cluster, site));
     Status usable;  // after one timeout, the other requests need not wait for theirs
@@ -86,11 +104,11 @@ class KubernetesPlatform final : public Platform {
     return {};
   }
 
-  [[nodiscard]] std::vector<std::string> diagnose(const Cluster& cluster, const Testbed* testbed) const override {
+  [[nodiscard]] std::vector<std::string> diagnose(const Cluster& cluster, const Site* testbed) const override {
     return find_missing_prerequisites(cluster, testbed);
   }
 
-  Result<std::unique_ptr<Deployment>> deploy(const Cluster& cluster, const Testbed* testbed, RunListener& listener,
+  Result<std::unique_ptr<Deployment>> deploy(const Cluster& cluster, const Site* testbed, RunListener& listener,
                                              const std::stop_token& stop) const override {
     return deploy_pod_canaries(cluster, testbed, listener, stop);
   }

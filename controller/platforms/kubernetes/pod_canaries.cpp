@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "controller/fleet/session.h"
+#include "controller/platforms/registry.h"
 #include "experiments/format/refusal.h"
 
 namespace zq {
@@ -29,10 +30,10 @@ class PodCanaries final : public Deployment {
 
 }  // namespace
 
-Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const Testbed* testbed,
+Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const Site* testbed,
                                                   const std::stop_token& stop) {
   ZQ_TRY(kubernetes::Client client, kubernetes::Client::connect(cluster, testbed));
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "canary-" + cluster.name);
+  FleetSession fleet = hosting_of(cluster, testbed).connect(cluster, "canary-" + cluster.name);
   for (const NodeDiagnosis& node : fleet.describe(std::chrono::seconds(10))) {
     if (node.reply.holder().empty()) continue;
     return fail(RefusalCode::kNodeInUse, "run {} is using node {}; wait until that run has ended", node.reply.holder(),
@@ -41,7 +42,7 @@ Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const 
   return kubernetes::RunObjects(std::move(client), cluster, stop);
 }
 
-Result<std::unique_ptr<Deployment>> deploy_pod_canaries(const Cluster& cluster, const Testbed* testbed,
+Result<std::unique_ptr<Deployment>> deploy_pod_canaries(const Cluster& cluster, const Site* testbed,
                                                         RunListener& listener, const std::stop_token& stop) {
   ZQ_TRY(kubernetes::RunObjects objects, unused_run_objects(cluster, testbed, stop));
   ZQ_RETURN_IF_ERROR(objects.claim());

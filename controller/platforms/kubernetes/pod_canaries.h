@@ -10,11 +10,11 @@ namespace zq {
 
 // Returns the objects that runs create in the cluster, which must have a system that runs pods. Fails with kRefused if
 // a run holds one of the nodes, because it still needs its canaries.
-Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const Testbed* testbed,
+Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const Site* testbed,
                                                   const std::stop_token& stop);
 
 // Works like Platform::deploy(). The result tells the listener if it cannot remove the canaries.
-Result<std::unique_ptr<Deployment>> deploy_pod_canaries(const Cluster& cluster, const Testbed* testbed,
+Result<std::unique_ptr<Deployment>> deploy_pod_canaries(const Cluster& cluster, const Site* testbed,
                                                         RunListener& listener, const std::stop_token& stop);
 
 }  // namespace zq

@@ -36,7 +36,7 @@ std::vector<Permission> permissions_of_run(const SystemSpec& system) {
 
 }  // namespace
 
-std::vector<std::string> find_missing_prerequisites(const Cluster& cluster, const Testbed* testbed) {
+std::vector<std::string> find_missing_prerequisites(const Cluster& cluster, const Site* testbed) {
   const Result<Client> client = Client::connect(cluster, testbed);
   if (!client) return {client.error().message};
   std::vector<std::string> problems;

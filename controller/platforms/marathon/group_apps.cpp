@@ -7,6 +7,7 @@
 #include "agent/toml/names.h"
 #include "agent/toml/toml_writer.h"
 #include "controller/inspect/query_once.h"
+#include "controller/platforms/registry.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/common/system_adapter.h"
@@ -18,11 +19,11 @@ namespace {
 constexpr Nanos kGroupListTimeout = std::chrono::seconds(30);  // a list can have tens of megabytes
 
 // Tries one node after another.
-Result<std::string> get_through_agents(const Cluster& cluster, const Testbed* testbed, const SystemSpec& system,
+Result<std::string> get_through_agents(const Cluster& cluster, const Site* testbed, const SystemSpec& system,
                                        const std::string& path) {
   ZQ_TRY(const std::vector<SystemNode> nodes, nodes_with_endpoints(cluster, system));
   ZQ_TRY(const Access access, resolve_access(system));
-  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "discover-" + cluster.name);
+  FleetSession fleet = hosting_of(cluster, testbed).connect(cluster, "discover-" + cluster.name);
   std::string cause = "none of its nodes has an agent";
   for (const SystemNode& node : nodes) {
     if (!cluster.nodes[node.id].has_agent()) continue;
@@ -89,7 +90,7 @@ Status add_groups(Cluster& cluster, const SystemSpec& system, const GetFromSyste
   return {};
 }
 
-Status add_current_groups(Cluster& cluster, const Testbed* testbed) {
+Status add_current_groups(Cluster& cluster, const Site* testbed) {
   for (const SystemSpec& system : cluster.systems) {
     const auto get = [&](const std::string& path) {
       return get_through_agents(cluster, testbed, with_dir(system, testbed), path);

@@ -1,7 +1,7 @@
 // Turns the workloads in a scheduler's groups into the apps of a cluster.
 #pragma once
 
-#include "controller/platforms/testbed/testbed.h"
+#include "controller/site/site.h"
 #include "controller/systems/system_kind.h"
 
 namespace zq {
@@ -11,6 +11,6 @@ namespace zq {
 Status add_groups(Cluster& cluster, const SystemSpec& system, const GetFromSystem& get);
 
 // Does that for each such system, through the agents of its nodes. `testbed` may be null.
-Status add_current_groups(Cluster& cluster, const Testbed* testbed);
+Status add_current_groups(Cluster& cluster, const Site* testbed);
 
 }  // namespace zq

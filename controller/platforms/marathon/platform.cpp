@@ -39,7 +39,7 @@ class MarathonPlatform final : public Platform {
     return {};
   }
 
-  Status add_workloads(Cluster& cluster, const Testbed* testbed, AgentUse /*agents*/) const override {
+  Status add_workloads(Cluster& cluster, const Site* testbed, AgentUse /*agents*/) const override {
     return add_current_groups(cluster, testbed);
   }
 };

@@ -540,17 +540,4 @@ Status Testbed::down_by_name(const std::string& name) {
   return testbed::tear_down(state);
 }
 
-std::vector<std::string> agent_addresses(const Cluster& cluster, const Testbed* testbed) {
-  std::vector<std::string> addresses;
-  for (const Node& node : cluster.nodes) {
-    if (!node.has_agent()) {
-      addresses.emplace_back();
-    } else {
-      const bool in_testbed = node.agent.empty() && testbed != nullptr;
-      addresses.push_back(in_testbed ? testbed->agent_endpoint(node.name) : node.agent);
-    }
-  }
-  return addresses;
-}
-
 }  // namespace zq

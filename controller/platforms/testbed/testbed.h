@@ -54,6 +54,7 @@ class Testbed final : public Site {
   [[nodiscard]] std::string cluster_data() const override;
   [[nodiscard]] std::string disk(const std::string& node) const override;
   [[nodiscard]] std::string netns(const std::string& node) const override;
+  [[nodiscard]] std::string agent_endpoint(const std::string& node) const override;
   Status kill(const std::vector<std::string>& nodes) override;
   void expect_kill(const std::vector<std::string>& nodes) override;
   Status restart(const std::vector<std::string>& nodes) override;
@@ -65,8 +66,6 @@ class Testbed final : public Site {
   [[nodiscard]] const RunSetup& setup() const;
   // Returns the TestbedOptions::bin_dir that was given to up(), which prepare_run() also uses.
   [[nodiscard]] const std::string& bin_dir() const;
-  // Returns the address of the node's agent: "unix:/run/zonequake/testbed/NAME/NODE/agent.sock".
-  [[nodiscard]] std::string agent_endpoint(const std::string& node) const;
 
   // Returns one line for each emulated WAN link of the testbed.
   [[nodiscard]] Result<std::vector<std::string>> environment() const;
@@ -99,9 +98,5 @@ class Testbed final : public Site {
 std::vector<std::string> remove_abandoned_testbeds();
 // Returns kRefused if another process has a run on the testbed.
 Status check_testbed_unused(const std::string& name);
-
-// Returns each node's agent address: the one in the cluster file, or else that of `testbed`, which may be null. The
-// address is empty for a node without an agent.
-[[nodiscard]] std::vector<std::string> agent_addresses(const Cluster& cluster, const Testbed* testbed);
 
 }  // namespace zq

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "controller/plan/addresses/externals.h"
-#include "controller/platforms/kubernetes/api/fault_targets.h"
 
 namespace zq {
 namespace {
@@ -26,6 +25,7 @@ AddressFollower::AddressFollower(const RunContext& run, const Plan& plan, const 
       known_(inventories),
       moves_(run.cluster, attribute_containers(run.cluster, inventories)),
       pod_sets_(pod_sets_of(run.experiment)),
+      api_(run.hosting().open_api(run.cluster)),
       listed_at_(run.clock.now()) {
   // The gates start with the pods of the plan, so that no fault can begin without them.
   listing_ = std::async(std::launch::deferred, [pods]() -> Result<SelectedPods> { return pods; });
@@ -83,12 +83,7 @@ Result<bool> AddressFollower::poll_pods() {
   const MonoTime now = run_.clock.now();
   if (pod_sets_.empty() || now < list_at_) return false;
   if (!listing_.valid()) {
-    listing_ = std::async(std::launch::async, [this]() -> Result<SelectedPods> {
-      if (!client_) {
-        ZQ_TRY(client_, kubernetes::Client::connect(run_.cluster, &run_.site));
-      }
-      return kubernetes::list_selected_pods(*client_, run_.cluster, pod_sets_);
-    });
+    listing_ = std::async(std::launch::async, [this] { return api_->list_pods(pod_sets_); });
   }
   Result<SelectedPods> pods = fail(ErrorCode::kTimeout, "the Kubernetes API does not respond");
   if (listing_.wait_for(Nanos{0}) != std::future_status::timeout) {

@@ -10,7 +10,6 @@
 
 #include "controller/plan/addresses/address_moves.h"
 #include "controller/plan/addresses/pod_tracker.h"
-#include "controller/platforms/kubernetes/api/client.h"
 #include "controller/run/context.h"
 #include "controller/run/monitors/churn.h"
 
@@ -55,7 +54,7 @@ class AddressFollower {
   std::optional<MonoTime> updating_since_;
   const std::vector<PodSelector> pod_sets_;
   PodTracker pods_;
-  std::optional<kubernetes::Client> client_;  // used only by the thread of listing_
+  std::unique_ptr<ClusterApi> api_;  // used only by the thread of listing_
   std::future<Result<SelectedPods>> listing_;
   MonoTime listed_at_, list_at_{};
 };

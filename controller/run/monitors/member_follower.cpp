@@ -90,18 +90,14 @@ void MemberPlaces::update_names(std::vector<zonequake::HostName>& names) const {
   }
 }
 
-MemberFollower::MemberFollower(const RunContext& run) : run_(run), places_(run.cluster) {}
+MemberFollower::MemberFollower(const RunContext& run)
+    : run_(run), places_(run.cluster), api_(run.hosting().open_api(run.cluster)) {}
 
 Result<MemberFollower::Listing> MemberFollower::list() {
-  if (!client_) {
-    ZQ_TRY(client_, kubernetes::Client::connect(run_.cluster, &run_.site));
-    client_->set_timeout(kMemberPodsTimeout);
-  }
   Listing all;
   for (const SystemSpec& system : run_.cluster.systems) {
     if (!system.is_in_pods()) continue;
-    ZQ_TRY(auto listed, kubernetes::list_member_pods(*client_, run_.cluster, system));
-    all[&system] = std::move(listed.pods);
+    ZQ_TRY(all[&system], api_->list_members(system, kMemberPodsTimeout));
   }
   return all;
 }

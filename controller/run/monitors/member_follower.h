@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "controller/plan/plan.h"
-#include "controller/platforms/kubernetes/api/member_pods.h"
+#include "controller/run/cluster_api.h"
 #include "controller/systems/in_pods.h"
 #include "results/records/findings.h"
 
@@ -53,7 +53,7 @@ class MemberFollower {
   MemberPlaces places_;
   MonoTime list_at_{};
   bool is_failing_ = false;
-  std::optional<kubernetes::Client> client_;  // used only by the thread of listing_
+  std::unique_ptr<ClusterApi> api_;  // used only by the thread of listing_
   std::future<Result<Listing>> listing_;
 };
 

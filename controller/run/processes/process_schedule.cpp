@@ -230,19 +230,19 @@ FindTargets targets_of_systems(const Cluster& cluster) {
   };
 }
 
-FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::ProcessInfo> processes,
+FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Site::ProcessInfo> processes,
                                const std::vector<std::set<std::string>>& capabilities) {
   std::erase_if(processes, [](const auto& process) { return process.system.empty(); });
   return [&cluster, &capabilities, processes = std::move(processes)](
              NodeId node, const std::string& system) -> Result<std::vector<ProcessTarget>> {
     const std::string& name = cluster.nodes[node].name;
-    if (std::ranges::find(processes, name, &Testbed::ProcessInfo::node) == processes.end()) {
+    if (std::ranges::find(processes, name, &Site::ProcessInfo::node) == processes.end()) {
       return fail(ErrorCode::kNotFound, "the testbed runs no process on {}", name);
     }
     if (!capabilities[node].contains(capability::kFreezer)) return std::vector<ProcessTarget>{};
     // A system is not told apart from the sidecars of its container.
     std::vector<ProcessTarget> containers;
-    for (const Testbed::ProcessInfo& process : processes) {
+    for (const Site::ProcessInfo& process : processes) {
       if (process.node == name && !process.cgroup.empty())
         containers.push_back({.unit = {}, .cgroup = process.cgroup, .process = process.name});
     }
@@ -252,7 +252,7 @@ FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::Proc
     ZQ_TRY(const SystemSpec* spec, find_system_by(cluster, system));
     for (const std::string& name_or_kind : {spec->name, spec->kind}) {
       std::vector<ProcessTarget> targets;
-      for (const Testbed::ProcessInfo& process : processes) {
+      for (const Site::ProcessInfo& process : processes) {
         if (process.node != name || process.system != name_or_kind) continue;
         targets.push_back({.unit = {}, .cgroup = cgroup + "/" + process.name, .process = process.name});
       }

@@ -14,8 +14,8 @@
 #include "agent/base/process_action.h"
 #include "agent/base/time.h"
 #include "controller/plan/plan.h"
-#include "controller/platforms/testbed/testbed.h"
 #include "controller/run/signals/secrets.h"
+#include "controller/site/site.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {
@@ -96,7 +96,7 @@ using FindDisk = std::function<std::string(const std::string& node)>;
 [[nodiscard]] FindTargets targets_of_systems(const Cluster& cluster);
 // Finds targets among the cgroups of a testbed's processes. It finds none on nodes whose `capabilities` lack the cgroup
 // freezer; the testbed acts there instead.
-[[nodiscard]] FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::ProcessInfo> processes,
+[[nodiscard]] FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Site::ProcessInfo> processes,
                                              const std::vector<std::set<std::string>>& capabilities);
 
 // Divides the plan's process steps between the agents and the controller. With `testbed`, the testbed restarts killed

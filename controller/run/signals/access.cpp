@@ -9,7 +9,6 @@
 #include "agent/base/json.h"
 #include "agent/query/dispatch.h"
 #include "agent/query/login.h"
-#include "controller/platforms/kubernetes/api/member_pods.h"
 #include "controller/run/clock.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/options.h"
@@ -53,10 +52,6 @@ class AccessReader {
 
   // `words` are the table's secret_settings(). Errors name `key` for those that are not part of the AccessSpec.
   Result<Access> read(const char* key = "", const std::vector<std::string>& words = {}) {
-    if (!spec_.kubeconfig.empty()) {
-      ZQ_TRY(access_.kubeconfig_,
-             kubernetes::load_context(spec_.kubeconfig, spec_.context).and_then(kubernetes::Credentials::make));
-    }
     ZQ_TRY(access_.cert_pem_, read_pem("cert", spec_.cert, "-----BEGIN CERTIFICATE-----"));
     ZQ_TRY(access_.key_pem_, read_pem("key", spec_.key, "PRIVATE KEY-----"));
     access_.insecure_ = !spec_.tls_verify;
@@ -170,20 +165,22 @@ class AccessReader {
   Access access_;
 };
 
-Status Access::log_in_agents(const Cluster& cluster, const SystemSpec& system, const Site* site) {
-  const auto queries = [&](const SystemNode& node) {
-    return node.has_role("master") && cluster.nodes[node.id].has_agent();
-  };
-  if (!kubeconfig_ || std::ranges::none_of(system_nodes(cluster, system), queries)) return {};
-  const kubernetes::Client client(kubeconfig_, cluster, site);
-  ZQ_TRY(accounts_, kubernetes::log_in_agents(client, option_text(system, "namespace")));
+Status Access::log_in(ClusterApi& api, const SystemSpec& system) {
+  if (system.access.kubeconfig.empty()) return {};
+  ZQ_TRY(api_, api.log_in(system));
   return {};
 }
 
-std::uint64_t Access::revision() const {
-  if (accounts_) return accounts_->observer->revision() + accounts_->metrics->revision();
-  return kubeconfig_ ? kubeconfig_->revision() : 0;
+Status Access::log_in_agents(const Cluster& cluster, const SystemSpec& system) {
+  const auto queries = [&](const SystemNode& node) {
+    return node.has_role("master") && cluster.nodes[node.id].has_agent();
+  };
+  if (!api_ || std::ranges::none_of(system_nodes(cluster, system), queries)) return {};
+  ZQ_TRY(api_, api_->with_agents());
+  return {};
 }
+
+std::uint64_t Access::revision() const { return api_ ? api_->revision() : 0; }
 
 std::string Access::fill_in(const std::string& text) const {
   if (!secret_reference_in(text).empty()) return secrets_.put_into(text);
@@ -230,12 +227,7 @@ void Access::attach(zonequake::HttpQuery& request) const {
   const bool has_one = std::any_of(headers.begin(), headers.end(), [](const auto& header) {
     return strcasecmp(header.first.c_str(), "authorization") == 0;
   });
-  if (kubeconfig_ && request.url().starts_with('/')) {
-    request.mutable_url()->insert(0, kubeconfig_->context().server);
-    if (request.url().starts_with("https:")) kubeconfig_->attach(request);
-  } else if (accounts_ && request.url().starts_with("https:") && !has_one) {
-    (request.insecure() ? accounts_->metrics : accounts_->observer)->attach(request);
-  }
+  if (api_) api_->attach(request, has_one);
   if (!authorization_.empty() && !has_one) headers["Authorization"] = authorization_;
   if (!ca_pem_.empty()) request.set_ca_pem(ca_pem_);
   if (!cert_pem_.empty()) request.set_cert_pem(cert_pem_);
@@ -251,15 +243,12 @@ Result<Access> resolve_access(const SystemSpec& system, const Login& login, cons
 
 Result<Access> resolve_access(const SystemSpec& system) { return resolve_access(system, call_http); }
 
-Result<Access> resolve_access(const Cluster& cluster, const SystemSpec& system, const Site* site) {
-  if (!system.is_in_pods()) return resolve_access(system);
-  std::optional<kubernetes::Client> client;
-  return resolve_access(system, call_http, [&](const std::string& name) -> Result<std::map<std::string, std::string>> {
-    if (!client) {
-      ZQ_TRY(client, kubernetes::Client::connect(cluster, site));
-    }
-    return kubernetes::read_secret_entries(*client, system.name_space, name);
-  });
+Result<Access> resolve_access(const Cluster& cluster, const SystemSpec& system, const Hosting& hosting) {
+  const std::unique_ptr<ClusterApi> api = hosting.open_api(cluster);
+  const FindSecret find = [&](const std::string& name) { return api->read_secret(system.name_space, name); };
+  ZQ_TRY(Access access, resolve_access(system, call_http, system.is_in_pods() ? find : FindSecret()));
+  ZQ_RETURN_IF_ERROR(access.log_in(*api, system));
+  return access;
 }
 
 Result<Access> resolve_access(const ServiceSpec& service) {

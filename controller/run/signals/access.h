@@ -9,7 +9,7 @@
 #include "agent/base/error.h"
 #include "agent/base/template.h"
 #include "agent/query/attempt.h"
-#include "controller/platforms/kubernetes/api/agent_accounts.h"
+#include "controller/run/hosting.h"
 #include "controller/run/signals/secrets.h"
 #include "experiments/format/cluster/cluster.h"
 
@@ -22,14 +22,15 @@ class Access {
 
   // Adds the Authorization header and the TLS settings to a query's HTTP requests, and fills in the secrets that its
   // command and headers refer to. An existing Authorization header is kept. A system's programs get a zonequake::Login.
-  // With a kubeconfig, a URL that is only a path goes to its server with its credentials; only the controller has such
-  // queries. Other HTTPS requests get at most a token of log_in_agents().
+  // See also ApiLogin::attach().
   void attach(zonequake::Query& query) const;
   void attach(zonequake::HttpQuery& request) const;
   // Returns a number that grows whenever the credentials have been renewed.
   [[nodiscard]] std::uint64_t revision() const;
-  // With a kubeconfig, gets tokens for the agents of the system's masters, if it has any. `site` may be null.
-  Status log_in_agents(const Cluster& cluster, const SystemSpec& system, const Site* site);
+  // Logs in to the API if the system has a kubeconfig.
+  Status log_in(ClusterApi& api, const SystemSpec& system);
+  // After that, gets tokens for the agents of the system's masters, if it has any.
+  Status log_in_agents(const Cluster& cluster, const SystemSpec& system);
 
  private:
   friend class AccessReader;
@@ -43,8 +44,7 @@ class Access {
   std::string ca_pem_, cert_pem_, key_pem_;
   bool insecure_ = false;
   Secrets secrets_;  // used in a query's command or HTTP headers
-  std::shared_ptr<const kubernetes::Credentials> kubeconfig_;
-  std::optional<kubernetes::AgentAccounts> accounts_;
+  std::shared_ptr<const ApiLogin> api_;
 };
 
 // Sends a login request. Tests replace the HTTP implementation.
@@ -58,8 +58,8 @@ using Login = std::function<Result<QueryResult>(const zonequake::HttpQuery&)>;
 // Fails with kInput and the position in the file if something is missing or malformed, or kUnavailable if login fails.
 Result<Access> resolve_access(const SystemSpec& system, const Login& login, const FindSecret& find = {});
 Result<Access> resolve_access(const SystemSpec& system);
-// Also reads the Secrets of a system in pods. `site` may be null.
-Result<Access> resolve_access(const Cluster& cluster, const SystemSpec& system, const Site* site);
+// Also reads the Secrets of a system in pods, and logs in to the cluster's API.
+Result<Access> resolve_access(const Cluster& cluster, const SystemSpec& system, const Hosting& hosting);
 Result<Access> resolve_access(const ServiceSpec& service);
 Result<Access> resolve_access(const SignalSpec& signal);
 Result<Access> resolve_access(const NoticeSpec& notice);

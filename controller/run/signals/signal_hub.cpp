@@ -78,7 +78,7 @@ SignalHub::SignalHub(const Cluster& cluster, const Experiment& experiment)
     : cluster_(cluster), liveness_(experiment), series_(experiment) {}
 
 Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const Experiment& experiment,
-                                                   const std::string& run, const Site* testbed,
+                                                   const std::string& run, const Hosting& hosting,
                                                    std::uint16_t probe_port, const MakeAdapter& adapter_for,
                                                    bool may_write, const std::vector<Expression>& guards) {
   std::unique_ptr<SignalHub> hub(new SignalHub(cluster, experiment));
@@ -87,11 +87,11 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
     if (spec.is_in_pods() && spec.members.empty())
       return fail(ErrorCode::kUnavailable, "cannot observe system '{}': its pods were not found; deploy them first",
                   spec.name);
-    ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, testbed)));
+    ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, hosting.site)));
     if (!may_write) adapter->stop_writing();
     if (!needs_answers_of_apps(experiment, guards)) adapter->spare_own_apps();
-    ZQ_TRY(Access access, resolve_access(cluster, with_dir(spec, testbed), testbed));
-    const Status login = access.log_in_agents(cluster, spec, testbed);
+    ZQ_TRY(Access access, resolve_access(cluster, with_dir(spec, hosting.site), hosting));
+    const Status login = access.log_in_agents(cluster, spec);
     hub->start_source(hub->add_source({adapter, access, user_of(spec), "the endpoint of system '" + spec.name + "'"}));
     hub->liveness_.follow(spec, adapter->queries());
     hub->systems_.push_back({spec.name, user_of(spec), std::move(adapter), access, login});
@@ -125,7 +125,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
   for (const ExperimentClient& client : experiment.clients) {
     if (client.kind == LoadKind::kBulk) continue;
     ZQ_TRY(const SystemSpec* spec, find_system_by(cluster, client.system));
-    const SystemSpec system = with_dir(*spec, testbed);
+    const SystemSpec system = with_dir(*spec, hosting.site);
     const System& target = hub->systems_[static_cast<std::size_t>(spec - cluster.systems.data())];
     if (client.kind == LoadKind::kLaunches) {
       ZQ_TRY(const NodeSet from, client_nodes(cluster, experiment, client.from, "from"));
@@ -141,8 +141,8 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
   return hub;
 }
 
-Result<std::unique_ptr<SignalHub>> make_read_only_hub(const Cluster& cluster, const Site* testbed) {
-  return SignalHub::make(cluster, Experiment{}, "", testbed, 0, make_adapter, /*may_write=*/false);
+Result<std::unique_ptr<SignalHub>> make_read_only_hub(const Cluster& cluster, const Hosting& hosting) {
+  return SignalHub::make(cluster, Experiment{}, "", hosting, 0, make_adapter, /*may_write=*/false);
 }
 
 void SignalHub::start_source(Source& source) {

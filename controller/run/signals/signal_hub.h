@@ -18,6 +18,7 @@
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "controller/plan/fault_outlook.h"
+#include "controller/run/hosting.h"
 #include "controller/run/services/service_clients.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/adapter_queue.h"
@@ -26,7 +27,6 @@
 #include "controller/run/signals/member_lists.h"
 #include "controller/run/signals/series_cache.h"
 #include "controller/run/signals/systems_view.h"
-#include "controller/site/site.h"
 #include "controller/systems/adapter.h"
 #include "controller/systems/common/own_signal.h"
 #include "controller/systems/common/write_clients.h"
@@ -46,12 +46,12 @@ class SignalHub {
  public:
   using MakeAdapter = std::function<Result<std::unique_ptr<Adapter>>(const Cluster&, const SystemSpec&)>;
   // Creates the adapters for the cluster's systems and apps and the experiment's clients, and reads the credentials.
-  // Fails with kInput if an adapter rejects its settings, or with an error of resolve_access(). `testbed` may be null.
+  // Fails with kInput if an adapter rejects its settings, or with an error of resolve_access().
   // `probe_port` is the agents' port to which bulk clients send their data.
   // Without `may_write`, it leaves out kUpdateQuery, requests with a method other than GET or HEAD, and the load of
   // services. The user's own apps are queried only if the experiment or one of the game day's `guards` needs that.
   static Result<std::unique_ptr<SignalHub>> make(const Cluster& cluster, const Experiment& experiment,
-                                                 const std::string& run, const Site* testbed,
+                                                 const std::string& run, const Hosting& hosting,
                                                  std::uint16_t probe_port = 0,
                                                  const MakeAdapter& adapter_for = make_adapter, bool may_write = true,
                                                  const std::vector<Expression>& guards = {});
@@ -207,6 +207,6 @@ class SignalHub {
 };
 
 // Makes the hub of a command that promises to change nothing.
-Result<std::unique_ptr<SignalHub>> make_read_only_hub(const Cluster& cluster, const Site* testbed);
+Result<std::unique_ptr<SignalHub>> make_read_only_hub(const Cluster& cluster, const Hosting& hosting);
 
 }  // namespace zq

@@ -5,6 +5,7 @@
 
 #include <iostream>
 
+#include "controller/platforms/registry.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/files.h"
@@ -31,7 +32,7 @@ Status follow() {
   ZQ_TRY(Store store, Store::open("results.db"));
   ZQ_TRY(const RunId run, store.begin_run({}));
   Recorder recorder(store, run, Recorder::kTimeLimit);
-  ZQ_TRY(const auto hub, SignalHub::make(cluster, {}, "bench", nullptr));
+  ZQ_TRY(const auto hub, SignalHub::make(cluster, {}, "bench", hosting_of(cluster, nullptr)));
   hub->seed(mono_now());
   OwnMachine machine(hub->own_queries(), [&](const auto& batch) { hub->on_batch(kController, batch, {}); });
   const MonoTime deadline = mono_now() + std::chrono::minutes(3);

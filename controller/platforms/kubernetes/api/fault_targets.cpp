@@ -140,27 +140,10 @@ Result<SelectedPods> list_selected_pods(const Client& client, const Cluster& clu
   return all;
 }
 
-Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment, const Site* site) {
-  std::vector<PodSelector> selectors;
-  std::vector<std::string> namespaces;
-  for (const Phase& phase : experiment.phases) {
-    for (const Fault& fault : phase.faults) {
-      ZQ_TRY(const SystemPart part, part_of(cluster, fault));
-      if (!part.pods.empty()) add_once(selectors, part.pods);
-      for (const std::string& name_space : service_namespaces(cluster, fault)) add_once(namespaces, name_space);
-    }
-  }
-  PodReading reading;
-  if (selectors.empty() && namespaces.empty()) return reading;
-  ZQ_TRY(const Client client, Client::connect(cluster, site));
-  ZQ_TRY(reading.pods, list_selected_pods(client, cluster, selectors));
-  for (const std::string& name_space : namespaces) {
-    ZQ_TRY(const auto services, client.list("/api/v1" + namespace_path(name_space) + "/services"));
-    ZQ_TRY(const auto slices,
-           client.list("/apis/discovery.k8s.io/v1" + namespace_path(name_space) + "/endpointslices"));
-    for (const ServicePort& port : parse_service_ports(services, slices)) reading.services.push_back(port);
-  }
-  return reading;
+Result<std::vector<ServicePort>> list_target_ports(const Client& client, const std::string& name_space) {
+  ZQ_TRY(const auto services, client.list("/api/v1" + namespace_path(name_space) + "/services"));
+  ZQ_TRY(const auto slices, client.list("/apis/discovery.k8s.io/v1" + namespace_path(name_space) + "/endpointslices"));
+  return parse_service_ports(services, slices);
 }
 
 // Returns what owner_of_cgroup() makes of the pod's cgroup.

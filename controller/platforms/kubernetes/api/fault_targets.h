@@ -22,8 +22,8 @@ namespace zq::kubernetes {
 // Lists the pods of each selector. Fails like Client::list().
 Result<SelectedPods> list_selected_pods(const Client& client, const Cluster& cluster,
                                         const std::vector<PodSelector>& selectors);
-// Reads what the planner needs. Sends no request if the faults name no pods, components or ports.
-Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment, const Site* site);
+// Lists the Services of a namespace for parse_service_ports(). Fails like Client::list().
+Result<std::vector<ServicePort>> list_target_ports(const Client& client, const std::string& name_space);
 
 // Returns the name by which the samples of connections know a Pod.
 [[nodiscard]] std::string socket_owner_of_pod(const nlohmann::json& pod);

@@ -64,7 +64,7 @@ class Crawl : public testing::Test {
     machine.nodes.push_back({"there", "unix:/unused", {*address}, {"master", "scheduler", "coordinator"}, "z", "r"});
     machine.systems.push_back({{server.name, server.kind, server.endpoint, {}}, {0}, {}});
     ZQ_TRY(const Cluster cluster, parse_cluster(cluster_text(machine, "c", "a test"), "c.toml"));
-    ZQ_TRY(RollCall roll, call_roll(cluster, nullptr, [this](const std::vector<NodeQuery>& queries) {
+    ZQ_TRY(RollCall roll, call_roll(cluster, {}, [this](const std::vector<NodeQuery>& queries) {
              std::vector<Result<zonequake::Observation>> seen;
              for (const NodeQuery& query : queries) seen.push_back(respond(query.query));
              return seen;

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "controller/platforms/kubernetes/platform.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/files.h"
 #include "results/store/redact.h"
@@ -209,7 +210,7 @@ endpoint = "http://{ip}:2379"
   const auto cluster = parse_cluster(text, "two.toml");
   ASSERT_TRUE(cluster) << cluster.error().message;
   const Experiment experiment;
-  const auto hub = SignalHub::make(*cluster, experiment, "run", nullptr);
+  const auto hub = SignalHub::make(*cluster, experiment, "run", {});
   ASSERT_TRUE(hub) << hub.error().message;
   const auto sets = (*hub)->query_sets({});
   ASSERT_GT(sets[0].queries_size(), 0);
@@ -249,7 +250,7 @@ contexts: [{name: c, context: {cluster: c, user: u}}]
 clusters: [{name: c, cluster: {server: "https://10.66.0.1:6443"}}]
 users: [{name: u, user: {token: token-of-the-operator}}]
 )";
-  const Access access = resolve_access(system_).value();
+  const Access access = resolve_access(Cluster(), system_, {{&kubernetes::platform()}}).value();
   for (const std::string url : {"/version", "https://10.66.0.1:6443/version", "https://127.0.0.1:10257/metrics"}) {
     zonequake::HttpQuery request;
     request.set_url(url);

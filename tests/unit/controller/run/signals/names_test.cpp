@@ -37,7 +37,7 @@ endpoint = "{ip}:2181"
 )",
                                      "named.toml");
   ASSERT_TRUE(cluster) << cluster.error().message;
-  const auto hub = SignalHub::make(*cluster, Experiment{}, "run", nullptr);
+  const auto hub = SignalHub::make(*cluster, Experiment{}, "run", {});
   ASSERT_TRUE(hub) << hub.error().message;
   const auto used = (*hub)->used_names();
   ASSERT_THAT(used, SizeIs(2));

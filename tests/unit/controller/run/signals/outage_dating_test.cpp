@@ -26,7 +26,7 @@ endpoint = "http://{ip}:2379"
 // Returns when etcd stops serving if a fault starts at 10 s, and a query that is sent at `sent` fails a second later.
 MonoTime start_of_outage(Nanos sent) {
   const Cluster cluster = parse_cluster(kOneMember, "cluster.toml").value();
-  const auto hub = make_read_only_hub(cluster, nullptr).value();
+  const auto hub = make_read_only_hub(cluster, {}).value();
   hub->seed(MonoTime{1s});
   Plan plan;
   plan.faults.emplace_back();

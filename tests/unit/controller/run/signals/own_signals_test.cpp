@@ -43,7 +43,7 @@ class OwnSignals : public ::testing::Test {
     auto cluster = parse_cluster(kCluster, "own.toml");
     EXPECT_TRUE(cluster) << cluster.error().message;
     cluster_ = std::move(*cluster);
-    auto hub = SignalHub::make(cluster_, Experiment{}, "run", nullptr);
+    auto hub = SignalHub::make(cluster_, Experiment{}, "run", {});
     EXPECT_TRUE(hub) << hub.error().message;
     hub_ = std::move(*hub);
   }

@@ -65,8 +65,8 @@ TEST(ReadOnlyCommands, SendNoWriteToAnySystem) {
     checkout.name = "checkout";
     checkout.http = order.http;
     checkout.method = order.method;
-    EXPECT_THAT(writing_queries(*make_read_only_hub(cluster, nullptr).value()), testing::IsEmpty()) << name;
-    written_in_runs.merge(writing_queries(*SignalHub::make(cluster, {}, "run", nullptr).value()));
+    EXPECT_THAT(writing_queries(*make_read_only_hub(cluster, {}).value()), testing::IsEmpty()) << name;
+    written_in_runs.merge(writing_queries(*SignalHub::make(cluster, {}, "run", {}).value()));
   }
   for (const auto& [kind, path] : shipped_files("systems")) EXPECT_TRUE(kinds.contains(kind)) << kind;
   for (const SystemKind* kind : system_kinds())
@@ -83,7 +83,7 @@ zone = [{ name = "a", node = [{ name = "a1", addresses = ["10.66.1.1"], agent = 
 )",
                                      "c.toml");
   ASSERT_TRUE(cluster) << cluster.error().message;
-  const auto hub = make_read_only_hub(*cluster, nullptr).value();
+  const auto hub = make_read_only_hub(*cluster, {}).value();
   hub->expect_faults({});  // changes the queries of services
   hub->catch_up();
   EXPECT_TRUE(hub->take_changed_queries().empty());

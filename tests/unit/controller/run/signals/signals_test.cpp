@@ -175,7 +175,7 @@ std::vector<std::string> not_ready_after(const std::string& error, const std::st
   system.endpoint_position = {"cluster.toml", 20, 12};
   system.nodes = *Selector::parse("all", {});
   cluster.systems.push_back(system);
-  const auto hub = SignalHub::make(cluster, {}, "run", nullptr, 0);
+  const auto hub = SignalHub::make(cluster, {}, "run", {}, 0);
   if (!hub) throw std::runtime_error(hub.error().message);
   zonequake::ObservationBatch batch;
   const std::vector<zonequake::QuerySet> sets = (*hub)->query_sets({});

@@ -17,6 +17,7 @@
 #include "agent/os/file.h"
 #include "agent/os/http_server.h"
 #include "controller/confirm/inquiry.h"
+#include "controller/platforms/kubernetes/pod_api.h"
 #include "controller/run/judging.h"
 #include "controller/run/recovery.h"
 #include "controller/run/repeated_stop.h"
@@ -127,6 +128,14 @@ Store empty_store() {
 }
 
 // A run that passes unless a test changes its inputs: zone b is partitioned for 8 s while the service stays healthy.
+// Has the API of Kubernetes, but none of its other parts.
+struct OnlyPodApi final : Platform {
+  [[nodiscard]] bool has(const Cluster& /*cluster*/) const override { return true; }
+  [[nodiscard]] std::unique_ptr<ClusterApi> open_api(const Cluster& cluster, const Site* site) const override {
+    return kubernetes::open_pod_api(cluster, site);
+  }
+};
+
 struct Scenario {
   std::string settings, lasts = "8s", fault = kCutB, expects = "always = 'min(shop.ok) == 1'";
   std::string cluster_text = kThreeNodes;
@@ -181,7 +190,8 @@ struct Scenario {
     ASSERT_TRUE(fits) << fits.error().message;
     fleet = std::make_unique<SimulatedFleet>(cluster, clock, does);
     Site real;
-    const RunWorld world{clock, *fleet, in_testbed ? *fleet : real};
+    const OnlyPodApi platform;
+    const RunWorld world{clock, *fleet, in_testbed ? *fleet : real, {&platform}};
     const auto result = run_experiment(*experiment, cluster, world, store, options, phases, stop.get_token());
     ASSERT_TRUE(result) << result.error().message;
     outcome = *result;
@@ -1646,7 +1656,7 @@ TEST(BlockedAdapter, DelaysNeitherTheMonitorsNorTheHeal) {
           .value();
   auto owned = std::make_unique<BlockingAdapter>(cluster, cluster.systems[0]);
   BlockingAdapter& adapter = *owned;
-  const auto hub = SignalHub::make(cluster, experiment, "run", nullptr, 0, [&](const auto&...) {
+  const auto hub = SignalHub::make(cluster, experiment, "run", {}, 0, [&](const auto&...) {
                      return std::unique_ptr<Adapter>(std::move(owned));
                    }).value();
   s.does.later = [&] {
