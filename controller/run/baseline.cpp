@@ -16,7 +16,7 @@
 #include "controller/run/signals/unmet_condition.h"
 #include "controller/run/undeclared.h"
 #include "controller/systems/topology_labels.h"
-#include "controller/verify/never_lost.h"
+#include "results/verdict/scope/never_lost.h"
 
 namespace zq {
 namespace {

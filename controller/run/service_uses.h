@@ -4,8 +4,8 @@
 
 #include <span>
 
-#include "controller/verify/service_paths.h"
 #include "results/records/connections.h"
+#include "results/verdict/scope/service_paths.h"
 
 namespace zq {
 

@@ -10,9 +10,9 @@
 #include "controller/run/offline_plan.h"
 #include "controller/run/service_uses.h"
 #include "controller/survive/zone_fault.h"
-#include "controller/verify/never_lost.h"
 #include "results/records/roles.h"
 #include "results/store/recorded_run.h"
+#include "results/verdict/scope/never_lost.h"
 
 namespace zq {
 namespace {

@@ -1,4 +1,4 @@
-#include "controller/verify/service_paths.h"
+#include "results/verdict/scope/service_paths.h"
 
 #include <fmt/format.h>
 

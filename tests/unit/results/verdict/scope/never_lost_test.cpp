@@ -1,4 +1,4 @@
-#include "controller/verify/never_lost.h"
+#include "results/verdict/scope/never_lost.h"
 
 #include <gmock/gmock.h>
 
