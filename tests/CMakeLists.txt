@@ -124,8 +124,8 @@ zq_test(results_test DIRS unit/results/answer unit/results/compare unit/results/
         LINK zq_results zq_plan LABELS unit TIMED timed)
 zq_test(systems_test PURE DIRS unit/controller/systems LINK zq_cluster zq_systems zq_judge LABELS unit)
 zq_test(fleet_test DIRS unit/controller/fleet LINK zq_cluster LABELS unit)
-zq_test(run_test DIRS unit/controller/run unit/controller/verify FILES unit/controller/inspect/query_once_test.cpp
-        LINK zq_campaign LABELS unit
+zq_test(run_test DIRS unit/controller/run unit/controller/verify unit/results/verdict/scope
+        FILES unit/controller/inspect/query_once_test.cpp LINK zq_campaign LABELS unit
         APART unit/controller/verify/measure_test.cpp
               unit/controller/verify/path_request_test.cpp)  # their seconds() is not that of plan_builder.h
 add_test(NAME run.all_random_members COMMAND run_test --gtest_filter=RandomMembers.*)

@@ -16,7 +16,6 @@
 #include "controller/run/signals/unmet_condition.h"
 #include "controller/run/undeclared.h"
 #include "controller/systems/topology_labels.h"
-#include "results/verdict/scope/never_lost.h"
 
 namespace zq {
 namespace {
@@ -328,7 +327,9 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_TRY(PlatformWatches platforms, watch_platforms(run));
   FollowedLogs logs = follow_logs(run);
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
-  for (const auto& platform : platforms) run.log.merge(platform->find_gaps(preparation.plan));
+  for (const auto& platform : platforms) {
+    if (!baseline.containers) baseline.containers = platform->containers();
+  }
   baseline.flow_seed = flow_seed;
   baseline.platforms = std::move(platforms);
   baseline.logs = std::move(logs);
@@ -342,10 +343,6 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(look_up_leaders(run, preparation, 1));
   ZQ_RETURN_IF_ERROR(look_up_voters(run, preparation));
   ZQ_RETURN_IF_ERROR(look_up_pods(run, preparation));
-  if (!preparation.plan.faults.empty()) {
-    run.log.merge(assess_never_lost(run.cluster, preparation.plan, preparation.pods.placement,
-                                    run.experiment.verify.service_paths));
-  }
   ZQ_RETURN_IF_ERROR(require_quorum(run, watch, preparation.plan));
   ZQ_RETURN_IF_ERROR(require_same_roles(run));
   ZQ_RETURN_IF_ERROR(predict_waiting(run, preparation.plan));

@@ -16,6 +16,7 @@ struct Baseline {
   FollowedLogs logs = {};
   SampledConnections sampled = {};
   PlatformWatches platforms = {};
+  std::optional<ProjectContainers> containers = {};  // as they were before the fault
 };
 
 // Arms the nodes, measures the paths and looks up the leaders again. If it fails, no fault has been injected.

@@ -14,13 +14,12 @@
 #include "controller/run/cluster_api.h"
 #include "controller/site/blocked_call.h"
 #include "experiments/format/cluster/cluster.h"
-#include "results/records/findings.h"
+#include "results/records/scope.h"
 
 namespace zq {
 
 struct Facts;
 struct LiveReading;
-struct Plan;
 struct RecordedConnections;
 struct RecordedInstances;
 struct RunContext;
@@ -62,12 +61,8 @@ class Deployment {
 class PlatformWatch {
  public:
   virtual ~PlatformWatch() = default;
-  // Returns what the faults leave out, as far as only the platform knows it. It must not block.
-  [[nodiscard]] virtual Findings find_gaps(const Plan& /*plan*/) const { return {}; }
-  // Likewise for the connections that a run has seen.
-  [[nodiscard]] virtual Findings find_detours(const Plan& /*plan*/, const RecordedConnections& /*connections*/) const {
-    return {};
-  }
+  // Returns them if the nodes are the containers of a project. It must not block.
+  [[nodiscard]] virtual std::optional<ProjectContainers> containers() const { return std::nullopt; }
   // Adds the instances that have ended since the baseline, and that nothing is going to start again.
   virtual void add_ended_instances(RecordedInstances& /*records*/) const {}
   // Adds all that happened to the instances. It is called after disarming.

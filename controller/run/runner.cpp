@@ -56,16 +56,16 @@ FaultUpdate::State state_after(const RunContext& run, const HealResult& healed, 
   return ended_early ? FaultUpdate::State::kAborted : FaultUpdate::State::kEnded;
 }
 
-// Records the connections of a run with faults, and looks for paths around those.
-void review_connections(const RunContext& run, Watch& watch, const Preparation& preparation, Baseline& baseline,
-                        std::map<NodeId, zonequake::EvidenceReply> counters) {
+// Records the connections of a run with faults, and all else that could show a path around those.
+void record_scope(const RunContext& run, Watch& watch, const Preparation& preparation, Baseline& baseline,
+                  std::map<NodeId, zonequake::EvidenceReply> counters) {
   SampledConnections& sampled = baseline.sampled;
   std::erase_if(sampled.nodes, [&](NodeId node) { return watch.has_lost(run.cluster.nodes[node].name); });
   end_sampling_connections(run, preparation.inventories, sampled);
-  const RecordedConnections& connections = sampled.all;
-  run.log.merge(check_service_paths(run, preparation.plan, preparation.name_servers, *watch.addresses(),
-                                    {connections, preparation.pods.placement, std::move(counters)}));
-  for (const auto& platform : baseline.platforms) run.log.merge(platform->find_detours(preparation.plan, connections));
+  ScopeFacts facts = observe_scope(run, preparation, *watch.addresses(),
+                                   {sampled.all, preparation.pods.placement, std::move(counters)});
+  facts.containers = baseline.containers;
+  run.recorder.put_scope(std::move(facts));
 }
 
 struct RunProgress {
@@ -133,7 +133,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   auto counters = settle(run, watch, *preparation, injected, !early);
   notify_end();  // only now is it known whether the agents could restart their processes
   if (injected != nullptr) {
-    review_connections(run, watch, *preparation, fault->before, std::move(counters));
+    record_scope(run, watch, *preparation, fault->before, std::move(counters));
     record_instances(run, preparation->plan, injected->before.platforms, injected->at, healed.at);
   }
   return {.has_signals = fault.has_value(), .early = std::move(early)};

@@ -15,8 +15,6 @@ namespace {
 constexpr double kPacketsOfCall = 10;
 // A server gets the requests if it receives this many connections or data segments for each.
 constexpr double kArrivalsOfRequest = 0.25;
-// A request takes at least one packet, but a client skips some while it waits. Health checks send far fewer.
-constexpr double kLeastPacketsOfRequest = 0.5;
 
 // Calls `visit(node, pod)` for each pod whose sockets can be told from others.
 void for_each_pod(const std::optional<PodPlacement>& placement, const auto& visit) {
@@ -297,9 +295,10 @@ std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& pl
   return UseFinder(cluster, plan, traffic).find();
 }
 
-Findings find_bypassed_entries(const Cluster& cluster, const Plan& plan, const ObservedTraffic& traffic) {
+std::vector<EntryTraffic> count_entry_traffic(const Cluster& cluster, const Plan& plan,
+                                              const ObservedTraffic& traffic) {
   const PrefixMap<GroupId> groups = groups_by_address(plan);
-  Findings findings;
+  std::vector<EntryTraffic> all;
   for (const PlannedService& service : plan.services) {
     std::map<GroupId, std::string> entries;
     bool are_all_external = true;
@@ -322,13 +321,9 @@ Findings find_bypassed_entries(const Cluster& cluster, const Plan& plan, const O
         packets += static_cast<double>(counter.passed_packets() + counter.dropped_packets() + counter.exempt_packets());
       }
     }
-    if (packets >= kLeastPacketsOfRequest * requests) continue;
-    findings.add({FindingCode::kServiceAroundFault,
-                  fmt::format("the requests of service '{}' never reached {}, as the nodes translate that address "
-                              "themselves; set `from_controller`, and run zonequake outside the cluster",
-                              service.name, entries.begin()->second)});
+    all.push_back({service.name, entries.begin()->second, requests, packets});
   }
-  return findings;
+  return all;
 }
 
 bool assume_name_servers(const Cluster& cluster, std::span<const ListenerRecord> listeners, NameServers& servers) {

@@ -4,8 +4,10 @@
 
 #include <span>
 
+#include "agent.pb.h"
+#include "controller/plan/plan.h"
 #include "results/records/connections.h"
-#include "results/verdict/scope/service_paths.h"
+#include "results/records/scope.h"
 
 namespace zq {
 
@@ -22,9 +24,9 @@ struct ObservedTraffic {
 [[nodiscard]] std::vector<UsedAddress> used_by_services(const Cluster& cluster, const Plan& plan,
                                                         const ObservedTraffic& traffic);
 
-// Reports each service whose clients on nodes connect to an [[external]], but sent it fewer packets than requests. The
-// nodes then answer for that address themselves, as kube-proxy does for a load balancer's. It needs the counters.
-[[nodiscard]] Findings find_bypassed_entries(const Cluster& cluster, const Plan& plan, const ObservedTraffic& traffic);
+// It needs the counters.
+[[nodiscard]] std::vector<EntryTraffic> count_entry_traffic(const Cluster& cluster, const Plan& plan,
+                                                            const ObservedTraffic& traffic);
 
 // No agent can tell where a DNS cache on loopback forwards to, such as dnsmasq or Docker's. So nodes without known
 // `servers` get those that the cluster's nodes run. Returns whether that has added any.

@@ -8,6 +8,9 @@
 #include "agent/base/text.h"
 #include "agent/os/names.h"
 #include "controller/plan/addresses/address_moves.h"
+#include "controller/plan/scope_facts.h"
+#include "controller/verify/exempted.h"
+#include "results/verdict/scope/service_paths.h"
 
 namespace zq {
 namespace {
@@ -85,6 +88,27 @@ void follow_names_without_zone(const RunContext& run, std::vector<UsedAddress>& 
   }
 }
 
+ServicePaths observe_service_paths(const RunContext& run, const Plan& plan, const NameServers& name_servers,
+                                   const AddressFollower& addresses, const ObservedTraffic& traffic) {
+  ServicePaths paths{entry_addresses(run, plan)};
+  std::ranges::move(used_by_services(run.cluster, plan, traffic), std::back_inserter(paths.used));
+  const PrefixMap<GroupId> groups = groups_by_address(plan);
+  std::erase_if(paths.used, [&](const UsedAddress& use) {
+    if (groups.find(use.address) != nullptr) return false;
+    if (use.address.means_this_machine()) return !use.from_controller;
+    // A node replaces a cluster IP by the address of a pod before the packet reaches its gate.
+    return addresses.moves().was_on_node(use.address) ||
+           (!use.from_controller && run.cluster.cluster_ips.contains(use.address));
+  });
+  follow_names_without_zone(run, paths.used);
+  for (const std::set<IpAddress>& servers : name_servers) paths.name_servers.insert(servers.begin(), servers.end());
+  ExemptedTraffic exempted;
+  for (const auto& [node, reply] : traffic.counters) exempted.add(run.cluster.nodes[node].name, reply);
+  paths.exemptions = exempted.used(run.cluster);
+  paths.entries = count_entry_traffic(run.cluster, plan, traffic);
+  return paths;
+}
+
 }  // namespace
 
 QueryTargets find_query_targets(const RunContext& run) {
@@ -114,36 +138,20 @@ Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressF
   return findings;
 }
 
-Findings check_service_paths(const RunContext& run, const Plan& plan, const NameServers& name_servers,
-                             const AddressFollower& addresses, const ObservedTraffic& traffic) {
-  if (!run.experiment.verify.service_paths) return {};
-  ServicePaths paths{entry_addresses(run, plan)};
-  std::ranges::move(used_by_services(run.cluster, plan, traffic), std::back_inserter(paths.used));
-  const PrefixMap<GroupId> groups = groups_by_address(plan);
-  std::erase_if(paths.used, [&](const UsedAddress& use) {
-    if (groups.find(use.address) != nullptr) return false;
-    if (use.address.means_this_machine()) return !use.from_controller;
-    // A node replaces a cluster IP by the address of a pod before the packet reaches its gate.
-    return addresses.moves().was_on_node(use.address) ||
-           (!use.from_controller && run.cluster.cluster_ips.contains(use.address));
-  });
-  follow_names_without_zone(run, paths.used);
-  for (const std::set<IpAddress>& servers : name_servers) paths.name_servers.insert(servers.begin(), servers.end());
-  ExemptedTraffic exempted;
-  for (const auto& [node, reply] : traffic.counters) exempted.add(run.cluster.nodes[node].name, reply);
-  paths.exemptions = exempted.used(run.cluster);
-  PathAssessment assessed = assess_service_paths(run.cluster, plan, paths);
-  for (const IpAddress& address : assessed.undeclared) run.log.event(EventKind::kUndeclared, address.to_string());
-  assessed.findings.merge(find_bypassed_entries(run.cluster, plan, traffic));
-  return std::move(assessed.findings);
+ScopeFacts observe_scope(const RunContext& run, const Preparation& preparation, const AddressFollower& addresses,
+                         const ObservedTraffic& traffic) {
+  std::optional<ServicePaths> paths;
+  if (run.experiment.verify.service_paths)
+    paths = observe_service_paths(run, preparation.plan, preparation.name_servers, addresses, traffic);
+  return scope_facts(run.cluster, preparation.plan, traffic.placement, std::move(paths));
 }
 
 Status require_service_paths(const RunContext& run, const Preparation& preparation, const AddressFollower& addresses,
                              const RecordedConnections& connections) {
-  const std::vector<std::string> texts = check_service_paths(run, preparation.plan, preparation.name_servers, addresses,
-                                                             {connections, preparation.pods.placement})
-                                             .texts(FindingEffect::kInconclusive);
+  ScopeFacts facts = observe_scope(run, preparation, addresses, {connections, preparation.pods.placement});
+  const std::vector<std::string> texts = assess_service_paths(facts).findings.texts(FindingEffect::kInconclusive);
   if (texts.empty()) return {};
+  run.recorder.put_scope(std::move(facts));  // the answer names the addresses to declare
   return run.log.end_with({FindingCode::kNotReady, fmt::format("{}; no fault was injected", fmt::join(texts, "; "))});
 }
 

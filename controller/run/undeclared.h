@@ -17,10 +17,10 @@ namespace zq {
 [[nodiscard]] Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressFollower& addresses,
                                        const std::map<NodeId, zonequake::EvidenceReply>& counters);
 
-// Applies `[verify] service_paths`, if the experiment has it, and records the addresses that need a declaration.
-[[nodiscard]] Findings check_service_paths(const RunContext& run, const Plan& plan, const NameServers& name_servers,
-                                           const AddressFollower& addresses, const ObservedTraffic& traffic);
-// Ends the run if that already rules out a pass, so that no fault does harm in vain.
+// Collects the input of results/verdict/scope, without what only a platform knows.
+[[nodiscard]] ScopeFacts observe_scope(const RunContext& run, const Preparation& preparation,
+                                       const AddressFollower& addresses, const ObservedTraffic& traffic);
+// Ends the run if `[verify] service_paths` already rules out a pass, so that no fault does harm in vain.
 Status require_service_paths(const RunContext& run, const Preparation& preparation, const AddressFollower& addresses,
                              const RecordedConnections& connections);
 

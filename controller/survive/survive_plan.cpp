@@ -5,6 +5,7 @@
 #include "agent/toml/hint.h"
 #include "controller/campaign/catalogue.h"
 #include "controller/plan/safety/evictions.h"
+#include "controller/plan/scope_facts.h"
 #include "controller/plan/services.h"
 #include "controller/plan/zone_hooks.h"
 #include "controller/run/offline_plan.h"
@@ -57,7 +58,7 @@ Result<CheckedStep> check_survive_step(const SurviveStep& step, const Cluster& c
   for (const std::string& line : describe_zone_hooks(cluster, plan)) text += "    " + line + "\n";
   if (reading == nullptr) return checked;
   for (const std::string& line : describe_harm_to_pods(plan.blast)) text += "    " + line + "\n";
-  const Findings spared = assess_never_lost(cluster, plan, reading->pods.placement, /*whole_zones=*/true);
+  const Findings spared = assess_never_lost(scope_facts(cluster, plan, reading->pods.placement, ServicePaths()));
   if (const auto hosts = spared.texts(FindingEffect::kNote); !hosts.empty())
     text += "    never lost: " + join_first(hosts, kSparedHostsShown) + "\n";
   for (const std::string& line : spared.texts(FindingEffect::kInconclusive)) text += "    " + line + "\n";

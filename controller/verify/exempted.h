@@ -9,13 +9,9 @@
 #include "agent.pb.h"
 #include "experiments/format/cluster/cluster.h"
 #include "results/records/findings.h"
+#include "results/records/scope.h"
 
 namespace zq {
-
-struct UsedExemption {
-  Exemption exemption;
-  std::vector<std::string> nodes = {};  // on which it spared packets a fault
-};
 
 class ExemptedTraffic {
  public:

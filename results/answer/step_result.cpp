@@ -57,7 +57,7 @@ void add_refuted_check(const RecordedRun& recorded, const Check& check, StepResu
 std::string reason_for_all(const RecordedRun& recorded, const StepResult& step) {
   if (step.verdict != RunVerdict::kFailed || step.accepts.empty() || !step.undeclared.empty()) return "";
   // Such a finding would keep the rest from passing, so what has held is undecided too.
-  const bool is_in_doubt = findings_in(recorded.events).has(FindingEffect::kInconclusive);
+  const bool is_in_doubt = recorded.findings().has(FindingEffect::kInconclusive);
   std::vector<std::string> reasons;
   for (const Check& check : recorded.verdicts) {
     if (check.is_confirmed() && !is_in_doubt) continue;
@@ -72,7 +72,7 @@ std::string reason_for_all(const RecordedRun& recorded, const StepResult& step) 
 
 std::set<std::string> services_with_missing_writes(const RecordedRun& recorded) {
   std::set<std::string> names;
-  for (const ServiceResult& result : judge_services(recorded)) {
+  for (const ServiceResult& result : recorded.result.services) {
     if (result.writes.has_missing()) names.insert(result.service.name);
   }
   return names;
@@ -90,11 +90,9 @@ StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acc
     if (check.is_refuted()) add_refuted_check(recorded, check, result);
   }
   if (!result.with_wrong_writes.empty()) result.with_missing_writes = services_with_missing_writes(recorded);
-  for (const EventRecord& event : recorded.events) {
-    if (event.kind == EventKind::kUndeclared) result.undeclared.insert(event.text);
-  }
+  result.undeclared = recorded.result.scope.undeclared;
   result.accepted = reason_for_all(recorded, result);
-  result.spared_nodes = std::ranges::any_of(findings_in(recorded.events).nodes(FindingCode::kNeverLost),
+  result.spared_nodes = std::ranges::any_of(recorded.findings().nodes(FindingCode::kNeverLost),
                                             [](const std::string& node) { return !node.empty(); });
   result.fault_lasted = length_of_faults(recorded);
   if (!run.fault_mono_ns) return result;

@@ -127,7 +127,7 @@ std::string ReportModel::fault_summary() const { return cleanup.empty() ? inject
 ReportModel make_report_model(const RunReport& report) {
   const RunRecord& run = report.run;
   ReportModel model;
-  model.findings = findings_in(report.events);
+  model.findings = report.findings();
   model.proofs = report.result.proofs;
   model.injected = describe_injection(report, model.proofs);
   model.cleanup = describe_cleanup(report, model.restored);

@@ -28,7 +28,6 @@ enum class EventKind {
   kEarlyEnd,         // A phase was shortened because its outcome was decided.
   kOtherPage,        // A service's requests ended on another page than its URL names, already in the baseline.
   kRateTest,         // The run tests another rate of a service, and may overload it on purpose.
-  kUndeclared,       // The services use an address that needs a declaration; the text is that address.
   // A [[signal]] had no data at the run's end, or was unhealthy before the first fault or at the
   // planned end. The node is the one that queried it; the text names the signal and the cause.
   kSilent,

@@ -66,6 +66,8 @@ class MemberJson {
       value = Nanos(copied(value.count()));
     } else if constexpr (std::is_same_v<Value, MonoTime>) {
       value = mono_from_ns(copied(to_ns(value)));
+    } else if constexpr (requires { Value::parse(value.to_string()); }) {
+      value = Value::parse(copied(value.to_string())).value();
     } else if constexpr (requires { value.has_value(); }) {
       if (reads_) value = typename Value::value_type();
       if (value) copy(*value);

@@ -9,6 +9,7 @@
 #include "results/store/requests.h"
 #include "results/store/store.h"
 #include "results/store/stored_result.h"
+#include "results/store/stored_scope.h"
 
 namespace zq {
 namespace {
@@ -65,6 +66,7 @@ Result<RecordedRun> RecordedRun::load_without_result(const Store& store, RunId r
   ZQ_TRY(recorded.connections, recorded_connections(store, run));
   ZQ_TRY(recorded.instances, recorded_instances(store, run));
   name_containers(owners_by_address(recorded.instances), recorded.connections);
+  ZQ_TRY(recorded.scope, stored_scope(store, run));
   ZQ_TRY(recorded.logs, recorded_logs(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
   std::erase_if(signals, [&](const std::string& signal) { return !is_needed(signal) && !is_used_by_result(signal); });
@@ -78,6 +80,12 @@ Result<RecordedRun> RecordedRun::load_without_result(const Store& store, RunId r
   }
   end_phases(recorded);
   return recorded;
+}
+
+Findings RecordedRun::findings() const {
+  Findings all = findings_in(events);
+  for (const RunFinding& finding : result.scope.findings) all.add(finding);
+  return all;
 }
 
 std::optional<std::string> RecordedRun::doubt_about_faults() const {

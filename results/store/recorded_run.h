@@ -9,6 +9,7 @@
 #include "results/records/instances.h"
 #include "results/records/logs.h"
 #include "results/records/recorded_plan.h"
+#include "results/records/scope.h"
 #include "results/store/store.h"
 #include "results/verdict/run_result.h"
 
@@ -41,6 +42,7 @@ struct RecordedRun {
   RecordedConnections connections;
   RecordedLogs logs;
   RecordedInstances instances;
+  std::optional<ScopeFacts> scope;
   std::vector<Series> series;  // Only those of some signals; see load().
   // As stored with the verdict. load() computes it for a run that has none, because it is unfinished or from 0.3.
   RunResult result;
@@ -49,6 +51,8 @@ struct RecordedRun {
   // When the recording of an unfinished run ends. Its phases are truncated here, as later times are only planned.
   std::int64_t recorded_until_mono_ns = std::numeric_limits<std::int64_t>::max();
 
+  // Returns the findings of the run itself, and then those that the judge has derived from `scope`.
+  [[nodiscard]] Findings findings() const;
   // Returns the instant from which no fault was in force, as far as the run was recorded.
   [[nodiscard]] std::int64_t healed_mono_ns() const;
   // Returns the latest recorded end of a phase, or 0 if there is none.

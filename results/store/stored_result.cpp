@@ -5,7 +5,8 @@
 
 namespace zq {
 
-ZQ_MEMBERS(RunResult, proofs, invariants, services, apps)
+ZQ_MEMBERS(RunResult, proofs, invariants, services, apps, scope)
+ZQ_MEMBERS(ScopeResult, findings, undeclared)
 
 ZQ_MEMBERS(RecordedFault, kind, phase, index, packets, processes, nodes, hit, requests, sides, from_ns, until_ns, lost,
            is_partial, degraded)

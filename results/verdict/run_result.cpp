@@ -17,6 +17,7 @@ RunResult evaluate_run(const RecordedRun& recorded) {
   result.invariants = check_invariants(recorded, result.proofs);
   result.services = judge_services(recorded);
   result.apps = judge_apps(recorded);
+  result.scope = judge_scope(recorded);
   return result;
 }
 

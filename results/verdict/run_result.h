@@ -4,6 +4,7 @@
 
 #include "results/verdict/invariants/invariants.h"
 #include "results/verdict/proofs/proofs.h"
+#include "results/verdict/scope/scope.h"
 #include "results/verdict/services/objective.h"
 #include "results/verdict/workloads/readiness.h"
 
@@ -15,6 +16,7 @@ struct RunResult {
   Invariants invariants = {};
   std::vector<ServiceResult> services = {};
   std::vector<AppResult> apps = {};
+  ScopeResult scope = {};
 };
 
 // Returns the stages, which are the same for all its services and workloads.

@@ -100,7 +100,9 @@ Judgement judge_whole(const RecordedRun& recorded, const Experiment& experiment,
     doubt_miss(recorded, unproven.empty(), check);
     check.rules = kJudgeRules;
   }
-  Judgement judgement = merge_checks(std::move(checks), findings_in(recorded.events), unproven);
+  Findings findings = findings_in(recorded.events);
+  for (const RunFinding& finding : result.scope.findings) findings.add(finding);
+  Judgement judgement = merge_checks(std::move(checks), findings, unproven);
   const InvariantViolation* const loss = result.invariants.find(Invariant::kWritesLost);
   if (judgement.verdict == RunVerdict::kPassed && loss != nullptr) judgement.reason = loss->text;
   judgement.result = std::move(result);

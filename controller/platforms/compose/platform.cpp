@@ -7,7 +7,7 @@
 #include "agent/os/file.h"
 #include "controller/platforms/compose/cluster.h"
 #include "controller/platforms/compose/container_events.h"
-#include "controller/platforms/compose/gaps.h"
+#include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/platforms/compose/sandbox/inside.h"
 #include "controller/platforms/testbed/project.h"
@@ -51,11 +51,8 @@ class ContainerWatch final : public PlatformWatch {
   ContainerWatch(const RunContext& run, std::vector<Container> inspected)
       : run_(run), inspected_(std::move(inspected)) {}
 
-  [[nodiscard]] Findings find_gaps(const Plan& plan) const override {
-    return assess_containers(run_.cluster, plan, testbed::running_containers(run_.site, inspected_));
-  }
-  [[nodiscard]] Findings find_detours(const Plan& plan, const RecordedConnections& connections) const override {
-    return assess_published_ports(run_.cluster, plan, connections.groups);
+  [[nodiscard]] std::optional<ProjectContainers> containers() const override {
+    return describe_containers(run_.cluster, testbed::running_containers(run_.site, inspected_));
   }
   // Without an answer from Docker, the connections still show a server that is gone.
   void add_ended_instances(RecordedInstances& records) const override {

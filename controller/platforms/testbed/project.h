@@ -6,7 +6,7 @@
 #include <stop_token>
 
 #include "agent/os/unique_fd.h"
-#include "controller/platforms/compose/gaps.h"
+#include "controller/platforms/compose/running.h"
 #include "controller/platforms/testbed/state.h"
 #include "controller/site/site.h"
 

@@ -10,6 +10,7 @@
 #include "results/store/logs.h"
 #include "results/store/requests.h"
 #include "results/store/store.h"
+#include "results/store/stored_scope.h"
 
 namespace zq {
 namespace {
@@ -75,6 +76,10 @@ void Recorder::add_operations(std::vector<Operation> operations) {
 
 void Recorder::put_instances(RecordedInstances instances) {
   put({"instances", [this, kept = std::move(instances)] { return zq::put_instances(*store_, run_, kept); }});
+}
+
+void Recorder::put_scope(ScopeFacts facts) {
+  put({"the scope", [this, kept = std::move(facts)] { return zq::put_scope(*store_, run_, kept); }});
 }
 
 void Recorder::add_logs(RecordedLogs logs) {

@@ -24,6 +24,7 @@
 #include "results/records/instances.h"
 #include "results/records/logs.h"
 #include "results/records/requests.h"
+#include "results/records/scope.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -84,6 +85,7 @@ class Recorder {
   void update_run(RunRecord record);
   void add_samples(SampleBatch batch);
   void put_instances(RecordedInstances instances);
+  void put_scope(ScopeFacts facts);
   void add_logs(RecordedLogs logs);
   void add_connections(RecordedConnections connections);
   void add_operations(std::vector<Operation> operations);

@@ -6,10 +6,9 @@
 #include <array>
 
 #include "agent/base/list.h"
+#include "agent/base/prefix_map.h"
 #include "agent/base/url.h"
 #include "agent/toml/hint.h"
-#include "controller/plan/faults.h"
-#include "controller/plan/zone_hooks.h"
 
 namespace zq {
 namespace {
@@ -18,14 +17,16 @@ namespace {
 constexpr std::array<std::uint16_t, 6> kManagementPorts{67, 68, 123, 514, 546, 547};
 constexpr std::uint16_t kSshPort = 22;
 constexpr std::size_t kUsesShown = 5;
+// A request takes at least one packet, but a client skips some while it waits. Health checks send far fewer.
+constexpr double kLeastPacketsOfRequest = 0.5;
 
 // An address next to a node is as private as those of RFC 1918: an IPv6 network often has no others.
-bool is_public_address(const Cluster& cluster, const IpAddress& address) {
+bool is_public_address(const ScopeFacts& facts, const IpAddress& address) {
   for (const char* const range : {"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"}) {
     if (IpPrefix::parse(range)->contains(address)) return false;
   }
   const IpPrefix site = network_around(address, address.is_v4() ? 16 : 48);
-  return std::ranges::none_of(cluster.nodes, [&](const Node& node) {
+  return std::ranges::none_of(facts.nodes, [&](const DeclaredPlace& node) {
     return std::ranges::any_of(node.addresses, [&](const IpPrefix& own) { return own.overlaps(site); });
   });
 }
@@ -36,9 +37,9 @@ std::string used_endpoint(const UsedAddress& use) {
 
 // Declared addresses without an agent: a node, an external, or the subnets of a zone. Only their peers enforce faults.
 struct AgentlessPart {
-  std::string name, zone;
+  std::string name, zone = {};
   std::optional<NodeId> node = {};
-  const External* external = nullptr;
+  const DeclaredPlace* external = nullptr;
   std::vector<const UsedAddress*> uses = {};
   bool is_entry = false, is_resolver = false;
   bool is_covered = false;  // a hook takes it away with its zone
@@ -49,37 +50,33 @@ struct AgentlessPart {
 
 class PathRule {
  public:
-  PathRule(const Cluster& cluster, const Plan& plan)
-      : cluster_(cluster), plan_(plan), groups_(groups_by_address(plan)) {
-    const auto add = [this](AgentlessPart part, const std::vector<IpPrefix>& prefixes) {
-      // A failover does nothing to a database without a standby.
-      const auto kind = part.external != nullptr && part.external->fails_over ? part.external->kind : std::nullopt;
-      part.is_covered = is_covered_by_hook(cluster_, plan_, part.zone, prefixes, kind);
-      for (const IpPrefix& prefix : prefixes) part_at_.set(prefix, parts_.size());
+  explicit PathRule(const ScopeFacts& facts) : facts_(facts), paths_(*facts.paths) {
+    for (const GatedPrefix& entry : paths_.address_map) gated_.set(entry.prefix, &entry);
+    const auto add = [this](AgentlessPart part, const DeclaredPlace& place) {
+      part.zone = place.zone;
+      part.is_covered = place.is_covered;
+      for (const IpPrefix& prefix : place.addresses) part_at_.set(prefix, parts_.size());
       parts_.push_back(std::move(part));
     };
-    for (const External& external : cluster.externals)  // first, so that they keep their indices
-      add({.name = "external '" + external.name + "'", .zone = external.zone, .external = &external},
-          external.addresses);
-    for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
-      const Node& node = cluster.nodes[id];
-      if (!node.has_agent()) add({.name = "node " + node.name, .zone = node.zone, .node = id}, node.addresses);
+    for (const DeclaredPlace& external : facts.externals)  // first, so that they keep their indices
+      add({.name = "external '" + external.name + "'", .external = &external}, external);
+    for (NodeId id = 0; id < facts.nodes.size(); ++id) {
+      if (!facts.nodes[id].has_agent) add({.name = "node " + facts.nodes[id].name, .node = id}, facts.nodes[id]);
     }
-    for (const Zone& zone : cluster.zones) {
-      if (!zone.subnets.empty()) add({.name = "the subnets of zone " + zone.name, .zone = zone.name}, zone.subnets);
-    }
+    for (const DeclaredPlace& zone : facts.subnets) add({.name = "the subnets of zone " + zone.name}, zone);
   }
 
-  PathAssessment assess(const ServicePaths& paths) && {
-    for (const IpAddress& server : paths.name_servers) add_resolver(server);
-    for (const UsedAddress& use : paths.used) add_use(use, paths.name_servers);
+  PathAssessment assess() && {
+    for (const IpAddress& server : paths_.name_servers) add_resolver(server);
+    for (const UsedAddress& use : paths_.used) add_use(use, paths_.name_servers);
     require_zones();
-    for (const PlannedFault& fault : plan_.faults) {
+    for (const FaultReach& fault : facts_.faults) {
       if (!fault.packets) continue;
-      for (const NodeSet& side : fault.impact.targets) require_enforcers(side);
+      for (const NodeSet& side : fault.targets) require_enforcers(side);
     }
-    require_harmless_exemptions(paths);
+    require_harmless_exemptions();
     name_never_lost();
+    require_reached_entries();
     return std::move(result_);
   }
 
@@ -90,8 +87,8 @@ class PathRule {
   void prevent_pass(const std::string& text) { add_finding(FindingCode::kServiceAroundFault, text); }
 
   [[nodiscard]] bool has_agent_at(const IpAddress& address) const {
-    const GroupId* const group = groups_.find(address);
-    return group != nullptr && plan_.has_agent(*group);
+    const GatedPrefix* const* const entry = gated_.find(address);
+    return entry != nullptr && (*entry)->has_agent;
   }
 
   void add_resolver(const IpAddress& address) {
@@ -112,10 +109,10 @@ class PathRule {
       parts_[*part].uses.push_back(&use);
       parts_[*part].is_entry |= use.is_entry;
     } else if (use.has_answered && !use.is_needed) {
-      if (!is_public_address(cluster_, use.address)) others_.emplace(use.address, &use);
+      if (!is_public_address(facts_, use.address)) others_.emplace(use.address, &use);
     } else if (use.has_answered) {
       // Even a public entry may lead anywhere, such as to a cache.
-      (use.is_entry || !is_public_address(cluster_, use.address) ? undeclared_ : public_).emplace(use.address, &use);
+      (use.is_entry || !is_public_address(facts_, use.address) ? undeclared_ : public_).emplace(use.address, &use);
     }
   }
 
@@ -134,13 +131,13 @@ class PathRule {
   [[nodiscard]] bool may_forward(const AgentlessPart& part) const {
     if (part.uses.empty()) return false;
     if (part.is_subnets()) return part.is_entry;
-    if (part.node) return part.is_entry || !cluster_.nodes[*part.node].has_role("master");
-    const auto has_agent = [this](NodeId id) { return cluster_.nodes[id].has_agent(); };
+    if (part.node) return part.is_entry || !contains(facts_.nodes[*part.node].roles, "master");
+    const auto has_agent = [this](NodeId id) { return facts_.nodes[id].has_agent; };
     return !part.external->backends || !std::ranges::all_of(*part.external->backends, has_agent);
   }
 
   void require_enforcers(const NodeSet& side) {
-    const std::set<std::string> zones = zones_of_nodes(cluster_, side);
+    const std::set<std::string> zones = facts_.zones_of(side);
     const auto is_lost = [&](const AgentlessPart& part) {
       return part.node ? side.contains(*part.node) : zones.contains(part.zone);
     };
@@ -149,12 +146,10 @@ class PathRule {
       if (std::ranges::any_of(lost.uses, &UsedAddress::from_controller))
         prevent_pass(fmt::format("the controller could still reach {}, as neither has an agent", lost.name));
       if (lost.is_entry && !lost.is_subnets()) continue;  // a balancer with an address in each zone is not its backend
-      for (const ServiceSpec& service : cluster_.services) {
-        if (service.command.empty() || plan_.controller || (!service.from_controller && !service.from.empty()))
-          continue;
+      for (const std::string& service : paths_.programs_at_controller) {
         prevent_pass(
             fmt::format("the program of service '{}' at the controller could still reach {}, as neither has an agent",
-                        service.name, lost.name));
+                        service, lost.name));
       }
       for (const AgentlessPart& sender : parts_) {
         // Servers that the nodes call directly are alternatives, and not behind each other.
@@ -187,20 +182,31 @@ class PathRule {
                                                  : "set its `backends` to the nodes that route through it"));
   }
 
-  void require_harmless_exemptions(const ServicePaths& paths) {
+  void require_harmless_exemptions() {
     // Its source address is not known, so any exemption may be for it.
-    const bool controller_sends = std::ranges::any_of(paths.used, &UsedAddress::from_controller);
+    const bool controller_sends = std::ranges::any_of(paths_.used, &UsedAddress::from_controller);
     const auto is_lost = [this](const std::string& node) {
-      return std::ranges::any_of(plan_.faults, [&](const PlannedFault& fault) { return fault.lost.contains(node); });
+      return std::ranges::any_of(facts_.faults, [&](const FaultReach& fault) { return fault.lost.contains(node); });
     };
-    for (const UsedExemption& use : paths.exemptions) {
+    for (const UsedExemption& use : paths_.exemptions) {
       const Exemption& exemption = use.exemption;
       if (contains(kManagementPorts, exemption.port)) continue;
       // An operator's login comes from outside, whereas a tunnel for requests has an end on a surviving node.
       if (exemption.port == kSshPort && std::ranges::all_of(use.nodes, is_lost)) continue;
-      const auto is_covered = [&](const MappedPrefix& entry) { return exemption.prefix->overlaps(entry.prefix); };
-      if (exemption.prefix && !controller_sends && std::ranges::none_of(plan_.address_map, is_covered)) continue;
+      const auto is_covered = [&](const GatedPrefix& entry) { return exemption.prefix->overlaps(entry.prefix); };
+      if (exemption.prefix && !controller_sends && std::ranges::none_of(paths_.address_map, is_covered)) continue;
       prevent_pass(fmt::format("requests may have passed through the exemption for {}", exemption.to_string()));
+    }
+  }
+
+  // The nodes may answer for an external address themselves, as kube-proxy does for a load balancer's.
+  void require_reached_entries() {
+    for (const EntryTraffic& entry : paths_.entries) {
+      if (entry.packets >= kLeastPacketsOfRequest * entry.requests) continue;
+      prevent_pass(
+          fmt::format("the requests of service '{}' never reached {}, as the nodes translate that address "
+                      "themselves; set `from_controller`, and run zonequake outside the cluster",
+                      entry.service, entry.address));
     }
   }
 
@@ -226,9 +232,9 @@ class PathRule {
     if (!public_.empty()) name("the route to public addresses");
   }
 
-  const Cluster& cluster_;
-  const Plan& plan_;
-  const PrefixMap<GroupId> groups_;
+  const ScopeFacts& facts_;
+  const ServicePaths& paths_;
+  PrefixMap<const GatedPrefix*> gated_;
   std::vector<AgentlessPart> parts_;
   PrefixMap<std::size_t> part_at_;
   std::set<IpAddress> resolvers_;  // those in no zone
@@ -238,8 +244,8 @@ class PathRule {
 
 }  // namespace
 
-PathAssessment assess_service_paths(const Cluster& cluster, const Plan& plan, const ServicePaths& paths) {
-  return PathRule(cluster, plan).assess(paths);
+PathAssessment assess_service_paths(const ScopeFacts& facts) {
+  return facts.paths ? PathRule(facts).assess() : PathAssessment();
 }
 
 }  // namespace zq

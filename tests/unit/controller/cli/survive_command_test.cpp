@@ -9,6 +9,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/plan/safety/limits.h"
+#include "controller/plan/scope_facts.h"
 #include "controller/run/offline_plan.h"
 #include "controller/run/service_uses.h"
 #include "controller/survive/steps.h"
@@ -41,7 +42,7 @@ class SurviveSteps : public testing::Test {
   bool has_bypass(const char* address, bool from_controller = false, const std::vector<UsedExemption>& used = {}) {
     ServicePaths paths{.used = used_, .exemptions = used};
     paths.used.push_back({.address = *IpAddress::parse(address), .is_entry = true, .from_controller = from_controller});
-    assessed_ = assess_service_paths(cluster_, plan_without_a(), paths);
+    assessed_ = assess_service_paths(scope_facts(cluster_, plan_without_a(), std::nullopt, paths));
     return assessed_.findings.has(FindingEffect::kInconclusive);
   }
   UsedAddress& use(const char* address, std::uint16_t port = 5432) {

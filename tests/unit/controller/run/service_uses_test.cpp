@@ -2,9 +2,11 @@
 
 #include <gmock/gmock.h>
 
+#include "controller/plan/scope_facts.h"
 #include "controller/run/offline_plan.h"
 #include "controller/survive/steps.h"
 #include "controller/systems/files.h"
+#include "results/verdict/scope/service_paths.h"
 
 namespace zq {
 namespace {
@@ -60,7 +62,9 @@ TEST_F(ServiceUses, ABalancerThatGetsFewerPacketsThanRequestsIsBypassed) {
   const Plan plan = plan_offline(survive_steps(cluster_, {}).value().at(0).experiment, cluster_, {}).value().plan;
   const Node* const client = cluster_.find_node(plan.services.at(0).clients.at(0).node);
   const auto is_bypassed = [&] {
-    return !find_bypassed_entries(cluster_, plan, {seen_, placement_, counters_}).all().empty();
+    const ServicePaths paths{.entries = count_entry_traffic(cluster_, plan, {seen_, placement_, counters_})};
+    return assess_service_paths(scope_facts(cluster_, plan, placement_, paths))
+        .findings.has(FindingEffect::kInconclusive);
   };
   EXPECT_FALSE(is_bypassed()) << "before the faults";
   zonequake::GateCounter& counter = *counters_[static_cast<NodeId>(client - cluster_.nodes.data())].add_counters();

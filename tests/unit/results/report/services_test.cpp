@@ -627,7 +627,7 @@ TEST_F(WorkloadsInReports, AnUndeclaredAddressGetsTheLinesOrTheOptionToAdd) {
   send(shop_down(0, 3));
   place_cart("a1");
   EXPECT_EQ(answer().declarations(), "");
-  run_.events.push_back({.kind = EventKind::kUndeclared, .node = "", .text = "10.2.0.200"});
+  run_.scope = ScopeFacts{.paths = ServicePaths{.used = {{*IpAddress::parse("10.2.0.200")}}}};
   Survival survival = answer();
   EXPECT_THAT(survival.text(80, false), HasSubstr("\n  --place 10.2.0.200=?\n"));
   survival.cluster_file = "prod.toml";

@@ -6,13 +6,15 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "controller/plan/groups.h"
+#include "controller/plan/scope_facts.h"
 #include "controller/platforms/compose/cluster.h"
 #include "controller/platforms/compose/container_events.h"
 #include "controller/platforms/compose/copy.h"
-#include "controller/platforms/compose/gaps.h"
 #include "controller/platforms/compose/inputs.h"
+#include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/systems/files.h"
+#include "results/verdict/scope/containers.h"
 #include "tests/unit/results/results_fixture.h"
 
 namespace zq::compose {
@@ -59,7 +61,13 @@ class ComposeProject : public testing::Test {
     PlannedFault& fault = plan.faults.emplace_back();
     fault.processes = kills;
     fault.impact.targets = fault.sides = {NodeSet{id_of(cluster, "db-1")}};
-    return assess_containers(cluster, plan, containers);
+    return assess_containers(facts_of(cluster, plan, containers));
+  }
+  static ScopeFacts facts_of(const Cluster& cluster, const Plan& plan,
+                             const std::vector<RunningContainer>& running = {}) {
+    ScopeFacts facts = scope_facts(cluster, plan, std::nullopt, std::nullopt);
+    facts.containers = describe_containers(cluster, running);
+    return facts;
   }
 
   json model_ = parse_json(R"({"name": "shop", "services": {
@@ -334,7 +342,7 @@ TEST_F(ComposeProject, ACallThroughAPublishedPortAvoidsAFaultThatSparesTheHost) 
   plan.faults.emplace_back().packets = true;
   const auto avoids = [&](const char* lost) {
     plan.faults.front().sides = {NodeSet{id_of(cluster, lost)}};
-    return assess_published_ports(cluster, plan, {call}).has(FindingEffect::kInconclusive);
+    return assess_published_ports(facts_of(cluster, plan), {&call, 1}).has(FindingEffect::kInconclusive);
   };
   EXPECT_FALSE(avoids("db-1"));
   call.dialed_port = 15432;
@@ -342,7 +350,8 @@ TEST_F(ComposeProject, ACallThroughAPublishedPortAvoidsAFaultThatSparesTheHost) 
   EXPECT_TRUE(avoids("app-1"));
   EXPECT_FALSE(avoids("app-2"));
   for (const char* const node : {"app-1", "db-1"}) plan.faults.front().sides.push_back(NodeSet{id_of(cluster, node)});
-  EXPECT_TRUE(assess_published_ports(cluster, plan, {call}).has(FindingEffect::kInconclusive)) << "between later sides";
+  EXPECT_TRUE(assess_published_ports(facts_of(cluster, plan), {&call, 1}).has(FindingEffect::kInconclusive))
+      << "between later sides";
   plan.external_ids.outside = 2;
   EXPECT_FALSE(avoids("db-1"));
 }

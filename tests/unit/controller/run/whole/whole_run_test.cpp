@@ -31,8 +31,10 @@
 #include "results/records/gate_records.h"
 #include "results/records/recorded_plan.h"
 #include "results/store/connections.h"
+#include "results/store/database.h"
 #include "results/store/logs.h"
 #include "results/store/requests.h"
+#include "results/store/stored_result.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/run/whole/simulation.h"
 #include "tests/unit/results/results_fixture.h"
@@ -762,7 +764,15 @@ TEST(SurviveInARun, DoesNotPassIfOnlyTheGatesHaveSeenAnUndeclaredDependency) {
     };
     ASSERT_NO_FATAL_FAILURE(run_survive_step(s, "10.66.1.1"));
     EXPECT_EQ(s.outcome.verdict, packets == 40 ? RunVerdict::kPassed : RunVerdict::kInconclusive) << s.outcome.reason;
-    EXPECT_EQ(has_event(s.store.events(s.outcome.id).value(), EventKind::kUndeclared), packets > 40);
+    EXPECT_EQ(stored_result(s.store, s.outcome.id).value()->scope.undeclared.contains("10.66.2.200"), packets > 40);
+    if (packets == 40) continue;
+    const Experiment experiment = parse_experiment(s.record.experiment_text, "step.toml").value();
+    for (const char* const damage : {"UPDATE scopes SET json = json_remove(json, '$.paths.used')",
+                                     "UPDATE scopes SET json = '{'", "DELETE FROM scopes"}) {
+      s.store.database().exec(damage);
+      EXPECT_EQ(judge_recorded(s.store, s.outcome.id, experiment, {}).value().verdict, RunVerdict::kInconclusive)
+          << damage;
+    }
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "controller/plan/scope_facts.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -16,7 +17,8 @@ TEST(NeverLost, APodThatOutlivesItsZonePreventsAPass) {
   const auto codes = [&](const PodPlacement::Host& host, bool whole_zones = true) {
     const PodPlacement placement{.hosts = {{"a2", "1a", 1U, true, app}, {"b2", "1b", 3U, true, app}, host},
                                  .incomplete = incomplete};
-    const Findings findings = assess_never_lost(cluster, plan, placement, whole_zones);
+    const Findings findings = assess_never_lost(
+        scope_facts(cluster, plan, placement, whole_zones ? std::optional(ServicePaths()) : std::nullopt));
     std::set<FindingCode> found;
     for (const RunFinding& finding : findings.all()) found.insert(finding.code);
     return found;
@@ -51,7 +53,7 @@ TEST(NeverLost, NamesTheNodesOfItsZone) {
   Cluster cluster = test::three_zones();
   cluster.nodes[0].zone = kNeverLostZone;
   cluster.nodes[0].roles = {"exporter", "proxy"};
-  EXPECT_THAT(assess_never_lost(cluster, {}, std::nullopt, true).texts(FindingEffect::kNote),
+  EXPECT_THAT(assess_never_lost(scope_facts(cluster, {}, std::nullopt, ServicePaths())).texts(FindingEffect::kNote),
               testing::ElementsAre("a1 (exporter, proxy)"));
 }
 
