@@ -3,6 +3,7 @@
 #include "agent/base/list.h"
 #include "results/store/recorded_run.h"
 #include "results/traffic/risks.h"
+#include "results/verdict/busy_machine.h"
 #include "results/verdict/services/service_verdict.h"
 #include "results/verdict/verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
@@ -84,7 +85,7 @@ bool was_machine_busy(const RecordedRun& recorded) {
   for (const VerdictCode code : kCodesOfBusyMachine) {
     if (std::ranges::count(recorded.verdicts, code, &Check::code) > 0) return true;
   }
-  return !times_of_starvation(recorded).empty();
+  return !times_of_starvation(recorded.series, recorded.requests).empty();
 }
 
 Invariants unintended_invariants(const RecordedRun& recorded) {

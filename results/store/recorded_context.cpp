@@ -1,5 +1,7 @@
 #include "results/store/recorded_context.h"
 
+#include "results/verdict/busy_machine.h"
+
 namespace zq {
 namespace {
 

@@ -7,6 +7,7 @@
 #include "agent/toml/hint.h"
 #include "results/store/recorded_context.h"
 #include "results/store/recorded_run.h"
+#include "results/verdict/busy_machine.h"
 #include "results/verdict/experiment_checks.h"
 #include "results/verdict/invariants/invariants.h"
 #include "results/verdict/services/restarts.h"
@@ -62,9 +63,11 @@ std::vector<Check> all_checks(const RecordedRun& recorded, const Experiment& exp
 // A violation of safety is a fact. Any other miss needs a machine with enough CPU, and a proven fault.
 void doubt_miss(const RecordedRun& recorded, bool is_proven, Check& check) {
   if (!check.is_refuted() || check.is_of_safety) return;
-  if (check.needed_cpu && was_short_of_cpu(recorded.series, check.needed_cpu->first, check.needed_cpu->second)) {
-    check.decide(VerdictCode::kShortOfCpu);
-    check.evidence += "; but the testbed was short of CPU";
+  const auto [from, until] = check.needed_cpu.value_or(std::pair<MonoTime, MonoTime>());
+  const CpuWait wait{until > from ? waited_for_cpu(recorded.series, from, until) : Nanos{}, until - from};
+  if (const auto doubt = doubt_by_busy_machine(wait)) {
+    check.decide(doubt->code);
+    check.evidence += doubt->remark;
   } else if (!is_proven) {
     check.decide(VerdictCode::kFaultUnproven);
     check.evidence += "; but the run cannot attribute that to the fault";

@@ -100,8 +100,7 @@ class Always {
     Nanos waited{};
     for (const TruthSpan* span : violations_) waited += cpu_wait(*span);
     // A CPU shortage can lengthen a violation, so it explains one only if the expectation allows short violations.
-    const bool over_by_cpu = tolerated_ > Nanos{} && (violated_ - waited <= tolerated_ || is_stall(waited, violated_));
-    if (over_by_cpu) excuse_by_cpu(verdict_, waited);
+    if (tolerated_ > Nanos{}) doubt_if_busy(verdict_, {waited, violated_, violated_ - tolerated_});
     return true;
   }
 

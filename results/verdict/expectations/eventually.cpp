@@ -240,10 +240,9 @@ class DeadlineJudge {
       decide(verdict_, VerdictCode::kNeverHeld, never_held());
     }
     const MonoTime until = success != nullptr ? success->from : window_.until;
-    const Nanos waited = timeline_.cpu_wait(window_.from, until);
-    if (is_stall(waited, until - window_.from) || (success != nullptr && waited >= until - deadline_)) {
-      excuse_by_cpu(verdict_, waited);
-    }
+    CpuWait wait{timeline_.cpu_wait(window_.from, until), until - window_.from};
+    if (success != nullptr) wait.excess = until - deadline_;
+    doubt_if_busy(verdict_, wait);
   }
 
   // Refutes an `eventually` whose condition held by its deadline, but not until the end of the judged phases.
@@ -265,9 +264,7 @@ class DeadlineJudge {
       waited += std::min(timeline_.cpu_wait(span.from, span.until), span.length());
     }
     const Nanos tolerated = expectation_.tolerate.of(window_.until - held.from);
-    if (waited > Nanos{} && (violated - waited <= tolerated || is_stall(waited, violated))) {
-      excuse_by_cpu(verdict_, waited);
-    }
+    doubt_if_busy(verdict_, {waited, violated, violated - tolerated});
   }
 
   // Returns the last time span in which the condition held that begins by the deadline, if a violation follows it. A

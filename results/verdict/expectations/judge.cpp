@@ -429,21 +429,4 @@ Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& cont
   return time;
 }
 
-Nanos waited_for_cpu(std::span<const Series> all, MonoTime from, MonoTime until) {
-  const auto series = std::ranges::find(all, signals::kCpuWait, &Series::signal);
-  if (series == all.end() || series->segments.empty()) return Nanos{};
-  const auto& segments = series->segments;
-  // The CPU wait counter is sampled, so use the last sample before the time range and the first after it.
-  const auto first = std::ranges::upper_bound(segments, from, {}, &Segment::from);
-  const auto last = std::ranges::lower_bound(segments, until, {}, &Segment::from);
-  const auto& before = first == segments.begin() ? *first : *std::prev(first);
-  const auto& after = last == segments.end() ? segments.back() : *last;
-  const double seconds = after.value.value_or(0) - before.value.value_or(0);
-  return Nanos{std::llround(std::max(seconds, 0.0) * 1e9)};
-}
-
-bool was_short_of_cpu(std::span<const Series> series, MonoTime from, MonoTime until) {
-  return until > from && is_stall(waited_for_cpu(series, from, until), until - from);
-}
-
 }  // namespace zq

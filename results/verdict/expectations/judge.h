@@ -169,10 +169,4 @@ struct TimeHeld {
 Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& context, std::span<const Series> series,
                            MonoTime from, MonoTime until);
 
-// Returns an upper bound of the time for which a testbed's processes were short of CPU between two instants.
-[[nodiscard]] Nanos waited_for_cpu(std::span<const Series> all, MonoTime from, MonoTime until);
-// Returns whether a testbed's processes waited for a CPU for so long between the two instants that the observations
-// cannot be attributed to the system under test.
-[[nodiscard]] bool was_short_of_cpu(std::span<const Series> series, MonoTime from, MonoTime until);
-
 }  // namespace zq

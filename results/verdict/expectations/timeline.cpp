@@ -137,13 +137,8 @@ void decide(Verdict& verdict, VerdictCode code, std::string evidence) {
   verdict.evidence = std::move(evidence);
 }
 
-void excuse_by_cpu(Verdict& verdict, Nanos waited) {
-  decide(verdict, VerdictCode::kShortOfCpu,
-         fmt::format("{}; but the testbed's processes were short of CPU for {} of that time; run it "
-                     "again with less load on the machine",
-                     verdict.evidence, format_duration(waited)));
+void doubt_if_busy(Verdict& verdict, const CpuWait& wait) {
+  if (const auto doubt = doubt_by_busy_machine(wait)) decide(verdict, doubt->code, verdict.evidence + doubt->remark);
 }
-
-bool is_stall(Nanos waited, Nanos length) { return waited * 2 >= length; }
 
 }  // namespace zq

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "agent/base/time.h"
+#include "results/verdict/busy_machine.h"
 #include "results/verdict/expectations/compiled_expression.h"
 #include "results/verdict/expectations/judge.h"
 #include "results/verdict/expectations/narrator.h"
@@ -76,11 +77,7 @@ enum class Reach { kBelow, kTooClose, kReached };
 
 // Sets the verdict's code, the kind that follows from the code, and the evidence.
 void decide(Verdict& verdict, VerdictCode code, std::string evidence);
-// Turns a refuted verdict into an inconclusive one because the testbed's processes waited `waited` for a CPU.
-void excuse_by_cpu(Verdict& verdict, Nanos waited);
-
-// Returns whether the CPU wait is at least half of `length`, which makes observations unreliable. Three testbeds on two
-// CPUs waited for up to 22 % of the time; seven waited for 50 to 90 % and made healthy systems fail.
-[[nodiscard]] bool is_stall(Nanos waited, Nanos length);
+// Leaves a refuted verdict undecided if doubt_by_busy_machine() says so.
+void doubt_if_busy(Verdict& verdict, const CpuWait& wait);
 
 }  // namespace zq

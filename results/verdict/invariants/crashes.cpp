@@ -7,6 +7,7 @@
 #include "agent/base/list.h"
 #include "agent/base/process_action.h"
 #include "results/store/events.h"
+#include "results/verdict/busy_machine.h"
 #include "results/verdict/expectations/judge.h"
 
 namespace zq::invariants {

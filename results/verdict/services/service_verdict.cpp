@@ -10,7 +10,7 @@
 #include "results/store/recorded_run.h"
 #include "results/traffic/request_paths.h"
 #include "results/traffic/risks.h"
-#include "results/verdict/expectations/judge.h"
+#include "results/verdict/busy_machine.h"
 #include "results/verdict/services/service_text.h"
 
 namespace zq {
@@ -18,11 +18,6 @@ namespace {
 
 // An unfinished run lacks the requests that ended within this time, which is no gap of their clients.
 constexpr Nanos kTimeToRecordRequests = std::chrono::seconds(2);
-// A server that has stalled with its machine stays out of its balancer until its next health check. This is the default
-// period of Kubernetes' probes.
-constexpr Nanos kReachOfStall = std::chrono::seconds(10);
-// A testbed's waits for a CPU are sampled once a second, so a shorter time cannot show that it stalled.
-constexpr Nanos kShortestTestbedStall = std::chrono::seconds(4);
 
 // Stops counting the silent clients whose nodes left the run. Callers may get other answers in each zone, so a zone
 // that still has nodes needs another client.
@@ -58,27 +53,6 @@ void doubt_shortened_fault(ServiceResult& service) {
   last->recovered_after.reset();
 }
 
-// Leaves a miss undecided if it rests on failures that a busy machine explains: those soon after a starvation, and
-// those that are later than the deadline by no more than the testbed has waited for a CPU. The result keeps its `miss`.
-void doubt_starved_miss(const RecordedRun& recorded, const PlannedService& service, StageResult& result) {
-  if (result.outcome != ObjectiveOutcome::kMissed) return;
-  const std::set<MonoTime> starved = times_of_starvation(recorded);
-  const MonoTime postponed =
-      result.judged_from + waited_for_cpu(recorded.series, result.stage.from, result.judged_from);
-  std::vector<RequestInterval> others;
-  for (const RequestInterval& interval : recorded.requests) {
-    if (interval.service != service.name) continue;
-    RequestInterval& copy = others.emplace_back(interval);
-    const auto stall = starved.lower_bound(interval.from() - kReachOfStall);
-    const bool is_near = stall != starved.end() && *stall <= interval.until() + service.objective.timeout;
-    if (!is_near && (interval.from() < result.judged_from || interval.until() > postponed)) continue;
-    copy.ok += std::exchange(copy.wrong, 0U) + std::exchange(copy.timed_out, 0U) + std::exchange(copy.errors, 0U);
-    copy.failed_by_session.clear();
-  }
-  if (judge_stage(service, result.stage, others).outcome != ObjectiveOutcome::kMissed)
-    result.outcome = ObjectiveOutcome::kShortOfCpu;
-}
-
 // Only its content could tell whether such a page has served. Every cause has an example every few seconds.
 void doubt_similar_pages(const RecordedRun& recorded, const PlannedService& service, StageResult& result) {
   if (result.outcome != ObjectiveOutcome::kMissed) return;
@@ -93,22 +67,15 @@ void doubt_similar_pages(const RecordedRun& recorded, const PlannedService& serv
 }
 
 VerdictCode code_of_stage(const StageResult& result) {
-  switch (result.outcome) {
-    case ObjectiveOutcome::kMet:
-      return VerdictCode::kHeld;
-    case ObjectiveOutcome::kMissed:
-      return VerdictCode::kObjectiveMissed;
-    case ObjectiveOutcome::kStillFailing:
-    case ObjectiveOutcome::kTooFewRequests:
-      return VerdictCode::kPhaseTooShort;
-    case ObjectiveOutcome::kShortOfCpu:
-      return VerdictCode::kShortOfCpu;
-    case ObjectiveOutcome::kSimilarPage:
-      return VerdictCode::kSimilarPage;
-    case ObjectiveOutcome::kNotObserved:
-      break;
-  }
-  return VerdictCode::kNotObserved;
+  static const std::map<ObjectiveOutcome, VerdictCode> kCodes{
+      {ObjectiveOutcome::kMet, VerdictCode::kHeld},
+      {ObjectiveOutcome::kMissed, VerdictCode::kObjectiveMissed},
+      {ObjectiveOutcome::kStillFailing, VerdictCode::kPhaseTooShort},
+      {ObjectiveOutcome::kTooFewRequests, VerdictCode::kPhaseTooShort},
+      {ObjectiveOutcome::kShortOfCpu, VerdictCode::kShortOfCpu},
+      {ObjectiveOutcome::kSimilarPage, VerdictCode::kSimilarPage}};
+  const auto found = kCodes.find(result.outcome);
+  return found == kCodes.end() ? VerdictCode::kNotObserved : found->second;
 }
 
 // Returns the worst of the stages with a fault, or of those without; null if none counts.
@@ -230,18 +197,6 @@ Check check_of_writes(const RecordedRun& recorded, const ServiceResult& result, 
 
 }  // namespace
 
-std::set<MonoTime> times_of_starvation(const RecordedRun& recorded) {
-  std::set<MonoTime> times;
-  const auto waits = std::ranges::find(recorded.series, signals::kCpuWait, &Series::signal);
-  if (waits == recorded.series.end()) return times;
-  for (const RequestInterval& interval : recorded.requests) {
-    const MonoTime at = interval.from();
-    // The kernel's counter misses a pause of the whole machine, in which the clients cannot send.
-    if (interval.unknown > 0 || was_short_of_cpu({waits, 1}, at, at + kShortestTestbedStall)) times.insert(at);
-  }
-  return times;
-}
-
 std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
   std::vector<ServiceResult> results;
   const std::int64_t end = recorded.end_of_phases_mono_ns();
@@ -261,7 +216,10 @@ std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
                                          fault != judged.end() && fault->outcome == ObjectiveOutcome::kMet);
     for (StageResult& result : results.back().stages) {
       doubt_similar_pages(recorded, service, result);
-      doubt_starved_miss(recorded, service, result);
+      const auto is_missed_with = [&](const std::vector<RequestInterval>& requests) {
+        return judge_stage(service, result.stage, requests).outcome == ObjectiveOutcome::kMissed;
+      };
+      doubt_starved_stage(recorded.series, recorded.requests, service, is_missed_with, result);
     }
     if (has_event(recorded.events, EventKind::kEarlyEnd)) doubt_shortened_fault(results.back());
   }

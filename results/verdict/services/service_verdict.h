@@ -11,9 +11,6 @@ struct RecordedRun;  // results/store/recorded_run.h
 // Judges every stage of every service in the run's plan. Of the series, it needs only kCpuWait.
 [[nodiscard]] std::vector<ServiceResult> judge_services(const RecordedRun& recorded);
 
-// Returns the times of the requests at which a testbed's machine starved it or its clients of CPU.
-[[nodiscard]] std::set<MonoTime> times_of_starvation(const RecordedRun& recorded);
-
 // Returns the checks "NAME.during-fault" and "NAME.after-heal" of each service, each from its worst stage. The first
 // is left out if the run has no fault, or expects an outage. A service that checks its writes, or whose
 // program has seen wrong data, also gets "NAME.writes". `is_zone_test` adds the rules of `survive`.
