@@ -8,6 +8,7 @@
 #include "agent/base/error.h"
 #include "controller/run/runner.h"
 #include "results/answer/survive_answer.h"
+#include "results/store/game_days.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -78,6 +79,21 @@ inline constexpr std::array kWorstFirst{kExitInternal, kExitBadInput,  kExitAbor
   }
   if (answer.ended_by) return exit_code_of(runs, exit_code_of(Error{*answer.ended_by, answer.ended}));
   return exit_code_of(runs, answer.doubts().empty() ? kExitPassed : kExitUndecided);
+}
+
+// The answers stand for their runs. A game day that ended early counts as aborted, or undecided if blocked.
+[[nodiscard]] inline int exit_code_of(const GameDayRecord& day, std::span<const SurviveAnswer> answers) {
+  int code = day.end == GameDayEnd::kBlocked ? kExitUndecided : kExitAborted;
+  if (day.end == GameDayEnd::kCompleted) code = kExitPassed;
+  for (const SurviveAnswer& answer : answers) code = worse_exit_code(code, exit_code_of(answer));
+  for (const GameDayExperimentRecord& experiment : day.experiments) {
+    const auto has_it = [&](const SurviveAnswer& answer) {
+      return experiment.run && answer.step_of(*experiment.run) != nullptr;
+    };
+    if (experiment.verdict && std::ranges::none_of(answers, has_it))
+      code = worse_exit_code(code, exit_code_of(*experiment.verdict));
+  }
+  return code;
 }
 
 }  // namespace zq

@@ -90,21 +90,6 @@ ClusterUse current_use(const ClusterTarget& target, const Store& store, const Pr
   return use;
 }
 
-// The answers stand for their runs. A game day that ended early counts as aborted, or undecided if blocked.
-int exit_code_of(const GameDayRecord& day, const std::vector<SurviveAnswer>& answers) {
-  int code = day.end == GameDayEnd::kBlocked ? kExitUndecided : kExitAborted;
-  if (day.end == GameDayEnd::kCompleted) code = kExitPassed;
-  for (const SurviveAnswer& answer : answers) code = worse_exit_code(code, exit_code_of(answer));
-  for (const GameDayExperimentRecord& experiment : day.experiments) {
-    const auto has_it = [&](const SurviveAnswer& answer) {
-      return experiment.run && answer.step_of(*experiment.run) != nullptr;
-    };
-    if (experiment.verdict && std::ranges::none_of(answers, has_it))
-      code = worse_exit_code(code, exit_code_of(*experiment.verdict));
-  }
-  return code;
-}
-
 // Runs the game day. The caller holds the lock that keeps it from running twice at once.
 Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const PlannedGameDay& planned,
                                   ClusterTarget& target, Store& store, LiveRuns& live, std::FILE* out) {
