@@ -5,6 +5,7 @@
 
 #include "agent/base/json.h"
 #include "controller/plan/flatten.h"
+#include "controller/plan/plan_record.h"
 #include "controller/plan/safety/limits.h"
 
 namespace zq {
@@ -12,12 +13,6 @@ namespace zq {
 namespace {
 
 using nlohmann::json;
-
-json names(const Cluster& cluster, const auto& nodes) {
-  json list = json::array();
-  for (const NodeId node : nodes) list.push_back(cluster.nodes[node].name);
-  return list;
-}
 
 json ports_json(const std::vector<PortRange>& ranges) {
   json list = json::array();
@@ -88,178 +83,13 @@ json impairments_json(const std::vector<Impairment>& impairments) {
   return list;
 }
 
-json processes_json(const Plan& plan, const Cluster& cluster) {
-  json list = json::array();
-  for (const ProcessStep& step : plan.processes) {
-    list.push_back({{"what", step.name()},
-                    {"nodes", names(cluster, step.nodes)},
-                    {"system", step.system},
-                    {"hook", step.hook},
-                    {"at_ns", step.at.count()},
-                    {"undo_at_ns", step.undo_at.count()}});
-    if (!step.part.empty()) list.back()["part"] = step.part;
-  }
-  return list;
-}
-
-json faults_json(const Plan& plan, const Cluster& cluster) {
-  json list = json::array();
-  for (const PlannedFault& fault : plan.faults) {
-    json sides = json::array();
-    for (const NodeSet& side : fault.sides) sides.push_back(names(cluster, side));
-    list.push_back({{"kind", fault.kind},
-                    {"phase", fault.phase},
-                    {"index", fault.index},
-                    {"packets", fault.packets},
-                    {"processes", fault.processes},
-                    {"nodes", names(cluster, fault.nodes)},
-                    {"hit", names(cluster, fault.impact.harmed)},
-                    {"sides", std::move(sides)},
-                    {"requests", fault.requests},
-                    {"from_ns", fault.window.from.count()},
-                    {"until_ns", fault.window.until.count()}});
-    if (!fault.lost.empty()) list.back()["lost"] = fault.lost;
-    if (!fault.degraded.empty()) list.back()["degraded"] = fault.degraded;
-    if (fault.impact.is_partial) list.back()["is_partial"] = true;
-  }
-  return list;
-}
-
-json planned_services_json(const Plan& plan) {
-  json list = json::array();
-  for (const PlannedService& service : plan.services) {
-    json clients = json::array();
-    for (const PlannedClient& client : service.clients) {
-      clients.push_back({{"node", client.node},
-                         {"zone", client.zone},
-                         {"fresh_rate", client.fresh_rate},
-                         {"kept_rate", client.kept_rate},
-                         {"sessions", client.sessions}});
-    }
-    list.push_back({{"name", service.name},
-                    {"target", service.target},
-                    {"recover_within_ns", service.objective.recover_within.count()},
-                    {"rejoin_within_ns", service.objective.rejoin_within.count()},
-                    {"success", service.objective.success},
-                    {"timeout_ns", service.objective.timeout.count()},
-                    {"has_steps", service.has_steps},
-                    {"checks_writes", service.checks_writes},
-                    {"clients", std::move(clients)}});
-    if (service.only_connects) list.back()["only_connects"] = true;
-    if (service.allowed_loss) list.back()["allowed_loss_ns"] = service.allowed_loss->count();
-  }
-  return list;
-}
-
-json planned_apps_json(const Plan& plan) {
-  json list = json::array();
-  for (const PlannedApp& app : plan.apps) {
-    list.push_back({{"name", app.name},
-                    {"kind", app.kind},
-                    {"is_replaced", app.is_replaced},
-                    {"is_per_node", app.is_per_node},
-                    {"services", app.services},
-                    {"must_return", app.must_return},
-                    {"has_own_requests", app.has_own_requests},
-                    {"has_sole_service", app.has_sole_service},
-                    {"needs_majority", app.needs_majority},
-                    {"stand_ins", app.stand_ins},
-                    {"namespace", app.name_space},
-                    {"recover_within_ns", app.recover_within.count()},
-                    {"return_within_ns", app.return_within.count()}});
-    if (!app.baseline_failure.empty()) list.back()["baseline_failure"] = app.baseline_failure;
-    if (app.has_health_check) list.back()["has_health_check"] = true;
-    if (app.is_shared) list.back()["is_shared"] = true;
-    if (!app.stale_balancers.empty()) list.back()["stale_balancers"] = app.stale_balancers;
-    if (app.replace_within) list.back()["replace_within_ns"] = app.replace_within->count();
-    if (app.no_requests) list.back()["no_requests"] = kNoRequestsNames.at(static_cast<std::size_t>(*app.no_requests));
-  }
-  return list;
-}
-
-json settings_json(const ClusterSettings& settings) {
-  json list = json::array();
-  const auto add = [&](const std::string& system, const std::string& option, SettingOrigin origin) -> json& {
-    const std::string_view name = kSettingOriginNames[static_cast<std::size_t>(origin)];
-    return list.emplace_back(json{{"system", system}, {"option", option}, {"origin", name}});
-  };
-  for (const auto& [system, own] : settings) {
-    std::map<SettingOrigins::value_type, std::vector<std::string>> users;
-    for (const auto& [bound, origins] : own.bounds) {
-      for (const auto& setting : origins) users[setting].push_back(bound);
-    }
-    for (const auto& [setting, bounds] : users) add(system, setting.first, setting.second)["bounds"] = bounds;
-    for (const auto& [option, mode] : own.modes) add(system, option, mode.origin)["enabled"] = mode.enabled;
-  }
-  return list;
-}
-
-json maxima_json(const ClusterSettings& settings) {
-  json by_system = json::object();
-  for (const auto& [system, own] : settings) by_system[system] = own.maxima;
-  return by_system;
-}
-
-// The invariants of a stored run must not depend on the system files of the machine that reads it.
-json systems_json(const Plan& plan, const Cluster& cluster, const ClusterSettings& settings) {
-  json list = json::array();
-  for (const SystemSpec& system : cluster.systems) {
-    const Promises& promises = system.traits.promises;
-    json documented = json::array();
-    for (const DocumentedWeakness& weakness : promises.documented) {
-      if (!weakness.condition.is_met(settings, system.name)) continue;
-      json versions = json::array();
-      for (const VersionRange& range : weakness.versions.ranges)
-        versions.push_back({{"from", range.from}, {"until", range.until}});
-      documented.push_back({{"code", to_string(weakness.invariant)},
-                            {"reason", weakness.reason},
-                            {"versions", versions},
-                            {"when", kDocumentedWhenNames[static_cast<std::size_t>(weakness.when)]},
-                            {"lag_ns", weakness.lag.count()}});
-      if (weakness.max_writes) documented.back()["max_writes"] = *weakness.max_writes;
-      if (weakness.max_time) documented.back()["max_time_ns"] = weakness.max_time->count();
-    }
-    std::vector<Voter> voters = plan.voters.contains(system.name) ? plan.voters.at(system.name) : std::vector<Voter>();
-    // The verdict counts majorities. To need N voters is the same as to have 2N - 1, of which the others are never
-    // seen.
-    const std::size_t total = voters.empty() ? 0 : std::max(voters.size(), 2 * voters_needed(voters) - 1);
-    std::erase_if(voters, [](const Voter& voter) { return voter.state == Voter::State::kUnobserved; });
-    list.push_back({{"name", system.name},
-                    {"ports", system.ports()},
-                    {"voters", names(cluster, nodes_of_voters(voters))},
-                    {"unobserved_voters", total - voters.size()},
-                    {"consistency", kConsistencyNames[static_cast<std::size_t>(promises.consistency)]},
-                    {"watches", kWatchesNames[static_cast<std::size_t>(promises.watches)]},
-                    {"exits_by_design", promises.exits_by_design},
-                    {"may_lose_writes", promises.are_of_user || cluster.limits.lost_writes.value_or(false)},
-                    {"documented", std::move(documented)}});
-  }
-  return list;
-}
-
-json selections_json(const std::map<std::string, NodeSet>& selections, const Cluster& cluster) {
-  json object = json::object();
-  for (const auto& [name, nodes] : selections) object[name] = names(cluster, nodes);
+json phase_json(const PlannedPhase& phase, const Cluster& cluster) {
+  json object{{"from_ns", phase.from.count()},
+              {"until_ns", phase.until.count()},
+              {"down", names_in_plan(cluster, phase.down)},
+              {"kill_after_ns", phase.kill_after.count()}};
+  for (const auto& [system, node] : phase.leaders) object["leaders"][system] = cluster.nodes[node].name;
   return object;
-}
-
-json phases_json(const Plan& plan, const Cluster& cluster) {
-  json list = json::array();
-  for (const PlannedPhase& phase : plan.phases) {
-    json& object = list.emplace_back(json{{"name", phase.name},
-                                          {"from_ns", phase.from.count()},
-                                          {"until_ns", phase.until.count()},
-                                          {"down", names(cluster, phase.down)},
-                                          {"kill_after_ns", phase.kill_after.count()}});
-    if (!phase.leaders.empty()) {
-      json& leaders = object["leaders"] = json::object();
-      for (const auto& [system, node] : phase.leaders) leaders[system] = cluster.nodes[node].name;
-    }
-    if (!phase.selections.empty()) {
-      object["selections"] = selections_json(phase.selections, cluster);
-    }
-  }
-  return list;
 }
 
 json limits_json(const Plan& plan, const Cluster& cluster) {
@@ -274,11 +104,10 @@ json limits_json(const Plan& plan, const Cluster& cluster) {
 }
 
 json blast_json(const BlastRadius& blast, const Cluster& cluster) {
-  json document = {{"zones_cut", blast.zones_cut},
-                   {"nodes_impaired", names(cluster, blast.nodes_impaired)},
+  json document = {{"nodes_impaired", names_in_plan(cluster, blast.nodes_impaired)},
                    {"pairs_impaired", blast.pairs_impaired},
                    {"pairs_total", blast.pairs_total},
-                   {"nodes_killed", names(cluster, blast.nodes_killed)},
+                   {"nodes_killed", names_in_plan(cluster, blast.nodes_killed)},
                    {"evicting", blast.evicting},
                    {"quorum_not_counted", blast.quorum_not_counted},
                    {"quorum_at_risk", blast.quorum_at_risk}};
@@ -294,14 +123,10 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
   for (std::size_t group = 0; group < plan.groups.size(); ++group) {
     const NodeSchedule& schedule = plan.schedules[plan.groups[group].front()];
     groups.push_back({{"group", group},
-                      {"nodes", names(cluster, plan.groups[group])},
+                      {"nodes", names_in_plan(cluster, plan.groups[group])},
                       {"has_agent", schedule.has_agent},
                       {"schedule", entries_json(plan, schedule, false)},
                       {"external_schedule", entries_json(plan, schedule, true)}});
-  }
-  json externals = json::array();
-  for (const ExternalGroup& external : plan.externals) {
-    externals.push_back({{"group", plan.groups.size() + externals.size()}, {"name", external.name}});
   }
   json address_map = json::array();
   for (const MappedPrefix& entry : plan.address_map) {
@@ -310,7 +135,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
   }
   json targets = json::object();
   for (const NodeSchedule& schedule : plan.schedules) {
-    targets[cluster.nodes[schedule.node].name] = names(cluster, schedule.path_targets);
+    targets[cluster.nodes[schedule.node].name] = names_in_plan(cluster, schedule.path_targets);
   }
   json untreated = json::array();
   for (const auto& [from, to, why] : plan.untreated) {
@@ -328,33 +153,22 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster, const Cluster
   for (const auto& [node, from] : plan.disconnected) disconnected[cluster.nodes[node].name] = from.count();
   json document = {{"cluster", cluster.name},
                    {"groups", std::move(groups)},
-                   {"external_groups", std::move(externals)},
                    {"address_map", std::move(address_map)},
                    {"path_targets", std::move(targets)},
                    {"impairments", impairments_json(plan.impairments)},
                    {"untreated_multicast", std::move(untreated)},
                    {"exempt", std::move(exempt)},
-                   {"phases", phases_json(plan, cluster)},
-                   {"faults", faults_json(plan, cluster)},
-                   {"systems", systems_json(plan, cluster, settings)},
-                   {"settings", settings_json(settings)},
-                   {"plausible_maxima", maxima_json(settings)},
-                   {"processes", processes_json(plan, cluster)},
-                   {"selections", selections_json(plan.selections, cluster)},
                    {"environment", std::move(environment)},
                    {"disconnected_from_ns", std::move(disconnected)},
-                   {"fault_end_ns", plan.fault_end().count()},
-                   {"blast", blast_json(plan.blast, cluster)}};
+                   {"fault_end_ns", plan.fault_end().count()}};
+  document.update(record_plan(plan, cluster, settings).write());
+  document["blast"].update(blast_json(plan.blast, cluster));
+  for (std::size_t i = 0; i < plan.phases.size(); ++i)
+    document["phases"][i].update(phase_json(plan.phases[i], cluster));
   document["limits"] = limits_json(plan, cluster);
   for (const ZoneHook& hook : plan.zone_hooks) {
     document["zone_hooks"].push_back(
         {{"hook", hook.hook}, {"zone", hook.zone}, {"at_ns", hook.at.count()}, {"undo_at_ns", hook.undo_at.count()}});
-  }
-  if (plan.seed) document["seed"] = *plan.seed;
-  if (!plan.apps.empty()) document["workloads"] = planned_apps_json(plan);
-  if (!plan.services.empty() || !plan.apps.empty()) {
-    document["services"] = planned_services_json(plan);
-    document["expects_outage"] = plan.expects_outage;
   }
   return json_indented(document);
 }

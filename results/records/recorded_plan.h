@@ -1,4 +1,4 @@
-// The parts of a run's stored plan that verdicts and reports use. controller/plan/plan_json.h writes that plan.
+// The parts of a run's stored plan that verdicts and reports use. stored_plan.h has their keys.
 // Nodes are given by name, and times count from T, the start of the first fault phase.
 #pragma once
 
