@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "controller/campaign/target.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/run/live_reading.h"
 
 namespace zq {

@@ -40,7 +40,7 @@ Result<std::unique_ptr<Canaries>> Canaries::make(const Cluster& cluster, const H
   ZQ_RETURN_IF_ERROR(canaries->check_agents());
   for (const AppSpec& spec : apps) {
     if (canaries->systems_.contains(spec.system)) continue;
-    ZQ_RETURN_IF_ERROR(canaries->add_system(with_dir(*cluster.find_system(spec.system), testbed)));
+    ZQ_RETURN_IF_ERROR(canaries->add_system(with_dir(*cluster.find_system(spec.system), hosting.site)));
   }
   canaries->apps_ = std::move(apps);
   return canaries;

@@ -12,6 +12,7 @@
 #include "controller/platforms/compose/sandbox/inside.h"
 #include "controller/platforms/testbed/project.h"
 #include "controller/platforms/testbed/sandbox.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/run/context.h"
 #include "controller/systems/files.h"
 

@@ -1,4 +1,4 @@
-// The pages of `zonequake serve` and `report --format site`. controller/web/results_site.cpp writes their documents.
+// The pages of `zonequake serve` and `report --format site`. controller/cli/live writes their documents.
 import { showIndex, type Index } from './browse';
 import type { Document } from './data';
 import { enterSite, h, paragraph, runsLink } from './dom';

@@ -24,10 +24,10 @@ Cluster read_cluster(const std::string& name) {
 }
 
 // What a testbed of that cluster would run, beside its agents.
-std::vector<Testbed::ProcessInfo> processes_of(const Cluster& cluster) {
+std::vector<Site::ProcessInfo> processes_of(const Cluster& cluster) {
   const auto recipe = testbed::load_recipe(cluster.testbed->recipe);
   if (!recipe) ADD_FAILURE() << recipe.error().message;
-  std::vector<Testbed::ProcessInfo> processes;
+  std::vector<Site::ProcessInfo> processes;
   for (const Node& node : cluster.nodes) processes.push_back({node.name, kTestbedAgent});
   if (!recipe) return processes;
   for (const testbed::ProcessRecipe& process : recipe->processes) {
