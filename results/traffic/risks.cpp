@@ -51,7 +51,8 @@ std::optional<RiskKind> risk_in_fault(const FailureScene& scene, const LinkFacts
   if (facts.now.established >= kMostlyOneSocket &&
       (facts.now.stalled + facts.now.awaiting >= kMostlyOneSocket || facts.before.received >= kBusyReplies))
     return is_client && does_nothing_else(scene, link.party) ? RiskKind::kOnlyWaited : RiskKind::kStillWaiting;
-  if (facts.now.attempts == 0) return std::nullopt;
+  // A member of a cluster is right to keep calling the one that it has lost.
+  if (facts.now.attempts == 0 || scene.are_peers(link.party, link.peer)) return std::nullopt;
   if (facts.before.received > 0) return RiskKind::kStillWaiting;
   // A health check connects too, but did so in the baseline.
   const bool is_new = facts.before.offered() == 0 && facts.before.established == 0;

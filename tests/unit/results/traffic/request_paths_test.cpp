@@ -4,6 +4,7 @@
 
 #include "results/traffic/risks.h"
 #include "tests/unit/results/traffic/sampled_project.h"
+#include "agent/base/list.h"
 
 namespace zq {
 namespace {
@@ -91,6 +92,18 @@ TEST(RisksOfPass, AServerOnTheSamePortReplacesALostOneOnlyIfItDoesItsWork) {
                  [](ConnectionGroup& group) { group.dropped = group.attempts = 4; });
     project.call("app2", "sessions", 6379, {10, rate, 10});
     EXPECT_EQ(kinds_of_risks(project), rate == 10 ? std::vector{RiskKind::kStillWaiting} : std::vector<RiskKind>());
+  }
+}
+
+TEST(RisksOfPass, CallsToALostPeerAreNoRisk) {
+  for (const std::string program : {"beam.smp", "node"}) {
+    SampledProject project = balanced_project({{"broker1", "a"}, {"broker2", "b"}});
+    project.listen("broker1", 25672, "beam.smp");
+    project.listen("broker2", 25672, program);
+    project.call("app2", "broker2", 25672, {});
+    project.call("broker2", "broker1", 25672, {10, 0, 10}, SampledProject::Use::kKeptConnection,
+                 [](ConnectionGroup& group) { group.dropped = group.attempts = 4; });
+    EXPECT_EQ(contains(kinds_of_risks(project), RiskKind::kStillWaiting), program == "node");
   }
 }
 
