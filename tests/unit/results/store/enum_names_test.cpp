@@ -36,7 +36,7 @@ TEST(EnumNames, StayAsTheyAreStored) {
   expect_enum_names<SetupKind>("experiment cluster system recipe parameter program file version option sysctl disk");
   expect_enum_names<EventKind>(
       "note phase fault process violation abort clock address name bound external-traffic early-end other-page "
-      "rate-test undeclared silent unhealthy-before unhealthy-at-end finding judged series-finished");
+      "rate-test silent unhealthy-before unhealthy-at-end finding judged series-finished");
   expect_enum_names<CheckKind>("always never eventually once invariant service workload");
   expect_enum_names<Question>(
       "holds during-fault after-heal writes restarted whole ready-during-fault ready-after-heal");

@@ -8,6 +8,7 @@
 #include "results/records/records.h"
 #include "results/report/run_json.h"
 #include "tests/unit/results/whole_run.h"
+#include "results/store/stored_scope.h"
 
 namespace zq {
 namespace {
@@ -35,6 +36,7 @@ class RunCopy : public WholeRun {
 TEST_F(RunCopy, HasAllThatBelongsToTheRun) {
   const RunId run = recorded();
   ASSERT_TRUE(put_answer(store(), {.steps = {{{"a"}, run, RunVerdict::kPassed, store().run(run)->started_wall_ns}}}));
+  ASSERT_TRUE(put_scope(store(), run, {}));
   const auto copy = copy_run(store(), run, other_, 7);
   ASSERT_TRUE(copy) << copy.error().message;
   EXPECT_EQ(*copy, 7);
