@@ -47,12 +47,13 @@ bool does_nothing_else(const FailureScene& scene, const Party& party) {
 std::optional<RiskKind> risk_in_fault(const FailureScene& scene, const LinkFacts& facts) {
   const PartyLink& link = facts.link;
   if (!facts.crosses_fault || facts.only_sends() || is_replaced(scene, facts)) return std::nullopt;
-  const bool is_client = !scene.are_peers(link.party, link.peer) && scene.reached.contains(link.party);
+  // A member of a cluster is right to keep calling the one that it has lost, or to leave its old socket open.
+  if (scene.are_peers(link.party, link.peer)) return std::nullopt;
+  const bool is_client = scene.reached.contains(link.party);
   if (facts.now.established >= kMostlyOneSocket &&
       (facts.now.stalled + facts.now.awaiting >= kMostlyOneSocket || facts.before.received >= kBusyReplies))
     return is_client && does_nothing_else(scene, link.party) ? RiskKind::kOnlyWaited : RiskKind::kStillWaiting;
-  // A member of a cluster is right to keep calling the one that it has lost.
-  if (facts.now.attempts == 0 || scene.are_peers(link.party, link.peer)) return std::nullopt;
+  if (facts.now.attempts == 0) return std::nullopt;
   if (facts.before.received > 0) return RiskKind::kStillWaiting;
   // A health check connects too, but did so in the baseline.
   const bool is_new = facts.before.offered() == 0 && facts.before.established == 0;
