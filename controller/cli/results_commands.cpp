@@ -95,11 +95,12 @@ EventRecord judged_event(const RunRecord& before, const Experiment& experiment, 
 
 Status replace_verdict(Store& store, const RunRecord& before, const Experiment& experiment,
                        const Judgement& judgement) {
-  ZQ_RETURN_IF_ERROR(store.write_at_once([&]() -> Status {
+  const auto replace = [&]() -> Status {
     ZQ_RETURN_IF_ERROR(put_judgement(store, before.id, judgement));
     ZQ_RETURN_IF_ERROR(store.add_event(before.id, judged_event(before, experiment, judgement.verdict)));
     return says_something(before.verdict) ? store.finish_run(before.id, judgement.verdict, judgement.reason) : Status{};
-  }));
+  };
+  ZQ_RETURN_IF_ERROR(store.write_at_once(replace));
   return update_answer(store, before.id);
 }
 

@@ -23,8 +23,6 @@
 namespace zq {
 namespace {
 
-using nlohmann::json;
-
 std::string label_value(const RunRecord& run, const char* name) {
   const auto found = run.labels.find(name);
   return found == run.labels.end() ? "" : found->second;
@@ -40,11 +38,11 @@ std::string exploration_of(const RunRecord& run) {
   return fmt::format("explore-{:x}.html", short_hash(run.setup_hash + name));
 }
 
-Result<json> standings_of(const Store& store, RunId id, std::span<const Deviation> deviations) {
+Result<nlohmann::json> standings_of(const Store& store, RunId id, std::span<const Deviation> deviations) {
   ZQ_TRY(const RunRecord run, store.run(id));
   ZQ_TRY(const Experiment experiment, parse_experiment(run.experiment_text, run.experiment_path, run.cluster_text));
   ZQ_TRY(const auto standings, judge_so_far(store, id, experiment, deviations, mono_now()));
-  json all = json::array();
+  nlohmann::json all = nlohmann::json::array();
   for (std::size_t i = 0; i < standings.size(); ++i) {
     all.push_back({{"title", experiment.expectations[i].title}, {"standing", to_string(standings[i])}});
   }
@@ -97,7 +95,7 @@ std::vector<std::string> ResultsSite::page_names() const {
   return names;
 }
 
-Result<json> ResultsSite::page(const std::string& name) {
+Result<nlohmann::json> ResultsSite::page(const std::string& name) {
   if (name == "index.html") return index();
   if (answers_.contains(name)) return answer_page(answers_.at(name));
   if (explorations_.contains(name)) return exploration_page(explorations_.at(name));
@@ -118,23 +116,23 @@ Result<const Store*> ResultsSite::store_with(std::span<const RunRecord> runs) {
   return &*store_;
 }
 
-json ResultsSite::index() const {
-  json document{{"format", "zonequake-index"}};
+nlohmann::json ResultsSite::index() const {
+  nlohmann::json document{{"format", "zonequake-index"}};
   // Repeated runs share their description, which keeps a list of thousands small and quick.
   const auto description = [](const RunRecord* run) {
     return std::tie(run->title, run->caveat, run->cluster_name, run->labels, run->versions);
   };
   std::map<decltype(description(nullptr)), std::size_t> known;
-  json& descriptions = document["descriptions"] = json::array();
-  json& runs = document["runs"] = json::array();
+  nlohmann::json& descriptions = document["descriptions"] = nlohmann::json::array();
+  nlohmann::json& runs = document["runs"] = nlohmann::json::array();
   for (const RunRecord& run : runs_) {
     const auto [entry, is_new] = known.emplace(description(&run), known.size());
     if (is_new) descriptions.emplace_back(entry->first);
     runs.push_back({run.id, run.started_wall_ns / 1'000'000, verdict_word(run), entry->second});
   }
-  json& days = document["days"] = json::array();
+  nlohmann::json& days = document["days"] = nlohmann::json::array();
   for (const GameDayRecord& day : days_) {
-    json verdicts = json::array();
+    nlohmann::json verdicts = nlohmann::json::array();
     for (const GameDayExperimentRecord& experiment : day.experiments)
       verdicts.push_back(experiment.verdict ? verdict_word(*experiment.verdict, experiment.reason) : "not run");
     days.push_back({{"page", page_name(day)},
@@ -144,7 +142,7 @@ json ResultsSite::index() const {
                     {"end", describe_end(day)},
                     {"verdicts", verdicts}});
   }
-  json& explorations = document["explorations"] = json::array();
+  nlohmann::json& explorations = document["explorations"] = nlohmann::json::array();
   for (const auto& [name, trials] : explorations_) {
     explorations.push_back({{"page", name},
                             {"title", label_value(trials.front(), "explore")},
@@ -152,7 +150,7 @@ json ResultsSite::index() const {
                             {"started", format_wall(trials.front().started_wall_ns)},
                             {"trials", trials.size()}});
   }
-  json& answers = document["answers"] = json::array();
+  nlohmann::json& answers = document["answers"] = nlohmann::json::array();
   for (const auto& [name, steps] : answers_) {
     const auto answer = stored_answer(*store_, steps.back().id).value_or(std::nullopt);
     if (!answer) continue;
@@ -172,15 +170,15 @@ const GameDayRecord* ResultsSite::day_of(RunId run) const {
   return nullptr;
 }
 
-json ResultsSite::day_page(const GameDayRecord& day) const {
-  json document = game_day_json(*store_, day);
+nlohmann::json ResultsSite::day_page(const GameDayRecord& day) const {
+  nlohmann::json document = game_day_json(*store_, day);
   document.update({{"format", "zonequake-gameday"}, {"page", page_name(day)}});
   return document;
 }
 
-Result<json> ResultsSite::run_page(const RunRecord& run) {
+Result<nlohmann::json> ResultsSite::run_page(const RunRecord& run) {
   ZQ_TRY(const Store* store, store_with({&run, 1}));
-  ZQ_TRY(json document, report_document(*store, run.id, log_detail_));
+  ZQ_TRY(nlohmann::json document, report_document(*store, run.id, log_detail_));
   for (const auto& [name, steps] : answers_) {
     if (std::ranges::count(steps, run.id, &RunRecord::id) > 0)
       document["part_of"] = {{"page", name}, {"title", "All steps of survive"}};
@@ -192,17 +190,17 @@ Result<json> ResultsSite::run_page(const RunRecord& run) {
   return document;
 }
 
-Result<json> ResultsSite::answer_page(const Runs& steps) {
+Result<nlohmann::json> ResultsSite::answer_page(const Runs& steps) {
   ZQ_TRY(const Store* store, store_with(steps));
   ZQ_TRY(std::optional<SurviveAnswer> answer, stored_answer(*store, steps.back().id));
   if (!answer) return fail(ErrorCode::kInput, "the answer is damaged, or from a newer version of zonequake");
   ZQ_TRY(const Survival survival, Survival::load(*store, *std::move(answer)));
-  json document = survival.json();
+  nlohmann::json document = survival.json();
   ZQ_TRY(document["pages"], pages_of_runs(survival, *store, log_detail_));
   return document;
 }
 
-Result<json> ResultsSite::exploration_page(const Runs& trials) {
+Result<nlohmann::json> ResultsSite::exploration_page(const Runs& trials) {
   ZQ_TRY(const Store* store, store_with(trials));
   const auto valid = std::ranges::find_if(trials, says_something, &RunRecord::verdict);
   if (valid == trials.end()) return fail(ErrorCode::kInput, "the exploration has no valid trial");
@@ -211,9 +209,9 @@ Result<json> ResultsSite::exploration_page(const Runs& trials) {
   ZQ_TRY(explore::Subject subject, explore::choose_subject(cluster, label_value(run, explore::kSubjectLabel)));
   const Runs newest_first(trials.rbegin(), trials.rend());
   ZQ_TRY(const explore::RecordedSearch recorded, explore::read_search(*store, run.id, newest_first, subject));
-  json document = explore::summarise(subject, recorded.trials).json();
+  nlohmann::json document = explore::summarise(subject, recorded.trials).json();
   // A reproducer's file needs the limits that `explore` was given. The trials' pages have their files.
-  for (json& finding : document["findings"]) {
+  for (nlohmann::json& finding : document["findings"]) {
     if (finding["reproducer"].is_object()) finding["reproducer"]["text"] = "";
   }
   document.update({{"name", label_value(run, "explore")},
@@ -224,15 +222,15 @@ Result<json> ResultsSite::exploration_page(const Runs& trials) {
   return document;
 }
 
-Result<json> ResultsSite::comparison(const std::vector<std::string>& selections) {
+Result<nlohmann::json> ResultsSite::comparison(const std::vector<std::string>& selections) {
   ZQ_TRY(const Runs runs, comparison::select_any(selections, runs_));
   ZQ_TRY(const Store* store, store_with(runs));
   ZQ_TRY(const auto found, comparison::compare_runs(*store, selections));
   return parse_json(comparison::comparison_json(found));
 }
 
-Result<json> ResultsSite::live(std::optional<RunId> wanted, std::span<const Deviation> deviations) {
-  json document{{"standings", json::array()}, {"running", json::array()}};
+Result<nlohmann::json> ResultsSite::live(std::optional<RunId> wanted, std::span<const Deviation> deviations) {
+  nlohmann::json document{{"standings", nlohmann::json::array()}, {"running", nlohmann::json::array()}};
   for (const RunRecord& run : runs_) {
     if (!run.goes_on()) continue;
     document["running"].push_back(run.id);
@@ -249,18 +247,19 @@ Result<json> ResultsSite::live(std::optional<RunId> wanted, std::span<const Devi
   if (run == runs_.end()) return document;
   ZQ_TRY(document["run"], run_page(*run));
   // Until the run has a plan, its expectations cannot be evaluated.
-  if (run->goes_on()) document["standings"] = standings_of(*store_, run->id, deviations).value_or(json::array());
+  if (run->goes_on())
+    document["standings"] = standings_of(*store_, run->id, deviations).value_or(nlohmann::json::array());
   return document;
 }
 
-json error_page(const Error& error) { return {{"format", "zonequake-error"}, {"message", error.message}}; }
+nlohmann::json error_page(const Error& error) { return {{"format", "zonequake-error"}, {"message", error.message}}; }
 
-std::string site_json(json page) {
+std::string site_json(nlohmann::json page) {
   hide_machine_paths(page);
   return json_line(page);
 }
 
-std::string site_html(json page, bool is_served) {
+std::string site_html(nlohmann::json page, bool is_served) {
   page["served"] = is_served;
   return html_page(site_json(std::move(page)), kSiteHtml);
 }

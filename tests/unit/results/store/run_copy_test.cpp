@@ -7,8 +7,8 @@
 #include "results/answer/stored_answer.h"
 #include "results/records/records.h"
 #include "results/report/run_json.h"
-#include "tests/unit/results/whole_run.h"
 #include "results/store/stored_scope.h"
+#include "tests/unit/results/whole_run.h"
 
 namespace zq {
 namespace {

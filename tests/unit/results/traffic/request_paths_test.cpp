@@ -2,9 +2,9 @@
 
 #include <gmock/gmock.h>
 
+#include "agent/base/list.h"
 #include "results/traffic/risks.h"
 #include "tests/unit/results/traffic/sampled_project.h"
-#include "agent/base/list.h"
 
 namespace zq {
 namespace {
