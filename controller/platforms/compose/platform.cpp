@@ -114,7 +114,7 @@ class ComposePlatform final : public Platform {
     return compose::describe_exposure(cluster);
   }
 
-  // A declared address is a server outside the project.
+  // A declared address is a server outside the project, and a container at its CPU limit hides other waits.
   [[nodiscard]] bool can_run_side_by_side(const Cluster& cluster) const override {
     const nlohmann::json model = parse_json(cluster.compose()->model);
     const auto has_own_ports = [](const nlohmann::json& service) { return service.contains("ports"); };

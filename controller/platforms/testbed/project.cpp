@@ -174,8 +174,7 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
         {container.node, container.service, container.id, *cgroup, container.restart, container.log});
     link_log(container, Layout{state.cluster});
   }
-  // The kernel also counts the waits at a container's own limit, which must not excuse a lack of capacity.
-  if (!project.containers.empty() && !compose::limits_cpu(parse_json(cluster.compose()->model)))
+  if (!project.containers.empty())
     project.cpu_cgroup = std::filesystem::path(project.containers.front().cgroup).parent_path();
   return {};
 }

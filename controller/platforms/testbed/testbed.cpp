@@ -12,6 +12,7 @@
 #include "agent/os/disk.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/platforms/testbed/address_plan.h"
+#include "controller/platforms/testbed/cpu_wait.h"
 #include "controller/platforms/testbed/disks.h"
 #include "controller/platforms/testbed/environment.h"
 #include "controller/platforms/testbed/network.h"
@@ -236,6 +237,7 @@ struct Testbed::Impl {
   UniqueFd used = {};  // lock that keeps other runs off the testbed; see prepare_run()
   std::optional<testbed::ProjectControl> project = {};
   bool ends_with_object = false;
+  testbed::OutsideCpuWait cpu_wait = {};
 
   [[nodiscard]] ProcessInfo info_of(const Launch& launch) const {
     ProcessInfo info{.node = launch.node, .name = launch.name, .system = launch.system, .logs = launch.logs};
@@ -463,8 +465,14 @@ Status Testbed::check_environment(const Cluster& cluster) const {
 }
 
 std::optional<Nanos> Testbed::cpu_wait() const {
-  const std::string cgroup = impl_->state.project ? impl_->state.project->cpu_cgroup : impl_->layout.nodes_cgroup();
-  return cgroup.empty() ? std::nullopt : testbed::cgroup_cpu_wait(cgroup);
+  const auto& project = impl_->state.project;
+  if (!project) return testbed::cgroup_cpu_wait(impl_->layout.nodes_cgroup());
+  const auto waited = project->cpu_cgroup.empty() ? std::nullopt : testbed::cgroup_cpu_wait(project->cpu_cgroup);
+  if (!waited) return std::nullopt;
+  std::map<std::string, Nanos> throttled;
+  for (const auto& container : project->containers)
+    throttled[container.cgroup] = testbed::cgroup_throttled_time(container.cgroup);
+  return impl_->cpu_wait.add(*waited, throttled);
 }
 
 Status Testbed::environment_alive() const {
