@@ -138,12 +138,27 @@ std::string why_unsteady(const RecordedRun& recorded) {
   return apart.empty() ? "" : apart.begin()->text();
 }
 
+// The earlier writes are read only during the first fault. A restart takes nothing away for long.
+bool loses_other_nodes_later(const RecordedPlan& plan) {
+  const RecordedFault* first = nullptr;
+  for (const RecordedFault& fault : plan.faults) {
+    if (fault.lost.empty() || fault.is_partial || fault.from_ns == fault.until_ns) continue;
+    if (first == nullptr) first = &fault;
+    if (fault.from_ns > first->from_ns && !std::ranges::includes(first->lost, fault.lost)) return true;
+  }
+  return false;
+}
+
 // Returns why the run cannot show that the writes are safe without the lost zone, or nothing.
 std::string why_survivors_are_unchecked(const RecordedRun& recorded, const ServiceResult& result) {
   const auto must_be_read = [&](const ServiceWrite& write) {
     return write.service == result.service.name && write.must_be_read;
   };
-  if (result.writes.were_in_reach || std::ranges::none_of(recorded.service_writes, must_be_read)) return "";
+  if (std::ranges::none_of(recorded.service_writes, must_be_read)) return "";
+  if (!recorded.plan.expects_outage && loses_other_nodes_later(recorded.plan))
+    return "only the survivors of the first fault were asked for the earlier writes; lose each zone in a step of its "
+           "own";
+  if (result.writes.were_in_reach) return "";
   const auto is_served_without_zone = [](const StageResult& judged) {
     return judged.stage.has_fault && !judged.stage.lost.empty() && judged.outcome == ObjectiveOutcome::kMet;
   };

@@ -152,6 +152,13 @@ TEST_F(WritesInReports, AStepOfSurviveCannotPassUnlessTheSurvivorsHaveShownTheEa
   EXPECT_EQ(verdict_of_writes(), VerdictKind::kInconclusive);
   writes().front().reach = WriteReach::kFound;
   EXPECT_EQ(verdict_of_writes(), VerdictKind::kConfirmed);
+  RecordedFault later = run_.plan.faults.at(0);
+  later.from_ns = later.until_ns - 1;
+  run_.plan.faults.push_back(later);
+  EXPECT_EQ(verdict_of_writes(), VerdictKind::kConfirmed) << "the same nodes again";
+  run_.plan.faults.back().lost = {"c1"};
+  EXPECT_EQ(verdict_of_writes(), VerdictKind::kInconclusive) << "its survivors were never asked";
+  run_.plan.faults.pop_back();
   writes().front().reach.reset();
   run_.plan.expects_outage = true;
   EXPECT_EQ(verdict_of_writes(), VerdictKind::kConfirmed) << "a brief loss has no time for that";
