@@ -160,7 +160,7 @@ std::vector<PlannedService> plan_services(const Cluster& cluster, const std::map
          .has_steps = !spec.steps.empty(),
          .checks_writes = spec.checks_writes(),
          .allowed_loss = spec.allowed_loss,
-         .only_connects = !spec.tcp.empty() && !spec.is_probe});
+         .only_connects = !spec.tcp.empty() && spec.store.empty() && !spec.is_probe});
   }
   return services;
 }

@@ -185,6 +185,15 @@ TEST(FaultOutlookOfAPlan, KnowsTheAddressesOfTheLostSideWhileTheFaultLasts) {
   }
 }
 
+TEST_F(PlannedServices, OnlyConnectUnlessTheyUseAStore) {
+  EXPECT_FALSE(planned().only_connects);
+  shop_.http.clear();
+  shop_.tcp = "10.66.1.1:6379";
+  EXPECT_TRUE(planned().only_connects);
+  shop_.store = "redis://10.66.1.1";
+  EXPECT_FALSE(planned().only_connects);
+}
+
 TEST_F(PlannedServices, AreReadBackFromTheStoredPlan) {
   Experiment isolation = experiment({phase("fault", "9s", {fault(FaultKind::kPartition, "zone:a", "!zone:a")})});
   isolation.expects_outage = true;
