@@ -480,10 +480,15 @@ bool FailureScene::stays_apart(const LinkFacts& facts, const Party& member) cons
   const PartyLink& link = facts.link;
   if (!facts.crossed_fault || facts.before.delivered() < kBusyReplies || !joins_peers(link)) return false;
   if (!facts.is_counted || !servers.at({link.to.kind, link.to.port}).at(member).is_present) return false;
+  // A member that is turned away connects again and again, so only a connection that lasts replaces one that did.
+  const bool was_kept = facts.before.established >= kMostlyOneSocket;
+  const auto carries_data = [&](const LinkLoad& load) {
+    return load.delivered() > 0 && (!was_kept || load.established >= kMostlyOneSocket);
+  };
   return std::ranges::none_of(links, [&](const LinkFacts& other) {
     const PartyLink& each = other.link;
     return each.to.kind == link.to.kind && each.to.port == link.to.port && joins_peers(each) &&
-           (each.party == member || each.peer == member) && (other.now.delivered() > 0 || !other.is_counted);
+           (each.party == member || each.peer == member) && (carries_data(other.now) || !other.is_counted);
   });
 }
 

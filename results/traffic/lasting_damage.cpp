@@ -1,6 +1,7 @@
 #include "results/traffic/lasting_damage.h"
 
 #include <algorithm>
+#include <numeric>
 #include <tuple>
 
 #include "results/records/replicas.h"
@@ -14,7 +15,7 @@ using Kind = LastingDamage::Kind;
 
 // A program may choose another port from here on at each start. It is Linux's default.
 constexpr std::uint16_t kFirstEphemeralPort = 32768;
-// Equals have shared the work if each had between a half and twice of their mean.
+// Two servers have shared the work if neither had more than twice as much as the other.
 constexpr double kSpreadOfEquals = 2;
 // Health checks go on, and a balancer may bring an instance back slowly.
 constexpr double kShareAfterReturn = 0.25;
@@ -33,6 +34,25 @@ struct OpenPort {
 struct ServerShare {
   double before = 0, now = 0;
 };
+
+// A balancer that has dropped a server spreads its share over all equals. One that sticks to the clients' addresses has
+// moved our few clients to just some of them, and would send a new customer to that server again.
+bool has_lost_its_share(const Party& server, const std::map<Party, ServerShare>& servers) {
+  const ServerShare& own = servers.at(server);
+  if (own.before < kLeastRequests || own.now >= kShareAfterReturn * own.before) return false;
+  std::vector<double> gains;
+  for (const auto& [other, share] : servers) {
+    const bool is_equal = share.before <= kSpreadOfEquals * own.before && own.before <= kSpreadOfEquals * share.before;
+    if (other != server && is_equal && share.now >= kShareAfterReturn * share.before)
+      gains.push_back(share.now - share.before);
+  }
+  if (gains.empty()) return false;
+  const double even = own.before / static_cast<double>(gains.size());
+  const auto has_part = [&](double gain) { return gain >= kShareAfterReturn * even; };
+  // With many equals, each part is lost in the noise.
+  return std::reduce(gains.begin(), gains.end()) >= own.before / kSpreadOfEquals &&
+         2 * std::ranges::count_if(gains, has_part) > std::ssize(gains);
+}
 
 class DamageSearch {
  public:
@@ -54,6 +74,7 @@ class DamageSearch {
     add_exits();
     add_closed_ports();
     add_servers_apart();
+    add_detached_workers();
     add_unused_servers();
     add_nodes_without_samples();
     return std::move(found_);
@@ -128,6 +149,25 @@ class DamageSearch {
     }
   }
 
+  // A supervisor in its container hides the end of a worker. One that stands by still has a connection.
+  void add_detached_workers() {
+    std::map<Party, std::uint16_t> busy;
+    std::set<Party> others;
+    for (const LinkFacts& facts : scene_.links) {
+      const PartyLink& link = facts.link;
+      if (link.peer.node == link.party.node) continue;  // a container's health check calls it from inside
+      if (link.inbound || !facts.is_counted || facts.now.established > 0 || facts.now.delivered() > 0) {
+        others.insert(link.party);
+      } else if (facts.crossed_fault && facts.before.established >= kMostlyOneSocket &&
+                 facts.before.received >= kBusyReplies) {
+        busy.emplace(link.party, link.to.port);
+      }
+    }
+    for (const auto& [worker, port] : busy) {
+      if (is_judged(worker) && !others.contains(worker)) found_.insert({Kind::kDetached, worker, port});
+    }
+  }
+
   // Only new connections count, because a pool may keep those that it has. Peers get work according to their roles.
   void add_unused_servers() {
     std::map<std::pair<std::string, std::uint16_t>, std::map<Party, ServerShare>> equals;
@@ -142,15 +182,8 @@ class DamageSearch {
       share.now += facts.now.opened;
     }
     for (const auto& [kind, servers] : equals) {
-      ServerShare all;
-      for (const auto& [server, share] : servers) all = {all.before + share.before, all.now + share.now};
-      const double mean = all.before / static_cast<double>(servers.size());
       for (const auto& [server, share] : servers) {
-        const bool has_shared =
-            share.before >= std::max(kLeastRequests, mean / kSpreadOfEquals) && share.before <= mean * kSpreadOfEquals;
-        const double taken_over = (all.now - share.now) - (all.before - share.before);
-        if (has_shared && harmed_.contains(server.node) && !members.contains(server) &&
-            share.now < kShareAfterReturn * share.before && taken_over >= share.before / kSpreadOfEquals)
+        if (harmed_.contains(server.node) && !members.contains(server) && has_lost_its_share(server, servers))
           found_.insert({Kind::kUnused, server, kind.second});
       }
     }

@@ -21,6 +21,7 @@ struct LastingDamage {
     kExited,        // it has crashed, and nothing has started it again
     kNotListening,  // on a port that others used before
     kApart,         // it exchanges no data with its peers
+    kDetached,      // it serves no port, as a worker, and has no connection any more
     kUnused,        // its equals have taken over its share of the new connections
     kNotSampled,    // its node has no samples from before the faults, or none from after them
   };

@@ -80,6 +80,36 @@ TEST(Wholeness, AnInstanceGetsItsShareAgainUnlessItWasAStandbyOrItsCallersKeepTh
   EXPECT_THAT(wholeness_of(pooled), ElementsAre("cluster confirmed"));
 }
 
+TEST(Wholeness, AMemberThatIsTurnedAwayAgainAndAgainHasNoPeers) {
+  SampledProject project = project_with_store(1000, 1);
+  for (ConnectionGroup& group : project.run().connections.groups) {
+    if (group.peer_node != "vault1" || group.at_mono_ns < SampledProject::at(0)) continue;
+    group.opened = 1;
+    group.established = 0;
+    group.sent = group.received = 0;
+  }
+  EXPECT_THAT(wholeness_of(project), ElementsAre("vault1 refuted"));
+}
+
+TEST(Wholeness, AWorkerMustConnectAgain) {
+  for (const std::uint32_t after : {0U, 1U}) {
+    SampledProject project = balanced_project({{"worker", "a"}, {"queue", "c"}});
+    project.listen("queue", 6379, "redis-server");
+    project.call("app2", "queue", 6379, {});
+    project.call("worker", "queue", 6379, {30, 0, after});
+    EXPECT_THAT(wholeness_of(project), ElementsAre(after == 0 ? "worker refuted" : "cluster confirmed"));
+  }
+}
+
+TEST(Wholeness, ClientsMayStickToTheServerThatTookThemOver) {
+  SampledProject project = balanced_project({}, {10, 0, 0});
+  for (ConnectionGroup& group : project.run().connections.groups) {
+    if (group.at_mono_ns > SampledProject::at(0))
+      group.sent = group.received = group.opened = SampledProject::kEach * (group.peer_node == "app2" ? 20 : 10);
+  }
+  EXPECT_THAT(wholeness_of(project), ElementsAre("cluster confirmed"));
+}
+
 // An agent that is lost takes all its samples of a time with it.
 TEST(Wholeness, MissingSamplesNeverTurnDamageIntoAPass) {
   constexpr unsigned kSeed = 113;
