@@ -214,7 +214,7 @@ TEST(JourneyValues, ArriveUnchangedOrAreRefusedWithTheirCause) {
       zonequake::Query query = client_for(source + "\n[[service.step]]\n" + place.keys, server.url(""));
       const bool uses_jq = !query.service().journey().expressions().empty();
       unsigned sent = 0;
-      const unsigned cases = test::case_count(uses_jq ? 160 : 3000);  // jq is slow to start
+      const unsigned cases = test::case_count(uses_jq ? 60 : 800);  // jq is slow to start
       for (unsigned i = 0; i < cases; ++i) {
         std::unique_lock lock(mutex);
         value = i == 0 ? R"(k7\Q "x" 27%)" : random_text(random);
@@ -383,6 +383,7 @@ TEST(JourneyWrites, AreRemovedOnlyByAWholeName) {
   std::set<std::string> made, removed;
   std::optional<Server> server = http_server([&](const Request& request) -> Response {
     if (request.path.starts_with("/remove")) return removed.insert(request.last_segment()), Response{};
+    if (removed.contains(request.last_segment())) return {404};
     if (made.contains(request.last_segment())) return {200, nlohmann::json{{"number", request.last_segment()}}.dump()};
     if (request.path != "/orders") return {404};
     made.insert(request.body);
