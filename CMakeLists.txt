@@ -1,7 +1,19 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(zonequake VERSION 0.4.0 LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  # clang would take the C++ library of Debian's older GCC.
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_folder)
+  cmake_path(NORMAL_PATH gcc_folder)
+  add_compile_options(--gcc-install-dir=${gcc_folder})
+  add_link_options(--gcc-install-dir=${gcc_folder})
+elseif(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "zonequake needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
@@ -19,7 +31,7 @@ set(ZQ_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes 
 option(ZQ_TESTS "Build the tests" ON)
 set(ZQ_UNITY 8 CACHE STRING "How many files of a target to compile as one unit; ALL, or 0 for each by itself")
 # A warning from a compiler that CI does not test must not stop a user's build.
-string(REGEX MATCH "^GNU 12\\..* x86_64$" tested_compiler
+string(REGEX MATCH "^GNU 16\\..* x86_64$" tested_compiler
        "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR}")
 string(COMPARE NOTEQUAL "${tested_compiler}" "" tested_compiler)
 option(ZQ_WERROR "Warnings are errors" ${tested_compiler})
@@ -46,7 +58,6 @@ find_package(gRPC CONFIG REQUIRED)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(nlohmann_json REQUIRED)
-find_package(tl-expected REQUIRED)
 find_package(tomlplusplus REQUIRED)
 find_package(yaml-cpp REQUIRED)
 find_package(OpenSSL REQUIRED)
@@ -60,7 +71,7 @@ pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(ICAL REQUIRED IMPORTED_TARGET libical)
 find_program(BPFTOOL bpftool HINTS /usr/sbin REQUIRED)
-find_program(BPF_CLANG NAMES clang-19 clang REQUIRED)  # both Debians have 19, so their users load the same gate
+find_program(BPF_CLANG NAMES clang-19 clang REQUIRED)  # the kernels were tested with its code
 find_program(GRPC_PLUGIN grpc_cpp_plugin REQUIRED)  # in a cross build, gRPC's own target is a foreign program
 
 # What every target of ours is compiled with; third-party headers come in as SYSTEM.
@@ -70,13 +81,10 @@ target_compile_options(zq_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -W
                                             -Wsign-conversion -Wnon-virtual-dtor -Werror=unused-result
                                             $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>
                                             $<$<BOOL:${ZQ_WERROR}>:-Werror>)
-# g++ 12 warns falsely under optimisation about std::optional members (GCC bug 80635) and about
-# strings that are assigned (GCC bug 105651).
-target_compile_options(zq_options INTERFACE
-                       $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict>)
-# clang 19 warns about libstdc++ 12's own std::stable_sort, and about the length of the embedded pages.
-target_compile_options(zq_options INTERFACE
-                       $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations -Wno-overlength-strings>)
+# g++ warns falsely under optimisation about std::optional members (GCC bug 80635).
+target_compile_options(zq_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# clang warns about the length of the embedded pages.
+target_compile_options(zq_options INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-overlength-strings>)
 # This warning is meant for headers, and g++ takes every file that a unit includes for one.
 target_compile_options(zq_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 # g++ otherwise collects garbage from 128 MB on, which costs a tenth of the build time and saves little memory.
@@ -110,7 +118,7 @@ function(zq_precompiled_header name)
   add_library(${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
   target_link_libraries(${name} PRIVATE zq_options zq_api)
   target_precompile_headers(${name} PRIVATE
-    <algorithm> <atomic> <charconv> <chrono> <cmath> <condition_variable> <deque> <filesystem> <fstream> <functional>
+    <algorithm> <atomic> <charconv> <chrono> <cmath> <condition_variable> <deque> <expected> <filesystem> <fstream> <functional>
     <future> <list> <map> <memory> <mutex> <numeric> <optional> <random> <ranges> <regex> <set> <span> <thread>
     <unordered_map> <variant> <fmt/format.h> <fmt/ranges.h> <nlohmann/json.hpp> <agent.pb.h> ${ARGN})
 endfunction()
@@ -165,6 +173,10 @@ function(zq_program name)
   zq_sources(${name} ${ARG_UNPARSED_ARGUMENTS})
   target_link_libraries(${name} PRIVATE ${ARG_LINK})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+  # Nodes, and containers that mount this machine's /usr, have only the C++ library of Debian's older GCC.
+  if(NOT ZQ_SANITIZE)
+    target_link_options(${name} PRIVATE -static-libstdc++)
+  endif()
 endfunction()
 
 zq_precompiled_header(zq_headers)

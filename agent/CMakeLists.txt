@@ -1,6 +1,6 @@
 zq_library(zq_base DIRS base os
            APART os/http_server.cpp  # keeps Beast out of the agent
-           LINK OpenSSL::Crypto spdlog::spdlog tl::expected Threads::Threads nlohmann_json::nlohmann_json
+           LINK OpenSSL::Crypto spdlog::spdlog Threads::Threads nlohmann_json::nlohmann_json
                 Boost::headers absl::strings PkgConfig::CURL zq_api)
 zq_library(zq_toml DIRS toml LINK zq_base tomlplusplus::tomlplusplus)
 

@@ -2,7 +2,7 @@ find_package(SQLiteCpp REQUIRED)
 zq_library(zq_judge DIRS verdict/expectations verdict/history FILES verdict/busy_machine.cpp
            LINK zq_experiments absl::flat_hash_map)
 target_compile_options(zq_judge PRIVATE $<$<CONFIG:Release>:-O2>)  # its inner loops visit every sample
-set_target_properties(zq_judge PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # g++ 12 crashes on one that was made with -O1
+set_target_properties(zq_judge PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # the shared one was made with -O1
 zq_library(zq_store DIRS records store traffic verdict/invariants verdict/proofs verdict/scope verdict/services
            verdict/workloads
            FILES verdict/experiment_checks.cpp verdict/run_result.cpp verdict/verdict.cpp

@@ -24,7 +24,7 @@ Result<IpPrefix> read_prefix(const std::string& bytes, std::uint32_t length, std
                 skip);
   }
   auto prefix = IpPrefix::parse(fmt::format("{}/{}", address.to_string(), length - skip));
-  if (!prefix) return tl::unexpected(std::move(prefix).error().with_context(what));
+  if (!prefix) return std::unexpected(std::move(prefix).error().with_context(what));
   return prefix;
 }
 

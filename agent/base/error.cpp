@@ -4,7 +4,7 @@
 
 namespace zq {
 
-tl::unexpected<Error> fail_errno(int error_number, std::string_view what) {
+std::unexpected<Error> fail_errno(int error_number, std::string_view what) {
   return fail(ErrorCode::kKernel, "{}: {}", what, std::generic_category().message(error_number));
 }
 

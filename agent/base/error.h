@@ -2,19 +2,12 @@
 // of third-party libraries are converted at the call site and never leave a module.
 #pragma once
 
-// Makes it an error to drop a Result or a Status; write (void) to ignore one on purpose. The attribute must precede the
-// library's definition, so no other file includes tl/expected.hpp.
-namespace tl {
-template <class T, class E>
-class [[nodiscard]] expected;  // NOLINT(readability-identifier-naming)
-}  // namespace tl
-
 #include <fmt/format.h>
 
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 
 namespace zq {
@@ -48,17 +41,18 @@ struct [[nodiscard]] Error {
   }
 };
 
+// It is an error to drop a Result or a Status; write (void) to ignore one on purpose.
 template <class T>
-using Result = tl::expected<T, Error>;
+using Result = std::expected<T, Error>;
 using Status = Result<void>;
 
 template <class... Args>
-[[nodiscard]] tl::unexpected<Error> fail(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
-  return tl::unexpected<Error>(Error{code, fmt::format(format, std::forward<Args>(args)...)});
+[[nodiscard]] std::unexpected<Error> fail(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
+  return std::unexpected<Error>(Error{code, fmt::format(format, std::forward<Args>(args)...)});
 }
 
 // Returns a kKernel error with errno's text appended: "WHAT: No such device".
-[[nodiscard]] tl::unexpected<Error> fail_errno(int error_number, std::string_view what);
+[[nodiscard]] std::unexpected<Error> fail_errno(int error_number, std::string_view what);
 
 }  // namespace zq
 
@@ -66,14 +60,14 @@ template <class... Args>
 #define ZQ_CONCAT(a, b) ZQ_CONCAT_INNER(a, b)
 
 // Evaluates a Status or Result expression and, if it failed, returns its error from the enclosing function.
-#define ZQ_RETURN_IF_ERROR(expression)                                                                               \
-  do {                                                                                                               \
-    if (auto zq_status = (expression); !zq_status) return tl::unexpected<::zq::Error>(std::move(zq_status).error()); \
+#define ZQ_RETURN_IF_ERROR(expression)                                                                                \
+  do {                                                                                                                \
+    if (auto zq_status = (expression); !zq_status) return std::unexpected<::zq::Error>(std::move(zq_status).error()); \
   } while (false)
 
 // ZQ_TRY(auto value, expression): declares `value` from a Result, or returns its error.
 #define ZQ_TRY(declaration, expression) ZQ_TRY_IMPL(ZQ_CONCAT(zq_result_, __LINE__), declaration, expression)
-#define ZQ_TRY_IMPL(name, declaration, expression)                        \
-  auto name = (expression);                                               \
-  if (!name) return tl::unexpected<::zq::Error>(std::move(name).error()); \
+#define ZQ_TRY_IMPL(name, declaration, expression)                         \
+  auto name = (expression);                                                \
+  if (!name) return std::unexpected<::zq::Error>(std::move(name).error()); \
   declaration = std::move(*name)

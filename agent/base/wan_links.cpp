@@ -130,7 +130,7 @@ std::string to_text(const WanConfig& config) {
 Result<WanConfig> parse_wan_config(std::string_view text) {
   try {
     auto config = read_config(parse_json(text));
-    if (!config) return tl::unexpected(std::move(config).error().with_context("invalid WAN link configuration"));
+    if (!config) return std::unexpected(std::move(config).error().with_context("invalid WAN link configuration"));
     return config;
   } catch (const json::exception& error) {
     return fail(ErrorCode::kInput, "invalid WAN link configuration: {}", error.what());

@@ -194,7 +194,7 @@ Result<std::optional<Jq::Mistake>> Jq::check() {
     }
   }
   child_.reset();
-  if (!mistake || whole.error().code != ErrorCode::kInput) return tl::unexpected(whole.error());
+  if (!mistake || whole.error().code != ErrorCode::kInput) return std::unexpected(whole.error());
   return mistake;
 }
 

@@ -48,7 +48,7 @@ class DescribedClient : public WriteTarget {
   }
   Status clean(const std::string& start) override {
     for (const char* const op : {"clean", "delete"}) {
-      if (contains(spec().operations(), op)) return call(start, {{"op", op}}).map([](const auto&) {});
+      if (contains(spec().operations(), op)) return call(start, {{"op", op}}).transform([](const auto&) {});
     }
     return {};
   }
@@ -149,7 +149,7 @@ class TemplateClient final : public DescribedClient {
 
   Result<json> evaluate(const std::string& expression, const json& input) {
     if (expression.empty()) return json();
-    return jq_.evaluate(expression, input.dump()).map_error([&](Error error) {
+    return jq_.evaluate(expression, input.dump()).transform_error([&](Error error) {
       error.code = error.code == ErrorCode::kInput ? ErrorCode::kUnavailable : ErrorCode::kInternal;
       return std::move(error).with_context(fmt::format("cannot evaluate '{}'", expression));
     });

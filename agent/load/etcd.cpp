@@ -65,7 +65,7 @@ std::string lease_id_of(const std::string& prefix) {
 // Takes the error with this text for a success.
 Status tolerate(const Result<json>& reply, std::string_view error) {
   if (reply || reply.error().message.find(error) != std::string::npos) return {};
-  return tl::unexpected(reply.error());
+  return std::unexpected(reply.error());
 }
 
 struct EtcdSettings {
@@ -87,11 +87,11 @@ class EtcdTarget : public WriteTarget {
       case OperationKind::kCas:
         return write(key, operation);
       case OperationKind::kRead:
-        return get(key, settings_.serializable && shares_keys(operation.client)).map([&](const auto& value) {
+        return get(key, settings_.serializable && shares_keys(operation.client)).transform([&](const auto& value) {
           operation.value = value;
         });
       case OperationKind::kDelete:
-        return call("kv/deleterange", {{"key", key}}).and_then(revision_of).map([](std::int64_t) {});
+        return call("kv/deleterange", {{"key", key}}).and_then(revision_of).transform([](std::int64_t) {});
       case OperationKind::kReadLocal:
         break;
       case OperationKind::kEvent:
@@ -308,7 +308,7 @@ class EtcdTarget : public WriteTarget {
     if (!reply && asks_for_login(reply.error().message)) rejects_basic_ = true;
     // If etcd needs no login, the credentials may be those of a proxy.
     if (!reply && reply.error().message.find("authentication is not enabled") == std::string::npos)
-      return tl::unexpected(reply.error());
+      return std::unexpected(reply.error());
     token_ = reply ? reply->value("token", "") : "";
     return {};
   }

@@ -110,7 +110,7 @@ void add_sweep(CLI::App& app, int& exit_code) {
   command->callback([options, &exit_code] {
     const auto swept = sweep_writes(*options);
     for (const std::string& prefix : swept.value_or(std::vector<std::string>())) fmt::print("{}\n", prefix);
-    exit_code = finish(swept.map([](const auto&) {}));
+    exit_code = finish(swept.transform([](const auto&) {}));
   });
 }
 

@@ -49,7 +49,7 @@ class PostgresTarget : public WriteTarget {
     const auto rows = query(statement, parameters);
     if (!rows) {
       primary_.reset();
-      return tl::unexpected<Error>(rows.error());
+      return std::unexpected<Error>(rows.error());
     }
     if (PQntuples(rows->get()) > 0) operation.value = PQgetvalue(rows->get(), 0, 0);
     return {};
@@ -231,7 +231,7 @@ class PostgresTarget : public WriteTarget {
     std::vector<pollfd> socket{{.fd = PQsocket(primary_.get()), .events = events, .revents = 0}};
     return wait(socket);
   }
-  [[nodiscard]] tl::unexpected<Error> broken() const {
+  [[nodiscard]] std::unexpected<Error> broken() const {
     return fail(ErrorCode::kUnavailable, "{}", first_line(PQerrorMessage(primary_.get())));
   }
 

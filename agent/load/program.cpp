@@ -92,7 +92,7 @@ Status ClientProgram::send(json request, Nanos timeout) {
     SubprocessOptions child = client_child(command_);
     child.is_offline = is_offline_;
     Result<Coprocess> started = Coprocess::start(std::move(child));
-    if (!started) return tl::unexpected(std::move(started).error().with_context("must be executable for all users"));
+    if (!started) return std::unexpected(std::move(started).error().with_context("must be executable for all users"));
     process_ = std::move(*started);
   }
   request["id"] = ++last_id_;
@@ -105,7 +105,7 @@ Status ClientProgram::send(json request, Nanos timeout) {
 Result<std::optional<ClientReply>> ClientProgram::receive() {
   const Result<std::optional<std::string>> line = process_->receive();
   if (line && !line->has_value()) return std::optional<ClientReply>();
-  ZQ_TRY(ClientReply reply, read_reply(line.map([](const std::optional<std::string>& text) { return *text; })));
+  ZQ_TRY(ClientReply reply, read_reply(line.transform([](const std::optional<std::string>& text) { return *text; })));
   return std::optional(std::move(reply));
 }
 

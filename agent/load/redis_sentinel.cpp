@@ -44,7 +44,7 @@ std::string text_of(const redisReply* reply) {
 
 // Redis does not replicate ACLs, so a new master may deny what the old one allowed. That breaks this client, and is no
 // outage of the store.
-tl::unexpected<Error> redis_refusal(const redisReply* reply) {
+std::unexpected<Error> redis_refusal(const redisReply* reply) {
   const std::string text = text_of(reply);
   return fail(text.starts_with("NOPERM") ? ErrorCode::kInternal : ErrorCode::kUnavailable, "Redis: {}", text);
 }
@@ -68,9 +68,10 @@ class RedisTarget : public WriteTarget {
       if (operation.client == ClientKind::kWrites && !has_room_) ZQ_RETURN_IF_ERROR(require_room());
       if (operation.client == ClientKind::kWrites && options_.written) options_.written->insert(key);
       const std::string seconds = std::to_string(std::chrono::seconds(kKeptFor).count());
-      return call_master({"SET", key, *operation.value, "EX", seconds}, REDIS_REPLY_STATUS).map(discard);
+      return call_master({"SET", key, *operation.value, "EX", seconds}, REDIS_REPLY_STATUS).transform(discard);
     }
-    if (operation.kind == OperationKind::kDelete) return call_master({"DEL", key}, REDIS_REPLY_INTEGER).map(discard);
+    if (operation.kind == OperationKind::kDelete)
+      return call_master({"DEL", key}, REDIS_REPLY_INTEGER).transform(discard);
     if (operation.kind != OperationKind::kRead) return WriteTarget::perform(operation);
     ZQ_TRY(const RedisReply reply, call_master({"MGET", key}, REDIS_REPLY_ARRAY));
     if (reply->elements != 1) return redis_refusal(reply.get());
@@ -123,7 +124,7 @@ class RedisTarget : public WriteTarget {
     return wait_for(socket, deadline, options_.stop, "Redis");
   }
 
-  static tl::unexpected<Error> broken(const RedisConnection& connection) {
+  static std::unexpected<Error> broken(const RedisConnection& connection) {
     return fail(ErrorCode::kUnavailable, "Redis: {}", static_cast<const char*>(connection->errstr));
   }
 
@@ -215,7 +216,7 @@ class RedisTarget : public WriteTarget {
     ZQ_RETURN_IF_ERROR(keep_connected());
     const Result<RedisReply> reply = call(server_, {"INFO", "memory"});
     if (!reply) server_.reset();
-    if (!reply && reply.error().code != ErrorCode::kUnavailable) return tl::unexpected(reply.error());
+    if (!reply && reply.error().code != ErrorCode::kUnavailable) return std::unexpected(reply.error());
     // A proxy or an ACL may refuse the command, and some proxies then close the connection.
     const std::string info = reply ? text_of(reply->get()) : "";
     const std::uint64_t limit = number_in_info(info, "maxmemory"), used = number_in_info(info, "used_memory");

@@ -186,7 +186,7 @@ class WritingClient : public RunningClient {
     acknowledged_.push_back(write.outcome == OperationOutcome::kOk);
     // A login may allow writes but not reads.
     if (acknowledged_.back() && !client.is_tested())
-      client.note_test(client.target().read(name).map([](const auto&) {}));
+      client.note_test(client.target().read(name).transform([](const auto&) {}));
     return options_.interval;
   }
 

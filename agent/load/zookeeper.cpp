@@ -94,7 +94,7 @@ void on_session(zhandle_t*, int type, int state, const char*, void* context) {
 
 void ignore_log(const char*) {}
 
-tl::unexpected<Error> fail_code(int code) {
+std::unexpected<Error> fail_code(int code) {
   return fail(code == ZNONODE ? ErrorCode::kNotFound : ErrorCode::kUnavailable, "ZooKeeper: {}", zerror(code));
 }
 
@@ -112,7 +112,7 @@ class ZooKeeperTarget : public WriteTarget {
     ZQ_RETURN_IF_ERROR(connect(deadline));
     operation.session = sessions_;
     const std::string path = path_of(operation.key);
-    if (operation.kind == OperationKind::kDelete) return delete_key(path).map([](const auto&) {});
+    if (operation.kind == OperationKind::kDelete) return delete_key(path).transform([](const auto&) {});
     if (operation.kind == OperationKind::kEvent) return next_event(path, operation);
     if (operation.kind == OperationKind::kRead) {
       // A server that lags would make an expiry look late.
@@ -212,7 +212,7 @@ class ZooKeeperTarget : public WriteTarget {
       operation.value = reply->value;
       operation.revision = reply->stat.mzxid;
     }
-    return reply.map([](const auto&) {});
+    return reply.transform([](const auto&) {});
   }
 
   // The lock is an ephemeral znode. A follower reports a session's activity to the leader only with its next ping, so

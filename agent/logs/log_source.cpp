@@ -63,7 +63,7 @@ class LogFile final : public LogSource {
       was_missing_ = true;
       if (file_) return read_added();  // a rotation has only renamed it so far
     }
-    if (!current) return tl::unexpected(current.error());
+    if (!current) return std::unexpected(current.error());
     return file_ ? follow(std::move(*current)) : start(std::move(*current));
   }
 
@@ -154,7 +154,7 @@ class UnitLog final : public LogSource {
     }
     ZQ_RETURN_IF_ERROR(rule_(unit_));
     if (!reader_) reader_.emplace(start());
-    if (!reader_->has_value()) return tl::unexpected(reader_->error());
+    if (!reader_->has_value()) return std::unexpected(reader_->error());
     const ssize_t size = ::read(output_.get(), buffer_.data(), buffer_.size());
     if (size == 0) return fail(ErrorCode::kUnavailable, "journalctl has exited; the agent's log has its message");
     const auto added = static_cast<std::size_t>(std::max<ssize_t>(size, 0));

@@ -15,7 +15,7 @@
 namespace zq {
 namespace {
 
-tl::unexpected<Error> failed(const std::string& path, int error) {
+std::unexpected<Error> failed(const std::string& path, int error) {
   return fail(error == ENOENT ? ErrorCode::kNotFound : ErrorCode::kKernel, "{}: cannot be read: {}", path,
               std::generic_category().message(error));
 }

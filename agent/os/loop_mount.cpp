@@ -119,7 +119,7 @@ Result<bool> LoopMount::thaw_unmounted() const {
     ZQ_RETURN_IF_ERROR(mount_loop(device, folder));
     const Result<VerifiedMount> frozen = VerifiedMount::open(*this);
     (void)::umount2(folder.c_str(), MNT_DETACH);
-    if (!frozen) return tl::unexpected(frozen.error());
+    if (!frozen) return std::unexpected(frozen.error());
     ZQ_TRY(const bool was_frozen, frozen->thaw());
     if (was_frozen) return true;
   }

@@ -61,7 +61,7 @@ Result<UniqueFd> open_netns(const std::string& name_or_path) {
 Result<std::uint64_t> netns_number(std::uint64_t inode) {
   // Inode numbers repeat across machines, so mix in the boot ID.
   static const Result<std::string> boot_id = current_boot_id();
-  if (!boot_id) return tl::unexpected(boot_id.error());
+  if (!boot_id) return std::unexpected(boot_id.error());
   std::uint64_t number = 0xcbf29ce484222325;  // FNV-1a
   for (const char byte : fmt::format("{}\n{}", *boot_id, inode)) {
     number = (number ^ static_cast<unsigned char>(byte)) * 0x100000001b3;

@@ -269,7 +269,7 @@ Result<Goodput> Throughput::measure(const IpAddress& peer, Nanos length) {
   under_way_.erase(peer);
   idle_.notify_all();
   if (!result) {
-    return tl::unexpected(std::move(result).error().with_context("throughput to " + peer.to_string()));
+    return std::unexpected(std::move(result).error().with_context("throughput to " + peer.to_string()));
   }
   return result;
 }

@@ -112,7 +112,9 @@ IpAddress far_end(const Orphan& orphan) {
 }
 
 Status end_orphan(NetlinkSocket& socket, const Orphan& orphan) {
-  return socket.request(diag_message(SOCK_DESTROY, NLM_F_ACK, orphan)).removed("ending a connection").map([](bool) {});
+  return socket.request(diag_message(SOCK_DESTROY, NLM_F_ACK, orphan))
+      .removed("ending a connection")
+      .transform([](bool) {});
 }
 
 Status end_orphans_to(const NodeAddresses& addresses) {

@@ -162,7 +162,7 @@ Status revert_after_agent_exit(const std::string& state_dir, const std::string& 
     }
     // The agent was uninstalled, together with its on-disk journal of faults to revert.
     if (::access(state_dir.c_str(), F_OK) != 0 && errno == ENOENT) return {};
-    if (mono_now() > deadline) return tl::unexpected(done.error());
+    if (mono_now() > deadline) return std::unexpected(done.error());
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }
 }

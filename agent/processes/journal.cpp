@@ -25,7 +25,7 @@ Result<std::optional<ProcessJournal>> read_process_journal(const std::string& st
   const std::string path = journal_path(state_dir);
   auto text = read_file(path);
   if (!text && text.error().code == ErrorCode::kNotFound) return std::optional<ProcessJournal>();
-  if (!text) return tl::unexpected(std::move(text).error());
+  if (!text) return std::unexpected(std::move(text).error());
   const auto damaged = [&](const std::string& why) {
     return fail(ErrorCode::kInput,
                 "{} is damaged ({}): look for paused cgroups and stopped units on this node, then "
@@ -88,7 +88,7 @@ Result<std::vector<std::string>> revert_process_journal(const std::string& state
     for (const auto& undo_record : journal->undo_records) {
       if (auto line = revert_record(undo_record); !line) {
         rest.undo_records.push_back(undo_record);
-        failed = tl::unexpected(std::move(line).error());
+        failed = std::unexpected(std::move(line).error());
       } else if (!line->empty()) {
         done.push_back(*line);
       }

@@ -35,7 +35,7 @@ std::multiset<std::string> running_commands() {
 void add_newcomers(KillTarget& target, const std::vector<std::string>& known) {
   const auto node_containers = find_node_containers();
   if (!node_containers) {
-    target.status = tl::unexpected(node_containers.error());
+    target.status = std::unexpected(node_containers.error());
     return;
   }
   for (const std::string& name : *node_containers) {
@@ -62,9 +62,9 @@ void silence(const std::vector<int>& processes, std::vector<KillTarget>& targets
   if (silenced) return;
   for (KillTarget& target : targets) {
     if (!target.powerless || !target.status) continue;
-    target.status = tl::unexpected(Error(silenced.error())
-                                       .with_context("the processes were killed, but their connections could not be "
-                                                     "closed silently, so the power loss could not be simulated"));
+    target.status = std::unexpected(Error(silenced.error())
+                                        .with_context("the processes were killed, but their connections could not be "
+                                                      "closed silently, so the power loss could not be simulated"));
   }
 }
 

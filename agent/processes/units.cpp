@@ -123,7 +123,7 @@ Result<Units> Units::connect() {
   } else {
     bus = open_bus("unix:path=/run/dbus/system_bus_socket", true);
   }
-  if (!bus) return tl::unexpected(std::move(bus).error());
+  if (!bus) return std::unexpected(std::move(bus).error());
   Units units(std::move(*bus));
   // sd-bus connects asynchronously, so make a first request to detect a failure now.
   ZQ_RETURN_IF_ERROR(units.version());

@@ -39,7 +39,7 @@ Result<UniqueFd> copy_secret(const std::string& path) {
   const std::string real = path.starts_with("~/") ? home() + path.substr(1) : path;
   const auto text = read_file(real);
   if (!text && text.error().code == ErrorCode::kNotFound) return UniqueFd();
-  if (!text) return tl::unexpected<Error>(text.error());
+  if (!text) return std::unexpected<Error>(text.error());
   return private_file(*text);
 }
 

@@ -36,7 +36,7 @@ void CleanupResult::add(Result<std::vector<std::string>> step) {
   if (step) {
     lines.insert(lines.end(), step->begin(), step->end());
   } else if (status) {
-    status = tl::unexpected(std::move(step).error());
+    status = std::unexpected(std::move(step).error());
   }
 }
 
@@ -46,7 +46,7 @@ CleanupResult restore_processes(const std::string& state_dir) {
     cleaned.add(revert_process_journal(state_dir));
   }
   for (const std::string& name : orphaned_pauses()) {
-    cleaned.add(revert_record({ProcessUndoRecord::What::kPaused, name, MonoTime{}}).map([](std::string line) {
+    cleaned.add(revert_record({ProcessUndoRecord::What::kPaused, name, MonoTime{}}).transform([](std::string line) {
       return std::vector{std::move(line)};
     }));
   }
@@ -58,7 +58,7 @@ CleanupResult clean_node(const std::string& state_dir) {
   UniqueFd lock;
   if (std::error_code error; fs::exists(state_dir, error)) {
     auto locked = lock_state_dir(state_dir);
-    if (!locked) return {{}, tl::unexpected(std::move(locked).error())};
+    if (!locked) return {{}, std::unexpected(std::move(locked).error())};
     lock = std::move(*locked);
   }
   // Remove leftover network faults first, because stopped units may need the network to start.

@@ -51,29 +51,30 @@ Abilities try_all(const std::string& load_program) {
   if (of_kernel.empty() || !std::ranges::all_of(of_kernel, &Capability::present)) of_kernel = capability_report();
   Abilities tried{of_kernel, missing_capabilities()};
   std::vector<Capability>& all = tried.capabilities;
-  all.push_back(capability_of(
-      capability::kLoadProgram,
-      try_load_program(load_program).map([&] { return load_program + ": service, write, launch and bulk clients"; }),
-      "this node cannot run clients (requests, test writes, task launches or bulk TCP traffic)"));
+  all.push_back(
+      capability_of(capability::kLoadProgram, try_load_program(load_program).transform([&] {
+        return load_program + ": service, write, launch and bulk clients";
+      }),
+                    "this node cannot run clients (requests, test writes, task launches or bulk TCP traffic)"));
   all.push_back(capability_of(capability::kFreezer,
-                              try_freezer().map([] { return std::string("cgroup 2: processes can be paused"); }),
+                              try_freezer().transform([] { return std::string("cgroup 2: processes can be paused"); }),
                               "processes of this node cannot be paused"));
   auto units = Units::connect();
-  const auto version = units ? units->version() : tl::unexpected(units.error());
-  all.push_back(capability_of(capability::kSystemd, version.map([](const std::string& number) {
+  const auto version = units ? units->version() : std::unexpected(units.error());
+  all.push_back(capability_of(capability::kSystemd, version.transform([](const std::string& number) {
     return fmt::format("systemd {}: units", number);
   }),
                               "process faults on this node can target cgroups, but not systemd units"));
-  all.push_back(capability_of(capability::kPodNetwork, list_translated_connections().map([](const auto&) {
+  all.push_back(capability_of(capability::kPodNetwork, list_translated_connections().transform([](const auto&) {
     return std::string("network faults can select pods");
   }),
                               "network faults cannot select pods"));
-  all.push_back(capability_of(capability::kPodProcesses, check_guardian_survives().and_then(try_freezer).map([] {
+  all.push_back(capability_of(capability::kPodProcesses, check_guardian_survives().and_then(try_freezer).transform([] {
     return std::string("pods can be killed, stopped and paused");
   }),
                               "pods cannot be killed, stopped or paused"));
   all.push_back(capability_of(capability::kHost,
-                              check_on_host().map([] { return std::string("the agent does not run in a pod"); }),
+                              check_on_host().transform([] { return std::string("the agent does not run in a pod"); }),
                               "it cannot act on the kubelet, the container runtime or the whole node"));
   return tried;
 }

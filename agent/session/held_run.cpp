@@ -307,7 +307,7 @@ Result<RunLeftovers> HeldRun::let_go() {
   route_watch_.reset();
   device_watch_.reset();
   if (auto detached = gate.detach(); !detached) {
-    return tl::unexpected(std::move(detached).error().with_context(
+    return std::unexpected(std::move(detached).error().with_context(
         fmt::format("run {}: the faults are healed, but zonequake's packet filter cannot be removed", name())));
   }
   RunLeftovers remains{
@@ -330,7 +330,7 @@ Status HeldRun::follow_devices() {
   for (const Uplink& device : fresh.uplinks) {
     if (auto added = gate.add_uplink(device); !added) {
       if (has_gone(device)) continue;
-      return tl::unexpected(std::move(added).error().with_context(
+      return std::unexpected(std::move(added).error().with_context(
           fmt::format("cannot attach zonequake's packet filter to the new interface {}", device.device)));
     }
     ZQ_RETURN_IF_ERROR(monitor_->add(device));
@@ -349,7 +349,7 @@ Status HeldRun::add_backstops(const std::vector<Backstop>& backstops) {
     const Uplink& tunnel = backstop.tunnel;
     if (auto added = gate.add_backstop(backstop); !added) {
       if (has_gone(tunnel)) continue;
-      return tl::unexpected(std::move(added).error().with_context(
+      return std::unexpected(std::move(added).error().with_context(
           fmt::format("cannot attach zonequake's packet filter to {}", tunnel.device)));
     }
     ZQ_RETURN_IF_ERROR(monitor_->add(tunnel));

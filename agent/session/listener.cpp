@@ -43,7 +43,7 @@ Status check_tcp(const std::string& address) {
     return fail(ErrorCode::kInput, "--listen {}: expected unix:/path or HOST:PORT", address);
   }
   if (const auto ip = IpAddress::parse(endpoint->host); !ip) {
-    return tl::unexpected(Error(ip.error()).with_context("--listen " + address));
+    return std::unexpected(Error(ip.error()).with_context("--listen " + address));
   }
   return {};
 }
@@ -57,7 +57,7 @@ Status check_identity(const std::string& identity) {
                 pem.error().message);
   }
   auto certificate = read_certificate(*pem);
-  if (!certificate) return tl::unexpected(std::move(certificate).error().with_context(identity));
+  if (!certificate) return std::unexpected(std::move(certificate).error().with_context(identity));
   if (certificate->identity.role != Role::kAgent) {
     return fail(ErrorCode::kInput, "{}: the certificate belongs to {}, an {}; expected an agent's", identity,
                 certificate->identity.name, to_string(certificate->identity.role));

@@ -294,7 +294,7 @@ class AgentService final : public zonequake::Agent::Service {
             outcome ? grpc::Status::OK : to_status(outcome.error()));
     };
     if (!query_session) {
-      audit_queries(tl::unexpected(query_session.error()));
+      audit_queries(std::unexpected(query_session.error()));
       return to_status(query_session.error());
     }
     Observer& observer = (*query_session)->observer;
@@ -307,7 +307,7 @@ class AgentService final : public zonequake::Agent::Service {
     Thread reader([&] {
       do {
         const MutexLock lock(running.mutex);
-        refused = may_observe(*context, set, share).map([](const Caller&) {});
+        refused = may_observe(*context, set, share).transform([](const Caller&) {});
         audit_queries(refused);
         if (!refused || set.hangs_up()) break;
         running.queries = set;

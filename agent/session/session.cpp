@@ -271,7 +271,7 @@ Result<zonequake::LoadReply> Session::load(const zonequake::LoadRequest& request
   if (const Status loaded = run->load(std::move(schedule)); !loaded) {
     lock.unlock();
     (void)processes->schedule({});
-    return tl::unexpected(loaded.error());
+    return std::unexpected(loaded.error());
   }
   run->plan_disconnection(std::move(plan));
   disconnection_ = request.disconnection();

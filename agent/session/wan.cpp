@@ -35,7 +35,7 @@ bool wait_for_signal(const UniqueFd& signals) {
 Result<WanConfig> read_config(const std::string& path) {
   ZQ_TRY(const std::string text, read_file(path));
   auto config = parse_wan_config(text);
-  if (!config) return tl::unexpected(std::move(config).error().with_context("--config " + path));
+  if (!config) return std::unexpected(std::move(config).error().with_context("--config " + path));
   return config;
 }
 

@@ -111,7 +111,7 @@ Status TomlReport::status() const {
   if (sorted.size() > kMostProblems) {
     text += fmt::format("\n{}: and {} more problems", sorted.front().position.file, sorted.size() - kMostProblems);
   }
-  return tl::unexpected<Error>(Error{ErrorCode::kInput, std::move(text)});
+  return std::unexpected<Error>(Error{ErrorCode::kInput, std::move(text)});
 }
 
 TomlTable::TomlTable(const TomlValue& value, std::string title, TomlReport& report)

@@ -18,7 +18,7 @@ Status list_workloads(Cluster& cluster, AgentUse agents) {
   const auto testbed = running_testbed(cluster, "its workloads must run before they can be listed, so ");
   // The apps of a file can be planned as they are, and a recipe may be about to deploy them.
   if (has_all_apps && (agents == AgentUse::kNone || !testbed)) return {};
-  if (!testbed) return tl::unexpected(testbed.error());
+  if (!testbed) return std::unexpected(testbed.error());
   const std::size_t printed = cluster.warnings.size();
   for (const Platform* const platform : platforms_of(cluster))
     ZQ_RETURN_IF_ERROR(platform->add_workloads(cluster, testbed->get(), agents));

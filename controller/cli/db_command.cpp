@@ -209,7 +209,7 @@ Result<int> push(const StoreArguments& arguments) {
   for (const RunIdentity& run : runs) {
     const Result<MergedRun> pushed = server.push(store, run, arguments.logs);
     if (!pushed) {
-      status = tl::unexpected<Error>(pushed.error());
+      status = std::unexpected<Error>(pushed.error());
       break;
     }
     if (pushed->outcome == MergeOutcome::kAdded) ++added;

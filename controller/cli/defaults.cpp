@@ -107,7 +107,7 @@ Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) 
   // default_db() ignores an invalid zonequake.toml, so fail here rather than silently use the wrong results file.
   const CLI::Option* const db = command.get_option_no_throw("--db");
   if (db != nullptr && db->empty() && std::getenv("ZONEQUAKE_DB") == nullptr && !defaults())
-    return tl::unexpected(defaults().error());
+    return std::unexpected(defaults().error());
   CLI::Option* const cluster = command.get_option_no_throw("--cluster");
   if (cluster == nullptr || !cluster->empty()) return {};
   // A command that needs no cluster may still take a context for one.

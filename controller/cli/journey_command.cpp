@@ -80,7 +80,7 @@ Result<ServiceReport> run_one_journey(const Cluster& cluster, const Testbed* tes
   if (seen && seen->outcome() == zonequake::Observation::FAILED)
     seen = fail(ErrorCode::kUnavailable, "{}", seen->error());
   if (!seen)
-    return tl::unexpected(std::move(seen).error().with_context(fmt::format("cannot try service '{}'", service.name)));
+    return std::unexpected(std::move(seen).error().with_context(fmt::format("cannot try service '{}'", service.name)));
   mask_kept_tokens(service, *seen->mutable_service());
   return seen->service();
 }
@@ -134,7 +134,8 @@ void print_journey(const ServiceSpec& service, const ServiceReport& report) {
                styled(service.name + (exchange->step().empty() ? "" : ": ") + exchange->step(), Style::kStrong, color));
     print_quoted(">", exchange->request(), exchange->request().size());
     print_quoted("<", exchange->response(), kLinesOfBodyShown);
-    for (const auto& [name, value] : std::map(exchange->kept().begin(), exchange->kept().end()))
+    for (const auto& [name, value] :
+         std::map<std::string, std::string>(exchange->kept().begin(), exchange->kept().end()))
       print_quoted("=", name + ": " + value, 1);
     if (!exchange->failure().empty()) print_quoted("!", exchange->failure(), 1);
     fmt::print("\n");
@@ -202,7 +203,8 @@ Result<int> try_journeys(const JourneyArguments& arguments) {
         error.message += "; its test write may stay, with a value that begins with zonequake";
       return error;
     };
-    ZQ_TRY(const ServiceReport report, run_once_started(cluster, target.get(), service).map_error(with_leftovers));
+    ZQ_TRY(const ServiceReport report,
+           run_once_started(cluster, target.get(), service).transform_error(with_leftovers));
     all_work = all_work && problem_of_journey(report).empty();
     all.push_back(journey_json(service, report));
     if (!arguments.json) print_journey(service, report);

@@ -144,7 +144,7 @@ Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::
   std::map<std::string, std::string> leaders;
   for (const auto& [name, node] : pairs) {
     auto system = find_system_by(cluster, name);
-    if (!system) return tl::unexpected(std::move(system).error().with_context(kOption));
+    if (!system) return std::unexpected(std::move(system).error().with_context(kOption));
     ZQ_TRY(const NodeSet able, possible_leaders(cluster, **system));
     if (std::ranges::none_of(able, [&](NodeId id) { return cluster.nodes[id].name == node; })) {
       return fail(ErrorCode::kInput, "{}: node '{}' cannot be the leader of {}; possible leaders: {}", kOption, node,

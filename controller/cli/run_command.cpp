@@ -157,7 +157,7 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
     if (part.experiments.empty()) continue;
     auto target = open_target(part.variant.testbed, part.cluster);
     if (!target && arguments.variants.given())
-      return tl::unexpected(std::move(target).error().with_context("variant " + part.variant.name));
+      return std::unexpected(std::move(target).error().with_context("variant " + part.variant.name));
     ZQ_TRY(part.target, std::move(target));
   }
   return parts;

@@ -286,7 +286,7 @@ class SurviveCommand {
   Status print_json(nlohmann::json document, const Survival& survival, const Store& store) const {
     for (const SurvivalRun& run : survival.runs) {
       if (arguments_.listen.logs != LogDetail::kWhole) break;
-      ZQ_TRY(document["logs"][std::to_string(run.id)], recorded_logs(store, run.id).map(logs_json));
+      ZQ_TRY(document["logs"][std::to_string(run.id)], recorded_logs(store, run.id).transform(logs_json));
     }
     fmt::print("{}\n", json_indented(document));
     return {};

@@ -57,7 +57,7 @@ Status ClusterLab::check(const std::string& file) const {
   ZQ_RETURN_IF_ERROR(check_against(experiment, target_.cluster()));
   std::map<std::string, double> bounds = subject_.bounds;
   bounds.erase("replicas");  // the planner counts them itself
-  return plan_for_any_leader(experiment, target_.cluster(), bounds).map([](const auto&) {});
+  return plan_for_any_leader(experiment, target_.cluster(), bounds).transform([](const auto&) {});
 }
 
 Result<RunOutcome> ClusterLab::run_file(const TrialKey& key, const std::string& file, bool brisk,

@@ -228,7 +228,7 @@ Result<std::vector<Authority::IssuedIdentity>> Authority::issued() const {
     for (const std::string& path : paths) {
       ZQ_TRY(const std::string pem, read_file(path));
       auto certificate = read_certificate(pem);
-      if (!certificate) return tl::unexpected(std::move(certificate).error().with_context(path));
+      if (!certificate) return std::unexpected(std::move(certificate).error().with_context(path));
       all.push_back({std::move(*certificate), path});
     }
   }

@@ -71,7 +71,7 @@ struct FleetSession::Connection {
     return {};
   }
 
-  [[nodiscard]] tl::unexpected<Error> failure(const grpc::Status& status, const CallOptions& options) const {
+  [[nodiscard]] std::unexpected<Error> failure(const grpc::Status& status, const CallOptions& options) const {
     if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "{}: {}", node, kStopped);
     if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
       return fail(ErrorCode::kTimeout, "the agent of {} at {} did not answer within {}", node, address,
@@ -87,7 +87,7 @@ struct FleetSession::Connection {
     for (const Connection& agent : agents) {
       const Status callable = agent.check_callable();
       results.emplace_back(callable ? fail(ErrorCode::kNotFound, "the agent of {} was not queried", agent.node)
-                                    : tl::unexpected(callable.error()));
+                                    : std::unexpected(callable.error()));
     }
     return results;
   }

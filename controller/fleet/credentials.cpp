@@ -128,7 +128,7 @@ Result<Certificate> own_certificate() {
                 pem.error().message);
   }
   auto certificate = read_certificate(*pem);
-  if (!certificate) return tl::unexpected(std::move(certificate).error().with_context(path));
+  if (!certificate) return std::unexpected(std::move(certificate).error().with_context(path));
   const auto& [role, name] = certificate->identity;
   if (role == Role::kAgent) {
     return fail(ErrorCode::kInput, "cannot use {} as the controller's identity: it belongs to the agent of {}", path,
@@ -217,7 +217,7 @@ Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& nod
   }
   if (!tls_) {
     auto identity = load_own_certificate();
-    if (!identity) return tl::unexpected(std::move(identity).error().with_context(node));
+    if (!identity) return std::unexpected(std::move(identity).error().with_context(node));
     tls_ = make_credentials(*identity);
   }
   return grpc::CreateCustomChannel(address, tls_, arguments);

@@ -537,7 +537,7 @@ class FleetSession::Meters final : public FaultMeters {
     PerAgent<double> results;
     for (const auto& reply : replies) {
       if (!reply) {
-        results.emplace_back(tl::unexpected(reply.error()));
+        results.emplace_back(std::unexpected(reply.error()));
       } else if (reply->took_ns() <= 0) {
         results.emplace_back(fail(ErrorCode::kUnavailable, "no data was sent"));
       } else {
@@ -655,7 +655,7 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
                         connections_[i].node, *unix_path(addresses[i]));
     } else if (replies[i]) {
       if (Status trusted = check_listener(addresses[i]); !trusted) {
-        replies[i] = tl::unexpected(std::move(trusted).error());
+        replies[i] = std::unexpected(std::move(trusted).error());
       }
     } else if (replies[i].error().code == ErrorCode::kTimeout && !unix_path(addresses[i])) {
       timed_out.push_back(i);

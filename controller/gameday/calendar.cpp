@@ -62,7 +62,7 @@ class CalendarReader {
     const auto each_event = [&](const auto& work) -> Status {
       for (icalcomponent* const event : parts_of(calendar, ICAL_VEVENT_COMPONENT)) {
         if (Status done = work(event); !done) {
-          return tl::unexpected(std::move(done).error().with_context(name_of_event(event)));
+          return std::unexpected(std::move(done).error().with_context(name_of_event(event)));
         }
       }
       return {};
@@ -107,7 +107,7 @@ class CalendarReader {
       }
       for (icalcomponent* const period : parts_of(part)) {
         if (Status known = check(period); !known)
-          return tl::unexpected(std::move(known).error().with_context("a VTIMEZONE"));
+          return std::unexpected(std::move(known).error().with_context("a VTIMEZONE"));
       }
     }
     return {};
@@ -289,7 +289,7 @@ Result<std::vector<CalendarEvent>> read_calendar(const std::string& path, const 
   }
   if (calendars.empty()) return fail(ErrorCode::kInput, "{} contains no calendar", path);
   for (icalcomponent* const calendar : calendars) {
-    if (Status read = reader.read(calendar); !read) return tl::unexpected(std::move(read).error().with_context(path));
+    if (Status read = reader.read(calendar); !read) return std::unexpected(std::move(read).error().with_context(path));
   }
   return reader.take();
 }

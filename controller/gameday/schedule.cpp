@@ -109,7 +109,7 @@ Result<std::string> calendar_expression(const GameDay& day) {
 Result<std::vector<sys_seconds>> next_starts(const GameDay& day, sys_seconds after, std::size_t count) {
   ZQ_TRY(const std::string expression, calendar_expression(day));
   auto starts = elapses(expression, after, count);
-  if (!starts) return tl::unexpected(std::move(starts).error().with_context(day.path));
+  if (!starts) return std::unexpected(std::move(starts).error().with_context(day.path));
   return starts;
 }
 

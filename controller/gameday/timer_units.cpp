@@ -192,7 +192,7 @@ Status install_timer(const TimerUnits& units, const std::string& path) {
   if (installed) return {};
   static_cast<void>(remove_files(path));
   static_cast<void>(systemctl({"daemon-reload"}));
-  return tl::unexpected(std::move(installed).error().with_context("the game day is not scheduled"));
+  return std::unexpected(std::move(installed).error().with_context("the game day is not scheduled"));
 }
 
 Status remove_timer(const std::string& path) {

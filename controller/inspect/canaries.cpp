@@ -129,7 +129,7 @@ Result<CanaryState> Canaries::inspect(const AppSpec& app) {
   for (std::size_t i = 0; i < answers.size(); ++i) {
     const Node& node = cluster_.nodes[queries[i].node];
     if (!answers[i]) {
-      if (answers[i].error().code == ErrorCode::kCancelled) return tl::unexpected(answers[i].error());
+      if (answers[i].error().code == ErrorCode::kCancelled) return std::unexpected(answers[i].error());
       state.silent.push_back(node.name);
       continue;
     }

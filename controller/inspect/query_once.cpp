@@ -112,7 +112,7 @@ std::vector<Result<zonequake::Observation>> query_once(
     else if (stop.stop_requested())
       results.emplace_back(fail(ErrorCode::kCancelled, "stopped by the user"));
     else if (Status names = check_names(query, unknown[query.node]); !names)
-      results.emplace_back(tl::unexpected(std::move(names).error()));
+      results.emplace_back(std::unexpected(std::move(names).error()));
     else if (!health[query.node].blind.empty())
       results.emplace_back(fail(ErrorCode::kUnavailable, "the agent of {}: {}", cluster.nodes[query.node].name,
                                 health[query.node].blind));
@@ -137,7 +137,7 @@ std::vector<Result<zonequake::Observation>> query_from_controller(const std::vec
   std::vector<Result<zonequake::Observation>> answers;
   for (const NodeQuery& query : queries) {
     if (Status known = check_names(query, unknown); !known) {
-      answers.emplace_back(tl::unexpected(std::move(known).error()));
+      answers.emplace_back(std::unexpected(std::move(known).error()));
       continue;
     }
     const Nanos timeout = std::chrono::milliseconds(query.query.timeout_ms());

@@ -25,7 +25,7 @@ std::string reason_in(const Result<zonequake::Observation>& answer) {
 // Fails if the user's credentials are unusable.
 Status list_nodes_of_api(ClusterApi& api, const SystemSpec& system, RollCall& roll) {
   Result<std::vector<Member>> nodes = api.list_nodes(system);
-  if (!nodes && nodes.error().code == ErrorCode::kInput) return tl::unexpected(nodes.error());
+  if (!nodes && nodes.error().code == ErrorCode::kInput) return std::unexpected(nodes.error());
   if (nodes) {
     roll.members[system.name] = std::move(*nodes);
   } else {
@@ -60,7 +60,7 @@ Status query_members(const Cluster& cluster, std::vector<QueriedSystem>& systems
   const auto results = run_queries(queries);
   for (std::size_t i = 0; i < queries.size(); ++i) {
     const Result<zonequake::Observation>& seen = results[i];
-    if (!seen && seen.error().code == ErrorCode::kCancelled) return tl::unexpected(seen.error());
+    if (!seen && seen.error().code == ErrorCode::kCancelled) return std::unexpected(seen.error());
     // A response, such as 401, says more than the refused connection of a query for another role.
     if (!owners[i]->reason || (seen && seen->outcome() == zonequake::Observation::ANSWER))
       owners[i]->reason = reason_in(seen);

@@ -91,7 +91,7 @@ Status resolve_sides(const PlanInput& input, PhaseTargets& targets, ResolvedFaul
   if (!fault.of_processes()) return {};
   auto chosen = process_nodes(input.cluster, fault, sides[0]);
   if (!chosen) {
-    return tl::unexpected(std::move(chosen).error().with_context(fault.position.to_string()));
+    return std::unexpected(std::move(chosen).error().with_context(fault.position.to_string()));
   }
   sides[0] = *std::move(chosen);
   return {};
@@ -151,7 +151,7 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input, const 
       ZQ_RETURN_IF_ERROR(resolve_sides(input, targets[phase], resolved));
       ZQ_TRY(resolved.window, window_of(fault, phase, phases));
       auto scope = resolve_scope(input.cluster, input.experiment, input.pods, fault);
-      if (!scope) return tl::unexpected(std::move(scope).error().with_context(fault.position.to_string()));
+      if (!scope) return std::unexpected(std::move(scope).error().with_context(fault.position.to_string()));
       resolved.scope = *std::move(scope);
       resolved.impact = impact_of(input.cluster, resolved);
       faults.push_back(std::move(resolved));

@@ -41,7 +41,7 @@ Result<std::vector<PlannedPhase>> plan_phases(const PlanInput& input) {
   for (const Phase& phase : input.experiment.phases) {
     auto seconds = evaluate_number(phase.lasts, input.variables);
     if (!seconds) {
-      return tl::unexpected(std::move(seconds).error().with_context(fmt::format("phase '{}', lasts", phase.name)));
+      return std::unexpected(std::move(seconds).error().with_context(fmt::format("phase '{}', lasts", phase.name)));
     }
     total += *seconds;
     if (*seconds <= 0 || total > kMaxSeconds) {

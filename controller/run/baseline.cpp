@@ -263,7 +263,7 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
     run.log.event(EventKind::kUnhealthyBefore, why, node);
   }
   if (Status whole = run.log.end_if_invalid(); !whole) {
-    return tl::unexpected(std::move(whole).error().with_context("network paths are already broken before the fault"));
+    return std::unexpected(std::move(whole).error().with_context("network paths are already broken before the fault"));
   }
   ZQ_RETURN_IF_ERROR(require_healthy_checks(run, baseline.from));
   return baseline;

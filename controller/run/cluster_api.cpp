@@ -5,7 +5,7 @@
 
 namespace zq {
 
-tl::unexpected<Error> ClusterApi::refuse() const {
+std::unexpected<Error> ClusterApi::refuse() const {
   return fail(ErrorCode::kInput, "cluster '{}' has no [[system]] that runs pods", cluster_.name);
 }
 

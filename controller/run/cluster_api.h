@@ -55,7 +55,7 @@ class ClusterApi {
   [[nodiscard]] const Cluster& cluster() const { return cluster_; }
 
  private:
-  [[nodiscard]] tl::unexpected<Error> refuse() const;
+  [[nodiscard]] std::unexpected<Error> refuse() const;
 
   const Cluster& cluster_;
 };

@@ -190,7 +190,7 @@ class FaultPhases {
     if (!looked_up_ && instant > fault_.at && now >= instant - run_.options.lead - fan_out_) {
       const auto is_new = look_up_leaders(run_, preparation_, next_);
       if (!is_new && now < instant - kLastLookUp - fan_out_) return {};  // an election may end soon
-      if (!is_new) return tl::unexpected(is_new.error());
+      if (!is_new) return std::unexpected(is_new.error());
       looked_up_ = true;
       if (*is_new) {
         fault_.steps->replace(preparation_.steps.controller);

@@ -117,7 +117,7 @@ Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record, const
   if (of_experiment.empty()) return known;
   auto cluster = parse_cluster_offline(record.cluster_text, record.cluster_path);
   if (!cluster) {
-    return tl::unexpected<Error>(
+    return std::unexpected<Error>(
         std::move(cluster).error().with_context("cannot look up known deviations (documented bugs of the tested "
                                                 "versions) for the cluster file stored with the run"));
   }

@@ -93,7 +93,7 @@ Result<std::vector<OfflinePlan>> plan_for_leaders(const Experiment& experiment, 
       first = planned.error();
     }
   }
-  if (plans.empty()) return tl::unexpected(*first);
+  if (plans.empty()) return std::unexpected(*first);
   return plans;
 }
 

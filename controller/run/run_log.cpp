@@ -32,7 +32,7 @@ void RunLog::invalidate(RunFinding finding) {
   findings_.add(std::move(finding));
 }
 
-tl::unexpected<Error> RunLog::end_with(RunFinding finding) {
+std::unexpected<Error> RunLog::end_with(RunFinding finding) {
   ZQ_ASSERT(finding.effect() == FindingEffect::kInvalid || finding.effect() == FindingEffect::kAborted);
   auto error = fail(ErrorCode::kUnavailable, "{}", finding.text);
   ended_by_ = {};

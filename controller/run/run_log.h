@@ -41,7 +41,7 @@ class RunLog {
   void add_measurements(const std::vector<MeasurementRecord>& requested, const std::string& phase);
 
   // Makes the finding the run's end cause, and returns the error that the current phase has to return.
-  [[nodiscard]] tl::unexpected<Error> end_with(RunFinding finding);
+  [[nodiscard]] std::unexpected<Error> end_with(RunFinding finding);
   // If any findings make the run invalid, records them as the reasons why it ended and returns an error to end it.
   Status end_if_invalid();
   void blame(Obstacle obstacle) { obstacle_ = std::move(obstacle); }

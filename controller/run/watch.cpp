@@ -47,7 +47,7 @@ ClockEstimate clock_by_arrival(const zonequake::ObservationBatch& batch, MonoTim
 // Fails with kCancelled if a user has halted a node.
 Status check_halts(const std::vector<AgentHealth>& health) {
   for (const AgentHealth& agent : health) {
-    if (agent.error && agent.error->code == ErrorCode::kCancelled) return tl::unexpected(*agent.error);
+    if (agent.error && agent.error->code == ErrorCode::kCancelled) return std::unexpected(*agent.error);
   }
   return {};
 }
@@ -214,7 +214,7 @@ Status Watch::wait(MonoTime until, const Progress& progress) {
     // After the controller itself stalled (SIGSTOP, a busy machine), replies may be waiting unread.
     if (now - last_iteration_ > kStall) silence_ignored_until_ = now + kSilence;
     last_iteration_ = now;
-    if (found_in_poll_) return tl::unexpected(*std::exchange(found_in_poll_, std::nullopt));
+    if (found_in_poll_) return std::unexpected(*std::exchange(found_in_poll_, std::nullopt));
     ZQ_RETURN_IF_ERROR(take_turn(now, progress));
     if (now >= until) return {};
     const MonoTime next = std::min(until, now + std::ssize(run_.cluster.nodes) * kTickPerNode);

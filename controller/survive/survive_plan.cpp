@@ -206,7 +206,7 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
       }
     }
   }
-  if (refusal) return tl::unexpected(*std::move(refusal));
+  if (refusal) return std::unexpected(*std::move(refusal));
   text += describe_left_out(plan);
   for (const auto& [what, why] : cluster.not_judged) text += fmt::format("Not judged: {} ({})\n", what, why);
   const auto may_lead = [](const SystemSpec& system) { return system.kind != kApplicationKind; };
@@ -261,7 +261,7 @@ SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, Prin
   return [&plan, &store, print = std::move(print), tried = TriedLeaders()](
              const RunSeries& series, const SeriesEntry& last) mutable -> Result<ExtraRuns> {
     const std::string& fault = plan.steps[last.position].fault;
-    ZQ_TRY(const SurviveAnswer answer, read_answer(plan, series, store).map(std::bind_front(only_fault, fault)));
+    ZQ_TRY(const SurviveAnswer answer, read_answer(plan, series, store).transform(std::bind_front(only_fault, fault)));
     if (!answer.have_all_passed()) return ExtraRuns();
     const auto again = [&](const std::function<bool(const SeriesEntry&)>& is_meant, bool need_new_testbed) {
       ExtraRuns extra{.need_new_testbed = need_new_testbed};

@@ -33,7 +33,7 @@ Result<KnownKinds> kinds_from_folders(const std::string& text, const std::string
   const NamedSystems named = systems_named_in(text, path);
   for (const TomlString& folder : named.folders) {
     if (Status added = add_system_folder(fs::path(path).parent_path() / folder.value); !added)
-      return tl::unexpected(std::move(added).error().with_context(folder.position.to_string()));
+      return std::unexpected(std::move(added).error().with_context(folder.position.to_string()));
   }
   KnownKinds kinds = known_kinds();
   for (const std::string& kind : named.kinds) {

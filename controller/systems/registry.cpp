@@ -46,7 +46,8 @@ class Registry {
         [&](std::string text) { return described::parse_system_file(std::move(text), path, is_of_user); });
     const MutexLock lock(mutex_);
     if (file) files_.push_back(*file);
-    return kinds_[std::filesystem::path(path).stem()] = file.map([](const auto& parsed) { return &parsed->kind; });
+    return kinds_[std::filesystem::path(path).stem()] =
+               file.transform([](const auto& parsed) { return &parsed->kind; });
   }
 
   Kinds kinds() {
@@ -111,7 +112,7 @@ KnownKinds known_kinds() {
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system) {
   auto kind = require_kind(system.kind);
   if (!kind) {
-    return tl::unexpected<Error>(
+    return std::unexpected<Error>(
         std::move(kind).error().with_context(fmt::format("{}: system '{}'", system.position.to_string(), system.name)));
   }
   ZQ_TRY(const Options options, Options::of(system));

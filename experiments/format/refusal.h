@@ -28,8 +28,8 @@ struct RefusalType {
 
 // Returns an error that has the refusal's code, and the ErrorCode of its row.
 template <class... Args>
-[[nodiscard]] tl::unexpected<Error> fail(RefusalCode code, fmt::format_string<Args...> format, Args&&... args) {
-  return tl::unexpected<Error>(Error{type_of(code).error, fmt::format(format, std::forward<Args>(args)...), code});
+[[nodiscard]] std::unexpected<Error> fail(RefusalCode code, fmt::format_string<Args...> format, Args&&... args) {
+  return std::unexpected<Error>(Error{type_of(code).error, fmt::format(format, std::forward<Args>(args)...), code});
 }
 
 // Returns the text for users: "MESSAGE [CODE]" for a refusal, and otherwise the message.

@@ -10,7 +10,7 @@
 
 namespace zq {
 
-// Returns the identifier of an enumerator, such as "kMet", or an empty text for a value that has none. C++20 has no
+// Returns the identifier of an enumerator, such as "kMet", or an empty text for a value that has none. C++23 has no
 // reflection, but g++ and clang end the signature with "Value = zq::Outcome::kMet]" or "Value = (zq::Outcome)9]".
 template <auto Value>
 constexpr auto enumerator_name() {

@@ -113,7 +113,7 @@ Status ResultsServer::make_table() {
   if (exists) return {};
   if (const auto made = query(kTable); !made) {
     ZQ_TRY(const bool is_there, has_table());  // another controller may have created the table
-    if (!is_there) return tl::unexpected<Error>(made.error());
+    if (!is_there) return std::unexpected<Error>(made.error());
   }
   return {};
 }

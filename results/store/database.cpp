@@ -58,7 +58,7 @@ Status check_ours(SQLite::Database& database, const std::string& path) {
               "cannot use {}: it is a SQLite database of another program; choose another results file", path);
 }
 
-tl::unexpected<Error> newer_schema(const std::string& path, std::int64_t found, std::int64_t newest) {
+std::unexpected<Error> newer_schema(const std::string& path, std::int64_t found, std::int64_t newest) {
   return fail(ErrorCode::kRefused,
               "cannot use {}: it was written by a newer zonequake (schema {}, this version "
               "supports up to {}); upgrade zonequake or choose another file",
@@ -169,7 +169,7 @@ Status check_current(const Snapshot& snapshot, const std::string& path) {
 
 }  // namespace
 
-tl::unexpected<Error> sqlite_error(const std::exception& exception, std::string_view what) {
+std::unexpected<Error> sqlite_error(const std::exception& exception, std::string_view what) {
   const auto* sqlite = dynamic_cast<const SQLite::Exception*>(&exception);
   if (sqlite == nullptr) return fail(ErrorCode::kInternal, "{}: {}", what, exception.what());
   switch (sqlite->getErrorCode()) {

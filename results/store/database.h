@@ -66,7 +66,7 @@ Result<std::unique_ptr<SQLite::Database>> database_of_bytes(const std::string& n
                                                             std::span<const std::string_view> versions);
 
 // Converts a SQLite exception to an Error whose message begins with `what`.
-[[nodiscard]] tl::unexpected<Error> sqlite_error(const std::exception& exception, std::string_view what);
+[[nodiscard]] std::unexpected<Error> sqlite_error(const std::exception& exception, std::string_view what);
 
 // Runs `work`, which returns a Result or Status, and turns exceptions into its error.
 template <class Work>

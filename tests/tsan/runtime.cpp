@@ -36,7 +36,7 @@ extern "C" grpc_event grpc_completion_queue_next(grpc_completion_queue* cq, gpr_
 extern "C" const char* __tsan_default_options() {
   // Reports go to files, because tests do not read an agent's output. Some tests start threads in a child of fork().
   return "log_path='" ZQ_BUILD_DIR
-         "/reports/pid' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer-19";
+         "/reports/pid' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer-22";
 }
 
 // What gRPC and the libraries that it calls under its locks copy, compare and free.

@@ -134,7 +134,7 @@ Result<std::unique_ptr<Hold>> hold_by_clsact(const GateObject& object, const std
     if (auto removed = hold->let_go(); !removed) {
       error.message += "; the cleanup also failed: " + removed.error().message;
     }
-    return tl::unexpected<Error>(std::move(error));
+    return std::unexpected<Error>(std::move(error));
   }
   return hold;
 }

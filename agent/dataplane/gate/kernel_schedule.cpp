@@ -216,7 +216,7 @@ Status KernelSchedule::load(const FaultSchedule& schedule, const QueueIds& queue
   earlier_ = earlier.value_or(std::vector<zq_evidence>(segments));
   evidence_ = std::move(evidence);
   linked_ = std::move(linked);
-  return earlier ? Status{} : tl::unexpected(std::move(earlier).error());
+  return earlier ? Status{} : std::unexpected(std::move(earlier).error());
 }
 
 Status KernelSchedule::heal(MonoTime now) {

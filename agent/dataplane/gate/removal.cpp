@@ -99,7 +99,7 @@ Result<std::optional<Journal>> read_journal(const std::string& state_dir) {
   const std::string path = journal_path(state_dir);
   auto text = read_file(path);
   if (!text && text.error().code == ErrorCode::kNotFound) return std::optional<Journal>();
-  if (!text) return tl::unexpected(std::move(text).error());
+  if (!text) return std::unexpected(std::move(text).error());
   try {
     return std::optional<Journal>(decode_journal(*text));
   } catch (const nlohmann::json::exception& error) {

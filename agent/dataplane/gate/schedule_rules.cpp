@@ -57,7 +57,7 @@ Status check_segment(const FaultSegment& segment, std::size_t impairments, const
 Status check_schedule(const FaultSchedule& schedule, std::uint32_t groups) {
   for (std::size_t i = 0; i < schedule.impairments.size(); ++i) {
     if (auto checked = check(schedule.impairments[i]); !checked) {
-      return tl::unexpected(
+      return std::unexpected(
           std::move(checked).error().with_context(fmt::format("invalid fault schedule: impairment {}", i)));
     }
   }

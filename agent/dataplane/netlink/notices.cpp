@@ -28,7 +28,8 @@ Result<Notices> Notices::open_for_all(unsigned groups) {
 }
 
 Result<bool> Notices::any() const {
-  return changed_namespaces().map([](const std::set<int>& changed_namespaces) { return !changed_namespaces.empty(); });
+  return changed_namespaces().transform(
+      [](const std::set<int>& changed_namespaces) { return !changed_namespaces.empty(); });
 }
 
 Result<std::set<int>> Notices::changed_namespaces() const {

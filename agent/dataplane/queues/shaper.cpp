@@ -242,7 +242,7 @@ Result<ShapingDevice> Shaper::make_shaping_device(Direction direction, bool with
   };
   if (auto built = build(); !built) {
     (void)remove_shaping_device(shaping_device);
-    return tl::unexpected<Error>(std::move(built).error().with_context("device " + shaping_device.device));
+    return std::unexpected<Error>(std::move(built).error().with_context("device " + shaping_device.device));
   }
   return shaping_device;
 }
@@ -273,7 +273,7 @@ Status Shaper::add_queues(ShapingDevice& shaping_device, const std::vector<Queue
       if (auto added =
               add_queue(socket_, shaping_device.index, queue.id, queue.impairment, made.numbers, largest_frame_);
           !added) {
-        return tl::unexpected<Error>(std::move(added).error().with_context(
+        return std::unexpected<Error>(std::move(added).error().with_context(
             fmt::format("{}, queue {} ({})", shaping_device.device, queue.id, describe(queue))));
       }
       ZQ_RETURN_IF_ERROR(write_jitter(programs_.jitters_map_fd, shaping_device, made));

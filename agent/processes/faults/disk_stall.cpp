@@ -20,7 +20,7 @@ std::vector<BegunAction> begin_stall(FaultedNode& node, const ActionBatch& toget
   const std::string& path = together.front()->action.disk;
   const Disk disk(path);
   Result<Subprocess> started = disk.stall().and_then([&] { return disk.start_synced_write(); });
-  if (!started) return {BegunAction{.status = tl::unexpected(started.error())}};
+  if (!started) return {BegunAction{.status = std::unexpected(started.error())}};
   const auto hangs = [path, writer = std::make_shared<Subprocess>(std::move(*started))]() -> Status {
     if (!writer->has_ended()) return {};
     return fail(ErrorCode::kUnavailable, "disk {} did not stay stalled: a synced write returned", path);
@@ -43,7 +43,7 @@ std::vector<BegunAction> begin_thaw(FaultedNode& node, const ActionBatch& togeth
   // A power failure has ended the stall, and the testbed may be mounting the disk just now.
   if (node.count_undo(ProcessUndoRecord::What::kStalled, path) == 0) return {BegunAction{}};
   const Status held = node.end_witness(path);
-  if (const auto thawed = Disk(path).thaw(); !thawed) return {BegunAction{.status = tl::unexpected(thawed.error())}};
+  if (const auto thawed = Disk(path).thaw(); !thawed) return {BegunAction{.status = std::unexpected(thawed.error())}};
   node.remove_undo(ProcessUndoRecord::What::kStalled, path);
   return {BegunAction{.status = held}};
 }

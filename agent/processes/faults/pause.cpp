@@ -51,11 +51,11 @@ Result<std::string> revert_pause(const ProcessUndoRecord& undo_record) {
   const auto cgroup = ProcessCgroup::find(name);
   // The cgroup no longer exists, so there is nothing to resume.
   if (!cgroup && cgroup.error().code == ErrorCode::kRefused) return std::string();
-  if (!cgroup) return tl::unexpected(cgroup.error());
+  if (!cgroup) return std::unexpected(cgroup.error());
   // Only for the log message. Under memory pressure, reading the freeze state may wrongly give false, so always thaw.
   const bool was_paused = cgroup->freeze_requested();
   if (auto thawed = cgroup->freeze(false); !thawed && cgroup->exists()) {
-    return tl::unexpected(std::move(thawed).error());
+    return std::unexpected(std::move(thawed).error());
   }
   return was_paused ? fmt::format("cgroup {} was paused: resumed", name) : std::string();
 }

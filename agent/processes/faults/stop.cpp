@@ -49,7 +49,7 @@ BegunAction stop_unit(FaultedNode& node, const ProcessAction& action) {
     begun.processes = stopping->processes;
     begun.progress = std::move(stopping->done);
   } else {
-    begun.status = tl::unexpected(stopping.error());
+    begun.status = std::unexpected(stopping.error());
   }
   return begun;
 }

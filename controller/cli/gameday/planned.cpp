@@ -29,7 +29,7 @@ namespace fs = std::filesystem;
 template <class T>
 Result<T> referred_from(const std::string& place, Result<T> result) {
   if (result) return result;
-  return tl::unexpected(std::move(result).error().with_context(place));
+  return std::unexpected(std::move(result).error().with_context(place));
 }
 
 Status check_guards(const GameDay& day, const Cluster& cluster) {

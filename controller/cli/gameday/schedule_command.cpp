@@ -178,7 +178,7 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
   // Parsing the game day's schedule needs systemd-analyze. A missing systemd is reported further down.
   if (Status possible = check_schedule(day, now, lasts);
       !possible && possible.error().code != ErrorCode::kUnavailable) {
-    return tl::unexpected(std::move(possible).error());
+    return std::unexpected(std::move(possible).error());
   }
   std::error_code error;
   TimerCaller caller{.program = fs::read_symlink("/proc/self/exe", error),

@@ -154,7 +154,7 @@ Result<StartRecord> judge_start(const Result<GameDay>& file, const GameDay& day,
                                 const std::vector<StartRecord>& before) {
   auto start = decide_start(with_installed_schedule(day, path), path, before, this_second(), first_lasts(path));
   const bool nothing_is_due = !start && start.error().code == ErrorCode::kRefused;
-  if (!file && !nothing_is_due) return tl::unexpected(file.error());
+  if (!file && !nothing_is_due) return std::unexpected(file.error());
   if (!start) return start;
   if (const std::string differs = timer_differs(day, path); !differs.empty()) {
     ZQ_TRY(const bool is_planned, has_start(day, start->due));

@@ -309,7 +309,7 @@ Result<int> halt_or_lift(const HaltArguments& arguments) {
   });
   if (undone) return halted;
   if (!halted) report_error(halted.error());
-  return tl::unexpected(undone.error());
+  return std::unexpected(undone.error());
 }
 
 }  // namespace

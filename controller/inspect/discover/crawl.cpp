@@ -145,7 +145,7 @@ class Crawler {
       const auto [source, lists] = pending_.front();
       if (!visited_.insert(key_of(source)).second) continue;
       Result<RollCall> roll = query(source);
-      if (!roll && roll.error().code == ErrorCode::kCancelled) return tl::unexpected(roll.error());
+      if (!roll && roll.error().code == ErrorCode::kCancelled) return std::unexpected(roll.error());
       if (!roll || roll->members.empty()) {
         unreached_.emplace(source.kind,
                            Unreached{source, lists, roll ? roll->silent[source.name] : roll.error().message});

@@ -196,7 +196,7 @@ Result<bool> remove_objects(const Engine& engine, const std::string& project, St
   bool found = false;
   const auto remove = [&](const std::vector<std::string>& arguments) {
     found = true;
-    if (const auto done = engine.docker(arguments); !done) removed = tl::unexpected(done.error());
+    if (const auto done = engine.docker(arguments); !done) removed = std::unexpected(done.error());
   };
   for (const std::string kind : kObjectKinds) {
     ZQ_TRY(const std::vector<std::string> ids, engine.list(kind, project, kCopyLabel));

@@ -88,13 +88,13 @@ Result<Engine> Engine::connect() {
   if (const char* const given = std::getenv("DOCKER_HOST")) engine.host = given;
   if (engine.host.empty()) {
     const auto printed = engine.docker({"context", "inspect", "--format={{.Endpoints.docker.Host}}"});
-    if (!printed) return tl::unexpected(explain(printed.error()));
+    if (!printed) return std::unexpected(explain(printed.error()));
     engine.host = trim(*printed);
   }
   ZQ_RETURN_IF_ERROR(check_engine(engine.host, {}));
   // With a format, `docker info` succeeds even without an engine.
-  ZQ_RETURN_IF_ERROR(engine.docker({"version"}).map_error(explain));
-  ZQ_TRY(const std::string printed, engine.docker({"info", "--format={{json .}}"}).map_error(explain));
+  ZQ_RETURN_IF_ERROR(engine.docker({"version"}).transform_error(explain));
+  ZQ_TRY(const std::string printed, engine.docker({"info", "--format={{json .}}"}).transform_error(explain));
   const nlohmann::json info = parse_json(printed);
   ZQ_RETURN_IF_ERROR(check_engine(engine.host, info));
   engine.has_systemd_cgroups = text_at(info, {"CgroupDriver"}) == "systemd";
@@ -108,7 +108,7 @@ Result<std::string> Engine::docker(std::vector<std::string> arguments, const Cal
 
 Result<std::string> Engine::compose(std::vector<std::string> arguments, const Call& call) const {
   static const Result<std::vector<std::string>> program = find_compose();
-  if (!program) return tl::unexpected(program.error());
+  if (!program) return std::unexpected(program.error());
   arguments.insert(arguments.begin(), program->begin(), program->end());
   return run_tool(host, arguments, call);
 }

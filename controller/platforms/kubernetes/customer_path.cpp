@@ -156,7 +156,7 @@ class EntryServices {
     request.timeout = kEntryTrialTimeout;
     request.is_probe = true;  // so that it follows no redirect
     const auto answer = query_from_controller(trial_queries(cluster_, request)).front();
-    if (!answer) return tl::unexpected(answer.error());
+    if (!answer) return std::unexpected(answer.error());
     if (answer->outcome() == zonequake::Observation::ANSWER) return static_cast<unsigned>(answer->status());
     return fail(ErrorCode::kUnavailable, "{}", to_plain_text(answer->error()));
   }

@@ -97,7 +97,7 @@ class KubernetesPlatform final : public Platform {
       if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
       ZQ_RETURN_IF_ERROR(usable);
       auto items = client.list(path);
-      if (!items && items.error().code == ErrorCode::kUnavailable) usable = tl::unexpected(items.error());
+      if (!items && items.error().code == ErrorCode::kUnavailable) usable = std::unexpected(items.error());
       return items;
     };
     add_cluster_facts(cluster, *pod_system(cluster), list, facts);

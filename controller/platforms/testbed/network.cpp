@@ -79,7 +79,7 @@ Status in_named(const std::string& name, const std::function<Status(Netlink&)>& 
     ZQ_TRY(Netlink netlink, Netlink::connect());
     return work(netlink);
   };
-  return in_netns(netns.get(), with_netlink).map_error([&](Error error) {
+  return in_netns(netns.get(), with_netlink).transform_error([&](Error error) {
     return std::move(error).with_context(name);
   });
 }

@@ -114,7 +114,7 @@ Status start_project(const Cluster& cluster, State& state, const std::stop_token
   }
   if (const std::set<BlockedCall> blocked = blocked_calls(*state.project); !blocked.empty())
     started.error().message += "; " + explain_blocked(blocked);
-  return tl::unexpected(std::move(started).error().with_context("cannot start the project of " + cluster.path));
+  return std::unexpected(std::move(started).error().with_context("cannot start the project of " + cluster.path));
 }
 
 Status clean_after_agent(const Launch& agent, const Layout& layout) {
@@ -167,7 +167,7 @@ Status enter_project(const Cluster& cluster, State& state, const std::stop_token
     if (container.node.empty() || container.has_ended()) continue;
     Result<std::string> cgroup = cgroup_of_container(container);
     if (!cgroup && !container.owns_network) cgroup = cgroup_beside_owner(container, containers);
-    if (!cgroup) return tl::unexpected(cgroup.error());
+    if (!cgroup) return std::unexpected(cgroup.error());
     if (container.owns_network) ZQ_RETURN_IF_ERROR(enter_network(container, state));
     if (container.is_holder) continue;
     project.containers.push_back(

@@ -123,7 +123,7 @@ Status wait_ready(const std::vector<StartedProcess>& started, const Layout& layo
       }
       const std::string& log = launch.request.output;
       if (status.error().code != ErrorCode::kUnavailable) {
-        return tl::unexpected(
+        return std::unexpected(
             Error(status.error())
                 .with_context(fmt::format("the readiness check of {} on {}", launch.name, launch.node)));
       }

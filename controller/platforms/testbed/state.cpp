@@ -104,7 +104,7 @@ Result<State> load_state(const std::string& cluster) {
   state.cluster = cluster;
   const auto text = read_file(layout.state_file());
   if (!text && text.error().code == ErrorCode::kNotFound) return state;
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   const auto json = parse_json(*text);
   try {
     if (json.at("version") != kVersion) {

@@ -43,7 +43,7 @@ Result<std::string> run_on(const RunningStep& step, const StepTarget& target) {
     auto result = attempt_step(step, target);
     if (result) return result;
     if (result.error().code != ErrorCode::kUnavailable || mono_now() >= last_start) {
-      return tl::unexpected(
+      return std::unexpected(
           std::move(result).error().with_context(fmt::format("step '{}' on {}", step.recipe.name, target.node->name)));
     }
     std::this_thread::sleep_for(kPauseBetweenAttempts);

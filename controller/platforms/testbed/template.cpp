@@ -29,7 +29,7 @@ class Expander {
     Status status;
     std::string expanded = expand_template(text, [&](const Placeholder& placeholder) {
       const Result<std::string> value = evaluate(placeholder);
-      if (status && !value) status = tl::unexpected(value.error());
+      if (status && !value) status = std::unexpected(value.error());
       return value.value_or("");
     });
     ZQ_RETURN_IF_ERROR(status);
@@ -38,7 +38,7 @@ class Expander {
 
  private:
   template <class... Args>
-  [[nodiscard]] tl::unexpected<Error> error(fmt::format_string<Args...> format, Args&&... args) const {
+  [[nodiscard]] std::unexpected<Error> error(fmt::format_string<Args...> format, Args&&... args) const {
     return fail(ErrorCode::kInput, "{}: {}", position_.to_string(), fmt::format(format, std::forward<Args>(args)...));
   }
 

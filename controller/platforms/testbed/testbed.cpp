@@ -118,7 +118,7 @@ Result<StartedProcess> start(const Launch& launch, const Layout& layout) {
   for (const auto& [path, content] : launch.files) ZQ_RETURN_IF_ERROR(testbed::write_file(path, content));
   auto child = testbed::spawn(launch.request);
   if (!child) {
-    return tl::unexpected(
+    return std::unexpected(
         std::move(child).error().with_context(fmt::format("starting {} on {}", launch.name, launch.node)));
   }
   const testbed::Identity identity = testbed::detach(std::move(*child));
@@ -287,7 +287,7 @@ Result<Testbed> Testbed::up(const Cluster& cluster, const TestbedOptions& option
     keep_logs(Layout{cluster.testbed_name()}, options.failure_logs, built.error());
     const Status removed = testbed::tear_down(startup.state);
     if (!removed) built.error().message += "; and " + removed.error().message;
-    return tl::unexpected(std::move(built).error());
+    return std::unexpected(std::move(built).error());
   }
   return Testbed(std::make_unique<Impl>(
       Impl{.layout = {cluster.testbed_name()}, .state = std::move(startup.state), .ends_with_object = is_temporary}));
@@ -509,7 +509,7 @@ Result<int> Testbed::exec(const std::string& node, const std::vector<std::string
   struct sigaction old_quit{};
   ::sigaction(SIGINT, &ignore, &old_interrupt);
   ::sigaction(SIGQUIT, &ignore, &old_quit);
-  auto code = testbed::spawn(request).map([](Subprocess child) { return child.wait(); });
+  auto code = testbed::spawn(request).transform([](Subprocess child) { return child.wait(); });
   ::sigaction(SIGINT, &old_interrupt, nullptr);
   ::sigaction(SIGQUIT, &old_quit, nullptr);
   return code;
@@ -543,7 +543,7 @@ Status Testbed::down_by_name(const std::string& name) {
   if (lock) {
     ZQ_TRY(state, testbed::load_state(name));
   } else if (lock.error().code != ErrorCode::kNotFound) {  // no lock after a reboot; files remain
-    return tl::unexpected(lock.error());
+    return std::unexpected(lock.error());
   }
   return testbed::tear_down(state);
 }

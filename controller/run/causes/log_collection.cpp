@@ -146,7 +146,7 @@ void record_logs(const RunContext& run, const Watch& watch, const FollowedLogs& 
   }
   PerAgent<zonequake::LogsReply> replies = run.fleet.meters().read_logs(requests, kLogsTimeout, run.stop);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (!followed.started[i]) replies[i] = tl::unexpected(followed.started[i].error());
+    if (!followed.started[i]) replies[i] = std::unexpected(followed.started[i].error());
   }
   run.recorder.add_logs(log_records(nodes, followed.wanted, replies));
 }

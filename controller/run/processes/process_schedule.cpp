@@ -38,7 +38,7 @@ class ProcessScheduler {
         continue;
       }
       if (!targets) {
-        return tl::unexpected<Error>(Error(targets.error()).with_context(step.name()));
+        return std::unexpected<Error>(Error(targets.error()).with_context(step.name()));
       }
       ZQ_RETURN_IF_ERROR(facts_of(step.verb).on_disk ? add_disk(step, node) : add_processes(step, node, *targets));
     }

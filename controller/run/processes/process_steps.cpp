@@ -157,7 +157,7 @@ Status prepare_hooks(const Cluster& cluster, std::vector<ControllerStep>& steps)
     words.insert(words.end(), step.witness.begin(), step.witness.end());
     for (const auto& [name, value] : step.env) words.push_back(value);
     if (Status read = step.secrets.read(words); !read)
-      return tl::unexpected(std::move(read).error().with_context(step.name + " for " + step.place(cluster)));
+      return std::unexpected(std::move(read).error().with_context(step.name + " for " + step.place(cluster)));
     if (step.hook.empty() || !step.undo || !step.undoes) continue;
     steps[*step.undoes].undo_record =
         UndoRecord::new_path(cluster, step.hook, step.zone.empty() ? step.place(cluster) : step.zone);

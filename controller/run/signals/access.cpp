@@ -72,9 +72,9 @@ class AccessReader {
   }
 
  private:
-  tl::unexpected<Error> wrong(const char* what, Error error) const {
+  std::unexpected<Error> wrong(const char* what, Error error) const {
     if (error.code != ErrorCode::kUnavailable) error.code = ErrorCode::kInput;
-    return tl::unexpected<Error>(
+    return std::unexpected<Error>(
         std::move(error).with_context(fmt::format("{}: {} of {}", position_.to_string(), what, whose_)));
   }
 

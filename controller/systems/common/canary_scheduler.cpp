@@ -33,13 +33,13 @@ zonequake::HttpQuery scheduler_request(const std::string& method, const std::str
   return request;
 }
 
-tl::unexpected<Error> unexpected_answer(const std::string& what, const SchedulerAnswer& answer) {
+std::unexpected<Error> unexpected_answer(const std::string& what, const SchedulerAnswer& answer) {
   constexpr std::size_t kShown = 300;
   return fail(ErrorCode::kUnavailable, "{}: unexpected HTTP status {}: {}", what, answer.status,
               answer.body.substr(0, kShown));
 }
 
-tl::unexpected<Error> not_ours(const AppSpec& app, const std::string& name) {
+std::unexpected<Error> not_ours(const AppSpec& app, const std::string& name) {
   return fail(ErrorCode::kExists,
               "{}: the app '{}' already exists and was not deployed by zonequake (it lacks the "
               "label {}={}), so it was not changed; give the [[app]] another name",

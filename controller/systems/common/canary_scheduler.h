@@ -85,7 +85,7 @@ Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const 
 zonequake::HttpQuery scheduler_request(const std::string& method, const std::string& path,
                                        const std::string& body = "");
 // Returns a kUnavailable error with the HTTP status and the start of the response body.
-[[nodiscard]] tl::unexpected<Error> unexpected_answer(const std::string& what, const SchedulerAnswer& answer);
-tl::unexpected<Error> not_ours(const AppSpec& app, const std::string& name);
+[[nodiscard]] std::unexpected<Error> unexpected_answer(const std::string& what, const SchedulerAnswer& answer);
+std::unexpected<Error> not_ours(const AppSpec& app, const std::string& name);
 
 }  // namespace zq

@@ -20,7 +20,7 @@ using Use = Reading::Use;
 // A longer timeout is in the wrong unit, and would make a fault last for days.
 constexpr double kLongestTimeout = 24 * 3600;
 
-tl::unexpected<Error> wrong_form(const json& result, std::string_view expected) {
+std::unexpected<Error> wrong_form(const json& result, std::string_view expected) {
   return fail(ErrorCode::kInput, "the result is {:.100}; expected {}", result.dump(), expected);
 }
 
@@ -161,7 +161,7 @@ std::vector<Sample> DescribedAdapter::read(Turn turn) {
   for (const Reading& reading : turn.query.readings) {
     Result<json> result = usable ? result_of(reading, turn, input) : usable;
     if (const Status taken = take(reading, result.value_or(json()), turn); !taken) {
-      result = tl::unexpected(taken.error());
+      result = std::unexpected(taken.error());
       (void)take(reading, json(), turn);
     }
     if (result && result->is_null()) result = fail(ErrorCode::kInput, "the result is null");

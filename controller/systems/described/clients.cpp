@@ -59,7 +59,7 @@ class CanaryClient final : public Scheduler {
   }
 
   Result<SchedulerAnswer> call(HttpSpec CanarySpec::* which, const AppSpec& app, const DeployOptions& options = {}) {
-    if (!evaluator_) return tl::unexpected(evaluator_.error());
+    if (!evaluator_) return std::unexpected(evaluator_.error());
     ZQ_TRY(const auto request, evaluator_->relative_request(evaluator_->file.canary.*which, evaluator_->nodes.front(),
                                                             input_for(app, options), {{"app", app.name}}));
     return send_to_any(request);

@@ -53,7 +53,7 @@ Result<Jq> compile(const SystemFile& file) {
   const auto& [index, offset, message] = **checked;
   TomlReport report(file.text);
   report.add_in(index ? file.expressions[*index] : file.functions, offset, "jq: {}", message);
-  return tl::unexpected(report.status().error());
+  return std::unexpected(report.status().error());
 }
 
 Result<Evaluator> Evaluator::make(const Cluster& cluster, const SystemSpec& system) {
@@ -87,7 +87,7 @@ json Evaluator::context(const SystemNode& node) const {
 
 Result<json> Evaluator::evaluate(const JqText& expression, const std::string& input) {
   if (expression.value.empty()) return json();
-  return jq.evaluate(expression.value, input).map_error([&](Error error) {
+  return jq.evaluate(expression.value, input).transform_error([&](Error error) {
     return std::move(error).with_context(expression.position.to_string() + ": jq");
   });
 }

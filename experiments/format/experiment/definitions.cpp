@@ -164,7 +164,7 @@ Result<TomlValue> expand_definitions(TomlValue document, const std::vector<std::
   for (const TomlString& name : TomlTable(document, "", report).strings("include")) {
     const std::string path = std::filesystem::path(name.position.file).parent_path() / name.value;
     auto text = read_file_without_secrets(path);
-    if (!text) return tl::unexpected(std::move(text).error().with_context(name.position.to_string()));
+    if (!text) return std::unexpected(std::move(text).error().with_context(name.position.to_string()));
     ZQ_RETURN_IF_ERROR(definitions.add_file(*text, path));
   }
   erase_member(document, "include");

@@ -40,8 +40,8 @@ class ExpressionScanner {
   [[nodiscard]] std::string found();
 
   template <class... Args>
-  [[nodiscard]] tl::unexpected<Error> fail_at(std::size_t offset, fmt::format_string<Args...> format,
-                                              Args&&... args) const {
+  [[nodiscard]] std::unexpected<Error> fail_at(std::size_t offset, fmt::format_string<Args...> format,
+                                               Args&&... args) const {
     return fail(ErrorCode::kInput, "{}: {}", place(offset), fmt::format(format, std::forward<Args>(args)...));
   }
 

@@ -27,8 +27,8 @@ std::vector<const Term*> terms_in(const TermPtr& root) {
   return terms;
 }
 
-tl::unexpected<Error> unknown_selection(const Position& position, const std::string& name,
-                                        const std::vector<std::string>& known) {
+std::unexpected<Error> unknown_selection(const Position& position, const std::string& name,
+                                         const std::vector<std::string>& known) {
   std::string hint = nearest_hint(name, known, "known selections");
   if (!hint.starts_with("; did you mean")) {
     hint += fmt::format("; a zone, region, role or node is written like zone:{}", name);
@@ -130,8 +130,8 @@ class Resolver {
   }
 
   template <class... Args>
-  [[nodiscard]] tl::unexpected<Error> problem(const Term& term, fmt::format_string<Args...> format,
-                                              Args&&... args) const {
+  [[nodiscard]] std::unexpected<Error> problem(const Term& term, fmt::format_string<Args...> format,
+                                               Args&&... args) const {
     return fail(ErrorCode::kInput, "{}: {}", position_at(position_, term.offset).to_string(),
                 fmt::format(format, std::forward<Args>(args)...));
   }

@@ -64,8 +64,8 @@ class SelectorParser {
 
  private:
   template <class... Args>
-  [[nodiscard]] tl::unexpected<Error> problem(std::uint32_t offset, fmt::format_string<Args...> format,
-                                              Args&&... args) const {
+  [[nodiscard]] std::unexpected<Error> problem(std::uint32_t offset, fmt::format_string<Args...> format,
+                                               Args&&... args) const {
     return fail(ErrorCode::kInput, "{}: {}", position_at(position_, offset).to_string(),
                 fmt::format(format, std::forward<Args>(args)...));
   }
@@ -254,7 +254,7 @@ class SelectorParser {
     return {};
   }
 
-  [[nodiscard]] tl::unexpected<Error> too_deep() const {
+  [[nodiscard]] std::unexpected<Error> too_deep() const {
     return problem(token_.offset, "nested more than {} levels deep; use names from [select]", kDeepestSelector);
   }
 

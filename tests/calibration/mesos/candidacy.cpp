@@ -65,7 +65,7 @@ Result<Candidacy::View> Candidacy::ask() {
     if (found == infos_.end()) {
       const auto text = zookeeper_->get(url_.path + "/" + node);
       if (!text && text.error().code == ErrorCode::kNotFound) continue;
-      if (!text) return tl::unexpected<Error>(text.error());
+      if (!text) return std::unexpected<Error>(text.error());
       found = infos_.emplace(node, parse_json(*text)).first;
     }
     infos.insert(*found);

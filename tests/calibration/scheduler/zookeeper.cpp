@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t kMaxNode = std::size_t{1} << 20;  // jute.maxbuffer's default
 constexpr std::size_t kMaxPath = 512;
 
-tl::unexpected<Error> fail_code(int code, const std::string& what) {
+std::unexpected<Error> fail_code(int code, const std::string& what) {
   return fail(code == ZNONODE ? ErrorCode::kNotFound : ErrorCode::kUnavailable, "ZooKeeper: {}: {}", what,
               zerror(code));
 }
@@ -190,7 +190,7 @@ Result<Nodes> StateStore::load() {
     if (data) {
       nodes[node] = std::move(*data);
     } else if (data.error().code != ErrorCode::kNotFound) {
-      return tl::unexpected<Error>(data.error());
+      return std::unexpected<Error>(data.error());
     }
     return {};
   };

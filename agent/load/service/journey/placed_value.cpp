@@ -24,7 +24,7 @@ namespace {
 using nlohmann::json;
 
 // The reason continues "cannot send {NAME}: ".
-tl::unexpected<Error> unfit_value(std::string_view why) { return fail(ErrorCode::kRefused, "{}", why); }
+std::unexpected<Error> unfit_value(std::string_view why) { return fail(ErrorCode::kRefused, "{}", why); }
 
 bool has_any_of(std::string_view text, std::string_view letters) { return text.find_first_of(letters) != text.npos; }
 

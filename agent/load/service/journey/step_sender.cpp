@@ -181,7 +181,7 @@ std::unique_ptr<Attempt> StepSender::start(const JourneyStep& step, UserSession&
   if (!step.contains().empty() || !step.expect().empty()) {
     accept = [this, &step, &values](const QueryResult& message) -> Result<bool> {
       const bool is_awaited = check_content(step, message, values).has_value();
-      if (jq_failure_) return tl::unexpected(*jq_failure_);
+      if (jq_failure_) return std::unexpected(*jq_failure_);
       return is_awaited;
     };
   }
@@ -189,7 +189,7 @@ std::unique_ptr<Attempt> StepSender::start(const JourneyStep& step, UserSession&
 }
 
 Result<json> StepSender::evaluate(const std::string& expression, const QueryResult& answer, const json& values) {
-  if (jq_failure_) return tl::unexpected(*jq_failure_);
+  if (jq_failure_) return std::unexpected(*jq_failure_);
   json input{{"status", answer.status},
              {"headers", answer.headers},
              {"body", body_for_jq(answer.body)},
@@ -216,7 +216,7 @@ Status StepSender::check_content(const JourneyStep& step, const QueryResult& ans
     return fail(ErrorCode::kInput, "the body lacks '{}': {}", placed.in_text(step.contains()), answer.body);
   if (step.expect().empty()) return {};
   Result<json> holds = evaluate(step.expect(), answer, values);
-  if (!holds) return tl::unexpected(std::move(holds).error().with_context("`expect`"));
+  if (!holds) return std::unexpected(std::move(holds).error().with_context("`expect`"));
   if (is_true(*holds)) return {};
   return fail(ErrorCode::kInput, "`expect` does not hold: {}", answer.body);
 }
@@ -225,7 +225,7 @@ Status StepSender::keep(const JourneyStep& step, const QueryResult& answer, json
   json kept = json::object();
   for (const auto& [name, expression] : step.keep()) {
     Result<json> value = evaluate_exactly(expression, answer, values);
-    if (!value) return tl::unexpected(std::move(value).error().with_context(fmt::format("cannot keep '{}'", name)));
+    if (!value) return std::unexpected(std::move(value).error().with_context(fmt::format("cannot keep '{}'", name)));
     // In a URL, an empty one would name the whole collection.
     if (value->is_null() || *value == "")
       return fail(ErrorCode::kInput, "cannot keep '{}': the response has no such value", name);
@@ -288,7 +288,7 @@ Result<std::uint32_t> StepSender::count_copies(const JourneyStep& write, const Q
   if (!PlacedValues(secrets_, values).is_shown(read.contains(), answer.body)) return 0U;
   if (write.found().empty()) return 1U;
   Result<json> found = evaluate(write.found(), answer, values);
-  if (!found) return tl::unexpected(std::move(found).error().with_context("`found`"));
+  if (!found) return std::unexpected(std::move(found).error().with_context("`found`"));
   if (found->is_number_unsigned()) return found->get<std::uint32_t>();
   if (found->is_boolean() || found->is_null()) return is_true(*found) ? 1U : 0U;
   return fail(ErrorCode::kInput, "`found` is neither true, false nor a count");

@@ -53,7 +53,7 @@ Result<ListedMembers> parse_member_pods(const Cluster& cluster, const SystemSpec
 Result<ListedMembers> list_member_pods(const Client& client, const Cluster& cluster, const SystemSpec& system) {
   auto items = client.list(fmt::format("/api/v1/namespaces/{}/pods?labelSelector={}",
                                        percent_encoded(system.name_space), percent_encoded(system.selector)));
-  if (!items) return tl::unexpected<Error>(std::move(items).error().with_context(cannot_find_members(system)));
+  if (!items) return std::unexpected<Error>(std::move(items).error().with_context(cannot_find_members(system)));
   return parse_member_pods(cluster, system, *items);
 }
 

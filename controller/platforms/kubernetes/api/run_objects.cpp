@@ -68,7 +68,7 @@ std::string clients_path(const char* api_version, const std::string& name_space,
 Status delete_object(const Client& client, const std::string& path) {
   const auto deleted = client.send("DELETE", path, {{"propagationPolicy", "Background"}});  // a Job would leave its pod
   if (deleted || deleted.error().code == ErrorCode::kNotFound) return {};
-  return tl::unexpected(deleted.error());
+  return std::unexpected(deleted.error());
 }
 
 }  // namespace

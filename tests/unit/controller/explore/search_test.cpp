@@ -69,7 +69,7 @@ class SimulatedLab : public Lab {
   Status check(const std::string& file) const override {
     if (!cluster.limits.quorum_loss.has_value() && !cluster.limits.max_fault_length) return {};
     ZQ_TRY(const Experiment experiment, parse_experiment(file, "trial"));
-    return plan_for_any_leader(experiment, cluster, subject.bounds).map([](const auto&) {});
+    return plan_for_any_leader(experiment, cluster, subject.bounds).transform([](const auto&) {});
   }
   std::span<const TrialRecord> records() const override { return all; }
   MonoTime now() const override { return MonoTime{} + std::ssize(all) * 10s; }

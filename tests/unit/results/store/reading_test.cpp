@@ -31,7 +31,7 @@ std::string seen_by(const std::function<void()>& prepare, const std::string& pat
   if (child == 0) {
     prepare();
     const auto store = Store::open_to_read(path);
-    const auto runs = store ? store->runs({}) : tl::unexpected<Error>(store.error());
+    const auto runs = store ? store->runs({}) : std::unexpected<Error>(store.error());
     const std::string text = runs ? fmt::format("{} runs", runs->size()) : "failed: " + runs.error().message;
     _exit(write(ends[1], text.data(), text.size()) < 0 ? 1 : 0);
   }

@@ -238,7 +238,7 @@ TEST(Ownership, AGateThatIsSlowerLeavesTheFirstOneAlone) {
   const Status second = nodes.a.run([&]() -> Status {
     const GateObject object = value_of(GateObject::load(nodes.config()));
     const auto hold = hold_by_clsact(object, nodes.config().uplinks, other_state.path());
-    return hold ? Status() : tl::unexpected(hold.error());
+    return hold ? Status() : std::unexpected(hold.error());
   });
   EXPECT_THAT(error_of(second), testing::HasSubstr("cannot add the gate to up0"));
   EXPECT_THAT(violations(gate), testing::IsEmpty());

@@ -49,7 +49,7 @@ TestbedLink link(const std::string& a, const std::string& b, std::int64_t millis
 
 Result<std::optional<WanConfig>> plan(const Cluster& cluster) {
   const auto addresses = plan_addresses(cluster);
-  if (!addresses) return tl::unexpected(addresses.error());
+  if (!addresses) return std::unexpected(addresses.error());
   return plan_environment(cluster, *addresses);
 }
 
