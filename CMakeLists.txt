@@ -81,8 +81,10 @@ target_compile_options(zq_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -W
                                             -Wsign-conversion -Wnon-virtual-dtor -Werror=unused-result
                                             $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>
                                             $<$<BOOL:${ZQ_WERROR}>:-Werror>)
-# g++ warns falsely under optimisation about std::optional members (GCC bug 80635).
-target_compile_options(zq_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# g++ warns falsely under optimisation about std::optional members (GCC bug 80635), and about the other
+# member of a std::expected. Debian's Abseil includes <ciso646>, which has a #warning.
+target_compile_options(zq_options INTERFACE
+                       "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized;-Wno-free-nonheap-object;-Wno-cpp>")
 # clang warns about the length of the embedded pages.
 target_compile_options(zq_options INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-overlength-strings>)
 # This warning is meant for headers, and g++ takes every file that a unit includes for one.

@@ -106,7 +106,7 @@ void bind_one(SQLite::Statement& statement, int index, const std::optional<T>& v
 template <class... Values>
 SQLite::Statement& bind_all(SQLite::Statement& statement, const Values&... values) {
   statement.tryReset();  // reset() would throw the error of the previous use again
-  int index = 0;
+  [[maybe_unused]] int index = 0;
   (bind_one(statement, ++index, values), ...);
   return statement;
 }

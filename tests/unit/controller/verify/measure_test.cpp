@@ -14,7 +14,7 @@ using ::testing::SizeIs;
 TEST_F(Measure, DelayIsTheChangeOfTheMedianOneWay) {
   delay(milliseconds(50));
   const auto rows = measure({.sent = 500, .received = 500, .one_way_us = 51'300, .rtt_us = 52'500});
-  const MeasurementRecord& measurement = row(rows, "delay_ms");
+  const MeasurementRecord measurement = row(rows, "delay_ms");
   EXPECT_NEAR(*measurement.measured, 50.3, 1e-9);
   EXPECT_DOUBLE_EQ(measurement.low, 42.5);  // 5 ms and 5 %
   EXPECT_DOUBLE_EQ(measurement.high, 57.5);
