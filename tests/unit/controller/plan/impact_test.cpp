@@ -94,7 +94,7 @@ class PermutedSides : public testing::Test {
                                              plan->blast.zones_cut, plan->blast.quorum_at_risk));
   }
 
-  std::mt19937 random_{113};  // NOLINT(cert-msc32-c,cert-msc51-cpp): a failure must repeat
+  std::mt19937 random_{113};
 };
 
 TEST_F(PermutedSides, ChangeNoPlanAndNoLimit) {

@@ -113,7 +113,7 @@ TEST(Wholeness, ClientsMayStickToTheServerThatTookThemOver) {
 // An agent that is lost takes all its samples of a time with it.
 TEST(Wholeness, MissingSamplesNeverTurnDamageIntoAPass) {
   constexpr unsigned kSeed = 113;
-  std::mt19937 random(kSeed);  // NOLINT(cert-msc32-c,cert-msc51-cpp): a failure must be repeatable
+  std::mt19937 random(kSeed);
   for (int round = 0; round < 60; ++round) {
     SampledProject project =
         round % 3 == 0 ? balanced_project({}, {10, 0, 0}) : project_with_store(round % 3 * 999 - 999, 0);
