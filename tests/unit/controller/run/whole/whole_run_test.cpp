@@ -421,7 +421,13 @@ const Case kCases[] = {
        s.does.later = [&s] { s.does.wan_is_dead = true; };
      }},
     {"AssertionFails", kRunError, Ends::kInFault,
-     [](Scenario& s) { s.does.later = [&s] { s.does.edit_all_health = [](auto& all) { all.pop_back(); }; }; }},
+     [](Scenario& s) {
+       s.does.later = [&s] {
+         s.does.edit_all_health = [calls = 0](auto& all) mutable {
+           if (calls++ == 0) all.pop_back();
+         };
+       };
+     }},
     {"ThreadThrows", kRunError, Ends::kInFault, [](Scenario& s) { s.does.later = throw_on_another_thread; }},
     {"ThreadThrowsAfterTheLastWait", kRunError, Ends::kAsPlanned,
      [](Scenario& s) { s.does.edit_disarm = [](auto&) { throw_on_another_thread(); }; }},
