@@ -13,6 +13,8 @@ add_compile_definitions(ZQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}" ZQ_BIN_DIR="${CMAK
 # The programs that the tests of these labels need.
 add_custom_target(unit_tests)
 add_custom_target(integration_tests)
+add_custom_target(short_tests)
+add_custom_target(timed_tests)
 
 # Helpers that tests of several folders share.
 zq_library(zq_test_support DIRS support LINK zq_load zq_query zq_results OpenSSL::SSL GTest::gtest GTest::gmock)
@@ -77,9 +79,12 @@ function(zq_test name)
   if(ARG_PURE AND ZQ_SANITIZE STREQUAL thread)
     return()
   endif()
-  if(ARG_LABELS MATCHES "^(unit|integration)$")
-    add_dependencies(${ARG_LABELS}_tests ${name})
-  elseif(ARG_LABELS MATCHES "^(short|clusters)$")
+  foreach(label IN ITEMS ${ARG_LABELS} ${ARG_TIMED})
+    if(TARGET ${label}_tests)
+      add_dependencies(${label}_tests ${name})
+    endif()
+  endforeach()
+  if(ARG_LABELS MATCHES "^(short|clusters)$")
     set(weight ${weight_alone})
   endif()
   if(NOT ARG_TIMEOUT)
@@ -224,6 +229,7 @@ if(NOT ZQ_SANITIZE)  # sanitizer builds leave the program out
   set_tests_properties(crashes.document PROPERTIES LABELS unit)
 endif()
 add_dependencies(e2e_test zonequake zonequake-agent zonequake-load)
+add_dependencies(short_tests e2e_test)
 
 if(NOT ZQ_SANITIZE)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS compose/compose_test)
@@ -307,6 +313,7 @@ zq_vm_test(races vm_faults_test FILTER "Race.*" REAL_TIME)
 # Networks of all kinds. The first cells cover each topology once; the others take long.
 zq_test(vm_places_test DIRS vm/places LINK zq_plan zq_agent)
 add_test(NAME matrix.document COMMAND vm_places_test --gtest_filter=MatrixDocument.*)
+add_dependencies(timed_tests vm_places_test)
 set_tests_properties(matrix.document PROPERTIES LABELS timed  # the first part that builds the program
                      REQUIRED_FILES ${PROJECT_SOURCE_DIR}/docs/development/networks.md)
 set(first_cells "Cell/*_Delay_BothEnds")

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, clusters, systems, kubernetes, crashes, vm, packages, machines, release, sanitizers, races, fuzz]
+        part: [units, lint, clusters, systems, kubernetes, crashes, vm, packages, machines, release, sanitizers, races, fuzz]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
