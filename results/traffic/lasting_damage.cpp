@@ -137,10 +137,27 @@ class DamageSearch {
     }
   }
 
+  // A replica calls its leader. With only two, the former leader is rebuilt by hand once the replica has its clients.
+  [[nodiscard]] bool has_replaced_only_peer(const PartyLink& pair) const {
+    double gained = 0;
+    for (const LinkFacts& facts : scene_.links) {
+      const PartyLink& link = facts.link;
+      if (link.inbound || link.to.port != pair.to.port) continue;
+      if (!scene_.joins_peers(link)) {
+        if (link.peer == pair.party) gained += facts.now.delivered() - facts.before.delivered();
+      } else if ((link.party == pair.party) != (link.peer == pair.peer) || link.party == pair.peer ||
+                 link.peer == pair.party) {
+        return false;
+      }
+    }
+    return gained >= kLeastRequests;
+  }
+
   void add_servers_apart() {
     for (const LinkFacts& facts : scene_.links) {
       const PartyLink& link = facts.link;
       if (!scene_.joins_peers(link) || (!is_judged(link.party) && !is_judged(link.peer))) continue;
+      if (harmed_.contains(link.peer.node) && has_replaced_only_peer(link)) continue;
       // Either end may be the one that stays alone.
       for (const Party& member : {link.party, link.peer}) {
         if (harmed_.contains(member.node) && scene_.stays_apart(facts, member))
@@ -156,7 +173,8 @@ class DamageSearch {
     for (const LinkFacts& facts : scene_.links) {
       const PartyLink& link = facts.link;
       if (link.peer.node == link.party.node) continue;  // a container's health check calls it from inside
-      if (link.inbound || !facts.is_counted || facts.now.established > 0 || facts.now.delivered() > 0) {
+      const bool is_server = link.inbound || scene_.joins_peers(link);
+      if (is_server || !facts.is_counted || facts.now.established > 0 || facts.now.delivered() > 0) {
         others.insert(link.party);
       } else if (facts.crossed_fault && facts.before.established >= kMostlyOneSocket &&
                  facts.before.received >= kBusyReplies) {

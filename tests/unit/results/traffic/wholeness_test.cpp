@@ -91,6 +91,21 @@ TEST(Wholeness, AMemberThatIsTurnedAwayAgainAndAgainHasNoPeers) {
   EXPECT_THAT(wholeness_of(project), ElementsAre("vault1 refuted"));
 }
 
+TEST(Wholeness, TheFormerLeaderOfAPairNeedNotRejoin) {
+  const auto after_failover = [](std::uint32_t moved, bool has_third) {
+    SampledProject project = balanced_project({{"db1", "a"}, {"db2", "b"}, {"db3", "c"}});
+    for (const char* const server : {"db1", "db2", "db3"}) project.listen(server, 5432, "postgres");
+    project.call("app2", "db1", 5432, {10, 0, 10 - moved});
+    project.call("app2", "db2", 5432, {0, moved, moved});
+    project.call("db2", "db1", 5432, {10, 0, 0});
+    if (has_third) project.call("db3", "db1", 5432, {10, 0, 0});
+    return wholeness_of(project);
+  };
+  EXPECT_THAT(after_failover(10, false), ElementsAre("cluster confirmed"));
+  EXPECT_THAT(after_failover(0, false), ElementsAre("db1 refuted")) << "it still leads, without a replica";
+  EXPECT_THAT(after_failover(10, true), ElementsAre("db1 refuted")) << "a cluster takes its members back";
+}
+
 TEST(Wholeness, AWorkerMustConnectAgain) {
   for (const std::uint32_t after : {0U, 1U}) {
     SampledProject project = balanced_project({{"worker", "a"}, {"queue", "c"}});
