@@ -99,9 +99,10 @@ void await_removal(const RunContext& run, Watch& watch, const PlannedService& se
   const Nanos settle = spec_of_writer(run, service).settle;
   const MonoTime settled = stopped + (settle <= kLongestSettleOfRemoval ? settle : Nanos{});
   RemovalProgress progress = progress_of_removal(run, &watch, service, stopped);
-  if (progress.writes > 0 && !repeated_stop().stop_requested()) {
-    run.listener.step(fmt::format("removing {} of {}; Ctrl-C {}leaves them", plural(progress.writes, "test write"),
-                                  service.name, run.stop.stop_requested() ? "again " : "twice "));
+  if (progress.tasks > 0 && !repeated_stop().stop_requested()) {
+    const std::string writes = progress.writes > 0 ? plural(progress.writes, "test write") : "any late test writes";
+    run.listener.step(fmt::format("removing {} of {}; Ctrl-C {} leaves them", writes, service.name,
+                                  run.stop.stop_requested() ? "again" : "twice"));
   }
   for (MonoTime advanced = run.clock.now(); progress.tasks > 0 && !repeated_stop().stop_requested();) {
     if (run.clock.now() > (progress.is_troubled ? advanced : std::max(advanced, settled)) + kStalledRemoval) break;

@@ -477,9 +477,9 @@ std::optional<WriteLedger::Task> WriteLedger::finish_search(const Task& task, co
     set_there(entry, true);
     if (has_readable_target(*task.step)) return task_for(Task::Kind::kFindTarget, task.write, task.began);
     return remove_unseen(task, now);
-  } else if (!is_by_number && (!std::exchange(entry.was_missed, true) || (entry.is_there && now < *reads_from_))) {
-    // A replica or a queue may still be catching up.
-    removals_.emplace(entry.is_there ? std::min(now + settle_ / 4, *reads_from_) : now + kPauseOfReads, task.write);
+  } else if (!is_by_number && (!std::exchange(entry.was_missed, true) || now < *reads_from_)) {
+    // A replica or a queue may still be catching up, and TCP may still deliver a request that has timed out.
+    removals_.emplace(std::min(now + settle_ / 4, *reads_from_), task.write);
   } else {
     set_there(entry, false);
     end_tasks(entry, entry.tasks_left);

@@ -180,6 +180,18 @@ TEST(WriteRemoval, AfterAnEarlyEndWaitsOnlyForNumbersAndForWritesThatLag) {
   }
 }
 
+TEST(WriteRemoval, AfterAnEarlyEndFindsARequestThatArrivesLongAfterItsTimeout) {
+  Shop shop("unique", "unique");
+  shop.write(1);
+  shop.ledger.add({&shop.journey.steps(0), zonequake::ServiceReport::Write::UNANSWERED, shop.now, shop.now},
+                  {{"unique", "zonequakelate"}});
+  shop.ledger.abandon(shop.now);
+  shop.run_for(9s);
+  shop.replicas[0]["2"] = "zonequakelate";
+  shop.read_back();
+  EXPECT_THAT(shop.replicas[0], testing::IsEmpty());
+}
+
 TEST(WriteRemoval, AfterAnEarlyEndCountsWhatItCannotReach) {
   Shop shop("unique", "unique");
   shop.write(10);
