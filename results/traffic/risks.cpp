@@ -19,6 +19,15 @@ Risk risk_of_link(RiskKind kind, const FailureScene& scene, const PartyLink& lin
           join_host_port(link.peer.node.empty() ? link.to.address : link.peer.node, link.to.port)};
 }
 
+// Peers and the instances of one application do the same work, however the load has changed since the baseline. But a
+// shard has the name of the others too, so its caller must have let go of it.
+bool does_same_work(const FailureScene& scene, const LinkFacts& facts, const LinkFacts& other) {
+  const Party &lost = facts.link.peer, &heir = other.link.peer;
+  const bool only_checks = facts.now.established < kMostlyOneSocket && facts.now.attempts < kLeastRequests;
+  const bool is_instance = lost.is_of_user() && without_numbers(lost.owner) == without_numbers(heir.owner);
+  return scene.are_peers(heir, lost) || (is_instance && only_checks);
+}
+
 // A server on the same port may hold other data, as one Redis for the cache and another for the sessions do. Health
 // checks are too rare to show where the work went.
 bool is_replaced(const FailureScene& scene, const LinkFacts& facts) {
@@ -30,7 +39,7 @@ bool is_replaced(const FailureScene& scene, const LinkFacts& facts) {
     return true;
   double taken_over = 0;
   for (const LinkFacts* const other : scene.siblings(facts)) {
-    if (other->now.delivered() > 0 && scene.are_peers(other->link.peer, facts.link.peer)) return true;
+    if (other->now.delivered() > 0 && does_same_work(scene, facts, *other)) return true;
     taken_over += other->now.delivered() - other->before.delivered();
   }
   return taken_over >= kShareOfWork * lost;

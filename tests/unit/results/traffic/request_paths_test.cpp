@@ -95,6 +95,17 @@ TEST(RisksOfPass, AServerOnTheSamePortReplacesALostOneOnlyIfItDoesItsWork) {
   }
 }
 
+TEST(RisksOfPass, AnInstanceThatIsOnlyCheckedIsReplacedEvenIfTheLoadHasFallen) {
+  for (const std::uint32_t attempts : {1U, 10U}) {
+    SampledProject project = balanced_project({{"search1", "a"}, {"search2", "b"}});
+    for (const char* const server : {"search1", "search2"}) project.listen(server, 9200, "java");
+    project.call("app2", "search1", 9200, {10, 0, 10}, SampledProject::Use::kKeptConnection,
+                 [&](ConnectionGroup& group) { group.dropped = group.attempts = attempts * SampledProject::kEach; });
+    project.call("app2", "search2", 9200, {10, 10, 10});
+    EXPECT_EQ(kinds_of_risks(project), attempts == 1 ? std::vector<RiskKind>() : std::vector{RiskKind::kStillWaiting});
+  }
+}
+
 TEST(RisksOfPass, CallsToALostPeerAreNoRisk) {
   for (const std::string program : {"beam.smp", "node"}) {
     SampledProject project = balanced_project({{"broker1", "a"}, {"broker2", "b"}});
