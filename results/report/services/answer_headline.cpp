@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <ranges>
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
@@ -135,6 +136,14 @@ std::string headline_of_faults(const SurviveAnswer& answer) {
   return fmt::format("{} {}{}, without {}", who, plural(tried.size(), level + " fault"), where, join_and(left_out));
 }
 
+// A pass says nothing about a longer fault.
+Nanos length_survived_everywhere(const SurviveAnswer& answer) {
+  std::map<std::string, Nanos> longest;  // by place
+  for (const StepResult& step : answer.steps)
+    longest[step.where()] = std::max(longest[step.where()], step.fault_lasted);
+  return std::ranges::min(longest | std::views::values);
+}
+
 // Many read only the headline, so it must say what a pass leaves open.
 std::string limits_of_pass(const SurviveAnswer& answer) {
   std::vector<std::string> spared = name_spared_leaders(answer);
@@ -172,9 +181,7 @@ std::string headline_of(const SurviveAnswer& answer) {
   if (passed || losses.empty()) losses = losses_in(answer, [](const StepResult&) { return true; });
   const std::string claim = who_survives(answer) + " " + losses;
   if (!passed) return "cannot tell whether " + claim;
-  // A pass says nothing about a longer fault.
-  const Nanos shortest = std::ranges::min_element(answer.steps, {}, &StepResult::fault_lasted)->fault_lasted;
-  return fmt::format("{} for {}{}", claim, rounded(shortest), limits_of_pass(answer));
+  return fmt::format("{} for {}{}", claim, rounded(length_survived_everywhere(answer)), limits_of_pass(answer));
 }
 
 std::vector<std::string> describe_doubts(const SurviveAnswer& answer) {

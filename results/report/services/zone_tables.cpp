@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
+#include "results/records/rounded.h"
 #include "results/verdict/services/service_verdict.h"
 
 namespace zq {
@@ -131,10 +132,19 @@ StageRow worst_stage_row(std::span<const StageRow> rows, bool has_fault) {
   return none;
 }
 
-std::vector<Table::Cell> survival_row(const SurviveSpec& spec, const SurvivalRun& run,
+// Nothing else would tell the row of a longer repeat from that of the first try.
+std::string place_in_row(const Survival& survival, const SurvivalRun& run) {
+  const auto is_first_try = [&](const SurvivalRun& other) {
+    return other.where() == run.where() && other.verdict == RunVerdict::kPassed &&
+           other.fault_lasted + std::chrono::minutes(1) < run.fault_lasted;
+  };
+  return run.where() + (std::ranges::any_of(survival.runs, is_first_try) ? " for " + rounded(run.fault_lasted) : "");
+}
+
+std::vector<Table::Cell> survival_row(const Survival& survival, const SurvivalRun& run,
                                       std::span<const StageRow> stages) {
   const StageRow during = worst_stage_row(stages, true), after = worst_stage_row(stages, false);
-  std::string place = run.where(), healed = after.recovery;
+  std::string place = place_in_row(survival, run), healed = after.recovery;
   // Its numbers may look good, and yet show nothing.
   if (run.verdict != RunVerdict::kPassed && run.verdict != RunVerdict::kFailed)
     place += fmt::format(" ({})", !run.was_run() ? std::string_view("not run") : to_string(run.verdict));
@@ -143,7 +153,7 @@ std::vector<Table::Cell> survival_row(const SurviveSpec& spec, const SurvivalRun
   if (!run.accepted.empty()) place += " (accepted)";
   const bool is_damaged = !run.not_whole.empty() && after.style() != Style::kBad;
   if (is_damaged) healed = *run.not_whole.begin() + " not back";
-  return {{(run.fault == ZoneCase::kIsolate ? "lost " : "") + spec.noun_of(run), place},
+  return {{(run.fault == ZoneCase::kIsolate ? "lost " : "") + survival.spec.noun_of(run), place},
           {"failed requests", during.failed, Style::kPlain, Table::Align::kRight},
           {"recovered after", during.recovery, during.style()},
           {"p99 then", during.p99},
@@ -169,7 +179,7 @@ std::vector<SurvivalTable> tables_of_zones(const Survival& survival) {
         stages = summary.rows;
         writes = summary.writes;
       }
-      std::vector<Table::Cell>& row = table.rows.emplace_back(survival_row(survival.spec, run, stages));
+      std::vector<Table::Cell>& row = table.rows.emplace_back(survival_row(survival, run, stages));
       if (survival.has_leaders()) row.emplace(row.begin() + 1, "leader", leaders_cell(run.leaders_hit()));
       if (!survival.has_writes(service)) continue;
       row.erase(row.end() - 2);  // the latency makes room

@@ -70,6 +70,14 @@ TEST(AnswerRules, AProgramMayWaitUnlessItDoesSoInTheLastTry) {
   EXPECT_EQ(answer.verdict(), RunVerdict::kPassed);
 }
 
+TEST(AnswerHeadline, HasTheLongestFaultThatEveryZoneHasPassed) {
+  SurviveAnswer answer = passed_answer();
+  answer.steps.emplace_back(passed_step("a")).fault_lasted = std::chrono::seconds(255);
+  EXPECT_THAT(headline_of(answer), HasSubstr("for 1m15s"));
+  answer.steps.emplace_back(passed_step("b")).fault_lasted = std::chrono::seconds(255);
+  EXPECT_THAT(headline_of(answer), HasSubstr("for 4m15s"));
+}
+
 class StoredAnswers : public test::ResultsTest {
  protected:
   // Returns an answer whose steps have runs in the store.
