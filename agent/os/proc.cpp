@@ -44,12 +44,14 @@ std::optional<ProcessStat> read_process_stat(std::int64_t pid) {
   const std::size_t begin = text.find('('), end = text.rfind(") ");
   if (begin == text.npos || end == text.npos) return std::nullopt;
   const auto fields = split(std::string_view(text).substr(end + 2), ' ');
-  constexpr std::size_t kStartTime = 19;  // field 22 of proc(5)
+  constexpr std::size_t kFlags = 6, kStartTime = 19;  // fields 9 and 22 of proc(5)
+  constexpr unsigned kForkedWithoutExec = 0x40;       // PF_FORKNOEXEC
   if (fields.size() <= kStartTime) return std::nullopt;
   return ProcessStat{.name = text.substr(begin + 1, end - begin - 1),
                      .has_exited = fields[0] == "Z" || fields[0] == "X",
                      .parent = parse_integer<int>(fields[1]).value_or(0),
-                     .start_ticks = parse_integer<std::uint64_t>(fields[kStartTime]).value_or(0)};
+                     .start_ticks = parse_integer<std::uint64_t>(fields[kStartTime]).value_or(0),
+                     .is_mere_fork = (parse_integer<unsigned>(fields[kFlags]).value_or(0) & kForkedWithoutExec) != 0};
 }
 
 bool is_process_alive(std::int64_t pid, std::uint64_t start_ticks) {

@@ -19,6 +19,7 @@ struct ProcessStat {
   bool has_exited = false;  // a zombie
   int parent = 0;
   std::uint64_t start_ticks = 0;  // clock ticks since boot; detects a reused PID
+  bool is_mere_fork = false;      // it has executed no file since its fork
 };
 // Reads /proc/PID/stat. Returns nullopt if the process does not exist.
 [[nodiscard]] std::optional<ProcessStat> read_process_stat(std::int64_t pid);

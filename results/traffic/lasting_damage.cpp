@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <ranges>
 #include <tuple>
 
 #include "results/records/replicas.h"
@@ -90,12 +91,21 @@ class DamageSearch {
            !departed_.contains(party.node);
   }
 
+  [[nodiscard]] bool has_judged_program(const std::string& node) const {
+    return std::ranges::any_of(scene_.reached | std::views::keys,
+                               [&](const Party& party) { return party.node == node && is_judged(party); });
+  }
+
   // A job may end by itself, and a fault may have ended what the requests do not need.
   void add_exits() {
     for (const InstanceEvent& event : recorded_.instances.events) {
       if (event.trouble != InstanceTrouble::kCrash && event.trouble != InstanceTrouble::kExit) continue;
       const InstanceRecord& instance = recorded_.instances.all[event.instance];
       const Party party{instance.node, instance.owner};
+      if (instance.workload_kind == kProgramKind) {
+        if (has_judged_program(party.node)) found_.insert({Kind::kProgramEnded, party});
+        continue;
+      }
       const bool is_crash_of_survivor = event.trouble == InstanceTrouble::kCrash && !harmed_.contains(party.node);
       if (is_crash_of_survivor || is_judged(party)) found_.insert({Kind::kExited, party, 0, event.reason});
     }

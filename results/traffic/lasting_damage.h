@@ -15,6 +15,9 @@ struct RecordedRun;  // results/store/recorded_run.h
 // minutes.
 inline constexpr Nanos kTimeToComeBack = std::chrono::seconds(150);
 
+// The `workload_kind` of an instance that is one of several programs in a container.
+inline constexpr const char* kProgramKind = "program";
+
 struct LastingDamage {
   // The weightiest comes first.
   enum class Kind {
@@ -23,6 +26,7 @@ struct LastingDamage {
     kApart,         // it exchanges no data with its peers
     kDetached,      // it serves no port, as a worker, and has no connection any more
     kUnused,        // its equals have taken over its share of the new connections
+    kProgramEnded,  // inside its container, where nobody sees whether it has crashed or finished a job
     kNotSampled,    // its node has no samples from before the faults, or none from after them
   };
 

@@ -7,6 +7,7 @@
 #include "agent/os/file.h"
 #include "controller/platforms/compose/cluster.h"
 #include "controller/platforms/compose/container_events.h"
+#include "controller/platforms/compose/container_programs.h"
 #include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/platforms/compose/sandbox/inside.h"
@@ -50,20 +51,23 @@ void name_owners_by_service(const Cluster& cluster, auto& records) {
 class ContainerWatch final : public PlatformWatch {
  public:
   ContainerWatch(const RunContext& run, std::vector<Container> inspected)
-      : run_(run), inspected_(std::move(inspected)) {}
+      : run_(run), inspected_(std::move(inspected)), programs_(read_container_programs(inspected_)) {}
 
   [[nodiscard]] std::optional<ProjectContainers> containers() const override {
     return describe_containers(run_.cluster, testbed::running_containers(run_.site, inspected_));
   }
   // Without an answer from Docker, the connections still show a server that is gone.
   void add_ended_instances(RecordedInstances& records) const override {
-    if (const auto now = testbed::project_containers(run_.cluster))
-      add_container_events(inspected_, *now, {to_ns(run_.clock.now()), run_.clock.wall_ns()}, records);
+    const auto now = testbed::project_containers(run_.cluster);
+    if (!now) return;
+    add_container_events(inspected_, *now, {to_ns(run_.clock.now()), run_.clock.wall_ns()}, records);
+    add_ended_programs(*now, programs_, read_container_programs(*now), run_.clock.now(), records);
   }
 
  private:
   const RunContext& run_;
   std::vector<Container> inspected_;
+  ContainerPrograms programs_;
 };
 
 class ComposePlatform final : public Platform {

@@ -22,10 +22,21 @@ Check undecided_check(const std::string& subject) {
   return check;
 }
 
+VerdictCode code_of_damage(Kind kind, Nanos waited) {
+  if (kind == Kind::kProgramEnded) return VerdictCode::kNotObserved;
+  return kind == Kind::kExited || waited >= kTimeToComeBack ? VerdictCode::kViolated : VerdictCode::kPhaseTooShort;
+}
+
 std::string describe_damage(const LastingDamage& damage, Nanos waited) {
   const std::string& program = damage.party.owner;
   if (damage.kind == Kind::kExited)
     return fmt::format("{} ended{}, and stayed down", program, damage.reason.empty() ? "" : " with " + damage.reason);
+  if (damage.kind == Kind::kProgramEnded) {
+    return fmt::format(
+        "{} ended, and nothing took its place; if it is a worker, let it retry or restart it, and if it is a job, let "
+        "the container's health check wait for it",
+        program);
+  }
   const std::string when = rounded(waited) + " after the heal";
   if (damage.kind == Kind::kNotListening)
     return fmt::format("{} did not listen on port {} {}", program, damage.port, when);
@@ -51,8 +62,7 @@ std::vector<Check> check_wholeness(const RecordedRun& recorded) {
       continue;
     }
     Check& check = checks.emplace_back(undecided_check(damage.party.node));
-    const bool is_final = damage.kind == Kind::kExited || end - healed >= kTimeToComeBack;
-    check.decide(is_final ? VerdictCode::kViolated : VerdictCode::kPhaseTooShort);
+    check.decide(code_of_damage(damage.kind, end - healed));
     check.evidence = describe_damage(damage, end - healed);
     check.needed_cpu = {damage.kind == Kind::kExited ? mono_from_ns(*recorded.run.fault_mono_ns) : healed, end};
   }

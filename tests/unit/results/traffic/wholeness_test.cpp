@@ -4,6 +4,7 @@
 
 #include <random>
 
+#include "results/traffic/lasting_damage.h"
 #include "tests/unit/results/traffic/sampled_project.h"
 
 namespace zq {
@@ -113,6 +114,16 @@ TEST(Wholeness, AWorkerMustConnectAgain) {
     project.call("app2", "queue", 6379, {});
     project.call("worker", "queue", 6379, {30, 0, after});
     EXPECT_THAT(wholeness_of(project), ElementsAre(after == 0 ? "worker refuted" : "cluster confirmed"));
+  }
+}
+
+TEST(Wholeness, IsUndecidedIfAProgramHasEndedInsideAContainerThatTheRequestsUse) {
+  for (const std::string node : {"app1", "app2", "admin"}) {
+    SampledProject project = balanced_project({{"admin", "b"}});
+    project.end_program(node, InstanceTrouble::kExit);
+    project.run().instances.all.back().workload_kind = kProgramKind;
+    project.run().instances.all.back().owner = "python3 in " + node;
+    EXPECT_THAT(wholeness_of(project), ElementsAre(node == "admin" ? "cluster confirmed" : node + " inconclusive"));
   }
 }
 
