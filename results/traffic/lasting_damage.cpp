@@ -55,6 +55,23 @@ bool has_lost_its_share(const Party& server, const std::map<Party, ServerShare>&
          2 * std::ranges::count_if(gains, has_part) > std::ssize(gains);
 }
 
+// The ports that a program calls.
+struct WorkerPorts {
+  std::set<std::uint16_t> busy, cut;  // before the faults; those of them that a fault has crossed
+  std::set<std::uint16_t> now;
+};
+
+// Returns whether other instances of the worker use the port, and all of those shared that work with it before.
+bool do_equals_go_on(const Party& worker, std::uint16_t port, const std::map<Party, WorkerPorts>& workers) {
+  bool has_equal = false;
+  for (const auto& [other, ports] : workers) {
+    if (without_numbers(other.owner) != without_numbers(worker.owner) || !ports.now.contains(port)) continue;
+    if (!ports.busy.contains(port)) return false;
+    has_equal = true;
+  }
+  return has_equal;
+}
+
 class DamageSearch {
  public:
   explicit DamageSearch(const RecordedRun& recorded)
@@ -176,23 +193,26 @@ class DamageSearch {
     }
   }
 
-  // A supervisor in its container hides the end of a worker. One that stands by still has a connection.
+  // A worker that stands by still has a connection, and has left its work to one that stood by before.
   void add_detached_workers() {
-    std::map<Party, std::uint16_t> busy;
+    std::map<Party, WorkerPorts> workers;
     std::set<Party> others;
     for (const LinkFacts& facts : scene_.links) {
       const PartyLink& link = facts.link;
       if (link.peer.node == link.party.node) continue;  // a container's health check calls it from inside
-      const bool is_server = link.inbound || scene_.joins_peers(link);
-      if (is_server || !facts.is_counted || facts.now.established > 0 || facts.now.delivered() > 0) {
-        others.insert(link.party);
-      } else if (facts.crossed_fault && facts.before.established >= kMostlyOneSocket &&
-                 facts.before.received >= kBusyReplies) {
-        busy.emplace(link.party, link.to.port);
-      }
+      if (link.inbound || scene_.joins_peers(link) || !facts.is_counted) others.insert(link.party);
+      WorkerPorts& ports = workers[link.party];
+      if (facts.now.established > 0 || facts.now.delivered() > 0) ports.now.insert(link.to.port);
+      if (facts.before.established < kMostlyOneSocket || facts.before.received < kBusyReplies) continue;
+      ports.busy.insert(link.to.port);
+      if (facts.crossed_fault) ports.cut.insert(link.to.port);
     }
-    for (const auto& [worker, port] : busy) {
-      if (is_judged(worker) && !others.contains(worker)) found_.insert({Kind::kDetached, worker, port});
+    for (const auto& [worker, ports] : workers) {
+      if (!is_judged(worker) || others.contains(worker)) continue;
+      for (const std::uint16_t port : ports.cut) {
+        if (ports.now.empty() || (!ports.now.contains(port) && do_equals_go_on(worker, port, workers)))
+          found_.insert({Kind::kDetached, worker, port});
+      }
     }
   }
 

@@ -24,7 +24,7 @@ struct LastingDamage {
     kExited,        // it has crashed, and nothing has started it again
     kNotListening,  // on a port that others used before
     kApart,         // it exchanges no data with its peers
-    kDetached,      // it serves no port, as a worker, and has no connection any more
+    kDetached,      // it serves no port, as a worker, and lacks all connections, or one that its equals have
     kUnused,        // its equals have taken over its share of the new connections
     kProgramEnded,  // inside its container, where nobody sees whether it has crashed or finished a job
     kNotSampled,    // its node has no samples from before the faults, or none from after them

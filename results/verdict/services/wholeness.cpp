@@ -43,7 +43,8 @@ std::string describe_damage(const LastingDamage& damage, Nanos waited) {
   if (damage.kind == Kind::kApart)
     return fmt::format("{} exchanged no data with its peers on port {} {}", program, damage.port, when);
   if (damage.kind == Kind::kDetached)
-    return fmt::format("{} had no connection {}, although it was busy with port {} before", program, when, damage.port);
+    return fmt::format("{} had no connection to port {} {}, although it was busy there before", program, damage.port,
+                       when);
   return fmt::format("{} got none of the requests to port {} {}, and its equals got its share", program, damage.port,
                      when);
 }

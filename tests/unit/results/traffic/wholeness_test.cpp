@@ -117,6 +117,20 @@ TEST(Wholeness, AWorkerMustConnectAgain) {
   }
 }
 
+TEST(Wholeness, AWorkerWithAnotherConnectionMustReturnToTheWorkThatItShared) {
+  const auto with_second_worker = [](std::uint32_t before) {
+    SampledProject project = balanced_project({{"worker1", "a"}, {"worker2", "b"}, {"queue", "c"}, {"locks", "c"}});
+    project.listen("queue", 4222, "nats-server");
+    project.call("app2", "queue", 4222, {});
+    project.call("worker1", "queue", 4222, {10, 0, 0});
+    project.call("worker1", "locks", 6379, {1, 0, 1});
+    project.call("worker2", "queue", 4222, {before, 20, 20});
+    return wholeness_of(project);
+  };
+  EXPECT_THAT(with_second_worker(10), ElementsAre("worker1 refuted"));
+  EXPECT_THAT(with_second_worker(0), ElementsAre("cluster confirmed")) << "it led, and stands by now";
+}
+
 TEST(Wholeness, IsUndecidedIfAProgramHasEndedInsideAContainerThatTheRequestsUse) {
   for (const std::string node : {"app1", "app2", "admin"}) {
     SampledProject project = balanced_project({{"admin", "b"}});
