@@ -1,7 +1,9 @@
 #include "results/traffic/request_paths.h"
 
 #include <algorithm>
+#include <array>
 
+#include "agent/base/list.h"
 #include "experiments/format/cluster/cluster.h"
 #include "results/records/replicas.h"
 #include "results/store/recorded_run.h"
@@ -11,6 +13,18 @@ namespace {
 
 // The agents sample every 3 to 4 s, and idle replicas exchange a message every 10 s.
 constexpr Nanos kEndOfRun = std::chrono::seconds(12);
+
+// Those of ZooKeeper, MySQL, NATS, PostgreSQL, RabbitMQ, Redis, Cassandra, Kafka, memcached, Sentinel and MongoDB.
+constexpr auto kPortsWithoutHttp =
+    std::to_array<std::uint16_t>({2181, 3306, 4222, 5432, 5672, 6379, 9042, 9092, 11211, 26379, 27017});
+
+// A balancer passes on what it gets, so a web server that calls the members of such a store is their client.
+bool may_pass_on_requests(const RecordedPlan& plan, const PartyLink& link) {
+  const auto is_of_http = [](const PlannedService& service) {
+    return service.target.starts_with("http://") || service.target.starts_with("https://");
+  };
+  return !contains(kPortsWithoutHttp, link.to.port) || !std::ranges::all_of(plan.services, is_of_http);
+}
 
 std::set<std::string> harmed_nodes(const RecordedPlan& plan) {
   std::set<std::string> nodes;
@@ -69,6 +83,7 @@ std::set<std::string> find_balancers(const RecordedRun& recorded, const FailureS
   for (const LinkFacts& facts : after_heal.links) {
     const PartyLink& link = facts.link;
     if (link.inbound || link.party.owner == kOwnPrograms || zone_of[link.party.node] != kNeverLostZone) continue;
+    if (!may_pass_on_requests(recorded.plan, link)) continue;
     const bool is_own_kind = without_numbers(link.party.node) == without_numbers(link.peer.node);
     const std::string& zone = zone_of[link.peer.node];
     if (!is_own_kind && !zone.empty() && zone != kNeverLostZone) zones[{link.party.node, link.to.port}].insert(zone);

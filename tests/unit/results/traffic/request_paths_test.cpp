@@ -55,11 +55,14 @@ TEST(RequestPaths, AFaultMattersIfItTakesAUsedProgramOrItsReplicaOrPeer) {
 TEST(RequestPaths, ABalancerConnectsToOnePortInSeveralZones) {
   EXPECT_THAT(balancers_of(balanced_project()), ElementsAre("proxy"));
   SampledProject project = project_that_loses("cache");
+  project.run().plan.services.at(0).target = "redis://web:6379";
   project.listen("cache", 6379, "redis-server");
   project.call("web", "cache", 6379, {});
   EXPECT_THAT(balancers_of(project), IsEmpty());
   project.call("web", "db2", 6379, {0, 1, 0});
   EXPECT_THAT(balancers_of(project), ElementsAre("web")) << "a backup that only the fault shows";
+  project.run().plan.services.at(0).target = "http://web/";
+  EXPECT_THAT(balancers_of(project), IsEmpty()) << "Redis cannot answer its requests, so it is an application";
 }
 
 TEST(RequestPaths, AProxyIsFoundOnlyIfAServerBehindItWasLost) {
