@@ -7,6 +7,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/load/service/json_error.h"
 
 namespace zq {
 namespace {
@@ -162,10 +163,15 @@ std::optional<BodyKind> ExpectedPage::expected_instead_of(std::string_view body,
   if (now <= learns_until_.value_or(now)) {
     kinds_[kind] = now;
     std::erase_if(kinds_, [&](const auto& entry) { return now - entry.second > memory_; });
+    if (kind == BodyKind::kJson) usual_json_ = body;
     asks_for_password_ = latest_ != named_ && has_password_field(body);
   }
   if (accepts_any_body_ || kinds_.empty() || kinds_.contains(kind)) return std::nullopt;
   return kinds_.begin()->first;
+}
+
+bool ExpectedPage::is_error(std::string_view body) const {
+  return !accepts_any_body_ && has_error_instead_of_data(body, usual_json_);
 }
 
 bool ExpectedPage::ends_on_login() const {

@@ -44,6 +44,8 @@ class ExpectedPage {
   [[nodiscard]] std::string other_page() const;
   // Takes the body of the response that match() has just seen. Returns a kind of the baseline if it has none of those.
   [[nodiscard]] std::optional<BodyKind> expected_instead_of(std::string_view body, MonoTime now);
+  // Returns whether the body that expected_instead_of() has just seen is JSON with an error in place of the usual data.
+  [[nodiscard]] bool is_error(std::string_view body) const;
   // Returns whether other_page() asks for a login, although the named URL is not about one.
   [[nodiscard]] bool ends_on_login() const;
 
@@ -64,6 +66,7 @@ class ExpectedPage {
   std::map<std::string, MonoTime> last_seen_;  // by URL
   std::string latest_;
   std::map<BodyKind, MonoTime> kinds_;  // when each was last seen
+  std::string usual_json_;              // the last of the baseline
   const bool accepts_any_body_;
   bool asks_for_password_ = false;                              // the latest body does
   std::map<std::string, Url> servers_;                          // by Url::server

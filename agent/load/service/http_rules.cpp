@@ -69,6 +69,11 @@ std::optional<RequestFlaw> flaw_of_page(ExpectedPage& page, const zonequake::Htt
                     words_for(kind_of_body(answer.body)), words_for(*expected)),
         zonequake::ServiceReport::PAGE};
   }
+  if (page.is_error(answer.body)) {
+    return RequestFlaw{
+        "answered with an error in its JSON, and without the baseline's data; if that is a success, set `contains`",
+        zonequake::ServiceReport::PAGE};
+  }
   if (match == PageMatch::kSame) return std::nullopt;
   const std::string name = name_of_page(parse_url(url));
   return RequestFlaw{

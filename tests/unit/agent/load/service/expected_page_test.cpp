@@ -43,6 +43,21 @@ TEST_F(PageOfBaseline, HasAKindOfBody) {
   EXPECT_TRUE(accepts_after("{}", "ok"));
 }
 
+TEST_F(PageOfBaseline, IsNoJsonWithAnErrorInPlaceOfItsData) {
+  const auto is_error_after = [&](const std::string& usual, const std::string& later) {
+    learn({"http://shop/cart"});
+    EXPECT_FALSE(page_->expected_instead_of(usual, now_) || page_->is_error(usual));
+    return accepts("http://shop/cart") && !page_->expected_instead_of(later, now_) && page_->is_error(later);
+  };
+  const std::string stock = R"({"data": {"stock": 0, "name": "cup"}, "ok": true, "error": null})";
+  EXPECT_TRUE(is_error_after(stock, R"({"data": null, "errors": [{"message": "timeout"}]})"));
+  EXPECT_TRUE(is_error_after(stock, R"({"data": {"stock": null}, "ok": false, "error": "timeout"})"));
+  EXPECT_TRUE(is_error_after("[]", R"({"error": {"code": 503}})"));
+  EXPECT_FALSE(is_error_after(stock, R"({"data": {"stock": 0}, "errors": ["no name"]})")) << "it degrades";
+  EXPECT_FALSE(is_error_after(stock, R"({"data": null, "errors": []})"));
+  EXPECT_FALSE(is_error_after(R"({"error": "as wanted"})", R"({"error": "another"})"));
+}
+
 TEST_F(PageOfBaseline, MayBeALoginThatTheUserDidNotName) {
   const auto ends_on_login = [&](const std::string& url, const char* body = "<p>") {
     learn({url});
