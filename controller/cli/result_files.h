@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "agent/base/error.h"
-#include "results/diagnosis/log_mask.h"
 #include "results/report/markdown.h"
+#include "results/store/log_mask.h"
 #include "results/store/store.h"
 
 namespace zq {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "results/diagnosis/diagnosis.h"
-#include "results/diagnosis/log_mask.h"
+#include "results/store/log_mask.h"
 
 namespace zq {
 

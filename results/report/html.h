@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "results/diagnosis/log_mask.h"
 #include "results/report/html_template.h"
+#include "results/store/log_mask.h"
 #include "results/store/store.h"
 
 namespace zq {

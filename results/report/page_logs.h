@@ -5,8 +5,8 @@
 #include <span>
 
 #include "results/diagnosis/diagnosis.h"
-#include "results/diagnosis/log_mask.h"
 #include "results/records/logs.h"
+#include "results/store/log_mask.h"
 
 namespace zq {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "results/diagnosis/log_mask.h"
+#include "results/store/log_mask.h"
 #include "results/store/store.h"
 
 namespace zq {

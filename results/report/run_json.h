@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "results/diagnosis/log_mask.h"
+#include "results/store/log_mask.h"
 #include "results/store/store.h"
 
 namespace zq {

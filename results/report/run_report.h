@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "results/answer/survive_answer.h"
-#include "results/diagnosis/log_mask.h"
+#include "results/store/log_mask.h"
 #include "results/store/recorded_run.h"
 
 namespace zq {

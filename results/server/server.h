@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "agent/os/unique_fd.h"
-#include "results/diagnosis/log_mask.h"
+#include "results/store/log_mask.h"
 #include "results/store/run_copy.h"
 #include "results/store/store.h"
 

@@ -4,9 +4,9 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "experiments/format/experiment/deviations.h"
-#include "results/diagnosis/log_mask.h"
 #include "results/server/server.h"
 #include "results/store/game_days.h"
+#include "results/store/log_mask.h"
 
 namespace zq {
 

@@ -9,7 +9,7 @@
 #include "agent/os/thread.h"
 #include "controller/cli/live/runs.h"
 #include "controller/run/judging.h"
-#include "results/diagnosis/log_mask.h"
+#include "results/store/log_mask.h"
 
 namespace zq {
 

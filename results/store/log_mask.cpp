@@ -1,4 +1,4 @@
-#include "results/diagnosis/log_mask.h"
+#include "results/store/log_mask.h"
 
 #include <algorithm>
 #include <array>
