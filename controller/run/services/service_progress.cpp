@@ -6,6 +6,8 @@
 #include "controller/plan/services.h"
 #include "controller/run/judging.h"
 #include "controller/run/services/write_removal.h"
+#include "results/store/log_mask.h"
+#include "results/store/recorded_run.h"
 #include "results/verdict/services/objective.h"
 #include "results/verdict/services/service_text.h"
 
@@ -71,8 +73,12 @@ Status give_up_service(const RunContext& run, Preparation& preparation, const Pl
   std::string example;
   if (const auto& failure = run.hub.clients().recent(service.name).last_failure) {
     example = fmt::format(" (from {}: {})", failure->node.empty() ? "the controller" : failure->node, failure->text());
-    if (failure->cause == FailureCause::kResponse && !failure->detail.empty())
-      run.listener.step(fmt::format("the last response of {}: {}", service.name, failure->detail));
+    if (failure->cause == FailureCause::kResponse && !failure->detail.empty()) {
+      RecordedRun names;
+      names.nodes = run.records.nodes();
+      run.listener.step(
+          fmt::format("the last response of {}: {}", service.name, LogMask(names).apply(failure->detail)));
+    }
   }
   const std::string why = fmt::format("service '{}' at {} {}{}", service.name, service.target, what, example);
   const ServiceSpec& spec = *std::ranges::find(run.cluster.services, service.name, &ServiceSpec::name);
