@@ -26,7 +26,7 @@ struct LastingDamage {
     kApart,         // it exchanges no data with its peers
     kDetached,      // it serves no port, as a worker, and lacks all connections, or one that its equals have
     kUnused,        // its equals have taken over its share of the new connections
-    kProgramEnded,  // inside its container, where nobody sees whether it has crashed or finished a job
+    kProgramEnded,  // inside its container, which hides whether it has crashed or finished a job
     kNotSampled,    // its node has no samples from before the faults, or none from after them
   };
 
