@@ -61,7 +61,9 @@ std::string find_service_not_back(const RunResult& result) {
 // Outside `survive`, only a replica that stays apart matters, as it may hold other data.
 std::string find_program_not_back(const RecordedRun& recorded) {
   for (const Check& check : recorded.verdicts) {
-    if (check.question == Question::kWhole && !check.is_confirmed() && check.code != VerdictCode::kNoData)
+    // The check of the whole cluster is undecided if samples are missing, which shows no damage.
+    if (check.question == Question::kWhole && !check.is_confirmed() &&
+        std::ranges::contains(recorded.nodes, check.subject, &NodeRecord::name))
       return fmt::format("{}: {}", check.subject, check.evidence);
   }
   if (std::ranges::none_of(recorded.plan.services, &PlannedService::checks_writes) || recorded.run.end_cause) return "";

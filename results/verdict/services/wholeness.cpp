@@ -23,7 +23,7 @@ Check undecided_check(const std::string& subject) {
 }
 
 VerdictCode code_of_damage(Kind kind, Nanos waited) {
-  if (kind == Kind::kProgramEnded) return VerdictCode::kNotObserved;
+  if (kind == Kind::kProgramEnded) return VerdictCode::kNoData;
   return kind == Kind::kExited || waited >= kTimeToComeBack ? VerdictCode::kViolated : VerdictCode::kPhaseTooShort;
 }
 
