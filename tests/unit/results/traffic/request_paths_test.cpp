@@ -99,7 +99,7 @@ TEST(RisksOfPass, AServerOnTheSamePortReplacesALostOneOnlyIfItDoesItsWork) {
 }
 
 TEST(RisksOfPass, AnInstanceThatIsOnlyCheckedIsReplacedEvenIfTheLoadHasFallen) {
-  for (const std::uint32_t attempts : {1U, 10U}) {
+  for (const std::uint64_t attempts : {1U, 10U}) {
     SampledProject project = balanced_project({{"search1", "a"}, {"search2", "b"}});
     for (const char* const server : {"search1", "search2"}) project.listen(server, 9200, "java");
     project.call("app2", "search1", 9200, {10, 0, 10}, SampledProject::Use::kKeptConnection,
