@@ -1,0 +1,66 @@
+// Serves the configurations of Node.js; see ../configurations.toml.
+// usage: node app.js PORT CERTIFICATE STORE...
+import {readFileSync} from 'node:fs';
+import {createServer} from 'node:http';
+import {setTimeout as sleep} from 'node:timers/promises';
+import Redis from 'ioredis';
+import knex from 'knex';
+import mysql from 'mysql2/promise';
+import oldMysql from 'mysql2-old/promise';
+import pg from 'pg';
+import {createClient} from 'redis';
+
+const [port, certificate, ...stores] = process.argv.slice(2);
+const INSERT = 'insert into writes values (1)';
+const login = {user: 'app', password: 'app', database: 'app'};
+// Without a listener, the error of an idle connection would end the process, and with it all other configurations.
+const ignore = () => {};
+
+function postgres(options) {
+  const pool = new pg.Pool({host: 'pg', ...login, ...options}).on('error', ignore);
+  pool.on('connect', client => client.on('error', ignore));
+  return () => pool.query(INSERT);
+}
+
+function mysql2(library, options) {
+  const pool = library.createPool({host: 'mysql', ...login, ...options});
+  return () => pool.query(INSERT);
+}
+
+function ioredis(options) {
+  const client = new Redis({host: 'redis', ...options}).on('error', ignore);
+  return () => client.incr('writes');
+}
+
+const configurations = {
+  pg_node: () => postgres(),
+  pg_node_timeouts: () => postgres({query_timeout: 2000, connectionTimeoutMillis: 2000}),
+  pg_knex() {
+    const database = knex({client: 'pg', connection: {host: 'pg', ...login}, log: {warn: ignore}});
+    return () => database('writes').insert({n: 1});
+  },
+  mysql_node_old: () => mysql2(oldMysql),
+  mysql_node: () => mysql2(mysql),
+  mysql_node_tls: () => mysql2(mysql, {ssl: {ca: readFileSync(certificate)}, connectTimeout: 2000}),
+  redis_ioredis: () => ioredis(),
+  redis_ioredis_reconnect: () =>
+    ioredis({socketTimeout: 2000, connectTimeout: 2000, reconnectOnError: error => error.message.includes('READONLY')}),
+  async redis_node() {
+    const client = await createClient({url: 'redis://redis'}).on('error', ignore).connect();
+    return () => client.incr('writes');
+  },
+};
+
+const writers = new Map();
+for (const [name, open] of Object.entries(configurations)) {
+  if (!stores.includes(name.split('_')[0])) continue;
+  const write = await open();
+  while (await write().then(() => false, error => (console.error(name, error.message), true))) await sleep(1000);
+  writers.set(`/${name}`, write);
+}
+
+createServer({keepAliveTimeout: 600_000}, (request, response) => {
+  const write = writers.get(request.url);
+  if (!write) return response.writeHead(404).end();
+  write().then(() => response.end('ok'), error => Object.assign(response, {statusCode: 503}).end(String(error)));
+}).listen(Number(port), '0.0.0.0');
