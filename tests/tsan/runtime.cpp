@@ -6,6 +6,8 @@
 #include <grpc/grpc.h>
 #include <sanitizer/tsan_interface.h>
 
+#include <atomic>
+
 namespace {
 
 template <class Function>
@@ -29,6 +31,15 @@ extern "C" grpc_call_error grpc_call_start_batch(grpc_call* call, const grpc_op*
 
 extern "C" grpc_event grpc_completion_queue_next(grpc_completion_queue* cq, gpr_timespec deadline, void* reserved) {
   return after_its_start(original<decltype(grpc_completion_queue_next)>(__func__)(cq, deadline, reserved));
+}
+
+// libstdc++ reads the value that ends the wait of a std::latch or an atomic itself, and is not instrumented either.
+// NOLINTNEXTLINE(bugprone-reserved-identifier, readability-identifier-naming)
+std::__detail::__wait_result_type std::__detail::__wait_impl(const void* address, __wait_args_base& arguments) {
+  static const auto wait = original<decltype(__wait_impl)>("_ZNSt8__detail11__wait_implEPKvRNS_16__wait_args_baseE");
+  const __wait_result_type result = wait(address, arguments);
+  __tsan_acquire(const_cast<void*>(address));
+  return result;
 }
 
 // The sanitizer calls these two by their names.
