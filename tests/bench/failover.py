@@ -46,7 +46,7 @@ import tarfile
 import tempfile
 import time
 import tomllib
-from concurrent.futures import Future, ThreadPoolExecutor
+from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import Any
 
@@ -131,7 +131,8 @@ def run_reference(out: Path, stores: list[str], shape: str) -> dict[str, dict[st
             "environment": PASSWORDS["pg"] | PASSWORDS["mysql"],
             "ports": {name: PORTS[app] for name, app in configurations(stores).items()}}
     note(f"the reference runs {shape}")
-    lab = subprocess.run(["unshare", "--net", "--mount", "--ipc", "--pid", "--fork", "--mount-proc", "--kill-child",
+    lab = subprocess.run(["setpriv", "--pdeathsig", "KILL",
+                          "unshare", "--net", "--mount", "--ipc", "--pid", "--fork", "--mount-proc", "--kill-child",
                           sys.executable, "-B", HERE / "reference.py", shape, logs, json.dumps(plan)],
                          env={"PATH": search_path()}, stdout=subprocess.PIPE, check=False)
     if lab.returncode != 0:
@@ -141,16 +142,17 @@ def run_reference(out: Path, stores: list[str], shape: str) -> dict[str, dict[st
 
 
 def run_references(out: Path, stores: list[str], shapes: list[str], jobs: int) -> Results:
-    threads = ThreadPoolExecutor(jobs)
-    try:
-        runs: dict[str, Future[dict[str, dict[str, Any]]]] = {}
-        for shape in shapes:
-            if 0 < len(runs) < jobs:
-                time.sleep(STAGGER)
-            runs[shape] = threads.submit(run_reference, out, stores, shape)
-        return {shape: run.result() for shape, run in runs.items()}
-    finally:
-        threads.shutdown(cancel_futures=True)
+    def run(shape: str) -> dict[str, dict[str, Any]]:
+        time.sleep(STAGGER * shapes.index(shape) if shape in shapes[:jobs] else 0)
+        results = run_reference(out, stores, shape)
+        if not results or any(result["verdict"] == "undecided" for result in results.values()):
+            note(f"{shape} is undecided, and gets a second attempt")
+            results = run_reference(out, stores, shape)
+        return results
+
+    # Its threads do not delay an exit after Ctrl-C, and the labs end with them.
+    with ThreadPool(jobs) as threads:
+        return dict(zip(shapes, threads.map(run, shapes, chunksize=1), strict=True))
 
 
 def write_image(file: Path) -> None:

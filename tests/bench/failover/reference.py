@@ -32,6 +32,7 @@ LAB = Path("/run/lab")
 CLIENTS, RESOLVER = "10.0.1.2", "10.0.1.1"
 ADDRESS = {"primary": "10.0.2.2", "replica": "10.0.3.2"}
 REPLICATION = {"primary": "10.0.4.1", "replica": "10.0.4.2"}
+PRIORITY = -10
 WARM_UP, BASELINE, AWAY, TTL = 5, 10, 20, 5
 # From the end of the silence to the start of the clock.
 CLOCK = {"none": 0, "name-moves": TTL, "same-address": 0, "same-address-silent": 0, "old-primary": 2 * TTL}
@@ -151,11 +152,9 @@ class Lab:
             f"--addn-hosts={LAB}/names", f"--local-ttl={TTL}"])
 
     def start(self, node: str, name: str, command: list[str]) -> subprocess.Popen[bytes]:
-        # Linux can share the CPU by session. In one of its own, a program that spins does not delay the others.
         with (self.logs / f"{name}.log").open("a") as log:
             return subprocess.Popen(["nsenter", f"--net=/run/netns/{node}", *command], cwd=LAB, stdout=log, stderr=log,
-                                    stdin=subprocess.DEVNULL, env=os.environ | {"PREFIX": str(LAB / node)},
-                                    start_new_session=True)
+                                    stdin=subprocess.DEVNULL, env=os.environ | {"PREFIX": str(LAB / node)})
 
     def write_names(self, node: str) -> None:
         (LAB / "names").write_text("".join(f"{ADDRESS[node]} {store}\n" for store in self.stores))
@@ -259,7 +258,7 @@ async def observe(lab: Lab, shape: str, ports: dict[str, int]) -> dict[str, obje
         sending.result()
     sending.cancel()
     if witness.stalls:
-        print(f"failover: in {shape}, the witness stalled for {sum(b - a for a, b in witness.stalls):.1f} s",
+        print(f"failover: in {shape}, the longest stall took {max(b - a for a, b in witness.stalls):.1f} s",
               file=sys.stderr)
     results = {name: witness.judge(name, (start - TIMEOUT - BASELINE, start - TIMEOUT), clock) for name in ports}
     if shape != "none" and (spared := [name for name in ports if not results[name]["failed_before_clock"]]):
@@ -267,11 +266,19 @@ async def observe(lab: Lab, shape: str, ports: dict[str, int]) -> dict[str, obje
     return dict(results)
 
 
+def raise_priority() -> None:
+    """Keeps other work on the machine from causing timeouts. With autogroups, a nice value counts only within one."""
+    os.nice(PRIORITY)
+    os.setsid()
+    if (autogroup := Path("/proc/self/autogroup")).exists():
+        autogroup.write_text(str(PRIORITY))
+
+
 def main() -> None:
     if os.getpid() != 1:
         sys.exit(__doc__)
     shape, logs, plan = sys.argv[1], Path(sys.argv[2]), json.loads(sys.argv[3])
-    os.nice(-10)  # so that other work on the machine causes no timeouts
+    raise_priority()
     lab = Lab(logs, plan["stores"], plan["certificates"], plan["environment"])
     lab.for_each_store(lab.start_pair)
     apps = {name: lab.start("clients", name, command) for name, command in plan["commands"].items()}
@@ -286,5 +293,3 @@ try:
     main()
 except subprocess.CalledProcessError as error:
     sys.exit(f"{error}\n{error.stderr}")
-except KeyboardInterrupt:
-    sys.exit(130)

@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"database/sql"
+	"errors"
 	"io"
 	"log"
 	"net/http"
@@ -24,6 +25,7 @@ import (
 const (
 	insert  = "insert into writes values (1)"
 	timeout = 2 * time.Second
+	workers = 16
 )
 
 // A writer does not get the request's context, with which the caller's timeout would be a remedy for all of them.
@@ -34,6 +36,20 @@ func must[T any](value T, err error) T {
 		log.Fatal(err)
 	}
 	return value
+}
+
+// Without a limit, the backlog of one configuration would delay the others when the store is back.
+func limited(write writer) writer {
+	busy := make(chan struct{}, workers)
+	return func(ctx context.Context) error {
+		select {
+		case busy <- struct{}{}:
+			defer func() { <-busy }()
+			return write(ctx)
+		default:
+			return errors.New("all workers are busy")
+		}
+	}
 }
 
 func withDeadline(write writer) writer {
@@ -93,7 +109,7 @@ func main() {
 		if store, _, _ := strings.Cut(name, "_"); !slices.Contains(stores, store) {
 			continue
 		}
-		write := open()
+		write := limited(open())
 		for err := write(context.Background()); err != nil; err = write(context.Background()) {
 			log.Println(name, err)
 			time.Sleep(time.Second)

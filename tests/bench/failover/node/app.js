@@ -12,6 +12,7 @@ import {createClient} from 'redis';
 
 const [port, certificate, ...stores] = process.argv.slice(2);
 const INSERT = 'insert into writes values (1)';
+const WORKERS = 16;
 const login = {user: 'app', password: 'app', database: 'app'};
 // Without a listener, the error of an idle connection would end the process, and with it all other configurations.
 const ignore = () => {};
@@ -30,6 +31,16 @@ function mysql2(library, options) {
 function ioredis(options) {
   const client = new Redis({host: 'redis', ...options}).on('error', ignore);
   return () => client.incr('writes');
+}
+
+// Without a limit, the backlog of one configuration would occupy the event loop when the store is back.
+function limited(write) {
+  let busy = 0;
+  return async () => {
+    if (busy === WORKERS) throw 'all workers are busy';
+    ++busy;
+    await write().finally(() => --busy);
+  };
 }
 
 const configurations = {
@@ -56,7 +67,7 @@ for (const [name, open] of Object.entries(configurations)) {
   if (!stores.includes(name.split('_')[0])) continue;
   const write = await open();
   while (await write().then(() => false, error => (console.error(name, error.message), true))) await sleep(1000);
-  writers.set(`/${name}`, write);
+  writers.set(`/${name}`, limited(write));
 }
 
 createServer({keepAliveTimeout: 600_000}, (request, response) => {

@@ -23,17 +23,22 @@ LIBPQ_TIMEOUTS = "connect_timeout=2&tcp_user_timeout=2000&keepalives_idle=1&keep
 MYSQL = "mysql+pymysql://app:app@mysql/app?connect_timeout=2&read_timeout=2&write_timeout=2"
 
 
-def in_workers(write: Callable[[], object]) -> Write:
-    """Gives a blocking library threads of its own, and refuses a request while all of them are busy."""
-    threads, free = ThreadPoolExecutor(WORKERS), asyncio.Semaphore(WORKERS)
+def limited(write: Write) -> Write:
+    """Refuses a request while all workers are busy, so that no backlog delays the other configurations."""
+    free = asyncio.Semaphore(WORKERS)
 
     async def submit() -> object:
         if free.locked():
             raise RuntimeError("all workers are busy")
         async with free:
-            return await asyncio.get_running_loop().run_in_executor(threads, write)
+            return await write()
 
     return submit
+
+
+def in_threads(write: Callable[[], object]) -> Write:
+    threads = ThreadPoolExecutor(WORKERS)
+    return lambda: asyncio.get_running_loop().run_in_executor(threads, write)
 
 
 async def with_sqlalchemy(url: str, **options: object) -> Write:
@@ -43,7 +48,7 @@ async def with_sqlalchemy(url: str, **options: object) -> Write:
         with engine.begin() as connection:
             connection.exec_driver_sql(INSERT)
 
-    return in_workers(write)
+    return in_threads(write)
 
 
 async def with_asyncpg() -> Write:
@@ -53,7 +58,7 @@ async def with_asyncpg() -> Write:
 
 async def with_redis(**options: object) -> Write:
     client = redis.Redis(host="redis", **options)
-    return in_workers(lambda: client.incr("writes"))
+    return in_threads(lambda: client.incr("writes"))
 
 
 CONFIGURATIONS: dict[str, Callable[[], Awaitable[Write]]] = {
@@ -76,7 +81,7 @@ async def open_when_ready(name: str) -> Write:
         try:
             write = await CONFIGURATIONS[name]()
             await write()
-            return write
+            return limited(write)
         except Exception as error:
             print(name, error, file=sys.stderr)
             await asyncio.sleep(1)
