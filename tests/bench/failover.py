@@ -55,7 +55,8 @@ HERE = ROOT / "tests/bench/failover"
 BUILD = Path(os.environ.get("ZQ_BUILD", ROOT / "build/test"))
 APPS: dict[str, dict[str, str]] = tomllib.loads((HERE / "configurations.toml").read_text())
 PORTS = {app: 8001 + index for index, app in enumerate(APPS)}
-STORES = ["pg", "mysql", "redis"]
+STORE_PORTS = {"pg": 5432, "mysql": 3306, "redis": 6379}
+STORES = list(STORE_PORTS)
 CONTROL = "none"
 SHAPES = ["name-moves", "same-address", "same-address-silent", "old-primary"]
 PASSWORDS = {"pg": {"POSTGRES_PASSWORD": "secret"}, "mysql": {"MARIADB_ROOT_PASSWORD": "secret"}, "redis": {}}
@@ -186,7 +187,12 @@ def write_project(project: Path, apps: Path) -> None:
 
     services = {name: service([f"{apps}/store", name], CERTIFICATES=str(apps), **PASSWORDS[name]) for name in STORES}
     services |= {app: service(command) | {"depends_on": STORES} for app, command in app_commands(apps, STORES).items()}
-    (project / "compose.yaml").write_text(json.dumps({"name": "failover", "services": services}, indent=2) + "\n")
+    for store, port in STORE_PORTS.items():
+        services[store]["healthcheck"] = {"test": ["CMD", "bash", "-c", f"</dev/tcp/127.0.0.1/{port}"],
+                                          "interval": "5s", "start_period": "2m"}
+    # Copies of one name share their cgroups, also in different engines.
+    unique = "failover-" + hashlib.sha256(bytes(project)).hexdigest()[:6]
+    (project / "compose.yaml").write_text(json.dumps({"name": unique, "services": services}, indent=2) + "\n")
     for store in STORES:
         (project / f"{store}.toml").write_text("\n".join(
             f'[[service]]\nname = "{name}"\nhttp = "http://{app}:{PORTS[app]}/{name}"\nrate = 10\n'
