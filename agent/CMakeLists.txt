@@ -27,6 +27,8 @@ zq_library(zq_agent DIRS connections logs paths processes session LINK zq_base z
 zq_program(zonequake-agent DIRS usage FILES main.cpp LINK zq_agent)
 
 # Only zonequake-load links database clients, so that none of their code runs with the agent's privileges.
-zq_library(zq_load DIRS load LINK zq_jq zq_query zookeeper_mt hiredis wslay PkgConfig::PQ)
+zq_library(zq_load DIRS load
+           APART load/read_only/old_primary.cpp  # Asio takes long to compile
+           LINK zq_jq zq_query zookeeper_mt hiredis wslay OpenSSL::SSL PkgConfig::PQ)
 zq_program(zonequake-load FILES load/main.cpp LINK zq_load)
 target_link_options(zonequake-load PRIVATE -Wl,--as-needed)  # it does not use gRPC

@@ -11,6 +11,7 @@
 #include "agent/load/bulk.h"
 #include "agent/load/canary.h"
 #include "agent/load/mesos.h"
+#include "agent/load/read_only/old_primary.h"
 #include "agent/load/running_client.h"
 #include "agent/load/service/client.h"
 #include "agent/load/write.h"
@@ -203,6 +204,34 @@ void add_pod(CLI::App& app, int& exit_code) {
   command->callback([name, &exit_code] { exit_code = finish(run_pod(*name)); });
 }
 
+Status run_relay(OldPrimaryOptions options, const std::string& server) {
+  ZQ_TRY(options.server, IpAddress::parse(server));
+  options.keys.assign(std::istreambuf_iterator<char>(std::cin), {});
+  return run_old_primary(options);
+}
+
+void add_old_primary(CLI::App& app, int& exit_code) {
+  struct Arguments {
+    OldPrimaryOptions options;
+    std::string protocol, server;
+  };
+  auto arguments = std::make_shared<Arguments>();
+  std::map<std::string, StoreProtocol> protocols;
+  for (StoreProtocol each{}; has_read_only_form(each); each = StoreProtocol{std::to_underlying(each) + 1})
+    protocols.emplace(to_string(each), each);
+  CLI::App* command = app.add_subcommand(
+      "old-primary", "Relays to a store in read-only sessions; reads the store's private keys from standard input");
+  command->add_option("PROTOCOL", arguments->protocol, "What the store speaks")
+      ->check(CLI::IsMember(protocols))
+      ->required();
+  command->add_option("SERVER", arguments->server, "The store's address")->required();
+  command->add_option("--listener", arguments->options.listener, "Descriptor of a listening socket")->required();
+  command->callback([arguments, protocols, &exit_code] {
+    arguments->options.protocol = protocols.at(arguments->protocol);
+    exit_code = finish(run_relay(arguments->options, arguments->server));
+  });
+}
+
 int run(int argc, char** argv) {
   int exit_code = 0;
   CLI::App app(
@@ -228,6 +257,7 @@ int run(int argc, char** argv) {
   add_bulk(app, exit_code);
   add_canary(app, exit_code);
   add_pod(app, exit_code);
+  add_old_primary(app, exit_code);
   app.add_subcommand("service", "Sends the requests of a service, which it reads from standard input")
       ->callback([&exit_code] { exit_code = finish(run_service_client()); });
   app.add_subcommand("version", "Reports the version, which shows that the program can run here")->callback([] {

@@ -8,7 +8,9 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <fstream>
+#include <span>
 #include <unordered_map>
 
 namespace zq {
@@ -19,7 +21,8 @@ using State = KernelSocket::State;
 constexpr std::uint32_t kOpenStates = 1U << TCP_LISTEN | 1U << TCP_SYN_SENT | 1U << TCP_ESTABLISHED;
 constexpr std::uint32_t kClosedStates = 1U << TCP_FIN_WAIT1 | 1U << TCP_FIN_WAIT2 | 1U << TCP_TIME_WAIT |
                                         1U << TCP_CLOSE_WAIT | 1U << TCP_LAST_ACK | 1U << TCP_CLOSING;
-constexpr std::uint8_t kZeroWindowTimer = 4;  // see idiag_timer in sock_diag(7)
+constexpr std::uint8_t kRetransmissionTimer = 1, kKeepaliveTimer = 2,
+                       kZeroWindowTimer = 4;  // see idiag_timer in sock_diag(7)
 constexpr std::uint32_t kLateReplyMs = 1000;
 
 // The members of `tcp_info` that glibc lacks. linux/tcp.h has them, but conflicts with libnl's headers.
@@ -50,6 +53,20 @@ Value decode_value(const nlattr* attribute) {
   return value;
 }
 
+KernelSocket::Timer decode_timer(const inet_diag_msg& found, const tcp_info& info) {
+  using Kind = KernelSocket::Timer::Kind;
+  const bool retransmits = found.idiag_timer == kRetransmissionTimer || found.idiag_timer == kZeroWindowTimer;
+  if (!retransmits && found.idiag_timer != kKeepaliveTimer) return {};
+  return {retransmits ? Kind::kRetransmission : Kind::kKeepalive, std::chrono::milliseconds(found.idiag_expires),
+          std::chrono::microseconds(info.tcpi_rto), found.idiag_retrans};
+}
+
+void encode_end(const Flow::End& end, std::uint32_t* words, std::uint16_t& port) {
+  const std::span bytes = std::span(end.address.bytes()).last(end.address.is_v4() ? sizeof(in_addr) : sizeof(in6_addr));
+  std::memcpy(words, bytes.data(), bytes.size());
+  port = htons(end.port);
+}
+
 KernelSocket decode_inet_socket(const nlmsghdr* header, std::uint8_t protocol) {
   const auto& found = *static_cast<const inet_diag_msg*>(nlmsg_data(header));
   const auto attributes = Attributes<INET_DIAG_MAX + 1>::of(header, sizeof found);
@@ -70,6 +87,7 @@ KernelSocket decode_inet_socket(const nlmsghdr* header, std::uint8_t protocol) {
   // The retransmissions include those of the SYN, which has no data.
   socket.sent = segments.out - std::min(segments.out, info.tcpi_total_retrans);
   socket.received = segments.in;
+  socket.timer = decode_timer(found, info);
   if (socket.state != State::kEstablished) return socket;
   socket.is_stalled = info.tcpi_retransmits > 0 || found.idiag_timer == kZeroWindowTimer;
   // The kernel's times have a resolution of up to 10 ms, so a first request often has the time of the handshake.
@@ -152,6 +170,21 @@ Status list_unix_sockets(NetlinkSocket& diag, const SocketVisitor& visit) {
     visit(std::move(client));
   }
   return answer.status("cannot list Unix sockets (unix_diag)");
+}
+
+Status destroy_tcp_socket(NetlinkSocket& diag, const KernelSocket& socket) {
+  inet_diag_req_v2 request{};
+  request.sdiag_family = socket.flow.first.address.is_v4() ? AF_INET : AF_INET6;
+  request.sdiag_protocol = IPPROTO_TCP;
+  encode_end(socket.flow.first, request.id.idiag_src, request.id.idiag_sport);
+  encode_end(socket.flow.second, request.id.idiag_dst, request.id.idiag_dport);
+  // With the cookie, the kernel cannot take the listener for a connection that has ended.
+  request.id.idiag_cookie[0] = static_cast<std::uint32_t>(socket.cookie);
+  request.id.idiag_cookie[1] = static_cast<std::uint32_t>(socket.cookie >> 32);
+  NetlinkMessage message(SOCK_DESTROY, 0);
+  const NetlinkAnswer answer = diag.request(message.header(request));
+  if (answer.error == ENOENT || answer.error == ESTALE) return {};
+  return answer.status("cannot end a TCP connection (CONFIG_INET_DIAG_DESTROY)");
 }
 
 PortRange client_ports() {

@@ -8,6 +8,7 @@
 #include "agent/base/error.h"
 #include "agent/base/flow.h"
 #include "agent/base/scope.h"
+#include "agent/base/time.h"
 #include "agent/dataplane/netlink/netlink.h"
 
 namespace zq {
@@ -30,6 +31,16 @@ struct KernelSocket {
   std::uint32_t sent = 0, received = 0;  // segments with data, without retransmissions
   bool is_stalled = false;               // it retransmits, or faces a closed window
   bool is_awaiting = false;              // it has received no data since it last sent some, over 1 s ago
+
+  // The timer that ends the socket if its peer stays silent. A closed window counts as a retransmission.
+  struct Timer {
+    enum class Kind { kNone, kRetransmission, kKeepalive };
+    Kind kind = Kind::kNone;
+    Nanos expires{};          // from now
+    Nanos backoff{};          // the present wait between two retransmissions
+    unsigned unanswered = 0;  // retransmissions or keepalive probes
+  };
+  Timer timer = {};
 };
 
 // These take a socket of NETLINK_SOCK_DIAG, and pass each socket of its namespace to `visit`.
@@ -38,6 +49,9 @@ Status list_tcp_sockets(NetlinkSocket& diag, const SocketVisitor& visit);
 Status list_udp_sockets(NetlinkSocket& diag, const SocketVisitor& visit);
 // Lists only the listeners, and the clients whose connections they have accepted.
 Status list_unix_sockets(NetlinkSocket& diag, const SocketVisitor& visit);
+
+// Ends a listed TCP socket: its owner gets ECONNABORTED, and its peer a reset. Succeeds if it is already gone.
+Status destroy_tcp_socket(NetlinkSocket& diag, const KernelSocket& socket);
 
 // Returns the ephemeral port range of the calling thread's network namespace.
 [[nodiscard]] PortRange client_ports();
