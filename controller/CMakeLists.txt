@@ -7,18 +7,21 @@ zq_library(zq_cluster DIRS check fleet LINK zq_query zq_results zq_systems absl:
 zq_library(zq_run DIRS run LINK zq_cluster)
 zq_library(zq_platforms DIRS inspect platforms
            APART platforms/kubernetes/api/port_forward.cpp  # Beast takes long to compile
-           LINK zq_run PkgConfig::LIBBPF PkgConfig::NL yaml-cpp)
-zq_bpf_skeleton(zq_firewall platforms/compose/sandbox/firewall.bpf.c
-                HEADERS platforms/compose/sandbox/firewall_shared.h)
-add_custom_target(zq_firewall_skeleton DEPENDS zq_firewall.skel.h)
-add_dependencies(zq_platforms zq_firewall_skeleton)
-add_dependencies(zq_gate_skeleton zq_firewall_skeleton)  # the linter builds that for all generated BPF headers
+           LINK zq_dataplane zq_run PkgConfig::LIBBPF PkgConfig::NL yaml-cpp)
+set(headers_of_copy platforms/compose/sandbox/firewall_shared.h platforms/compose/sandbox/helpers.bpf.h
+                    platforms/compose/failover/failover_shared.h)
+zq_bpf_skeleton(zq_firewall platforms/compose/sandbox/firewall.bpf.c HEADERS ${headers_of_copy})
+zq_bpf_skeleton(zq_names platforms/compose/failover/names.bpf.c HEADERS ${headers_of_copy})
+zq_bpf_skeleton(zq_old_address platforms/compose/failover/old_address.bpf.c HEADERS ${headers_of_copy})
+add_custom_target(zq_copy_skeletons DEPENDS zq_firewall.skel.h zq_names.skel.h zq_old_address.skel.h)
+add_dependencies(zq_platforms zq_copy_skeletons)
+add_dependencies(zq_gate_skeleton zq_copy_skeletons)  # the linter builds that for all generated BPF headers
 target_include_directories(zq_platforms SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 zq_library(zq_campaign DIRS campaign confirm explore gameday survive LINK zq_platforms zq_server PkgConfig::ICAL)
 zq_library(zq_cli DIRS cli ../agent/usage LINK zq_campaign)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
-foreach(topic cluster services steps survive zone-faults providers check workloads why causes experiment faults
+foreach(topic cluster services steps failover survive zone-faults providers check workloads why causes experiment faults
               expressions signals verdicts invariants explore codes results gameday alerts logs namespaces groups system
               recipe deviations config compose agent glossary)
   set(page ${PROJECT_SOURCE_DIR}/docs/reference/${topic}.md)

@@ -111,7 +111,7 @@ add_test(NAME base.dropped_result COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/unit/agent
 set_tests_properties(base.dropped_result PROPERTIES LABELS unit)
 zq_test(codec_test PURE DIRS unit/agent/api LINK zq_codec LABELS unit)
 zq_test(processes_test DIRS unit/agent/connections unit/agent/load unit/agent/logs unit/agent/processes unit/agent/session
-        LINK zq_agent LABELS unit)
+        LINK zq_agent zq_load LABELS unit)
 zq_test(dataplane_unit_test DIRS unit/agent/dataplane LINK zq_dataplane LABELS unit)
 zq_test(experiments_test PURE DIRS unit/experiments LINK zq_systems LABELS unit TIMED timed)
 zq_test(plan_test PURE DIRS unit/controller/plan LINK zq_plan zq_systems LABELS unit TIMED timed
@@ -140,7 +140,7 @@ zq_test(discover_test DIRS unit/controller/inspect/discover unit/controller/plat
         LINK zq_campaign LABELS unit)
 zq_test(gameday_test DIRS unit/controller/gameday LINK zq_campaign LABELS unit)
 zq_test(cli_test DIRS unit/controller/cli unit/controller/campaign unit/controller/confirm unit/controller/explore
-        LINK zq_cli LABELS unit)
+        unit/controller/survive LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)
 zq_test(testbed_unit_test DIRS unit/controller/platforms/compose unit/controller/platforms/testbed
         LINK zq_platforms LABELS unit)
@@ -239,7 +239,7 @@ if(NOT ZQ_SANITIZE)
     add_test(NAME compose.${step} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose/compose_test ${CMAKE_BINARY_DIR} ${step})
     set_tests_properties(compose.${step} PROPERTIES LABELS systems TIMEOUT 1200 RUN_SERIAL ON)
   endforeach()
-  set_tests_properties(compose.restarts compose.sandbox PROPERTIES LABELS short)
+  set_tests_properties(compose.failover compose.restarts compose.sandbox PROPERTIES LABELS short)
   add_test(NAME providers.aws COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/providers/aws_test ${CMAKE_BINARY_DIR})
   set_tests_properties(providers.aws PROPERTIES LABELS systems TIMEOUT 1200)
   add_test(NAME docs.commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/commands_test ${CMAKE_BINARY_DIR})

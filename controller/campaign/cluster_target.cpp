@@ -106,7 +106,14 @@ void ClusterTarget::set_recovery_times(const std::string& service, const Objecti
   }
 }
 
+void ClusterTarget::publish_no_ports() {
+  for (Cluster* const cluster : {&configured_, &current_}) {
+    if (cluster->testbed) cluster->testbed->publishes_ports = false;
+  }
+}
+
 Status ClusterTarget::bring_up(const PrintLine& print, const std::stop_token& stop) {
+  if (std::exchange(has_failed_over_, false)) ZQ_RETURN_IF_ERROR(discard());
   // A container that has restarted needs a new agent.
   if (testbed_ && !configured_.has_recipe() && !testbed_->environment_alive()) ZQ_RETURN_IF_ERROR(discard());
   if (is_disposable() && !testbed_) {
@@ -150,6 +157,7 @@ Status ClusterTarget::prepare(const CampaignContext& context, const Experiment& 
 
 Result<RunOutcome> ClusterTarget::run(const CampaignContext& context, const Experiment& experiment,
                                       const RunOptions& options, RunListener& listener) {
+  has_failed_over_ = !experiment.failovers().empty();
   RunOptions own = options;
   own.is_data_discarded = is_replaceable() && current_.externals.empty();  // those outlive the testbed
   return run_experiment(experiment, current_, platforms_of(current_), testbed_.get(), context.store, own, listener,

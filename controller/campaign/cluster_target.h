@@ -38,6 +38,8 @@ class ClusterTarget final : public RunTarget {
 
   // Notes that the user has agreed; see TestbedOptions::has_consent.
   void accept_consent() { options_.has_consent = true; }
+  // Lets the testbeds that start from now on run beside each other; see TestbedSpec::publishes_ports.
+  void publish_no_ports();
   // Does the part of start() that needs no store: it creates a disposable testbed, and updates the nodes.
   Status bring_up(const PrintLine& print, const std::stop_token& stop);
   // Returns a temporary testbed like this one, whose name ends with the number. It is not up yet.
@@ -63,8 +65,9 @@ class ClusterTarget final : public RunTarget {
   Lifetime lifetime_{};
   TestbedOptions options_;
   std::unique_ptr<Testbed> testbed_;
-  RunSetup own_setup_;      // the cluster file, its system files and this program
-  RunSetup planned_setup_;  // of a testbed that is not up yet
+  bool has_failed_over_ = false;  // the testbed's programs may have learnt from that
+  RunSetup own_setup_;            // the cluster file, its system files and this program
+  RunSetup planned_setup_;        // of a testbed that is not up yet
 };
 
 }  // namespace zq

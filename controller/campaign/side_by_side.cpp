@@ -47,15 +47,6 @@ std::pair<double, double> ticks_of(const cpu_set_t& cores) {
   return {busy, all};
 }
 
-double available_bytes() {
-  std::istringstream text(read_file("/proc/meminfo").value_or(""));
-  double kibibytes = 0;
-  for (std::string word; text >> word;) {
-    if (word == "MemAvailable:") text >> kibibytes;
-  }
-  return 1024 * kibibytes;
-}
-
 MachineRoom measure_room(double bytes_before) {
   const cpu_set_t cores = usable_cores();
   const auto [busy_before, all_before] = ticks_of(cores);
@@ -67,6 +58,15 @@ MachineRoom measure_room(double bytes_before) {
 }
 
 }  // namespace
+
+double available_bytes() {
+  std::istringstream text(read_file("/proc/meminfo").value_or(""));
+  double kibibytes = 0;
+  for (std::string word; text >> word;) {
+    if (word == "MemAvailable:") text >> kibibytes;
+  }
+  return 1024 * kibibytes;
+}
 
 std::size_t testbeds_that_fit(const MachineRoom& room) {
   const double by_cpu = kUsableShare * room.cores / (room.busy_cores + kCoresOfRun);
@@ -86,9 +86,8 @@ bool may_run_side_by_side(const Cluster& cluster) {
                              [&](const Platform* platform) { return platform->can_run_side_by_side(cluster); });
 }
 
-Result<TestbedCopies> TestbedCopies::start(ClusterTarget& first, std::size_t most, const std::string& db,
-                                           const CampaignContext& context) {
-  const double bytes_before = available_bytes();
+Result<TestbedCopies> TestbedCopies::start(ClusterTarget& first, std::size_t most, double bytes_before,
+                                           const std::string& db, const CampaignContext& context) {
   ZQ_RETURN_IF_ERROR(first.bring_up(context.print, context.stop));
   const std::size_t count = std::min(most, testbeds_that_fit(measure_room(bytes_before)));
   if (count > 1) context.print(fmt::format("starting {} more, to run side by side", plural(count - 1, "testbed")));

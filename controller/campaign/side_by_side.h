@@ -20,11 +20,15 @@ struct MachineRoom {
 // machine.
 [[nodiscard]] bool may_run_side_by_side(const Cluster& cluster);
 
+// Returns the memory that the machine has left.
+[[nodiscard]] double available_bytes();
+
 class TestbedCopies {
  public:
   // Brings `first` up, which must be temporary and outlive the result, and then up to `most` - 1 others. It does
-  // without those that cannot start. `db` is the path of the context's store. Fails like ClusterTarget::bring_up().
-  static Result<TestbedCopies> start(ClusterTarget& first, std::size_t most, const std::string& db,
+  // without those that cannot start. `bytes_before` is available_bytes() without any testbed, and `db` is the path of
+  // the context's store. Fails like ClusterTarget::bring_up().
+  static Result<TestbedCopies> start(ClusterTarget& first, std::size_t most, double bytes_before, const std::string& db,
                                      const CampaignContext& context);
 
   // Returns them for RunSeries::run(), or none if only the first is up.

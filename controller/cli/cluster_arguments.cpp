@@ -54,13 +54,13 @@ void ComposeArguments::add_options(CLI::App& command) {
   const auto add = [&](const char* name, std::vector<std::string>& values, const char* value, const char* help) {
     return command.add_option(name, values, help)->option_text(value)->allow_extra_args(false);
   };
-  add("--compose", files, "FILE", "A Compose project; may be repeated; requires root")
-      ->excludes("--cluster")
-      ->excludes("--context")
-      ->excludes("--namespace")
-      ->check([](const std::string& file) -> std::string {
-        return is_compose_file(file) ? "" : "expected a file that ends with .yaml or .yml";
-      });
+  CLI::Option* const project = add("--compose", files, "FILE", "A Compose project; may be repeated; requires root");
+  project->check([](const std::string& file) -> std::string {
+    return is_compose_file(file) ? "" : "expected a file that ends with .yaml or .yml";
+  });
+  for (const char* const name : {"--cluster", "--context", "--namespace"}) {
+    if (CLI::Option* const other = command.get_option_no_throw(name)) project->excludes(other);
+  }
   add("--place", places, "NAME=ZONE",
       "Put an address, a DNS name, or a service or container of Compose into a zone; may be repeated");
   add("--exclude", excluded, "NAME", "Likewise, but it is independent of zones and never lost");

@@ -31,6 +31,7 @@ void add_run_command(CLI::App& app, int& exit_code);
 void add_schedule_command(CLI::App& gameday, int& exit_code);
 void add_serve_command(CLI::App& app, int& exit_code);
 void add_shell_commands(CLI::App& app, int& exit_code);  // completion, man; in setup_commands.cpp
+void add_failover_command(CLI::App& app, int& exit_code);
 void add_survive_command(CLI::App& app, int& exit_code);
 void add_testbed_command(CLI::App& app, int& exit_code);
 void add_try_command(CLI::App& systems, int& exit_code);  // systems try

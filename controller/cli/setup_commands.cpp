@@ -8,13 +8,17 @@
 #include <string>
 #include <vector>
 
+#include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/usage/usage.h"
+#include "controller/cli/cluster_arguments.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/defaults.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/results_access.h"
+#include "controller/platforms/compose/cluster.h"
+#include "controller/platforms/compose/default_files.h"
 #include "controller/systems/built_in_clusters.h"
 #include "controller/systems/trusted_files.h"
 
@@ -60,9 +64,33 @@ struct SetupArguments {
   std::vector<std::string> words = {};
 };
 
+Result<int> write_steps_for_project(const std::vector<std::string>& files) {
+  constexpr const char* kName = "services.toml";
+  if (std::error_code error; fs::exists(fs::symlink_status(kName, error)))
+    return fail(ErrorCode::kExists, "cannot write {}: it exists; edit it, or move it away", kName);
+  ZQ_TRY(const Cluster cluster,
+         find_cluster({.cluster = files.front(), .more_files = {files.begin() + 1, files.end()}}));
+  ZQ_TRY(std::string text, read_text_file(fs::path(data_dir()) / "init" / kName));
+  const std::string entry = compose::likely_entry(cluster), file = fs::path(files.front()).filename();
+  replace_all(text, "shop.internal", entry);
+  ZQ_RETURN_IF_ERROR(replace_file(fs::absolute(kName), text, Durable::kNo));
+  fs::permissions(kName, kReadableByAll);
+  fmt::print(R"(Wrote services.toml, a journey to adapt to the project in {3}.
+Begin with a URL that needs the database. Then try your journey, and use that:
+  {0}{1} failover http://{2}/
+  {0}{1} try --compose {3} services.toml
+  {0}{1} failover services.toml
+)",
+             ::geteuid() == 0 ? "" : "sudo ", own_invocation(default_db()).program, entry, file);
+  return kExitPassed;
+}
+
 Result<int> write_first_files(const SetupArguments& /*arguments*/) {
   constexpr std::array kFiles{"cluster.toml", "experiment.toml", "services.toml", kDefaultsFile};
   ZQ_RETURN_IF_ERROR(check_trusted(fs::current_path(), FileChoice::kDefault));
+  const auto project = compose::find_default_files(fs::current_path());
+  if (project && fs::path(project->front()).parent_path() == fs::current_path())
+    return write_steps_for_project(*project);
   std::error_code error;
   for (const char* const name : kFiles) {
     if (!fs::exists(fs::symlink_status(name, error))) continue;
@@ -150,8 +178,9 @@ Result<int> write_man_pages(const SetupArguments& arguments) {
 void add_init_command(CLI::App& app, int& exit_code) {
   CLI::App* init = app.add_subcommand("init", "Write a first cluster file, experiment and file of services");
   init->footer(
-      "Writes cluster.toml, experiment.toml, services.toml and zonequake.toml to the current directory, or nothing if "
-      "one of them exists. The first two partition a three-zone etcd on this machine, which needs root and "
+      "Beside a Compose file, writes only services.toml for that project. Elsewhere, writes cluster.toml, "
+      "experiment.toml, services.toml and zonequake.toml, or nothing if one of them exists. The first two partition a "
+      "three-zone etcd on this machine, which needs root and "
       "/usr/bin/etcd.");
   on_call(init, std::make_shared<SetupArguments>(SetupArguments{app}), exit_code, write_first_files);
 }

@@ -40,8 +40,8 @@ void VariantArguments::add_options(CLI::App& run) {
          "KEY=VALUE, or a cluster file; repeat a NAME to combine them. The variants take turns until each has "
          "--repeat usable runs (10 is a good number). The exit code and the result files are those of the comparison")
       ->option_text("NAME=WHAT")
-      ->allow_extra_args(false)
-      ->excludes("--keep");
+      ->allow_extra_args(false);
+  if (CLI::Option* const keep = run.get_option_no_throw("--keep")) keep->excludes("--variant");
   run.add_option(
          "--fail-on", fail_on,
          "With --variant: 'regression' exits with 1 only on a regression; 'failure' (default) also if a run of the "

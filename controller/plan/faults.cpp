@@ -127,6 +127,12 @@ Result<Window> window_of(const Fault& fault, std::size_t index, const std::vecto
     }
     window.until = last->until;
   }
+  if (fault.failover && window.until + fault.failover->lingers() > phase.until) {
+    return fail(RefusalCode::kWrongTiming,
+                "{}: phase '{}' ends before the old answer for the store's name has expired; make it {} longer than "
+                "the fault's 'lasts'",
+                fault.position.to_string(), phase.name, format_duration(fault.failover->lingers()));
+  }
   return window;
 }
 
@@ -209,6 +215,7 @@ std::vector<PlannedFault> describe_faults(const PlanInput& input, const std::vec
     planned.packets = !planned.processes || fault.kind == FaultKind::kZoneDown;
     planned.window = resolved.window;
     planned.impact = resolved.impact;
+    if (fault.failover) planned.lingers = fault.failover->lingers();
     if (!fault.inside) planned.sides = resolved.sides;
     for (const NodeSet& side : resolved.sides) planned.nodes.insert(side.begin(), side.end());
     for (const Impairment& impairment : fault.impairments) {

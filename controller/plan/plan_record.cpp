@@ -18,7 +18,8 @@ RecordedFault record_fault(const PlannedFault& fault, const Cluster& cluster) {
                          .until_ns = fault.window.until.count(),
                          .lost = fault.lost,
                          .is_partial = fault.impact.is_partial,
-                         .degraded = fault.degraded};
+                         .degraded = fault.degraded,
+                         .lingers_ns = fault.lingers.count()};
   for (const NodeSet& side : fault.sides) recorded.sides.push_back(names_in_plan(cluster, side));
   return recorded;
 }

@@ -19,6 +19,7 @@
 namespace zq {
 
 struct Facts;
+class FailoverMeans;
 struct LiveReading;
 struct RecordedConnections;
 struct RecordedInstances;
@@ -90,6 +91,8 @@ class Platform {
   [[nodiscard]] virtual std::vector<std::string> describe_exposure(const Cluster& /*cluster*/) const { return {}; }
   // Returns whether several testbeds of the cluster share nothing but the machine, and a lack of CPU would be noticed.
   [[nodiscard]] virtual bool can_run_side_by_side(const Cluster& /*cluster*/) const { return false; }
+  // Returns null if it cannot imitate the failover of a store.
+  [[nodiscard]] virtual const FailoverMeans* failover_means() const { return nullptr; }
   // Makes the same choices as in a recorded run, in order to repeat it.
   virtual Status choose_like(const RunRecord& /*original*/, Cluster& /*cluster*/) const { return {}; }
   // Adds the user's workloads as apps, with their services and warnings. A command does that once, so that all its runs
@@ -99,6 +102,11 @@ class Platform {
   virtual Status allow_declared_hosts(const Cluster& /*cluster*/) const { return {}; }
   // Returns the calls to the outside that the running sandbox has refused since it started.
   [[nodiscard]] virtual std::set<BlockedCall> blocked_calls(const Cluster& /*cluster*/) const { return {}; }
+  // Returns lines for the terminal from the logs of what may keep a URL from being served.
+  [[nodiscard]] virtual std::vector<std::string> last_lines(const Cluster& /*cluster*/,
+                                                            const std::string& /*url*/) const {
+    return {};
+  }
   // Lists the nodes and their addresses again, as before each run.
   virtual Status update_nodes(Cluster& /*cluster*/) const { return {}; }
   // Sets the members of the systems that run in its workloads. It may wait for some that are starting.

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "agent/base/assert.h"
+#include "controller/run/failover/failovers.h"
 #include "controller/run/judging.h"
 #include "controller/run/services/service_progress.h"
 #include "controller/run/services/wholeness.h"
@@ -164,8 +165,9 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least), progress));
   const auto may_end = [&] {
     if (!run.experiment.phases.back().until_steady || awaits_apps(run, preparation.plan, fault.at)) return false;
-    if (awaits_server(run, preparation.plan) ||
-        !services_have_settled(run, preparation.plan, {.from = from, .until = until}))
+    // After a failover, the forecast tells how long a failure would last.
+    const auto are_known = run.experiment.failovers().empty() ? services_have_settled : services_are_decided;
+    if (awaits_server(run, preparation.plan) || !are_known(run, preparation.plan, {.from = from, .until = until}))
       return false;
     // An expected invariant may be violated until the cluster is steady.
     if (steady_for < pace.steady_again && !run.experiment.invariants.empty()) return false;
@@ -345,7 +347,7 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
 }
 
 Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, FaultInForce& fault,
-                      const HealResult& healed) {
+                      const HealResult& healed, Failovers& failovers) {
   const PlannedPhase& phase = preparation.plan.phases.back();
   const MonoTime from = fault.at + phase.from;
   ZQ_ASSERT(!run.fleet.faults().may_be_faulty());
@@ -353,10 +355,12 @@ Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& pr
   run.log.event(EventKind::kPhase, phase.name);
   run.records.put_phase(phase, from, fault.at + phase.until);
   Status status = watch_phase(run, watch, preparation, fault, healed);
-  if (status && run.experiment.verify.zone_rules) status = await_whole_service(run, watch, preparation, fault);
+  if (status && run.experiment.verify.zone_rules)
+    status = await_whole_service(run, watch, preparation, fault, failovers);
   run.records.put_phase(phase, from, run.clock.now());
   ZQ_RETURN_IF_ERROR(std::move(status));
   ZQ_RETURN_IF_ERROR(await_requests(run, watch, preparation.plan));
+  ZQ_RETURN_IF_ERROR(failovers.finish(watch, preparation.plan, fault.at));
   if (std::ranges::none_of(preparation.plan.services, &PlannedService::checks_writes)) return {};
   ZQ_RETURN_IF_ERROR(await_steady_state(run, watch, preparation.plan, healed.drained));
   return read_back_writes(run, watch, preparation.plan);

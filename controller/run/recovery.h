@@ -6,6 +6,8 @@
 
 namespace zq {
 
+class Failovers;
+
 struct HealResult {
   MonoTime at;       // when the last node was healed
   MonoTime drained;  // when the last delayed packet was delivered
@@ -23,7 +25,7 @@ HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const Fau
 // Runs the phase `recovery` until its time is over, or until Phase::until_steady ends it. It prolongs the phase by up
 // to 30 s while a verdict lacks data.
 Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, FaultInForce& fault,
-                      const HealResult& healed);
+                      const HealResult& healed, Failovers& failovers);
 
 // Replaces watch_recovery() when the run ended early: verifies that traffic flows, without waiting for the cluster.
 void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const HealResult& healed);

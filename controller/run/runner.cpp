@@ -12,6 +12,7 @@
 #include "controller/run/announcer.h"
 #include "controller/run/causes/connections.h"
 #include "controller/run/causes/instance_evidence.h"
+#include "controller/run/failover/failovers.h"
 #include "controller/run/judging.h"
 #include "controller/run/notices/fault_notices.h"
 #include "controller/run/probe_rate.h"
@@ -68,6 +69,14 @@ void record_scope(const RunContext& run, Watch& watch, const Preparation& prepar
   run.recorder.put_scope(std::move(facts));
 }
 
+Result<Preparation> prepare_all(const RunContext& run, Watch& watch, Failovers& failovers) {
+  ZQ_RETURN_IF_ERROR(failovers.prepare());
+  ZQ_TRY(LiveReading live, read_live(run, watch));
+  ZQ_TRY(Preparation prepared, prepare(run, std::move(live)));
+  ZQ_RETURN_IF_ERROR(check_zone_hooks(run.cluster, prepared.steps.controller, run.stop));
+  return prepared;
+}
+
 struct RunProgress {
   bool has_signals = false;  // a fault was scheduled, so there are signals to evaluate
   std::optional<Findings> early;
@@ -76,15 +85,13 @@ struct RunProgress {
 // Runs all phases in order. Afterwards no node is armed, even if a phase has thrown an exception.
 RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   Watch watch(run);
-  Result<Preparation> preparation = catch_exceptions([&]() -> Result<Preparation> {
-    ZQ_TRY(LiveReading live, read_live(run, watch));
-    ZQ_TRY(Preparation prepared, prepare(run, std::move(live)));
-    ZQ_RETURN_IF_ERROR(check_zone_hooks(run.cluster, prepared.steps.controller, run.stop));
-    return prepared;
-  });
+  Failovers failovers(run);
+  Result<Preparation> preparation = catch_exceptions([&] { return prepare_all(run, watch, failovers); });
   if (!preparation) return {.early = end_early(run, preparation.error(), false, false)};
 
   std::optional<FaultInForce> fault;
+  const Watch::Monitor fail_over{
+      .check = [&](const Watch::Turn&) { return failovers.take_due(preparation->plan, fault->at); }, .in_polls = true};
   const Status sustained = catch_exceptions([&]() -> Status {
     ZQ_TRY(Baseline baseline, measure_baseline(run, watch, *preparation));
     fault = schedule_fault(run, *preparation, std::move(baseline));
@@ -97,7 +104,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
         return run.log.end_with(std::move(*moved));
       return {};
     };
-    const Watch::During monitors(watch, {{.check = notify, .in_polls = true}, {.check = check_sides}});
+    const Watch::During monitors(watch, {{.check = notify, .in_polls = true}, {.check = check_sides}, fail_over});
     return sustain_fault(run, watch, *preparation, *fault);
   });
   const FaultInForce* injected = fault ? &*fault : nullptr;
@@ -116,7 +123,9 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   } else if (early) {
     prove_healed(run, watch, preparation->plan, healed);
   } else {
-    const Status recovered = catch_exceptions([&] { return watch_recovery(run, watch, *preparation, *fault, healed); });
+    const Watch::During monitors(watch, {fail_over});
+    const Status recovered =
+        catch_exceptions([&] { return watch_recovery(run, watch, *preparation, *fault, healed, failovers); });
     if (!recovered) early = end_early(run, recovered.error(), true, true);
     await_undos(run, watch, *fault, ProcessSteps::Await::kAll);
   }

@@ -10,6 +10,7 @@
 #include "agent/toml/hint.h"
 #include "agent/toml/toml_writer.h"
 #include "controller/plan/services.h"
+#include "controller/survive/failover/failover_cases.h"
 #include "controller/survive/zone_fault.h"
 #include "experiments/format/expression/signal_names.h"
 #include "results/verdict/services/objective.h"
@@ -254,7 +255,32 @@ class StepWriter {
     return std::move(steps_);
   }
 
+  Result<std::vector<SurviveStep>> write_failovers() {
+    ZQ_TRY(const std::vector<FailoverCase> cases, failover_cases(spec_, facts_.found.stores));
+    for (const FailoverCase& each : cases) ZQ_RETURN_IF_ERROR(add_failover(each));
+    return std::move(steps_);
+  }
+
  private:
+  Status add_failover(const FailoverCase& each) {
+    SurviveStep step{each.of};
+    step.is_optional = each.fault.is_optional;
+    ZQ_TRY(const double seconds, seconds_for_requests(cluster_, spec_, ""));
+    const std::string store = "node:" + each.store.node;
+    ZoneFaultFrame frame = frame_of(step, store, store, seconds);
+    frame.values.insert({{ZoneFault::kStore, store}, {ZoneFault::kAway, format_duration(each.away)}});
+    ZQ_TRY(step.experiment, each.fault.experiment(frame));
+    step.experiment.path = spec_.name_for(step) + ".toml";
+    for (const Fault* const fault : step.experiment.failovers()) {
+      if (!can_happen_to(*fault->failover, each.store)) return {};
+      if (fault->failover->moves_name) step.why_not = each.store.facts.why_name_stays;
+    }
+    if (!step.why_not.empty() && !step.is_optional)
+      return fail(ErrorCode::kInput, "cannot move the name of {}: {}", step.place, step.why_not);
+    steps_.push_back(std::move(step));
+    return {};
+  }
+
   Status add_step(const ZoneFault& fault, const ZoneCase& of) {
     ZQ_TRY(const std::string lost, nodes_to_lose(cluster_, spec_, of.place, facts_.control));
     ZQ_TRY(const std::string other,
@@ -333,6 +359,17 @@ Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const Sur
   if (!steps.empty()) return steps;
   return fail(ErrorCode::kInput, "cannot lose a {}: cluster '{}' has no worker with an agent; install the agents",
               spec.level(), cluster.name);
+}
+
+Result<std::vector<SurviveStep>> failover_steps(const Cluster& cluster, const SurviveSpec& spec,
+                                                const StepFacts& facts) {
+  ZQ_TRY(std::vector<SurviveStep> steps, StepWriter(cluster, spec, facts).write_failovers());
+  if (std::ranges::contains(steps, "", &SurviveStep::why_not)) return steps;
+  std::vector<std::string> stores;
+  for (const UsedStore& store : facts.found.stores)
+    stores.push_back(fmt::format("{} ({})", store.name, to_string(store.facts.protocol)));
+  return fail(ErrorCode::kInput, "none of the chosen failovers applies to {}; omit --fault and --like",
+              join_or(stores));
 }
 
 const std::string* reason_to_accept(const ServiceSpec& service, const ZoneCase& of) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "controller/plan/safety/control_path.h"
+#include "controller/survive/failover/used_stores.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/experiment/survive_spec.h"
@@ -24,6 +25,7 @@ struct StepFacts {
   ControlPath control = {};
   std::optional<Nanos> failover = {};  // the value of {failover}, instead of 5 s
   bool has_fixed_lengths = false;      // no phase ends early, so that runs can be compared
+  FoundStores found = {};              // only for failovers
 };
 
 // Returns the steps by fault, and then in the order of the cluster file. They are not yet checked against its limits.
@@ -32,6 +34,11 @@ struct StepFacts {
 // the quorum or the control path needs.
 Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec,
                                                const StepFacts& facts = {});
+
+// Works likewise for a spec with a `failover`, and the stores that were found. It returns the steps by store. Fails
+// like failover_cases(), and with kInput if a failover that the user has named cannot be imitated, or if none can.
+Result<std::vector<SurviveStep>> failover_steps(const Cluster& cluster, const SurviveSpec& spec,
+                                                const StepFacts& facts);
 
 // Returns the service's reason for accepting a failure in this case, or null.
 [[nodiscard]] const std::string* reason_to_accept(const ServiceSpec& service, const ZoneCase& of);

@@ -295,7 +295,8 @@ SeriesEntry entry_of_step(const SurvivePlan& plan, std::size_t position, RunRequ
   request.options.until_failed = cluster.is_real() && !plan.compares && !step.outlasts_failure;
   SeriesEntry entry{.request = std::move(request), .position = position, .is_optional = step.is_optional};
   if (plan.compares) return entry;
-  entry.group = step.fault;
+  // Each failover gets a testbed of its own.
+  entry.group = plan.spec.failover ? step.experiment.path : step.fault;
   entry.may_spread = !may_have_leaders(cluster);
   for (std::size_t earlier = 0; earlier < position && step.is_timed_by_failover; ++earlier) {
     if (plan.steps[earlier].fault == ZoneCase::kIsolate && plan.steps[earlier].place == step.place)
@@ -319,9 +320,10 @@ Status complete_answer(const Cluster& cluster, SurviveAnswer& answer) {
   answer.cluster = cluster.name;
   answer.services = names_of(cluster.services);
   answer.not_judged = cluster.not_judged;
+  if (cluster.has_file) answer.cluster_file = cluster.path;
+  if (answer.spec.failover) return {};
   answer.placed = cluster.placed;
   answer.spared_entries = cluster.spared_entries;
-  if (cluster.has_file) answer.cluster_file = cluster.path;
   for (const Zone& zone : cluster.zones) {
     if (zone.name == kNeverLostZone) continue;
     answer.zones.push_back(zone.name);
@@ -356,6 +358,11 @@ Result<SurviveAnswer> read_answer(const SurvivePlan& plan, const RunSeries& seri
     if (entry->done < plan.repeat + entry->extra) answer.steps.push_back(missing);
   }
   ZQ_RETURN_IF_ERROR(complete_answer(plan.cluster, answer));
+  answer.not_judged.insert_range(plan.facts.found.left_out);
+  for (const UsedStore& store : plan.facts.found.stores) {
+    if (!std::ranges::contains(plan.steps, store.name, &SurviveStep::place))
+      answer.not_judged[store.name] = "none of the chosen failovers applies to it";
+  }
   return answer;
 }
 

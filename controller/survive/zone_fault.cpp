@@ -20,6 +20,16 @@ namespace {
 
 constexpr const char* kFramePath = "zonequake survive";
 
+// What differs between the files of the two families.
+struct FamilyTerms {
+  const char *noun, *folder, *placeholder, *help;
+};
+
+FamilyTerms terms_of(FaultFamily family) {
+  if (family == FaultFamily::kOfStore) return {"failover", "failovers", ZoneFault::kStore, "failover"};
+  return {"zone fault", "faults", ZoneFault::kZone, "zone-faults"};
+}
+
 template <class Value>
 void for_each_string(Value& value, const auto& visit) {
   if (auto* const text = std::get_if<std::string>(&value.data)) visit(*text);
@@ -57,44 +67,53 @@ void repeat_for_instances(TomlList& faults, const std::vector<ZoneFaultFrame::In
   }
 }
 
-Result<ZoneFault> load_zone_fault(const std::string& path) {
+Result<ZoneFault> load_zone_fault(const std::string& path, FaultFamily family) {
+  const FamilyTerms terms = terms_of(family);
   ZQ_RETURN_IF_ERROR(check_trusted(path));
   ZoneFault fault;
   fault.name = std::filesystem::path(path).stem();
   ZQ_TRY(fault.text, read_file_without_secrets(path));
   ZQ_TRY(fault.document, parse_toml(fault.text, path));
   TomlReport report(fault.text);
-  TomlTable root(fault.document, "a zone fault", report);
-  check_name({fault.name, {path}}, NameRule::kPlain, "zone fault", report);
-  fault.event = root.optional_text("event", "words like \"the loss of\"");
-  if (fault.event.empty()) fault.event = "the fault " + fault.name + " in";
+  TomlTable root(fault.document, fmt::format("a {}", terms.noun), report);
+  check_name({fault.name, {path}}, NameRule::kPlain, terms.noun, report);
+  if (family == FaultFamily::kOfStore) {
+    fault.label = root.optional_text("label", "words like \"the name moves\"");
+    if (fault.label.empty()) fault.label = fault.name;
+    fault.event = fmt::format("a failover ({}) of", fault.label);
+  } else {
+    fault.event = root.optional_text("event", "words like \"the loss of\"");
+    if (fault.event.empty()) fault.event = "the fault " + fault.name + " in";
+  }
   fault.rank = root.integer("rank", {1, 1000}).value_or(0);
   fault.is_directed = root.boolean("directed").value_or(false);
   root.optional_text("source", "where its figures come from");
   root.strings("resembles");
   const std::vector<TomlTable> phases = root.tables("phase");
   if (std::ranges::all_of(phases, [](const TomlTable& phase) { return phase.lacks("fault"); }) ||
-      !fault.uses(ZoneFault::kZone))
-    report.add(root.position(),
-               "a zone fault needs a [[phase]] with a [[phase.fault]] on {{zone}}; see `zonequake help zone-faults`");
+      !fault.uses(terms.placeholder))
+    report.add(root.position(), "a {} needs a [[phase]] with a [[phase.fault]] on {{{}}}; see `zonequake help {}`",
+               terms.noun, terms.placeholder, terms.help);
   ZQ_RETURN_IF_ERROR(report.status());
-  for (const char* const key : {"event", "rank", "directed", "source", "resembles"}) erase_member(fault.document, key);
+  for (const char* const key :
+       {family == FaultFamily::kOfStore ? "label" : "event", "rank", "directed", "source", "resembles"})
+    erase_member(fault.document, key);
   return fault;
 }
 
-Result<std::vector<ZoneFault>> zone_faults_named(const std::string& name) {
-  const std::map<std::string, std::string> shipped = shipped_files("faults");
+Result<std::vector<ZoneFault>> zone_faults_named(const std::string& name, FaultFamily family) {
+  const std::map<std::string, std::string> shipped = shipped_files(terms_of(family).folder);
   std::vector<ZoneFault> faults;
   if (name != SurviveSpec::kAll) {
     if (!name.ends_with(".toml") && !shipped.contains(name)) {
-      return fail(ErrorCode::kInput, "there is no zone fault '{}'{}; a file of your own ends with .toml", name,
-                  nearest_hint(name, names_of(shipped), "there are"));
+      return fail(ErrorCode::kInput, "there is no {} '{}'{}; a file of your own ends with .toml", terms_of(family).noun,
+                  name, nearest_hint(name, names_of(shipped), "there are"));
     }
-    ZQ_TRY(faults.emplace_back(), load_zone_fault(name.ends_with(".toml") ? name : shipped.at(name)));
+    ZQ_TRY(faults.emplace_back(), load_zone_fault(name.ends_with(".toml") ? name : shipped.at(name), family));
     return faults;
   }
   for (const auto& [stem, path] : shipped) {
-    ZQ_TRY(ZoneFault fault, load_zone_fault(path));
+    ZQ_TRY(ZoneFault fault, load_zone_fault(path, family));
     fault.is_optional = fault.name != ZoneCase::kIsolate;
     if (fault.rank > 0) faults.push_back(std::move(fault));
   }
@@ -123,10 +142,10 @@ Result<Experiment> ZoneFault::experiment(const ZoneFaultFrame& frame) const {
   return read_experiment(whole, text, known_kinds());
 }
 
-Result<std::vector<ZoneFault>> load_zone_faults(const std::vector<std::string>& names) {
+Result<std::vector<ZoneFault>> load_zone_faults(const std::vector<std::string>& names, FaultFamily family) {
   std::vector<ZoneFault> all;
   for (const std::string& name : names) {
-    ZQ_TRY(std::vector<ZoneFault> faults, zone_faults_named(name));
+    ZQ_TRY(std::vector<ZoneFault> faults, zone_faults_named(name, family));
     for (ZoneFault& fault : faults) {
       const auto same = std::ranges::find(all, fault.name, &ZoneFault::name);
       if (same == all.end()) {
@@ -134,7 +153,8 @@ Result<std::vector<ZoneFault>> load_zone_faults(const std::vector<std::string>& 
       } else if (same->text == fault.text) {
         same->is_optional &= fault.is_optional;
       } else {
-        return fail(ErrorCode::kInput, "two zone faults have the name '{}'; rename your file", fault.name);
+        return fail(ErrorCode::kInput, "two {}s have the name '{}'; rename your file", terms_of(family).noun,
+                    fault.name);
       }
     }
   }

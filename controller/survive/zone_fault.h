@@ -30,9 +30,12 @@ struct ZoneFault {
   static constexpr const char* kInstance = "instance";
   static constexpr const char* kFailover = "failover";
   static constexpr const char* kSample = "sample";
+  static constexpr const char* kStore = "store";
+  static constexpr const char* kAway = "away";
 
   std::string name;          // of its file
   std::string event;         // precedes "zone a" in a sentence: "the loss of"
+  std::string label;         // see ZoneCase::label
   unsigned rank = 0;         // its place in `all`, from 1; 0 = it is not part of that
   bool is_directed = false;  // with {other}, each direction of a link has a step
   std::string text;
@@ -44,8 +47,12 @@ struct ZoneFault {
   [[nodiscard]] Result<Experiment> experiment(const ZoneFaultFrame& frame) const;
 };
 
+// `survive` takes the first, and `failover` the second.
+enum class FaultFamily { kOfZone, kOfStore };
+
 // Returns the faults of SurviveSpec::faults in their order, and each once. Fails with kInput for an unknown name, a
 // mistake in a file, or two files of one name.
-Result<std::vector<ZoneFault>> load_zone_faults(const std::vector<std::string>& names);
+Result<std::vector<ZoneFault>> load_zone_faults(const std::vector<std::string>& names,
+                                                FaultFamily family = FaultFamily::kOfZone);
 
 }  // namespace zq

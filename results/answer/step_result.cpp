@@ -29,6 +29,10 @@ Nanos length_of_faults(const RecordedRun& recorded) {
   for (const ServiceStage& stage : stages) {
     if (stage.has_fault) length = stage.until - stages.front().from;
   }
+  // The stages of a failover go on until the old answer for the store's name has expired.
+  for (const RecordedFault& fault : recorded.plan.faults) {
+    if (fault.lingers_ns > 0) length = std::min(length, Nanos{fault.until_ns});
+  }
   return length;
 }
 
@@ -94,6 +98,8 @@ StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acc
   result.accepted = reason_for_all(recorded, result);
   result.spared_nodes = std::ranges::any_of(recorded.findings().nodes(FindingCode::kNeverLost),
                                             [](const std::string& node) { return !node.empty(); });
+  result.lacks_writes =
+      run.verdict == RunVerdict::kPassed && contains(recorded.findings().codes(), FindingCode::kNothingWritten);
   result.fault_lasted = length_of_faults(recorded);
   if (!run.fault_mono_ns) return result;
   for (const RecordedFault& fault : recorded.plan.faults) {

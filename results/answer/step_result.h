@@ -44,6 +44,7 @@ struct StepResult : ZoneCase {
   std::string waiting = {};              // a sentence about a program that did nothing but wait for it; may be empty
   bool hit_used_program = false;         // see has_hit_used_program()
   std::set<std::string> balancers = {};  // see find_balancers()
+  bool lacks_writes = false;             // its failover could harm only writes, and the requests made none
 
   // The run must have the series that shows_roles() accepts. No service can accept wrong writes.
   [[nodiscard]] static StepResult of(const ZoneCase& step, const RecordedRun& recorded, Acceptances accepts = {});

@@ -9,9 +9,10 @@ namespace zq {
 
 ZQ_MEMBERS(SurviveAnswer, spec, cluster, services, workloads, steps, ended, ended_by, cluster_file, zones, skipped,
            untried, never_restarted, not_judged, placed, spared_entries)
-ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes)
+ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes, failover)
+ZQ_MEMBERS(FailoverSpec, stores, providers, away)
 ZQ_MEMBERS(TestedWorkload, name, services, is_shared, has_own_requests)
-ZQ_MEMBERS(ZoneCase, place, fault, event, other)
+ZQ_MEMBERS(ZoneCase, place, fault, event, other, label, like)
 
 // ZQ_MEMBERS cannot bind a struct that adds members to a base. The `id` differs from file to file.
 static void copy_members(MemberJson& json, StepResult& step) {  // NOLINT(misc-use-anonymous-namespace): found by ADL
@@ -23,6 +24,7 @@ static void copy_members(MemberJson& json, StepResult& step) {  // NOLINT(misc-u
                step.spared_nodes, step.leaders, step.last_leaders, step.needs_longer);
   json.members("not_whole, waiting, hit_used_program, balancers, with_missing_writes", step.not_whole, step.waiting,
                step.hit_used_program, step.balancers, step.with_missing_writes);
+  json.members("lacks_writes", step.lacks_writes);
 }
 
 Status put_answer(Store& store, SurviveAnswer answer) {

@@ -30,6 +30,7 @@ std::vector<AnswerDoubt> SurviveAnswer::doubts() const {
   if (std::ranges::none_of(steps, &StepResult::hit_used_program)) all.push_back(AnswerDoubt::kNothingHit);
   if (!has_real_requests() && !spec.accepts_probes) all.push_back(AnswerDoubt::kOnlyProbes);
   if (!steps_with_waiting().empty()) all.push_back(AnswerDoubt::kProgramWaited);
+  if (std::ranges::all_of(steps, &StepResult::lacks_writes)) all.push_back(AnswerDoubt::kNoWrites);
   return all;
 }
 

@@ -22,6 +22,7 @@ enum class AnswerDoubt {
   kNothingHit,     // no step has hit a program that the requests use
   kOnlyProbes,     // no workload has got a real request, and the user has not accepted that
   kProgramWaited,  // see SurviveAnswer::steps_with_waiting()
+  kNoWrites,       // see StepResult::lacks_writes, which holds for all steps
 };
 
 // results/answer/stored_answer.cpp lists its members.

@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/url.h"
+#include "results/diagnosis/failover_rules.h"
 #include "results/diagnosis/instance_rules.h"
 #include "results/diagnosis/log_clues.h"
 #include "results/diagnosis/rules.h"
@@ -170,6 +171,7 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
   }
   const std::vector<WeighedSuspect> ranked = merge_instances(std::move(all));
   diagnosis.suspects = with_instance_suspects(scene, recorded, likeliest_suspects(scene, ranked));
+  diagnosis.suspects = with_failover_suspects(scene, recorded, std::move(diagnosis.suspects));
   if (diagnosis.suspects.empty() && !ranked.empty() && ranked.front().weight > 0)
     diagnosis.suspects.emplace_back(ranked.front().suspect).is_weak = true;
   std::set<std::string> quoted;

@@ -27,6 +27,8 @@ enum class CauseKind {
   kStaleEndpoint,
   kNoReconnect,
   kImpairedServer,
+  kOldAddress,
+  kOldPrimary,
   // These are about the instances of a workload, and have no peer.
   kLostPods,
   kFailingPods,

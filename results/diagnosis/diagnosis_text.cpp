@@ -28,7 +28,7 @@ struct CauseWords {
   std::string_view code, remedy;
 };
 // In the order of CauseKind.
-constexpr std::array<CauseWords, 12> kCauseWords{{
+constexpr std::array<CauseWords, 14> kCauseWords{{
     {"dead-connection", "a socket timeout or keepalive"},
     {"lost-address", "health checks, or more addresses"},
     {"single-zone", "an instance in another zone"},
@@ -38,6 +38,8 @@ constexpr std::array<CauseWords, 12> kCauseWords{{
     {"stale-endpoint", "no publishNotReadyAddresses"},
     {"no-reconnect", "retries without a limit, or an exit and a restart"},
     {"impaired-server", "a retry elsewhere after a short timeout, or ejection by errors"},
+    {"old-address", "a connect timeout, and a new DNS look-up for each connection"},
+    {"old-primary", "closing a connection after a read-only error"},
     {"lost-pods", "replicas in several zones"},
     {"failing-pods", "probes that test no dependency"},
     {"no-replacement", "looser constraints, or more room"},
@@ -92,6 +94,8 @@ std::string suspect_behaviour(const Suspect& suspect) {
   if (suspect.kind == CauseKind::kNoReconnect)
     return fmt::format("was busy with {} before the fault, but never connected again", server);
   if (suspect.kind == CauseKind::kImpairedServer) return fmt::format("kept using {} in the impaired zone", server);
+  if (suspect.kind == CauseKind::kOldPrimary) return "kept sending writes to the read-only old primary of " + server;
+  if (suspect.kind == CauseKind::kOldAddress) server.insert(0, "the old address of ");
   if (suspect.kind == CauseKind::kLostNameServer) server.insert(0, "the name server ");
   switch (suspect.symptom) {
     case Symptom::kWaits:

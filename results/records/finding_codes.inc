@@ -87,6 +87,13 @@ ZQ_FINDING(kMilderThanPowerLoss, "milder-than-power-loss", kNote, kRun,
   "The fault kept a node's page cache, or started a unit that a boot would not start. The run does not show that the node survives a power failure.",
   "Enable the unit with systemctl. To lose the page cache, use a testbed whose recipe has disks, or cut the power with a hook.")
 
+// Imitated failovers.
+ZQ_FINDING(kNotImitated, "not-imitated", kUnproven, kFaults,
+  "The store did not behave as after the planned failover: an address or a name answered wrongly, or the old primary accepted a write or turned a client away.",
+  "See the message. If it is about the old primary, choose the other failovers with --fault.")
+ZQ_FINDING(kNothingWritten, "nothing-written", kNote, kRun,
+  "The requests wrote nothing to the store, so a read-only old primary could not harm them.",
+  "Add a request that writes to it; see `zonequake help steps`.")
 // Signals and the observation of the cluster.
 ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
   "Observations were dropped from a full buffer, a disconnected agent did not deliver all of its own, or a client could not read its writes back.",

@@ -27,6 +27,7 @@ struct RecordedFault {
   std::set<std::string> lost = {};  // the nodes whose clients and instances do not count; "" is the controller
   bool is_partial = false;
   std::set<std::string> degraded = {};  // the nodes whose clients do not count, although their instances do
+  std::int64_t lingers_ns = 0;          // the time to recover begins this long after `until_ns`; see Failover
 };
 
 // A node fault or hook; see ProcessStep.

@@ -21,6 +21,8 @@ std::string with_counts(SQLite::Database& database) {
         FROM json_tree((SELECT plan_json FROM runs WHERE id = ?1 AND json_valid(plan_json)))
       UNION ALL SELECT 'values of the scope', count(*)
         FROM json_tree((SELECT json FROM scopes WHERE run = ?1 AND json_valid(json)))
+      UNION ALL SELECT 'values of the failovers', count(*)
+        FROM json_tree((SELECT json FROM failovers WHERE run = ?1 AND json_valid(json)))
       UNION ALL SELECT 'events', count(*) FROM events WHERE run = ?1 AND kind NOT IN ('judged', 'series-finished'))";
   for (const std::string& table : tables_of_runs(database)) {
     if (table == "series" || table == "events" || table == "verdicts" || table == "answers") continue;

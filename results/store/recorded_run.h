@@ -5,6 +5,7 @@
 
 #include "agent/base/operation.h"
 #include "results/records/connections.h"
+#include "results/records/failover.h"
 #include "results/records/gate_records.h"
 #include "results/records/instances.h"
 #include "results/records/logs.h"
@@ -43,6 +44,7 @@ struct RecordedRun {
   RecordedLogs logs;
   RecordedInstances instances;
   std::optional<ScopeFacts> scope;
+  std::vector<FailoverRecord> failovers;
   std::vector<Series> series;  // Only those of some signals; see load().
   // As stored with the verdict. load() computes it for a run that has none, because it is unfinished or from 0.3.
   RunResult result;

@@ -9,7 +9,7 @@ ZQ_MEMBERS(RunResult, proofs, invariants, services, apps, scope)
 ZQ_MEMBERS(ScopeResult, findings, undeclared)
 
 ZQ_MEMBERS(RecordedFault, kind, phase, index, packets, processes, nodes, hit, requests, sides, from_ns, until_ns, lost,
-           is_partial, degraded)
+           is_partial, degraded, lingers_ns)
 ZQ_MEMBERS(RunFinding, code, text, node, phase, fault)
 
 // ZQ_MEMBERS cannot bind a struct that adds members to a base, nor private members.

@@ -92,6 +92,7 @@ class DamageSearch {
     add_exits();
     add_closed_ports();
     add_servers_apart();
+    add_clients_of_old_primaries();
     add_detached_workers();
     add_unused_servers();
     add_nodes_without_samples();
@@ -193,6 +194,26 @@ class DamageSearch {
     }
   }
 
+  // Its writes may be those of a job, or of only some requests.
+  void add_clients_of_old_primaries() {
+    for (const FailoverRecord& store : recorded_.failovers) {
+      for (const auto& [node, at] : store.old_primary.last_refusals) {
+        if (at < scene_.from) continue;
+        const auto known =
+            std::ranges::find(scene_.links, node, [](const LinkFacts& of) { return of.link.party.node; });
+        found_.insert(
+            {Kind::kOnOldPrimary, known == scene_.links.end() ? Party{node, node} : known->link.party, 0, store.node});
+      }
+    }
+  }
+
+  // A connection that a failover has left silent looks like that of a worker that stands by.
+  [[nodiscard]] bool may_be_silent(const PartyLink& link) const {
+    return std::ranges::any_of(recorded_.failovers, [&](const FailoverRecord& store) {
+      return store.node == link.peer.node && !store.failover.resets_connections;
+    });
+  }
+
   // A worker that stands by still has a connection, and has left its work to one that stood by before.
   void add_detached_workers() {
     std::map<Party, WorkerPorts> workers;
@@ -202,7 +223,8 @@ class DamageSearch {
       if (link.peer.node == link.party.node) continue;  // a container's health check calls it from inside
       if (link.inbound || scene_.joins_peers(link) || !facts.is_counted) others.insert(link.party);
       WorkerPorts& ports = workers[link.party];
-      if (facts.now.established > 0 || facts.now.delivered() > 0) ports.now.insert(link.to.port);
+      if ((facts.now.established > 0 && !may_be_silent(link)) || facts.now.delivered() > 0)
+        ports.now.insert(link.to.port);
       if (facts.before.established < kMostlyOneSocket || facts.before.received < kBusyReplies) continue;
       ports.busy.insert(link.to.port);
       if (facts.crossed_fault) ports.cut.insert(link.to.port);

@@ -24,6 +24,7 @@ struct LastingDamage {
     kExited,        // it has crashed, and nothing has started it again
     kNotListening,  // on a port that others used before
     kApart,         // it exchanges no data with its peers
+    kOnOldPrimary,  // it still sends its writes to a store's former primary, which refuses them
     kDetached,      // it serves no port, as a worker, and lacks all connections, or one that its equals have
     kUnused,        // its equals have taken over its share of the new connections
     kProgramEnded,  // inside its container, which hides whether it has crashed or finished a job
@@ -33,13 +34,13 @@ struct LastingDamage {
   Kind kind;
   Party party;
   std::uint16_t port = 0;
-  std::string reason = {};  // of an exit, in the platform's words
+  std::string reason = {};  // of an exit, in the platform's words; for kOnOldPrimary, the store
 
   auto operator<=>(const LastingDamage&) const = default;
 };
 
 // Returns the weightiest damage of each node, in order. It needs the plan, the phases, the nodes, the findings, the
-// connections and the instances. Pods and tasks are left to the checks of their workloads.
+// connections, the instances and the failovers. Pods and tasks are left to the checks of their workloads.
 [[nodiscard]] std::vector<LastingDamage> find_lasting_damage(const RecordedRun& recorded);
 
 }  // namespace zq

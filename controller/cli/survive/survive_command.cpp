@@ -1,5 +1,5 @@
-// `zonequake survive`: a series with one generated experiment for each fault in each zone, and one answer for all of
-// them.
+#include "controller/cli/survive/survive_command.h"
+
 #include <fmt/ranges.h>
 
 #include <algorithm>
@@ -15,14 +15,11 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/help_format.h"
 #include "controller/cli/interrupt.h"
-#include "controller/cli/live/web_server.h"
-#include "controller/cli/results_access.h"
-#include "controller/cli/safety_arguments.h"
 #include "controller/cli/series_screen.h"
-#include "controller/cli/variants.h"
 #include "controller/inspect/inspector.h"
 #include "controller/plan/safety/limits.h"
 #include "controller/platforms/declarations.h"
+#include "controller/survive/failover/store_search.h"
 #include "controller/survive/survive_plan.h"
 #include "controller/survive/url_services.h"
 #include "results/answer/stored_answer.h"
@@ -39,21 +36,6 @@ namespace {
 
 constexpr std::size_t kMostTestbeds = 8;  // Docker has addresses for about 30 networks
 
-struct SurviveArguments {
-  std::vector<std::string> urls, labels;
-  SurviveSpec spec;
-  std::map<std::string, std::string> service_options;  // those that were given, by name
-  std::string cluster, name_space, group, db = default_db(), page, save, measure;
-  ComposeArguments project;
-  TestbedArguments testbed;
-  SafetyArguments safety;
-  VariantArguments variants;
-  ListenArguments listen;
-  ResultFiles files;
-  unsigned repeat = 1;
-  bool json = false, resume = false;
-};
-
 class SurviveCommand {
  public:
   // The arguments must outlive the command. If `lost_entries` is empty, and the runs on a copy show that an entry point
@@ -69,17 +51,23 @@ class SurviveCommand {
     ZQ_TRY(Store store, open_store(arguments_.db));
     for (Side& side : sides_) ZQ_RETURN_IF_ERROR(obtain_consent(side, store));
     ZQ_RETURN_IF_ERROR(predict());
-    ZQ_TRY(std::vector<SeriesEntry> entries, make_entries());
     ZQ_TRY(const auto live, WebServer::open_live(arguments_.listen, arguments_.db, out_));
     Campaign campaign(store, interrupt_token(), printing_to(out_), arguments_.safety.keep_going);
+    if (plan_.spec.failover) {
+      ZQ_TRY(const std::optional<int> ended, plan_failovers(campaign));
+      if (ended) return *ended;
+    }
+    ZQ_TRY(std::vector<SeriesEntry> entries, make_entries());
     const bool compares = arguments_.variants.given();
     SeriesPlan plan{.repeat = arguments_.repeat,
                     .resume = arguments_.resume,
                     .compares = compares,
                     .needs_faults = !compares,
                     .retries_if_busy = !compares};
-    if (!compares) plan.extra_runs = further_steps(plan_, store, printing_to(out_));
-    if (!compares) plan.before_run = timing_by_failover(plan_, store);
+    if (!compares && !plan_.spec.failover) {
+      plan.extra_runs = further_steps(plan_, store, printing_to(out_));
+      plan.before_run = timing_by_failover(plan_, store);
+    }
     ZQ_TRY(RunSeries series, RunSeries::open(campaign, plan, std::move(entries)));
     ZQ_TRY(const TestbedCopies copies, start_copies(series, store));
     const std::size_t at_once = std::max<std::size_t>(copies.all().size(), 1);
@@ -108,11 +96,13 @@ class SurviveCommand {
     ZQ_TRY(const auto variants, parse_variants(arguments_.variants.texts, clusters, arguments_.testbed));
     if (variants.empty()) return fail(ErrorCode::kInput, "cannot choose a cluster: --cluster is empty");
     for (const Variant& variant : variants) {
-      ClusterChoice chosen{.cluster = variant.cluster,
-                           .name_space = arguments_.name_space,
-                           .group = arguments_.group,
-                           .urls = arguments_.urls,
-                           .lost_entries = lost_entries_};
+      ClusterChoice chosen{
+          .cluster = variant.cluster,
+          .name_space = arguments_.name_space,
+          .group = arguments_.group,
+          .urls = arguments_.urls,
+      };
+      if (!plan_.spec.failover) chosen.lost_entries = lost_entries_;
       ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
       ZQ_TRY(Cluster cluster, find_cluster(chosen));
       ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
@@ -123,7 +113,8 @@ class SurviveCommand {
         ZQ_RETURN_IF_ERROR(set_service_option(name, value, cluster.service_options));
       cluster.service_options.follows_customers = true;
       ZQ_RETURN_IF_ERROR(add_workloads(cluster));
-      for (const Platform* const platform : platforms_of(cluster))
+      if (plan_.spec.failover) ZQ_RETURN_IF_ERROR(check_failovers(cluster, plan_.spec));
+      for (const Platform* const platform : plan_.spec.failover ? Platforms() : platforms_of(cluster))
         std::ranges::for_each(platform->describe_choices(cluster), printing_to(out_));
       sides_.push_back({variant, std::move(cluster), nullptr});
     }
@@ -133,7 +124,26 @@ class SurviveCommand {
     // Failed requests can be compared only between faults of the same length.
     plan_.facts.has_fixed_lengths = plan_.compares;
     // Only runs of the same experiment can be compared.
-    return write_steps(sides_.front().cluster);
+    return plan_.spec.failover ? Status() : write_steps(sides_.front().cluster);
+  }
+
+  // Returns an exit code if the requests fail without any fault.
+  Result<std::optional<int>> plan_failovers(Campaign& campaign) {
+    ClusterTarget& target = *sides_.front().target;
+    ZQ_TRY(const RunOptions options, options_of_runs());
+    ZQ_TRY(const StoreSearch search, search_stores(campaign, target, plan_.spec, options, printing_to(out_)));
+    if (!search.found) {
+      const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", search.run.id));
+      files_.add(Error{ErrorCode::kUnavailable, search.run.reason});
+      print_now(out_, fmt::format("\nNo store was failed over: {}\nDetails: {}\n", search.run.reason, show));
+      return exit_code_of(search.run);
+    }
+    plan_.facts.found = *search.found;
+    if (!search.found->uses_published_ports) target.publish_no_ports();
+    plan_.cluster = target.cluster();
+    ZQ_TRY(plan_.steps, failover_steps(plan_.cluster, plan_.spec, plan_.facts));
+    ZQ_RETURN_IF_ERROR(check_survive_plan(plan_, plan_.cluster, nullptr));
+    return std::nullopt;
   }
 
   Status write_steps(const Cluster& cluster) {
@@ -155,12 +165,14 @@ class SurviveCommand {
   }
 
   Status open_side(Side& side) {
-    ZQ_RETURN_IF_ERROR(check_survive_plan(plan_, side.cluster, nullptr));
+    if (!plan_.spec.failover) ZQ_RETURN_IF_ERROR(check_survive_plan(plan_, side.cluster, nullptr));
     ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
     return {};
   }
 
   Status obtain_consent(Side& side, Store& store) {
+    if (plan_.spec.failover)
+      return arguments_.safety.obtain_consent(*side.target, {describe_failovers(side.cluster)}, out_);
     std::optional<LiveReading> reading;
     // The testbeds of variants cannot be up at the same time, and a copy of a project must wait for the consent.
     const bool may_start = sides_.size() == 1 && (side.cluster.has_recipe() || side.cluster.is_attached());
@@ -188,7 +200,7 @@ class SurviveCommand {
     return {};
   }
 
-  Result<std::vector<SeriesEntry>> make_entries() const {
+  Result<RunOptions> options_of_runs() const {
     RunOptions options;
     ZQ_TRY(options.labels, parse_pairs(arguments_.labels, "--label"));
     if (!arguments_.urls.empty())
@@ -199,6 +211,11 @@ class SurviveCommand {
     ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
     for (const auto& [address, zone] : chosen.addresses)
       options.setup.insert({SetupKind::kOption, kPlaceOption, address + "=" + zone});
+    return options;
+  }
+
+  Result<std::vector<SeriesEntry>> make_entries() const {
+    ZQ_TRY(RunOptions options, options_of_runs());
     std::vector<SeriesEntry> entries;
     for (std::size_t i = 0; i < sides_.size(); ++i) {
       if (arguments_.variants.given()) options.labels[kVariantLabel] = sides_[i].variant.name;
@@ -219,7 +236,8 @@ class SurviveCommand {
     if (most < 2 || plan_.compares || arguments_.testbed.keep || !arguments_.listen.address.empty() ||
         !target.is_disposable() || !may_run_side_by_side(target.cluster()))
       return TestbedCopies();
-    return TestbedCopies::start(target, most, arguments_.db, {store, interrupt_token(), printing_to(out_)});
+    return TestbedCopies::start(target, most, free_bytes_, arguments_.db,
+                                {store, interrupt_token(), printing_to(out_)});
   }
 
   Result<int> show_comparison(const RunSeries& series, const Store& store, SeriesScreen& screen) const {
@@ -269,7 +287,7 @@ class SurviveCommand {
     for (const RunOutcome& run : series.outcomes()) ids.insert(run.id);
     ZQ_TRY(document["pages"], pages_of_runs(survival, store, arguments_.listen.logs));
     std::filesystem::path beside_db = arguments_.db;
-    beside_db.replace_filename(fmt::format("zonequake-survive-{}.html", *ids.rbegin()));
+    beside_db.replace_filename(fmt::format("zonequake-{}-{}.html", plan_.spec.command(), *ids.rbegin()));
     write_page(arguments_.page.empty() ? beside_db.string() : arguments_.page, std::move(document));
     const auto failed = std::ranges::find_if(
         survival.runs, [](const SurvivalRun& of) { return !of.diagnoses.empty() || !of.with_wrong_writes.empty(); });
@@ -304,22 +322,41 @@ class SurviveCommand {
   std::set<std::string>& lost_entries_;
   std::FILE* const out_ = arguments_.json ? stderr : stdout;
   SurvivePlan plan_{arguments_.spec, arguments_.repeat, arguments_.variants.given()};  // with the parsed --measure
+  const double free_bytes_ = available_bytes();
   std::vector<Side> sides_;
   PredictedSurvival predicted_;
 };
 
-void add_service_options(CLI::App& command, std::map<std::string, std::string>& given) {
-  const auto add = [&](const char* name, const char* kind, const char* help) {
-    command
-        .add_option_function<std::string>(
-            name, [&given, name](const std::string& value) { given[name] = value; }, help)
-        ->option_text(kind);
-  };
-  add(kRateOption, "N", "Requests a second to each service (default: 30)");
-  add(kRecoverOption, "TIME", "Time until clients must be served again (default: 30s)");
-  add(kClientLabelsOption, "K=V,...",
-      "Run the clients as pods of the namespace with these labels, for a NetworkPolicy");
-  add(kClientAccountOption, "NAME", "Likewise with this service account, for a mesh");
+void add_service_option(CLI::App& command, std::map<std::string, std::string>& given, const char* name,
+                        const char* kind, const char* help) {
+  const auto keep = [&given, name](const std::string& value) { given[name] = value; };
+  command.add_option_function<std::string>(name, keep, help)->option_text(kind);
+}
+
+}  // namespace
+
+void SurviveArguments::add_objective_options(CLI::App& command) {
+  add_service_option(command, service_options, kRateOption, "N", "Requests a second to each service (default: 30)");
+  add_service_option(command, service_options, kRecoverOption, "TIME",
+                     "Time until clients must be served again (default: 30s)");
+}
+
+void SurviveArguments::add_result_options(CLI::App& command) {
+  command.option_defaults()->group("Results");
+  command.add_option("--db", db, kDbHelp);
+  command.add_option("--label,-l", labels, "KEY=VALUE label for all its runs; may be repeated")
+      ->allow_extra_args(false);
+  command
+      .add_option("--output,-o", page,
+                  fmt::format("The web page (default: zonequake-{}-RUN.html beside --db)", command.get_name()))
+      ->option_text("FILE");
+  command.add_flag("--json", json, "Print the result as JSON on stdout, progress on stderr");
+  files.add_options(command);
+  listen.add_options(command);
+  command.option_defaults()->group("Repeating and comparing");
+  command.add_option("--repeat", repeat, "Run each step this many times")
+      ->check(CLI::Range(1U, 100U))
+      ->capture_default_str();
 }
 
 Result<int> run_survive(const SurviveArguments& arguments) {
@@ -332,8 +369,6 @@ Result<int> run_survive(const SurviveArguments& arguments) {
   }
   return files.finish(std::move(code));
 }
-
-}  // namespace
 
 void add_survive_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<SurviveArguments>();
@@ -353,7 +388,11 @@ void add_survive_command(CLI::App& app, int& exit_code) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->option_text("LIST");
-  add_service_options(*command, arguments->service_options);
+  arguments->add_objective_options(*command);
+  add_service_option(*command, arguments->service_options, kClientLabelsOption, "K=V,...",
+                     "Run the clients as pods of the namespace with these labels, for a NetworkPolicy");
+  add_service_option(*command, arguments->service_options, kClientAccountOption, "NAME",
+                     "Likewise with this service account, for a mesh");
   command
       ->add_option("--measure", arguments->measure,
                    "How long each fault, and each return, goes on after the time to recover (default: up to 45s)")
@@ -370,20 +409,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   command->option_defaults()->group("Testbed");
   arguments->testbed.add_options(*command);
 
-  command->option_defaults()->group("Results");
-  command->add_option("--db", arguments->db, kDbHelp);
-  command->add_option("--label,-l", arguments->labels, "KEY=VALUE label for all its runs; may be repeated")
-      ->allow_extra_args(false);
-  command->add_option("--output,-o", arguments->page, "The web page (default: zonequake-survive-RUN.html beside --db)")
-      ->option_text("FILE");
-  command->add_flag("--json", arguments->json, "Print the result as JSON on stdout, progress on stderr");
-  arguments->files.add_options(*command);
-  arguments->listen.add_options(*command);
-
-  command->option_defaults()->group("Repeating and comparing");
-  command->add_option("--repeat", arguments->repeat, "Run each step this many times")
-      ->check(CLI::Range(1U, 100U))
-      ->capture_default_str();
+  arguments->add_result_options(*command);
   command->add_flag("--resume", arguments->resume, "Continue an unfinished command with the same setup");
   arguments->variants.add_options(*command);
 

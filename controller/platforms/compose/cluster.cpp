@@ -233,18 +233,6 @@ Result<std::vector<std::string>> targets_of_arguments(const std::vector<std::str
   return targets;
 }
 
-Result<std::string> interpolate(const Engine& engine, const std::string& text,
-                                const std::vector<std::string>& env_files) {
-  std::vector<std::string> arguments{"--env-file=/dev/null"};
-  for (const std::string& file : env_files) arguments.push_back("--env-file=" + file);
-  arguments.insert(arguments.end(), {"--project-name=text", "--file=-", "config", "--format=json"});
-  nlohmann::json project;
-  project["services"]["text"] = {{"image", "none"}, {"hostname", text}};
-  const Result<std::string> model = engine.compose(arguments, {.input = json_line(project)});
-  if (model) return text_at(parse_json(*model), {"services", "text", "hostname"});
-  return fail(ErrorCode::kInput, "cannot resolve the path {} of a Compose file: {}", text, model.error().message);
-}
-
 Result<std::string> read_model(const Engine& engine, const std::vector<std::string>& files) {
   std::vector<std::string> arguments;
   for (const std::string& file : files) {
@@ -301,10 +289,31 @@ void warn_of_gaps(Cluster& cluster, const std::vector<Container>& planned, const
 
 }  // namespace
 
+Result<std::string> interpolate(const Engine& engine, const std::string& text,
+                                const std::vector<std::string>& env_files) {
+  std::vector<std::string> arguments{"--env-file=/dev/null"};
+  for (const std::string& file : env_files) arguments.push_back("--env-file=" + file);
+  arguments.insert(arguments.end(), {"--project-name=text", "--file=-", "config", "--format=json"});
+  nlohmann::json project;
+  project["services"]["text"] = {{"image", "none"}, {"hostname", text}};
+  const Result<std::string> model = engine.compose(arguments, {.input = json_line(project)});
+  if (model) return text_at(parse_json(*model), {"services", "text", "hostname"});
+  return fail(ErrorCode::kInput, "cannot resolve the path {} of a Compose file: {}", text, model.error().message);
+}
+
 bool has_compose_table(const std::string& text) {
   const auto document = parse_toml(text, "");
   TomlReport report(text);
   return document && TomlTable(*document, "", report).has("compose");
+}
+
+std::string likely_entry(const Cluster& cluster) {
+  const nlohmann::json model = parse_json(cluster.compose()->model);
+  for (const Container& container : planned_containers(model)) {
+    if (!container.published.empty() && !may_be_store(model, container.service))
+      return container.service + ":" + container.published.begin()->second;
+  }
+  return "SERVICE:PORT";
 }
 
 std::vector<std::string> single_containers(const Cluster& cluster) {
@@ -370,7 +379,8 @@ Result<Cluster> cluster_of(const std::string& path, const std::string& head, Com
   if (std::ranges::count(nodes, std::string(kNeverLostZone), &Node::zone) == std::ssize(nodes)) {
     return fail(ErrorCode::kInput,
                 "cannot lose any container of {}: each is an entry point, is excluded or has no network of its own; "
-                "give them zones with --place or the label topology.kubernetes.io/zone",
+                "add the stores as services, or give the containers zones with --place or the label "
+                "topology.kubernetes.io/zone",
                 path);
   }
   ZQ_TRY(Cluster cluster, parse_cluster(head + listed_text(spec, nodes), path));

@@ -15,8 +15,15 @@ struct Options {
   std::optional<std::set<std::string>> lost_entries = {};  // see ComposeSpec
 };
 
+// Asks Compose; see Interpolate.
+Result<std::string> interpolate(const Engine& engine, const std::string& text,
+                                const std::vector<std::string>& env_files);
+
 // Returns whether the text of a cluster file has a [compose] table.
 [[nodiscard]] bool has_compose_table(const std::string& text);
+
+// Returns "web:3000" for the first service that publishes a port and is no store, or else a placeholder.
+[[nodiscard]] std::string likely_entry(const Cluster& cluster);
 
 // Returns the containers that can be lost and have no replica.
 [[nodiscard]] std::vector<std::string> single_containers(const Cluster& cluster);

@@ -75,6 +75,7 @@ class ModelCopier {
   void adapt(const std::string& name, json& service) const {
     service.erase("container_name");  // a stopped container of the user may have it
     service.erase("profiles");        // the model has only the active ones
+    if (!cluster_.testbed->publishes_ports) service.erase("ports");
     service["labels"][kRoleLabel] = "job";
     service["logging"] = {{"driver", "json-file"}, {"options", {{"max-size", "50m"}, {"max-file", "2"}}}};
     const std::string image = image_in_copy(original_, name, project_);

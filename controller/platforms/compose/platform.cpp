@@ -8,6 +8,8 @@
 #include "controller/platforms/compose/cluster.h"
 #include "controller/platforms/compose/container_events.h"
 #include "controller/platforms/compose/container_programs.h"
+#include "controller/platforms/compose/failover/means.h"
+#include "controller/platforms/compose/last_lines.h"
 #include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/platforms/compose/sandbox/inside.h"
@@ -106,8 +108,10 @@ class ComposePlatform final : public Platform {
     for (const auto& [zone, nodes] : zones) lines.push_back(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
     const std::vector<std::string> singles = single_containers(cluster);
     if (singles.empty()) return lines;
-    lines.push_back(fmt::format("without a replica: {}; use --exclude for what is managed in production",
-                                fmt::join(singles, ", ")));
+    lines.push_back(
+        fmt::format("without a replica: {}; if a store is managed in production, test it with `zonequake failover`, "
+                    "and --exclude it here",
+                    fmt::join(singles, ", ")));
     if (singles.size() + zones[kNeverLostZone].size() == cluster.nodes.size())
       lines.emplace_back(
           "no container seems to have a replica that could take over; the test shows what each loss does");
@@ -126,9 +130,12 @@ class ComposePlatform final : public Platform {
       return members_at(network, {"ipam"}).contains("config");
     };
     return cluster.externals.empty() && cluster.compose()->unfiltered.empty() && !limits_cpu(model) &&
-           std::ranges::none_of(members_at(model, {"services"}), has_own_ports) &&
+           (!cluster.testbed->publishes_ports ||
+            std::ranges::none_of(members_at(model, {"services"}), has_own_ports)) &&
            std::ranges::none_of(members_at(model, {"networks"}), has_own_addresses);
   }
+
+  [[nodiscard]] const FailoverMeans* failover_means() const override { return &means_of_copy(); }
 
   Status choose_like(const RunRecord& original, Cluster& cluster) const override {
     if (!has_compose_table(original.cluster_text)) return {};
@@ -146,6 +153,14 @@ class ComposePlatform final : public Platform {
   [[nodiscard]] std::set<BlockedCall> blocked_calls(const Cluster& cluster) const override {
     const Result<testbed::State> state = testbed::load_state(cluster.testbed_name());
     return state && state->project ? testbed::blocked_calls(*state->project) : std::set<BlockedCall>();
+  }
+
+  [[nodiscard]] std::vector<std::string> last_lines(const Cluster& cluster, const std::string& url) const override {
+    std::set<std::string> entries;
+    if (const auto named = cluster.servers.find(lower_case(parse_url(url).host)); named != cluster.servers.end()) {
+      for (const NodeId id : named->second) entries.insert(cluster.nodes[id].name);
+    }
+    return last_lines_of_failed(testbed::project_containers(cluster).value_or(std::vector<Container>()), entries);
   }
 
   Status update_nodes(Cluster& cluster) const override {

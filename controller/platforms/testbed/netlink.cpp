@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 
 #include <cerrno>
+#include <cstring>
 
 namespace zq::testbed {
 namespace {
@@ -37,6 +38,32 @@ Address to_nl(const IpAddress& address) {
     return Address(nl_addr_build(AF_INET, bytes.data(), bytes.size()));
   }
   return Address(nl_addr_build(AF_INET6, address.bytes().data(), address.bytes().size()));
+}
+
+Result<InterfaceAddress> find_address(nl_sock* socket, const IpAddress& address) {
+  nl_cache* listed = nullptr;
+  ZQ_RETURN_IF_ERROR(check(rtnl_addr_alloc_cache(socket, &listed), "listing the addresses"));
+  const std::unique_ptr<nl_cache, FreedBy<nl_cache_free>> cache(listed);
+  const Address wanted = to_nl(address);
+  for (nl_object* each = nl_cache_get_first(listed); each != nullptr; each = nl_cache_get_next(each)) {
+    const nl_addr* const local = rtnl_addr_get_local(reinterpret_cast<rtnl_addr*>(each));
+    const unsigned size = nl_addr_get_len(wanted.get());
+    if (nl_addr_get_len(local) == size &&
+        std::memcmp(nl_addr_get_binary_addr(local), nl_addr_get_binary_addr(wanted.get()), size) == 0)
+      return InterfaceAddress(reinterpret_cast<rtnl_addr*>(nl_object_clone(each)));
+  }
+  return fail(ErrorCode::kNotFound, "no network device has the address {}", address.to_string());
+}
+
+InterfaceAddress request_for(int device, const IpAddress& address, int prefix_length) {
+  const Address local = to_nl(address);
+  nl_addr_set_prefixlen(local.get(), prefix_length);
+  InterfaceAddress request(rtnl_addr_alloc());
+  rtnl_addr_set_ifindex(request.get(), device);
+  rtnl_addr_set_local(request.get(), local.get());  // a new request accepts any family
+  // Duplicate address detection would keep an IPv6 address unusable for a second.
+  if (!address.is_v4()) rtnl_addr_set_flags(request.get(), IFA_F_NODAD);
+  return request;
 }
 
 }  // namespace
@@ -96,15 +123,23 @@ Status Netlink::send_single_packets(const std::string& device) {
 
 Status Netlink::add_address(const std::string& device, const IpAddress& address, unsigned prefix_length) {
   ZQ_TRY(const int index, index_of(device));
-  const Address local = to_nl(address);
-  nl_addr_set_prefixlen(local.get(), static_cast<int>(prefix_length));
-  const InterfaceAddress request(rtnl_addr_alloc());
-  rtnl_addr_set_ifindex(request.get(), index);
-  const std::string what = fmt::format("adding {} to {}", address.to_string(), device);
-  ZQ_RETURN_IF_ERROR(check(rtnl_addr_set_local(request.get(), local.get()), what));
-  // Duplicate address detection would keep an IPv6 address unusable for a second.
-  if (!address.is_v4()) rtnl_addr_set_flags(request.get(), IFA_F_NODAD);
-  return check(rtnl_addr_add(socket_.get(), request.get(), 0), what);
+  const InterfaceAddress request = request_for(index, address, static_cast<int>(prefix_length));
+  return check(rtnl_addr_add(socket_.get(), request.get(), 0),
+               fmt::format("adding {} to {}", address.to_string(), device));
+}
+
+Status Netlink::add_address_beside(const IpAddress& own, const IpAddress& added) {
+  ZQ_TRY(const InterfaceAddress first, find_address(socket_.get(), own));
+  const InterfaceAddress request =
+      request_for(rtnl_addr_get_ifindex(first.get()), added, rtnl_addr_get_prefixlen(first.get()));
+  // IPv6 would prefer the newest address as a source, unless it is deprecated.
+  if (!added.is_v4()) rtnl_addr_set_preferred_lifetime(request.get(), 0);
+  return check(rtnl_addr_add(socket_.get(), request.get(), NLM_F_REPLACE), "adding " + added.to_string());
+}
+
+Status Netlink::remove_address(const IpAddress& address) {
+  ZQ_TRY(const InterfaceAddress found, find_address(socket_.get(), address));
+  return check(rtnl_addr_delete(socket_.get(), found.get(), 0), "removing " + address.to_string());
 }
 
 Status Netlink::add_route(const std::string& device, const IpAddress& subnet, unsigned prefix_length,

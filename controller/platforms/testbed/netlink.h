@@ -26,6 +26,9 @@ class Netlink {
   // Makes TCP hand the device one packet at a time, instead of large units for segmentation offload.
   Status send_single_packets(const std::string& device);
   Status add_address(const std::string& device, const IpAddress& address, unsigned prefix_length);
+  // Gives the device that has `own` a further address, which it does not choose for its own calls.
+  Status add_address_beside(const IpAddress& own, const IpAddress& added);
+  Status remove_address(const IpAddress& address);
   // Adds a route to the subnet via the gateway. A prefix length of 0 gives the default route.
   Status add_route(const std::string& device, const IpAddress& subnet, unsigned prefix_length,
                    const IpAddress& gateway);

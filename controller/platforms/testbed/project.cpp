@@ -15,6 +15,7 @@
 #include "agent/os/file.h"
 #include "controller/platforms/compose/cluster.h"
 #include "controller/platforms/compose/copy.h"
+#include "controller/platforms/compose/last_lines.h"
 #include "controller/platforms/compose/sandbox/overlays.h"
 #include "controller/platforms/testbed/network.h"
 #include "controller/platforms/testbed/sandbox.h"
@@ -102,15 +103,16 @@ void link_log(const compose::Container& container, const Layout& layout) {
   std::filesystem::create_symlink(container.log, link, ignored);
 }
 
-Status start_project(const Cluster& cluster, State& state, const std::stop_token& stop) {
+Status start_project(const Cluster& cluster, State& state, const TestbedOptions& options) {
   const Layout layout{state.cluster};
   ZQ_TRY(const std::string cgroup, create_cgroup(layout.steps_cgroup()));
   ZQ_TRY(const UniqueFd members, open_file(cgroup + "/cgroup.procs", O_WRONLY));
-  Status started = start_sandbox(cluster, state, {.stop = stop, .cgroup = members.get()});
+  Status started = start_sandbox(cluster, state, {.stop = options.stop, .cgroup = members.get()});
   if (started || started.error().code == ErrorCode::kCancelled) return started;
   const auto containers = compose::read_containers({state.project->engine}, state.project->name);
   if (containers && started.error().code == ErrorCode::kUnavailable) {
     for (const compose::Container& container : *containers) link_log(container, layout);
+    if (options.progress) std::ranges::for_each(compose::last_lines_of_failed(*containers), options.progress);
   }
   if (const std::set<BlockedCall> blocked = blocked_calls(*state.project); !blocked.empty())
     started.error().message += "; " + explain_blocked(blocked);
@@ -155,10 +157,10 @@ Result<State> plan_project(const Cluster& cluster) {
   return state;
 }
 
-Status enter_project(const Cluster& cluster, State& state, const std::stop_token& stop) {
+Status enter_project(const Cluster& cluster, State& state, const TestbedOptions& options) {
   ProjectState& project = *state.project;
   if (!project.is_attached) {
-    ZQ_RETURN_IF_ERROR(start_project(cluster, state, stop));
+    ZQ_RETURN_IF_ERROR(start_project(cluster, state, options));
     state.setup = setup_of_project(cluster);  // with the new images
   }
   ZQ_TRY(const auto containers, compose::read_containers({project.engine}, project.name));

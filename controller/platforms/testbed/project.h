@@ -8,6 +8,7 @@
 #include "agent/os/unique_fd.h"
 #include "controller/platforms/compose/running.h"
 #include "controller/platforms/testbed/state.h"
+#include "controller/platforms/testbed/testbed.h"
 #include "controller/site/site.h"
 
 namespace zq::testbed {
@@ -20,7 +21,7 @@ Result<State> plan_project(const Cluster& cluster);
 
 // Starts a copy of the project unless it is attached. It names the containers' network namespaces, gives the agents
 // their resolver files, and adds the containers to `state`.
-Status enter_project(const Cluster& cluster, State& state, const std::stop_token& stop);
+Status enter_project(const Cluster& cluster, State& state, const TestbedOptions& options);
 
 // Asks Docker for the containers of the cluster's Compose project. Their mounts have the user's paths.
 Result<std::vector<compose::Container>> project_containers(const Cluster& cluster);

@@ -1,6 +1,7 @@
 #include "controller/platforms/testbed/sandbox.h"
 
 #include <filesystem>
+#include <ranges>
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
@@ -8,6 +9,7 @@
 #include "agent/os/proc.h"
 #include "agent/os/subprocess.h"
 #include "controller/platforms/compose/copy.h"
+#include "controller/platforms/compose/failover/names.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
 #include "controller/platforms/compose/sandbox/firewall.h"
 #include "controller/platforms/compose/sandbox/host_paths.h"
@@ -34,6 +36,18 @@ Status check_reach_of_sandbox(const compose::Container& holder, const std::strin
       return refuse("Docker does not see the mount " + path);
   }
   return {};
+}
+
+// Only a failover needs that, and says so if it is missing.
+void prepare_names(const std::vector<compose::Container>& holders) {
+  std::vector<std::string> networks;
+  std::vector<IpAddress> addresses;
+  for (const compose::Container& holder : holders) {
+    networks.push_back(fmt::format("/proc/{}/ns/net", holder.pid));
+    for (const auto& address : holder.networks | std::views::values | std::views::join)
+      addresses.push_back(address.host);
+  }
+  (void)compose::ContainerNames::attach(networks, addresses);
 }
 
 }  // namespace
@@ -63,6 +77,7 @@ Status start_sandbox(const Cluster& cluster, State& state, const compose::Call& 
   for (const compose::Container& holder : holders) ZQ_RETURN_IF_ERROR(check_reach_of_sandbox(holder, cgroup, overlays));
   ZQ_RETURN_IF_ERROR(compose::Firewall::attach(cgroup, compose::inside_of(holders, compose::addresses_of_machine())));
   ZQ_RETURN_IF_ERROR(allow_declared_hosts(cluster, state));
+  prepare_names(holders);
   return compose::start_programs(spec, model, call);
 }
 

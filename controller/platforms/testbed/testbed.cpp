@@ -163,7 +163,7 @@ Status build(Startup& startup, const testbed::TemplateContext& context, const Te
     report_progress(
         options, fmt::format("{} the Compose project {}",
                              state.project->is_attached ? "attaching to" : "starting a copy as", state.project->name));
-    ZQ_RETURN_IF_ERROR(testbed::enter_project(cluster, state, options.stop));
+    ZQ_RETURN_IF_ERROR(testbed::enter_project(cluster, state, options));
   } else {
     ZQ_RETURN_IF_ERROR(testbed::write_file(layout.etc_dir() + "/hosts", testbed::hosts_text(cluster)));
     ZQ_RETURN_IF_ERROR(testbed::build_network(layout, startup.addresses, startup.recipe.sysctls, options.progress));

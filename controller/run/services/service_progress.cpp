@@ -5,9 +5,11 @@
 #include "agent/base/text.h"
 #include "controller/plan/services.h"
 #include "controller/run/judging.h"
+#include "controller/run/platform.h"
 #include "controller/run/services/write_removal.h"
 #include "results/store/log_mask.h"
 #include "results/store/recorded_run.h"
+#include "results/verdict/busy_machine.h"
 #include "results/verdict/services/objective.h"
 #include "results/verdict/services/service_text.h"
 
@@ -50,14 +52,6 @@ bool is_client_served(const PlannedClient& client, const Objective& objective, M
          static_cast<double>(ok) >= objective.success * static_cast<double>(ok + failed);
 }
 
-bool has_served_for(const RunContext& run, const PlannedService& service, Nanos length) {
-  const MonoTime until = all_reported_until(run, service);
-  const std::vector<RequestInterval>& requests = run.hub.clients().recent(service.name).requests;
-  return std::ranges::all_of(service.clients, [&](const PlannedClient& client) {
-    return is_client_served(client, service.objective, until - std::max(length, 2 * request_spacing(client)), requests);
-  });
-}
-
 // Returns whether no request has ever succeeded, for a reason that lies in the cluster file.
 bool has_wrong_request(const ClientLog::Recent& recent) {
   constexpr int kTooManyRequests = 429;
@@ -68,8 +62,30 @@ bool has_wrong_request(const ClientLog::Recent& recent) {
          failure.cause == FailureCause::kNotSent || (failure.status / 100 == 4 && failure.status != kTooManyRequests);
 }
 
+// Shows what a user needs to tell a wrong request from a broken program, and both from a busy machine.
+void show_why_unserved(const RunContext& run, const PlannedService& service) {
+  const ClientLog::Recent& recent = run.hub.clients().recent(service.name);
+  if (recent.requests.empty()) return;
+  std::uint64_t ok = 0, failed = 0;
+  for (const RequestInterval& interval : recent.requests) {
+    ok += interval.ok;
+    failed += interval.failed();
+  }
+  std::string text = fmt::format("{}: {} of {} {} failed", service.name, failed, ok + failed,
+                                 service.has_steps ? "journeys" : "requests");
+  std::vector<std::string> steps;
+  for (const auto& [step, count] : recent.failures_by_step) steps.push_back(fmt::format("{} in step {}", count, step));
+  if (!steps.empty()) text += "; of the recorded examples, " + join_and(steps);
+  const bool was_busy = was_short_of_cpu(run.hub.series().recent(), recent.requests.front().from(), run.clock.now());
+  run.listener.step(text + (was_busy ? "; the machine was short of CPU, so try a lower --rate" : ""));
+  for (const Platform* const platform : run.platforms) {
+    for (const std::string& line : platform->last_lines(run.cluster, service.target)) run.listener.step(line);
+  }
+}
+
 Status give_up_service(const RunContext& run, Preparation& preparation, const PlannedService& service,
                        const std::string& what) {
+  show_why_unserved(run, service);
   std::string example;
   if (const auto& failure = run.hub.clients().recent(service.name).last_failure) {
     example = fmt::format(" (from {}: {})", failure->node.empty() ? "the controller" : failure->node, failure->text());
@@ -169,13 +185,28 @@ ServiceStage reported_part(const RunContext& run, const PlannedService& service,
   return stage;
 }
 
+bool is_settled(const RunContext& run, const PlannedService& service, const ServiceStage& stage) {
+  const ClientLog::Recent& recent = run.hub.clients().recent(service.name);
+  const auto is_reading = [](const auto& client) { return client.second.reads_earlier; };
+  return std::ranges::none_of(recent.read_backs, is_reading) &&
+         has_settled(service, reported_part(run, service, stage), recent.requests);
+}
+
+}  // namespace
+
+bool has_served_for(const RunContext& run, const PlannedService& service, Nanos length) {
+  const MonoTime until = all_reported_until(run, service);
+  const std::vector<RequestInterval>& requests = run.hub.clients().recent(service.name).requests;
+  return std::ranges::all_of(service.clients, [&](const PlannedClient& client) {
+    return is_client_served(client, service.objective, until - std::max(length, 2 * request_spacing(client)), requests);
+  });
+}
+
 ObjectiveOutcome outcome_since_heal(const RunContext& run, const PlannedService& service, MonoTime healed) {
   const ServiceStage stage = reported_part(run, service, {.from = healed, .until = healed});
   if (stage.until == healed) return ObjectiveOutcome::kTooFewRequests;
   return judge_stage(service, stage, run.hub.clients().recent(service.name).requests).outcome;
 }
-
-}  // namespace
 
 Status wait_for_services(const RunContext& run, Watch& watch, Preparation& preparation) {
   const MonoTime started = run.clock.now();
@@ -239,7 +270,8 @@ std::vector<ServiceStage> planned_stages(const Plan& plan, MonoTime start) {
                       .from_ns = planned.window.from.count(),
                       .until_ns = planned.window.until.count(),
                       .lost = planned.lost,
-                      .degraded = planned.degraded});
+                      .degraded = planned.degraded,
+                      .lingers_ns = planned.lingers.count()});
   }
   const PlannedPhase& recovery = plan.phases.back();
   return service_stages(faults, start, start + recovery.from, start + recovery.until);
@@ -254,11 +286,14 @@ const PlannedService* find_failed_service(const RunContext& run, const Plan& pla
 }
 
 bool services_have_settled(const RunContext& run, const Plan& plan, const ServiceStage& stage) {
+  return std::ranges::all_of(plan.services,
+                             [&](const PlannedService& service) { return is_settled(run, service, stage); });
+}
+
+bool services_are_decided(const RunContext& run, const Plan& plan, const ServiceStage& stage) {
   return std::ranges::all_of(plan.services, [&](const PlannedService& service) {
-    const ClientLog::Recent& recent = run.hub.clients().recent(service.name);
-    const auto is_reading = [](const auto& client) { return client.second.reads_earlier; };
-    return std::ranges::none_of(recent.read_backs, is_reading) &&
-           has_settled(service, reported_part(run, service, stage), recent.requests);
+    return is_settled(run, service, stage) ||
+           is_certain_to_miss(service, stage, run.clock.now(), run.hub.clients().recent(service.name).requests);
   });
 }
 

@@ -28,6 +28,16 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
 // their clients look for no earlier write.
 [[nodiscard]] bool services_have_settled(const RunContext& run, const Plan& plan, const ServiceStage& stage);
 
+// Like services_have_settled(), but a service may also be certain to miss its objective.
+[[nodiscard]] bool services_are_decided(const RunContext& run, const Plan& plan, const ServiceStage& stage);
+
+// Returns whether each client of the service has met the objective's share in its latest requests of that time.
+[[nodiscard]] bool has_served_for(const RunContext& run, const PlannedService& service, Nanos length);
+
+// Judges the requests that have been reported since the heal.
+[[nodiscard]] ObjectiveOutcome outcome_since_heal(const RunContext& run, const PlannedService& service,
+                                                  MonoTime healed);
+
 // Returns whether a service is undecided since the heal, and more time could decide it.
 [[nodiscard]] bool services_need_longer(const RunContext& run, const Plan& plan, MonoTime healed);
 

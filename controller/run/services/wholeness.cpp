@@ -38,7 +38,8 @@ bool has_any_service_failed(const RunContext& run, const Plan& plan, MonoTime st
 
 }  // namespace
 
-Status await_whole_service(const RunContext& run, Watch& watch, const Preparation& preparation, FaultInForce& fault) {
+Status await_whole_service(const RunContext& run, Watch& watch, const Preparation& preparation, FaultInForce& fault,
+                           Failovers& failovers) {
   using Kind = LastingDamage::Kind;
   SampledConnections& sampled = fault.before.sampled;
   std::erase_if(sampled.nodes, [&](NodeId node) { return watch.has_lost(run.cluster.nodes[node].name); });
@@ -47,6 +48,7 @@ Status await_whole_service(const RunContext& run, Watch& watch, const Preparatio
   const MonoTime healed = fault.at + phase.from;
   for (int tries = 0;; ++tries) {
     RecordedRun recorded = recording_so_far(run, fault, healed);
+    recorded.failovers = failovers.records();
     std::vector<LastingDamage> damage = find_lasting_damage(recorded);
     if (tries >= kTriesOfSample) std::erase_if(damage, [](const auto& of) { return of.kind == Kind::kNotSampled; });
     if (damage.empty() || run.clock.now() >= healed + kTimeToComeBack) return {};

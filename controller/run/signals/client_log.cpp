@@ -76,7 +76,10 @@ void ClientLog::take_in() {
   lock.unlock();
   for (RequestBatch& batch : batches) {
     for (const RequestInterval& interval : batch.intervals) remember_interval(interval, recent_[interval.service]);
-    for (const FailedRequest& failure : batch.failures) recent_[failure.service].last_failure = failure;
+    for (const FailedRequest& failure : batch.failures) {
+      recent_[failure.service].last_failure = failure;
+      if (!failure.step.empty()) ++recent_[failure.service].failures_by_step[failure.step];
+    }
     for (auto& [client, state] : batch.read_backs) recent_[client.first].read_backs[client.second] = std::move(state);
     std::ranges::move(batch.writes, std::back_inserter(unstored_.writes));
     std::ranges::move(batch.intervals, std::back_inserter(unstored_.intervals));

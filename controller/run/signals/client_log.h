@@ -22,8 +22,9 @@ class ClientLog {
   struct Recent {
     std::vector<RequestInterval> requests;  // only the latest have latencies; a long run drops the oldest
     std::optional<FailedRequest> last_failure;
-    std::map<std::string, MonoTime> reported_until;   // by PlannedClient::node
-    std::map<std::string, ReadBackState> read_backs;  // likewise
+    std::map<std::string, std::size_t> failures_by_step;  // only the examples that the clients report
+    std::map<std::string, MonoTime> reported_until;       // by PlannedClient::node
+    std::map<std::string, ReadBackState> read_backs;      // likewise
   };
 
   void add(std::vector<Operation> operations);

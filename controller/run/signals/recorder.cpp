@@ -10,6 +10,7 @@
 #include "results/store/logs.h"
 #include "results/store/requests.h"
 #include "results/store/store.h"
+#include "results/store/stored_failovers.h"
 #include "results/store/stored_scope.h"
 
 namespace zq {
@@ -80,6 +81,10 @@ void Recorder::put_instances(RecordedInstances instances) {
 
 void Recorder::put_scope(ScopeFacts facts) {
   put({"the scope", [this, kept = std::move(facts)] { return zq::put_scope(*store_, run_, kept); }});
+}
+
+void Recorder::put_failovers(std::vector<FailoverRecord> records) {
+  put({"the failovers", [this, kept = std::move(records)] { return zq::put_failovers(*store_, run_, kept); }});
 }
 
 void Recorder::add_logs(RecordedLogs logs) {

@@ -21,6 +21,7 @@
 #include "agent/base/time.h"
 #include "agent/os/thread.h"
 #include "results/records/connections.h"
+#include "results/records/failover.h"
 #include "results/records/instances.h"
 #include "results/records/logs.h"
 #include "results/records/requests.h"
@@ -86,6 +87,7 @@ class Recorder {
   void add_samples(SampleBatch batch);
   void put_instances(RecordedInstances instances);
   void put_scope(ScopeFacts facts);
+  void put_failovers(std::vector<FailoverRecord> records);
   void add_logs(RecordedLogs logs);
   void add_connections(RecordedConnections connections);
   void add_operations(std::vector<Operation> operations);

@@ -439,6 +439,7 @@ struct TestbedSpec {
   std::string name{};                               // the testbed's name; empty = the cluster's name
   std::map<std::string, std::string> parameters{};  // values for the recipe's parameters
   std::optional<ComposeSpec> compose{};
+  bool publishes_ports = true;  // on the machine, which only one testbed can do
 };
 
 // The table [limits]: what the cluster's owner allows any experiment to do. A limit without a value is strict on a real

@@ -17,6 +17,7 @@
 #include "agent/base/time.h"
 #include "agent/toml/position.h"
 #include "experiments/format/cluster/cluster.h"
+#include "experiments/format/experiment/failover.h"
 #include "experiments/format/expression/expression.h"
 #include "experiments/format/expression/selector.h"
 
@@ -83,6 +84,8 @@ struct Fault {
   // The only entry of [needs] systems. If that system runs in pods, it is the default of `system`.
   std::string needed_system = {};
   bool runs_zone_hooks = false;  // the key `hooks`; see HookSpec::is_for_zones
+  // Set for the kind "failover": a partition of the store `a` from all else, from which it returns as another server.
+  std::optional<Failover> failover = {};
 
   [[nodiscard]] bool of_processes() const { return kind >= FaultKind::kProcesses; }
 };
@@ -261,6 +264,17 @@ struct Experiment {
     for (const Expectation& expectation : expectations) all.push_back(&expectation.condition);
     return all;
   }
+  // Returns the faults of the kind "failover", in order. They point into this object.
+  [[nodiscard]] std::vector<const Fault*> failovers() const {
+    std::vector<const Fault*> all;
+    for (const Phase& phase : phases) {
+      for (const Fault& fault : phase.faults) {
+        if (fault.failover) all.push_back(&fault);
+      }
+    }
+    return all;
+  }
+
   [[nodiscard]] const Phase* find_phase(const std::string& phase) const {
     const auto found = std::ranges::find(phases, phase, &Phase::name);
     return found == phases.end() ? nullptr : &*found;

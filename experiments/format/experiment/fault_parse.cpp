@@ -18,6 +18,7 @@ namespace {
 using Keys = std::vector<std::string>;
 
 constexpr std::uint16_t kDnsOverTlsPort = 853;
+constexpr std::string_view kFailoverKind = "failover";
 
 struct FaultForm {
   std::string name;  // the value of the key `kind`
@@ -50,6 +51,9 @@ const std::vector<FaultForm>& fault_forms() {
     }
     forms.push_back({"zone-down", FaultKind::kZoneDown, {"nodes", "after", "lasts", "through", "hooks"}});
     forms.push_back({"hook", FaultKind::kHook, {"nodes", "hook", "after", "lasts", "through"}});
+    forms.push_back({std::string(kFailoverKind),
+                     FaultKind::kPartition,
+                     {"nodes", "after", "lasts", "name_moves", "connections", "read_only_for"}});
     return forms;
   }();
   return kForms;
@@ -88,6 +92,7 @@ class FaultReader {
     if (contains(form->keys, "hooks")) fault_.runs_zone_hooks = table_.boolean("hooks").value_or(false);
     read_times(*form);
     if (fault_.kind == FaultKind::kImpair) read_impairments();
+    if (form->name == kFailoverKind) read_failover();
     if (fault_.kind == FaultKind::kDns) {
       fault_.inside = true;
       fault_.scope.source_ports = {{kDnsPort, kDnsPort}, {kDnsOverTlsPort, kDnsOverTlsPort}};
@@ -230,6 +235,23 @@ class FaultReader {
     fault_.cross_section_bps = read->cross_section_bps;
   }
 
+  void read_failover() {
+    Failover& failover = fault_.failover.emplace();
+    failover.moves_name = table_.boolean("name_moves").value_or(false);
+    const Keys choices{"reset", "silent"};
+    const auto connections = table_.required_string("connections", join_or(choices));
+    if (connections && check_choice(*connections, choices, "fate of the old connections", report_))
+      failover.resets_connections = connections->value == "reset";
+    failover.read_only_for = table_.duration("read_only_for").value_or(Nanos{});
+    if (failover.has_old_primary() && !failover.moves_name) {
+      report_.add(table_.key_position("read_only_for"),
+                  "no client could reach the new primary beside a read-only one; add name_moves = true");
+    }
+    if (fault_.a.empty()) return;
+    fault_.b =
+        Selector::parse(fmt::format("!({}) | outside", fault_.a.text()), fault_.a.position()).value_or(Selector());
+  }
+
   void read_flap() {
     auto flap = table_.table("flap");
     if (!flap) return;
@@ -266,6 +288,7 @@ class FaultReader {
       report_.add(table_.value_position("lasts"), "a fault cannot last {}; expected more than 0s",
                   format_duration(*fault_.lasts));
     }
+    if (!contains(form.keys, "through")) return;
     fault_.through = table_.optional_text("through", "the name of a later phase");
     if (table_.has("lasts") && table_.has("through")) {
       report_.add(table_.key_position("through"), "'lasts' and 'through' in one fault; expected one of them");
@@ -285,6 +308,7 @@ Fault read_fault(TomlTable& table, const std::set<std::string>& selections) {
 }
 
 std::string_view kind_name(const Fault& fault) {
+  if (fault.failover) return kFailoverKind;
   for (const FaultForm& form : fault_forms()) {
     if (form.value == fault.kind && form.verb == fault.verb) return form.name;
   }

@@ -13,17 +13,30 @@ namespace zq {
 // minute, after which caches expire and proxies try a lost server again.
 inline constexpr Nanos kTimeToMeasure = std::chrono::seconds(45);
 
+// How long a failover takes. It outlasts the usual timeouts of connects and health checks.
+inline constexpr Nanos kTimeAway = std::chrono::seconds(20);
+
 // One zone fault in one place.
 struct ZoneCase {
   static constexpr const char* kIsolate = "isolate";
 
-  std::string place;  // the zone or region
+  std::string place;  // the zone, the region or the store
   std::string fault = kIsolate;
   std::string event = "the loss of";  // see ZoneFault::event
   std::string other = {};             // the second place of a fault between two
+  // These are only for a failover: its words in a table, and the providers whose stores of that kind fail over so.
+  std::string label = {};
+  std::vector<std::string> like = {};
 
   // Returns "a", or "a-b" for a link.
   [[nodiscard]] std::string where() const { return other.empty() ? place : place + "-" + other; }
+};
+
+// What `zonequake failover` adds to SurviveSpec. See docs/reference/failover.md.
+struct FailoverSpec {
+  std::vector<std::string> stores = {};     // services or containers; empty = those that the requests use
+  std::vector<std::string> providers = {};  // built-in names or paths, which replace the faults; may be empty
+  std::optional<Nanos> away = kTimeAway;    // empty = as long as is usual for the providers
 };
 
 struct SurviveSpec {
@@ -36,13 +49,15 @@ struct SurviveSpec {
   std::optional<Nanos> measure = {};
   bool replacements = false;    // each fault lasts until the scheduler can have replaced the lost instances
   bool accepts_probes = false;  // workloads can pass although none has got a real request
+  std::optional<FailoverSpec> failover = {};  // the steps fail stores over, and take no zone
 
-  [[nodiscard]] std::string level() const { return regions ? "region" : "zone"; }
-  // Returns what ZoneCase::where() names: "zone", "region" or "link".
+  [[nodiscard]] std::string command() const { return failover ? "failover" : "survive"; }
+  [[nodiscard]] std::string level() const { return failover ? "store" : regions ? "region" : "zone"; }
+  // Returns what ZoneCase::where() names: "zone", "region", "link" or "store".
   [[nodiscard]] std::string noun_of(const ZoneCase& of) const { return of.other.empty() ? level() : "link"; }
-  // Returns the name of the experiment, such as "survive-isolate-zone-a".
+  // Returns the name of the experiment, such as "survive-isolate-zone-a" or "failover-name-moves-store-db".
   [[nodiscard]] std::string name_for(const ZoneCase& of) const {
-    return "survive-" + of.fault + "-" + level() + "-" + of.where();
+    return command() + "-" + of.fault + "-" + level() + "-" + of.where();
   }
 };
 

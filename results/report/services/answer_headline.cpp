@@ -11,6 +11,7 @@
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "results/records/rounded.h"
+#include "results/report/services/failover_answer.h"
 
 namespace zq {
 namespace {
@@ -173,6 +174,7 @@ std::vector<std::string> name_spared_leaders(const SurviveAnswer& answer) {
 }
 
 std::string headline_of(const SurviveAnswer& answer) {
+  if (answer.spec.failover) return headline_of_failovers(answer);
   const bool passed = answer.verdict() == RunVerdict::kPassed;
   const char* const known = answer.is_accepted() ? "; that is known and accepted" : "";
   if (answer.faults().size() > 1) return headline_of_faults(answer) + (passed ? limits_of_pass(answer) : known);
@@ -206,6 +208,11 @@ std::vector<std::string> describe_doubts(const SurviveAnswer& answer) {
             "The workloads got only readiness probes, which rarely need what real requests do. Add a URL, or accept "
             "that with --probes-only");
         break;
+      case AnswerDoubt::kNoWrites:
+        texts.emplace_back(
+            "The requests wrote nothing, so a read-only old primary could not harm them. Add a step that writes "
+            "(zonequake help steps)");
+        break;
       case AnswerDoubt::kProgramWaited:
         for (const StepResult* const step : answer.steps_with_waiting()) {
           texts.push_back(fmt::format(
@@ -220,8 +227,8 @@ std::vector<std::string> describe_doubts(const SurviveAnswer& answer) {
 }
 
 std::string describe_answer(const SurviveAnswer& answer) {
-  return fmt::format("Answer of survive: {}, {}", absl::AsciiStrToUpper(std::string(to_string(answer.verdict()))),
-                     headline_of(answer));
+  return fmt::format("Answer of {}: {}, {}", answer.spec.command(),
+                     absl::AsciiStrToUpper(std::string(to_string(answer.verdict()))), headline_of(answer));
 }
 
 }  // namespace zq

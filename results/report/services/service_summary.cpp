@@ -139,7 +139,7 @@ std::vector<std::string> service_remarks(const RunReport& report, std::span<cons
       add_once(hung, summary.service.name);
       longest_hang = std::max(longest_hang, row.result.hanging);
     }
-    if (expected.failed > 0) {
+    if (expected.failed > 0 && report.failovers.empty()) {  // a failover has no other outcome
       remarks.push_back(fmt::format("EXPECTED OUTAGE: {} failed {} requests during the fault", summary.service.name,
                                     describe_failed(expected)));
     }

@@ -20,6 +20,7 @@ struct SurvivalRun : StepResult {
   std::vector<ExplainedFailure> diagnoses = {};
   std::vector<Risk> risks = {};
   VerdictScope scope = {};
+  std::vector<RecoveryForecast> forecasts = {};
 
   [[nodiscard]] static SurvivalRun of(const StepResult& step, const RunReport& report);
 };
@@ -46,7 +47,7 @@ struct Survival : SurviveAnswer {
   // Returns whether any run has checked the service's writes.
   [[nodiscard]] bool has_writes(const std::string& service) const;
   [[nodiscard]] std::string headline() const;
-  // Returns table_of_faults() for several faults, or else tables_of_zones().
+  // Returns table_of_failovers(), table_of_faults() for several faults, or else tables_of_zones().
   [[nodiscard]] std::vector<SurvivalTable> tables() const;
   // Returns the weightiest kMaxRisks of all runs, as sentences.
   [[nodiscard]] std::vector<std::string> risks() const;

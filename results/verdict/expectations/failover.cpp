@@ -43,11 +43,11 @@ void bridge_outage(Series& accepts, MonoTime from, MonoTime until) {
   }
 }
 
-class Failover {
+class FailoverJudge {
  public:
   // The arguments must outlive the object. `context` must have the bounds of a scheduler.
-  Failover(const JudgeContext& context, std::span<const Series> series, const std::set<std::string>& hit,
-           const PhaseWindow& phase)
+  FailoverJudge(const JudgeContext& context, std::span<const Series> series, const std::set<std::string>& hit,
+                const PhaseWindow& phase)
       : context_(context),
         series_(series),
         hit_(hit),
@@ -201,7 +201,8 @@ Verdict judge_with_failover(const Expectation& expectation, const JudgeContext& 
     return judge(expectation, context, series);
   }
   JudgeContext there = context.in_phase(expectation.during);
-  return Failover(there, series, there.selected_nodes[expectation.allow_failover], *phase).judge(expectation, judge);
+  return FailoverJudge(there, series, there.selected_nodes[expectation.allow_failover], *phase)
+      .judge(expectation, judge);
 }
 
 }  // namespace zq

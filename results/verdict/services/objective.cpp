@@ -162,8 +162,8 @@ std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, 
   for (const RecordedFault& fault : without_repetitions(faults)) {
     const MonoTime from = start + Nanos{fault.from_ns};
     if (from >= std::min(healed, end)) continue;
-    in_force.push_back(
-        {from, std::min({start + Nanos{fault.until_ns}, healed, end}), true, fault.lost, false, fault.degraded});
+    const MonoTime until = std::min({start + Nanos{fault.until_ns + fault.lingers_ns}, healed, end});
+    in_force.push_back({from, until, true, fault.lost, false, fault.degraded});
     edges.insert({from, in_force.back().until});
   }
   std::vector<ServiceStage> stages;

@@ -42,9 +42,11 @@ std::string describe_damage(const LastingDamage& damage, Nanos waited) {
     return fmt::format("{} did not listen on port {} {}", program, damage.port, when);
   if (damage.kind == Kind::kApart)
     return fmt::format("{} exchanged no data with its peers on port {} {}", program, damage.port, when);
+  if (damage.kind == Kind::kOnOldPrimary)
+    return fmt::format("{} still sent its writes to the old primary of {} {}", program, damage.reason, when);
   if (damage.kind == Kind::kDetached)
-    return fmt::format("{} had no connection to port {} {}, although it was busy there before", program, damage.port,
-                       when);
+    return fmt::format("{} had no working connection to port {} {}, although it was busy there before", program,
+                       damage.port, when);
   return fmt::format("{} got none of the requests to port {} {}, and its equals got its share", program, damage.port,
                      when);
 }

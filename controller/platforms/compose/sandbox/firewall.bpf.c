@@ -1,27 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-// The firewall of a copy; see firewall.h. It uses no kernel types and no feature newer than Linux 5.10.
-// libbpf's headers need linux/bpf.h first.
-// clang-format off
-#include <linux/bpf.h>
-#include <linux/in.h>
-#include <linux/ip.h>
-#include <linux/ipv6.h>
-#include <stdbool.h>
-
-#include <bpf/bpf_endian.h>
-#include <bpf/bpf_helpers.h>
-// clang-format on
-
-#include "controller/platforms/compose/sandbox/firewall_shared.h"
-
-#define ZQ_MAP(name, map_type, key_type, value_type, entries, flags) \
-  struct {                                                           \
-    __uint(type, map_type);                                          \
-    __uint(max_entries, entries);                                    \
-    __uint(map_flags, flags);                                        \
-    __type(key, key_type);                                           \
-    __type(value, value_type);                                       \
-  } name SEC(".maps")
+// The firewall of a copy; see firewall.h.
+#include "controller/platforms/compose/sandbox/helpers.bpf.h"
 
 // The controller fills these. `inside` has 1 for the copy's subnets, and 0 for the machine's own addresses.
 ZQ_MAP(inside, BPF_MAP_TYPE_LPM_TRIE, struct zq_firewall_prefix, __u8, 65536, BPF_F_NO_PREALLOC);
@@ -35,12 +14,6 @@ ZQ_MAP(blocked, BPF_MAP_TYPE_HASH, struct zq_firewall_endpoint, __u8, 1024, 0);
 
 enum { ZQ_FAIL_SEND = 0, ZQ_PASS = 1, ZQ_DROP_SILENTLY = 2 };
 enum { ZQ_SOCK_STREAM = 1, ZQ_TCP_FLAGS_AT = 13, ZQ_TCP_SYN = 0x02, ZQ_TCP_ACK = 0x10, ZQ_UDP_HEADER = 8 };
-enum { ZQ_DNS_PORT = 53, ZQ_DNS_HEADER = 12, ZQ_DNS_A = 1, ZQ_DNS_AAAA = 28, ZQ_DNS_POINTER = 0xc0 };
-enum { ZQ_MOST_LABELS = 128, ZQ_MOST_ANSWERS = 64 };
-
-static __always_inline struct zq_firewall_address mapped(__u32 v4) {
-  return (struct zq_firewall_address){{0, 0, bpf_htonl(0xffff), v4}};
-}
 
 static __always_inline bool has_external_name(const struct zq_firewall_address* address) {
   const struct zq_firewall_name* name = bpf_map_lookup_elem(&names, address);
@@ -129,19 +102,6 @@ int zq_send(struct __sk_buff* skb) {
   return ZQ_FAIL_SEND;
 }
 
-// Returns the offset after the DNS name at `at`, or 0. The functions with loops are global, so that the verifier
-// follows each once.
-__attribute__((noinline)) int zq_after_name(struct __sk_buff* skb, __u32 at) {
-  for (int label = 0; label < ZQ_MOST_LABELS; ++label) {
-    __u8 length;
-    if (bpf_skb_load_bytes(skb, at, &length, sizeof length) != 0) return 0;
-    if (length == 0) return at + 1;
-    if (length >= ZQ_DNS_POINTER) return at + 2;
-    at += 1 + length;
-  }
-  return 0;
-}
-
 // Converts eight bytes without a branch. The length of a label is below 'A'.
 static __always_inline __u64 lower_case(__u64 bytes) {
   const __u64 each = 0x0101010101010101, low = bytes & (0x7f * each);
@@ -151,9 +111,7 @@ static __always_inline __u64 lower_case(__u64 bytes) {
 
 // Notes the name in the question of the DNS response at `message` for each address in its answers.
 __attribute__((noinline)) int zq_note_names(struct __sk_buff* skb, __u32 message) {
-  struct {
-    __be16 id, flags, questions, answers;
-  } header;
+  struct zq_dns_header header;
   if (bpf_skb_load_bytes(skb, message, &header, sizeof header) != 0 || header.questions != bpf_htons(1)) return 0;
   const __u32 question = message + ZQ_DNS_HEADER;
   __u32 at = zq_after_name(skb, question);
@@ -166,9 +124,7 @@ __attribute__((noinline)) int zq_note_names(struct __sk_buff* skb, __u32 message
 
   at += 4;  // the question's type and class
   for (int i = 0; i < ZQ_MOST_ANSWERS && i < bpf_ntohs(header.answers); ++i) {
-    struct {
-      __be16 type, class, ttl[2], size;
-    } record;
+    struct zq_dns_record record;
     at = zq_after_name(skb, at);
     if (at == 0 || bpf_skb_load_bytes(skb, at, &record, sizeof record) != 0) return 0;
     at += sizeof record;

@@ -17,7 +17,7 @@
 #include "agent/os/cgroup.h"
 #include "agent/os/file.h"
 #include "agent/os/names.h"
-#include "controller/platforms/compose/sandbox/firewall_shared.h"
+#include "controller/platforms/compose/sandbox/bpf_maps.h"
 #include "zq_firewall.skel.h"
 
 namespace zq::compose {
@@ -26,16 +26,11 @@ namespace {
 // Loopback, which the unspecified addresses also stand for, multicast and broadcast.
 constexpr std::array kAlwaysInside{"127.0.0.0/8", "0.0.0.0", "::/127", "224.0.0.0/4", "255.255.255.255", "ff00::/8"};
 constexpr std::string_view kSendingProgram = "zq_send";  // it uses every map
-constexpr std::size_t kMostBpfIds = 64;                  // a cgroup's programs of one type, or a program's maps
 
 using NameBytes = std::array<char, sizeof(zq_firewall_name)>;
 
-zq_firewall_address firewall_address(const IpAddress& address) {
-  return std::bit_cast<zq_firewall_address>(address.bytes());
-}
-
 zq_firewall_prefix firewall_prefix(const IpPrefix& prefix) {
-  return {prefix.mapped_length(), firewall_address(prefix.address())};
+  return {prefix.mapped_length(), address_for_map(prefix.address())};
 }
 
 // The name must be a valid host name.
@@ -65,12 +60,6 @@ Status put_in_map(int map, const auto& key, std::uint8_t value = 1) {
   return fail_errno(errno, "cannot add a rule to the firewall of the copy");
 }
 
-template <class Value>
-std::optional<Value> find_in_map(int map, const auto& key) {
-  Value value{};
-  return bpf_map_lookup_elem(map, &key, &value) == 0 ? std::optional(value) : std::nullopt;
-}
-
 Result<UniqueFd> open_cgroup_folder(const std::string& cgroup) {
   ZQ_TRY(const std::string root, cgroup2_mount());
   ZQ_TRY(const std::string name, ProcessCgroup::check_name(cgroup));  // never the whole machine
@@ -89,31 +78,13 @@ Status attach_programs(const zq_firewall& object, const std::string& cgroup) {
   return {};
 }
 
-// Returns none unless it is the firewall's sending program.
-std::map<std::string, UniqueFd> maps_of_firewall(int program) {
-  std::array<std::uint32_t, kMostBpfIds> ids{};
-  bpf_prog_info about{};
-  about.nr_map_ids = ids.size();
-  about.map_ids = reinterpret_cast<std::uintptr_t>(ids.data());
-  std::uint32_t size = sizeof about;
-  std::map<std::string, UniqueFd> maps;
-  if (bpf_obj_get_info_by_fd(program, &about, &size) != 0 || about.name != kSendingProgram) return maps;
-  for (const std::uint32_t id : std::span(ids).first(about.nr_map_ids)) {
-    UniqueFd map(bpf_map_get_fd_by_id(id));
-    bpf_map_info info{};
-    size = sizeof info;
-    if (bpf_obj_get_info_by_fd(map.get(), &info, &size) == 0) maps[info.name] = std::move(map);
-  }
-  return maps;
-}
-
 }  // namespace
 
 Result<Firewall> Firewall::attach(const std::string& cgroup, const Inside& inside) {
   const std::unique_ptr<zq_firewall, FreedBy<zq_firewall__destroy>> object(zq_firewall__open_and_load());
   if (!object) return fail_errno(errno, "cannot load the firewall of the copy, which needs BPF programs on cgroups");
   Firewall firewall;
-  firewall.maps_ = maps_of_firewall(bpf_program__fd(object->progs.zq_send));
+  firewall.maps_ = maps_of_program(bpf_program__fd(object->progs.zq_send), kSendingProgram);
   ZQ_RETURN_IF_ERROR(firewall.fill(inside));
   ZQ_RETURN_IF_ERROR(attach_programs(*object, cgroup));
   return firewall;
@@ -127,7 +98,7 @@ Result<Firewall> Firewall::open(const std::string& cgroup) {
     return fail_errno(errno, "cannot list the BPF programs of the cgroup " + cgroup);
   for (const std::uint32_t id : std::span(ids).first(count)) {
     Firewall firewall;
-    firewall.maps_ = maps_of_firewall(UniqueFd(bpf_prog_get_fd_by_id(id)).get());
+    firewall.maps_ = maps_of_program(UniqueFd(bpf_prog_get_fd_by_id(id)).get(), kSendingProgram);
     if (!firewall.maps_.empty()) return firewall;
   }
   return fail(ErrorCode::kNotFound, "the cgroup {} has no firewall", cgroup);
@@ -146,7 +117,7 @@ Status Firewall::fill(const Inside& inside) const {
   for (const Inside::Port& port : inside.ports) {
     const auto protocol = static_cast<std::uint16_t>(port.is_udp ? IPPROTO_UDP : IPPROTO_TCP);
     ZQ_RETURN_IF_ERROR(
-        put_in_map(map("open_ports"), zq_firewall_endpoint{firewall_address(port.address), port.number, protocol}));
+        put_in_map(map("open_ports"), zq_firewall_endpoint{address_for_map(port.address), port.number, protocol}));
   }
   return {};
 }
@@ -159,7 +130,7 @@ std::set<BlockedCall> Firewall::blocked_calls() const {
   std::set<BlockedCall> calls;
   zq_firewall_endpoint to{};
   for (const void* previous = nullptr; bpf_map_get_next_key(map("blocked"), previous, &to) == 0; previous = &to) {
-    const IpAddress address = IpAddress::from_bytes(std::bit_cast<std::array<std::uint8_t, 16>>(to.address));
+    const IpAddress address = address_from_map(to.address);
     const std::string name = dotted_name(find_in_map<NameBytes>(map("names"), to.address).value_or(NameBytes{}));
     // --exclude takes a name without a dot for that of a container.
     const bool has_name = is_host_name(name) && name.find('.') != std::string::npos;

@@ -117,6 +117,27 @@ TEST(Wholeness, AWorkerMustConnectAgain) {
   }
 }
 
+TEST(Wholeness, AWorkerMustLeaveASilentConnectionAndAnOldPrimary) {
+  const auto after_failover = [](const FailoverRecord& record, std::uint32_t replies) {
+    SampledProject project = balanced_project({{"worker", "b"}, {"queue", "a"}});
+    project.listen("queue", 6379, "redis-server");
+    project.call("app2", "queue", 6379, {});
+    project.call("worker", "queue", 6379, {30, 0, 1});
+    for (ConnectionGroup& group : project.run().connections.groups) {
+      if (group.node == "worker" && group.at_mono_ns > SampledProject::at(0)) group.sent = group.received = replies;
+    }
+    project.run().failovers = {record};
+    return wholeness_of(project);
+  };
+  EXPECT_THAT(after_failover({"queue"}, 4), ElementsAre("cluster confirmed"));
+  EXPECT_THAT(after_failover({"queue"}, 0), ElementsAre("worker refuted"));
+  FailoverRecord demoted{"queue", {.moves_name = true, .resets_connections = true}};
+  demoted.old_primary.last_refusals["worker"] = mono_from_ns(SampledProject::at(SampledProject::kHeal + 10));
+  EXPECT_THAT(after_failover(demoted, 4), ElementsAre("cluster confirmed"));
+  demoted.old_primary.last_refusals["worker"] = mono_from_ns(SampledProject::at(SampledProject::kHeal + 150));
+  EXPECT_THAT(after_failover(demoted, 4), ElementsAre("worker refuted"));
+}
+
 TEST(Wholeness, AWorkerWithAnotherConnectionMustReturnToTheWorkThatItShared) {
   const auto with_second_worker = [](std::uint32_t before) {
     SampledProject project = balanced_project({{"worker1", "a"}, {"worker2", "b"}, {"queue", "c"}, {"locks", "c"}});

@@ -1,0 +1,179 @@
+#include "results/report/services/failover_answer.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <functional>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "results/records/rounded.h"
+#include "results/report/services/fault_table.h"
+
+namespace zq {
+namespace {
+
+using FailoverFilter = std::function<bool(const StepResult&)>;
+
+// Returns "when db or cache fails over" for the steps that `is_meant` accepts, or nothing if there is none.
+std::string when_stores_fail_over(const SurviveAnswer& answer, const FailoverFilter& is_meant) {
+  std::vector<std::string> stores;
+  for (const StepResult& step : answer.steps) {
+    if (is_meant(step)) add_once(stores, step.place);
+  }
+  return stores.empty() ? "" : fmt::format("when {} fails over", join_or(stores));
+}
+
+// Adds a sentence for those that `names_in` returns for the same stores.
+void add_claims(const SurviveAnswer& answer, const std::function<std::set<std::string>(const StepResult&)>& names_in,
+                const char* of_one, const char* of_several, std::vector<std::string>& claims) {
+  std::set<std::string> names;
+  for (const StepResult& step : answer.steps) names.merge(names_in(step));
+  std::map<std::string, std::vector<std::string>> by_stores;
+  for (const std::string& name : names) {
+    const auto has_it = [&](const StepResult& step) { return names_in(step).contains(name); };
+    by_stores[when_stores_fail_over(answer, has_it)].push_back(name);
+  }
+  for (const auto& [when, who] : by_stores)
+    claims.push_back(fmt::format("{} {} {}", some_names(who), who.size() == 1 ? of_one : of_several, when));
+}
+
+std::string headline_of_failed_failovers(const SurviveAnswer& answer) {
+  std::vector<std::string> claims;
+  add_claims(answer, &StepResult::with_wrong_writes, "has wrong data", "have wrong data", claims);
+  // A service that has failed matters more than what is left of its programs.
+  const auto not_recovered = [&](const StepResult& step) -> std::set<std::string> {
+    if (step.verdict != RunVerdict::kFailed) return {};
+    if (!step.failed.empty() || !step.with_wrong_writes.empty()) return step.failed;
+    return step.not_whole.empty() ? std::set{answer.cluster} : step.not_whole;
+  };
+  add_claims(answer, not_recovered, "does not recover", "do not recover", claims);
+  return fmt::format("{}{}", fmt::join(claims, "; "), answer.is_accepted() ? "; that is known and accepted" : "");
+}
+
+// Many read only the headline, so it must say what a pass leaves open.
+std::string describe_untested_failovers(const SurviveAnswer& answer) {
+  std::vector<std::string> cases;
+  for (const StepResult& step : answer.steps) {
+    if (step.lacks_writes || !step.why_not.empty()) {
+      add_once(cases, fmt::format("{} for {}{}", step.fault, step.place,
+                                  step.lacks_writes ? " (the requests write nothing to it)" : ""));
+    }
+  }
+  return cases.empty() ? "" : "; not tested: " + join_and(cases);
+}
+
+// More digits would suggest that the kernel's timers are exact.
+std::string roughly(Nanos time) {
+  using std::chrono::hours, std::chrono::minutes;
+  if (time < std::chrono::seconds(100)) return fmt::format("{:.0f} s", to_seconds(time));
+  if (time < minutes(100)) return fmt::format("{} min", std::chrono::round<minutes>(time).count());
+  return fmt::format("{} h", std::chrono::round<hours>(time).count());
+}
+
+// Returns that of the service that takes longest, or null.
+const RecoveryForecast* worst_forecast(const SurvivalRun& run) {
+  const auto time_of = [](const RecoveryForecast& forecast) { return forecast.after.value_or(Nanos::max()); };
+  return run.forecasts.empty() ? nullptr : &*std::ranges::max_element(run.forecasts, {}, time_of);
+}
+
+std::string describe_forecast(const RecoveryForecast& forecast) {
+  if (!forecast.after) return "not by themselves; it needs a restart";
+  return fmt::format("{} {}, when the kernel gives up", forecast.is_minimum ? "at least" : "about",
+                     roughly(*forecast.after));
+}
+
+// Returns the longest time to recover after the store's return, or nothing if a service has none.
+std::optional<Nanos> time_to_work_again(const SurvivalRun& run) {
+  Nanos longest{};
+  for (const ServiceSummary& summary : run.services) {
+    if (summary.rows.empty()) return std::nullopt;
+    const StageResult& last = summary.rows.back().result;
+    if (!last.recovered_after || (last.outcome != ObjectiveOutcome::kMet && last.miss != ObjectiveMiss::kLate))
+      return std::nullopt;
+    longest = std::max(longest, *last.recovered_after);
+  }
+  return longest;
+}
+
+}  // namespace
+
+std::string headline_of_failovers(const SurviveAnswer& answer) {
+  if (answer.verdict() == RunVerdict::kFailed) return headline_of_failed_failovers(answer);
+  const std::string who = join_and(answer.services) + (answer.services.size() == 1 ? " recovers " : " recover ");
+  const auto is_open = [](const StepResult& step) {
+    return step.why_not.empty() && step.verdict != RunVerdict::kPassed;
+  };
+  const std::string open = when_stores_fail_over(answer, is_open);
+  const std::string all = when_stores_fail_over(answer, [](const StepResult& step) { return step.why_not.empty(); });
+  if (answer.verdict() != RunVerdict::kPassed) return "cannot tell whether " + who + (open.empty() ? all : open);
+  return who + all + describe_untested_failovers(answer);
+}
+
+Table::Cell cell_of_failover(const SurvivalRun& run) {
+  if (run.lacks_writes) return {"", "not tested: nothing is written", Style::kWarning};
+  Table::Cell cell = cell_of_run(run);
+  const std::optional<Nanos> time = time_to_work_again(run);
+  if (run.verdict == RunVerdict::kPassed && time) cell.text = *time > Nanos{} ? rounded(*time) : "at once";
+  if (run.verdict != RunVerdict::kFailed || !run.with_wrong_writes.empty() || run.failed.empty()) return cell;
+  const RecoveryForecast* const forecast = worst_forecast(run);
+  if (forecast == nullptr && !time) return cell;
+  cell.text = forecast != nullptr ? describe_forecast(*forecast) : rounded(*time) + ", too late";
+  if (forecast != nullptr && run.services.size() > 1) cell.text = forecast->service + ": " + cell.text;
+  if (!run.accepted.empty()) cell.text += "; accepted";
+  return cell;
+}
+
+SurvivalTable table_of_failovers(const Survival& survival) {
+  const auto measured =
+      std::ranges::find(survival.runs, 1U, [](const SurvivalRun& run) { return run.services.size(); });
+  SurvivalTable table{measured == survival.runs.end() ? "The worst result of each failover"
+                                                      : measured->services.front().heading};
+  const bool has_times = !survival.spec.failover->away;
+  for (const SurvivalRun& run : survival.runs) {
+    std::vector<Table::Cell>& row = table.rows.emplace_back();
+    row.emplace_back("store", run.place);
+    row.emplace_back("failover", run.label);
+    row.emplace_back("like", run.like.empty() ? "-" : fmt::to_string(fmt::join(run.like, ", ")));
+    if (has_times) row.emplace_back("away", run.fault_lasted > Nanos{} ? rounded(run.fault_lasted) : "-");
+    row.push_back(cell_of_failover(run));
+    row.back().title = "requests work again after";
+    if (!run.why_not.empty())
+      table.notes.push_back(fmt::format("Not run: {} for {} ({})", run.fault, run.place, run.why_not));
+  }
+  if (std::ranges::any_of(survival.runs, [](const SurvivalRun& run) { return !run.forecasts.empty(); })) {
+    table.notes.emplace_back(
+        "After a failure, the kernel's timers were made to expire early. A timer of the program itself, such as a "
+        "pool's maximum age, may help sooner; --measure waits for it.");
+  }
+  return table;
+}
+
+VerdictScope scope_of_failovers(const Survival& survival) {
+  VerdictScope scope;
+  std::vector<std::string> stores;
+  std::set<Nanos> times;
+  for (const SurvivalRun& run : survival.runs) {
+    if (run.fault_lasted == Nanos{}) continue;
+    add_once(stores, run.place);
+    times.insert(run.fault_lasted);
+    for (const std::string& call : run.scope.blocked) add_once(scope.blocked, call);
+  }
+  if (stores.empty()) return {.tested = "nothing, as no failover took place"};
+  const std::string longest = times.size() > 1 ? " to " + rounded(*times.rbegin()) : "";
+  scope.tested = fmt::format(
+      "imitated failovers of {}, away for {}{} each time. The times count from when the store is back, and the old "
+      "answer for its name has expired",
+      join_and(stores), rounded(*times.begin()), longest);
+  for (const auto& [what, why] : survival.not_judged) scope.not_judged.push_back(fmt::format("{} ({})", what, why));
+  scope.not_checked.emplace_back("the loss of a zone (zonequake survive)");
+  if (survival.verdict() == RunVerdict::kFailed) return scope;
+  scope.not_checked.emplace_back("what these requests did not use");
+  scope.not_checked.emplace_back(
+      std::ranges::any_of(survival.services, [&](const std::string& name) { return survival.has_writes(name); })
+          ? "writes that a real replica would not have got in time"
+          : "whether writes are kept (zonequake help steps)");
+  return scope;
+}
+
+}  // namespace zq

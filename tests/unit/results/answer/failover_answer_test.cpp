@@ -1,0 +1,55 @@
+#include "results/report/services/failover_answer.h"
+
+#include <gmock/gmock.h>
+
+namespace zq {
+namespace {
+
+using namespace std::chrono_literals;
+
+SurviveAnswer answer_of_failovers() {
+  SurviveAnswer answer{.spec = {.failover = FailoverSpec()}, .cluster = "shop", .services = {"web"}};
+  for (const auto& [store, fault] : {std::pair("db", "name-moves"), {"db", "old-primary"}, {"cache", "name-moves"}}) {
+    StepResult& step = answer.steps.emplace_back(StepResult{{store, fault}, 0, RunVerdict::kPassed, 1});
+    step.hit_used_program = true;
+  }
+  return answer;
+}
+
+TEST(FailoverAnswer, NamesWhoDoesNotRecoverFromWhichStore) {
+  SurviveAnswer answer = answer_of_failovers();
+  EXPECT_EQ(headline_of_failovers(answer), "web recovers when db or cache fails over");
+  answer.steps[2].verdict = RunVerdict::kInvalid;
+  EXPECT_EQ(headline_of_failovers(answer), "cannot tell whether web recovers when cache fails over");
+  answer.steps[0].verdict = RunVerdict::kFailed;
+  answer.steps[0].failed = {"web"};
+  EXPECT_EQ(headline_of_failovers(answer), "web does not recover when db fails over");
+  answer.steps[2].verdict = RunVerdict::kFailed;
+  answer.steps[2].not_whole = {"worker-1"};
+  EXPECT_THAT(headline_of_failovers(answer), testing::HasSubstr("worker-1 does not recover when cache fails over"));
+}
+
+TEST(FailoverAnswer, DoesNotPassAnOldPrimaryThatGotNoWrite) {
+  SurviveAnswer answer = answer_of_failovers();
+  answer.steps[1].lacks_writes = true;
+  EXPECT_EQ(answer.verdict(), RunVerdict::kPassed);
+  EXPECT_THAT(headline_of_failovers(answer),
+              testing::EndsWith("; not tested: old-primary for db (the requests write nothing to it)"));
+  answer.steps = {answer.steps[1]};
+  EXPECT_EQ(answer.verdict(), RunVerdict::kInconclusive);
+}
+
+TEST(FailoverAnswer, HasTheForecastOfTheSlowestService) {
+  SurvivalRun run{answer_of_failovers().steps.front()};
+  run.verdict = RunVerdict::kFailed;
+  run.failed = {"web"};
+  run.forecasts = {{"web", 112s}};
+  EXPECT_EQ(cell_of_failover(run).text, "about 2 min, when the kernel gives up");
+  run.forecasts.push_back({"api", 7850s, true});
+  EXPECT_EQ(cell_of_failover(run).text, "at least 2 h, when the kernel gives up");
+  run.forecasts.push_back({"admin"});
+  EXPECT_THAT(cell_of_failover(run).text, testing::HasSubstr("needs a restart"));
+}
+
+}  // namespace
+}  // namespace zq
