@@ -1,5 +1,5 @@
 name: zonequake survive
-description: Fails unless a Compose project survives the loss of each zone, and writes the verdict to the job's summary
+description: Fails unless a Compose project survives the loss of each zone or a failover, and writes the verdict to the job's summary
 
 inputs:
   archive:
@@ -7,11 +7,14 @@ inputs:
     required: true
   sha256:
     description: The archive's checksum; required for an address
+  command:
+    description: survive, or failover to fail the project's stores over
+    default: survive
   compose:
     description: The project's file
     default: compose.yaml
   arguments:
-    description: The URLs or files of steps, and further options of `zonequake survive`, separated by spaces or lines
+    description: The URLs or files of steps, and further options of the command, separated by spaces or lines
     required: true
   logs:
     description: Whether zonequake-results gets excerpts of the containers' logs, and the results file, which has them too
@@ -25,6 +28,7 @@ runs:
       env:
         INPUT_ARCHIVE: ${{ inputs.archive }}
         INPUT_SHA256: ${{ inputs.sha256 }}
+        INPUT_COMMAND: ${{ inputs.command }}
         INPUT_COMPOSE: ${{ inputs.compose }}
         INPUT_ARGUMENTS: ${{ inputs.arguments }}
         INPUT_LOGS: ${{ inputs.logs }}
