@@ -13,6 +13,8 @@ constexpr Nanos kLossAfter = std::chrono::seconds(1);
 // Likewise, they let those resets pass once the store is back.
 constexpr Nanos kReturnAfter = std::chrono::milliseconds(20);
 
+constexpr Nanos kRetryEach = std::chrono::milliseconds(250);
+
 struct FailoverStep {
   Nanos at;  // since T
   Status (StoreImitation::*take)();
@@ -43,6 +45,19 @@ bool has_served_between(const RunContext& run, const Plan& plan, MonoTime from, 
       return interval.ok > 0 && interval.from() >= from && interval.until() + service.objective.timeout <= until;
     });
   });
+}
+
+// A copy is up as soon as its containers run, unless they have health checks. Until its store serves, the imitation
+// fails with kNotFound.
+Result<std::unique_ptr<StoreImitation>> imitate_once_started(const RunContext& run, const FailoverMeans& means,
+                                                             const Node& store, const Failover& failover) {
+  const MonoTime deadline = run.clock.now() + run.experiment.steady.timeout;
+  while (true) {
+    Result<std::unique_ptr<StoreImitation>> imitation = means.imitate(run.cluster, store, failover);
+    if (imitation || imitation.error().code != ErrorCode::kNotFound || run.clock.now() > deadline) return imitation;
+    ZQ_RETURN_IF_ERROR(run.check_stop());
+    run.clock.sleep_for(kRetryEach);
+  }
 }
 
 std::string describe_failover_record(const FailoverRecord& record) {
@@ -79,7 +94,7 @@ Status Failovers::prepare() {
                   fault->position.to_string());
     }
     const Node& node = run_.cluster.nodes[*nodes.begin()];
-    ZQ_TRY(std::unique_ptr<StoreImitation> imitation, means->imitate(run_.cluster, node, *fault->failover));
+    ZQ_TRY(std::unique_ptr<StoreImitation> imitation, imitate_once_started(run_, *means, node, *fault->failover));
     stores_.push_back({fault, std::move(imitation), {node.name, *fault->failover}});
   }
   return {};

@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include <csignal>
+#include <deque>
 #include <filesystem>
 
 #include "agent/base/json.h"
@@ -18,7 +19,7 @@ namespace {
 constexpr int kStartTimeoutMs = 10'000;
 constexpr std::size_t kMostUnreadBytes = 1 << 22;
 // These bound the search in a container with much data.
-constexpr std::size_t kMostEntriesSearched = 100'000;
+constexpr std::size_t kMostEntriesSearched = 30'000;
 constexpr std::uintmax_t kLargestKeyFile = 32'768;
 
 bool may_have_key(const std::filesystem::directory_entry& entry) {
@@ -37,15 +38,20 @@ std::string find_private_keys(const std::string& root) {
   constexpr std::array kWithoutKeys{"proc",  "sys",     "dev",         "bin",     "sbin",     "lib",
                                     "lib64", "usr/bin", "usr/include", "usr/lib", "usr/share"};
   std::string keys;
-  std::error_code error;
-  fs::recursive_directory_iterator entry(root, fs::directory_options::skip_permission_denied, error);
-  for (std::size_t seen = 0; !error && entry != fs::end(entry) && seen < kMostEntriesSearched;
-       ++seen, entry.increment(error)) {
-    if (entry.depth() < 2 && contains(kWithoutKeys, entry->path().lexically_relative(root).string()))
-      entry.disable_recursion_pending();
-    if (!may_have_key(*entry)) continue;
-    const std::string text = read_file(entry->path()).value_or("");
-    if (text.contains("PRIVATE KEY-----")) keys += text + "\n";
+  // Keys are near the top, so the search takes one level after another.
+  std::deque<fs::path> folders{root};
+  for (std::size_t seen = 0; !folders.empty() && seen < kMostEntriesSearched; folders.pop_front()) {
+    std::error_code error;
+    for (fs::directory_iterator entry(folders.front(), error); !error && entry != fs::end(entry);
+         entry.increment(error)) {
+      ++seen;
+      std::error_code gone;
+      if (!entry->is_symlink(gone) && entry->is_directory(gone) &&
+          !contains(kWithoutKeys, entry->path().lexically_relative(root).string()))
+        folders.push_back(entry->path());
+      const std::string text = may_have_key(*entry) ? read_file(entry->path()).value_or("") : "";
+      if (text.contains("PRIVATE KEY-----")) keys += text + "\n";
+    }
   }
   return keys;
 }

@@ -47,11 +47,8 @@ class StoreInCopy final : public StoreImitation {
   }
 
   Status prepare() {
-    ZQ_TRY(listeners_, nodes_.sockets_of(store_, [](const KernelSocket& socket) {
-      const IpAddress& address = socket.flow.first.address;
-      return socket.state == SocketState::kListening && (address == IpAddress() || !address.means_this_machine());
-    }));
-    if (listeners_.empty()) return fail(ErrorCode::kInput, "it listens on no TCP port");
+    ZQ_RETURN_IF_ERROR(find_listeners());
+    if (listeners_.empty()) return fail(ErrorCode::kNotFound, "it listens on no TCP port");
     ZQ_RETURN_IF_ERROR(nodes_.enter(store_, [this]() -> Status {
       ZQ_TRY(old_address_, OldAddress::attach(!std::ranges::all_of(store_.addresses, &IpPrefix::is_v4)));
       return {};
@@ -66,6 +63,7 @@ class StoreInCopy final : public StoreImitation {
   }
 
   Status lose() override {
+    ZQ_RETURN_IF_ERROR(find_listeners());  // it may have opened further ports
     ZQ_TRY(old_connections_, nodes_.sockets_of(store_, std::bind_front(&StoreInCopy::is_of_client, this)));
     for (const IpAddress& own : new_addresses_ | std::views::keys) {
       ZQ_RETURN_IF_ERROR(old_address_->silence(own));
@@ -168,6 +166,14 @@ class StoreInCopy final : public StoreImitation {
             (!failover_.resets_connections && std::ranges::any_of(old_connections_, is_its_peer)));
   }
 
+  Status find_listeners() {
+    ZQ_TRY(listeners_, nodes_.sockets_of(store_, [](const KernelSocket& socket) {
+      const IpAddress& address = socket.flow.first.address;
+      return socket.state == SocketState::kListening && (address == IpAddress() || !address.means_this_machine());
+    }));
+    return {};
+  }
+
   Status with_netlink(const std::function<Status(testbed::Netlink&)>& work) const {
     return nodes_.enter(store_, [&]() -> Status {
       ZQ_TRY(testbed::Netlink netlink, testbed::Netlink::connect());
@@ -214,7 +220,7 @@ class StoreInCopy final : public StoreImitation {
     }));
     const std::vector<int> processes = nodes_.processes_of(store_);
     if (read_only_ports_.empty() || processes.empty())
-      return fail(ErrorCode::kInput,
+      return fail(ErrorCode::kNotFound,
                   "only PostgreSQL, MySQL and Redis have a read-only form, and it speaks none of them");
     ZQ_TRY(const UniqueFd network, open_netns(nodes_.network_of(store_)));
     ZQ_TRY(const std::string cgroup, testbed::create_cgroup(testbed::Layout{cluster_.testbed_name()}.steps_cgroup()));
