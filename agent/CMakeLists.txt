@@ -29,6 +29,6 @@ zq_program(zonequake-agent DIRS usage FILES main.cpp LINK zq_agent)
 # Only zonequake-load links database clients, so that none of their code runs with the agent's privileges.
 zq_library(zq_load DIRS load
            APART load/read_only/old_primary.cpp  # Asio takes long to compile
-           LINK zq_jq zq_query zookeeper_mt hiredis wslay OpenSSL::SSL PkgConfig::PQ)
+           LINK zq_jq zq_query zookeeper_mt hiredis wslay OpenSSL::SSL PkgConfig::MARIADB PkgConfig::PQ)
 zq_program(zonequake-load FILES load/main.cpp LINK zq_load)
 target_link_options(zonequake-load PRIVATE -Wl,--as-needed)  # it does not use gRPC

@@ -11,6 +11,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "agent/load/write_target.h"
 #include "agent/os/unique_fd.h"
 #include "agent/query/login.h"
@@ -24,11 +25,11 @@ using Settings = std::vector<std::pair<std::string, std::string>>;
 
 class PostgresTarget : public WriteTarget {
  public:
-  PostgresTarget(WriteTargetOptions options, Settings settings, std::vector<std::string> hosts)
+  PostgresTarget(WriteTargetOptions options, Settings settings, std::vector<HostPort> hosts)
       : options_(std::move(options)),
         settings_(std::move(settings)),
         hosts_(std::move(hosts)),
-        table_(fmt::format("zonequake_{:016x}", std::hash<std::string>{}(options_.prefix))) {}
+        table_(table_for_prefix(options_.prefix)) {}
 
   Status perform(Operation& operation) override {
     std::string statement;
@@ -108,7 +109,8 @@ class PostgresTarget : public WriteTarget {
 
   Status wait(std::vector<pollfd>& sockets) const { return wait_for(sockets, deadline_, options_.stop, "PostgreSQL"); }
 
-  PostgresConnection dial(const std::string& host) const {
+  PostgresConnection dial(const HostPort& server) const {
+    const std::string &host = server.host, port = server.port == 0 ? "" : std::to_string(server.port);
     // libpq pairs the lists `host` and `hostaddr`, so repeat the host for each of its addresses.
     std::string hosts, addresses;
     for (const IpAddress& address : options_.names.addresses_of(host)) {
@@ -116,8 +118,9 @@ class PostgresTarget : public WriteTarget {
       hosts += comma + host;
       addresses += comma + address.to_string();
     }
-    std::vector<const char*> names{"host", "hostaddr", "application_name"};
-    std::vector<const char*> values{hosts.empty() ? host.c_str() : hosts.c_str(), addresses.c_str(), "zonequake"};
+    std::vector<const char*> names{"host", "hostaddr", "port", "application_name"};
+    std::vector<const char*> values{hosts.empty() ? host.c_str() : hosts.c_str(), addresses.c_str(), port.c_str(),
+                                    "zonequake"};
     for (const auto& [name, value] : settings_) {
       names.push_back(name.c_str());
       values.push_back(value.c_str());
@@ -129,11 +132,11 @@ class PostgresTarget : public WriteTarget {
 
   // Connects to the servers in parallel, because some may hang. Unless `all` is set, returns only the first server that
   // accepts writes.
-  Result<std::vector<PostgresConnection>> connect(const std::vector<std::string>& hosts, bool all) const {
+  Result<std::vector<PostgresConnection>> connect(const std::vector<HostPort>& hosts, bool all) const {
     std::vector<PostgresConnection> dialling, connected;
     std::vector<pollfd> sockets;
     std::string error = "no server accepts writes";
-    for (const std::string& host : hosts) {
+    for (const HostPort& host : hosts) {
       dialling.push_back(dial(host));
       if (!dialling.back()) return fail(ErrorCode::kUnavailable, "cannot connect: out of memory");
       sockets.push_back({.fd = PQsocket(dialling.back().get()), .events = POLLOUT, .revents = 0});
@@ -272,8 +275,8 @@ class PostgresTarget : public WriteTarget {
   }
 
   const WriteTargetOptions options_;
-  const Settings settings_;               // libpq parameters other than the host
-  const std::vector<std::string> hosts_;  // the first is on this node
+  const Settings settings_;            // libpq parameters other than the host and the port
+  const std::vector<HostPort> hosts_;  // the first is on this node
   const std::string table_;
   MonoTime deadline_;  // of the current operation
   PostgresConnection primary_;
@@ -298,16 +301,21 @@ Result<std::unique_ptr<WriteTarget>> open_postgres(WriteTargetOptions options) {
       PQconninfoParse(options.endpoint.c_str(), &message));
   const std::unique_ptr<char, FreedBy<PQfreemem>> error(message);
   Settings settings;
-  std::vector<std::string> hosts;
+  std::vector<std::string_view> names, ports;
   for (const PQconninfoOption* option = parsed.get(); option != nullptr && option->keyword != nullptr; ++option) {
+    const std::string_view keyword = option->keyword;
     if (option->val == nullptr) continue;
-    if (std::string_view(option->keyword) != "host") {
-      settings.emplace_back(option->keyword, option->val);
-      continue;
+    if (keyword == "host" || keyword == "port") {
+      (keyword == "host" ? names : ports) = split(option->val, ',');
+    } else {
+      settings.emplace_back(keyword, option->val);
     }
-    for (const std::string_view host : split(option->val, ',')) {
-      if (!host.empty()) add_once(hosts, std::string(host));
-    }
+  }
+  std::vector<HostPort> hosts;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    // As for libpq, a single port is that of all hosts.
+    const std::string_view port = ports.empty() ? "" : ports[std::min(i, ports.size() - 1)];
+    if (!names[i].empty()) add_once(hosts, HostPort{std::string(names[i]), parse_port(port).value_or(0)});
   }
   if (hosts.empty())
     return fail(ErrorCode::kInput,

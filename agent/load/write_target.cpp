@@ -40,8 +40,13 @@ std::string prefix_below(const std::string& root, const std::string& name) {
   return second == std::string::npos ? std::string() : name.substr(0, second + 1);
 }
 
-const WriteStore& store_of_scheme(std::string_view scheme) {
-  return scheme == "redis" ? kRedisServerStore : kPatroniStore;
+std::string table_for_prefix(const std::string& prefix) {
+  return fmt::format("zonequake_{:016x}", std::hash<std::string>{}(prefix));
+}
+
+const WriteStore& store_of_protocol(StoreProtocol protocol) {
+  if (protocol == StoreProtocol::kMysql) return kMysqlStore;
+  return protocol == StoreProtocol::kRedis ? kRedisServerStore : kPatroniStore;
 }
 
 }  // namespace zq

@@ -13,6 +13,7 @@
 #include "agent.pb.h"
 #include "agent/base/error.h"
 #include "agent/base/operation.h"
+#include "agent/base/store_protocol.h"
 #include "agent/base/time.h"
 #include "agent/os/names.h"
 #include "agent/query/http.h"
@@ -81,6 +82,9 @@ Result<QueryResult> http_exchange(HttpClient& client, const zonequake::HttpQuery
 // Returns "ROOT/A/B/" for the name "ROOT/A/B/C", or an empty string if the name has too few components.
 [[nodiscard]] std::string prefix_below(const std::string& root, const std::string& name);
 
+// Returns the name of the table in which a store of SQL keeps the keys of that prefix.
+[[nodiscard]] std::string table_for_prefix(const std::string& prefix);
+
 // Describes one kind of store. Each kind is implemented in its own file.
 struct WriteStore {
   const char* name;  // the system's `kind` in a cluster file, or the scheme of a service's URL
@@ -88,9 +92,9 @@ struct WriteStore {
   Result<std::unique_ptr<WriteTarget>> (*open)(WriteTargetOptions options);
 };
 extern const WriteStore kEtcdStore, kPatroniStore, kRedisSentinelStore, kZooKeeperStore;
-// A Redis server or proxy without sentinels, for services. Its clients support only perform().
-extern const WriteStore kRedisServerStore;
-// Returns the store behind a service's URL. Its scheme must be that of Redis or of PostgreSQL.
-[[nodiscard]] const WriteStore& store_of_scheme(std::string_view scheme);
+// MySQL, and a Redis server or proxy without sentinels, for services. Their clients support only perform().
+extern const WriteStore kMysqlStore, kRedisServerStore;
+// Returns the store behind a service's URL; see StoreUrl.
+[[nodiscard]] const WriteStore& store_of_protocol(StoreProtocol protocol);
 
 }  // namespace zq

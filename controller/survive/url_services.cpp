@@ -8,6 +8,7 @@
 
 #include "agent/api/protocol.h"
 #include "agent/base/list.h"
+#include "agent/base/store_url.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "controller/systems/trusted_files.h"
@@ -21,14 +22,14 @@ namespace {
 Result<ServiceSpec> service_for_url(const std::string& url) {
   if (!find_inline_secrets(url).empty()) {
     return fail(ErrorCode::kInput,
-                "cannot use a URL that contains a secret: the results would store it; set PGPASSWORD or REDISCLI_AUTH "
-                "for a store, or write a [[service]] with `credentials` or `headers`");
+                "cannot use a URL that contains a secret: the results would store it; set PGPASSWORD, MYSQL_PWD or "
+                "REDISCLI_AUTH for a store, or write a [[service]] with `credentials` or `headers`");
   }
   ServiceSpec service;
   const std::string scheme = url.substr(0, url.find("://")), rest = url.substr(std::min(url.size(), scheme.size() + 3));
-  if (scheme.starts_with("postgres") || scheme == "redis") {
+  if (StoreUrl::protocol_of(url) != StoreProtocol::kUnknown) {
     ZQ_RETURN_IF_ERROR(use_store(url, service));
-    const char* const variable = scheme == "redis" ? "REDISCLI_AUTH" : "PGPASSWORD";
+    const char* const variable = StoreUrl::parse(url).value().password_variable();
     if (std::getenv(variable) != nullptr) service.secrets["password"] = fmt::format("env:{}", variable);
     return service;
   }

@@ -214,6 +214,51 @@ class Postgres : public OwnClientStore {
   }
 };
 
+class Mysql : public Store {
+ public:
+  [[nodiscard]] std::string kind() const override { return "mysql"; }
+  [[nodiscard]] std::string endpoint() const override { return fmt::format("mysql://root@{}/shop", host_); }
+  [[nodiscard]] std::string url() const override { return endpoint(); }
+  bool remove(const std::string& prefix, const std::string& name) override {
+    return sql(fmt::format("DELETE FROM {} WHERE name = '{}'; SELECT ROW_COUNT()", table_for_prefix(prefix), name)) ==
+           "1\n";
+  }
+  bool overwrite(const std::string& prefix, const std::string& name) override {
+    return sql(fmt::format("REPLACE INTO {} VALUES ('{}', 'other')", table_for_prefix(prefix), name)).empty();
+  }
+  bool add(const std::string& prefix, const std::string& name) override { return overwrite(prefix, name); }
+  std::vector<std::string> names(const std::string& prefix) override {
+    return lines_of(sql("SELECT name FROM " + table_for_prefix(prefix)));
+  }
+
+ protected:
+  // It needs no system tables, as it checks no login.
+  std::vector<std::string> command() override {
+    std::filesystem::create_directories(dir_.path() / "data/shop");
+    return {"/usr/sbin/mariadbd",
+            "--no-defaults",
+            "--user=root",
+            "--skip-grant-tables",
+            "--autocommit=0",
+            "--innodb-log-file-size=8M",
+            "--bind-address=" + host_,
+            "--datadir=" + (dir_.path() / "data").string(),
+            "--socket=" + (dir_.path() / "socket").string()};
+  }
+  [[nodiscard]] zonequake::Query readiness() const override {
+    zonequake::Query query = make_query("ready", 50);
+    for (const std::string& word : client("SELECT 1")) query.mutable_exec()->add_argv(word);
+    return query;
+  }
+  [[nodiscard]] bool is_ready(const Observation& answer) const override { return answer.body() == "1\n"; }
+
+ private:
+  [[nodiscard]] std::vector<std::string> client(const std::string& statements) const {
+    return {"mariadb", "--no-defaults", "-NB", "-h", host_, "shop", "-e", "SET autocommit = 1; " + statements};
+  }
+  [[nodiscard]] std::string sql(const std::string& statements) const { return run(client(statements)); }
+};
+
 // A server, and a sentinel that watches it.
 class Redis : public Store {
  public:
@@ -282,6 +327,7 @@ class Redis : public Store {
 }  // namespace
 
 std::unique_ptr<Store> make_postgres() { return std::make_unique<Postgres>(); }
+std::unique_ptr<Store> make_mysql() { return std::make_unique<Mysql>(); }
 std::unique_ptr<Store> make_redis() { return std::make_unique<Redis>(); }
 std::unique_ptr<Store> make_etcd() { return std::make_unique<Etcd>(); }
 std::unique_ptr<Store> make_zookeeper() { return std::make_unique<ZooKeeper>(); }

@@ -50,5 +50,6 @@ std::unique_ptr<Store> make_etcd();
 std::unique_ptr<Store> make_zookeeper();
 std::unique_ptr<Store> make_redis();
 std::unique_ptr<Store> make_postgres();
+std::unique_ptr<Store> make_mysql();  // only for a service's `store`
 
 }  // namespace zq::query_test

@@ -1,6 +1,7 @@
 #include "controller/run/services/journey_query.h"
 
 #include "agent/base/list.h"
+#include "agent/base/store_url.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "controller/systems/common/request_query.h"
@@ -46,11 +47,9 @@ WireStep wire_step(const StepSpec& spec, const PlaceholderValues& of_node) {
 WireStep step_of_operations(const ServiceSpec& service) {
   const bool is_store = !service.store.empty();
   std::string url = service.store;
-  if (is_store && service.cluster_ip) {
-    const std::string host = parse_url(url).host;
-    const std::size_t start = url.find("//"), user_end = url.find_first_of("@/?", start + 2);
-    url.replace(url.find(host, user_end != url.npos && url[user_end] == '@' ? user_end : start), host.size(),
-                host_in_url(service.cluster_ip->to_string()));
+  if (std::optional<StoreUrl> parts = StoreUrl::parse(url); parts && service.cluster_ip) {
+    parts->servers.front().host = service.cluster_ip->to_string();
+    url = parts->to_string();
   }
   const auto step_for = [&](const char* operation, Nanos timeout) {
     WireStep step;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "agent/api/protocol.h"
+#include "agent/base/store_url.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/toml/value_reader.h"
@@ -183,19 +184,22 @@ bool names_service_file(std::string_view argument) {
 }
 
 Status use_store(const std::string& text, ServiceSpec& service) {
-  constexpr std::uint16_t kPostgresPort = 5432, kRedisPort = 6379;
-  const Url url = parse_url(text);
-  const bool is_redis = text.starts_with("redis://");
-  if ((!is_redis && !text.starts_with("postgres://") && !text.starts_with("postgresql://")) || url.host.empty())
+  const std::optional<StoreUrl> url = StoreUrl::parse(text);
+  const bool lacks_database = url && url->protocol == StoreProtocol::kMysql && url->rest.size() < 2;
+  if (!url || lacks_database) {
     return fail(ErrorCode::kInput,
-                "'{}' is not the URL of a store; expected one like postgres://USER@HOST/DATABASE or redis://HOST",
+                "'{}' is not the URL of a store; expected one like postgres://USER@HOST/DATABASE, "
+                "mysql://USER@HOST/DATABASE or redis://HOST",
                 text);
-  if (is_redis && url.path != "/" && url.path != "/0")
-    return fail(ErrorCode::kInput, "cannot choose a database of Redis; remove {} from the URL", url.path);
-  service.tcp = join_host_port(url.host, url.port != 0 ? url.port : is_redis ? kRedisPort : kPostgresPort);
-  service.store = text;
-  if (url.port == 0 && is_redis)
-    service.store.insert(std::min(text.find('/', sizeof("redis://")), text.size()), fmt::format(":{}", kRedisPort));
+  }
+  const std::string path = url->rest.substr(0, url->rest.find('?'));
+  if (url->protocol == StoreProtocol::kRedis && !path.empty() && path != "/" && path != "/0")
+    return fail(ErrorCode::kInput, "cannot choose a database of Redis; remove {} from the URL", path);
+  if (url->protocol == StoreProtocol::kMysql && path != url->rest)
+    return fail(ErrorCode::kInput, "cannot pass options to MySQL; remove {} from the URL",
+                url->rest.substr(path.size()));
+  service.tcp = join_host_port(url->servers.front().host, url->servers.front().port);
+  service.store = url->protocol == StoreProtocol::kRedis ? url->to_string() : text;
   return {};
 }
 

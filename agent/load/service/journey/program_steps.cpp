@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <system_error>
 
+#include "agent/base/store_url.h"
 #include "agent/os/thread.h"
 #include "agent/query/exec.h"
 #include "agent/query/login.h"
@@ -65,16 +66,20 @@ struct StoreCall {
   QueryResult result;
 
   Status connect(const std::string& address, Nanos timeout) {
-    const Url url = parse_url(address);
-    const FoundName found = look_up_name(url.host);
-    if (found.addresses.empty()) {
-      result.cause = zonequake::ServiceReport::NAME;
-      return fail(ErrorCode::kUnavailable, "cannot resolve {}: {}", url.host, found.error);
-    }
-    for (const IpAddress& each : found.addresses) result.addresses.insert(each.to_string());
+    const StoreUrl url = StoreUrl::parse(address).value_or(StoreUrl());
     WriteTargetOptions options{.endpoint = address, .prefix = kStorePrefix, .timeout = timeout, .stop = {}};
-    options.names.pin(url.host, found.addresses);
-    ZQ_TRY(target, store_of_scheme(url.scheme).open(options));
+    std::string problem = address;
+    for (const HostPort& server : url.servers) {
+      const FoundName found = look_up_name(server.host);
+      if (found.addresses.empty()) problem = fmt::format("{}: {}", server.host, found.error);
+      for (const IpAddress& each : found.addresses) result.addresses.insert(each.to_string());
+      if (!found.addresses.empty()) options.names.pin(server.host, found.addresses);
+    }
+    if (result.addresses.empty()) {
+      result.cause = zonequake::ServiceReport::NAME;
+      return fail(ErrorCode::kUnavailable, "cannot resolve {}", problem);
+    }
+    ZQ_TRY(target, store_of_protocol(url.protocol).open(options));
     return {};
   }
 
@@ -143,10 +148,8 @@ std::unique_ptr<Attempt> start_program_step(const zonequake::Query& query, const
 
 StoreSteps::StoreSteps(const zonequake::Journey& journey) {
   if (journey.steps().empty() || journey.steps(0).kind() != JourneyStep::STORE) return;
-  const std::string& url = journey.steps(0).http().url();
-  const std::size_t user = url.find("//") + 2, end = url.find_first_of("@/?", user);
-  if (end != url.npos && url[end] == '@' && url.starts_with("redis"))
-    ::setenv(kUserVariable, url.substr(user, end - user).c_str(), 1);
+  const StoreUrl url = StoreUrl::parse(journey.steps(0).http().url()).value_or(StoreUrl());
+  if (url.protocol == StoreProtocol::kRedis && !url.user.empty()) ::setenv(kUserVariable, url.user.c_str(), 1);
   if (journey.secrets().contains("password")) ::setenv(kPasswordVariable, journey.secrets().at("password").c_str(), 1);
 }
 

@@ -336,7 +336,10 @@ TEST_F(SurviveSteps, TakeOtherKindsOfUrlsAndFiles) {
   EXPECT_EQ(services[2].protocol, ServiceSpec::Protocol::kGrpcHealth);
   EXPECT_EQ(services[3].tcp, "db:5432");
   EXPECT_EQ(services[4].store, "redis://cache:6379");
-  for (const char* const wrong : {"postgres://app:hunter2@db/", "tcp://queue", "redis://cache/3", "mysql://db/"})
+  EXPECT_EQ(services_for_urls(cluster_, {"mysql://app@db/shop"}).value().at(0).tcp, "db:3306");
+  EXPECT_EQ(services_for_urls(cluster_, {"postgres://app@[fd66::1]:5433,b/shop"}).value().at(0).tcp, "[fd66::1]:5433");
+  for (const char* const wrong : {"postgres://app:hunter2@db/", "tcp://queue", "redis://cache/3", "mysql://db/",
+                                  "mysql://a,b/shop", "postgres://a,/shop"})
     EXPECT_FALSE(services_for_urls(cluster_, {wrong})) << wrong;
 }
 

@@ -600,7 +600,7 @@ TEST(JourneyPrograms, MustFailWhileTheyCannotReachAnything) {
 }
 
 TEST(JourneyWrites, GoToAStoreByItsUrl) {
-  for (const auto make : {make_redis, make_postgres}) {
+  for (const auto make : {make_redis, make_postgres, make_mysql}) {
     const std::unique_ptr<Store> store = make();
     store->start();
     DrivenClient client(client_for("store = 'URL'\nsettle = '1s'", store->url()));
