@@ -38,6 +38,10 @@ class ClusterTarget final : public RunTarget {
 
   // Notes that the user has agreed; see TestbedOptions::has_consent.
   void accept_consent() { options_.has_consent = true; }
+  // Replaces those of the cluster, from the next start() on.
+  void use_services(std::vector<ServiceSpec> services) {
+    configured_.services = current_.services = std::move(services);
+  }
   // Lets the testbeds that start from now on run beside each other; see TestbedSpec::publishes_ports.
   void publish_no_ports();
   // Does the part of start() that needs no store: it creates a disposable testbed, and updates the nodes.

@@ -59,7 +59,7 @@ int run_command_line(int argc, char** argv) try {
   add_help_all(app);
   // Set the help's footer after adding the subcommands, which would otherwise inherit it.
   app.footer(
-      "To get started, run 'zonequake init' in an empty directory.\n"
+      "To get started, run 'zonequake init' beside a Compose file or in a new folder.\n"
       "'zonequake COMMAND --help' explains a command, and --help-all explains all.\n"
       "A zonequake.toml here or in ~/.config sets the defaults of --cluster and --db.\n"
       "'zonequake help config' describes it, shell completion and the man pages.");

@@ -198,11 +198,7 @@ class DamageSearch {
   void add_clients_of_old_primaries() {
     for (const FailoverRecord& store : recorded_.failovers) {
       for (const auto& [node, at] : store.old_primary.last_refusals) {
-        if (at < scene_.from) continue;
-        const auto known =
-            std::ranges::find(scene_.links, node, [](const LinkFacts& of) { return of.link.party.node; });
-        found_.insert(
-            {Kind::kOnOldPrimary, known == scene_.links.end() ? Party{node, node} : known->link.party, 0, store.node});
+        if (at >= scene_.from) found_.insert({Kind::kOnOldPrimary, {node, node}, 0, store.node});
       }
     }
   }

@@ -98,11 +98,12 @@ class Relay {
   Relay(const Relay&) = delete;
   Relay& operator=(const Relay&) = delete;
 
-  // A client that does not accept a certificate leaves during the handshake, right after it, or after its login.
+  // The relay has no certificate of a client, and may lack the server's key. Otherwise, a client that leaves
+  // early would have left a real replica too.
   ~Relay() {
     --shared_.counts.sessions;
-    const bool has_failed_in_tls =
-        wants_tls_ && !session_->has_command && (client_.received_in_tls == 0 || !has_servers_key_);
+    const bool has_worked = session_->has_command && server_.received_in_tls > 0;
+    const bool has_failed_in_tls = wants_tls_ && !has_worked && (lacks_key_ || first_to_leave_ == &Relay::server_);
     if (session_->is_turned_away || has_failed_in_tls) ++shared_.counts.turned_away;
   }
 
@@ -124,8 +125,10 @@ class Relay {
       co_await step(session_->next == Next::kClient ? client_ : server_);
     if (session_->next != Next::kTls) co_return;
     wants_tls_ = true;
+    first_to_leave_ = &Relay::server_;  // if it refuses the handshake
     co_await server_.stream.async_handshake(asio::ssl::stream_base::client, use_awaitable);
-    has_servers_key_ = shared_.identity.lend(server_.stream.native_handle(), client_.stream.native_handle());
+    first_to_leave_ = nullptr;
+    lacks_key_ = !shared_.identity.lend(server_.stream.native_handle(), client_.stream.native_handle());
     const std::string early = std::exchange(client_.input, {});
     co_await client_.stream.async_handshake(asio::ssl::stream_base::server, asio::buffer(early), use_awaitable);
     client_.has_tls = server_.has_tls = true;
@@ -147,6 +150,7 @@ class Relay {
   static awaitable<void> pass_on(std::shared_ptr<Relay> self, End Relay::* speaker) try {
     while (true) co_await self->step(*self.*speaker);
   } catch (const boost::system::system_error&) {
+    if (self->first_to_leave_ == nullptr) self->first_to_leave_ = speaker;
     boost::system::error_code ignored;
     for (End* const end : {&self->client_, &self->server_}) std::ignore = end->stream.next_layer().close(ignored);
   }
@@ -155,7 +159,8 @@ class Relay {
   std::unique_ptr<ReadOnlySession> session_;
   End server_, client_;
   std::string caller_;
-  bool wants_tls_ = false, has_servers_key_ = false;
+  bool wants_tls_ = false, lacks_key_ = false;
+  End Relay::* first_to_leave_ = nullptr;
 };
 
 awaitable<void> accept_sessions(Shared* shared, tcp::acceptor acceptor) {

@@ -137,7 +137,7 @@ void Failovers::prove(Store& store, const Plan& plan, MonoTime start) {
   const OldPrimaryRecord& old = record.old_primary;
   if (old.accepted_writes > 0) doubt(fmt::format("its old primary accepted {}", plural(old.accepted_writes, "write")));
   if (old.turned_away > 0)
-    doubt(fmt::format("its old primary could not serve {}, as for lack of its TLS key",
+    doubt(fmt::format("its old primary could not serve {}, as for lack of the server's TLS key or of a client's",
                       plural(old.turned_away, "session")));
   // A client that checks for a primary has no write refused either, but it neither stays nor serves meanwhile.
   const MonoTime back = start + planned.window.until;

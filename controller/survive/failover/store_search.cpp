@@ -19,6 +19,24 @@ class StepsOnly final : public RunListener {
   PrintLine print_;
 };
 
+// The search needs no more than some requests that work. Checking their writes would take most of its time, and is
+// needed only to remove those that would outlive the copy.
+std::vector<ServiceSpec> services_for_search(const ClusterTarget& target) {
+  constexpr double kSuccessInSearch = 0.9;
+  std::vector<ServiceSpec> services = target.cluster().services;
+  for (ServiceSpec& service : services) {
+    service.success = std::min(service.success, kSuccessInSearch);
+    if (!target.is_replaceable() || !target.cluster().externals.empty()) continue;
+    service.operations.clear();
+    for (StepSpec& step : service.steps) {
+      step.read_back.clear();
+      step.remove.clear();
+      step.unique.clear();
+    }
+  }
+  return services;
+}
+
 }  // namespace
 
 Status check_failovers(const Cluster& cluster, const SurviveSpec& spec) {
@@ -39,13 +57,17 @@ std::string describe_failovers(const Cluster& cluster) {
                      join_and(names_of(cluster.services)), cluster.name);
 }
 
-Result<StoreSearch> search_stores(Campaign& campaign, RunTarget& target, const SurviveSpec& spec, RunOptions options,
-                                  const PrintLine& print) {
+Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, const SurviveSpec& spec,
+                                  RunOptions options, const PrintLine& print) {
   ZQ_TRY(const Experiment experiment, experiment_to_find_stores());
   options.pace.paths_before = options.pace.paths_after = std::chrono::seconds(1);
   StepsOnly listener(print);
   StoreSearch search;
-  ZQ_TRY(search.run, campaign.run({target, experiment, options}, &listener));
+  const std::vector<ServiceSpec> services = target.cluster().services;
+  target.use_services(services_for_search(target));
+  Result<RunOutcome> outcome = campaign.run({target, experiment, options}, &listener);
+  target.use_services(services);
+  ZQ_TRY(search.run, std::move(outcome));
   ZQ_TRY(const RecordedRun recorded, RecordedRun::load(campaign.store(), search.run.id, is_used_by_result));
   // The later runs judge the requests, and only need to know that those worked.
   if (recorded.run.end_cause) return search;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "controller/campaign/campaign.h"
+#include "controller/campaign/cluster_target.h"
 #include "controller/survive/failover/used_stores.h"
 #include "experiments/format/experiment/survive_spec.h"
 
@@ -23,7 +24,7 @@ struct StoreSearch {
 
 // Sends the requests for a few seconds, and prints the stores that they use. Fails like Campaign::run() and
 // find_used_stores().
-Result<StoreSearch> search_stores(Campaign& campaign, RunTarget& target, const SurviveSpec& spec, RunOptions options,
-                                  const PrintLine& print);
+Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, const SurviveSpec& spec,
+                                  RunOptions options, const PrintLine& print);
 
 }  // namespace zq

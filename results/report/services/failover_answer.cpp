@@ -78,9 +78,8 @@ const RecoveryForecast* worst_forecast(const SurvivalRun& run) {
 }
 
 std::string describe_forecast(const RecoveryForecast& forecast) {
-  if (!forecast.after) return "not by themselves; it needs a restart";
-  return fmt::format("{} {}, when the kernel gives up", forecast.is_minimum ? "at least" : "about",
-                     roughly(*forecast.after));
+  if (!forecast.after) return "only after a restart";
+  return fmt::format("{} {}, when TCP gives up", forecast.is_minimum ? "at least" : "about", roughly(*forecast.after));
 }
 
 // Returns the longest time to recover after the store's return, or nothing if a service has none.
@@ -94,6 +93,23 @@ std::optional<Nanos> time_to_work_again(const SurvivalRun& run) {
     longest = std::max(longest, *last.recovered_after);
   }
   return longest;
+}
+
+// Returns the run as if it had only that service, unless its verdict is about something else.
+SurvivalRun part_of_service(SurvivalRun run, const std::string& service) {
+  const bool is_about_services = !run.failed.empty() || !run.with_wrong_writes.empty();
+  const auto is_other = [&](const std::string& name) { return name != service; };
+  std::erase_if(run.services, [&](const ServiceSummary& summary) { return is_other(summary.service.name); });
+  std::erase_if(run.forecasts, [&](const RecoveryForecast& forecast) { return is_other(forecast.service); });
+  std::erase_if(run.failed, is_other);
+  std::erase_if(run.with_wrong_writes, is_other);
+  if (run.verdict != RunVerdict::kFailed || !is_about_services || !run.failed.empty() || !run.with_wrong_writes.empty())
+    return run;
+  const bool has_met = time_to_work_again(run) && run.services.size() == 1 &&
+                       run.services.front().rows.back().result.outcome == ObjectiveOutcome::kMet;
+  run.verdict = has_met ? RunVerdict::kPassed : RunVerdict::kInconclusive;
+  run.accepted.clear();
+  return run;
 }
 
 }  // namespace
@@ -127,17 +143,20 @@ Table::Cell cell_of_failover(const SurvivalRun& run) {
 SurvivalTable table_of_failovers(const Survival& survival) {
   const auto measured =
       std::ranges::find(survival.runs, 1U, [](const SurvivalRun& run) { return run.services.size(); });
-  SurvivalTable table{measured == survival.runs.end() ? "The worst result of each failover"
+  SurvivalTable table{measured == survival.runs.end() ? "Each service must meet its objective"
                                                       : measured->services.front().heading};
   const bool has_times = !survival.spec.failover->away;
   for (const SurvivalRun& run : survival.runs) {
-    std::vector<Table::Cell>& row = table.rows.emplace_back();
-    row.emplace_back("store", run.place);
-    row.emplace_back("failover", run.label);
-    row.emplace_back("like", run.like.empty() ? "-" : fmt::to_string(fmt::join(run.like, ", ")));
-    if (has_times) row.emplace_back("away", run.fault_lasted > Nanos{} ? rounded(run.fault_lasted) : "-");
-    row.push_back(cell_of_failover(run));
-    row.back().title = "requests work again after";
+    for (const std::string& service : survival.services) {
+      std::vector<Table::Cell>& row = table.rows.emplace_back();
+      row.emplace_back("store", run.place);
+      row.emplace_back("failover", run.label);
+      row.emplace_back("like", run.like.empty() ? "-" : fmt::to_string(fmt::join(run.like, ", ")));
+      if (has_times) row.emplace_back("away", run.fault_lasted > Nanos{} ? rounded(run.fault_lasted) : "-");
+      if (survival.services.size() > 1) row.emplace_back("service", service);
+      row.push_back(cell_of_failover(part_of_service(run, service)));
+      row.back().title = "requests work again after";
+    }
     if (!run.why_not.empty())
       table.notes.push_back(fmt::format("Not run: {} for {} ({})", run.fault, run.place, run.why_not));
   }

@@ -95,7 +95,8 @@ TEST(Help, EveryBlockIsOfAKindThatIsTried) {
                        "toml experiment part", "toml gameday", "toml gameday part", "toml recipe", "toml deviations",
                        "toml agent", "toml defaults", "selectors", "conditions", "times", "sh", "text presets",
                        "text signals", "text grammar", "text keys", "toml system", "toml system part", "python",
-                       "toml definitions", "toml experiment with definitions", "toml zone fault", "toml inventory"))
+                       "toml definitions", "toml experiment with definitions", "toml zone fault", "toml inventory",
+                       "toml failover", "toml provider", "text output"))
         << snippet.text;
   }
 }
@@ -174,6 +175,19 @@ TEST(Help, SharedDefinitionsAreExpanded) {
   const auto experiment = load_experiment(folder.file("e.toml"), known_kinds(), {});
   ASSERT_TRUE(experiment) << experiment.error().message;
   EXPECT_THAT(experiment->expectations.at(0).condition.text(), HasSubstr("{to_zone=b}"));
+}
+
+TEST(Help, TheProviderAndItsFailoverArePlanned) {
+  const test::TemporaryDirectory folder;
+  std::ofstream(folder.file("late-name.toml")) << snippets("toml failover").at(0).text;
+  std::ofstream(folder.file("own.toml")) << snippets("toml provider").at(0).text;
+  const Cluster gallery = load_cluster(ZQ_SOURCE_DIR "/experiments/clusters/gallery.toml").value();
+  const UsedStore store{"db", gallery.nodes.front().name, {StoreProtocol::kPostgres}};
+  const auto steps =
+      failover_steps(gallery, {.failover = FailoverSpec{.providers = {folder.file("own.toml")}}}, {.found = {{store}}});
+  ASSERT_TRUE(steps) << steps.error().message;
+  EXPECT_EQ(steps->back().label, "the name moves late");
+  EXPECT_TRUE(plan_offline(steps->back().experiment, gallery, {}));
 }
 
 TEST(Help, TheZoneFaultIsPlanned) {

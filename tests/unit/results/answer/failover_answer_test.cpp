@@ -44,11 +44,28 @@ TEST(FailoverAnswer, HasTheForecastOfTheSlowestService) {
   run.verdict = RunVerdict::kFailed;
   run.failed = {"web"};
   run.forecasts = {{"web", 112s}};
-  EXPECT_EQ(cell_of_failover(run).text, "about 2 min, when the kernel gives up");
+  EXPECT_EQ(cell_of_failover(run).text, "about 2 min, when TCP gives up");
   run.forecasts.push_back({"api", 7850s, true});
-  EXPECT_EQ(cell_of_failover(run).text, "at least 2 h, when the kernel gives up");
+  EXPECT_EQ(cell_of_failover(run).text, "at least 2 h, when TCP gives up");
   run.forecasts.push_back({"admin"});
-  EXPECT_THAT(cell_of_failover(run).text, testing::HasSubstr("needs a restart"));
+  EXPECT_THAT(cell_of_failover(run).text, testing::HasSubstr("only after a restart"));
+}
+
+TEST(FailoverAnswer, SaysWhichServicesOfAFailedRunHaveRecovered) {
+  Survival survival{answer_of_failovers()};
+  survival.services = {"flawed", "sound", "unmeasured"};
+  SurvivalRun& run = survival.runs.emplace_back(SurvivalRun{survival.steps.front()});
+  run.verdict = RunVerdict::kFailed;
+  run.failed = {"flawed"};
+  run.forecasts = {{"flawed"}};
+  ServiceSummary& sound = run.services.emplace_back();
+  sound.service.name = "sound";
+  StageResult& healed = sound.rows.emplace_back().result;
+  healed.outcome = ObjectiveOutcome::kMet;
+  healed.recovered_after = 0s;
+  std::vector<std::string> cells;
+  for (const auto& row : table_of_failovers(survival).rows) cells.push_back(row.back().text);
+  EXPECT_THAT(cells, testing::ElementsAre("only after a restart", "at once", "inconclusive"));
 }
 
 }  // namespace
