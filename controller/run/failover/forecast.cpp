@@ -10,8 +10,8 @@ namespace {
 
 // Linux gives a connect about 2 minutes, sent data 15, and an idle connection with keepalive over 2 hours.
 constexpr std::array<Nanos, 3> kHorizons{std::chrono::minutes(5), std::chrono::minutes(30), Nanos::max()};
-// For a program to notice that its sockets have ended, to reconnect, and for the clients to report that.
-constexpr Nanos kTimeToReact = std::chrono::seconds(5);
+// For a program to connect again, and to work off the requests that have queued up meanwhile.
+constexpr Nanos kTimeToReact = std::chrono::seconds(30);
 constexpr Nanos kExpiryEach = std::chrono::milliseconds(250);
 constexpr Nanos kServedFor = std::chrono::seconds(1);
 

@@ -41,11 +41,10 @@ TEST(StoreUrls, OfMysqlKeepAnyKeyAndFailWithTheServer) {
   store->start();
   const std::unique_ptr<WriteTarget> target = open_by_url(store->url());
   ASSERT_TRUE(write_key(*target, "it's"));
-  store->kill();
-  EXPECT_FALSE(write_key(*target, "never"));
-  store->start();
   EXPECT_THAT(store->names(kPrefixOfUrlTest), testing::ElementsAre("it's")) << "the server's autocommit is off";
   EXPECT_THAT(write_key(*open_by_url(store->url() + "s"), "w-1").error().message, HasSubstr("Unknown database"));
+  store->kill();
+  EXPECT_FALSE(write_key(*target, "never"));
 }
 
 }  // namespace

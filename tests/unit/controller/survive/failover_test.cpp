@@ -109,7 +109,7 @@ TEST_F(FailoverSteps, FollowTheProvidersThatOfferTheStore) {
   stores_.push_back({"cache", "cache-1", {StoreProtocol::kRedis}});
   EXPECT_THAT(summary_of({.providers = {"RDS"}}), ElementsAre("db name-moves 20s RDS"));
   EXPECT_THAT(summary_of({.providers = {"cloud-sql", "elasticache"}, .away = std::nullopt}),
-              ElementsAre("db same-address 1m Cloud SQL", "cache old-primary 10s ElastiCache",
+              ElementsAre("db same-address 1m00s Cloud SQL", "cache old-primary 10s ElastiCache",
                           "cache name-moves 10s ElastiCache"));
   EXPECT_THAT(steps({.providers = {"arora"}}).error().message, HasSubstr("'aurora'"));
 }

@@ -42,7 +42,7 @@ TEST(DefaultComposeFiles, AreTheNearestOnesInTheOrderOfCompose) {
   EXPECT_THAT(find_default_files(project / "src").value(),
               testing::ElementsAre(project / "compose.yml", project / "docker-compose.override.yml"));
   std::filesystem::permissions(project, std::filesystem::perms::all);
-  EXPECT_THAT(find_default_files(project).error().message, testing::HasSubstr("cannot trust"));
+  EXPECT_THAT(find_default_files(project).error().message, testing::HasSubstr("other users can write to it"));
 }
 
 }  // namespace
