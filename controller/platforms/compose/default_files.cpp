@@ -21,8 +21,10 @@ constexpr std::array kOverrideFiles{"compose.override.yml", "compose.override.ya
 
 // The user has not named the file, and whoever can write to its folder could have put it there.
 Status check_found_file(const fs::path& file) {
-  ZQ_RETURN_IF_ERROR(check_trusted(file.parent_path(), FileChoice::kDefault));
-  return check_trusted(file, FileChoice::kDefault);
+  if (check_trusted(file.parent_path(), FileChoice::kDefault) && check_trusted(file, FileChoice::kDefault)) return {};
+  return fail(ErrorCode::kInput,
+              "cannot use {} unasked: other users can write to it or to its folder; review it, and pass --compose",
+              file.string());
 }
 
 // Returns the value of COMPOSE_FILE, which may be empty.
