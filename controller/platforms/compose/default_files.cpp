@@ -19,7 +19,7 @@ constexpr std::array kMainFiles{"compose.yaml", "compose.yml", "docker-compose.y
 constexpr std::array kOverrideFiles{"compose.override.yml", "compose.override.yaml", "docker-compose.override.yml",
                                     "docker-compose.override.yaml"};
 
-// The user has not named the file, and whoever can write to its folder could have put it there.
+// The user has not named the file, and any user who can write to its folder could have put it there.
 Status check_found_file(const fs::path& file) {
   if (check_trusted(file.parent_path(), FileChoice::kDefault) && check_trusted(file, FileChoice::kDefault)) return {};
   return fail(ErrorCode::kInput,

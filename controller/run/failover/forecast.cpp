@@ -26,7 +26,12 @@ class Forecaster {
       ZQ_RETURN_IF_ERROR(try_horizon(horizon));
       earlier_horizon_ = horizon;
     }
-    for (const PlannedService* const service : failing_) forecasts_.push_back({service->name});
+    // A program whose requests time out may still be working off its queue, so only one that answers needs a restart.
+    for (const PlannedService* const service : failing_) {
+      const std::optional<FailedRequest>& last = run_.hub.clients().recent(service->name).last_failure;
+      const bool may_be_behind = first_relief_ && last && last->cause == FailureCause::kTimeout;
+      forecasts_.push_back({service->name, may_be_behind ? first_relief_ : std::nullopt, may_be_behind});
+    }
     return std::move(forecasts_);
   }
 
@@ -47,6 +52,7 @@ class Forecaster {
     if (first <= earlier_horizon_) return {};
     const MonoTime began = run_.clock.now();
     RecoveryForecast forecast{.service = {}, .after = began - healed_ + *first};
+    if (!first_relief_) first_relief_ = forecast.after;
     while (!failing_.empty() && run_.clock.now() < began + kTimeToReact + longest_timeout()) {
       ZQ_RETURN_IF_ERROR(watch_.wait(run_.clock.now() + kExpiryEach, {}));
       std::erase_if(failing_, [&](const PlannedService* service) {
@@ -73,6 +79,7 @@ class Forecaster {
   const MonoTime healed_;
   std::vector<const PlannedService*> failing_;
   std::optional<Nanos> earlier_horizon_;
+  std::optional<Nanos> first_relief_;  // when the first timers would have expired
   std::vector<RecoveryForecast> forecasts_;
 };
 

@@ -56,7 +56,7 @@ std::string name_of_store(const Cluster& cluster, const Node& node) {
 
 // Returns nothing for a server to fail over.
 std::string why_left_out(const Node& node, const UsedStore& server, const CallsToServer& calls) {
-  if (node.zone == kNeverLostZone) return "it is excluded, or an entry point";
+  if (node.zone == kNeverLostZone) return "it is excluded";
   if (server.facts.protocol == StoreProtocol::kUnknown)
     return fmt::format("it speaks the protocol of no known store; --store {} fails it over", server.name);
   return calls.is_busy ? "" : fmt::format("these requests do not use it; --store {} fails it over", server.name);
@@ -99,7 +99,8 @@ Result<FoundStores> find_used_stores(const Cluster& cluster, const std::vector<s
       return fail(ErrorCode::kInput, "cannot fail {} over: no other container has called it; pass a URL that needs it",
                   server.name);
     }
-    if (calls == called.end() || (!is_named && !names.empty())) continue;
+    if (calls == called.end() || (!is_named && (!names.empty() || cluster.spared_entries.contains(node.name))))
+      continue;
     ZQ_TRY(server.facts, means.inspect(cluster, node, calls->second.ports));
     if (const std::string why = is_named ? "" : why_left_out(node, server, calls->second); !why.empty()) {
       found.left_out[server.name] = why;

@@ -6,24 +6,11 @@
 #include "results/report/services/app_summary.h"
 #include "results/report/services/predicted_survival.h"
 #include "results/report/services/service_summary.h"
+#include "results/report/services/survival_run.h"
 #include "results/report/services/verdict_scope.h"
 #include "results/traffic/risks.h"
 
 namespace zq {
-
-// A step with what the report of its run says.
-struct SurvivalRun : StepResult {
-  std::vector<ServiceSummary> services = {};
-  std::vector<AppSummary> apps = {};
-  std::vector<std::string> notes = {};  // why it did not pass, and all that qualifies its verdict
-  std::string proof = {};               // see ReportModel::fault_summary()
-  std::vector<ExplainedFailure> diagnoses = {};
-  std::vector<Risk> risks = {};
-  VerdictScope scope = {};
-  std::vector<RecoveryForecast> forecasts = {};
-
-  [[nodiscard]] static SurvivalRun of(const StepResult& step, const RunReport& report);
-};
 
 // The table of the faults or of the workloads by places, or that of one service, with a row for each run.
 struct SurvivalTable {

@@ -1,11 +1,11 @@
-// Collects what the report of one run adds to the answer.
+#include "results/report/services/survival_run.h"
+
 #include <fmt/ranges.h>
 
 #include <algorithm>
 
 #include "agent/base/list.h"
 #include "results/report/report_model.h"
-#include "results/report/services/survival.h"
 #include "results/store/run_verdict.h"
 #include "results/verdict/workloads/app_verdict.h"
 

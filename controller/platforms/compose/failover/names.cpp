@@ -19,7 +19,7 @@ constexpr std::string_view kEditingProgram = "zq_edit_names";
 
 // Where the program is in each network.
 struct LoopbackFilter {
-  bpf_tc_hook hook{};
+  bpf_tc_hook hook{};  // NOLINT(bugprone-invalid-enum-default-initialization): the constructor sets it
   bpf_tc_opts options{};
 
   LoopbackFilter() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 // What the BPF programs of a copy share. They use no kernel types and no feature newer than Linux 5.10.
 #pragma once
+#ifdef __bpf__  // libbpf's headers are no valid C++
 
 // libbpf's headers need linux/bpf.h first.
 // clang-format off
@@ -53,3 +54,5 @@ __attribute__((noinline)) int zq_after_name(struct __sk_buff* skb, __u32 at) {
   }
   return 0;
 }
+
+#endif
