@@ -28,7 +28,7 @@ nav:
       - how-to/browse-results.md
       - how-to/troubleshooting.md
   - Reference:
-      - Survive: reference/failover.md
+      - Failover: reference/failover.md
       - Survive: reference/survive.md
       - Zone faults: reference/zone-faults.md
       - Services: reference/services.md
