@@ -359,9 +359,9 @@ Result<SurviveAnswer> read_answer(const SurvivePlan& plan, const RunSeries& seri
   }
   ZQ_RETURN_IF_ERROR(complete_answer(plan.cluster, answer));
   answer.not_judged.insert_range(plan.facts.found.left_out);
-  for (const UsedStore& store : plan.facts.found.stores) {
-    if (!std::ranges::contains(plan.steps, store.name, &SurviveStep::place))
-      answer.not_judged[store.name] = "none of the chosen failovers applies to it";
+  for (const UsedStore& used : plan.facts.found.stores) {
+    if (!std::ranges::contains(plan.steps, used.name, &SurviveStep::place))
+      answer.not_judged[used.name] = "none of the chosen failovers applies to it";
   }
   return answer;
 }
