@@ -59,6 +59,7 @@ std::string find_private_keys(const std::string& root) {
 Result<OldPrimaryProcess> OldPrimaryProcess::start(const Options& options) {
   ZQ_TRY(const UniqueFd program, open_file(options.program, O_RDONLY));
   ZQ_TRY(const UniqueFd keys, memory_file("keys", options.keys));
+  if (::lseek(keys.get(), 0, SEEK_SET) != 0) return fail_errno(errno, "cannot pass the keys to the old primary");
   ZQ_TRY(Pipe output, pipe_from_child());
   SubprocessOptions child =
       unprivileged_child({"zonequake-load", "old-primary", std::string(to_string(options.protocol)),
