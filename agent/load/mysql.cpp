@@ -35,15 +35,7 @@ class MysqlTarget final : public WriteTarget {
     return done;
   }
 
-  Result<StoredValues> read(const std::string& /*start*/) override { return only_for_services(); }
-  Status clean(const std::string& /*start*/) override { return only_for_services(); }
-  Result<std::set<std::string>> prefixes(const std::string& /*root*/) override { return only_for_services(); }
-
  private:
-  static std::unexpected<Error> only_for_services() {
-    return fail(ErrorCode::kInternal, "the client of MySQL works on single keys only");
-  }
-
   [[nodiscard]] std::unexpected<Error> broken() const {
     return fail(ErrorCode::kUnavailable, "MySQL: {}", mysql_error(connection_.get()));
   }

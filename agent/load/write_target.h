@@ -20,6 +20,8 @@
 
 namespace zq {
 
+class RedisSlotMap;
+
 using StoredValues = std::unordered_map<std::string, std::string>;  // by name
 
 inline constexpr const char* kNameStart = "w-";  // of all keys of a client, after its prefix
@@ -41,15 +43,21 @@ class WriteTarget {
   }
   [[nodiscard]] virtual bool has_cas() const { return false; }
   // Returns the names and values under the prefix whose name begins with `start`, as the store's quorum has them.
-  virtual Result<StoredValues> read(const std::string& start) = 0;
+  virtual Result<StoredValues> read(const std::string& /*start*/) { return only_single_keys(); }
   // Like read(), but from the data of the member on this node, which may lag. A client that talks only to that member
   // needs no other request.
   virtual Result<StoredValues> read_own_copy(const std::string& start) { return read(start); }
   // Removes every value under the client's key prefix whose name begins with `start`.
-  virtual Status clean(const std::string& start) = 0;
+  virtual Status clean(const std::string& /*start*/) { return only_single_keys(); }
   // Returns the key prefixes two levels below `root` that hold data, such as "/zonequake/NODE/RUN/" for "/zonequake/".
   // `root` ends with '/'. Prefixes whose values expire by themselves may be missing.
-  virtual Result<std::set<std::string>> prefixes(const std::string& root) = 0;
+  virtual Result<std::set<std::string>> prefixes(const std::string& /*root*/) { return only_single_keys(); }
+
+ private:
+  // The client of a service needs no more.
+  static std::unexpected<Error> only_single_keys() {
+    return fail(ErrorCode::kInternal, "it works on single keys only");
+  }
 };
 
 struct WriteTargetOptions {
@@ -60,7 +68,8 @@ struct WriteTargetOptions {
   std::stop_token stop;
   zonequake::LoadClient given = {};  // as in WriteOptions, like the next one
   std::shared_ptr<std::set<std::string>> written = {};
-  std::string owner = prefix;  // the prefix of the client that writes; another one for shared keys
+  std::string owner = prefix;                // the prefix of the client that writes; another one for shared keys
+  std::shared_ptr<RedisSlotMap> slots = {};  // of all targets of one service; may be null
 };
 
 // The time to live of written values, in stores that support expiry. A client that runs longer than this does not
@@ -92,7 +101,7 @@ struct WriteStore {
   Result<std::unique_ptr<WriteTarget>> (*open)(WriteTargetOptions options);
 };
 extern const WriteStore kEtcdStore, kPatroniStore, kRedisSentinelStore, kZooKeeperStore;
-// MySQL, and a Redis server or proxy without sentinels, for services. Their clients support only perform().
+// MySQL, and Redis without sentinels, for services. Their clients support only perform().
 extern const WriteStore kMysqlStore, kRedisServerStore;
 // Returns the store behind a service's URL; see StoreUrl.
 [[nodiscard]] const WriteStore& store_of_protocol(StoreProtocol protocol);

@@ -63,11 +63,13 @@ struct StoreCall {
   UniqueFd wake{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   std::atomic<bool> is_done{false};  // the other members belong to the thread until then
   std::unique_ptr<WriteTarget> target;
+  std::shared_ptr<RedisSlotMap> slots;
   QueryResult result;
 
   Status connect(const std::string& address, Nanos timeout) {
     const StoreUrl url = StoreUrl::parse(address).value_or(StoreUrl());
-    WriteTargetOptions options{.endpoint = address, .prefix = kStorePrefix, .timeout = timeout, .stop = {}};
+    WriteTargetOptions options{
+        .endpoint = address, .prefix = kStorePrefix, .timeout = timeout, .stop = {}, .slots = slots};
     std::string problem = address;
     for (const HostPort& server : url.servers) {
       const FoundName found = look_up_name(server.host);
@@ -164,6 +166,7 @@ std::unique_ptr<Attempt> StoreSteps::start(const JourneyStep& step, UserSession&
   auto call = std::make_shared<StoreCall>();
   if (!call->wake) return start_known(failed_result("cannot start a request: too many files are open"));
   call->target = std::move(session.store);
+  call->slots = slots_;
   try {
     const Nanos timeout = std::chrono::milliseconds(step.timeout_ms()) + kDriverGrace;
     Thread([call, url = step.http().url(), timeout, operation] { call->perform(url, timeout, operation); }).detach();

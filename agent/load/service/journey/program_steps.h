@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "agent/load/redis/slot_map.h"
 #include "agent/load/service/journey/session.h"
 
 namespace zq {
@@ -25,6 +26,7 @@ class StoreSteps {
 
  private:
   bool has_table_ = false;  // a write has succeeded
+  std::shared_ptr<RedisSlotMap> slots_ = std::make_shared<RedisSlotMap>();
 };
 
 }  // namespace zq
