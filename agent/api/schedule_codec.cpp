@@ -12,7 +12,8 @@ static_assert(static_cast<int>(Direction::kEgress) == zonequake::EGRESS &&
               static_cast<int>(Direction::kIngress) == zonequake::INGRESS);
 static_assert(static_cast<int>(Treatment::kDrop) == zonequake::DROP &&
               static_cast<int>(Treatment::kReject) == zonequake::REJECT &&
-              static_cast<int>(Treatment::kImpair) == zonequake::IMPAIR);
+              static_cast<int>(Treatment::kImpair) == zonequake::IMPAIR &&
+              static_cast<int>(Treatment::kForget) == zonequake::FORGET);
 
 void write_ports(const std::vector<PortRange>& ranges, PortRanges& messages) {
   for (const PortRange& range : ranges) {
@@ -144,6 +145,8 @@ void write_segment(const FaultSegment& segment, zonequake::Segment& message) {
   message.set_treatment(static_cast<zonequake::Treatment>(segment.treatment));
   message.set_impairment(segment.impairment);
   message.set_to_many(segment.to_many);
+  message.set_away_ns(segment.away.count());
+  message.set_resets(segment.resets);
 }
 
 Result<FaultSegment> read_segment(const zonequake::Segment& message, const std::string& where) {
@@ -161,6 +164,8 @@ Result<FaultSegment> read_segment(const zonequake::Segment& message, const std::
   segment.treatment = static_cast<Treatment>(message.treatment());
   segment.impairment = message.impairment();
   segment.to_many = message.to_many();
+  segment.away = Nanos{message.away_ns()};
+  segment.resets = message.resets();
   return segment;
 }
 

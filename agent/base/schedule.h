@@ -25,6 +25,10 @@ enum class Treatment : std::uint8_t {
   kDrop,    // silently
   kReject,  // answered with a TCP reset or an ICMP unreachable
   kImpair,
+  // The peer loses its TCP connections, as a store does in a failover. Their packets are dropped, and the peer's end of
+  // each is reset at the first one. New connections pass after FaultSegment::away. The node's ends are reset when the
+  // window ends, or earlier with FaultSegment::resets.
+  kForget,
 };
 [[nodiscard]] std::string_view to_string(Treatment treatment);  // "drop"
 
@@ -45,6 +49,8 @@ struct FaultSegment {
   std::uint32_t impairment = 0;  // kImpair: index into FaultSchedule::impairments
   // Matches only multicast and broadcast packets. Used at ingress; faults hit unicast packets at their sender.
   bool to_many = false;
+  Nanos away{};         // kForget: from the start of the window until the peer is back
+  bool resets = false;  // kForget: the node's ends are reset from then on
   bool operator==(const FaultSegment&) const = default;
 
   [[nodiscard]] bool in_force(Nanos at) const {

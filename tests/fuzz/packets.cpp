@@ -27,6 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::vector<std::uint8_t> bytes(data, data + size);  // shows reads past the end
   zq::read_probe(bytes);
   (void)zq::reject_answer(bytes);
+  (void)zq::connection_resets(bytes);
   std::vector<std::uint8_t> frame = bytes;
   if (frame.size() >= zq::kVnetHeaderSize) (void)zq::take_steering_tag(frame, frame.size());
   return 0;

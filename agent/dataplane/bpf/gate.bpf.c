@@ -19,6 +19,7 @@
 #include "bpf/gate_address_map.h"
 #include "bpf/gate_backstop.h"
 #include "bpf/gate_claim.h"
+#include "bpf/gate_forget.h"
 #include "bpf/gate_many.h"
 #include "bpf/gate_maps.h"
 #include "bpf/gate_outgoing.h"
@@ -40,8 +41,8 @@
 
 char zq_license[] SEC("license") = "Dual BSD/GPL";
 
-// Reports a rejected packet to the agent, which sends the TCP reset or ICMP error.
-__attribute__((noinline)) int report_rejected(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
+// Reports a rejected packet to the agent, which sends the TCP reset or ICMP error. See zq_rejected for `reset_at`.
+__attribute__((noinline)) int report_rejected(struct __sk_buff* skb, packet_ref lent, __u32 direction, __u64 reset_at) {
   struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   struct zq_rejected* event = bpf_ringbuf_reserve(&zq_rejects, sizeof *event, 0);
@@ -70,6 +71,7 @@ __attribute__((noinline)) int report_rejected(struct __sk_buff* skb, packet_ref 
   event->ifindex = skb->ifindex;
   event->length = length;
   event->reserved = 0;
+  event->reset_at = reset_at;
   bpf_ringbuf_submit(event, 0);
   return 0;
 }
@@ -161,7 +163,18 @@ static __always_inline int treat(struct __sk_buff* skb, struct packet* packet, c
     return impair(skb, packet, entry, segment, evidence, counter, transport, now, direction);
   if (segment->treatment == ZQ_REJECT) {
     counter->rejected_packets += 1;
-    report_rejected(skb, ref_of(packet), direction);
+    report_rejected(skb, ref_of(packet), direction, 0);
+  }
+  if (segment->treatment == ZQ_FORGET) {
+    const int age = find_age(skb, ref_of(packet), direction, now >= segment->back);
+    // The run is then invalid, instead of blaming a program for a connection that should work.
+    if (age == IS_UNLISTED) evidence->passed_packets += 1;
+    if (age >= IS_NEW) {
+      count_passed(counter, skb);
+      return TC_ACT_UNSPEC;
+    }
+    if (age == IS_FORGOTTEN)
+      report_rejected(skb, ref_of(packet), direction, segment->resets ? segment->back : segment->until);
   }
   note_dropped(evidence, counter, skb, now);
   if (direction == ZQ_EGRESS) {

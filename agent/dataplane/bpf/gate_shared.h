@@ -87,7 +87,7 @@ struct zq_schedule_key {
   __u32 group;
 };
 
-enum zq_treatment { ZQ_DROP = 0, ZQ_REJECT = 1, ZQ_IMPAIR = 2 };
+enum zq_treatment { ZQ_DROP = 0, ZQ_REJECT = 1, ZQ_IMPAIR = 2, ZQ_FORGET = 3 };
 
 /* The end of a packet that a port list applies to. The values are also the bits of zq_segment.sides. */
 enum zq_side { ZQ_EITHER = 1, ZQ_SOURCE = 2, ZQ_DESTINATION = 4 };
@@ -109,6 +109,7 @@ struct zq_segment {
   __u64 on;
   __u64 note_from;
   __u64 note_until;
+  __u64 back;        /* ZQ_FORGET: new connections pass from then on */
   __u32 evidence;    /* key in the evidence map */
   __u32 probability; /* 1 + key in zq_loss_models; 0 = no random loss or duplication */
   __u16 class_id;    /* class of the queue; 0 = none */
@@ -122,6 +123,7 @@ struct zq_segment {
   __u8 pod_set;  /* the bit of a set of pods; 0 = any packet */
   struct zq_ports port[ZQ_MAX_RANGES];
   __u16 larger_than; /* bytes of an IP packet on the wire; 0 = any size */
+  __u8 resets;       /* ZQ_FORGET: the node's ends are reset from `back` on */
 };
 
 /* The fault schedule of one direction and group. The first segment that is active and matches a packet applies.
@@ -240,6 +242,7 @@ struct zq_rejected {
   __u32 ifindex;
   __u32 length; /* number of valid bytes */
   __u32 reserved;
+  __u64 reset_at; /* 0, or its connection is forgotten, and the node's end is to be reset then */
   __u8 bytes[ZQ_REJECTED_BYTES];
 };
 

@@ -67,7 +67,7 @@ struct Gate::Impl {
   GateQueues queues;
   KernelSchedule schedule;
   std::uint32_t groups = 0;
-  std::unique_ptr<Rejector> rejector;  // started by the first fault that rejects packets
+  std::unique_ptr<Rejector> rejector;  // started by the first fault that rejects packets or forgets connections
   UniqueFd netns;
   std::uint64_t netns_inode = 0;
   std::vector<Uplink> uplinks;
@@ -91,7 +91,8 @@ Status Gate::Impl::detach() {
 Status Gate::Impl::load(const FaultSchedule& wanted) {
   ZQ_RETURN_IF_ERROR(check_schedule(wanted, groups));
   ZQ_TRY(const QueueIds queue_ids, queues.prepare(wanted));
-  if (any_segment(wanted, Treatment::kReject)) ZQ_RETURN_IF_ERROR(start_rejector());
+  if (any_segment(wanted, Treatment::kReject) || any_segment(wanted, Treatment::kForget))
+    ZQ_RETURN_IF_ERROR(start_rejector());
   ZQ_RETURN_IF_ERROR(schedule.load(wanted, queue_ids));
   const auto [from, until] = faults_of(wanted);
   object.set_faults(from, until);
@@ -100,7 +101,9 @@ Status Gate::Impl::load(const FaultSchedule& wanted) {
 
 Status Gate::Impl::heal() {
   object.set_faults({}, {});
-  return schedule.heal(mono_now());
+  Status healed = schedule.heal(mono_now());
+  if (rejector) rejector->reset_forgotten();
+  return healed;
 }
 
 Status Gate::Impl::start_rejector() {

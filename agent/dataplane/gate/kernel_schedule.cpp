@@ -19,7 +19,7 @@ namespace {
 static_assert(kMaxSegments == ZQ_MAX_SEGMENTS && kMaxPortRanges == ZQ_MAX_RANGES);
 static_assert(kGreatestSizeLimit < ZQ_MAX_SIZE);
 static_assert(static_cast<int>(Treatment::kDrop) == ZQ_DROP && static_cast<int>(Treatment::kReject) == ZQ_REJECT &&
-              static_cast<int>(Treatment::kImpair) == ZQ_IMPAIR);
+              static_cast<int>(Treatment::kImpair) == ZQ_IMPAIR && static_cast<int>(Treatment::kForget) == ZQ_FORGET);
 static_assert(static_cast<int>(LossModel::Kind::kRandom) == ZQ_RANDOM &&
               static_cast<int>(LossModel::Kind::kGilbertElliott) == ZQ_GILBERT_ELLIOTT &&
               static_cast<int>(LossModel::Kind::kFourState) == ZQ_FOUR_STATE);
@@ -91,6 +91,8 @@ zq_schedule_entry kernel_entry(const ScheduleEntry& entry, const std::vector<Seg
     in_kernel.until = kernel_time(std::min(span.start + segment.window.until, span.end));
     in_kernel.period = static_cast<std::uint64_t>(segment.period.count());
     in_kernel.on = static_cast<std::uint64_t>(segment.on.count());
+    in_kernel.back = kernel_time(from + segment.away);
+    in_kernel.resets = segment.resets ? 1 : 0;
     in_kernel.evidence = evidence_first + static_cast<std::uint32_t>(i);
     in_kernel.treatment = static_cast<std::uint8_t>(segment.treatment);
     in_kernel.probability = links[i].probability;

@@ -1,5 +1,7 @@
 #include "agent/dataplane/gate/schedule_rules.h"
 
+#include <netinet/in.h>
+
 #include <set>
 #include <utility>
 
@@ -48,6 +50,11 @@ Status check_segment(const FaultSegment& segment, std::size_t impairments, const
   if (segment.treatment == Treatment::kImpair && segment.impairment >= impairments) {
     return fail(ErrorCode::kInput, "invalid fault schedule: {} uses impairment {}, but there are {} impairments", where,
                 segment.impairment, impairments);
+  }
+  if (segment.treatment == Treatment::kForget &&
+      (segment.scope.protocol != IPPROTO_TCP || segment.away < Nanos{0} || segment.away > kFarthest)) {
+    return fail(ErrorCode::kInput,
+                "invalid fault schedule: {} can forget only TCP connections, for a time of 0 or more", where);
   }
   return check_scope(segment.scope, where);
 }

@@ -140,28 +140,33 @@ std::uint32_t pseudo_header(const Packet& packet, std::uint8_t protocol, std::si
   return sum16(packet.source) + sum16(packet.destination) + protocol + static_cast<std::uint32_t>(size);
 }
 
+constexpr std::uint8_t kFin = 0x01, kSyn = 0x02, kRst = 0x04, kAck = 0x10;
+
+// Builds a reset for the sender of a segment, of which it reads only the ports.
+std::vector<std::uint8_t> reset_with(const Packet& packet, std::uint32_t sequence,
+                                     std::optional<std::uint32_t> acknowledged = std::nullopt) {
+  std::vector<std::uint8_t> answer(sizeof(tcphdr));
+  write16(answer, 0, read16(packet.payload, 2));
+  write16(answer, 2, read16(packet.payload, 0));
+  write32(answer, 4, sequence);
+  write32(answer, 8, acknowledged.value_or(0));
+  answer[12] = sizeof(tcphdr) / 4 << 4;
+  answer[13] = acknowledged ? kRst | kAck : kRst;
+  write16(answer, 16, fold(sum16(answer) + pseudo_header(packet, IPPROTO_TCP, answer.size())));
+  return address_back(packet, IPPROTO_TCP, answer);
+}
+
 // Builds a TCP reset that the sender of the segment must accept (RFC 9293, section 3.5.2).
 std::optional<std::vector<std::uint8_t>> reset(const Packet& packet) {
   const Bytes segment = packet.payload;
   if (segment.size() < sizeof(tcphdr)) return std::nullopt;
-  constexpr std::uint8_t kFin = 0x01, kSyn = 0x02, kRst = 0x04, kAck = 0x10;
   const std::uint8_t flags = segment[13];
   if ((flags & kRst) != 0) return std::nullopt;
-  std::vector<std::uint8_t> answer(sizeof(tcphdr));
-  write16(answer, 0, read16(segment, 2));
-  write16(answer, 2, read16(segment, 0));
-  answer[12] = sizeof(tcphdr) / 4 << 4;
-  if ((flags & kAck) != 0) {
-    write32(answer, 4, read32(segment, 8));
-    answer[13] = kRst;
-  } else {
-    const std::uint32_t header = (segment[12] >> 4) * 4U;
-    const std::uint32_t data = packet.payload_size > header ? packet.payload_size - header : 0;
-    write32(answer, 8, read32(segment, 4) + data + ((flags & kSyn) != 0 ? 1 : 0) + ((flags & kFin) != 0 ? 1 : 0));
-    answer[13] = kRst | kAck;
-  }
-  write16(answer, 16, fold(sum16(answer) + pseudo_header(packet, IPPROTO_TCP, answer.size())));
-  return address_back(packet, IPPROTO_TCP, answer);
+  if ((flags & kAck) != 0) return reset_with(packet, read32(segment, 8));
+  const std::uint32_t header = (segment[12] >> 4) * 4U;
+  const std::uint32_t data = packet.payload_size > header ? packet.payload_size - header : 0;
+  return reset_with(packet, 0,
+                    read32(segment, 4) + data + ((flags & kSyn) != 0 ? 1 : 0) + ((flags & kFin) != 0 ? 1 : 0));
 }
 
 std::optional<std::vector<std::uint8_t>> unreachable(const Packet& packet, Bytes whole) {
@@ -193,14 +198,40 @@ std::optional<std::vector<std::uint8_t>> unreachable(const Packet& packet, Bytes
   return address_back(packet, protocol, answer);
 }
 
+std::optional<Packet> read_packet(Bytes bytes) {
+  if (bytes.size() < sizeof(iphdr)) return std::nullopt;
+  const auto packet = bytes[0] >> 4 == 4 ? read_v4(bytes) : bytes[0] >> 4 == 6 ? read_v6(bytes) : std::nullopt;
+  return packet && !is_zero(packet->source) ? packet : std::nullopt;
+}
+
+IpAddress address_in(Bytes bytes) {
+  if (bytes.size() == sizeof(in_addr)) return IpAddress::from_v4(read32(bytes, 0));
+  std::array<std::uint8_t, sizeof(in6_addr)> all{};
+  std::ranges::copy(bytes, all.begin());
+  return IpAddress::from_bytes(all);
+}
+
 }  // namespace
 
 std::optional<std::vector<std::uint8_t>> reject_answer(Bytes bytes) {
-  if (bytes.size() < sizeof(iphdr)) return std::nullopt;
-  const auto packet = bytes[0] >> 4 == 4 ? read_v4(bytes) : bytes[0] >> 4 == 6 ? read_v6(bytes) : std::nullopt;
-  if (!packet || is_zero(packet->source)) return std::nullopt;
+  const std::optional<Packet> packet = read_packet(bytes);
+  if (!packet) return std::nullopt;
   if (packet->protocol == IPPROTO_TCP) return reset(*packet);
   return unreachable(*packet, bytes);
+}
+
+std::optional<ConnectionResets> connection_resets(Bytes bytes) {
+  const std::optional<Packet> packet = read_packet(bytes);
+  if (!packet || packet->protocol != IPPROTO_TCP || packet->payload.size() < sizeof(tcphdr)) return std::nullopt;
+  const Bytes segment = packet->payload;
+  const std::array<std::uint8_t, 4> swapped_ports{segment[2], segment[3], segment[0], segment[1]};
+  const Packet opposite{packet->v4, packet->destination, packet->source, IPPROTO_TCP, swapped_ports};
+  return ConnectionResets{.flow = {{address_in(packet->source), read16(segment, 0)},
+                                   {address_in(packet->destination), read16(segment, 2)},
+                                   IPPROTO_TCP},
+                          .for_sender = reset(*packet),
+                          .for_receiver = reset_with(opposite, read32(segment, 4)),
+                          .for_receiver_of_keepalive = reset_with(opposite, read32(segment, 4) + 1)};
 }
 
 }  // namespace zq

@@ -1,6 +1,7 @@
 // Sends a TCP reset or an ICMP unreachable, as a peer or router would, for packets that the gate (our BPF filter)
 // rejects. The reply to an outgoing packet goes to the local socket over loopback, with the peer's address as its
-// source. The reply to an incoming packet goes to the peer and bypasses the gate.
+// source. The reply to an incoming packet goes to the peer and bypasses the gate. It also sends the resets of forgotten
+// connections.
 #pragma once
 
 #include <bpf/libbpf.h>
@@ -14,6 +15,7 @@
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "agent/dataplane/bpf/gate_shared.h"
+#include "agent/dataplane/reject/forgotten_connections.h"
 #include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
@@ -37,6 +39,8 @@ class Rejector {
     std::uint64_t failed = 0;  // the kernel refused to send the reply
   };
   [[nodiscard]] Stats stats() const;  // thread-safe
+  // Resets the node's ends of all forgotten connections now, and those of any later packets at once. Thread-safe.
+  void reset_forgotten();
 
  private:
   Rejector() = default;
@@ -44,10 +48,12 @@ class Rejector {
   void run();
   void take(const zq_rejected& event);
   bool may_answer();
-  bool send(const zq_rejected& event, const std::vector<std::uint8_t>& answer);
+  void send(const PacketToSend& packet);
 
-  std::array<UniqueFd, ZQ_DIRECTIONS> v4_, v6_;
-  UniqueFd stop_;
+  std::array<UniqueFd, ZQ_DIRECTIONS> v4_, v6_;  // by the direction of what they send
+  UniqueFd wake_;
+  std::atomic<bool> is_healed_{false}, stops_{false};
+  ForgottenConnections forgotten_;
   double tokens_ = 0;  // token bucket for replies, as of `filled_`
   MonoTime filled_{};
   std::atomic<std::uint64_t> answered_{0}, silent_{0}, excess_{0}, failed_{0};

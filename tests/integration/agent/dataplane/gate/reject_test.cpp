@@ -220,5 +220,97 @@ TEST(RejectAnswer, AResetMatchesTheSegment) {
   EXPECT_EQ(answer->at(33), 0x14);
 }
 
+// The peer is a store. Its clients are on the node, or in a container whose address the node translates, as for a pod.
+class Forget : public testing::Test {
+ protected:
+  struct Connection {
+    UniqueFd client, store;
+  };
+
+  Forget() {
+    connect_veth(nodes_.a, "pod0", pod_, "eth0");
+    add_address(nodes_.a, "pod0", "172.17.0.1/24");
+    add_address(pod_, "eth0", "172.17.0.2/24");
+    pod_.ip("route add default via 172.17.0.1");
+    shell("ip netns exec " + nodes_.a.name() +
+          " sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward && nft \"add table ip t; add chain ip t out { type nat hook "
+          "postrouting priority 100; }; add rule ip t out ip saddr 172.17.0.2 masquerade random\"'");
+  }
+
+  void for_each_client(const std::function<void(const TestNetns& clients, const Listener& store)>& work) {
+    for (const auto& [clients, store] :
+         {std::pair(&nodes_.a, TwoNodes::kB4), {&nodes_.a, TwoNodes::kB6}, {&pod_, TwoNodes::kB4}}) {
+      SCOPED_TRACE(fmt::format("{} from {}", store, clients == &pod_ ? "a pod" : "the node"));
+      gate_.reset();
+      gate_.emplace(nodes_.attach());
+      ASSERT_TRUE(value_of(gate_->renew_lease(60s)));
+      work(*clients, Listener(nodes_.b, store, 7001));
+    }
+  }
+
+  static Connection open(const TestNetns& clients, const Listener& store) {
+    Connection connection{connect_from(clients, store.at), store.accept()};
+    EXPECT_EQ(outcome_of(connection.client, POLLOUT), 0);
+    return connection;
+  }
+
+  void fail_over(Nanos away, bool resets) {
+    const Nanos now = since_boot();
+    FaultSegment segment{.window = {now, now + 60s}, .treatment = Treatment::kForget, .away = away, .resets = resets};
+    segment.scope.protocol = IPPROTO_TCP;
+    check(gate_->load({{{kEgress, 1, {segment}}, {kIngress, 1, {segment}}}, {}}));
+  }
+
+  static void send_byte(const UniqueFd& socket) { ASSERT_EQ(::send(socket.get(), "x", 1, MSG_NOSIGNAL), 1); }
+  static bool has_news(const UniqueFd& socket) {
+    pollfd waits{socket.get(), POLLIN, 0};
+    return ::poll(&waits, 1, 0) == 1;
+  }
+
+  TwoNodes nodes_;
+  TestNetns pod_;
+  std::optional<Gate> gate_;
+};
+
+TEST_F(Forget, ResetsTheStoresEndAtOnceAndTheClientsOnlyAtTheHeal) {
+  for_each_client([&](const TestNetns& clients, const Listener& store) {
+    const Connection sending = open(clients, store), waiting = open(clients, store), idle = open(clients, store);
+    fail_over(0s, /*resets=*/false);
+    send_byte(sending.client);
+    send_byte(waiting.store);
+    EXPECT_EQ(outcome_of(sending.store, POLLIN), ECONNRESET);
+    EXPECT_EQ(outcome_of(waiting.store, POLLIN), ECONNRESET);
+    const Connection later = open(clients, store);
+    send_byte(later.client);
+    EXPECT_EQ(outcome_of(later.store, POLLIN), 0);
+    EXPECT_FALSE(has_news(sending.client) || has_news(waiting.client));
+
+    check(gate_->load({}));
+    EXPECT_EQ(outcome_of(sending.client, POLLIN), ECONNRESET);
+    EXPECT_EQ(outcome_of(waiting.client, POLLIN), ECONNRESET);
+    for (const Connection* const intact : {&idle, &later}) {
+      send_byte(intact->store);
+      EXPECT_EQ(outcome_of(intact->client, POLLIN), 0);
+    }
+  });
+}
+
+TEST_F(Forget, LetsNothingConnectWhileTheStoreIsAwayAndThenResetsItsClients) {
+  for_each_client([&](const TestNetns& clients, const Listener& store) {
+    const Connection waiting = open(clients, store), idle = open(clients, store);
+    const MonoTime back = mono_now() + 700ms;
+    fail_over(700ms, /*resets=*/true);
+    const UniqueFd early = connect_from(clients, store.at);
+    send_byte(waiting.store);
+    EXPECT_EQ(outcome_of(waiting.client, POLLIN), ECONNRESET);
+    EXPECT_GE(mono_now(), back);
+    EXPECT_EQ(outcome_of(early, POLLOUT), 0);
+    EXPECT_GE(evidence(*gate_, kEgress, 1).dropped_packets, 1U) << "its first attempt";
+    send_byte(idle.client);
+    EXPECT_EQ(outcome_of(idle.client, POLLIN), ECONNRESET);
+    EXPECT_EQ(outcome_of(idle.store, POLLIN), ECONNRESET);
+  });
+}
+
 }  // namespace
 }  // namespace zq::test
