@@ -79,7 +79,9 @@ InjectedKinds fault_kinds_of(const Experiment& experiment) {
   std::map<std::pair<FaultKind, ProcessVerb>, std::string> others;
   for (const Phase& phase : experiment.phases) {
     for (const Fault& fault : phase.faults) {
-      if (fault.kind == FaultKind::kPartition || fault.kind == FaultKind::kOneWay) {
+      if (fault.failover) {
+        others[{fault.kind, fault.verb}] = "fails a store over";
+      } else if (fault.kind == FaultKind::kPartition || fault.kind == FaultKind::kOneWay) {
         kinds.partitions = true;
       } else {
         others[{fault.kind, fault.verb}] = fault.kind == FaultKind::kImpair ? "impairs links"

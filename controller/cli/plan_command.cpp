@@ -216,7 +216,8 @@ Result<int> print_plan(const PlanArguments& arguments) {
   }
   std::string choices;
   for (const Platform* const platform : platforms_of(cluster)) {
-    for (const std::string& line : platform->describe_choices(cluster)) choices += line + "\n";
+    for (const std::string& line : platform->describe_choices(cluster, /*has_managed_stores=*/false))
+      choices += line + "\n";
   }
   const std::string text = (choices.empty() ? "" : choices + "\n") + describe_plan(offline.plan, cluster, experiment) +
                            describe_expectations(experiment) +

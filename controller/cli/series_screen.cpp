@@ -57,7 +57,7 @@ RunListener* SeriesScreen::begins(const SeriesEntry& entry) {
   std::string title = experiment.title;
   if (outputs_.at_once > 1) {
     print("started: " + title);
-    return nullptr;
+    return &side_by_side_.emplace_back(*this, title);
   }
   const std::string position = fmt::format("[{} of {}] ", series_.done() + 1, series_.planned());
   if (series_.plan().compares) {

@@ -1,6 +1,8 @@
 // Shows the runs of a series on the terminal, on the live page and in the result files.
 #pragma once
 
+#include <list>
+
 #include "controller/campaign/overview.h"
 #include "controller/campaign/series.h"
 #include "controller/cli/live/runs.h"
@@ -38,6 +40,17 @@ class SeriesScreen final : public SeriesListener {
   void show_comparison(const ComparedVariants& compared, RunVerdict verdict);
 
  private:
+  // Shows what is certain to go wrong in one of several runs, which may be long before its end.
+  class TroubleOfRun final : public RunListener {
+   public:
+    TroubleOfRun(const SeriesScreen& screen, std::string title) : screen_(screen), title_(std::move(title)) {}
+    void trouble(const std::string& text) override { screen_.print(title_ + ": " + text); }
+
+   private:
+    const SeriesScreen& screen_;
+    std::string title_;
+  };
+
   void print(const std::string& paragraph) const;
 
   const RunSeries& series_;
@@ -47,6 +60,7 @@ class SeriesScreen final : public SeriesListener {
   const MonoTime began_ = mono_now();
   std::optional<TerminalListener> terminal_;
   std::optional<LiveListener> live_;  // passes the progress on to `terminal_`
+  std::list<TroubleOfRun> side_by_side_;
 };
 
 // Returns a table of verdicts and durations by cluster and experiment, followed by the total time and the runs that

@@ -121,7 +121,7 @@ std::vector<std::string> recorded_names(const GameDayExperiment& listed, const G
   if (!listed.survive) return {listed.run};
   const SurviveSpec& spec = *listed.survive;
   const std::string fault = std::filesystem::path(spec.faults.front()).stem();
-  const std::string start = fault == SurviveSpec::kAll ? "survive-" : spec.name_for({"", fault});
+  const std::string start = fault == SurviveSpec::kAll ? spec.command() + "-" : spec.name_for({"", fault});
   std::vector<std::string> names;
   if (!history.days.empty()) {
     for (const GameDayExperimentRecord& record : history.days.front().experiments) {

@@ -74,6 +74,7 @@ class CapabilityCheck {
     need(node, capability::kGate, "every network fault");
     if (segment.scope.pod_set != 0) need(node, capability::kPodNetwork, "a network fault on pods");
     if (segment.treatment == Treatment::kReject) need(node, capability::kReject, "reject = true");
+    if (segment.treatment == Treatment::kForget) need(node, capability::kReject, "a failover");
     if (segment.treatment != Treatment::kImpair) return;
     const Impairment& impairment = plan_.impairments[segment.impairment];
     for_each_field([&](const auto& field) {

@@ -77,6 +77,9 @@ std::string action(const Plan& plan, const FaultSegment& segment) {
       return "dropped";
     case Treatment::kReject:
       return "rejected";
+    case Treatment::kForget:
+      return fmt::format("dropped for {}; the old connections then {}", format_duration(segment.away),
+                         segment.resets ? "are reset" : "stay silent");
     case Treatment::kImpair:
       break;
   }

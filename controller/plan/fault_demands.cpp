@@ -19,6 +19,7 @@ class Collector {
   Status add(const ResolvedFault& fault) {
     if (fault.fault->kind == FaultKind::kZoneDown) return add_zone_down(fault);
     if (fault.fault->kind == FaultKind::kDns) return add_dns(fault);
+    if (!fault.fault->server.empty()) return add_failover_of_server(fault);
     if (fault.fault->of_processes()) return {};
     ZQ_TRY(const ExternalSides externals, place_externals(cluster_, plan_, fault));
     Status status;
@@ -95,6 +96,26 @@ class Collector {
       }
     }
     return {};
+  }
+
+  Status add_failover_of_server(const ResolvedFault& fault) {
+    ZQ_TRY(const GroupId store, fault.sides.size() > 1 ? plan_.schedules[*fault.sides.back().begin()].group
+                                                       : group_of_external(cluster_, plan_, *fault.fault));
+    const FaultDemand demand{.fault = fault.fault,
+                             .window = fault.window,
+                             .scope = fault.scope,
+                             .treatment = Treatment::kForget,
+                             .store = store};
+    bool is_enforced = false;
+    for (const GroupId clients : side_of(fault.sides[0], {}).groups) {
+      if (!plan_.has_agent(clients)) continue;
+      is_enforced = true;
+      demands_[{clients, store}].push_back(demand);
+      demands_[{store, clients}].push_back(demand);
+    }
+    if (is_enforced) return {};
+    return fail(RefusalCode::kFaultNotEnforceable, "{}: cannot fail {} over: none of its clients has an agent",
+                fault.fault->position.to_string(), fault.fault->server);
   }
 
   Status add_drop(const ResolvedFault& fault, GroupId from, GroupId to) {

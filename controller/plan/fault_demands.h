@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -16,7 +17,8 @@ struct FaultDemand {
   Nanos begin{};     // the fault's start, from which flapping is counted
   Scope scope = {};  // which packets, from sender group to receiver group
   Treatment treatment = Treatment::kDrop;
-  Impairment impairment = {};  // for kImpair; the rate is per node
+  Impairment impairment = {};         // for kImpair; the rate is per node
+  std::optional<GroupId> store = {};  // for kForget: the end that forgets, whose own gate does nothing
   // It drops or rejects, or it reaches Plan::threshold together with the impairments that are active at its start.
   bool partitions = true;
 

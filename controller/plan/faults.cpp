@@ -81,6 +81,12 @@ Status resolve_sides(const PlanInput& input, PhaseTargets& targets, ResolvedFaul
     sides.push_back(std::move(side.nodes));
     resolved.places.push_back(std::move(side.places));
   }
+  if (const Node* const server = input.cluster.find_node(fault.server)) {
+    const auto id = static_cast<NodeId>(server - input.cluster.nodes.data());
+    sides.front().erase(id);
+    sides.push_back({id});
+    resolved.places.emplace_back();
+  }
   // The packets between a pod and a name server on its own node pass no gate.
   if (fault.kind == FaultKind::kDns && input.cluster.workload_traits().routes_requests) {
     return fail(RefusalCode::kFaultNotEnforceable,
@@ -127,6 +133,7 @@ Result<Window> window_of(const Fault& fault, std::size_t index, const std::vecto
     }
     window.until = last->until;
   }
+  if (!fault.server.empty()) window.until = phase.until;
   if (fault.failover && window.until + fault.failover->lingers() > phase.until) {
     return fail(RefusalCode::kWrongTiming,
                 "{}: phase '{}' ends before the old answer for the store's name has expired; make it {} longer than "
@@ -215,8 +222,9 @@ std::vector<PlannedFault> describe_faults(const PlanInput& input, const std::vec
     planned.packets = !planned.processes || fault.kind == FaultKind::kZoneDown;
     planned.window = resolved.window;
     planned.impact = resolved.impact;
-    if (fault.failover) planned.lingers = fault.failover->lingers();
-    if (!fault.inside) planned.sides = resolved.sides;
+    if (fault.failover)
+      planned.outage = fault.lasts.value_or(resolved.window.until - resolved.window.from) + fault.failover->lingers();
+    if (!fault.inside || resolved.sides.size() > 1) planned.sides = resolved.sides;
     for (const NodeSet& side : resolved.sides) planned.nodes.insert(side.begin(), side.end());
     for (const Impairment& impairment : fault.impairments) {
       for (const std::string& key : requested_keys(impairment)) add_once(planned.requests, key);

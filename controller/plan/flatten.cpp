@@ -293,6 +293,14 @@ Result<std::vector<FaultSegment>> flatten(const std::vector<FaultDemand>& demand
   std::vector<FaultSegment> segments;
   add_drops_or_rejects(demands, Treatment::kDrop, segments);
   add_drops_or_rejects(demands, Treatment::kReject, segments);
+  for (const FaultDemand& demand : demands) {
+    if (demand.treatment != Treatment::kForget) continue;
+    segments.push_back({.window = demand.window,
+                        .scope = demand.scope,
+                        .treatment = Treatment::kForget,
+                        .away = *demand.fault->lasts,
+                        .resets = demand.fault->failover->resets_connections});
+  }
   ZQ_RETURN_IF_ERROR(Impairments(demands, cut_windows(segments), table).add_to(segments));
   return segments;
 }

@@ -126,9 +126,16 @@ Impact impact_on_packets(const Cluster& cluster, const ResolvedFault& resolved) 
   return impact;
 }
 
+// Its clients go on, and have to recover. An [[external]] is on no side.
+Impact impact_of_failover(const ResolvedFault& resolved) {
+  const NodeSet server = resolved.sides.size() > 1 ? resolved.sides.back() : NodeSet();
+  return {.degraded = server, .harmed = server, .cut = server, .is_partial = true};
+}
+
 }  // namespace
 
 Impact impact_of(const Cluster& cluster, const ResolvedFault& resolved) {
+  if (!resolved.fault->server.empty()) return impact_of_failover(resolved);
   return resolved.fault->of_processes() ? impact_on_processes(cluster, resolved) : impact_on_packets(cluster, resolved);
 }
 

@@ -90,6 +90,11 @@ class ScheduleMaker {
                   kMaxSegments);
     }
     const bool at_sender = plan_.has_agent(from);
+    const auto add_entry = [&](GroupId group, ScheduleEntry entry) {
+      if (std::ranges::contains(demands, group, &FaultDemand::store))
+        std::erase_if(entry.segments, [](const FaultSegment& each) { return each.treatment == Treatment::kForget; });
+      if (!entry.segments.empty()) entries_[group].push_back(std::move(entry));
+    };
     if (at_sender) add_entry(from, {Direction::kEgress, to, all});
     if (plan_.has_agent(to)) {
       add_entry(to, {Direction::kIngress, from, at_sender ? segments_at_receiver(all) : all});
@@ -113,10 +118,6 @@ class ScheduleMaker {
   }
 
  private:
-  void add_entry(GroupId group, ScheduleEntry entry) {
-    if (!entry.segments.empty()) entries_[group].push_back(std::move(entry));
-  }
-
   [[nodiscard]] Status check_queues(GroupId group) const {
     std::set<std::tuple<Direction, GroupId, std::size_t>> queues;
     for (const ScheduleEntry& entry : entries_[group]) {

@@ -94,7 +94,7 @@ struct PlannedFault {
   std::vector<NodeSet> sides = {};
   Impact impact = {};
   std::set<std::string> lost = {}, degraded = {};  // the client_names() of those of `impact`
-  Nanos lingers{};                                 // see Failover
+  Nanos outage{};                                  // see RecordedFault::outage_ns
 
   [[nodiscard]] bool is_of_dns() const { return kind == "dns"; }
 };

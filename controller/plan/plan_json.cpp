@@ -45,6 +45,8 @@ json segment_json(const FaultSegment& segment) {
   }
   object["treatment"] = to_string(segment.treatment);
   if (segment.treatment == Treatment::kImpair) object["impairment"] = segment.impairment;
+  if (segment.treatment == Treatment::kForget)
+    object.update({{"away_ns", segment.away.count()}, {"resets", segment.resets}});
   if (segment.to_many) object["to_many"] = true;
   return object;
 }

@@ -19,7 +19,7 @@ RecordedFault record_fault(const PlannedFault& fault, const Cluster& cluster) {
                          .lost = fault.lost,
                          .is_partial = fault.impact.is_partial,
                          .degraded = fault.degraded,
-                         .lingers_ns = fault.lingers.count()};
+                         .outage_ns = fault.outage.count()};
   for (const NodeSet& side : fault.sides) recorded.sides.push_back(names_in_plan(cluster, side));
   return recorded;
 }

@@ -9,9 +9,10 @@ bool can_end_early(const Plan& plan, Nanos now, bool with_impairments) {
   if (plan.phases.size() < 3 || !plan.disconnected.empty()) return false;
   const PlannedPhase& last = plan.phases[plan.phases.size() - 2];
   const auto steady = [&](const FaultSegment* segment) {
-    return segment->window.until <= now || (segment->window.from <= now && segment->window.until == last.until &&
-                                            (with_impairments || segment->treatment != Treatment::kImpair) &&
-                                            segment->period == Nanos{0} && segment->scope.everything());
+    return segment->window.until <= now ||
+           (segment->window.from <= now && segment->window.until == last.until &&
+            (with_impairments || segment->treatment != Treatment::kImpair) && segment->period == Nanos{0} &&
+            (segment->scope.everything() || segment->treatment == Treatment::kForget));
   };
   const auto begun = [&](const auto& step) {
     return step.at <= now && (step.undo_at <= now || step.undo_at == last.until);

@@ -23,10 +23,11 @@ Status add_zone_hooks(const Cluster& cluster, const PlannedFault& fault, Plan& p
 }
 
 Status require_failovers(const Cluster& cluster, const ResolvedFault& fault, const std::set<std::string>& zones,
-                         const Plan& plan) {
+                         const std::vector<ResolvedFault>& faults, const Plan& plan) {
   const bool runs_hooks = fault.fault->runs_zone_hooks;
   for (const External& part : cluster.externals) {
-    if (!part.fails_over || !zones.contains(part.zone)) continue;
+    const auto imitates_it = [&](const ResolvedFault& other) { return other.fault->server == part.name; };
+    if (!part.fails_over || !zones.contains(part.zone) || std::ranges::any_of(faults, imitates_it)) continue;
     if (runs_hooks && is_covered_by_hook(cluster, plan, part.zone, part.addresses, part.kind)) continue;
     return fail(RefusalCode::kProviderNotTold, "the provider of '{}' would not notice the loss of zone {}, {}",
                 part.name, part.zone,
@@ -45,7 +46,7 @@ Status plan_zone_hooks(const Cluster& cluster, const std::vector<ResolvedFault>&
     if (faults[i].fault->runs_zone_hooks) ZQ_RETURN_IF_ERROR(add_zone_hooks(cluster, planned, plan));
     for (std::size_t side = 0; side < faults[i].sides.size(); ++side) {
       if (!std::ranges::includes(planned.impact.lost, faults[i].sides[side])) continue;
-      ZQ_RETURN_IF_ERROR(require_failovers(cluster, faults[i], faults[i].places[side].zones, plan));
+      ZQ_RETURN_IF_ERROR(require_failovers(cluster, faults[i], faults[i].places[side].zones, faults, plan));
     }
   }
   return {};

@@ -60,7 +60,7 @@ Status declare_addresses(const std::map<std::string, std::string>& zones, Cluste
       return fail(ErrorCode::kInput, "cannot place {}: cluster '{}' has no zone '{}'{}", address, cluster.name, zone,
                   nearest_hint(zone, known, "it has"));
     }
-    const std::string name = is_excluded ? "excluded" : plain_name(address, NameRule::kPlain);
+    const std::string name = plain_name(address, NameRule::kPlain);
     External external{.name = unused_name(name, NameRule::kPlain, names_of(cluster.externals)),
                       .zone = is_excluded ? "" : zone};
     // Hosts in different zones may call each other, which no agent would see.

@@ -312,6 +312,7 @@ class FaultPhases {
     if (!can_end_early(plan_, run_.clock.now() - fault_.at, with_impairments)) return {};
     const std::vector<ServiceStage> stages = planned_stages(plan_, fault_.at);
     const ServiceStage& stage = stages[stages.size() - 2];
+    if (!stage.tests_survival()) return {};
     // Only the whole phase can decide an expectation or a restart, or show what a provider's reaction does.
     const bool may_pass = written.until_steady && run_.experiment.expectations.empty() &&
                           !run_.experiment.expects_restarts && plan_.zone_hooks.empty();

@@ -85,7 +85,10 @@ class Platform {
   [[nodiscard]] virtual bool has(const Cluster& cluster) const = 0;
 
   // Returns lines about what it has chosen for the user, which no file shows.
-  [[nodiscard]] virtual std::vector<std::string> describe_choices(const Cluster& /*cluster*/) const { return {}; }
+  [[nodiscard]] virtual std::vector<std::string> describe_choices(const Cluster& /*cluster*/,
+                                                                  bool /*has_managed_stores*/) const {
+    return {};
+  }
   // Returns why a command can change more than a testbed, although the cluster is on this machine. Each is a sentence
   // without a period.
   [[nodiscard]] virtual std::vector<std::string> describe_exposure(const Cluster& /*cluster*/) const { return {}; }

@@ -39,7 +39,7 @@ lasts = "5s"
 )toml";
 // The cluster's limits still decide on the quorum.
 constexpr const char* kAfterFault = R"toml(limits.quorum_loss = true
-{churn}verify.service_paths = true
+{churn}verify.service_paths = {paths}
 verify.zone_rules = true
 {steady}
 [[phase]]
@@ -248,7 +248,7 @@ class StepWriter {
       for (const std::string& place : places) {
         if (!fault.is_directed) std::erase(others, place);  // each link is tested once
         for (const std::string& other : others) {
-          if (other != place) ZQ_RETURN_IF_ERROR(add_step(fault, {place, fault.name, fault.event, other}));
+          if (other != place) ZQ_RETURN_IF_ERROR(add_steps(fault, {place, fault.name, fault.event, other}));
         }
       }
     }
@@ -256,43 +256,68 @@ class StepWriter {
   }
 
   Result<std::vector<SurviveStep>> write_failovers() {
-    ZQ_TRY(const std::vector<FailoverCase> cases, failover_cases(spec_, facts_.found.stores));
+    ZQ_TRY(const std::vector<FailoverCase> cases, failover_cases(*spec_.failover, spec_.faults, facts_.found.stores));
     for (const FailoverCase& each : cases) ZQ_RETURN_IF_ERROR(add_failover(each));
     return std::move(steps_);
   }
 
  private:
   Status add_failover(const FailoverCase& each) {
-    SurviveStep step{each.of};
+    SurviveStep& step = steps_.emplace_back(SurviveStep{each.of});
     step.is_optional = each.fault.is_optional;
-    ZQ_TRY(const double seconds, seconds_for_requests(cluster_, spec_, ""));
-    const std::string store = "node:" + each.store.node;
-    ZoneFaultFrame frame = frame_of(step, store, store, seconds);
-    frame.values.insert({{ZoneFault::kStore, store}, {ZoneFault::kAway, format_duration(each.away)}});
-    ZQ_TRY(step.experiment, each.fault.experiment(frame));
-    step.experiment.path = spec_.name_for(step) + ".toml";
-    for (const Fault* const fault : step.experiment.failovers()) {
-      if (!can_happen_to(*fault->failover, each.store)) return {};
-      if (fault->failover->moves_name) step.why_not = each.store.facts.why_name_stays;
-    }
+    step.why_not = each.why_not;
     if (!step.why_not.empty() && !step.is_optional)
       return fail(ErrorCode::kInput, "cannot move the name of {}: {}", step.place, step.why_not);
-    steps_.push_back(std::move(step));
+    if (!step.why_not.empty()) return {};
+    ZQ_TRY(const double seconds, seconds_for_requests(cluster_, spec_, ""));
+    ZoneFaultFrame frame = frame_of(step, "", "", seconds);
+    frame.values.merge(each.values());
+    // Only a copy keeps the old connections lost after the heal, so a real store is judged before it.
+    if (each.store.is_real) frame.failovers = each.added;
+    ZQ_TRY(step.experiment, (each.store.is_real ? ZoneFault::none() : each.fault).experiment(frame));
+    step.experiment.path = spec_.name_for(step) + ".toml";
     return {};
   }
 
-  Status add_step(const ZoneFault& fault, const ZoneCase& of) {
-    ZQ_TRY(const std::string lost, nodes_to_lose(cluster_, spec_, of.place, facts_.control));
+  [[nodiscard]] std::vector<UsedStore> managed_stores_in(const std::string& place) const {
+    std::vector<UsedStore> stores = facts_.found.stores;
+    std::erase_if(stores, [&](const UsedStore& store) {
+      const Zone& zone = *std::ranges::find(cluster_.zones, zone_of_store(cluster_, store), &Zone::name);
+      return (spec_.regions ? zone.region : zone.name) != place;
+    });
+    return stores;
+  }
+
+  Status add_steps(const ZoneFault& fault, const ZoneCase& of) {
+    ZQ_TRY(std::string lost, nodes_to_lose(cluster_, spec_, of.place, facts_.control));
     ZQ_TRY(const std::string other,
            of.other.empty() ? lost : nodes_to_lose(cluster_, {.regions = spec_.regions}, of.other, facts_.control));
     if (lost.empty() || other.empty()) return {};
+    const std::vector<UsedStore> managed = fault.fails_over ? managed_stores_in(of.place) : std::vector<UsedStore>();
+    if (managed.empty()) return add_step(fault, {of, {}}, lost, other);
+    for (const UsedStore& store : managed) {
+      if (cluster_.find_node(store.node) != nullptr) lost = fmt::format("({} & !node:{})", lost, store.node);
+    }
+    ZQ_TRY(const Selector rest, Selector::parse(lost, {}));
+    ZQ_TRY(const NodeSet nodes, rest.resolve(cluster_, {}, nullptr));
+    ZQ_TRY(const std::vector<ZoneFailover> failovers, zone_failovers(spec_, of, managed));
+    for (const ZoneFailover& each : failovers)
+      ZQ_RETURN_IF_ERROR(add_step(nodes.empty() ? ZoneFault::none() : fault, each, lost, other));
+    return {};
+  }
+
+  Status add_step(const ZoneFault& fault, const ZoneFailover& each, const std::string& lost, const std::string& other) {
+    const ZoneCase& of = each.of;
     SurviveStep& step = steps_.emplace_back(SurviveStep{of});
     step.is_optional = fault.is_optional;
+    step.why_not = each.why_not;
+    if (!step.why_not.empty()) return {};
     step.is_timed_by_failover = fault.uses(ZoneFault::kFailover);
     const auto accepts = [&](const ServiceSpec& service) { return reason_to_accept(service, of) != nullptr; };
     step.outlasts_failure = cluster_.services.size() > 1 && std::ranges::any_of(cluster_.services, accepts);
     ZQ_TRY(const double seconds, seconds_for_requests(cluster_, spec_, of.place));
     ZoneFaultFrame frame = frame_of(step, lost, other, seconds);
+    frame.failovers = each.added;
     if (fault.uses(ZoneFault::kInstance) && frame.instances.empty()) {
       step.why_not = fmt::format(
           "no application has two instances outside the {}; name what may restart as a [[system]] of kind \"{}\"",
@@ -314,6 +339,7 @@ class StepWriter {
                                         double seconds) const {
     const bool may_end_early = !spec_.measure && !facts_.has_fixed_lengths;
     std::string title = fmt::format("{} {} {}", step.event, spec_.noun_of(step), step.where());
+    if (!step.stores.empty()) title += fmt::format(", with a failover of {} ({})", join_and(step.stores), step.label);
     title.front() = absl::ascii_toupper(static_cast<unsigned char>(title.front()));
     const double sample = std::max(seconds, to_seconds(spec_.measure.value_or(kLeastTimeToMeasure)));
     const double after = std::max(seconds, to_seconds(spec_.measure.value_or(kTimeToMeasureHeal)));
@@ -328,6 +354,7 @@ class StepWriter {
                               fmt::arg("replacements", spec_.replacements ? "expects_replacements = true" : "")),
         .after = fmt::format(fmt::runtime(kAfterFault), fmt::arg("steady", survive_steady_table(cluster_)),
                              fmt::arg("churn", survive_churn_key(cluster_)), fmt::arg("after", after),
+                             fmt::arg("paths", !spec_.failover),
                              fmt::arg("until", may_end_early ? "until = \"steady\"" : "")),
         .length = survive_length(cluster_, spec_, lost, seconds),
         .may_end_early = may_end_early && !step.outlasts_failure};
@@ -339,10 +366,25 @@ class StepWriter {
   std::vector<SurviveStep> steps_;
 };
 
+Result<std::vector<SurviveStep>> failover_steps(const Cluster& cluster, const SurviveSpec& spec,
+                                                const StepFacts& facts) {
+  ZQ_TRY(std::vector<SurviveStep> steps, StepWriter(cluster, spec, facts).write_failovers());
+  if (facts.found.stores.empty() || std::ranges::contains(steps, "", &SurviveStep::why_not)) return steps;
+  std::vector<std::string> stores;
+  for (const UsedStore& store : facts.found.stores) {
+    const auto step = std::ranges::find(steps, store.name, &SurviveStep::place);
+    const StoreProtocol protocol = store.facts.value_or(ServerFacts()).protocol;
+    stores.push_back(fmt::format("{} ({})", store.name, step != steps.end() ? step->why_not : to_string(protocol)));
+  }
+  return fail(ErrorCode::kInput, "none of the chosen failovers applies to {}; omit --fault and --like",
+              join_or(stores));
+}
+
 }  // namespace
 
 Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const SurviveSpec& spec,
                                                const StepFacts& facts) {
+  if (spec.failover) return failover_steps(cluster, spec, facts);
   const bool has_workloads = cluster.has_own_apps();
   if (spec.replacements && !has_workloads)
     return fail(ErrorCode::kInput, "cannot wait for replacements: there is no workload; name a namespace or a group");
@@ -359,17 +401,6 @@ Result<std::vector<SurviveStep>> survive_steps(const Cluster& cluster, const Sur
   if (!steps.empty()) return steps;
   return fail(ErrorCode::kInput, "cannot lose a {}: cluster '{}' has no worker with an agent; install the agents",
               spec.level(), cluster.name);
-}
-
-Result<std::vector<SurviveStep>> failover_steps(const Cluster& cluster, const SurviveSpec& spec,
-                                                const StepFacts& facts) {
-  ZQ_TRY(std::vector<SurviveStep> steps, StepWriter(cluster, spec, facts).write_failovers());
-  if (std::ranges::contains(steps, "", &SurviveStep::why_not)) return steps;
-  std::vector<std::string> stores;
-  for (const UsedStore& store : facts.found.stores)
-    stores.push_back(fmt::format("{} ({})", store.name, to_string(store.facts.protocol)));
-  return fail(ErrorCode::kInput, "none of the chosen failovers applies to {}; omit --fault and --like",
-              join_or(stores));
 }
 
 const std::string* reason_to_accept(const ServiceSpec& service, const ZoneCase& of) {

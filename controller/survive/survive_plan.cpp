@@ -10,6 +10,7 @@
 #include "controller/plan/zone_hooks.h"
 #include "controller/run/offline_plan.h"
 #include "controller/run/service_uses.h"
+#include "controller/survive/failover/store_search.h"
 #include "controller/survive/zone_fault.h"
 #include "results/records/roles.h"
 #include "results/store/recorded_run.h"
@@ -79,11 +80,25 @@ std::string describe_left_out(const SurvivePlan& plan) {
   std::vector<std::string> faults;
   std::string text;
   for (const SurviveStep& step : plan.steps) {
-    if (step.why_not.empty() || contains(faults, step.fault)) continue;
-    faults.push_back(step.fault);
-    text += fmt::format("Not run: {} ({})\n", step.fault, step.why_not);
+    const std::string& name = step.failover.empty() ? step.fault : step.failover;
+    if (step.why_not.empty() || contains(faults, name)) continue;
+    faults.push_back(name);
+    text += fmt::format("Not run: {} ({})\n", name, step.why_not);
   }
   return text;
+}
+
+std::string describe_real_stores(const SurvivePlan& plan) {
+  std::vector<std::string> names;
+  for (const UsedStore& store : plan.facts.found.stores) {
+    if (store.is_real) names.push_back(store.name);
+  }
+  if (names.empty()) return "";
+  return fmt::format(
+      "Nothing is changed in {0}. But ALL programs on these nodes lose their connections to {0}, also those of other "
+      "namespaces. A transaction that is cut holds its locks there until the next packet of its connection, which "
+      "resets that end. The heal resets the other.\n",
+      join_and(names));
 }
 
 // Instances can elect a leader through anything that they share, even a server that is never lost. So there may be
@@ -123,7 +138,7 @@ SurviveAnswer only_fault(const std::string& fault, SurviveAnswer answer) {
 }
 
 std::size_t position_of(const SurvivePlan& plan, const ZoneCase& of) {
-  const auto is_it = [&](const SurviveStep& step) { return step.fault == of.fault && step.where() == of.where(); };
+  const auto is_it = [&](const SurviveStep& step) { return plan.spec.name_for(step) == plan.spec.name_for(of); };
   return static_cast<std::size_t>(std::ranges::find_if(plan.steps, is_it) - plan.steps.begin());
 }
 
@@ -179,6 +194,7 @@ std::string describe_survive_clients(const Cluster& cluster, Nanos length) {
 }  // namespace
 
 Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster, const LiveReading* reading) {
+  if (plan.steps.empty()) return describe_failovers(cluster);
   std::string text = fmt::format("{} of each of these on {}:\n", plural(plan.repeat, "run"), cluster.name);
   std::optional<Error> refusal;
   Nanos length{}, longest{}, prolonged{};
@@ -207,10 +223,10 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
     }
   }
   if (refusal) return std::unexpected(*std::move(refusal));
-  text += describe_left_out(plan);
+  text += describe_left_out(plan) + describe_real_stores(plan);
   for (const auto& [what, why] : cluster.not_judged) text += fmt::format("Not judged: {} ({})\n", what, why);
   const auto may_lead = [](const SystemSpec& system) { return system.kind != kApplicationKind; };
-  if (!plan.compares && std::ranges::any_of(cluster.systems, may_lead))
+  if (!plan.compares && !plan.spec.failover && std::ranges::any_of(cluster.systems, may_lead))
     text += "If none hits the leader of a system, the one that then has it is repeated.\n";
   if (prolonged > Nanos{})
     text += fmt::format("If a survivor still needs a lost zone, that loss is repeated for {}.\n",
@@ -262,7 +278,7 @@ SeriesPlan::ChooseRuns further_steps(SurvivePlan& plan, const Store& store, Prin
              const RunSeries& series, const SeriesEntry& last) mutable -> Result<ExtraRuns> {
     const std::string& fault = plan.steps[last.position].fault;
     ZQ_TRY(const SurviveAnswer answer, read_answer(plan, series, store).transform(std::bind_front(only_fault, fault)));
-    if (!answer.have_all_passed()) return ExtraRuns();
+    if (!answer.have_all_passed() || plan.spec.failover) return ExtraRuns();
     const auto again = [&](const std::function<bool(const SeriesEntry&)>& is_meant, bool need_new_testbed) {
       ExtraRuns extra{.need_new_testbed = need_new_testbed};
       for (std::size_t i = 0; i < series.entries().size(); ++i) {
@@ -296,7 +312,7 @@ SeriesEntry entry_of_step(const SurvivePlan& plan, std::size_t position, RunRequ
   SeriesEntry entry{.request = std::move(request), .position = position, .is_optional = step.is_optional};
   if (plan.compares) return entry;
   // Each failover gets a testbed of its own.
-  entry.group = plan.spec.failover ? step.experiment.path : step.fault;
+  entry.group = !step.experiment.failovers().empty() ? step.experiment.path : step.fault;
   entry.may_spread = !may_have_leaders(cluster);
   for (std::size_t earlier = 0; earlier < position && step.is_timed_by_failover; ++earlier) {
     if (plan.steps[earlier].fault == ZoneCase::kIsolate && plan.steps[earlier].place == step.place)
@@ -360,7 +376,7 @@ Result<SurviveAnswer> read_answer(const SurvivePlan& plan, const RunSeries& seri
   ZQ_RETURN_IF_ERROR(complete_answer(plan.cluster, answer));
   answer.not_judged.insert_range(plan.facts.found.left_out);
   for (const UsedStore& used : plan.facts.found.stores) {
-    if (!std::ranges::contains(plan.steps, used.name, &SurviveStep::place))
+    if (plan.spec.failover && !std::ranges::contains(plan.steps, used.name, &SurviveStep::place))
       answer.not_judged[used.name] = "none of the chosen failovers applies to it";
   }
   return answer;

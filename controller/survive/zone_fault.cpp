@@ -67,6 +67,16 @@ void repeat_for_instances(TomlList& faults, const std::vector<ZoneFaultFrame::In
   }
 }
 
+void add_failovers(const AddedFailovers& failovers, TomlValue& phase) {
+  if (failovers.faults.empty()) return;
+  const Position at = phase.position;
+  overlay(phase, {at, TomlEntries{{"fault", at, {at, failovers.faults}}}});
+  for (const char* const key : {"lasts", "shorten_to"}) {
+    if (auto* const length = member_as<std::string>(phase, key))
+      *length += fmt::format(" + {:g}s", to_seconds(failovers.outage));
+  }
+}
+
 Result<ZoneFault> load_zone_fault(const std::string& path, FaultFamily family) {
   const FamilyTerms terms = terms_of(family);
   ZQ_RETURN_IF_ERROR(check_trusted(path));
@@ -84,6 +94,7 @@ Result<ZoneFault> load_zone_fault(const std::string& path, FaultFamily family) {
   } else {
     fault.event = root.optional_text("event", "words like \"the loss of\"");
     if (fault.event.empty()) fault.event = "the fault " + fault.name + " in";
+    fault.fails_over = root.boolean("fails_over").value_or(false);
   }
   fault.rank = root.integer("rank", {1, 1000}).value_or(0);
   fault.is_directed = root.boolean("directed").value_or(false);
@@ -94,9 +105,11 @@ Result<ZoneFault> load_zone_fault(const std::string& path, FaultFamily family) {
       !fault.uses(terms.placeholder))
     report.add(root.position(), "a {} needs a [[phase]] with a [[phase.fault]] on {{{}}}; see `zonequake help {}`",
                terms.noun, terms.placeholder, terms.help);
+  if (family == FaultFamily::kOfStore && phases.size() > 1)
+    report.add(phases[1].position(), "a failover has only one [[phase]]");
   ZQ_RETURN_IF_ERROR(report.status());
   for (const char* const key :
-       {family == FaultFamily::kOfStore ? "label" : "event", "rank", "directed", "source", "resembles"})
+       {family == FaultFamily::kOfStore ? "label" : "event", "rank", "directed", "fails_over", "source", "resembles"})
     erase_member(fault.document, key);
   return fault;
 }
@@ -123,6 +136,20 @@ Result<std::vector<ZoneFault>> zone_faults_named(const std::string& name, FaultF
 
 }  // namespace
 
+ZoneFault ZoneFault::none() {
+  ZoneFault fault;
+  fault.text = "[[phase]]\nname = \"fault\"\nuntil = \"steady\"\n";
+  fault.document = parse_toml(fault.text, kFramePath).value();
+  return fault;
+}
+
+TomlList ZoneFault::faults_with(const PlaceholderValues& values) const {
+  TomlValue phase = member_as<TomlList>(document, "phase")->front();
+  fill_placeholders(phase, values);
+  const TomlList* const faults = member_as<TomlList>(phase, "fault");
+  return faults == nullptr ? TomlList() : *faults;
+}
+
 bool ZoneFault::uses(std::string_view placeholder) const { return has_placeholder(document, placeholder); }
 
 Result<Experiment> ZoneFault::experiment(const ZoneFaultFrame& frame) const {
@@ -135,6 +162,7 @@ Result<Experiment> ZoneFault::experiment(const ZoneFaultFrame& frame) const {
     if (!frame.may_end_early && until != nullptr && *until == "steady") erase_member(phase, "until");
     if (auto* const faults = member_as<TomlList>(phase, "fault")) repeat_for_instances(*faults, frame.instances);
   }
+  add_failovers(frame.failovers, member_as<TomlList>(own, "phase")->front());
   ZQ_TRY(TomlValue whole, parse_toml(frame.before, kFramePath));
   ZQ_TRY(const TomlValue after, parse_toml(frame.after, kFramePath));
   overlay(whole, own);

@@ -8,6 +8,12 @@
 
 namespace zq {
 
+// Failovers that begin with the first phase of another fault.
+struct AddedFailovers {
+  TomlList faults = {};  // as [[phase.fault]] tables
+  Nanos outage{};        // until the time to recover begins; the phase gets that much longer
+};
+
 // What `survive` adds to a zone fault for one step.
 struct ZoneFaultFrame {
   // One that a fault with {instance} restarts.
@@ -21,6 +27,7 @@ struct ZoneFaultFrame {
   // without `lasts`.
   std::string before, after, length;
   bool may_end_early = true;  // otherwise the phases lose their `until = "steady"`
+  AddedFailovers failovers = {};
 };
 
 struct ZoneFault {
@@ -38,11 +45,17 @@ struct ZoneFault {
   std::string label;         // see ZoneCase::label
   unsigned rank = 0;         // its place in `all`, from 1; 0 = it is not part of that
   bool is_directed = false;  // with {other}, each direction of a link has a step
+  bool fails_over = false;   // it makes a provider fail over the managed stores of the zone
   std::string text;
   TomlValue document;        // without the keys that only describe it
   bool is_optional = false;  // only `all` has chosen it, so it is left out where it cannot run
 
+  // Returns one whose only phase has no fault, and may end early. It is for ZoneFaultFrame::failovers alone.
+  [[nodiscard]] static ZoneFault none();
+
   [[nodiscard]] bool uses(std::string_view placeholder) const;
+  // Returns the [[phase.fault]] tables of its first phase.
+  [[nodiscard]] TomlList faults_with(const PlaceholderValues& values) const;
   // Errors are those of parse_experiment(), with positions in the fault's file.
   [[nodiscard]] Result<Experiment> experiment(const ZoneFaultFrame& frame) const;
 };

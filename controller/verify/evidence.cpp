@@ -147,7 +147,7 @@ bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries, const
   });
 }
 
-// External addresses and pods send no path probes, and few nodes are name servers.
+// External addresses and pods send no path probes, few nodes are name servers, and a store only answers.
 bool may_be_idle(const Plan& plan, const BoundarySegment& boundary, const RuleCounters& seen) {
   const auto is_its_dns_fault = [&](const PlannedFault& fault) {
     return fault.is_of_dns() && fault.window.from <= boundary.window.from &&
@@ -155,6 +155,7 @@ bool may_be_idle(const Plan& plan, const BoundarySegment& boundary, const RuleCo
   };
   const Scope& scope = seen.segment->scope;
   return plan.is_external(std::max(boundary.from, boundary.to)) || scope.pod_set != 0 ||
+         seen.segment->treatment == Treatment::kForget ||
          (std::ranges::count(scope.source_ports, kDnsPort, &PortRange::first) > 0 &&
           std::ranges::any_of(plan.faults, is_its_dns_fault));
 }

@@ -29,10 +29,10 @@ Nanos length_of_faults(const RecordedRun& recorded) {
   for (const ServiceStage& stage : stages) {
     if (stage.has_fault) length = stage.until - stages.front().from;
   }
-  // The stages of a failover go on until the old answer for the store's name has expired.
-  for (const RecordedFault& fault : recorded.plan.faults) {
-    if (fault.lingers_ns > 0) length = std::min(length, Nanos{fault.until_ns});
-  }
+  if (std::ranges::contains(recorded.plan.faults, 0, &RecordedFault::outage_ns)) return length;
+  // The stages of a failover go on after the store is back.
+  for (const RecordedFault& fault : recorded.plan.faults)
+    length = std::min({length, Nanos{fault.until_ns}, Nanos{fault.from_ns + fault.outage_ns}});
   return length;
 }
 

@@ -9,10 +9,10 @@ namespace zq {
 
 ZQ_MEMBERS(SurviveAnswer, spec, cluster, services, workloads, steps, ended, ended_by, cluster_file, zones, skipped,
            untried, never_restarted, not_judged, placed, spared_entries)
-ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes, failover)
+ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes, failover, managed)
 ZQ_MEMBERS(FailoverSpec, stores, providers, away)
 ZQ_MEMBERS(TestedWorkload, name, services, is_shared, has_own_requests)
-ZQ_MEMBERS(ZoneCase, place, fault, event, other, label, like)
+ZQ_MEMBERS(ZoneCase, place, fault, event, other, label, like, has_real_store, failover, stores)
 
 // ZQ_MEMBERS cannot bind a struct that adds members to a base. The `id` differs from file to file.
 static void copy_members(MemberJson& json, StepResult& step) {  // NOLINT(misc-use-anonymous-namespace): found by ADL

@@ -44,7 +44,7 @@ std::set<std::string> SurviveAnswer::entries_to_lose() const {
 std::vector<const StepResult*> SurviveAnswer::steps_with_waiting() const {
   std::map<std::string, const StepResult*> last;
   for (const StepResult& step : steps) {
-    if (step.fault == ZoneCase::kIsolate) last[step.place] = &step;
+    if (step.fault == ZoneCase::kIsolate) last[step.place + " " + step.failover] = &step;
   }
   std::vector<const StepResult*> found;
   for (const auto& [place, step] : last) {

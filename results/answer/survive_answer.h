@@ -60,7 +60,7 @@ struct SurviveAnswer {
   [[nodiscard]] std::vector<std::string> faults() const;
   // Returns the spared entry points that no run has shown to be balancers.
   [[nodiscard]] std::set<std::string> entries_to_lose() const;
-  // Returns the last runs of `isolate` in each place, if a program did nothing but wait in them.
+  // Returns the last runs of `isolate` in each place and with each failover, if a program did nothing but wait in them.
   [[nodiscard]] std::vector<const StepResult*> steps_with_waiting() const;
   // Returns the services that no workload answers for.
   [[nodiscard]] std::vector<std::string> services_without_workload() const;

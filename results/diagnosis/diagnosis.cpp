@@ -254,7 +254,8 @@ std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
   std::ranges::move(diagnose_restarts(recorded), std::back_inserter(diagnoses));
   for (const AppResult& result : recorded.result.apps) {
     const auto missed = std::ranges::find_if(result.stages, [&](const AppStage& judged) {
-      return is_failure(judged.outcome) && (!judged.stage.has_fault || !recorded.plan.expects_outage);
+      return is_failure(judged.outcome) && !judged.stage.lacks_store &&
+             (!judged.stage.has_fault || !recorded.plan.expects_outage);
     });
     if (missed == result.stages.end() || !unexplained.contains(result.app.name)) continue;
     diagnoses.push_back(diagnose_scene(recorded, FailureScene::of(recorded, result.app, *missed)));

@@ -32,6 +32,9 @@ std::vector<Suspect> with_failover_suspects(const FailureScene& scene, const Rec
   for (const FailoverRecord& store : recorded.failovers) {
     const auto is_about_it = [&](const Suspect& suspect) { return suspect.peer.node == store.node; };
     for (Suspect& suspect : suspects) {
+      // The store is there again, so it needs no second instance.
+      if (is_about_it(suspect) && suspect.kind == CauseKind::kSingleZone)
+        suspect.kind = suspect.symptom == Symptom::kConnects ? CauseKind::kLostAddress : CauseKind::kDeadConnection;
       if (is_about_it(suspect) && store.failover.moves_name && suspect.kind == CauseKind::kLostAddress)
         suspect.kind = CauseKind::kOldAddress;
     }

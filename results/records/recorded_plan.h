@@ -27,7 +27,8 @@ struct RecordedFault {
   std::set<std::string> lost = {};  // the nodes whose clients and instances do not count; "" is the controller
   bool is_partial = false;
   std::set<std::string> degraded = {};  // the nodes whose clients do not count, although their instances do
-  std::int64_t lingers_ns = 0;          // the time to recover begins this long after `until_ns`; see Failover
+  // For a failover, the time from `from_ns` until the store is back and the old answer for its name has expired.
+  std::int64_t outage_ns = 0;
 };
 
 // A node fault or hook; see ProcessStep.

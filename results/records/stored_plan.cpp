@@ -40,7 +40,7 @@ static void list_keys(PlanKeys& keys, RecordedFault& fault) {
   keys.sparse("lost", fault.lost);
   keys.sparse("degraded", fault.degraded);
   keys.sparse("is_partial", fault.is_partial);
-  keys.sparse("lingers_ns", fault.lingers_ns);
+  keys.sparse("outage_ns", fault.outage_ns);
 }
 
 static void list_keys(PlanKeys& keys, StoredStep& step) {

@@ -9,7 +9,7 @@ ZQ_MEMBERS(RunResult, proofs, invariants, services, apps, scope)
 ZQ_MEMBERS(ScopeResult, findings, undeclared)
 
 ZQ_MEMBERS(RecordedFault, kind, phase, index, packets, processes, nodes, hit, requests, sides, from_ns, until_ns, lost,
-           is_partial, degraded, lingers_ns)
+           is_partial, degraded, outage_ns)
 ZQ_MEMBERS(RunFinding, code, text, node, phase, fault)
 
 // ZQ_MEMBERS cannot bind a struct that adds members to a base, nor private members.
@@ -35,7 +35,7 @@ ZQ_MEMBERS(Objective, recover_within, success, timeout, rejoin_within)
 ZQ_MEMBERS(PlannedClient, node, zone, fresh_rate, kept_rate, sessions)
 ZQ_MEMBERS(StageResult, stage, outcome, requests, failed, unknown, recovered_after, p99, miss, judged_from, judged,
            missed_at, failing, unobserved, outage, failing_sessions, sessions, hanging, uncounted)
-ZQ_MEMBERS(ServiceStage, from, until, has_fault, lost, is_undisturbed, degraded)
+ZQ_MEMBERS(ServiceStage, from, until, has_fault, lost, is_undisturbed, degraded, lacks_store)
 ZQ_MEMBERS(RequestCount, requests, failed)
 ZQ_MEMBERS(ClientGroup, zone, kept)
 

@@ -164,8 +164,7 @@ std::vector<Risk> find_risks(const RecordedRun& recorded) {
   std::set<Risk> risks = find_servers_apart(recorded);
   for (const ServiceStage& stage : stages) {
     const bool is_heal = !stage.has_fault && !stage.is_undisturbed && &stage == &stages.back();
-    // Nothing can work without a store that fails over.
-    if ((stage.lost.empty() || !recorded.failovers.empty()) && !is_heal) continue;
+    if ((stage.lost.empty() || stage.lacks_store) && !is_heal) continue;
     const auto scene = FailureScene::of_all_requests(recorded, stage, stage.until - (stage.until - stage.from) / 3);
     for (const LinkFacts& facts : scene.links) {
       if (is_heal && scene.has_never_returned(facts))

@@ -29,6 +29,7 @@
 #include "results/answer/stored_answer.h"
 #include "results/report/report.h"
 #include "results/report/services/answer_headline.h"
+#include "results/report/services/failover_answer.h"
 #include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
 #include "results/report/table.h"
@@ -187,7 +188,7 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
     // A failed store must not keep the recipients from their notice.
     if (const Status stored = put_answer(store, answer); !stored) text += stored.error().message + "\n";
     const Survival survival = Survival::load(store, answer).value_or(Survival());
-    SurvivalTable table = table_of_faults(survival);
+    SurvivalTable table = answer.spec.failover ? table_of_failovers(survival) : table_of_faults(survival);
     std::ranges::move(describe_doubts(answer), std::back_inserter(table.notes));
     // An earlier step may have moved a leader out of the way of the later ones.
     std::ranges::move(survival.scope().lines(), std::back_inserter(table.notes));

@@ -13,8 +13,10 @@
 #include "controller/cli/safety_arguments.h"
 #include "controller/plan/describe.h"
 #include "controller/plan/safety/limits.h"
+#include "controller/platforms/declarations.h"
 #include "controller/run/monitors/limit_guard.h"
 #include "controller/run/offline_plan.h"
+#include "controller/survive/failover/store_search.h"
 #include "controller/survive/survive_plan.h"
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/expression/label_check.h"
@@ -74,7 +76,9 @@ Status add_listed_experiments(PlannedGameDay& planned, GameDayExperiment listed)
     ZQ_TRY(Experiment experiment, load_experiment(path));
     return add_planned_experiment(planned, listed, std::move(experiment));
   }
-  ZQ_TRY(std::vector<SurviveStep> steps, referred_from(place, survive_steps(planned.cluster, *listed.survive)));
+  ZQ_TRY(const FoundStores stores, referred_from(place, declared_stores(planned.cluster, *listed.survive)));
+  ZQ_TRY(std::vector<SurviveStep> steps,
+         referred_from(place, survive_steps(planned.cluster, *listed.survive, {.found = stores})));
   for (SurviveStep& step : steps) {
     listed.run = listed.survive->name_for(step);
     const std::size_t index = planned.experiments.size();
@@ -83,8 +87,7 @@ Status add_listed_experiments(PlannedGameDay& planned, GameDayExperiment listed)
       if (!added && !step.is_optional) return added;
       if (!added) step.why_not = added.error().message;
     }
-    planned.steps.push_back(
-        {step, listed.survive->regions, listed.survive->accepts_probes, step.outlasts_failure, step.why_not});
+    planned.steps.push_back({step, *listed.survive, step.outlasts_failure, step.why_not});
     if (step.why_not.empty()) {
       planned.steps.back().experiment = index;
     } else {
@@ -119,6 +122,10 @@ BlastRadius blast_of_all(const std::vector<CatalogueEntry>& experiments, const C
 Result<Cluster> cluster_of_day(const GameDay& day, const ClusterLimits& flags) {
   ZQ_TRY(Cluster cluster, find_cluster(seen_from(day, day.cluster)));
   ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, flags));
+  for (const GameDayExperiment& listed : day.experiments) {
+    for (const std::string& address : undeclared_stores(cluster, listed.survive.value_or(SurviveSpec())))
+      ZQ_RETURN_IF_ERROR(declare_addresses({{address, kNeverLostZone}}, cluster));
+  }
   cluster.service_options.follows_customers =
       std::ranges::any_of(day.experiments, [](const GameDayExperiment& listed) { return listed.survive.has_value(); });
   ZQ_RETURN_IF_ERROR(add_workloads(cluster));
@@ -190,17 +197,18 @@ std::vector<SurviveAnswer> read_answers(const PlannedGameDay& planned, const Gam
   if (!std::ranges::equal(record.experiments, planned.day.experiments, {}, &GameDayExperimentRecord::name,
                           &GameDayExperiment::run))
     return {};
-  std::map<bool, SurviveAnswer> by_level;
+  std::map<std::string, SurviveAnswer, std::greater<>> by_level;
   for (const GameDayStep& step : planned.steps) {
-    SurviveAnswer& answer = by_level[step.regions];
-    answer.spec.regions = step.regions;
-    answer.spec.accepts_probes |= step.accepts_probes;
+    SurviveAnswer& answer = by_level[step.spec.level()];
+    answer.spec.regions = step.spec.regions;
+    answer.spec.failover = step.spec.failover;
+    answer.spec.accepts_probes |= step.spec.accepts_probes;
     const std::optional<RunId> run = step.experiment ? record.experiments[*step.experiment].run : std::nullopt;
     if (run && add_step_run(planned.cluster, step, store, *run, answer)) continue;
     answer.steps.emplace_back(StepResult{step}).why_not = step.why_not;
   }
   std::vector<SurviveAnswer> all;
-  for (auto& [regions, answer] : by_level) {
+  for (auto& [level, answer] : by_level) {
     if (complete_answer(planned.cluster, answer)) all.push_back(std::move(answer));
   }
   return all;

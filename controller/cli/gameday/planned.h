@@ -17,12 +17,12 @@
 
 namespace zq {
 
-// A step of an [[experiment]] with `survive`.
+// A step of an [[experiment]] with `survive` or `failover`.
 struct GameDayStep : ZoneCase {
-  bool regions = false, accepts_probes = false;  // see SurviveSpec
-  bool outlasts_failure = false;                 // see SurviveStep
-  std::string why_not = {};                      // likewise
-  std::optional<std::size_t> experiment = {};    // its index in the game day, unless it is left out
+  SurviveSpec spec = {};
+  bool outlasts_failure = false;               // see SurviveStep
+  std::string why_not = {};                    // likewise
+  std::optional<std::size_t> experiment = {};  // its index in the game day, unless it is left out
 };
 
 struct PlannedGameDay {
@@ -56,7 +56,7 @@ Result<PlannedGameDay> plan_game_day(const std::string& file, const ClusterLimit
 // Fails with kInput if the game day has future time windows, but none is long enough for its longest experiment.
 Status check_lengths(const PlannedGameDay& planned, std::chrono::sys_seconds now);
 
-// Returns the answers of the steps: one for zones and one for regions, if there are such steps. A step whose run
+// Returns the answers of the steps: one each for zones, regions and stores, if there are such steps. A step whose run
 // is missing or unreadable counts as not run.
 [[nodiscard]] std::vector<SurviveAnswer> read_answers(const PlannedGameDay& planned, const GameDayRecord& record,
                                                       const Store& store);

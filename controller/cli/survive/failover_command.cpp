@@ -45,23 +45,26 @@ void add_failover_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<FailoverArguments>();
   SurviveArguments& shared = arguments->shared;
   shared.spec.faults = {SurviveSpec::kAll};
-  CLI::App* command =
-      app.add_subcommand("failover", "Test whether a Compose project recovers when its stores fail over");
+  CLI::App* command = app.add_subcommand("failover", "Test whether an application recovers when its stores fail over");
   command->footer(
       "Exit code: 0 it recovers, 1 it does not, 2 undecided, 3 stopped, 64 refused.\n"
-      "It runs a copy of the project; see `zonequake help failover`. Examples:\n"
+      "It copies a Compose project; see `zonequake help failover`. Examples:\n"
       "sudo zonequake failover http://web:3000/orders\n"
-      "sudo zonequake failover --like aurora --away usual steps.toml");
+      "sudo zonequake failover --like aurora --away usual steps.toml\n"
+      "zonequake failover --namespace shop --store db.example.com http://web/orders");
   const auto add_list = [&](const char* name, std::vector<std::string>& values, const char* help) {
     return command->add_option(name, values, help)->delimiter(',')->allow_extra_args(false)->option_text("LIST");
   };
   command->add_option("url", shared.urls, "URLs as the containers would call them, or files of steps");
-  command->add_option("--cluster,-c", shared.cluster, "A cluster file with a [compose] table");
+  command->add_option("--cluster,-c", shared.cluster, "Cluster file, as of staging (default: the Compose project)");
+  add_context_option(*command);
+  add_workload_options(*command, shared.name_space, shared.group);
   shared.project.add_options(*command);
   command->get_option("--compose")->description("The project's file (default: as for docker compose); may be repeated");
   command->get_option("--exclude")->description("Leave this store out, or allow calls to this host; may be repeated");
   command->remove_option(command->get_option("--place"));
-  add_list("--store", arguments->spec.stores, "The services to fail over (default: the stores that the requests use)");
+  add_list("--store", arguments->spec.stores,
+           "Services, or DNS names of real stores (default: those that the requests use)");
   add_list("--fault", shared.spec.faults,
            "name-moves, same-address, same-address-silent or old-primary (default: all)");
   add_list("--like", arguments->spec.providers, "Only the failovers of rds, aurora, cloud-sql, azure or elasticache")
@@ -73,6 +76,8 @@ void add_failover_command(CLI::App& app, int& exit_code) {
       ->add_option("--measure", shared.measure, "Go on for this long after the time to recover, even after a failure")
       ->option_text("TIME");
   shared.safety.add_options(*command);
+  command->option_defaults()->group("Testbed");
+  shared.testbed.add_options(*command);
   shared.add_result_options(*command);
   shared.variants.add_options(*command);
   for (const char* name : {"--compose", "--store", "--exclude", "--like", "--away", kRateOption, kRecoverOption})

@@ -53,8 +53,8 @@ class SurviveCommand {
     ZQ_RETURN_IF_ERROR(predict());
     ZQ_TRY(const auto live, WebServer::open_live(arguments_.listen, arguments_.db, out_));
     Campaign campaign(store, interrupt_token(), printing_to(out_), arguments_.safety.keep_going);
-    if (plan_.spec.failover) {
-      ZQ_TRY(const std::optional<int> ended, plan_failovers(campaign));
+    if (needs_search(plan_.spec, plan_.facts.found)) {
+      ZQ_TRY(const std::optional<int> ended, find_stores(campaign));
       if (ended) return *ended;
     }
     ZQ_TRY(std::vector<SeriesEntry> entries, make_entries());
@@ -64,7 +64,7 @@ class SurviveCommand {
                     .compares = compares,
                     .needs_faults = !compares,
                     .retries_if_busy = !compares};
-    if (!compares && !plan_.spec.failover) {
+    if (!compares) {
       plan.extra_runs = further_steps(plan_, store, printing_to(out_));
       plan.before_run = timing_by_failover(plan_, store);
     }
@@ -105,6 +105,10 @@ class SurviveCommand {
       if (!plan_.spec.failover) chosen.lost_entries = lost_entries_;
       ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
       ZQ_TRY(Cluster cluster, find_cluster(chosen));
+      for (const std::string& address : undeclared_stores(cluster, plan_.spec)) {
+        ZQ_RETURN_IF_ERROR(declare_addresses({{address, kNeverLostZone}}, cluster));
+        declared_.insert(address);
+      }
       ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
       if (!arguments_.urls.empty()) {
         ZQ_TRY(cluster.services, services_for_urls(cluster, arguments_.urls));
@@ -113,9 +117,9 @@ class SurviveCommand {
         ZQ_RETURN_IF_ERROR(set_service_option(name, value, cluster.service_options));
       cluster.service_options.follows_customers = true;
       ZQ_RETURN_IF_ERROR(add_workloads(cluster));
-      if (plan_.spec.failover) ZQ_RETURN_IF_ERROR(check_failovers(cluster, plan_.spec));
+      ZQ_TRY(plan_.facts.found, declared_stores(cluster, plan_.spec));
       for (const Platform* const platform : plan_.spec.failover ? Platforms() : platforms_of(cluster))
-        std::ranges::for_each(platform->describe_choices(cluster), printing_to(out_));
+        std::ranges::for_each(platform->describe_choices(cluster, !plan_.spec.managed.empty()), printing_to(out_));
       sides_.push_back({variant, std::move(cluster), nullptr});
     }
     if (!arguments_.measure.empty()) {
@@ -124,14 +128,14 @@ class SurviveCommand {
     // Failed requests can be compared only between faults of the same length.
     plan_.facts.has_fixed_lengths = plan_.compares;
     // Only runs of the same experiment can be compared.
-    return plan_.spec.failover ? Status() : write_steps(sides_.front().cluster);
+    return write_steps(sides_.front().cluster);
   }
 
   // Returns an exit code if the requests fail without any fault.
-  Result<std::optional<int>> plan_failovers(Campaign& campaign) {
+  Result<std::optional<int>> find_stores(Campaign& campaign) {
     ClusterTarget& target = *sides_.front().target;
     ZQ_TRY(const RunOptions options, options_of_runs());
-    ZQ_TRY(const StoreSearch search, search_stores(campaign, target, plan_.spec, options, printing_to(out_)));
+    ZQ_TRY(const StoreSearch search, search_stores(campaign, target, plan_.facts.found, options, printing_to(out_)));
     if (!search.found) {
       const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", search.run.id));
       files_.add(Error{ErrorCode::kUnavailable, search.run.reason});
@@ -140,8 +144,7 @@ class SurviveCommand {
     }
     plan_.facts.found = *search.found;
     if (!search.found->uses_published_ports) target.publish_no_ports();
-    plan_.cluster = target.cluster();
-    ZQ_TRY(plan_.steps, failover_steps(plan_.cluster, plan_.spec, plan_.facts));
+    ZQ_RETURN_IF_ERROR(write_steps(target.cluster()));
     ZQ_RETURN_IF_ERROR(check_survive_plan(plan_, plan_.cluster, nullptr));
     return std::nullopt;
   }
@@ -165,14 +168,12 @@ class SurviveCommand {
   }
 
   Status open_side(Side& side) {
-    if (!plan_.spec.failover) ZQ_RETURN_IF_ERROR(check_survive_plan(plan_, side.cluster, nullptr));
+    ZQ_RETURN_IF_ERROR(check_survive_plan(plan_, side.cluster, nullptr));
     ZQ_TRY(side.target, open_target(side.variant.testbed, side.cluster));
     return {};
   }
 
   Status obtain_consent(Side& side, Store& store) {
-    if (plan_.spec.failover)
-      return arguments_.safety.obtain_consent(*side.target, {describe_failovers(side.cluster)}, out_);
     std::optional<LiveReading> reading;
     // The testbeds of variants cannot be up at the same time, and a copy of a project must wait for the consent.
     const bool may_start = sides_.size() == 1 && (side.cluster.has_recipe() || side.cluster.is_attached());
@@ -209,6 +210,7 @@ class SurviveCommand {
       options.setup.insert({SetupKind::kOption, name, value});
     ClusterChoice chosen;
     ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
+    for (const std::string& address : declared_) chosen.addresses[address] = kNeverLostZone;
     for (const auto& [address, zone] : chosen.addresses)
       options.setup.insert({SetupKind::kOption, kPlaceOption, address + "=" + zone});
     return options;
@@ -324,6 +326,7 @@ class SurviveCommand {
   SurvivePlan plan_{arguments_.spec, arguments_.repeat, arguments_.variants.given()};  // with the parsed --measure
   const double free_bytes_ = available_bytes();
   std::vector<Side> sides_;
+  std::set<std::string> declared_;  // the addresses that only the names of the stores have added to the cluster
   PredictedSurvival predicted_;
 };
 
@@ -339,6 +342,10 @@ void SurviveArguments::add_objective_options(CLI::App& command) {
   add_service_option(command, service_options, kRateOption, "N", "Requests a second to each service (default: 30)");
   add_service_option(command, service_options, kRecoverOption, "TIME",
                      "Time until clients must be served again (default: 30s)");
+  add_service_option(command, service_options, kClientLabelsOption, "K=V,...",
+                     "Run the clients as pods of the namespace with these labels, for a NetworkPolicy");
+  add_service_option(command, service_options, kClientAccountOption, "NAME",
+                     "Likewise with this service account, for a mesh");
 }
 
 void SurviveArguments::add_result_options(CLI::App& command) {
@@ -389,10 +396,6 @@ void add_survive_command(CLI::App& app, int& exit_code) {
       ->allow_extra_args(false)
       ->option_text("LIST");
   arguments->add_objective_options(*command);
-  add_service_option(*command, arguments->service_options, kClientLabelsOption, "K=V,...",
-                     "Run the clients as pods of the namespace with these labels, for a NetworkPolicy");
-  add_service_option(*command, arguments->service_options, kClientAccountOption, "NAME",
-                     "Likewise with this service account, for a mesh");
   command
       ->add_option("--measure", arguments->measure,
                    "How long each fault, and each return, goes on after the time to recover (default: up to 45s)")
@@ -404,6 +407,15 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   command->add_option("--save", arguments->save, "Write each step as an experiment file, and run nothing")
       ->option_text("DIR");
   arguments->project.add_options(*command);
+  const auto add_managed = [&spec = arguments->spec](const std::vector<std::string>& values) {
+    for (const std::string& value : values) spec.add_managed(value);
+  };
+  command
+      ->add_option_function<std::vector<std::string>>(
+          "--managed", add_managed, "This store fails over when its zone is lost, as in db or db=rds; may be repeated")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->option_text("STORE");
   arguments->safety.add_options(*command);
 
   command->option_defaults()->group("Testbed");

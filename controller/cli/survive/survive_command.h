@@ -25,7 +25,7 @@ struct SurviveArguments {
   unsigned repeat = 1;
   bool json = false, resume = false;
 
-  // Adds --rate and --recover-within.
+  // Adds --rate, --recover-within and the options for clients in pods.
   void add_objective_options(CLI::App& command);
   // Adds the groups "Results" and "Repeating and comparing", and leaves the latter open.
   void add_result_options(CLI::App& command);

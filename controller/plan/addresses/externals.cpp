@@ -27,7 +27,9 @@ Status check_choices(const Cluster& cluster, const Fault& fault) {
 
 void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan) {
   for (const External& external : cluster.externals) {
-    plan.externals.push_back({"external " + external.name, external.addresses, external.zone});
+    const auto is_its_failover = [&](const ResolvedFault& of) { return of.fault->server == external.name; };
+    plan.externals.push_back({"external " + external.name, external.addresses,
+                              std::ranges::any_of(faults, is_its_failover) ? "" : external.zone});
   }
   for (const Zone& zone : cluster.zones) {
     if (zone.subnets.empty()) continue;
@@ -67,6 +69,15 @@ std::set<GroupId> externals_in(const Plan& plan, const std::set<std::string>& zo
   return groups;
 }
 
+Result<GroupId> group_of_external(const Cluster& cluster, const Plan& plan, const Fault& failover) {
+  const auto found = std::ranges::find(cluster.externals, failover.server, &External::name);
+  if (found != cluster.externals.end())
+    return plan.external_ids.first + static_cast<GroupId>(found - cluster.externals.begin());
+  return fail(RefusalCode::kClusterUnusable, "{}: cluster '{}' has no node or [[external]] '{}'{}",
+              failover.position.to_string(), cluster.name, failover.server,
+              nearest_hint(failover.server, names_of(cluster.externals), "it has"));
+}
+
 Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, const ResolvedFault& fault) {
   const Fault& spec = *fault.fault;
   ZQ_RETURN_IF_ERROR(check_choices(cluster, spec));
@@ -88,7 +99,7 @@ Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, 
   }
   for (GroupId i = 0; i < cluster.externals.size(); ++i) {
     const External& external = cluster.externals[i];
-    if (!external.zone.empty()) continue;
+    if (!plan.externals[i].zone.empty()) continue;
     const auto choice = std::ranges::find_if(spec.externals, [&](const ExternalChoice& candidate) {
       return candidate.name.empty() || candidate.name == external.name;
     });

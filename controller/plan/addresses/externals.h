@@ -12,6 +12,7 @@ namespace zq {
 
 // Fills in Plan::externals and Plan::external_ids; needs Plan::groups. The groups are, in order: each [[external]],
 // each zone's subnets, `outside` (all other addresses) if a fault needs it, and forwarded packets for a zone outage.
+// An [[external]] that fails over is in no zone.
 void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan);
 
 // Returns the prefixes of the external groups (addresses of no node), as entries for the packet filter's address map.
@@ -19,6 +20,9 @@ void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault
 
 // Returns the external groups that are in one of the zones.
 [[nodiscard]] std::set<GroupId> externals_in(const Plan& plan, const std::set<std::string>& zones);
+
+// Returns the group of Fault::server. Fails with kInput if the cluster has no such [[external]].
+Result<GroupId> group_of_external(const Cluster& cluster, const Plan& plan, const Fault& failover);
 
 struct ExternalSides {
   std::vector<std::set<GroupId>> of_side = {};  // indexed like ResolvedFault::sides

@@ -101,16 +101,17 @@ class ComposePlatform final : public Platform {
 
   [[nodiscard]] bool has(const Cluster& cluster) const override { return cluster.compose() != nullptr; }
 
-  [[nodiscard]] std::vector<std::string> describe_choices(const Cluster& cluster) const override {
+  [[nodiscard]] std::vector<std::string> describe_choices(const Cluster& cluster,
+                                                          bool has_managed_stores) const override {
     std::map<std::string, std::vector<std::string>> zones;
     for (const Node& node : cluster.nodes) zones[node.zone].push_back(node.name);
     std::vector<std::string> lines;
     for (const auto& [zone, nodes] : zones) lines.push_back(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
     const std::vector<std::string> singles = single_containers(cluster);
-    if (singles.empty()) return lines;
+    if (singles.empty() || has_managed_stores) return lines;
     lines.push_back(
         fmt::format("without a replica: {}; if a store is managed in production, test it with `zonequake failover`, "
-                    "and --exclude it here",
+                    "or pass --managed NAME",
                     fmt::join(singles, ", ")));
     if (singles.size() + zones[kNeverLostZone].size() == cluster.nodes.size())
       lines.emplace_back(

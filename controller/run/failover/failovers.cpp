@@ -21,10 +21,23 @@ struct FailoverStep {
   const char* event;  // follows the store's name
 };
 
-const PlannedFault& planned_form(const Fault* fault, const Experiment& experiment, const Plan& plan) {
-  return *std::ranges::find(plan.faults, fault, [&](const PlannedFault& planned) {
-    return &experiment.find_phase(planned.phase)->faults[planned.index];
+// The gates of its clients do all that happens to a Fault::server.
+class RealStore final : public StoreImitation {
+ public:
+  Status lose() override { return {}; }
+  Status bring_back() override { return {}; }
+  Status move_name() override { return {}; }
+  Status check() override { return {}; }
+  void read(FailoverRecord& /*record*/) override {}
+  Result<std::optional<Nanos>> expire_timers(Nanos /*horizon*/) override { return std::nullopt; }
+};
+
+// Returns when the store is away.
+Window time_away(const Fault* fault, const Experiment& experiment, const Plan& plan) {
+  const PlannedFault& planned = *std::ranges::find(plan.faults, fault, [&](const PlannedFault& each) {
+    return &experiment.find_phase(each.phase)->faults[each.index];
   });
+  return {planned.window.from, planned.window.from + planned.outage - fault->failover->lingers()};
 }
 
 std::vector<FailoverStep> steps_of_failover(const Failover& failover, Window away) {
@@ -78,12 +91,18 @@ Result<const FailoverMeans*> failover_means(const Cluster& cluster, const Platfo
     const FailoverMeans* const means = platform->failover_means();
     if (means != nullptr) return means->check(cluster).transform([means] { return means; });
   }
-  return fail(ErrorCode::kInput, "cannot imitate a failover on {}: that needs a copy of a Compose project",
+  return fail(ErrorCode::kInput,
+              "cannot look for the stores of {}, as it is no Compose project; name them with --store, each as a DNS "
+              "name, an address, a node or an [[external]]",
               cluster.name);
 }
 
 Status Failovers::prepare() {
   for (const Fault* const fault : run_.experiment.failovers()) {
+    if (!fault->server.empty()) {
+      stores_.push_back({fault, std::make_unique<RealStore>(), {fault->server, *fault->failover}});
+      continue;
+    }
     ZQ_TRY(const FailoverMeans* const means, failover_means(run_.cluster, run_.platforms));
     ZQ_TRY(const NodeSet nodes, fault->a.resolve(run_.cluster, {}, nullptr));
     const auto has_it = [&](const Store& store) {
@@ -102,8 +121,7 @@ Status Failovers::prepare() {
 
 Status Failovers::take_due(const Plan& plan, MonoTime start) {
   for (Store& store : stores_) {
-    const auto steps =
-        steps_of_failover(store.record.failover, planned_form(store.fault, run_.experiment, plan).window);
+    const auto steps = steps_of_failover(store.record.failover, time_away(store.fault, run_.experiment, plan));
     for (; store.steps_taken < steps.size() && run_.clock.now() >= start + steps[store.steps_taken].at;) {
       const FailoverStep& step = steps[store.steps_taken++];
       if (const Status taken = std::invoke(step.take, *store.imitation); !taken)
@@ -125,13 +143,14 @@ std::vector<FailoverRecord> Failovers::records() {
 
 void Failovers::prove(Store& store, const Plan& plan, MonoTime start) {
   const FailoverRecord& record = store.record;
-  const PlannedFault& planned = planned_form(store.fault, run_.experiment, plan);
+  if (!store.fault->server.empty()) return;  // the proof of any network fault applies
+  const Window away = time_away(store.fault, run_.experiment, plan);
   const auto doubt = [&](const std::string& why) {
     run_.log.add({FindingCode::kNotImitated, fmt::format("the failover of {} was not as planned: {}", record.node, why),
                   record.node});
   };
   run_.log.event(EventKind::kFault, "evidence of failover: " + describe_failover_record(record), record.node);
-  if (store.steps_taken < steps_of_failover(record.failover, planned.window).size()) return doubt("it was cut short");
+  if (store.steps_taken < steps_of_failover(record.failover, away).size()) return doubt("it was cut short");
   if (const Status checked = store.imitation->check(); !checked) doubt(checked.error().message);
   if (!record.failover.has_old_primary()) return;
   const OldPrimaryRecord& old = record.old_primary;
@@ -140,7 +159,7 @@ void Failovers::prove(Store& store, const Plan& plan, MonoTime start) {
     doubt(fmt::format("its old primary could not serve {}, as for lack of the server's TLS key or of a client's",
                       plural(old.turned_away, "session")));
   // A client that checks for a primary has no write refused either, but it neither stays nor serves meanwhile.
-  const MonoTime back = start + planned.window.until;
+  const MonoTime back = start + away.until;
   if (old.refused_writes == 0 &&
       (old.sessions > 0 || has_served_between(run_, plan, back, back + record.failover.read_only_for)))
     run_.log.add({FindingCode::kNothingWritten, "the requests wrote nothing to " + record.node, record.node});
@@ -155,7 +174,10 @@ Status Failovers::finish(Watch& watch, const Plan& plan, MonoTime start) {
     prove(store, plan, start);
     imitations.push_back(store.imitation.get());
   }
-  ZQ_TRY(all.back().forecasts, forecast_recovery(run_, watch, plan, start, imitations));
+  // Otherwise the time to recover began long before the heal.
+  if (std::ranges::none_of(planned_stages(plan, start), &ServiceStage::tests_survival)) {
+    ZQ_TRY(all.back().forecasts, forecast_recovery(run_, watch, plan, start, imitations));
+  }
   run_.recorder.put_failovers(std::move(all));
   return {};
 }

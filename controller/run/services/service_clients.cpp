@@ -192,8 +192,8 @@ MonoTime ServiceClients::cutoff_for(MonoTime fault) const {
 }
 
 void ServiceClients::describe_earlier_writes(const Client& client, zonequake::ServiceClient& service) const {
-  const ServiceStage* const fault = first_fault();
-  if (!earlier_.are_chosen() || fault == nullptr) return;
+  const auto fault = std::ranges::find_if(stages_, &ServiceStage::tests_survival);
+  if (!earlier_.are_chosen() || fault == stages_.end()) return;
   const auto reader = std::ranges::find_if(planned_, [&](const PlannedClient& of) { return fault->counts(of.node); });
   if (reader == planned_.end() || reader->node != client.planned.node) return;
   zonequake::ServiceClient::EarlierWrites& earlier = *service.mutable_earlier();

@@ -284,7 +284,7 @@ std::vector<ServiceStage> planned_stages(const Plan& plan, MonoTime start) {
                       .until_ns = planned.window.until.count(),
                       .lost = planned.lost,
                       .degraded = planned.degraded,
-                      .lingers_ns = planned.lingers.count()});
+                      .outage_ns = planned.outage.count()});
   }
   const PlannedPhase& recovery = plan.phases.back();
   return service_stages(faults, start, start + recovery.from, start + recovery.until);

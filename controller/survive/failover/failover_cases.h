@@ -14,13 +14,28 @@ struct FailoverCase {
   ZoneFault fault;
   UsedStore store;
   Nanos away{};
+  AddedFailovers added = {};  // the same, for a step that has a fault of its own
+  std::string why_not = {};   // why it cannot be imitated for this store; may be empty
+
+  // Returns those of its fault's placeholders that are only for failovers.
+  [[nodiscard]] PlaceholderValues values() const;
 };
 
-// Returns them by store, and then in the order of the faults. The spec must have a `failover`. With providers, a store
-// that none of them offers has no case. Fails like load_zone_faults() and load_store_providers(), also without stores.
-Result<std::vector<FailoverCase>> failover_cases(const SurviveSpec& spec, const std::vector<UsedStore>& stores);
+// Returns them by store, and then in the order of the faults. A store has none that cannot happen to it, or that none
+// of the chosen providers has. Fails like load_zone_faults() and load_store_providers(), also without stores.
+Result<std::vector<FailoverCase>> failover_cases(const FailoverSpec& asked, const std::vector<std::string>& faults,
+                                                 const std::vector<UsedStore>& stores);
 
-// Returns whether such a store can fail over like that at all.
-[[nodiscard]] bool can_happen_to(const Failover& failover, const UsedStore& store);
+// One way in which the managed stores of a zone fail over when it is lost.
+struct ZoneFailover {
+  ZoneCase of;
+  AddedFailovers added;
+  std::string why_not = {};
+};
+
+// Returns one for each failover that any of the stores has. Those that lack it take their first. Fails like
+// failover_cases(), and with kInput if a store has none that can be imitated.
+Result<std::vector<ZoneFailover>> zone_failovers(const SurviveSpec& spec, const ZoneCase& of,
+                                                 const std::vector<UsedStore>& stores);
 
 }  // namespace zq

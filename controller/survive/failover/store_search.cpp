@@ -2,6 +2,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "controller/platforms/declarations.h"
 #include "controller/platforms/registry.h"
 #include "controller/run/failover/failovers.h"
 #include "controller/survive/failover/failover_cases.h"
@@ -37,19 +38,51 @@ std::vector<ServiceSpec> services_for_search(const ClusterTarget& target) {
   return services;
 }
 
+std::vector<std::string> store_names(const SurviveSpec& spec) {
+  return spec.failover ? spec.failover->stores : names_of(spec.managed);
+}
+
+Status check_has_zone(const Cluster& cluster, const UsedStore& store) {
+  const std::string& zone = zone_of_store(cluster, store);
+  if (!zone.empty() && zone != kNeverLostZone) return {};
+  return fail(ErrorCode::kInput,
+              "cannot fail {0} over with its zone, as it has none; give it one, as with --place {0}=ZONE", store.name);
+}
+
 }  // namespace
 
-Status check_failovers(const Cluster& cluster, const SurviveSpec& spec) {
-  ZQ_RETURN_IF_ERROR(failover_means(cluster, platforms_of(cluster)));
-  if (cluster.services.empty()) {
+std::vector<std::string> undeclared_stores(const Cluster& cluster, const SurviveSpec& spec) {
+  std::vector<std::string> names = store_names(spec);
+  std::erase_if(names,
+                [&](const std::string& name) { return !names_an_address(name) || stores_named(cluster, {name}); });
+  return names;
+}
+
+Result<FoundStores> declared_stores(const Cluster& cluster, const SurviveSpec& spec) {
+  if (!spec.failover && spec.managed.empty()) return FoundStores();
+  const Result<const FailoverMeans*> means = failover_means(cluster, platforms_of(cluster));
+  std::vector<std::string> names = store_names(spec);
+  for (const External& external : cluster.externals) {
+    if (!means && store_names(spec).empty() && external.kind == ExternalKind::kDatabase) names.push_back(external.name);
+  }
+  FoundStores declared;
+  ZQ_TRY(declared.stores, stores_named(cluster, names));
+  for (UsedStore& store : declared.stores) store.is_real |= !means;
+  if (needs_search(spec, declared)) ZQ_RETURN_IF_ERROR(means);
+  if (std::ranges::all_of(cluster.services, &ServiceSpec::is_probe)) {
     return fail(
         ErrorCode::kInput,
         "cannot tell what has to recover; pass a URL that needs the stores, such as http://web:3000/orders, or a "
         "file of steps");
   }
-  ZQ_RETURN_IF_ERROR(check_store_names(cluster, spec.failover->stores));
-  ZQ_RETURN_IF_ERROR(failover_cases(spec, {}));
-  return {};
+  if (spec.failover)
+    return failover_cases(*spec.failover, spec.faults, {}).transform([&](const auto&) { return declared; });
+  for (const UsedStore& store : declared.stores) ZQ_RETURN_IF_ERROR(check_has_zone(cluster, store));
+  return declared;
+}
+
+bool needs_search(const SurviveSpec& spec, const FoundStores& declared) {
+  return (spec.failover && declared.stores.empty()) || !std::ranges::all_of(declared.stores, &UsedStore::is_real);
 }
 
 std::string describe_failovers(const Cluster& cluster) {
@@ -57,7 +90,7 @@ std::string describe_failovers(const Cluster& cluster) {
                      join_and(names_of(cluster.services)), cluster.name);
 }
 
-Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, const SurviveSpec& spec,
+Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, const FoundStores& declared,
                                   RunOptions options, const PrintLine& print) {
   ZQ_TRY(const Experiment experiment, experiment_to_find_stores());
   options.pace.paths_before = options.pace.paths_after = std::chrono::seconds(1);
@@ -73,10 +106,11 @@ Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, con
   if (recorded.run.end_cause) return search;
   const Cluster& cluster = target.cluster();
   ZQ_TRY(const FailoverMeans* const means, failover_means(cluster, platforms_of(cluster)));
-  ZQ_TRY(search.found, find_used_stores(cluster, spec.failover->stores, recorded, *means));
+  ZQ_TRY(search.found, find_used_stores(cluster, declared.stores, recorded, *means));
   for (const UsedStore& store : search.found->stores) {
-    const bool is_known = store.facts.protocol != StoreProtocol::kUnknown;
-    print(fmt::format("store {}: {}", store.name, is_known ? to_string(store.facts.protocol) : "a TCP server"));
+    const StoreProtocol protocol = store.facts.value_or(ServerFacts()).protocol;
+    const bool is_known = protocol != StoreProtocol::kUnknown;
+    print(fmt::format("store {}: {}", store.name, is_known ? to_string(protocol) : "a TCP server"));
   }
   for (const auto& [name, why] : search.found->left_out) print(fmt::format("left out: {} ({})", name, why));
   return search;

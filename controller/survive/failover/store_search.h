@@ -1,4 +1,4 @@
-// What `zonequake failover` does before it has steps: it checks its arguments, and looks for the stores in a copy.
+// Finds the stores of `zonequake failover` and of `survive --managed`: by their names, and then in a copy.
 #pragma once
 
 #include <optional>
@@ -11,10 +11,17 @@
 
 namespace zq {
 
-// Fails with kInput for each mistake that shows before the cluster is up.
-Status check_failovers(const Cluster& cluster, const SurviveSpec& spec);
+// Returns the DNS names and addresses among the spec's stores that the cluster has yet to declare.
+[[nodiscard]] std::vector<std::string> undeclared_stores(const Cluster& cluster, const SurviveSpec& spec);
 
-// Returns the lines that a user consents to.
+// Returns the stores that the spec names. For `failover` without names, those are the [[external]] databases of a
+// cluster that is no copy. Fails with kInput for each mistake that shows before the cluster is up.
+Result<FoundStores> declared_stores(const Cluster& cluster, const SurviveSpec& spec);
+
+// Returns whether only search_stores() can show which stores there are, or what they speak.
+[[nodiscard]] bool needs_search(const SurviveSpec& spec, const FoundStores& declared);
+
+// Returns the lines that a user consents to while the stores are unknown.
 [[nodiscard]] std::string describe_failovers(const Cluster& cluster);
 
 struct StoreSearch {
@@ -24,7 +31,7 @@ struct StoreSearch {
 
 // Sends the requests for a few seconds, and prints the stores that they use. Fails like Campaign::run() and
 // find_used_stores().
-Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, const SurviveSpec& spec,
+Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, const FoundStores& declared,
                                   RunOptions options, const PrintLine& print);
 
 }  // namespace zq

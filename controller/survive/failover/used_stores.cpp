@@ -57,7 +57,7 @@ std::string name_of_store(const Cluster& cluster, const Node& node) {
 // Returns nothing for a server to fail over.
 std::string why_left_out(const Node& node, const UsedStore& server, const CallsToServer& calls) {
   if (node.zone == kNeverLostZone) return "it is excluded";
-  if (server.facts.protocol == StoreProtocol::kUnknown)
+  if (server.facts.value_or(ServerFacts()).protocol == StoreProtocol::kUnknown)
     return fmt::format("it speaks the protocol of no known store; --store {} fails it over", server.name);
   return calls.is_busy ? "" : fmt::format("these requests do not use it; --store {} fails it over", server.name);
 }
@@ -75,31 +75,59 @@ Result<Experiment> experiment_to_find_stores() {
   return parse_experiment(kRunWithoutFault, "failover-find-stores.toml", known_kinds());
 }
 
-Status check_store_names(const Cluster& cluster, const std::vector<std::string>& names) {
-  std::vector<std::string> known;
-  for (const Node& node : cluster.nodes) add_once(known, name_of_store(cluster, node));
-  for (const std::string& name : names) {
-    if (std::ranges::any_of(cluster.nodes, [&](const Node& node) { return has_name(node, name); })) continue;
-    return fail(ErrorCode::kInput, "cannot fail '{}' over: the project has no such service or container{}", name,
-                nearest_hint(name, known, "it has"));
-  }
-  return {};
+const External* find_external(const Cluster& cluster, const std::string& name) {
+  const Result<IpPrefix> address = IpPrefix::parse(name);
+  const auto found = std::ranges::find_if(cluster.externals, [&](const External& external) {
+    return external.name == name || external.names.contains(lower_case(name)) ||
+           (address && contains(external.addresses, *address));
+  });
+  return found == cluster.externals.end() ? nullptr : &*found;
 }
 
-Result<FoundStores> find_used_stores(const Cluster& cluster, const std::vector<std::string>& names,
+const std::string& zone_of_store(const Cluster& cluster, const UsedStore& store) {
+  const Node* const node = cluster.find_node(store.node);
+  return node != nullptr ? node->zone : find_external(cluster, store.node)->zone;
+}
+
+Result<std::vector<UsedStore>> stores_named(const Cluster& cluster, const std::vector<std::string>& names) {
+  std::vector<UsedStore> stores;
+  std::vector<std::string> known = names_of(cluster.externals);
+  for (const Node& node : cluster.nodes) add_once(known, name_of_store(cluster, node));
+  for (const std::string& name : names) {
+    std::vector<UsedStore> meant;
+    for (const Node& node : cluster.nodes) {
+      if (has_name(node, name)) meant.push_back({.name = name_of_store(cluster, node), .node = node.name});
+    }
+    if (const External* const external = meant.empty() ? find_external(cluster, name) : nullptr)
+      meant.push_back({.name = name, .node = external->name, .is_real = true});
+    if (meant.empty()) {
+      return fail(ErrorCode::kInput, "cannot fail '{}' over: that is no DNS name or address, and nothing in {}{}", name,
+                  cluster.name, nearest_hint(name, known, "it has"));
+    }
+    for (UsedStore& store : meant) {
+      store.asked_as = name;
+      if (!std::ranges::contains(stores, store.node, &UsedStore::node)) stores.push_back(std::move(store));
+    }
+  }
+  return stores;
+}
+
+Result<FoundStores> find_used_stores(const Cluster& cluster, const std::vector<UsedStore>& named,
                                      const RecordedRun& recorded, const FailoverMeans& means) {
   const std::map<std::string, CallsToServer> called = called_servers(recorded);
   const auto was_translated = [](const ConnectionGroup& group) { return group.dialed_port != 0; };
   FoundStores found{.uses_published_ports = std::ranges::any_of(recorded.connections.groups, was_translated)};
+  std::ranges::copy_if(named, std::back_inserter(found.stores), &UsedStore::is_real);
   for (const Node& node : cluster.nodes) {
-    const bool is_named = std::ranges::any_of(names, std::bind_front(has_name, std::cref(node)));
-    UsedStore server{name_of_store(cluster, node), node.name};
+    const auto asked = std::ranges::find(named, node.name, &UsedStore::node);
+    const bool is_named = asked != named.end();
+    UsedStore server = is_named ? *asked : UsedStore{name_of_store(cluster, node), node.name};
     const auto calls = called.find(node.name);
     if (calls == called.end() && is_named) {
       return fail(ErrorCode::kInput, "cannot fail {} over: no other container has called it; pass a URL that needs it",
                   server.name);
     }
-    if (calls == called.end() || (!is_named && (!names.empty() || cluster.spared_entries.contains(node.name))))
+    if (calls == called.end() || (!is_named && (!named.empty() || cluster.spared_entries.contains(node.name))))
       continue;
     ZQ_TRY(server.facts, means.inspect(cluster, node, calls->second.ports));
     if (const std::string why = is_named ? "" : why_left_out(node, server, calls->second); !why.empty()) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,9 +13,11 @@
 namespace zq {
 
 struct UsedStore {
-  std::string name;  // its service, or its container if the service has several
-  std::string node;
-  ServerFacts facts = {};
+  std::string name;                       // its service, or its container if the service has several
+  std::string node;                       // or the name of an [[external]]
+  std::optional<ServerFacts> facts = {};  // only a search finds them, and only in a copy
+  bool is_real = false;                   // it is in no copy, so only the gates of its clients act; see Fault::server
+  std::string asked_as = {};              // the user's word for it, if there was one
 };
 
 struct FoundStores {
@@ -26,12 +29,18 @@ struct FoundStores {
 // Returns the experiment of that run.
 Result<Experiment> experiment_to_find_stores();
 
-// Fails with kInput if the cluster has no server of one of the names. It need not be up.
-Status check_store_names(const Cluster& cluster, const std::vector<std::string>& names);
+// Returns the [[external]] with that name, DNS name or address, or null.
+[[nodiscard]] const External* find_external(const Cluster& cluster, const std::string& name);
 
-// With `names`, it returns just those servers, whatever they speak. The cluster must be up. Fails with kInput if it
-// finds no store, or if the requests do not use one that is named.
-Result<FoundStores> find_used_stores(const Cluster& cluster, const std::vector<std::string>& names,
+[[nodiscard]] const std::string& zone_of_store(const Cluster& cluster, const UsedStore& store);
+
+// Returns the containers, nodes and externals with those names, of which only the last are real. The cluster need not
+// be up. Fails with kInput if it has none for one of them.
+Result<std::vector<UsedStore>> stores_named(const Cluster& cluster, const std::vector<std::string>& names);
+
+// With `named` stores, it returns just those, whatever they speak. The cluster must be up. Fails with kInput if it
+// finds no store, or if no program calls a container that is named.
+Result<FoundStores> find_used_stores(const Cluster& cluster, const std::vector<UsedStore>& named,
                                      const RecordedRun& recorded, const FailoverMeans& means);
 
 }  // namespace zq

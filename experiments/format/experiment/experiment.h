@@ -78,7 +78,7 @@ struct Fault {
   std::string hook;            // kHook
   Position position;
   std::vector<ExternalChoice> externals = {};
-  bool inside = false;         // it has only the side `a`: kDns, or a kImpair between any two of its nodes
+  bool inside = false;         // it has only the side `a`: kDns, see `server`, or a kImpair within it
   PodSelector pods = {};       // limits the fault to the packets or processes of these pods
   std::string component = {};  // limits a process fault to this Component
   // The only entry of [needs] systems. If that system runs in pods, it is the default of `system`.
@@ -86,6 +86,9 @@ struct Fault {
   bool runs_zone_hooks = false;  // the key `hooks`; see HookSpec::is_for_zones
   // Set for the kind "failover": a partition of the store `a` from all else, from which it returns as another server.
   std::optional<Failover> failover = {};
+  // A node or an [[external]] that is left alone, and only seems to fail over. `a` is then its clients, whose old
+  // connections are lost until the phase ends, and `lasts` is how long it is away.
+  std::string server = {};
 
   [[nodiscard]] bool of_processes() const { return kind >= FaultKind::kProcesses; }
 };

@@ -1,6 +1,7 @@
 #include "experiments/format/experiment/fault_parse.h"
 
 #include <fmt/ranges.h>
+#include <netinet/in.h>
 
 #include <algorithm>
 
@@ -53,7 +54,7 @@ const std::vector<FaultForm>& fault_forms() {
     forms.push_back({"hook", FaultKind::kHook, {"nodes", "hook", "after", "lasts", "through"}});
     forms.push_back({std::string(kFailoverKind),
                      FaultKind::kPartition,
-                     {"nodes", "after", "lasts", "name_moves", "connections", "read_only_for"}});
+                     {"nodes", "server", "after", "lasts", "name_moves", "connections", "read_only_for"}});
     return forms;
   }();
   return kForms;
@@ -130,6 +131,11 @@ class FaultReader {
   }
 
   void read_sides(const FaultForm& form) {
+    if (contains(form.keys, "server")) fault_.server = table_.optional_text("server", "a node or an [[external]]");
+    if (!fault_.server.empty() && !table_.has("nodes")) {
+      fault_.a = Selector::parse("all", fault_.position).value();
+      return;
+    }
     if (contains(form.keys, "nodes")) {
       fault_.a = read_selector(table_, "nodes", selections_);
       return;
@@ -247,9 +253,20 @@ class FaultReader {
       report_.add(table_.key_position("read_only_for"),
                   "no client could reach the new primary beside a read-only one; add name_moves = true");
     }
+    if (!fault_.server.empty()) return read_failover_of_server();
     if (fault_.a.empty()) return;
     fault_.b =
         Selector::parse(fmt::format("!({}) | outside", fault_.a.text()), fault_.a.position()).value_or(Selector());
+  }
+
+  void read_failover_of_server() {
+    fault_.inside = true;
+    fault_.scope.protocol = IPPROTO_TCP;
+    if (!table_.has("lasts")) table_.add_missing("lasts", "how long the store is away, like \"20s\"");
+    if (fault_.failover->moves_name) {
+      report_.add(table_.key_position("name_moves"),
+                  "the name of a real 'server' cannot be moved; remove name_moves, or use a copy of a Compose project");
+    }
   }
 
   void read_flap() {

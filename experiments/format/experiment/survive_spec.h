@@ -1,6 +1,7 @@
 // What `zonequake survive`, or such a step of a game day, does to a cluster. See docs/reference/survive.md.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,6 +28,10 @@ struct ZoneCase {
   // These are only for a failover: its words in a table, and the providers whose stores of that kind fail over so.
   std::string label = {};
   std::vector<std::string> like = {};
+  bool has_real_store = false;  // it is in no copy, so only the gates of its clients act
+  // With the loss of a zone, its managed stores fail over in the way that has this name.
+  std::string failover = {};
+  std::vector<std::string> stores = {};
 
   // Returns "a", or "a-b" for a link.
   [[nodiscard]] std::string where() const { return other.empty() ? place : place + "-" + other; }
@@ -34,7 +39,7 @@ struct ZoneCase {
 
 // What `zonequake failover` adds to SurviveSpec. See docs/reference/failover.md.
 struct FailoverSpec {
-  std::vector<std::string> stores = {};     // services or containers; empty = those that the requests use
+  std::vector<std::string> stores = {};     // services, containers or externals; empty = they are to be found
   std::vector<std::string> providers = {};  // built-in names or paths, which replace the faults; may be empty
   std::optional<Nanos> away = kTimeAway;    // empty = as long as is usual for the providers
 };
@@ -50,6 +55,14 @@ struct SurviveSpec {
   bool replacements = false;    // each fault lasts until the scheduler can have replaced the lost instances
   bool accepts_probes = false;  // workloads can pass although none has got a real request
   std::optional<FailoverSpec> failover = {};  // the steps fail stores over, and take no zone
+  // The stores that fail over when their zone is lost, each with its provider, or with "" for all failovers.
+  std::map<std::string, std::string> managed = {};
+
+  // Takes "db" or "db=rds", as users write it.
+  void add_managed(const std::string& text) {
+    const std::size_t equals = text.find('=');
+    managed[text.substr(0, equals)] = equals == std::string::npos ? "" : text.substr(equals + 1);
+  }
 
   [[nodiscard]] std::string command() const { return failover ? "failover" : "survive"; }
   [[nodiscard]] std::string level() const { return failover ? "store" : regions ? "region" : "zone"; }
@@ -57,7 +70,8 @@ struct SurviveSpec {
   [[nodiscard]] std::string noun_of(const ZoneCase& of) const { return of.other.empty() ? level() : "link"; }
   // Returns the name of the experiment, such as "survive-isolate-zone-a" or "failover-name-moves-store-db".
   [[nodiscard]] std::string name_for(const ZoneCase& of) const {
-    return command() + "-" + of.fault + "-" + level() + "-" + of.where();
+    return command() + "-" + of.fault + "-" + level() + "-" + of.where() +
+           (of.failover.empty() ? "" : "-" + of.failover);
   }
 };
 

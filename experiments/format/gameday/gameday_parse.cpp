@@ -179,16 +179,33 @@ class GameDayReader {
     return guard;
   }
 
+  [[nodiscard]] std::string name_or_path(const TomlString& name) const {
+    return name.value.ends_with(".toml") ? absolute(name.value) : name.value;
+  }
+
   std::optional<SurviveSpec> read_survive(TomlTable& table) const {
-    const auto fault = table.string("survive");
+    const char* const key = table.has("survive") ? "survive" : "failover";
+    const auto fault = table.string(key);
     if (!fault) return std::nullopt;
-    table.refuse("run", "'run' and 'survive' in one [[experiment]]; expected one of them");
-    SurviveSpec spec{.faults = {fault->value.ends_with(".toml") ? absolute(fault->value) : fault->value},
-                     .regions = table.boolean("regions").value_or(false)};
+    table.refuse("run", "'run' and '{}' in one [[experiment]]; expected one of them", key);
+    SurviveSpec spec{.faults = {name_or_path(*fault)}, .measure = table.duration("measure")};
+    if (!table.has("survive")) {
+      spec.failover = read_failover(table);
+      return spec;
+    }
+    spec.regions = table.boolean("regions").value_or(false);
     for (const TomlString& zone : table.strings("zones")) spec.zones.push_back(zone.value);
-    spec.measure = table.duration("measure");
     spec.replacements = table.boolean("replacements").value_or(false);
     spec.accepts_probes = table.boolean("probes_only").value_or(false);
+    for (const TomlString& store : table.strings("managed")) spec.add_managed(store.value);
+    return spec;
+  }
+
+  FailoverSpec read_failover(TomlTable& table) const {
+    FailoverSpec spec{.away = table.duration("away").value_or(kTimeAway)};
+    for (const TomlString& store : table.strings("stores")) spec.stores.push_back(store.value);
+    if (spec.stores.empty()) table.add_missing("stores", "names of [[external]] tables or services, like [\"db\"]");
+    for (const TomlString& provider : table.strings("like")) spec.providers.push_back(name_or_path(provider));
     return spec;
   }
 

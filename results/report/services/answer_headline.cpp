@@ -18,6 +18,15 @@ namespace {
 
 using StepFilter = std::function<bool(const StepResult&)>;
 
+// Returns ", with an imitated failover of db" for the steps that `is_meant` accepts, or nothing.
+std::string with_failovers(const SurviveAnswer& answer, const StepFilter& is_meant) {
+  std::vector<std::string> stores;
+  for (const StepResult& step : answer.steps) {
+    for (const std::string& store : is_meant(step) ? step.stores : std::vector<std::string>()) add_once(stores, store);
+  }
+  return stores.empty() ? "" : ", with an imitated failover of " + join_and(stores);
+}
+
 // Returns "the loss of zone a or b" for the steps that `is_meant` accepts, or nothing if there is none.
 std::string losses_in(const SurviveAnswer& answer, const StepFilter& is_meant) {
   std::vector<std::string> places;
@@ -117,7 +126,8 @@ std::string headline_of_faults(const SurviveAnswer& answer) {
     return names;
   };
   const auto tried = faults_with([](const StepResult& step) { return step.why_not.empty(); });
-  const auto left_out = faults_with([](const StepResult& step) { return !step.why_not.empty(); });
+  const auto left_out =
+      faults_with([](const StepResult& step) { return !step.why_not.empty() && step.failover.empty(); });
   const auto open =
       faults_with([](const StepResult& step) { return step.why_not.empty() && step.verdict != RunVerdict::kPassed; });
   const auto failed = faults_with([](const StepResult& step) { return step.verdict == RunVerdict::kFailed; });
@@ -150,13 +160,14 @@ std::string limits_of_pass(const SurviveAnswer& answer) {
   std::vector<std::string> spared = name_spared_leaders(answer);
   const bool has_nodes = std::ranges::any_of(answer.steps, &StepResult::spared_nodes);
   if (has_nodes) spared.emplace_back("some nodes");
-  std::string text;
+  std::string text = with_failovers(answer, &StepResult::was_run);
   if (!spared.empty())
-    text = fmt::format(", but {} {} never lost", join_and(spared), has_nodes || spared.size() > 1 ? "were" : "was");
+    text += fmt::format(", but {} {} never lost", join_and(spared), has_nodes || spared.size() > 1 ? "were" : "was");
   if (const auto& names = answer.never_restarted; !names.empty()) {
-    text += fmt::format(", {} {} {} never restarted", text.empty() ? "but" : "and", some_names(names),
+    text += fmt::format(", {} {} {} never restarted", spared.empty() ? "but" : "and", some_names(names),
                         names.size() == 1 ? "was" : "were");
   }
+  text += describe_untested_failovers(answer);
   if (!answer.not_judged.empty()) text += "; not judged: " + some_names(names_of(answer.not_judged));
   if (answer.only_probed().empty()) return text;
   if (!answer.has_real_requests()) return text + "; only readiness was tested, not real requests";
@@ -178,8 +189,11 @@ std::string headline_of(const SurviveAnswer& answer) {
   const bool passed = answer.verdict() == RunVerdict::kPassed;
   const char* const known = answer.is_accepted() ? "; that is known and accepted" : "";
   if (answer.faults().size() > 1) return headline_of_faults(answer) + (passed ? limits_of_pass(answer) : known);
-  if (answer.verdict() == RunVerdict::kFailed) return headline_of_failure(answer) + known;
-  std::string losses = losses_in(answer, [](const StepResult& step) { return step.verdict != RunVerdict::kPassed; });
+  const auto has_failed = [](const StepResult& step) { return step.verdict == RunVerdict::kFailed; };
+  if (answer.verdict() == RunVerdict::kFailed)
+    return headline_of_failure(answer) + with_failovers(answer, has_failed) + known;
+  std::string losses = losses_in(
+      answer, [](const StepResult& step) { return step.why_not.empty() && step.verdict != RunVerdict::kPassed; });
   if (passed || losses.empty()) losses = losses_in(answer, [](const StepResult&) { return true; });
   const std::string claim = who_survives(answer) + " " + losses;
   if (!passed) return "cannot tell whether " + claim;
@@ -199,9 +213,10 @@ std::vector<std::string> describe_doubts(const SurviveAnswer& answer) {
         }
         break;
       case AnswerDoubt::kNothingHit:
-        texts.emplace_back(
-            "No step lost a program that the requests use, or a replica of one. Send requests that need more of the "
-            "service, or lose the zones in which it runs");
+        texts.emplace_back(answer.spec.failover ? "The requests did not need the store. Send some that do"
+                                                : "No step lost a program that the requests use, or a replica of one. "
+                                                  "Send requests that need more of the "
+                                                  "service, or lose the zones in which it runs");
         break;
       case AnswerDoubt::kOnlyProbes:
         texts.emplace_back(

@@ -63,7 +63,7 @@ RequestsUnderFault requests_under_fault(const PlannedApp& app, std::span<const S
   for (const ServiceSummary& summary : services) {
     if (!contains(app.services, summary.service.name)) continue;
     for (const StageRow& row : summary.rows) {
-      if (!row.result.stage.has_fault) continue;
+      if (!row.result.stage.tests_survival()) continue;
       worst.outage = std::max(worst.outage, row.result.outage);
       worst.has_met |= row.result.outcome == ObjectiveOutcome::kMet;
       worst.has_missed |= row.result.outcome == ObjectiveOutcome::kMissed;

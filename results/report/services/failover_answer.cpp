@@ -51,18 +51,6 @@ std::string headline_of_failed_failovers(const SurviveAnswer& answer) {
   return fmt::format("{}{}", fmt::join(claims, "; "), answer.is_accepted() ? "; that is known and accepted" : "");
 }
 
-// Many read only the headline, so it must say what a pass leaves open.
-std::string describe_untested_failovers(const SurviveAnswer& answer) {
-  std::vector<std::string> cases;
-  for (const StepResult& step : answer.steps) {
-    if (step.lacks_writes || !step.why_not.empty()) {
-      add_once(cases, fmt::format("{} for {}{}", step.fault, step.place,
-                                  step.lacks_writes ? " (the requests write nothing to it)" : ""));
-    }
-  }
-  return cases.empty() ? "" : "; not tested: " + join_and(cases);
-}
-
 // More digits would suggest that the kernel's timers are exact.
 std::string roughly(Nanos time) {
   using std::chrono::hours, std::chrono::minutes;
@@ -82,17 +70,37 @@ std::string describe_forecast(const RecoveryForecast& forecast) {
   return fmt::format("{} {}, when TCP gives up", forecast.is_minimum ? "at least" : "about", roughly(*forecast.after));
 }
 
+// Returns the stage that begins with the store's return, or null.
+const StageResult* after_return(const ServiceSummary& summary) {
+  const auto found =
+      std::ranges::find(summary.rows, false, [](const StageRow& row) { return row.result.stage.lacks_store; });
+  return found == summary.rows.end() ? nullptr : &found->result;
+}
+
 // Returns the longest time to recover after the store's return, or nothing if a service has none.
 std::optional<Nanos> time_to_work_again(const SurvivalRun& run) {
   Nanos longest{};
   for (const ServiceSummary& summary : run.services) {
-    if (summary.rows.empty()) return std::nullopt;
-    const StageResult& last = summary.rows.back().result;
-    if (!last.recovered_after || (last.outcome != ObjectiveOutcome::kMet && last.miss != ObjectiveMiss::kLate))
+    const StageResult* const back = after_return(summary);
+    if (back == nullptr || !back->recovered_after ||
+        (back->outcome != ObjectiveOutcome::kMet && back->miss != ObjectiveMiss::kLate))
       return std::nullopt;
-    longest = std::max(longest, *last.recovered_after);
+    longest = std::max(longest, *back->recovered_after);
   }
   return longest;
+}
+
+// The heal resets the connections to a real store, so there is no forecast. Returns nothing if no service was still
+// failing by then.
+std::string describe_wait_for_reset(const SurvivalRun& run) {
+  for (const ServiceSummary& summary : run.services) {
+    const StageResult* const back = after_return(summary);
+    if (back == nullptr || !back->stage.has_fault || back->outcome != ObjectiveOutcome::kMissed) continue;
+    const bool has_helped = summary.rows.back().result.outcome == ObjectiveOutcome::kMet;
+    return fmt::format("not within {}{}", rounded(summary.service.objective.recover_within),
+                       has_helped ? "; a reset helped" : "");
+  }
+  return "";
 }
 
 // Returns the run as if it had only that service, unless its verdict is about something else.
@@ -106,13 +114,27 @@ SurvivalRun part_of_service(SurvivalRun run, const std::string& service) {
   if (run.verdict != RunVerdict::kFailed || !is_about_services || !run.failed.empty() || !run.with_wrong_writes.empty())
     return run;
   const bool has_met = time_to_work_again(run) && run.services.size() == 1 &&
-                       run.services.front().rows.back().result.outcome == ObjectiveOutcome::kMet;
+                       std::ranges::all_of(run.services.front().rows, [](const StageRow& row) {
+                         return row.is_expected || row.result.outcome == ObjectiveOutcome::kMet;
+                       });
   run.verdict = has_met ? RunVerdict::kPassed : RunVerdict::kInconclusive;
   run.accepted.clear();
   return run;
 }
 
 }  // namespace
+
+std::string describe_untested_failovers(const SurviveAnswer& answer) {
+  std::vector<std::string> cases;
+  for (const StepResult& step : answer.steps) {
+    if (step.label.empty() || (!step.lacks_writes && step.why_not.empty())) continue;
+    const bool is_with_zone = !step.failover.empty();
+    add_once(cases, fmt::format("{} for {}{}", is_with_zone ? step.failover : step.fault,
+                                is_with_zone ? join_and(step.stores) : step.place,
+                                step.lacks_writes ? " (the requests write nothing to it)" : ""));
+  }
+  return cases.empty() ? "" : "; not tested: " + join_and(cases);
+}
 
 std::string headline_of_failovers(const SurviveAnswer& answer) {
   if (answer.verdict() == RunVerdict::kFailed) return headline_of_failed_failovers(answer);
@@ -133,8 +155,11 @@ Table::Cell cell_of_failover(const SurvivalRun& run) {
   if (run.verdict == RunVerdict::kPassed && time) cell.text = *time > Nanos{} ? rounded(*time) : "at once";
   if (run.verdict != RunVerdict::kFailed || !run.with_wrong_writes.empty() || run.failed.empty()) return cell;
   const RecoveryForecast* const forecast = worst_forecast(run);
-  if (forecast == nullptr && !time) return cell;
-  cell.text = forecast != nullptr ? describe_forecast(*forecast) : rounded(*time) + ", too late";
+  const std::string text = forecast != nullptr ? describe_forecast(*forecast)
+                           : time              ? rounded(*time) + ", too late"
+                                               : describe_wait_for_reset(run);
+  if (text.empty()) return cell;
+  cell.text = text;
   if (forecast != nullptr && run.services.size() > 1) cell.text = forecast->service + ": " + cell.text;
   if (!run.accepted.empty()) cell.text += "; accepted";
   return cell;
@@ -146,15 +171,17 @@ SurvivalTable table_of_failovers(const Survival& survival) {
   SurvivalTable table{measured == survival.runs.end() ? "Each service must meet its objective"
                                                       : measured->services.front().heading};
   const bool has_times = !survival.spec.failover->away;
+  // A namespace has too many services for a row each, and its workloads answer for them.
+  const bool by_service = survival.services.size() > 1 && survival.workloads.empty();
   for (const SurvivalRun& run : survival.runs) {
-    for (const std::string& service : survival.services) {
+    for (const std::string& service : by_service ? survival.services : std::vector<std::string>(1)) {
       std::vector<Table::Cell>& row = table.rows.emplace_back();
       row.emplace_back("store", run.place);
       row.emplace_back("failover", run.label);
       row.emplace_back("like", run.like.empty() ? "-" : fmt::to_string(fmt::join(run.like, ", ")));
       if (has_times) row.emplace_back("away", run.fault_lasted > Nanos{} ? rounded(run.fault_lasted) : "-");
-      if (survival.services.size() > 1) row.emplace_back("service", service);
-      row.push_back(cell_of_failover(part_of_service(run, service)));
+      if (by_service) row.emplace_back("service", service);
+      row.push_back(cell_of_failover(by_service ? part_of_service(run, service) : run));
       row.back().title = "requests work again after";
     }
     if (!run.why_not.empty())
@@ -176,18 +203,21 @@ VerdictScope scope_of_failovers(const Survival& survival) {
     if (run.fault_lasted == Nanos{}) continue;
     add_once(stores, run.place);
     times.insert(run.fault_lasted);
+    if (run.has_real_store) scope.merge({.never_lost = run.scope.never_lost});
     for (const std::string& call : run.scope.blocked) add_once(scope.blocked, call);
   }
   if (stores.empty()) return {.tested = "nothing, as no failover took place"};
   const std::string longest = times.size() > 1 ? " to " + rounded(*times.rbegin()) : "";
-  scope.tested = fmt::format(
-      "imitated failovers of {}, away for {}{} each time. The times count from when the store is back, and the old "
-      "answer for its name has expired",
-      join_and(stores), rounded(*times.begin()), longest);
+  const bool are_real = std::ranges::all_of(survival.runs, &SurvivalRun::has_real_store);
+  scope.tested =
+      fmt::format("imitated failovers of {}, away for {}{} each time. The times count from when the store is back{}",
+                  join_and(stores), rounded(*times.begin()), longest,
+                  are_real ? "" : ", and the old answer for its name has expired");
   for (const auto& [what, why] : survival.not_judged) scope.not_judged.push_back(fmt::format("{} ({})", what, why));
   scope.not_checked.emplace_back("the loss of a zone (zonequake survive)");
   if (survival.verdict() == RunVerdict::kFailed) return scope;
   scope.not_checked.emplace_back("what these requests did not use");
+  if (are_real) scope.not_checked.emplace_back("whether workers recover before the heal resets their connections");
   scope.not_checked.emplace_back(
       std::ranges::any_of(survival.services, [&](const std::string& name) { return survival.has_writes(name); })
           ? "writes that a real replica would not have got in time"

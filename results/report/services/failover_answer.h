@@ -9,6 +9,8 @@ namespace zq {
 
 // Returns "web does not recover when db fails over".
 [[nodiscard]] std::string headline_of_failovers(const SurviveAnswer& answer);
+// Returns "; not tested: old-primary for db", or nothing. Many read only a headline, so it must say that.
+[[nodiscard]] std::string describe_untested_failovers(const SurviveAnswer& answer);
 
 // Returns when the requests of a run with a failover work again: "0.4 s", "about 2 min, when TCP gives up".
 [[nodiscard]] Table::Cell cell_of_failover(const SurvivalRun& run);

@@ -54,7 +54,9 @@ std::string describe_failure_briefly(const SurvivalRun& run) {
 Nanos longest_recovery(const SurvivalRun& run) {
   Nanos longest{};
   for (const ServiceSummary& summary : run.services) {
-    for (const StageRow& row : summary.rows) longest = std::max(longest, row.result.recovered_after.value_or(Nanos{}));
+    for (const StageRow& row : summary.rows) {
+      if (!row.result.stage.lacks_store) longest = std::max(longest, row.result.recovered_after.value_or(Nanos{}));
+    }
   }
   for (const AppSummary& summary : run.apps) longest = std::max(longest, summary.outage);
   return longest;
@@ -67,17 +69,18 @@ std::pair<int, Nanos> severity_of_run(const SurvivalRun& run) {
 }
 
 std::string name_of_row(const SurvivalRun& run) {
+  if (!run.failover.empty()) return run.fault + ", " + run.label;
   return run.other.empty() ? run.fault : run.fault + " to " + run.other;
 }
 
 // Returns "lossy in a and b; gray in a".
 std::string list_cases(const std::vector<const SurvivalRun*>& runs) {
   std::vector<std::string> faults, parts;
-  for (const SurvivalRun* run : runs) add_once(faults, run->fault);
+  for (const SurvivalRun* run : runs) add_once(faults, run->failover.empty() ? run->fault : run->failover);
   for (const std::string& fault : faults) {
     std::vector<std::string> places;
     for (const SurvivalRun* run : runs) {
-      if (run->fault == fault) add_once(places, run->where());
+      if ((run->failover.empty() ? run->fault : run->failover) == fault) add_once(places, run->where());
     }
     parts.push_back(fault + " in " + join_and(places));
   }
@@ -126,7 +129,7 @@ SurvivalTable table_of_faults(const Survival& survival) {
     add_once(names, name_of_row(run));
     const SurvivalRun*& shown = worst[{name_of_row(run), run.place}];
     if (shown == nullptr || severity_of_run(run) > severity_of_run(*shown)) shown = &run;
-    if (!run.why_not.empty()) left_out[run.fault].push_back(&run);
+    if (!run.why_not.empty()) left_out[name_of_row(run)].push_back(&run);
     if (headings.empty() && run.services.size() == 1) headings.push_back(run.services.front().heading);
   }
   SurvivalTable table{headings.empty() ? "The worst result of each step" : headings.front()};
@@ -164,6 +167,7 @@ std::vector<RunGroup> runs_by_cause(const Survival& survival) {
         fmt::format("Run {}, {}{} {}", first.id,
                     has_several && first.fault != survival.spec.noun_of(first) ? first.fault + " in " : "",
                     survival.spec.noun_of(first), first.where());
+    if (!first.failover.empty()) title += ", " + first.label;
     if (group.size() > 1) title += fmt::format(" (likewise {})", list_cases({group.begin() + 1, group.end()}));
     titled.push_back({std::move(title), &first});
   }

@@ -172,6 +172,12 @@ VerdictScope Survival::scope() const {
   VerdictScope all{.tested = describe_tested(*this)};
   if (std::ranges::all_of(runs, [](const SurvivalRun& run) { return run.fault_lasted == Nanos{}; })) return all;
   all.held = describe_lost_places(*this);
+  for (const SurvivalRun& run : runs) {
+    if (run.stores.empty() || run.fault_lasted == Nanos{}) continue;
+    add_once(all.held,
+             fmt::format("{} failed over with {} {}, in an imitation, and the time to recover began when it was back",
+                         join_and(run.stores), spec.level(), run.place));
+  }
   std::vector<std::string> places = skipped;
   for (const SurvivalRun& run : runs) add_once(places, run.place);
   for (const SurvivalRun& run : runs) {
@@ -268,7 +274,8 @@ nlohmann::json Survival::json() const {
   for (const SurvivalRun& run : runs) {
     listed.push_back({{"fault", run.fault},
                       {"place", run.where()},
-                      {"title", fmt::format("{} {} {}", run.event, spec.noun_of(run), run.where())},
+                      {"title", fmt::format("{} {} {}{}", run.event, spec.noun_of(run), run.where(),
+                                            run.failover.empty() ? "" : " (" + run.label + ")")},
                       {"result", (spec.failover ? cell_of_failover(run) : cell_of_run(run)).text},
                       {"failed", run.failed},
                       {"not_run", run.why_not},

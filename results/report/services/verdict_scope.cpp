@@ -22,7 +22,7 @@ bool may_have_missed_the_zone(const PlannedService& service, const StageResult& 
 
 // Earlier writes are read only during the first fault.
 bool has_unchecked_survivors(const ServiceSummary& summary) {
-  const auto has_fault = [](const StageRow& row) { return row.result.stage.has_fault; };
+  const auto has_fault = [](const StageRow& row) { return row.result.stage.tests_survival(); };
   const auto first = std::ranges::find_if(summary.rows, has_fault);
   return summary.service.checks_writes && std::ranges::any_of(summary.rows, [&](const StageRow& row) {
            const std::set<std::string>& lost = row.result.stage.lost;
@@ -50,6 +50,7 @@ VerdictScope VerdictScope::of(const Findings& findings, std::span<const ServiceS
                "whether the survivors of every fault had the earlier writes of " + summary.service.name);
     RequestCount inside;
     for (const StageRow& row : summary.rows) {
+      if (row.result.stage.lacks_store) continue;
       inside += row.result.uncounted;
       if (may_have_missed_the_zone(summary.service, row.result))
         add_once(scope.not_checked, std::string("other source addresses, if a balancer chooses by them"));

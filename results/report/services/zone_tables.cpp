@@ -123,7 +123,7 @@ SurvivalTable table_of_apps(const Survival& survival, std::span<const AppSummary
 StageRow worst_stage_row(std::span<const StageRow> rows, bool has_fault) {
   const StageRow* worst = nullptr;
   for (const StageRow& row : rows) {
-    if (row.result.stage.has_fault != has_fault) continue;
+    if (row.result.stage.has_fault != has_fault || row.result.stage.lacks_store) continue;
     if (worst == nullptr || stage_severity(row.result) > stage_severity(worst->result)) worst = &row;
   }
   if (worst != nullptr) return *worst;
@@ -135,10 +135,11 @@ StageRow worst_stage_row(std::span<const StageRow> rows, bool has_fault) {
 // Nothing else would tell the row of a longer repeat from that of the first try.
 std::string place_in_row(const Survival& survival, const SurvivalRun& run) {
   const auto is_first_try = [&](const SurvivalRun& other) {
-    return other.where() == run.where() && other.verdict == RunVerdict::kPassed &&
+    return other.where() == run.where() && other.failover == run.failover && other.verdict == RunVerdict::kPassed &&
            other.fault_lasted + std::chrono::minutes(1) < run.fault_lasted;
   };
-  return run.where() + (std::ranges::any_of(survival.runs, is_first_try) ? " for " + rounded(run.fault_lasted) : "");
+  return run.where() + (run.failover.empty() ? "" : ", " + run.label) +
+         (std::ranges::any_of(survival.runs, is_first_try) ? " for " + rounded(run.fault_lasted) : "");
 }
 
 std::vector<Table::Cell> survival_row(const Survival& survival, const SurvivalRun& run,

@@ -162,9 +162,11 @@ std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, 
   for (const RecordedFault& fault : without_repetitions(faults)) {
     const MonoTime from = start + Nanos{fault.from_ns};
     if (from >= std::min(healed, end)) continue;
-    const MonoTime until = std::min({start + Nanos{fault.until_ns + fault.lingers_ns}, healed, end});
-    in_force.push_back({from, until, true, fault.lost, false, fault.degraded});
-    edges.insert({from, in_force.back().until});
+    const MonoTime back = std::min({from + Nanos{fault.outage_ns}, healed, end});
+    const MonoTime until = std::min({start + Nanos{fault.until_ns}, healed, end});
+    in_force.push_back({from, back, true, fault.lost, false, fault.degraded, true});
+    if (back <= until) in_force.push_back({back, until, true, fault.lost, false, fault.degraded});
+    edges.insert({from, back, std::max(back, until)});
   }
   std::vector<ServiceStage> stages;
   for (auto edge = edges.begin(); *edge < end; ++edge) {
@@ -174,6 +176,7 @@ std::vector<ServiceStage> service_stages(std::span<const RecordedFault> faults, 
       stage.is_undisturbed = false;
       if (fault.until <= stage.from) continue;
       stage.has_fault = true;
+      stage.lacks_store |= fault.lacks_store;
       stage.lost.insert(fault.lost.begin(), fault.lost.end());
       stage.degraded.insert(fault.degraded.begin(), fault.degraded.end());
     }
@@ -236,7 +239,7 @@ ServiceResult judge_service(const PlannedService& service, std::span<const Servi
   std::uint64_t under_faults = 0;
   for (const ServiceStage& stage : stages) {
     result.stages.push_back(judge_stage(service, stage, requests));
-    if (stage.has_fault) under_faults += result.stages.back().judged.requests;
+    if (stage.tests_survival()) under_faults += result.stages.back().judged.requests;
   }
   if (under_faults < requests_needed(service.objective)) return result;
   for (StageResult& brief : std::span(result.stages).first(stages.size() - 1)) {

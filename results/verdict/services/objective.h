@@ -23,9 +23,12 @@ struct ServiceStage {
   std::set<std::string> lost = {};      // see RecordedFault::lost
   bool is_undisturbed = false;          // no fault has begun yet, so there is no time to recover
   std::set<std::string> degraded = {};  // see RecordedFault::degraded
+  bool lacks_store = false;             // a store is failing over, so nothing has to work
 
   // Returns whether the requests of the node's client count.
   [[nodiscard]] bool counts(const std::string& node) const { return !lost.contains(node) && !degraded.contains(node); }
+  // Returns whether the service has to serve in spite of a fault, unless the experiment expects an outage.
+  [[nodiscard]] bool tests_survival() const { return has_fault && !lacks_store; }
 };
 
 enum class ObjectiveOutcome {

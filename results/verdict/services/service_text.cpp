@@ -125,7 +125,8 @@ std::string explain_stage(const PlannedService& service, const StageResult& resu
 
 std::string name_of_stage(const RecordedRun& recorded, const ServiceStage& stage) {
   if (!stage.has_fault) return stage.is_undisturbed ? "without a fault" : "after the heal";
-  if (!recorded.failovers.empty()) return "during the failover";
+  if (stage.lacks_store) return "during the failover";
+  if (!recorded.failovers.empty()) return "after the failover";
   std::set<std::string> zones;
   for (const NodeRecord& node : recorded.nodes) zones.insert(node.zone);
   for (const NodeRecord& node : recorded.nodes) {

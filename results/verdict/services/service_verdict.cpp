@@ -160,7 +160,7 @@ std::string why_survivors_are_unchecked(const RecordedRun& recorded, const Servi
            "own";
   if (result.writes.were_in_reach) return "";
   const auto is_served_without_zone = [](const StageResult& judged) {
-    return judged.stage.has_fault && !judged.stage.lost.empty() && judged.outcome == ObjectiveOutcome::kMet;
+    return judged.stage.tests_survival() && !judged.stage.lost.empty() && judged.outcome == ObjectiveOutcome::kMet;
   };
   const auto takes_zone = [](const RecordedFault& fault) { return !fault.lost.empty() && !fault.is_partial; };
   if (!recorded.plan.expects_outage && std::ranges::any_of(recorded.plan.faults, takes_zone) &&
@@ -226,7 +226,8 @@ std::vector<ServiceResult> judge_services(const RecordedRun& recorded) {
     std::set<std::string> lost_clients;
     for (const ServiceStage& stage : stages) lost_clients.insert(stage.lost.begin(), stage.lost.end());
     const std::vector<StageResult>& judged = results.back().stages;
-    const auto fault = std::ranges::find_if(judged, [](const StageResult& each) { return each.stage.has_fault; });
+    const auto fault =
+        std::ranges::find_if(judged, [](const StageResult& each) { return each.stage.tests_survival(); });
     results.back().writes = judge_writes(service, recorded.service_writes, lost_clients,
                                          fault != judged.end() && fault->outcome == ObjectiveOutcome::kMet);
     for (StageResult& result : results.back().stages) {
@@ -247,7 +248,7 @@ std::pair<int, Nanos> stage_severity(const StageResult& result) {
 }
 
 bool is_expected_outage(const RecordedPlan& plan, const ServiceResult& service, const StageResult& result) {
-  if (!plan.expects_outage) return false;
+  if (result.stage.lacks_store || !plan.expects_outage) return result.stage.lacks_store;
   // The outage may outlast a short pause between two faults.
   const bool is_pause = result.stage.until < service.stages.back().stage.until;
   return result.stage.has_fault || (is_pause && result.miss == ObjectiveMiss::kNone);

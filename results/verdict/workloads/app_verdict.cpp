@@ -238,7 +238,7 @@ std::vector<AppResult> judge_apps(const RecordedRun& recorded) {
 const AppStage* worst_app_stage(const AppResult& result, bool has_fault) {
   const AppStage* worst = nullptr;
   for (const AppStage& judged : result.stages) {
-    if (judged.stage.has_fault != has_fault) continue;
+    if (judged.stage.has_fault != has_fault || judged.stage.lacks_store) continue;
     // A pause between two faults may be too short for the instances to return.
     if (!has_fault && &judged != &result.stages.back() && !is_failure(judged.outcome)) continue;
     if (worst == nullptr || std::pair(judged.outcome, judged.outage) > std::pair(worst->outcome, worst->outage))

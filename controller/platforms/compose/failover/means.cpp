@@ -29,7 +29,8 @@ class MeansOfCopy final : public FailoverMeans {
     return fail(
         ErrorCode::kInput,
         "cannot imitate a failover in the running project {}: that changes its names and ends its connections, so "
-        "it needs a copy; run `docker compose stop` first",
+        "it needs a copy; run `docker compose stop` first, or name its stores with --store for the failovers that keep "
+        "the address",
         cluster.name);
   }
 

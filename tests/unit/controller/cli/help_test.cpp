@@ -182,9 +182,9 @@ TEST(Help, TheProviderAndItsFailoverArePlanned) {
   std::ofstream(folder.file("late-name.toml")) << snippets("toml failover").at(0).text;
   std::ofstream(folder.file("own.toml")) << snippets("toml provider").at(0).text;
   const Cluster gallery = load_cluster(ZQ_SOURCE_DIR "/experiments/clusters/gallery.toml").value();
-  const UsedStore store{"db", gallery.nodes.front().name, {StoreProtocol::kPostgres}};
+  const UsedStore store{"db", gallery.nodes.front().name, ServerFacts{StoreProtocol::kPostgres}};
   const auto steps =
-      failover_steps(gallery, {.failover = FailoverSpec{.providers = {folder.file("own.toml")}}}, {.found = {{store}}});
+      survive_steps(gallery, {.failover = FailoverSpec{.providers = {folder.file("own.toml")}}}, {.found = {{store}}});
   ASSERT_TRUE(steps) << steps.error().message;
   EXPECT_EQ(steps->back().label, "the name moves late");
   EXPECT_TRUE(plan_offline(steps->back().experiment, gallery, {}));

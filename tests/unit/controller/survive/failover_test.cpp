@@ -4,8 +4,11 @@
 #include "controller/platforms/compose/cluster.h"
 #include "controller/run/offline_plan.h"
 #include "controller/run/services/service_progress.h"
+#include "controller/survive/failover/store_search.h"
 #include "controller/survive/steps.h"
+#include "controller/survive/survive_plan.h"
 #include "controller/survive/url_services.h"
+#include "controller/systems/files.h"
 #include "tests/unit/results/traffic/sampled_project.h"
 
 namespace zq {
@@ -58,26 +61,26 @@ class FailoverSteps : public testing::Test {
     for (ConnectionGroup& group : project.run().connections.groups) {
       if (group.peer_node == "cache-1" || (group.peer_node == "db-1" && queries == 0)) group.sent = group.received = 0;
     }
-    return find_used_stores(cluster_, names, project.run(), ServersOnUsualPorts());
+    return find_used_stores(cluster_, stores_named(cluster_, names).value(), project.run(), ServersOnUsualPorts());
   }
 
   Result<std::vector<SurviveStep>> steps(const FailoverSpec& failover, const std::string& fault = "all") const {
-    return failover_steps(cluster_, {.faults = {fault}, .failover = failover}, {.found = {stores_}});
+    return survive_steps(cluster_, {.faults = {fault}, .failover = failover}, {.found = {stores_}});
   }
 
   std::vector<std::string> summary_of(const FailoverSpec& failover) const {
     std::vector<std::string> lines;
     for (const auto all = steps(failover).value(); const SurviveStep& step : all) {
-      const Plan plan = plan_offline(step.experiment, cluster_, {}).value().plan;
-      lines.push_back(fmt::format("{} {} {} {}", step.place, step.fault,
-                                  format_duration(plan.faults.at(0).window.until),
-                                  step.why_not.empty() ? fmt::to_string(fmt::join(step.like, "+")) : "left out"));
+      const auto away = [&] { return format_duration(step.experiment.failovers().at(0)->lasts.value()); };
+      lines.push_back(
+          fmt::format("{} {} {}", step.place, step.fault,
+                      step.why_not.empty() ? fmt::format("{} {}", away(), fmt::join(step.like, "+")) : "left out"));
     }
     return lines;
   }
 
   Cluster cluster_;
-  std::vector<UsedStore> stores_{{"db", "db-1", {StoreProtocol::kPostgres}}};
+  std::vector<UsedStore> stores_{{"db", "db-1", ServerFacts{StoreProtocol::kPostgres}, false, "db"}};
 };
 
 TEST_F(FailoverSteps, AreForTheStoresThatTheRequestsUse) {
@@ -92,11 +95,11 @@ TEST_F(FailoverSteps, AreForTheStoresThatTheRequestsUse) {
 TEST_F(FailoverSteps, AreForAnyServerThatTheUserNames) {
   EXPECT_THAT(names_of(find({"api", "stats-1"}).value().stores), ElementsAre("api", "stats"));
   EXPECT_THAT(find({"cron"}).error().message, HasSubstr("no other container has called it"));
-  EXPECT_THAT(check_store_names(cluster_, {"dbb"}).error().message, HasSubstr("'db'"));
+  EXPECT_THAT(stores_named(cluster_, {"dbb"}).error().message, HasSubstr("'db'"));
 }
 
 TEST_F(FailoverSteps, HaveAnOldPrimaryOnlyWhereAStoreCanBeReadOnly) {
-  stores_.push_back({"api", "api-1"});
+  stores_.push_back({"api", "api-1", ServerFacts()});
   EXPECT_THAT(summary_of({}),
               ElementsAre("db name-moves 20s Aurora+RDS", "db same-address-silent 20s ", "db old-primary 20s Aurora",
                           "db same-address 20s Cloud SQL", "api name-moves 20s ", "api same-address-silent 20s ",
@@ -106,7 +109,7 @@ TEST_F(FailoverSteps, HaveAnOldPrimaryOnlyWhereAStoreCanBeReadOnly) {
 }
 
 TEST_F(FailoverSteps, FollowTheProvidersThatOfferTheStore) {
-  stores_.push_back({"cache", "cache-1", {StoreProtocol::kRedis}});
+  stores_.push_back({"cache", "cache-1", ServerFacts{StoreProtocol::kRedis}});
   EXPECT_THAT(summary_of({.providers = {"RDS"}}), ElementsAre("db name-moves 20s RDS"));
   EXPECT_THAT(summary_of({.providers = {"cloud-sql", "elasticache"}, .away = std::nullopt}),
               ElementsAre("db same-address 1m00s Cloud SQL", "cache old-primary 10s ElastiCache",
@@ -115,9 +118,9 @@ TEST_F(FailoverSteps, FollowTheProvidersThatOfferTheStore) {
 }
 
 TEST_F(FailoverSteps, SayWhenANameCannotMove) {
-  stores_.front().facts.why_name_stays = "its clients know its address";
-  EXPECT_THAT(summary_of({}), ElementsAre("db name-moves 20s left out", "db same-address-silent 20s ",
-                                          "db old-primary 20s left out", "db same-address 20s Cloud SQL"));
+  stores_.front().facts.value().why_name_stays = "its clients know its address";
+  EXPECT_THAT(summary_of({}), ElementsAre("db name-moves left out", "db same-address-silent 20s ",
+                                          "db old-primary left out", "db same-address 20s Cloud SQL"));
   EXPECT_THAT(steps({}, "name-moves").error().message, HasSubstr("its clients know its address"));
 }
 
@@ -126,9 +129,91 @@ TEST_F(FailoverSteps, BeginTheTimeToRecoverWhenTheOldAnswerHasExpired) {
     const Plan plan = plan_offline(steps({}, fault).value().at(0).experiment, cluster_, {}).value().plan;
     const std::vector<ServiceStage> stages = planned_stages(plan, MonoTime());
     ASSERT_EQ(stages.size(), 2U) << fault;
-    EXPECT_TRUE(plan.expects_outage);
+    EXPECT_TRUE(stages.front().lacks_store);
     EXPECT_EQ(stages.back().from, MonoTime() + from) << fault;
   }
+}
+
+TEST_F(FailoverSteps, OfAManagedStoreComeWithTheLossOfItsZone) {
+  const std::string zone = cluster_.find_node("db-1")->zone;
+  SurviveSpec spec{.faults = {"isolate", "lossy"}, .managed = {{"db", ""}}};
+  std::vector<std::string> failovers;
+  for (const auto all = survive_steps(cluster_, spec, {.found = {stores_}}).value(); const SurviveStep& step : all) {
+    EXPECT_EQ(step.experiment.failovers().size(), step.place == zone && step.fault == "isolate" ? 1U : 0U);
+    if (!step.failover.empty()) failovers.push_back(step.failover);
+  }
+  EXPECT_THAT(failovers, ElementsAre("name-moves", "same-address-silent", "old-primary", "same-address"));
+
+  spec = {.zones = {zone}, .managed = {{"db", "rds"}}};
+  const std::vector<SurviveStep> steps = survive_steps(cluster_, spec, {.found = {stores_}}).value();
+  ASSERT_EQ(steps.size(), 1U);
+  const auto stages = planned_stages(plan_offline(steps[0].experiment, cluster_, {}).value().plan, MonoTime());
+  ASSERT_EQ(stages.size(), 3U);
+  EXPECT_TRUE(stages[0].lacks_store && stages[1].tests_survival());
+  EXPECT_EQ(stages[1].from, MonoTime() + 25s);
+  EXPECT_EQ(stages[1].until - stages[1].from, 30s + 45s) << "as without a failover";
+  EXPECT_THAT(stages[1].lost,
+              testing::AllOf(testing::Not(testing::IsEmpty()), testing::Not(testing::Contains("db-1"))));
+
+  spec.managed["db"] = "azure";
+  EXPECT_THAT(survive_steps(cluster_, spec, {.found = {stores_}}).error().message, HasSubstr("has no such store"));
+}
+
+constexpr const char* kStaging = R"(name = "staging"
+service = [{ name = "web", http = "http://10.0.1.1/" }]
+external = [{ name = "db", addresses = ["10.9.0.1"], kind = "database", zone = "a", backends = "none" },
+            { name = "mail", addresses = ["10.9.0.2"] }]
+[[region]]
+name = "local"
+zone = [{ name = "a", node = [{ name = "a1", addresses = ["10.0.1.1"], agent = "10.0.1.1:5798" }] },
+        { name = "b", node = [{ name = "b1", addresses = ["10.0.2.1"], agent = "10.0.2.1:5798" }] }]
+)";
+
+std::vector<SurviveStep> steps_on_staging(const Cluster& cluster, const SurviveSpec& spec) {
+  return survive_steps(cluster, spec, {.found = declared_stores(cluster, spec).value()}).value();
+}
+
+std::vector<Treatment> treatments_of(const Plan& plan, NodeId node, GroupId peer) {
+  std::vector<Treatment> all;
+  for (const FaultSegment& segment : plan.schedules[node].segments_for(Direction::kEgress, peer))
+    all.push_back(segment.treatment);
+  return all;
+}
+
+TEST(FailoverOnStaging, NeedsOnlyTheGatesOfTheClientsAndIsJudgedBeforeTheHeal) {
+  const Cluster cluster = parse_cluster(kStaging, "staging.toml").value();
+  SurvivePlan plan{{.faults = {"all"}, .failover = FailoverSpec()}};
+  plan.facts.found = declared_stores(cluster, plan.spec).value();
+  plan.steps = steps_on_staging(cluster, plan.spec);
+  EXPECT_THAT(check_survive_plan(plan, cluster, nullptr).value(),
+              testing::AllOf(HasSubstr("Not run: name-moves"), HasSubstr("Not run: old-primary"),
+                             HasSubstr("holds its locks")));
+  const Plan silent = plan_offline(plan.steps.at(1).experiment, cluster, {}).value().plan;
+  EXPECT_THAT(treatments_of(silent, 1, silent.external_ids.first), ElementsAre(Treatment::kForget));
+  EXPECT_THAT(treatments_of(silent, 1, silent.external_ids.first + 1), ElementsAre()) << "mail is no database";
+  EXPECT_EQ(silent.fault_end(), 20s + 30s + 45s);
+  EXPECT_EQ(planned_stages(silent, MonoTime()).at(1).from, MonoTime() + 20s);
+
+  Cluster limited = cluster;
+  limited.limits.max_fault_length = 1min;
+  EXPECT_THAT(plan_offline(plan.steps.at(1).experiment, limited, {}).error().message, HasSubstr("max_fault_length"));
+}
+
+TEST(FailoverOnStaging, LeavesTheGateOfAStoreOnANodeAlone) {
+  const Cluster cluster = parse_cluster(kStaging, "staging.toml").value();
+  const auto steps = steps_on_staging(cluster, {.faults = {"same-address"}, .failover = FailoverSpec{{"b1"}}});
+  const Plan plan = plan_offline(steps.at(0).experiment, cluster, {}).value().plan;
+  EXPECT_THAT(treatments_of(plan, 0, plan.schedules[1].group), ElementsAre(Treatment::kForget));
+  EXPECT_TRUE(plan.schedules[1].entries.empty());
+}
+
+TEST(FailoverOnStaging, KeepsAManagedStoreForTheSurvivorsOfItsZone) {
+  const Cluster cluster = parse_cluster(kStaging, "staging.toml").value();
+  const auto steps = steps_on_staging(cluster, {.zones = {"a"}, .managed = {{"10.9.0.1", "cloud-sql"}}});
+  const Plan plan = plan_offline(steps.at(0).experiment, cluster, {}).value().plan;
+  EXPECT_THAT(treatments_of(plan, 1, plan.external_ids.first), ElementsAre(Treatment::kForget));
+  EXPECT_THAT(treatments_of(plan, 0, plan.external_ids.first), ElementsAre(Treatment::kDrop, Treatment::kForget));
+  EXPECT_THAT(declared_stores(cluster, {.managed = {{"mail", ""}}}).error().message, HasSubstr("it has none"));
 }
 
 TEST_F(FailoverSteps, AreNoZoneFaults) {

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "results/report/services/answer_headline.h"
+
 namespace zq {
 namespace {
 
@@ -11,6 +13,7 @@ SurviveAnswer answer_of_failovers() {
   SurviveAnswer answer{.spec = {.failover = FailoverSpec()}, .cluster = "shop", .services = {"web"}};
   for (const auto& [store, fault] : {std::pair("db", "name-moves"), {"db", "old-primary"}, {"cache", "name-moves"}}) {
     StepResult& step = answer.steps.emplace_back(StepResult{{store, fault}, 0, RunVerdict::kPassed, 1});
+    step.label = fault;
     step.hit_used_program = true;
   }
   return answer;
@@ -66,6 +69,23 @@ TEST(FailoverAnswer, SaysWhichServicesOfAFailedRunHaveRecovered) {
   std::vector<std::string> cells;
   for (const auto& row : table_of_failovers(survival).rows) cells.push_back(row.back().text);
   EXPECT_THAT(cells, testing::ElementsAre("only after a restart", "at once", "inconclusive"));
+}
+
+TEST(FailoverAnswer, OfSurviveSaysThatAManagedStoresFailoverWasImitated) {
+  SurviveAnswer answer{.cluster = "shop", .services = {"web"}};
+  for (const char* const failover : {"name-moves", "old-primary"}) {
+    const ZoneCase of{.place = "a", .label = failover, .failover = failover, .stores = {"db"}};
+    StepResult& step = answer.steps.emplace_back(StepResult{of, 0, RunVerdict::kPassed, 1});
+    step.hit_used_program = true;
+    step.fault_lasted = 50s;
+  }
+  answer.steps[1].lacks_writes = true;
+  EXPECT_EQ(headline_of(answer),
+            "web survives the loss of zone a for 50 s, with an imitated failover of db; not tested: old-primary for db "
+            "(the requests write nothing to it)");
+  answer.steps[0].verdict = RunVerdict::kFailed;
+  answer.steps[0].failed = {"web"};
+  EXPECT_EQ(headline_of(answer), "web does not survive the loss of zone a, with an imitated failover of db");
 }
 
 }  // namespace

@@ -87,6 +87,11 @@ TEST_F(GameDayCommand, HasAnExperimentForEachZoneOfSurvive) {
   EXPECT_THAT(planned->blast.zones_cut, testing::ElementsAre("a", "b", "c"));
   for (const char* keys : {"survive = 'flood'", "survive = 'down'\nrun = 'x'", "survive = 'down'\nzones = ['z']"})
     EXPECT_FALSE(plan_with(keys)) << keys;
+
+  const auto failovers = plan_with("failover = 'all'\nstores = ['10.9.0.1']\naway = '5s'");
+  ASSERT_TRUE(failovers) << failovers.error().message;
+  EXPECT_EQ(failovers->day.experiments.at(1).run, "failover-same-address-store-10.9.0.1");
+  EXPECT_FALSE(plan_with("failover = 'all'")) << "no game day looks for its stores";
 }
 
 using GameDayTable = test::RecordedSeries;

@@ -18,6 +18,7 @@
 #include "agent/os/http_server.h"
 #include "controller/confirm/inquiry.h"
 #include "controller/platforms/kubernetes/pod_api.h"
+#include "controller/run/failover/imitation.h"
 #include "controller/run/judging.h"
 #include "controller/run/recovery.h"
 #include "controller/run/repeated_stop.h"
@@ -34,6 +35,7 @@
 #include "results/store/database.h"
 #include "results/store/logs.h"
 #include "results/store/requests.h"
+#include "results/store/stored_failovers.h"
 #include "results/store/stored_result.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/run/whole/simulation.h"
@@ -136,6 +138,9 @@ struct OnlyPodApi final : Platform {
   [[nodiscard]] std::unique_ptr<ClusterApi> open_api(const Cluster& cluster, const Site* site) const override {
     return kubernetes::open_pod_api(cluster, site);
   }
+  [[nodiscard]] const FailoverMeans* failover_means() const override { return means; }
+
+  const FailoverMeans* means = nullptr;
 };
 
 struct Scenario {
@@ -144,6 +149,7 @@ struct Scenario {
   std::function<void(Cluster&)> edit_cluster = [](auto&) {};
   std::function<void(std::string&)> edit_experiment = [](auto&) {};
   bool in_testbed = false;
+  OnlyPodApi platform;
   RunOptions options;
   Misbehaviour does;
   FakeClock clock;
@@ -192,7 +198,6 @@ struct Scenario {
     ASSERT_TRUE(fits) << fits.error().message;
     fleet = std::make_unique<SimulatedFleet>(cluster, clock, does);
     Site real;
-    const OnlyPodApi platform;
     const RunWorld world{clock, *fleet, in_testbed ? *fleet : real, {&platform}};
     const auto result = run_experiment(*experiment, cluster, world, store, options, phases, stop.get_token());
     ASSERT_TRUE(result) << result.error().message;
@@ -1785,6 +1790,98 @@ TEST_F(WritesOfStoppedRun, GoWithTheirTestbed) {
   s_.options.is_data_discarded = true;
   EXPECT_EQ(run(), "");
   EXPECT_THAT(left_, testing::Each(100U));
+}
+
+// b1 is a store that is away for 4 s.
+class WholeFailover : public testing::Test, FailoverMeans {
+ protected:
+  WholeFailover() {
+    s_.platform.means = this;
+    s_.add_service("from = 'zone:a'");
+    s_.lasts = "4s";
+    s_.fault = "kind = 'failover'\nnodes = 'node:b1'\nconnections = 'silent'";
+    s_.edit_experiment = [](std::string& text) { replace_all(text, "\"6s\"", "\"15s\""); };
+    s_.does.request_status = [this](std::size_t, bool) { return is_stuck_ ? 503 : 200; };
+    s_.does.edit_answer = [this](std::size_t, zonequake::Observation& seen) {
+      if (!seen.has_service() || !times_out_) return;
+      for (auto& failure : *seen.mutable_service()->mutable_failures())
+        failure.set_cause(zonequake::ServiceReport::TIMEOUT);
+    };
+  }
+
+  RecoveryForecast forecast() {
+    s_.run();
+    EXPECT_EQ(s_.outcome.verdict, RunVerdict::kFailed);
+    return stored_failovers(s_.store, s_.outcome.id).value().at(0).forecasts.at(0);
+  }
+
+  Scenario s_;
+  Status checked_;
+  mutable int tries_until_started_ = 0;
+  bool recovers_ = false, timer_helps_ = false, times_out_ = false;
+
+ private:
+  struct Forwarded final : StoreImitation {
+    explicit Forwarded(WholeFailover& test) : of(test) {}
+    Status lose() override {
+      of.is_stuck_ = true;
+      return {};
+    }
+    Status bring_back() override {
+      of.is_stuck_ = !of.recovers_;
+      return {};
+    }
+    Status move_name() override { return {}; }
+    Status check() override { return of.checked_; }
+    void read(FailoverRecord& /*record*/) override {}
+    Result<std::optional<Nanos>> expire_timers(Nanos horizon) override {
+      if (horizon < 15min || std::exchange(has_expired, true)) return std::nullopt;
+      of.is_stuck_ = !of.timer_helps_;
+      return 15min;
+    }
+    WholeFailover& of;
+    bool has_expired = false;
+  };
+
+  Status check(const Cluster& /*cluster*/) const override { return {}; }
+  Result<ServerFacts> inspect(const Cluster&, const Node&, const std::set<std::uint16_t>&) const override { return {}; }
+  Result<std::unique_ptr<StoreImitation>> imitate(const Cluster&, const Node&, const Failover&) const override {
+    if (tries_until_started_-- > 0) return fail(ErrorCode::kNotFound, "it listens on no TCP port");
+    return std::make_unique<Forwarded>(*self_);
+  }
+
+  WholeFailover* const self_ = this;
+  bool is_stuck_ = false;
+};
+
+TEST_F(WholeFailover, WaitsForTheStoreToStartAndPassesInSpiteOfItsOutage) {
+  recovers_ = true;
+  tries_until_started_ = 3;
+  s_.run();
+  EXPECT_EQ(s_.outcome.verdict, RunVerdict::kPassed) << s_.outcome.reason;
+}
+
+TEST_F(WholeFailover, CannotPassIfTheStoreAnswersOtherwiseThanPlanned) {
+  recovers_ = true;
+  checked_ = fail(ErrorCode::kUnavailable, "its old address still answers");
+  s_.run();
+  EXPECT_NE(s_.outcome.verdict, RunVerdict::kPassed);
+  EXPECT_THAT(s_.findings, Contains(kNotImitated));
+}
+
+TEST_F(WholeFailover, ForecastsTheTimerThatHelps) {
+  timer_helps_ = true;
+  const RecoveryForecast found = forecast();
+  EXPECT_THAT(found.after, testing::Optional(testing::AllOf(testing::Gt(15min), testing::Lt(16min))));
+  EXPECT_FALSE(found.is_minimum);
+}
+
+TEST_F(WholeFailover, ForecastsARestartOnlyForAProgramThatAnswers) { EXPECT_FALSE(forecast().after); }
+
+TEST_F(WholeFailover, ForecastsAMinimumWhileRequestsTimeOut) {
+  times_out_ = true;
+  const RecoveryForecast found = forecast();
+  EXPECT_TRUE(found.after && found.is_minimum);
 }
 
 }  // namespace

@@ -248,10 +248,21 @@ TEST_F(ServiceObjective, AStageDoesNotSettleWhileItsLatencyRises) {
 TEST_F(ServiceObjective, AStageBeginsWhenTheFaultsChange) {
   const std::vector faults{loss("a1", 2s, 10s), loss("a1", 10s, 50s), loss("b1", 20s, 50s), loss("c1", 45s, 50s)};
   const auto is = [](double from, double until, const std::set<std::string>& lost) {
-    return testing::FieldsAre(shop_time(from), shop_time(until), !lost.empty(), lost, from == 0, testing::IsEmpty());
+    return testing::FieldsAre(shop_time(from), shop_time(until), !lost.empty(), lost, from == 0, testing::IsEmpty(),
+                              false);
   };
   EXPECT_THAT(service_stages(faults, shop_time(0), shop_time(40), shop_time(60)),
               testing::ElementsAre(is(0, 2, {}), is(2, 20, {"a1"}), is(20, 40, {"a1", "b1"}), is(40, 60, {})));
+}
+
+TEST_F(ServiceObjective, AStoreThatFailsOverWithItsZoneIsAwayOnlyInTheFirstStage) {
+  std::vector faults{loss("a1", 0s, 40s), loss("db", 0s, 20s)};
+  faults.back().outage_ns = Nanos(25s).count();
+  const auto is = [](double from, const std::set<std::string>& lost, bool lacks_store) {
+    return testing::FieldsAre(shop_time(from), testing::_, !lost.empty(), lost, false, testing::_, lacks_store);
+  };
+  EXPECT_THAT(service_stages(faults, shop_time(0), shop_time(40), shop_time(60)),
+              testing::ElementsAre(is(0, {"a1", "db"}, true), is(25, {"a1"}, false), is(40, {}, false)));
 }
 
 TEST_F(ServiceObjective, BriefStagesShareTheirRequests) {
