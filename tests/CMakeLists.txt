@@ -212,7 +212,7 @@ zq_whole_runs(smoke alone Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain Cra
               Witnesses.AKillOrPauseMustSilenceTheServer)
 zq_whole_runs(short light Outside.IsASideOfItsOwn Outside.AZoneWithoutPowerLosesItsCustomers
               Outside.AnUndeclaredTargetOfACheckPreventsAPass)
-zq_whole_runs(short medium Apps/*/shop_pool)
+zq_whole_runs(short medium Apps/*/shop_pool RealStore.*)
 zq_whole_runs(short alone OwnSystem.PassesOnlyWhileAllItsExpressionsEnd Exploration.* Churn.*)
 zq_whole_runs(systems medium ShopOrders.* Apps/*/shop_* Apps/*/pool_hangs Apps/*/retry_storm Files/*/Consul Files/*/Nats)
 zq_whole_runs(systems light Apps/*)

@@ -179,6 +179,20 @@ TEST(ShopOrders, AreLostByTheMasterOfTheLostZone) {
   EXPECT_THAT(writes.at(writes.size() / 2).at("leaders").get<std::string>(), testing::HasSubstr("both led redis"));
 }
 
+// The gate of its client imitates this, as on staging.
+TEST(RealStore, FailsOverForAnAppThatRecoversOnlyWithATimeout) {
+  for (const auto& [timeout, exit_code, said] : {std::tuple("none", 1, "help dead-connection"), {"0.5", 0, "PASSED"}}) {
+    const Workspace work("orders.toml");
+    const Finished done = run_to_end(
+        {zonequake(), "failover", "--cluster", work.cluster_file(), "--db", work.db(), "--testbed", "--store", "db",
+         "--away", "3s", "--fault", "same-address-silent", "--set", fmt::format("db_timeout={}", timeout)},
+        std::chrono::seconds(250));
+    EXPECT_EQ(done.exit_code, exit_code) << done.out << done.err;
+    EXPECT_THAT(done.out, testing::HasSubstr(said));
+    EXPECT_THAT(work.leftovers(), testing::IsEmpty());
+  }
+}
+
 // These need `scripts/setup apps`.
 INSTANTIATE_TEST_SUITE_P(Apps, AppDefects, testing::ValuesIn(app_defects()), app_test_name);
 INSTANTIATE_TEST_SUITE_P(Apps, AppFixes, testing::ValuesIn(app_defects_with_fixes()), app_test_name);
