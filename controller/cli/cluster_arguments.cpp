@@ -5,6 +5,7 @@
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "controller/platforms/declarations.h"
+#include "controller/survive/failover/used_stores.h"
 #include "controller/systems/common/request_query.h"
 #include "experiments/format/cluster/cluster_parts.h"
 
@@ -79,6 +80,14 @@ Result<Cluster> find_cluster(const ClusterChoice& choice) {
   print_warnings(cluster.warnings);
   ZQ_RETURN_IF_ERROR(apply_choice(choice, cluster));
   return cluster;
+}
+
+Result<std::map<std::string, std::string>> declare_stores(const std::vector<std::string>& stores, Cluster& cluster) {
+  std::map<std::string, std::string> zones;
+  for (const std::string& store : stores) {
+    if (names_an_address(store) && !stores_named(cluster, {store})) zones[store] = kNeverLostZone;
+  }
+  return declare_addresses(zones, cluster).transform([&] { return zones; });
 }
 
 Status add_workloads(Cluster& cluster, AgentUse agents) {

@@ -23,6 +23,10 @@ void add_workload_options(CLI::App& command, std::string& name_space, std::strin
 // Calls read_cluster() and apply_choice(), and prints the warnings. It lists no workloads; see add_workloads().
 Result<Cluster> find_cluster(const ClusterChoice& choice);
 
+// Declares the DNS names and addresses among `stores` that the cluster lacks, and returns those. Fails like
+// declare_addresses().
+Result<std::map<std::string, std::string>> declare_stores(const std::vector<std::string>& stores, Cluster& cluster);
+
 // Calls Platform::add_workloads(), and prints its warnings. Call it once, after any change of the services.
 Status add_workloads(Cluster& cluster, AgentUse agents = AgentUse::kNeeded);
 

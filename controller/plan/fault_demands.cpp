@@ -99,8 +99,8 @@ class Collector {
   }
 
   Status add_failover_of_server(const ResolvedFault& fault) {
-    ZQ_TRY(const GroupId store, fault.sides.size() > 1 ? plan_.schedules[*fault.sides.back().begin()].group
-                                                       : group_of_external(cluster_, plan_, *fault.fault));
+    ZQ_TRY(const GroupId store,
+           fault.server ? plan_.schedules[*fault.server].group : group_of_external(cluster_, plan_, *fault.fault));
     const FaultDemand demand{.fault = fault.fault,
                              .window = fault.window,
                              .scope = fault.scope,

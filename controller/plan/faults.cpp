@@ -82,9 +82,9 @@ Status resolve_sides(const PlanInput& input, PhaseTargets& targets, ResolvedFaul
     resolved.places.push_back(std::move(side.places));
   }
   if (const Node* const server = input.cluster.find_node(fault.server)) {
-    const auto id = static_cast<NodeId>(server - input.cluster.nodes.data());
-    sides.front().erase(id);
-    sides.push_back({id});
+    resolved.server = static_cast<NodeId>(server - input.cluster.nodes.data());
+    sides[0].erase(*resolved.server);
+    sides.push_back({*resolved.server});
     resolved.places.emplace_back();
   }
   // The packets between a pod and a name server on its own node pass no gate.
@@ -224,7 +224,7 @@ std::vector<PlannedFault> describe_faults(const PlanInput& input, const std::vec
     planned.impact = resolved.impact;
     if (fault.failover)
       planned.outage = fault.lasts.value_or(resolved.window.until - resolved.window.from) + fault.failover->lingers();
-    if (!fault.inside || resolved.sides.size() > 1) planned.sides = resolved.sides;
+    if (!fault.inside || resolved.server) planned.sides = resolved.sides;
     for (const NodeSet& side : resolved.sides) planned.nodes.insert(side.begin(), side.end());
     for (const Impairment& impairment : fault.impairments) {
       for (const std::string& key : requested_keys(impairment)) add_once(planned.requests, key);

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct ResolvedFault {
   std::vector<Places> places = {};  // the non-node addresses of each of `sides`
   Scope scope = {};                 // see resolve_scope()
   Impact impact = {};
+  std::optional<NodeId> server = {};  // Fault::server, if that is a node; it is then the second of `sides`
 
   [[nodiscard]] const NodeSet& process_nodes() const { return sides[0]; }  // only for a process fault
 };

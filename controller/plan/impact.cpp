@@ -128,7 +128,7 @@ Impact impact_on_packets(const Cluster& cluster, const ResolvedFault& resolved) 
 
 // Its clients go on, and have to recover. An [[external]] is on no side.
 Impact impact_of_failover(const ResolvedFault& resolved) {
-  const NodeSet server = resolved.sides.size() > 1 ? resolved.sides.back() : NodeSet();
+  const NodeSet server = resolved.server ? NodeSet{*resolved.server} : NodeSet();
   return {.degraded = server, .harmed = server, .cut = server, .is_partial = true};
 }
 

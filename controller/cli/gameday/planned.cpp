@@ -9,11 +9,11 @@
 #include <utility>
 
 #include "agent/base/text.h"
+#include "controller/cli/cluster_arguments.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/safety_arguments.h"
 #include "controller/plan/describe.h"
 #include "controller/plan/safety/limits.h"
-#include "controller/platforms/declarations.h"
 #include "controller/run/monitors/limit_guard.h"
 #include "controller/run/offline_plan.h"
 #include "controller/survive/failover/store_search.h"
@@ -123,8 +123,7 @@ Result<Cluster> cluster_of_day(const GameDay& day, const ClusterLimits& flags) {
   ZQ_TRY(Cluster cluster, find_cluster(seen_from(day, day.cluster)));
   ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, flags));
   for (const GameDayExperiment& listed : day.experiments) {
-    for (const std::string& address : undeclared_stores(cluster, listed.survive.value_or(SurviveSpec())))
-      ZQ_RETURN_IF_ERROR(declare_addresses({{address, kNeverLostZone}}, cluster));
+    if (listed.survive) ZQ_RETURN_IF_ERROR(declare_stores(store_names(*listed.survive), cluster));
   }
   cluster.service_options.follows_customers =
       std::ranges::any_of(day.experiments, [](const GameDayExperiment& listed) { return listed.survive.has_value(); });

@@ -105,10 +105,7 @@ class SurviveCommand {
       if (!plan_.spec.failover) chosen.lost_entries = lost_entries_;
       ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
       ZQ_TRY(Cluster cluster, find_cluster(chosen));
-      for (const std::string& address : undeclared_stores(cluster, plan_.spec)) {
-        ZQ_RETURN_IF_ERROR(declare_addresses({{address, kNeverLostZone}}, cluster));
-        declared_.insert(address);
-      }
+      ZQ_TRY(declared_, declare_stores(store_names(plan_.spec), cluster));
       ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
       if (!arguments_.urls.empty()) {
         ZQ_TRY(cluster.services, services_for_urls(cluster, arguments_.urls));
@@ -210,7 +207,7 @@ class SurviveCommand {
       options.setup.insert({SetupKind::kOption, name, value});
     ClusterChoice chosen;
     ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
-    for (const std::string& address : declared_) chosen.addresses[address] = kNeverLostZone;
+    chosen.addresses.insert_range(declared_);
     for (const auto& [address, zone] : chosen.addresses)
       options.setup.insert({SetupKind::kOption, kPlaceOption, address + "=" + zone});
     return options;
@@ -326,7 +323,7 @@ class SurviveCommand {
   SurvivePlan plan_{arguments_.spec, arguments_.repeat, arguments_.variants.given()};  // with the parsed --measure
   const double free_bytes_ = available_bytes();
   std::vector<Side> sides_;
-  std::set<std::string> declared_;  // the addresses that only the names of the stores have added to the cluster
+  std::map<std::string, std::string> declared_;  // see declare_stores()
   PredictedSurvival predicted_;
 };
 

@@ -2,7 +2,6 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
-#include "controller/platforms/declarations.h"
 #include "controller/platforms/registry.h"
 #include "controller/run/failover/failovers.h"
 #include "controller/survive/failover/failover_cases.h"
@@ -38,10 +37,6 @@ std::vector<ServiceSpec> services_for_search(const ClusterTarget& target) {
   return services;
 }
 
-std::vector<std::string> store_names(const SurviveSpec& spec) {
-  return spec.failover ? spec.failover->stores : names_of(spec.managed);
-}
-
 Status check_has_zone(const Cluster& cluster, const UsedStore& store) {
   const std::string& zone = zone_of_store(cluster, store);
   if (!zone.empty() && zone != kNeverLostZone) return {};
@@ -51,11 +46,8 @@ Status check_has_zone(const Cluster& cluster, const UsedStore& store) {
 
 }  // namespace
 
-std::vector<std::string> undeclared_stores(const Cluster& cluster, const SurviveSpec& spec) {
-  std::vector<std::string> names = store_names(spec);
-  std::erase_if(names,
-                [&](const std::string& name) { return !names_an_address(name) || stores_named(cluster, {name}); });
-  return names;
+std::vector<std::string> store_names(const SurviveSpec& spec) {
+  return spec.failover ? spec.failover->stores : names_of(spec.managed);
 }
 
 Result<FoundStores> declared_stores(const Cluster& cluster, const SurviveSpec& spec) {
@@ -94,6 +86,7 @@ Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, con
                                   RunOptions options, const PrintLine& print) {
   ZQ_TRY(const Experiment experiment, experiment_to_find_stores());
   options.pace.paths_before = options.pace.paths_after = std::chrono::seconds(1);
+  options.lead = std::chrono::milliseconds(100);  // there is no fault to load
   StepsOnly listener(print);
   StoreSearch search;
   const std::vector<ServiceSpec> services = target.cluster().services;

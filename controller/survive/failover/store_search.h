@@ -11,8 +11,8 @@
 
 namespace zq {
 
-// Returns the DNS names and addresses among the spec's stores that the cluster has yet to declare.
-[[nodiscard]] std::vector<std::string> undeclared_stores(const Cluster& cluster, const SurviveSpec& spec);
+// Returns the user's words for the stores that are to fail over.
+[[nodiscard]] std::vector<std::string> store_names(const SurviveSpec& spec);
 
 // Returns the stores that the spec names. For `failover` without names, those are the [[external]] databases of a
 // cluster that is no copy. Fails with kInput for each mistake that shows before the cluster is up.

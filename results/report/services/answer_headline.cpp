@@ -149,9 +149,12 @@ std::string headline_of_faults(const SurviveAnswer& answer) {
 
 // A pass says nothing about a longer fault.
 Nanos length_survived_everywhere(const SurviveAnswer& answer) {
-  std::map<std::string, Nanos> longest;  // by place
-  for (const StepResult& step : answer.steps)
-    longest[step.where()] = std::max(longest[step.where()], step.fault_lasted);
+  std::map<std::string, Nanos> longest;  // by place and failover
+  for (const StepResult& step : answer.steps) {
+    if (!step.why_not.empty()) continue;
+    Nanos& length = longest[step.where() + " " + step.failover];
+    length = std::max(length, step.fault_lasted);
+  }
   return std::ranges::min(longest | std::views::values);
 }
 
@@ -213,10 +216,11 @@ std::vector<std::string> describe_doubts(const SurviveAnswer& answer) {
         }
         break;
       case AnswerDoubt::kNothingHit:
-        texts.emplace_back(answer.spec.failover ? "The requests did not need the store. Send some that do"
-                                                : "No step lost a program that the requests use, or a replica of one. "
-                                                  "Send requests that need more of the "
-                                                  "service, or lose the zones in which it runs");
+        texts.emplace_back(
+            answer.spec.failover
+                ? "The requests did not need the store. Send some that do"
+                : "No step lost a program that the requests use, or a replica of one. Send requests that need more of "
+                  "the service, or lose the zones in which it runs");
         break;
       case AnswerDoubt::kOnlyProbes:
         texts.emplace_back(
