@@ -86,7 +86,6 @@ Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, con
                                   RunOptions options, const PrintLine& print) {
   ZQ_TRY(const Experiment experiment, experiment_to_find_stores());
   options.pace.paths_before = options.pace.paths_after = std::chrono::seconds(1);
-  options.lead = std::chrono::milliseconds(100);  // there is no fault to load
   StepsOnly listener(print);
   StoreSearch search;
   const std::vector<ServiceSpec> services = target.cluster().services;

@@ -41,7 +41,9 @@ std::map<std::string, CallsToServer> called_servers(const RecordedRun& recorded)
     calls.ports.insert(link.to.port);
     // A container's health check and a store's replica call it too.
     if (!scene.reached.contains(link.party) || scene.joins_peers(link)) continue;
-    calls.is_busy |= facts.before.offered() > 0 || facts.now.offered() > 0;
+    // The run is so short that no sample need lie wholly in one of its phases.
+    calls.is_busy |=
+        std::ranges::any_of(link.groups, [](const ConnectionGroup* group) { return group->sent + group->opened > 0; });
   }
   return servers;
 }
