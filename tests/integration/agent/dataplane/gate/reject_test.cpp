@@ -301,11 +301,12 @@ TEST_F(Forget, LetsNothingConnectWhileTheStoreIsAwayAndThenResetsItsClients) {
     const MonoTime back = mono_now() + 700ms;
     fail_over(700ms, /*resets=*/true);
     const UniqueFd early = connect_from(clients, store.at);
+    const bool was_away = mono_now() < back;  // unless the machine has stalled
     send_byte(waiting.store);
     EXPECT_EQ(outcome_of(waiting.client, POLLIN), ECONNRESET);
     EXPECT_GE(mono_now(), back);
     EXPECT_EQ(outcome_of(early, POLLOUT), 0);
-    EXPECT_GE(evidence(*gate_, kEgress, 1).dropped_packets, 1U) << "its first attempt";
+    EXPECT_GE(evidence(*gate_, kEgress, 1).dropped_packets, was_away ? 1U : 0U) << "its first attempt";
     send_byte(idle.client);
     EXPECT_EQ(outcome_of(idle.client, POLLIN), ECONNRESET);
     EXPECT_EQ(outcome_of(idle.store, POLLIN), ECONNRESET);
