@@ -85,7 +85,7 @@ Result<Cluster> find_cluster(const ClusterChoice& choice) {
 Result<std::map<std::string, std::string>> declare_stores(const std::vector<std::string>& stores, Cluster& cluster) {
   std::map<std::string, std::string> zones;
   for (const std::string& store : stores) {
-    if (names_an_address(store) && !stores_named(cluster, {store})) zones[store] = kNeverLostZone;
+    if (names_an_address(store) && !stores_named(cluster, {store})) zones[store] = kStoreWithoutZone;
   }
   return declare_addresses(zones, cluster).transform([&] { return zones; });
 }

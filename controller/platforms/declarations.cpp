@@ -54,13 +54,14 @@ Status declare_addresses(const std::map<std::string, std::string>& zones, Cluste
   std::set<std::string> places;
   for (const auto& [address, zone] : zones) places.insert(zone);
   places.erase(kNeverLostZone);
+  places.erase(kStoreWithoutZone);
   for (const auto& [address, zone] : zones) {
-    const bool is_excluded = zone == kNeverLostZone;
+    const bool is_excluded = zone == kNeverLostZone || zone == kStoreWithoutZone;
     if (const std::vector<std::string> known = names_of(cluster.zones); !is_excluded && !contains(known, zone)) {
       return fail(ErrorCode::kInput, "cannot place {}: cluster '{}' has no zone '{}'{}", address, cluster.name, zone,
                   nearest_hint(zone, known, "it has"));
     }
-    const std::string name = plain_name(address, NameRule::kPlain);
+    const std::string name = zone == kNeverLostZone ? "excluded" : plain_name(address, NameRule::kPlain);
     External external{.name = unused_name(name, NameRule::kPlain, names_of(cluster.externals)),
                       .zone = is_excluded ? "" : zone};
     // Hosts in different zones may call each other, which no agent would see.

@@ -9,6 +9,9 @@ namespace zq {
 // The parts of a run's setup that have the arguments of declare_addresses(), as ADDRESS=ZONE.
 inline constexpr const char* kPlaceOption = "--place";
 
+// Stands for a zone there. Such an address is in none, but is named after itself and not as excluded.
+inline constexpr const char* kStoreWithoutZone = "(store)";
+
 // Returns whether an argument of --place or --exclude is an address, a prefix or a DNS name, and so no container.
 [[nodiscard]] bool names_an_address(const std::string& text);
 
