@@ -293,7 +293,7 @@ class StepWriter {
     ZQ_TRY(const std::string other,
            of.other.empty() ? lost : nodes_to_lose(cluster_, {.regions = spec_.regions}, of.other, facts_.control));
     if (lost.empty() || other.empty()) return {};
-    const std::vector<UsedStore> managed = fault.fails_over ? managed_stores_in(of.place) : std::vector<UsedStore>();
+    const std::vector<UsedStore> managed = fault.moves_stores ? managed_stores_in(of.place) : std::vector<UsedStore>();
     if (managed.empty()) return add_step(fault, {of, {}}, lost, other);
     for (const UsedStore& store : managed) {
       if (cluster_.find_node(store.node) != nullptr) lost = fmt::format("({} & !node:{})", lost, store.node);

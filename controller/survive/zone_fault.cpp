@@ -94,7 +94,7 @@ Result<ZoneFault> load_zone_fault(const std::string& path, FaultFamily family) {
   } else {
     fault.event = root.optional_text("event", "words like \"the loss of\"");
     if (fault.event.empty()) fault.event = "the fault " + fault.name + " in";
-    fault.fails_over = root.boolean("fails_over").value_or(false);
+    fault.moves_stores = root.boolean("moves_stores").value_or(false);
   }
   fault.rank = root.integer("rank", {1, 1000}).value_or(0);
   fault.is_directed = root.boolean("directed").value_or(false);
@@ -109,7 +109,7 @@ Result<ZoneFault> load_zone_fault(const std::string& path, FaultFamily family) {
     report.add(phases[1].position(), "a failover has only one [[phase]]");
   ZQ_RETURN_IF_ERROR(report.status());
   for (const char* const key :
-       {family == FaultFamily::kOfStore ? "label" : "event", "rank", "directed", "fails_over", "source", "resembles"})
+       {family == FaultFamily::kOfStore ? "label" : "event", "rank", "directed", "moves_stores", "source", "resembles"})
     erase_member(fault.document, key);
   return fault;
 }
