@@ -239,6 +239,13 @@ void assess_gray(const Plan& plan, const Boundaries& boundaries, Findings& findi
   }
 }
 
+const char* why_packets_passed(const zonequake::WindowEvidence& window) {
+  const bool has_lapsed = window.first_passed_mono_ns() > 0 && window.first_passed_mono_ns() < window.until_mono_ns();
+  if (window.treatment() == zonequake::FORGET && !has_lapsed)
+    return "its list of the connections that were opened since the store's return was full; lower the rate";
+  return "its lease had expired (a fault ends by itself unless the agent keeps renewing it)";
+}
+
 }  // namespace
 
 std::string phase_at(const Plan& plan, Nanos instant) {
@@ -294,10 +301,9 @@ Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_a
   for (const FaultEvidenceRecord& record : evidence) {
     if (record.reported.passed_packets() == 0 || record.impairs()) continue;
     findings.add({FindingCode::kGateFailed,
-                  fmt::format("{} let {} packets pass ({}, peer {}) during the fault because its lease had expired (a "
-                              "fault ends by itself unless the agent keeps renewing it)",
-                              record.node, record.reported.passed_packets(), record.egress() ? "egress" : "ingress",
-                              group_name(plan, cluster, record.reported.group())),
+                  fmt::format("{} let {} packets pass ({}, peer {}) during the fault because {}", record.node,
+                              record.reported.passed_packets(), record.egress() ? "egress" : "ingress",
+                              group_name(plan, cluster, record.reported.group()), why_packets_passed(record.reported)),
                   record.node});
   }
   ProbedBoundaries probed = probed_boundaries(plan, nodes, paths);

@@ -90,6 +90,16 @@ TEST(Gates, PacketsToManyProveNothingAndNeedNotCome) {
               testing::ElementsAre(HasSubstr("no packet from {a1} to {b1} matched")));
 }
 
+TEST(Gates, PacketsThatPassedAreBlamedOnTheLeaseOnlyIfThatLapsed) {
+  Fixture fixture;
+  zonequake::WindowEvidence& reported = fixture.evidence[0].reported;
+  reported.set_treatment(zonequake::FORGET);
+  reported.set_passed_packets(3);
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid), testing::Contains(HasSubstr("was full")));
+  reported.set_first_passed_mono_ns(kT + 5'000 * kMs);
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid), testing::Contains(HasSubstr("lease had expired")));
+}
+
 TEST(Gates, BoundaryWithoutDropsDidNotBite) {
   Fixture fixture;
   fixture.evidence[2].reported.set_dropped_packets(0);  // b1's egress, the only one that saw b -> a
