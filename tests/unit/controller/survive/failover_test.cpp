@@ -216,6 +216,14 @@ TEST(FailoverOnStaging, KeepsAManagedStoreForTheSurvivorsOfItsZone) {
   EXPECT_THAT(declared_stores(cluster, {.managed = {{"mail", ""}}}).error().message, HasSubstr("it has none"));
 }
 
+TEST(FailoverOnStaging, CutsNoNodeIfTheZoneHasOnlyTheStore) {
+  const Cluster cluster = parse_cluster(kStaging, "staging.toml").value();
+  const auto steps = steps_on_staging(cluster, {.zones = {"b"}, .managed = {{"b1", "cloud-sql"}}});
+  const Plan plan = plan_offline(steps.at(0).experiment, cluster, {}).value().plan;
+  EXPECT_THAT(treatments_of(plan, 0, plan.schedules[1].group), ElementsAre(Treatment::kForget));
+  EXPECT_THAT(planned_stages(plan, MonoTime()).at(1).lost, testing::IsEmpty());
+}
+
 TEST_F(FailoverSteps, AreNoZoneFaults) {
   for (const auto all = survive_steps(cluster_, {.faults = {"all"}}).value(); const SurviveStep& step : all)
     EXPECT_TRUE(step.experiment.failovers().empty()) << step.fault;
