@@ -14,9 +14,6 @@ using namespace std::chrono_literals;
 
 constexpr double kTrialProbeRate = 20;  // enough to verify a fault of two seconds
 constexpr std::size_t kMostUnusableInARow = 10;
-constexpr Nanos kBriskLead = 300ms;
-constexpr RunPace kBriskPace{
-    .paths_before = 400ms, .paths_after = 1s, .steady_again = 500ms, .served_again = 0ms, .recheck = 100ms};
 constexpr RunPace kCarefulPace{.paths_after = 2s, .steady_again = 1s, .served_again = 1s, .recheck = 250ms};
 
 }  // namespace

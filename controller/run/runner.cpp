@@ -92,6 +92,11 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   std::optional<FaultInForce> fault;
   const Watch::Monitor fail_over{
       .check = [&](const Watch::Turn&) { return failovers.take_due(preparation->plan, fault->at); }, .in_polls = true};
+  const auto announce = [&](const Watch::Turn&) -> Status {
+    failovers.announce_failures(preparation->plan, fault->at);
+    return {};
+  };
+  const Watch::Monitor show_failures{.check = announce, .every = kRequestInterval};
   const Status sustained = catch_exceptions([&]() -> Status {
     ZQ_TRY(Baseline baseline, measure_baseline(run, watch, *preparation));
     fault = schedule_fault(run, *preparation, std::move(baseline));
@@ -104,7 +109,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
         return run.log.end_with(std::move(*moved));
       return {};
     };
-    const Watch::During monitors(watch, {{.check = notify, .in_polls = true}, {.check = check_sides}, fail_over});
+    const Watch::During monitors(watch, {{.check = notify, .in_polls = true}, {.check = check_sides}, fail_over, show_failures});
     return sustain_fault(run, watch, *preparation, *fault);
   });
   const FaultInForce* injected = fault ? &*fault : nullptr;
@@ -123,7 +128,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   } else if (early) {
     prove_healed(run, watch, preparation->plan, healed);
   } else {
-    const Watch::During monitors(watch, {fail_over});
+    const Watch::During monitors(watch, {fail_over, show_failures});
     const Status recovered =
         catch_exceptions([&] { return watch_recovery(run, watch, *preparation, *fault, healed, failovers); });
     if (!recovered) early = end_early(run, recovered.error(), true, true);

@@ -54,6 +54,14 @@ struct RunPace {
   Nanos recheck = std::chrono::seconds(1);       // between two checks whether the recovery may end
 };
 
+// For the many short runs of a search, whose findings a careful run confirms. The lead is too short for a real network.
+inline constexpr Nanos kBriskLead = std::chrono::milliseconds(300);
+inline constexpr RunPace kBriskPace{.paths_before = std::chrono::milliseconds(400),
+                                    .paths_after = std::chrono::seconds(1),
+                                    .steady_again = std::chrono::milliseconds(500),
+                                    .served_again = {},
+                                    .recheck = std::chrono::milliseconds(100)};
+
 // Makes a run the repeat of a failed one, which tests the suspects of its diagnosis. A repeat never passes.
 struct RepeatOptions {
   HeldRoles roles = {};                // with others, no fault is injected

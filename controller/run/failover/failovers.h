@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <vector>
+#include <set>
 
 #include "controller/plan/plan.h"
 #include "controller/run/context.h"
@@ -29,6 +30,8 @@ class Failovers {
 
   // Takes the steps that are due. `start` is T.
   Status take_due(const Plan& plan, MonoTime start);
+  // Tells the user of each service that is certain not to recover in time, because the run goes on for much longer.
+  void announce_failures(const Plan& plan, MonoTime start);
   // Returns the records so far.
   [[nodiscard]] std::vector<FailoverRecord> records();
 
@@ -48,6 +51,7 @@ class Failovers {
 
   const RunContext& run_;
   std::vector<Store> stores_;
+  std::set<std::string> announced_;  // services
 };
 
 }  // namespace zq

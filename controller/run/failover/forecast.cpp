@@ -94,7 +94,7 @@ Result<std::vector<RecoveryForecast>> forecast_recovery(const RunContext& run, W
         has_served_for(run, service, kServedFor))
       continue;
     failing.push_back(&service);
-    run.listener.trouble(service.name + " has not recovered in time; finding out how long it would take");
+    run.listener.step(fmt::format("finding out how long {} would take to recover", service.name));
   }
   return Forecaster(run, watch, stores, healed).forecast(std::move(failing));
 }

@@ -192,19 +192,6 @@ bool is_settled(const RunContext& run, const PlannedService& service, const Serv
          has_settled(service, reported_part(run, service, stage), recent.requests);
 }
 
-// The first few failures after the deadline could be put down to any wait for a CPU, and later ones cannot.
-bool has_failed_beyond_doubt(const RunContext& run, const PlannedService& service, const ServiceStage& stage) {
-  const auto is_missed_with = [&](const std::vector<RequestInterval>& requests) {
-    return is_certain_to_miss(service, stage, run.clock.now(), requests);
-  };
-  const std::vector<RequestInterval>& requests = run.hub.clients().recent(service.name).requests;
-  const std::vector<Series>* const series = run.hub.series().history();
-  if (series == nullptr || !is_missed_with(requests)) return false;
-  StageResult result = judge_stage(service, reported_part(run, service, stage), requests);
-  doubt_starved_stage(*series, requests, service, is_missed_with, result);
-  return result.outcome == ObjectiveOutcome::kMissed;
-}
-
 }  // namespace
 
 bool has_served_for(const RunContext& run, const PlannedService& service, Nanos length) {
@@ -301,6 +288,18 @@ const PlannedService* find_failed_service(const RunContext& run, const Plan& pla
 bool services_have_settled(const RunContext& run, const Plan& plan, const ServiceStage& stage) {
   return std::ranges::all_of(plan.services,
                              [&](const PlannedService& service) { return is_settled(run, service, stage); });
+}
+
+bool has_failed_beyond_doubt(const RunContext& run, const PlannedService& service, const ServiceStage& stage) {
+  const auto is_missed_with = [&](const std::vector<RequestInterval>& requests) {
+    return is_certain_to_miss(service, stage, run.clock.now(), requests);
+  };
+  const std::vector<RequestInterval>& requests = run.hub.clients().recent(service.name).requests;
+  const std::vector<Series>* const series = run.hub.series().history();
+  if (series == nullptr || !is_missed_with(requests)) return false;
+  StageResult result = judge_stage(service, reported_part(run, service, stage), requests);
+  doubt_starved_stage(*series, requests, service, is_missed_with, result);
+  return result.outcome == ObjectiveOutcome::kMissed;
 }
 
 bool services_are_decided(const RunContext& run, const Plan& plan, const ServiceStage& stage) {

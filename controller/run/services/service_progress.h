@@ -28,7 +28,11 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
 // their clients look for no earlier write.
 [[nodiscard]] bool services_have_settled(const RunContext& run, const Plan& plan, const ServiceStage& stage);
 
-// Like services_have_settled(), but a service may also be certain to miss its objective.
+// Unlike find_failed_service(), it waits for more than the first few failures after the deadline, because those could
+// be put down to any wait for a CPU.
+[[nodiscard]] bool has_failed_beyond_doubt(const RunContext& run, const PlannedService& service,
+                                           const ServiceStage& stage);
+// Like services_have_settled(), but a service may also have failed beyond doubt.
 [[nodiscard]] bool services_are_decided(const RunContext& run, const Plan& plan, const ServiceStage& stage);
 
 // Returns whether each client of the service has met the objective's share in its latest requests of that time.

@@ -85,7 +85,8 @@ std::string describe_failovers(const Cluster& cluster) {
 Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, const FoundStores& declared,
                                   RunOptions options, const PrintLine& print) {
   ZQ_TRY(const Experiment experiment, experiment_to_find_stores());
-  options.pace.paths_before = options.pace.paths_after = std::chrono::seconds(1);
+  options.pace = kBriskPace;
+  options.lead = kBriskLead;
   StepsOnly listener(print);
   StoreSearch search;
   const std::vector<ServiceSpec> services = target.cluster().services;

@@ -20,7 +20,7 @@ lasts = "1s"
 
 [[phase]]
 name  = "recovery"
-lasts = "2s"
+lasts = "1s"
 )toml";
 
 // The calls that the programs behind the requests make to one node.
