@@ -7,7 +7,7 @@ zq_library(zq_cluster DIRS check fleet LINK zq_query zq_results zq_systems absl:
 zq_library(zq_run DIRS run LINK zq_cluster)
 zq_library(zq_platforms DIRS inspect platforms
            APART platforms/kubernetes/api/port_forward.cpp  # Beast takes long to compile
-           LINK zq_dataplane zq_run PkgConfig::LIBBPF PkgConfig::NL yaml-cpp)
+           LINK zq_dataplane zq_run PkgConfig::ELF PkgConfig::LIBBPF PkgConfig::NL yaml-cpp)
 set(headers_of_copy platforms/compose/sandbox/firewall_shared.h platforms/compose/sandbox/helpers.bpf.h
                     platforms/compose/failover/failover_shared.h)
 zq_bpf_skeleton(zq_firewall platforms/compose/sandbox/firewall.bpf.c HEADERS ${headers_of_copy})
@@ -21,8 +21,8 @@ zq_library(zq_campaign DIRS campaign confirm explore gameday survive LINK zq_pla
 zq_library(zq_cli DIRS cli ../agent/usage LINK zq_campaign)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
-foreach(topic cluster services steps failover survive zone-faults providers check workloads why causes experiment faults
-              expressions signals verdicts invariants explore codes results gameday alerts logs namespaces groups system
+foreach(topic cluster services steps failover fix survive zone-faults providers check workloads why causes experiment
+              faults expressions signals verdicts invariants explore codes results gameday alerts logs namespaces groups system
               recipe deviations config compose agent glossary)
   set(page ${PROJECT_SOURCE_DIR}/docs/reference/${topic}.md)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})

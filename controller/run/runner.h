@@ -97,6 +97,9 @@ struct RunOptions {
   bool samples_connections = false;  // even if the cluster has no service, signal or app to diagnose
   // Without faults, such a run does not wait until the services serve: whether they can is its result.
   std::optional<RateTest> rate_test = {};
+  std::vector<std::string> library_files = {};  // see load_client_libraries()
+  // An old primary closes each connection on which it has refused a write, to try what its clients should do.
+  bool closes_after_refusal = false;
   bool is_data_discarded = false;  // with the testbed, so an early end need not remove the test writes
 };
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "experiments/format/cluster/cluster.h"
+#include "results/records/fix.h"
 
 namespace zq {
 
@@ -98,6 +99,7 @@ struct ProjectContainers {
   std::set<std::string> running = {};       // the nodes that have a process
   std::vector<std::string> not_nodes = {};  // the services without a network of their own
   std::vector<SharedVolume> volumes = {};
+  std::vector<UsedLibrary> libraries = {};  // only a diagnosis reads these
 };
 
 // results/store/stored_scope.cpp lists the members of all these structs.

@@ -17,7 +17,12 @@ ZQ_MEMBERS(EntryTraffic, service, address, requests, packets)
 ZQ_MEMBERS(GatedPrefix, prefix, has_agent)
 ZQ_MEMBERS(SchedulerHosts, all, unit, is_complete, must_replace)
 ZQ_MEMBERS(SchedulerHost, name, zone, node, is_ready, apps, servers)
-ZQ_MEMBERS(ProjectContainers, running, not_nodes, volumes)
+ZQ_MEMBERS(ProjectContainers, running, not_nodes, volumes, libraries)
+ZQ_MEMBERS(UsedLibrary, node, service, version, is_loaded, spec)
+ZQ_MEMBERS(LibrarySpec, name, title, packages, ports, wraps, urls, remedies, useless)
+ZQ_MEMBERS(PackageName, kind, name)
+ZQ_MEMBERS(LibraryRemedy, repairs, parameters, variables, change, code, cost, below, with, if_logged)
+ZQ_MEMBERS(UselessSetting, against, text)
 ZQ_MEMBERS(SharedVolume, name, nodes, with_socket, is_written)
 
 // It leaves out the position in the file.

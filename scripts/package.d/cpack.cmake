@@ -8,7 +8,7 @@ install(FILES docs/reference/agent.md DESTINATION share/doc/zonequake-agent RENA
 
 install(TARGETS zonequake RUNTIME DESTINATION bin COMPONENT controller)
 install(TARGETS zonequake-load RUNTIME DESTINATION lib/zonequake COMPONENT controller)  # for its own clients
-foreach(folder catalogue clusters definitions examples failovers faults gamedays guide init topologies)
+foreach(folder catalogue clusters definitions examples failovers faults gamedays guide init libraries topologies)
   install(DIRECTORY experiments/${folder} DESTINATION share/zonequake COMPONENT controller
           FILES_MATCHING PATTERN "*.toml")
 endforeach()

@@ -44,7 +44,7 @@ bool has_program(const std::vector<ContainerProgram>& programs, const ContainerP
 
 }  // namespace
 
-ContainerPrograms read_container_programs(const std::vector<Container>& containers) {
+ContainerPrograms read_container_programs(const std::vector<Container>& containers, Forks forks) {
   std::map<int, ProcessStat> processes;
   std::map<int, std::vector<int>> children;
   for (const int pid : list_processes()) {
@@ -60,7 +60,7 @@ ContainerPrograms read_container_programs(const std::vector<Container>& containe
       const int pid = open.back();
       open.pop_back();
       open.append_range(std::exchange(children[pid], {}));
-      if (const ProcessStat& process = processes.at(pid); !process.is_mere_fork) {
+      if (const ProcessStat& process = processes.at(pid); !process.is_mere_fork || forks == Forks::kIncluded) {
         programs[container.id].push_back(
             {process.name, pid, process.start_ticks, age_of_process(process), has_tcp_socket(pid)});
       }

@@ -23,8 +23,10 @@ struct ContainerProgram {
 };
 using ContainerPrograms = std::map<std::string, std::vector<ContainerProgram>>;  // by the ID of their container
 
+enum class Forks { kLeftOut, kIncluded };
 // Returns the first process of each running container and its descendants. Health checks are none of those.
-[[nodiscard]] ContainerPrograms read_container_programs(const std::vector<Container>& containers);
+[[nodiscard]] ContainerPrograms read_container_programs(const std::vector<Container>& containers,
+                                                        Forks forks = Forks::kLeftOut);
 
 // Adds an instance of kProgramKind and its exit for each program that used TCP and has ended, unless its container has
 // started another one since. `at` is the time of `now`.

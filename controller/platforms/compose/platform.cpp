@@ -9,6 +9,7 @@
 #include "controller/platforms/compose/container_events.h"
 #include "controller/platforms/compose/container_programs.h"
 #include "controller/platforms/compose/failover/means.h"
+#include "controller/platforms/compose/fix/container_libraries.h"
 #include "controller/platforms/compose/last_lines.h"
 #include "controller/platforms/compose/running.h"
 #include "controller/platforms/compose/sandbox/exposure.h"
@@ -17,7 +18,9 @@
 #include "controller/platforms/testbed/sandbox.h"
 #include "controller/platforms/testbed/testbed.h"
 #include "controller/run/context.h"
+#include "controller/systems/client_libraries.h"
 #include "controller/systems/files.h"
+#include "results/records/replicas.h"
 
 namespace zq::compose {
 namespace {
@@ -50,13 +53,39 @@ void name_owners_by_service(const Cluster& cluster, auto& records) {
   }
 }
 
+// Only a run shows whether they are the members of one store. Two instances are mostly none, and have no better place.
+std::vector<std::string> describe_lost_majorities(const Cluster& cluster) {
+  constexpr std::size_t kLeastMembers = 3;
+  std::map<std::string, std::size_t> members;
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> chosen;  // by family and zone
+  for (const Node& node : cluster.nodes) {
+    ++members[without_numbers(node.name)];
+    if (cluster.placed.contains(node.name)) chosen[{without_numbers(node.name), node.zone}].push_back(node.name);
+  }
+  std::vector<std::string> lines;
+  for (const auto& [place, nodes] : chosen) {
+    const auto& [family, zone] = place;
+    if (members[family] < kLeastMembers || 2 * nodes.size() < members[family]) continue;
+    lines.push_back(fmt::format(
+        "warning: zonequake has put {} of the {} instances of {} into zone {}; if they need a majority, spread them "
+        "with --place",
+        nodes.size(), members[family], family, zone));
+  }
+  return lines;
+}
+
 class ContainerWatch final : public PlatformWatch {
  public:
-  ContainerWatch(const RunContext& run, std::vector<Container> inspected)
-      : run_(run), inspected_(std::move(inspected)), programs_(read_container_programs(inspected_)) {}
+  ContainerWatch(const RunContext& run, std::vector<Container> inspected, std::span<const LibrarySpec> known)
+      : run_(run),
+        inspected_(std::move(inspected)),
+        programs_(read_container_programs(inspected_)),
+        libraries_(read_container_libraries(inspected_, known)) {}
 
   [[nodiscard]] std::optional<ProjectContainers> containers() const override {
-    return describe_containers(run_.cluster, testbed::running_containers(run_.site, inspected_));
+    ProjectContainers described = describe_containers(run_.cluster, testbed::running_containers(run_.site, inspected_));
+    described.libraries = libraries_;
+    return described;
   }
   // Without an answer from Docker, the connections still show a server that is gone.
   void add_ended_instances(RecordedInstances& records) const override {
@@ -70,6 +99,7 @@ class ContainerWatch final : public PlatformWatch {
   const RunContext& run_;
   std::vector<Container> inspected_;
   ContainerPrograms programs_;
+  std::vector<UsedLibrary> libraries_;
 };
 
 class ComposePlatform final : public Platform {
@@ -107,6 +137,7 @@ class ComposePlatform final : public Platform {
     for (const Node& node : cluster.nodes) zones[node.zone].push_back(node.name);
     std::vector<std::string> lines;
     for (const auto& [zone, nodes] : zones) lines.push_back(fmt::format("zone {}: {}", zone, fmt::join(nodes, ", ")));
+    lines.append_range(describe_lost_majorities(cluster));
     const std::vector<std::string> singles = single_containers(cluster);
     if (singles.empty() || has_managed_stores) return lines;
     lines.push_back(
@@ -172,7 +203,8 @@ class ComposePlatform final : public Platform {
 
   Result<std::unique_ptr<PlatformWatch>> watch(const RunContext& run) const override {
     ZQ_TRY(std::vector<Container> inspected, testbed::project_containers(run.cluster));
-    return std::make_unique<ContainerWatch>(run, std::move(inspected));
+    ZQ_TRY(const std::vector<LibrarySpec> known, load_client_libraries(run.options.library_files));
+    return std::make_unique<ContainerWatch>(run, std::move(inspected), known);
   }
 
   void complete_connections(const Cluster& cluster, RecordedConnections& records) const override {

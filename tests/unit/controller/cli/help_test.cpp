@@ -32,6 +32,7 @@
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/experiment/presets.h"
 #include "experiments/format/gameday/gameday_parse.h"
+#include "experiments/format/library.h"
 #include "results/diagnosis/diagnosis_text.h"
 #include "results/report/table.h"
 #include "tests/support/document.h"
@@ -96,7 +97,7 @@ TEST(Help, EveryBlockIsOfAKindThatIsTried) {
                        "toml agent", "toml defaults", "selectors", "conditions", "times", "sh", "text presets",
                        "text signals", "text grammar", "text keys", "toml system", "toml system part", "python",
                        "toml definitions", "toml experiment with definitions", "toml zone fault", "toml inventory",
-                       "toml failover", "toml provider", "text output"))
+                       "toml failover", "toml provider", "toml library", "text output"))
         << snippet.text;
   }
 }
@@ -188,6 +189,12 @@ TEST(Help, TheProviderAndItsFailoverArePlanned) {
   ASSERT_TRUE(steps) << steps.error().message;
   EXPECT_EQ(steps->back().label, "the name moves late");
   EXPECT_TRUE(plan_offline(steps->back().experiment, gallery, {}));
+}
+
+TEST(Help, TheLibraryIsRead) {
+  const Result<LibrarySpec> library = parse_library(snippets("toml library").at(0).text, "ours.toml");
+  ASSERT_TRUE(library) << library.error().message;
+  EXPECT_EQ(library->remedies.size(), 2U);
 }
 
 TEST(Help, TheZoneFaultIsPlanned) {
