@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Checks that imitated failovers get the verdicts of real ones.
 
-usage: scripts/bench failover [--only reference|project] [--store STORE]...
-                              [--shape SHAPE]... [--reference FILE]
-                              [--jobs N] [--out FOLDER]
+usage: scripts/bench failover [--only reference|project|remedies]
+                              [--store STORE]... [--shape SHAPE]...
+                              [--reference FILE] [--jobs N] [--out FOLDER]
 
 Four applications have the configurations of client libraries that are in
 tests/bench/failover/configurations.toml. The reference, which uses nothing of
@@ -18,6 +18,8 @@ fails, or if more than one configuration in 24 differs.
 
   --only reference  does not run zonequake
   --only project    only builds the applications and writes the project
+  --only remedies   runs the reference with the remedies that zonequake ships,
+                    and fails if one does not help; see remedies.toml
   --store           pg, mysql or redis
   --shape           name-moves, same-address, same-address-silent,
                     old-primary, or none, which is the reference's control
@@ -46,6 +48,7 @@ import tarfile
 import tempfile
 import time
 import tomllib
+from collections.abc import Iterable, Mapping
 from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import Any
@@ -54,6 +57,10 @@ ROOT = Path(__file__).resolve().parents[2]
 HERE = ROOT / "tests/bench/failover"
 BUILD = Path(os.environ.get("ZQ_BUILD", ROOT / "build/test"))
 APPS: dict[str, dict[str, str]] = tomllib.loads((HERE / "configurations.toml").read_text())
+REMEDIES: dict[str, dict[str, dict[str, Any]]] = tomllib.loads((HERE / "remedies.toml").read_text())
+LIBRARIES = {file.stem: tomllib.loads(file.read_text()) for file in (ROOT / "experiments/libraries").glob("*.toml")}
+SHAPES_OF_FLAW = {"silence": ["name-moves", "same-address-silent"], "old-primary": ["old-primary"],
+                  "exit": ["same-address"]}
 PORTS = {app: 8001 + index for index, app in enumerate(APPS)}
 STORE_PORTS = {"pg": 5432, "mysql": 3306, "redis": 6379}
 STORES = list(STORE_PORTS)
@@ -82,9 +89,18 @@ def program(name: str) -> Path:
     return Path(shutil.which(name) or sys.exit(f"failover: {name} is not installed")).resolve()
 
 
-def configurations(stores: list[str]) -> dict[str, str]:
+def configurations(stores: list[str], apps: Mapping[str, Iterable[str]] = APPS) -> dict[str, str]:
     """Maps the configurations of some stores to their applications."""
-    return {name: app for store in stores for app in APPS for name in APPS[app] if name.startswith(f"{store}_")}
+    return {name: app for store in stores for app in apps for name in apps[app] if name.startswith(f"{store}_")}
+
+
+def shipped_settings() -> dict[str, str]:
+    """Returns the parameters and the variables of each library's remedies, as the queries of URLs."""
+    return {f"{prefix}_{name.upper().replace('-', '_')}":
+            "&".join(f"{key}={json.dumps(value).strip('"')}"
+                     for remedy in library.get("remedy", []) for key, value in remedy.get(kind, {}).items())
+            for name, library in LIBRARIES.items()
+            for prefix, kind in (("REMEDY", "parameters"), ("VARIABLES", "variables"))}
 
 
 def build(apps: Path) -> None:
@@ -105,7 +121,7 @@ def build(apps: Path) -> None:
                        cwd=apps, capture_output=True, check=True)
 
 
-def app_commands(apps: Path, stores: list[str]) -> dict[str, list[str]]:
+def app_commands(apps: Path, names: dict[str, str]) -> dict[str, list[str]]:
     programs: dict[str, list[str | Path]] = {
         "java": [program("java"), "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
                  "--enable-native-access=ALL-UNNAMED", "-cp",
@@ -116,7 +132,8 @@ def app_commands(apps: Path, stores: list[str]) -> dict[str, list[str]]:
                    Path(sys.executable).resolve(), apps / "python/app.py"],
         "node": [program("node"), apps / "node/app.js"],
     }
-    return {app: [*map(str, words), str(PORTS[app]), f"{apps}/server.pem", *stores] for app, words in programs.items()}
+    return {app: [*map(str, words), str(PORTS[app]), f"{apps}/server.pem", *(n for n in names if names[n] == app)]
+            for app, words in programs.items()}
 
 
 def search_path() -> str:
@@ -124,13 +141,14 @@ def search_path() -> str:
     return f"{(newest or sys.exit('failover: PostgreSQL is not installed')).parent}:/usr/sbin:/usr/bin"
 
 
-def run_reference(out: Path, stores: list[str], shape: str) -> dict[str, dict[str, Any]]:
+def run_reference(out: Path, names: dict[str, str], shape: str) -> dict[str, dict[str, Any]]:
     logs = out / "logs" / shape
     shutil.rmtree(logs, ignore_errors=True)
     logs.mkdir(parents=True)
-    plan = {"stores": stores, "certificates": str(out / "apps"), "commands": app_commands(out / "apps", stores),
-            "environment": PASSWORDS["pg"] | PASSWORDS["mysql"],
-            "ports": {name: PORTS[app] for name, app in configurations(stores).items()}}
+    plan = {"stores": [store for store in STORES if any(name.startswith(f"{store}_") for name in names)],
+            "certificates": str(out / "apps"), "commands": app_commands(out / "apps", names),
+            "environment": PASSWORDS["pg"] | PASSWORDS["mysql"] | shipped_settings(),
+            "ports": {name: PORTS[app] for name, app in names.items()}}
     note(f"the reference runs {shape}")
     lab = subprocess.run(["setpriv", "--pdeathsig", "KILL",
                           "unshare", "--net", "--mount", "--ipc", "--pid", "--fork", "--mount-proc", "--kill-child",
@@ -142,13 +160,13 @@ def run_reference(out: Path, stores: list[str], shape: str) -> dict[str, dict[st
     return json.loads(lab.stdout)
 
 
-def run_references(out: Path, stores: list[str], shapes: list[str], jobs: int) -> Results:
+def run_references(out: Path, names: dict[str, str], shapes: list[str], jobs: int) -> Results:
     def run(shape: str) -> dict[str, dict[str, Any]]:
         time.sleep(STAGGER * shapes.index(shape) if shape in shapes[:jobs] else 0)
-        results = run_reference(out, stores, shape)
+        results = run_reference(out, names, shape)
         if not results or any(result["verdict"] == "undecided" for result in results.values()):
             note(f"{shape} is undecided, and gets a second attempt")
-            results = run_reference(out, stores, shape)
+            results = run_reference(out, names, shape)
         return results
 
     # Its threads do not delay an exit after Ctrl-C, and the labs end with them.
@@ -186,7 +204,8 @@ def write_project(project: Path, apps: Path) -> None:
                 "volumes": [f"{folder}:{folder}:ro" for folder in mounts]}
 
     services = {name: service([f"{apps}/store", name], CERTIFICATES=str(apps), **PASSWORDS[name]) for name in STORES}
-    services |= {app: service(command) | {"depends_on": STORES} for app, command in app_commands(apps, STORES).items()}
+    services |= {app: service(command) | {"depends_on": STORES}
+                 for app, command in app_commands(apps, configurations(STORES)).items()}
     for store, port in STORE_PORTS.items():
         services[store]["healthcheck"] = {"test": ["CMD", "bash", "-c", f"</dev/tcp/127.0.0.1/{port}"],
                                           "interval": "5s", "start_period": "2m"}
@@ -269,9 +288,34 @@ def report(reference: Results, ours: Verdicts | None, stores: list[str], shapes:
     return not doubts and not wrong_passes and 24 * agreeing >= 23 * len(names)
 
 
+def report_remedies(reference: Results, stores: list[str], shapes: list[str]) -> bool:
+    """Prints the table, and returns whether each library file is tested, and has been right."""
+    print(f"| Configuration | Files | {' | '.join(shapes)} |\n|{'---|' * (len(shapes) + 2)}")
+    wrong = 0
+    for name, app in configurations(stores, REMEDIES).items():
+        files, is_useless = REMEDIES[app][name]["libraries"], REMEDIES[app][name].get("useless", False)
+        table, key = ("useless", "against") if is_useless else ("remedy", "repairs")
+        claimed = {shape for file in files for entry in LIBRARIES[file][table] for shape in SHAPES_OF_FLAW[entry[key]]}
+        # Whether a silent connection fills a pool depends on the pool's size.
+        claimed -= {"same-address-silent"} if is_useless else set()
+        cells = []
+        for shape in shapes:
+            result = reference.get(shape, {}).get(name)
+            is_wrong = shape in claimed and (result or {}).get("verdict") != ("failed" if is_useless else "passed")
+            wrong += is_wrong
+            cells.append(describe(result) + " **(wrong)**" * is_wrong if shape in claimed else "-")
+        print(f"| {name} | {', '.join(files)} | {' | '.join(cells)} |")
+    tested = {(file, "useless" if entry.get("useless") else "remedy")
+              for entries in REMEDIES.values() for entry in entries.values() for file in entry["libraries"]}
+    untested = [file for file, library in LIBRARIES.items() for table in ("remedy", "useless")
+                if table in library and (file, table) not in tested]
+    print(f"\nWrong claims: {wrong}\nUntested files: {', '.join(untested) or 'none'}")
+    return not wrong and not untested
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=["reference", "project"])
+    parser.add_argument("--only", choices=["reference", "project", "remedies"])
     parser.add_argument("--store", action="append", choices=STORES)
     parser.add_argument("--shape", action="append", choices=[CONTROL, *SHAPES])
     parser.add_argument("--reference", type=Path)
@@ -288,10 +332,14 @@ def main() -> int:
     if options.only == "project":
         print(out / "project")
         return 0
+    if options.only == "remedies":
+        shapes = [shape for shape in shapes if shape != CONTROL]
+        results = run_references(out, configurations(stores, REMEDIES), shapes, options.jobs)
+        return 0 if report_remedies(results, stores, shapes) else 1
     if options.reference:
         reference: Results = json.loads(options.reference.read_text())
     else:
-        reference = run_references(out, stores, shapes, options.jobs)
+        reference = run_references(out, configurations(stores), shapes, options.jobs)
         (out / "reference.json").write_text(json.dumps(reference, indent=1) + "\n")
     ours: Verdicts | None = None
     if options.only != "reference" and (faults := [shape for shape in shapes if shape != CONTROL]):

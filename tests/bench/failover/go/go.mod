@@ -5,6 +5,7 @@ go 1.27
 require (
 	github.com/go-sql-driver/mysql v1.11.0
 	github.com/jackc/pgx/v5 v5.14.1
+	github.com/lib/pq v1.12.3
 	github.com/redis/go-redis/v9 v9.24.1
 )
 

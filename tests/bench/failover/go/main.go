@@ -1,6 +1,6 @@
-// Serves the configurations of Go; see ../configurations.toml.
+// Serves the configurations of Go; see ../configurations.toml and ../remedies.toml.
 //
-// usage: app PORT CERTIFICATE STORE...
+// usage: app PORT CERTIFICATE CONFIGURATION...
 package main
 
 import (
@@ -14,11 +14,11 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	_ "github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgxpool"
+	_ "github.com/lib/pq"
 	"github.com/redis/go-redis/v9"
 )
 
@@ -52,9 +52,9 @@ func limited(write writer) writer {
 	}
 }
 
-func withDeadline(write writer) writer {
+func withDeadline(limit time.Duration, write writer) writer {
 	return func(parent context.Context) error {
-		ctx, cancel := context.WithTimeout(parent, timeout)
+		ctx, cancel := context.WithTimeout(parent, limit)
 		defer cancel()
 		return write(ctx)
 	}
@@ -69,7 +69,11 @@ func withPgx(options string) writer {
 }
 
 func withMySQL(options string) writer {
-	pool := must(sql.Open("mysql", "app:app@tcp(mysql)/app?"+options))
+	return withSQL("mysql", "app:app@tcp(mysql)/app?"+options)
+}
+
+func withSQL(driver, url string) writer {
+	pool := must(sql.Open(driver, url))
 	pool.SetMaxOpenConns(10)
 	pool.SetMaxIdleConns(10)
 	return func(ctx context.Context) error {
@@ -84,16 +88,23 @@ func withRedis(options *redis.Options) writer {
 }
 
 func main() {
-	port, certificate, stores := os.Args[1], os.Args[2], os.Args[3:]
+	port, certificate, chosen := os.Args[1], os.Args[2], os.Args[3:]
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(must(os.ReadFile(certificate)))
 	configurations := map[string]func() writer{
 		"pg_pgx":      func() writer { return withPgx("sslmode=disable") },
 		"pg_pgx_full": func() writer { return withPgx("sslmode=disable&pool_min_conns=10") },
 		"pg_pgx_tls": func() writer {
-			return withDeadline(withPgx("sslmode=verify-full&sslrootcert=" + certificate +
+			return withDeadline(timeout, withPgx("sslmode=verify-full&sslrootcert="+certificate+
 				"&connect_timeout=2&target_session_attrs=read-write"))
 		},
+		"pg_pgx_remedy": func() writer {
+			return withDeadline(10*time.Second, withPgx("sslmode=disable&connect_timeout=5&"+os.Getenv("REMEDY_PGX")))
+		},
+		"pg_pq_remedy": func() writer {
+			return withSQL("postgres", "postgres://app:app@pg/app?sslmode=disable&"+os.Getenv("REMEDY_LIB_PQ"))
+		},
+		"mysql_go_remedy": func() writer { return withMySQL(os.Getenv("REMEDY_GO_SQL_DRIVER")) },
 		"mysql_go":        func() writer { return withMySQL("") },
 		"mysql_go_reject": func() writer { return withMySQL("rejectReadOnly=true") },
 		"mysql_go_timeouts": func() writer {
@@ -106,7 +117,7 @@ func main() {
 		},
 	}
 	for name, open := range configurations {
-		if store, _, _ := strings.Cut(name, "_"); !slices.Contains(stores, store) {
+		if !slices.Contains(chosen, name) {
 			continue
 		}
 		write := limited(open())

@@ -1,5 +1,5 @@
-// Serves the configurations of Node.js; see ../configurations.toml.
-// usage: node app.js PORT CERTIFICATE STORE...
+// Serves the configurations of Node.js; see ../configurations.toml and ../remedies.toml.
+// usage: node app.js PORT CERTIFICATE CONFIGURATION...
 import {readFileSync} from 'node:fs';
 import {createServer} from 'node:http';
 import {setTimeout as sleep} from 'node:timers/promises';
@@ -10,7 +10,7 @@ import oldMysql from 'mysql2-old/promise';
 import pg from 'pg';
 import {createClient} from 'redis';
 
-const [port, certificate, ...stores] = process.argv.slice(2);
+const [port, certificate, ...chosen] = process.argv.slice(2);
 const INSERT = 'insert into writes values (1)';
 const WORKERS = 16;
 const login = {user: 'app', password: 'app', database: 'app'};
@@ -28,9 +28,14 @@ function mysql2(library, options) {
   return () => pool.query(INSERT);
 }
 
-function ioredis(options) {
-  const client = new Redis({host: 'redis', ...options}).on('error', ignore);
+function ioredis(options, parameters = '') {
+  const client = new Redis(`redis://redis?${parameters}`, options).on('error', ignore);
   return () => client.incr('writes');
+}
+
+function withKnex(options) {
+  const database = knex({client: 'pg', connection: {host: 'pg', ...login}, log: {warn: ignore}, ...options});
+  return () => database('writes').insert({n: 1});
 }
 
 // Without a limit, the backlog of one configuration would occupy the event loop when the store is back.
@@ -46,16 +51,18 @@ function limited(write) {
 const configurations = {
   pg_node: () => postgres(),
   pg_node_timeouts: () => postgres({query_timeout: 2000, connectionTimeoutMillis: 2000}),
-  pg_knex() {
-    const database = knex({client: 'pg', connection: {host: 'pg', ...login}, log: {warn: ignore}});
-    return () => database('writes').insert({n: 1});
-  },
+  pg_node_remedy: () => postgres({query_timeout: 10000, connectionTimeoutMillis: 5000}),
+  pg_knex: () => withKnex(),
+  pg_knex_remedy: () => withKnex({pool: {maxConnectionLifetimeMillis: 20000}}),
   mysql_node_old: () => mysql2(oldMysql),
   mysql_node: () => mysql2(mysql),
   mysql_node_tls: () => mysql2(mysql, {ssl: {ca: readFileSync(certificate)}, connectTimeout: 2000}),
   redis_ioredis: () => ioredis(),
   redis_ioredis_reconnect: () =>
     ioredis({socketTimeout: 2000, connectTimeout: 2000, reconnectOnError: error => error.message.includes('READONLY')}),
+  redis_ioredis_remedy: () =>
+    ioredis({reconnectOnError: error => error.message.includes('READONLY')}, process.env.REMEDY_IOREDIS),
+  redis_ioredis_command_timeout: () => ioredis({commandTimeout: 2000}),
   async redis_node() {
     const client = await createClient({url: 'redis://redis'}).on('error', ignore).connect();
     return () => client.incr('writes');
@@ -64,7 +71,7 @@ const configurations = {
 
 const writers = new Map();
 for (const [name, open] of Object.entries(configurations)) {
-  if (!stores.includes(name.split('_')[0])) continue;
+  if (!chosen.includes(name)) continue;
   const write = await open();
   while (await write().then(() => false, error => (console.error(name, error.message), true))) await sleep(1000);
   writers.set(`/${name}`, limited(write));

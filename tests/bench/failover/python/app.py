@@ -1,13 +1,16 @@
-"""Serves the configurations of Python; see ../configurations.toml.
+"""Serves the configurations of Python; see ../configurations.toml and ../remedies.toml.
 
-usage: app.py PORT CERTIFICATE STORE..."""
+usage: app.py PORT CERTIFICATE CONFIGURATION..."""
 
 import asyncio
+import os
 import sys
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from http import HTTPStatus
+from unittest.mock import patch
+from urllib.parse import parse_qsl
 
 import asyncpg
 import redis
@@ -15,7 +18,7 @@ import sqlalchemy
 
 Write = Callable[[], Awaitable[object]]
 
-PORT, CERTIFICATE, *STORES = sys.argv[1:]
+PORT, CERTIFICATE, *CHOSEN = sys.argv[1:]
 INSERT = "insert into writes values (1)"
 WORKERS = 16
 PG = "postgresql+psycopg://app:app@pg/app?gssencmode=disable"
@@ -56,8 +59,21 @@ async def with_asyncpg() -> Write:
     return lambda: pool.execute(INSERT)
 
 
-async def with_redis(**options: object) -> Write:
-    client = redis.Redis(host="redis", **options)
+async def with_asyncpg_and_variables() -> Write:
+    """No other configuration of that run may get the variables, and a pool reads them for each connection."""
+    variables = dict(parse_qsl(os.environ["VARIABLES_ASYNCPG"]))
+
+    async def connect(*arguments: object, **options: object) -> asyncpg.Connection:
+        with patch.dict(os.environ, variables):
+            connecting = asyncio.eager_task_factory(asyncio.get_running_loop(), asyncpg.connect(*arguments, **options))
+        return await connecting
+
+    pool = await asyncpg.create_pool("postgresql://app:app@pg/app", ssl=False, connect=connect)
+    return lambda: pool.execute(INSERT)
+
+
+async def with_redis(parameters: str = "", **options: object) -> Write:
+    client = redis.Redis.from_url(f"redis://redis?{parameters}") if parameters else redis.Redis(host="redis", **options)
     return in_threads(lambda: client.incr("writes"))
 
 
@@ -67,10 +83,17 @@ CONFIGURATIONS: dict[str, Callable[[], Awaitable[Write]]] = {
         f"{PG}&sslmode=verify-full&sslrootcert={CERTIFICATE}&{LIBPQ_TIMEOUTS}"),
     "pg_sqlalchemy_read_write": lambda: with_sqlalchemy(
         f"{PG}&sslmode=disable&{LIBPQ_TIMEOUTS}&target_session_attrs=read-write"),
+    "pg_sqlalchemy_remedy": lambda: with_sqlalchemy(f"{PG}&sslmode=disable&{os.environ['REMEDY_LIBPQ']}"),
+    "pg_sqlalchemy_ping": lambda: with_sqlalchemy(f"{PG}&sslmode=disable", pool_pre_ping=True),
     "pg_asyncpg": with_asyncpg,
+    "pg_asyncpg_remedy": with_asyncpg_and_variables,
+    "mysql_pymysql_remedy": lambda: with_sqlalchemy(
+        f"mysql+pymysql://app:app@mysql/app?{os.environ['REMEDY_PYMYSQL']}", pool_recycle=20,
+        connect_args={"ssl_disabled": True}),
     "mysql_pymysql_tls": lambda: with_sqlalchemy(f"{MYSQL}&ssl_ca={CERTIFICATE}"),
     "mysql_pymysql_recycle": lambda: with_sqlalchemy(MYSQL, pool_recycle=10, connect_args={"ssl_disabled": True}),
     "redis_py": with_redis,
+    "redis_py_remedy": lambda: with_redis(os.environ["REMEDY_REDIS_PY"]),
     "redis_py_tls": lambda: with_redis(port=6380, ssl=True, ssl_ca_certs=CERTIFICATE, socket_timeout=2,
                                        socket_connect_timeout=2),
 }
@@ -88,7 +111,7 @@ async def open_when_ready(name: str) -> Write:
 
 
 async def main() -> None:
-    writers = {f"/{name}": await open_when_ready(name) for name in CONFIGURATIONS if name.split("_")[0] in STORES}
+    writers = {f"/{name}": await open_when_ready(name) for name in CHOSEN}
 
     async def answer(path: str) -> tuple[HTTPStatus, bytes]:
         if path not in writers:

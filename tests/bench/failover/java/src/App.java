@@ -1,5 +1,5 @@
-// Serves the configurations of Java; see ../../configurations.toml.
-// usage: java App PORT CERTIFICATE STORE...
+// Serves the configurations of Java; see ../../configurations.toml and ../../remedies.toml.
+// usage: java App PORT CERTIFICATE CONFIGURATION...
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import com.zaxxer.hikari.HikariConfig;
@@ -73,6 +73,15 @@ Map<String, Supplier<Writer>> configurations() {
       "redis_jedis", this::jedis);
 }
 
+Map<String, Supplier<Writer>> remedies() {
+  var timeout = SocketOptions.TcpUserTimeoutOptions.builder().enable().tcpUserTimeout(Duration.ofSeconds(10)).build();
+  return Map.of(
+      "pg_hikari_remedy", () -> hikari(PG + "&" + System.getenv("REMEDY_PGJDBC"), null),
+      "mysql_hikari_remedy", () -> hikari(MYSQL + "&" + System.getenv("REMEDY_MARIADB_JDBC"), new EvictReadOnly()),
+      "redis_lettuce_remedy",
+      () -> lettuce(SocketOptions.builder().connectTimeout(Duration.ofSeconds(5)).tcpUserTimeout(timeout).build()));
+}
+
 Writer openWhenReady(String name, Supplier<Writer> open) throws InterruptedException {
   while (true) {
     try {
@@ -110,10 +119,12 @@ void main(String[] arguments) throws Exception {
   // would then decide verdicts.
   Security.setProperty("networkaddress.cache.ttl", "5");
   System.setProperty("sun.net.httpserver.nodelay", "true");
-  var stores = List.of(arguments).subList(2, arguments.length);
+  var chosen = List.of(arguments).subList(2, arguments.length);
   var server = HttpServer.create();
-  for (var entry : new TreeMap<>(configurations()).entrySet()) {
-    if (!stores.contains(entry.getKey().split("_")[0])) continue;
+  var all = new TreeMap<>(configurations());
+  all.putAll(remedies());
+  for (var entry : all.entrySet()) {
+    if (!chosen.contains(entry.getKey())) continue;
     var writer = openWhenReady(entry.getKey(), entry.getValue());
     var workers = new ThreadPoolExecutor(0, WORKERS, 1, TimeUnit.MINUTES, new SynchronousQueue<>());
     server.createContext("/" + entry.getKey(), exchange -> {
