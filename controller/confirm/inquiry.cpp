@@ -103,6 +103,7 @@ Result<std::vector<RunRecord>> recorded_repeats(const Store& store, const RunRec
 std::string Inquiry::why_not_testable(std::size_t suspect) const {
   const std::vector<Suspect>& all = failure_.diagnosis.suspects;
   const Suspect& tested = all.at(suspect);
+  if (failure_.diagnosis.is_about_writes) return "a repeat is judged by its requests, and not by its writes";
   if (!tested.has_peer()) return "it has no path that a fault could spare";
   // A repeat would fail, and so seem to clear the suspect.
   if (!tested.via.empty() && tested.crosses_fault && tested.alternatives.empty())
@@ -176,7 +177,9 @@ RepeatResult Inquiry::read(const RecordedRun& repeat, const SuspectSet& spared) 
   const StageResult& judged = now.stages[index];
   result.requests = {judged.requests, judged.failed};
   for (const Diagnosis& again : diagnose_services(repeat)) {
-    if (!again.has_requests || again.service != diagnosis.service || again.stage.from != judged.stage.from) continue;
+    if (!again.has_requests || again.is_about_writes || again.service != diagnosis.service ||
+        again.stage.from != judged.stage.from)
+      continue;
     result.failed = true;
     for (const std::size_t i : candidates()) {
       if (std::ranges::count(again.suspects, diagnosis.suspects[i].to, &Suspect::to) > 0) result.suspected.insert(i);

@@ -62,10 +62,13 @@ std::string suspect_paragraph(const Inquiry& inquiry, std::size_t suspect, std::
   const Suspect& found = inquiry.failure().diagnosis.suspects[suspect];
   const std::string help = found.is_weak ? "" : fmt::format("See: zonequake help {}", to_string(found.kind));
   std::string text = hanging(fmt::format("  {}. ", suspect + 1), words.finding, width);
-  for (const std::string& line : {words.log, tested, words.remedy, help}) {
+  const bool is_unexplained = words.remedy.empty() && !found.is_weak;
+  for (const std::string& line :
+       {words.library, tested, is_unexplained ? "The cause of that is unknown." : words.remedy}) {
     if (!line.empty()) text += hanging("     ", line, width);
   }
-  return text;
+  text += indented_code(words.code, "         ");
+  return help.empty() ? text : text + hanging("     ", help, width);
 }
 
 }  // namespace
@@ -74,6 +77,8 @@ std::string inquiry_text(const Inquiry& inquiry, std::size_t width, bool color) 
   const ExplainedFailure& failure = inquiry.failure();
   std::string text;
   for (const std::string& line : wrap(failure.title, width)) text += styled(line, Style::kStrong, color) + "\n";
+  if (!failure.story.empty()) text += "\n";
+  for (const auto& [time, event] : failure.story) text += hanging(fmt::format("  {:>7}  ", time), event, width);
   for (std::size_t i = 0; i < failure.suspects.size(); ++i) text += "\n" + suspect_paragraph(inquiry, i, width);
 
   std::vector<std::string> notes = failure.notes;

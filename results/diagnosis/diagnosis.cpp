@@ -10,9 +10,13 @@
 #include "agent/base/url.h"
 #include "results/diagnosis/failover_rules.h"
 #include "results/diagnosis/instance_rules.h"
+#include "results/diagnosis/library_rules.h"
 #include "results/diagnosis/log_clues.h"
+#include "results/diagnosis/path_rules.h"
 #include "results/diagnosis/rules.h"
 #include "results/diagnosis/shortage.h"
+#include "results/diagnosis/story.h"
+#include "results/diagnosis/write_rules.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/workloads/app_verdict.h"
 
@@ -102,7 +106,7 @@ std::vector<Suspect> likeliest_suspects(const FailureScene& scene, std::span<con
   std::set<std::pair<std::string, ServerPort>> destinations;
   for (const auto& [suspect, weight, bonus] : ranked) {
     if (chosen.size() == kMaxSuspects || weight <= kLeastExplainedShare * scene.failure_rate) break;
-    if (suspect.is_weak || !suspect.is_reached) continue;
+    if (!suspect.is_reached) continue;
     if (suspect.kind == CauseKind::kOverload && is_queue_explained(scene, suspect.peer, ranked)) continue;
     if (destinations.emplace(suspect.peer.node, suspect.to).second) chosen.push_back(suspect);
   }
@@ -140,6 +144,7 @@ std::vector<Suspect> with_instance_suspects(const FailureScene& scene, const Rec
   reported.resize(std::min(reported.size(), kMaxSuspects));
   // These are facts that need no further cause. Instances that fail mostly do, so their links come first.
   if (lost || (is_missing && scene.lacks_instances)) return reported;
+  if (!reported.empty() && reported.front().has_exited()) return with_exit_first(scene, reported.front(), of_links);
   of_links.resize(std::min(of_links.size(), kMaxSuspects - reported.size()));
   of_links.insert(of_links.end(), reported.begin(), reported.end());
   return of_links;
@@ -151,6 +156,20 @@ std::set<std::string> failed_subjects(const RecordedRun& recorded, CheckKind kin
     if (verdict.kind == kind && verdict.is_refuted()) failed.insert(verdict.subject);
   }
   return failed;
+}
+
+// Adds what needs the final suspects.
+void complete_diagnosis(const RecordedRun& recorded, const FailureScene& scene, const LogClues& clues,
+                        Diagnosis& diagnosis) {
+  diagnosis.suspects.resize(std::min(diagnosis.suspects.size(), kMaxSuspects));
+  std::set<std::string> quoted;
+  for (Suspect& suspect : diagnosis.suspects) {
+    suspect.log = clues.quote_for(suspect);
+    if (suspect.log && !quoted.insert(suspect.log->example).second) suspect.log.reset();
+    suspect.need = need_of_client(recorded, suspect);
+  }
+  diagnosis.logs = clues.others(diagnosis.suspects, kOtherLogsQuoted);
+  diagnosis.story = story_of(recorded, scene, diagnosis);
 }
 
 Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene) {
@@ -170,16 +189,28 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
     bonus *= factor;
   }
   const std::vector<WeighedSuspect> ranked = merge_instances(std::move(all));
-  diagnosis.suspects = with_instance_suspects(scene, recorded, likeliest_suspects(scene, ranked));
+  diagnosis.suspects = with_lost_quorum(scene, clues, likeliest_suspects(scene, ranked));
+  diagnosis.suspects = with_ejected_servers(scene, std::move(diagnosis.suspects));
+  diagnosis.suspects = with_instance_suspects(scene, recorded, std::move(diagnosis.suspects));
   diagnosis.suspects = with_failover_suspects(scene, recorded, std::move(diagnosis.suspects));
   if (diagnosis.suspects.empty() && !ranked.empty() && ranked.front().weight > 0)
     diagnosis.suspects.emplace_back(ranked.front().suspect).is_weak = true;
-  std::set<std::string> quoted;
-  for (Suspect& suspect : diagnosis.suspects) {
-    suspect.log = clues.quote_for(suspect);
-    if (suspect.log && !quoted.insert(suspect.log->example).second) suspect.log.reset();
-  }
-  diagnosis.logs = clues.others(diagnosis.suspects, kOtherLogsQuoted);
+  complete_diagnosis(recorded, scene, clues, diagnosis);
+  return diagnosis;
+}
+
+Diagnosis diagnose_writes(const RecordedRun& recorded, const ServiceResult& result) {
+  const WriteScene writes = WriteScene::of(recorded, result);
+  const FailureScene& scene = writes.scene;
+  const LogClues clues(recorded.logs.patterns, scene);
+  Diagnosis diagnosis{.service = scene.service,
+                      .stage = scene.stage,
+                      .suspects = suspects_of_writes(recorded, writes, clues),
+                      .has_samples = scene.has_samples,
+                      .is_about_writes = true,
+                      .wrong_writes = writes.times};
+  complete_diagnosis(recorded, scene, clues, diagnosis);
+  diagnosis.story.push_back({Happening::Kind::kFirstWrongWrite, *writes.times.begin()});
   return diagnosis;
 }
 
@@ -244,6 +275,9 @@ std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
   std::vector<Diagnosis> diagnoses = diagnose_canaries(recorded);
   if (failed.empty() && unexplained.empty()) return diagnoses;
   for (const ServiceResult& result : recorded.result.services) {
+    if (failed.contains(result.service.name) && !result.writes.wrong.empty() && !result.stages.empty() &&
+        fails_by_writes(result.service, result.writes))
+      diagnoses.push_back(diagnose_writes(recorded, result));
     const auto missed = std::ranges::find_if(result.stages, [&](const StageResult& stage) {
       return stage.outcome == ObjectiveOutcome::kMissed && !is_expected_outage(recorded.plan, result, stage);
     });

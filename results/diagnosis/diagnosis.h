@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "results/records/fix.h"
 #include "results/records/instances.h"
 #include "results/traffic/links.h"
 #include "results/verdict/services/objective.h"
@@ -29,6 +30,13 @@ enum class CauseKind {
   kImpairedServer,
   kOldAddress,
   kOldPrimary,
+  kEjectedServers,
+  kLostQuorum,
+  // These explain wrong writes.
+  kLostWork,
+  kUnreplicatedWrites,
+  kRepeatedRequest,
+  kOldState,
   // These are about the instances of a workload, and have no peer.
   kLostPods,
   kFailingPods,
@@ -49,6 +57,17 @@ struct QuotedLog {
   std::string node, source, example;
   std::uint64_t count = 0;
   bool is_from_loss = false;  // the lines are instead those that the node wrote while it was lost
+  MonoTime first = {};        // of all such lines
+};
+
+// One event in the story of a failure. The quoted logs have their own times.
+struct Happening {
+  enum class Kind { kFirstFailure, kFirstWrongWrite, kExit, kNewLeader };
+
+  Kind kind = Kind::kFirstFailure;
+  MonoTime at = {};
+  std::vector<std::string> who = {};  // instances or nodes
+  std::string detail = {};            // such as "status 503"; may be empty
 };
 
 // The traffic to one port of one server, and those who depended on it; or the instances of one workload.
@@ -70,9 +89,15 @@ struct Suspect {
   std::vector<std::string> alternatives = {};  // surviving nodes with the same server
   std::optional<NewLeader> new_leader = {};
   std::optional<QuotedLog> log = {};
+  bool lacks_evidence = false;                 // what the remedy of its kind repairs was not observed
+  bool is_between_peers = false;               // the parties and the peer are members of one store
+  bool is_party_impaired = false;              // the fault slows the parties' zone, and not that of the peer
+  Party balancer = {};                         // for kEjectedServers: it no longer uses the parties
+  std::vector<std::string> lost_members = {};  // for kLostQuorum: the nodes; the parties are the other members
+  std::optional<FixNeed> need = {};            // of the first party, if its client could be set up better
 
   // What a scheduler adds.
-  std::vector<InstanceRecord> instances = {};  // those of the parties; never empty without a peer
+  std::vector<InstanceRecord> instances = {};  // those of the parties; never empty if it is about instances
   std::optional<InstanceRecord> server = {};   // that of the peer
   std::string via = {};  // the Service that led to the peer; for kLostPods, one whose instances are not one workload's
   std::size_t lost_replicas = 0;            // all ready instances of the peer's workload, or 0 if any survived
@@ -80,16 +105,23 @@ struct Suspect {
   std::uint32_t restarts = 0;               // of all instances
   Nanos observed = {};                      // how long `event` was seen in the stage, if it is a state
 
-  [[nodiscard]] bool has_peer() const { return kind < CauseKind::kLostPods; }
+  [[nodiscard]] bool is_about_instances() const { return kind >= CauseKind::kLostPods; }
+  [[nodiscard]] bool has_peer() const { return to != ServerPort(); }
+  [[nodiscard]] bool has_exited() const {
+    return event && (event->trouble == InstanceTrouble::kCrash || event->trouble == InstanceTrouble::kExit);
+  }
 };
 
 struct Diagnosis {
   std::string service;                 // without `has_requests`: a workload, canary or restart
   ServiceStage stage;                  // the first in which it missed its objective
   std::vector<Suspect> suspects = {};  // the likeliest first
-  std::vector<QuotedLog> logs = {};    // the most frequent new patterns that no suspect quotes
+  std::vector<QuotedLog> logs = {};    // the best new patterns that no suspect quotes
   bool has_samples = false;            // connections were sampled while the service failed
   bool has_requests = true;
+  bool is_about_writes = false;                // it explains wrong writes instead of a missed objective
+  std::set<MonoTime> wrong_writes = {};        // when those with the gravest flaw were accepted
+  std::vector<Happening> story = {};           // in no order
   std::vector<std::string> apps = {};          // the workloads that it explains
   std::vector<std::string> expectations = {};  // the refuted ones that it explains, if `service` is a canary
 
@@ -98,7 +130,7 @@ struct Diagnosis {
 
 // Returns a diagnosis for each service whose recorded verdict is a failure, and for each failed workload that has no
 // such service. A canary gets one if an expectation missed instances of it, and its scheduler shows why. So does each
-// restarted instance that did not serve again.
+// restarted instance that did not serve again, and each service with wrong writes.
 // Of the series, it reads those of leaders and of readiness_signals().
 [[nodiscard]] std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded);
 

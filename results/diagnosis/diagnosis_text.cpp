@@ -4,13 +4,15 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <nlohmann/json.hpp>
 
+#include "agent/api/protocol.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/toml/hint.h"
+#include "results/diagnosis/remedy_text.h"
+#include "results/records/replicas.h"
 #include "results/records/rounded.h"
 #include "results/store/recorded_run.h"
 #include "results/traffic/instance_index.h"
@@ -23,27 +25,6 @@ constexpr std::size_t kSuspectNodesNamed = 3;
 constexpr std::size_t kLongestLogQuote = 200;    // bytes; the JSON has the whole line
 constexpr std::size_t kLongestEventQuote = 400;  // the scheduler's message has a reason for each kind of node
 constexpr std::size_t kFindingsInBrief = 5;
-
-struct CauseWords {
-  std::string_view code, remedy;
-};
-// In the order of CauseKind.
-constexpr std::array<CauseWords, 14> kCauseWords{{
-    {"dead-connection", "a socket timeout or keepalive"},
-    {"lost-address", "health checks, or more addresses"},
-    {"single-zone", "an instance in another zone"},
-    {"lost-name-server", "name servers in several zones, and the program keeping the last answer"},
-    {"demoted-leader", "a check of the server's role"},
-    {"overload", "fewer retries, or more capacity"},
-    {"stale-endpoint", "no publishNotReadyAddresses"},
-    {"no-reconnect", "retries without a limit, or an exit and a restart"},
-    {"impaired-server", "a retry elsewhere after a short timeout, or ejection by errors"},
-    {"old-address", "a connect timeout, and a new DNS look-up for each connection"},
-    {"old-primary", "closing a connection after a read-only error"},
-    {"lost-pods", "replicas in several zones"},
-    {"failing-pods", "probes that test no dependency"},
-    {"no-replacement", "looser constraints, or more room"},
-}};
 
 // Returns "b1", "b1 and c1" or "b1, b2, b3 and 4 more".
 std::string some_node_names(std::vector<std::string> nodes) {
@@ -93,6 +74,10 @@ std::string suspect_behaviour(const Suspect& suspect) {
     return fmt::format("waited for {}, where {} queued up", server, connections);
   if (suspect.kind == CauseKind::kNoReconnect)
     return fmt::format("was busy with {} before the fault, but never connected again", server);
+  if (suspect.kind == CauseKind::kImpairedServer && suspect.is_party_impaired)
+    return fmt::format("was in the impaired zone, and needed {}", server);
+  if (suspect.kind == CauseKind::kImpairedServer && suspect.is_between_peers)
+    return fmt::format("kept its clients waiting for a member in the impaired zone, on {}", server);
   if (suspect.kind == CauseKind::kImpairedServer) return fmt::format("kept using {} in the impaired zone", server);
   if (suspect.kind == CauseKind::kOldPrimary) return "kept sending writes to the read-only old primary of " + server;
   if (suspect.kind == CauseKind::kOldAddress) server.insert(0, "the old address of ");
@@ -117,7 +102,9 @@ std::string suspect_behaviour(const Suspect& suspect) {
 
 // Returns the end of the sentence: what the parties could have used instead.
 std::string suspect_contrast(const Suspect& suspect) {
-  if (suspect.kind == CauseKind::kOverload || suspect.kind == CauseKind::kNoReconnect) return "";
+  if (suspect.kind == CauseKind::kOverload || suspect.kind == CauseKind::kNoReconnect || suspect.is_between_peers ||
+      suspect.is_party_impaired)
+    return "";
   const char* const unit = suspect.peer.is_task() ? "instance" : "pod";
   if (suspect.server && suspect.alternatives.empty() && !suspect.inbound) {
     const std::string workload = workload_words(*suspect.server);
@@ -201,25 +188,41 @@ std::string finding_of_state(const Suspect& suspect, const InstanceEvent& state)
                      state.message);
 }
 
-std::string_view remedy_of_suspect(const Suspect& suspect) {
-  if (const std::optional<InstanceEvent>& event = suspect.event) {
-    if (!event->remedy.empty()) return event->remedy;
-    if (event->trouble == InstanceTrouble::kNotCreated) return "webhooks in several zones, or a higher quota";
-    if (event->reason == "OOMKilled") return "a higher memory limit";
-    if (event->trouble == InstanceTrouble::kRestart)
-      return "retries instead of an exit, and probes that test no dependency";
-    if (event->trouble == InstanceTrouble::kCrash || event->trouble == InstanceTrouble::kExit)
-      return "retries instead of an exit, and a restart policy";
-    if (event->trouble == InstanceTrouble::kWarning) return "";
+// Returns nothing for the kinds that are about one link alone.
+std::string finding_about_role(const Suspect& suspect) {
+  const std::string subject = suspect_subject(suspect), server = suspect_destination(suspect);
+  const std::size_t lost = suspect.lost_members.size();
+  switch (suspect.kind) {
+    case CauseKind::kEjectedServers:
+      return fmt::format("{} on {} stopped sending requests to {}, which had not been lost.{}", suspect.balancer.owner,
+                         suspect.balancer.node, nodes_of_suspect(suspect),
+                         suspect.has_peer() ? fmt::format(" They could not reach {}, which they had called too rarely "
+                                                          "for the requests, as a health check does.",
+                                                          server)
+                                            : "");
+    case CauseKind::kLostQuorum:
+      return fmt::format("{} of the {} members of {} were lost ({}), so no majority was left.", lost,
+                         lost + suspect.parties.size(), without_numbers(suspect.parties.front().owner),
+                         some_node_names(suspect.lost_members));
+    case CauseKind::kLostWork:
+      return fmt::format("{} was taking work from {} when it was lost.", subject, server);
+    case CauseKind::kUnreplicatedWrites:
+      return fmt::format(
+          "{} was taking writes when it was lost{}.", subject,
+          suspect.alternatives.empty() ? "" : ", and " + some_node_names(suspect.alternatives) + " remained");
+    case CauseKind::kRepeatedRequest:
+      return fmt::format("{} called {} across the fault, and may have sent a request again that had taken effect.",
+                         subject, server);
+    case CauseKind::kOldState:
+      return fmt::format("{} was away while those writes were made, and served again afterwards.{}", subject,
+                         suspect.has_peer() ? fmt::format(" It had been getting news from {}.", server) : "");
+    default:
+      return "";
   }
-  // No timeout helps a server that sends to its client and needs the acknowledgement.
-  if (suspect.inbound && suspect.symptom == Symptom::kWaits)
-    return "replication that waits for any of several replicas";
-  if (suspect.inbound) return "a timeout for idle clients that hold a lock";
-  return kCauseWords[static_cast<std::size_t>(suspect.kind)].remedy;
 }
 
 std::string finding_about_link(const Suspect& suspect) {
+  if (std::string finding = finding_about_role(suspect); !finding.empty()) return finding;
   std::string finding =
       fmt::format("{} {}{}.", suspect_subject(suspect), suspect_behaviour(suspect), suspect_contrast(suspect));
   if (!suspect.is_weak) return finding;
@@ -238,11 +241,46 @@ std::string finding_about_pods(const Suspect& suspect) {
 }
 
 SuspectText text_of_suspect(const Suspect& suspect) {
-  const std::string_view remedy = suspect.is_weak ? "" : remedy_of_suspect(suspect);
   return {.destination = suspect.has_peer() ? suspect_destination(suspect) : "",
-          .finding = suspect.has_peer() ? finding_about_link(suspect) : finding_about_pods(suspect),
+          .finding = suspect.is_about_instances() ? finding_about_pods(suspect) : finding_about_link(suspect),
           .log = suspect.log ? quoted_log_text(*suspect.log) : "",
-          .remedy = remedy.empty() ? "" : fmt::format("Usual remedy: {}.", remedy)};
+          .remedy = describe_remedy(suspect),
+          .library = describe_libraries(suspect),
+          .code = code_of_remedy(suspect)};
+}
+
+std::string happening_text(const Happening& happening) {
+  const std::string who = some_node_names(happening.who);
+  switch (happening.kind) {
+    case Happening::Kind::kFirstFailure:
+      return "requests began to fail: " + happening.detail;
+    case Happening::Kind::kFirstWrongWrite:
+      return "the first wrong write was accepted";
+    case Happening::Kind::kExit:
+      return who + " ended" + (happening.detail.empty() ? "" : " with " + happening.detail);
+    case Happening::Kind::kNewLeader:
+      break;
+  }
+  return who + " became the leader";
+}
+
+std::vector<std::pair<std::string, std::string>> story_text(const Diagnosis& diagnosis, MonoTime start) {
+  std::multimap<MonoTime, std::string> events;
+  for (const Happening& happening : diagnosis.story) events.emplace(happening.at, happening_text(happening));
+  for (const QuotedLog& log : diagnosis.logs) events.emplace(log.first, quoted_log_text(log));
+  for (const Suspect& suspect : diagnosis.suspects) {
+    if (suspect.log) events.emplace(suspect.log->first, quoted_log_text(*suspect.log));
+  }
+  std::vector<std::pair<std::string, std::string>> story;
+  for (const auto& [at, text] : events) story.emplace_back(fmt::format("{:.1f} s", to_seconds(at - start)), text);
+  return story;
+}
+
+// A verdict has room for one line of the logs.
+std::string best_log_text(const ExplainedFailure& failure) {
+  const Diagnosis& diagnosis = failure.diagnosis;
+  if (diagnosis.has_cause() && diagnosis.suspects.front().log) return failure.suspects.front().log;
+  return diagnosis.logs.empty() ? "" : "New in " + quoted_log_text(diagnosis.logs.front());
 }
 
 // Returns which nodes' samples were incomplete, with one of the reasons, or nothing.
@@ -274,37 +312,41 @@ std::string name_of_failed(const Diagnosis& diagnosis) {
 std::string root_of_failure(const ExplainedFailure& failure) {
   if (!failure.diagnosis.has_cause()) return "";
   const Suspect& first = failure.diagnosis.suspects.front();
-  if (!first.has_peer()) return workload_words(first.instances.front());
+  if (first.is_about_instances()) return workload_words(first.instances.front());
   return first.server ? workload_words(*first.server) : "";
 }
 
 FailureBrief brief_of_group(std::vector<const ExplainedFailure*> group) {
   if (const ExplainedFailure& only = *group.front(); !only.diagnosis.has_cause()) {
-    FailureBrief unexplained{only.title, only.notes};
-    unexplained.lines.resize(std::min<std::size_t>(only.notes.size(), 2));
+    FailureBrief unexplained{only.title, {only.notes.front()}};
+    if (const std::string log = best_log_text(only); !log.empty()) unexplained.lines.push_back(log);
     if (!only.suspects.empty()) unexplained.lines.push_back(only.suspects.front().finding);
     return unexplained;
   }
-  std::ranges::stable_partition(group,
-                                [](const auto* failure) { return !failure->diagnosis.suspects.front().has_peer(); });
+  std::ranges::stable_partition(
+      group, [](const auto* failure) { return failure->diagnosis.suspects.front().is_about_instances(); });
   std::vector<std::string> names, lines;
   for (const ExplainedFailure* const failure : group) {
     add_once(names, name_of_failed(failure->diagnosis));
     const std::vector<Suspect>& suspects = failure->diagnosis.suspects;
     // Once the root and one path to it are named, what happened to a workload's own pods says more.
-    const bool needs_first = lines.size() < 2 || suspects.size() == 1 || suspects.back().has_peer();
+    const bool needs_first = lines.size() < 2 || suspects.size() == 1 || !suspects.back().is_about_instances();
     for (std::size_t i = 0; i < failure->suspects.size() && lines.size() < kFindingsInBrief; ++i) {
-      if (i == 0 ? needs_first : !suspects[i].has_peer()) add_once(lines, failure->suspects[i].finding);
+      const bool is_fact = suspects[i].is_about_instances() || suspects[i].kind == CauseKind::kLostQuorum;
+      if (i == 0 ? needs_first : is_fact) add_once(lines, failure->suspects[i].finding);
     }
   }
   const auto quoting =
-      std::ranges::find_if(group, [](const auto* failure) { return !failure->suspects.front().log.empty(); });
-  if (quoting != group.end()) lines.push_back((*quoting)->suspects.front().log);
+      std::ranges::find_if(group, [](const auto* failure) { return !best_log_text(*failure).empty(); });
+  if (quoting != group.end()) lines.push_back(best_log_text(**quoting));
   const ExplainedFailure& root = *group.front();
-  const std::string& remedy = root.suspects.front().remedy;
-  lines.push_back(fmt::format("{} zonequake help {}", remedy.empty() ? "See:" : remedy,
+  const SuspectText& first = root.suspects.front();
+  if (!first.library.empty()) lines.push_back(first.library);
+  lines.push_back(fmt::format("{} zonequake help {}",
+                              first.remedy.empty() ? "The cause of that is unknown. See:" : first.remedy,
                               to_string(root.diagnosis.suspects.front().kind)));
-  return {names.size() == 1 ? root.title : fmt::format("Why {} failed {}", some_node_names(names), root.when), lines};
+  return {names.size() == 1 ? root.title : fmt::format("Why {} failed {}", some_node_names(names), root.when), lines,
+          first.code};
 }
 
 nlohmann::json suspect_json(const Suspect& suspect, const SuspectText& text) {
@@ -313,6 +355,9 @@ nlohmann::json suspect_json(const Suspect& suspect, const SuspectText& text) {
   if (const std::optional<InstanceEvent>& seen = suspect.event)
     event = {{"trouble", to_string(seen->trouble)}, {"reason", seen->reason}, {"message", seen->message}};
   for (const Party& party : suspect.parties) parties.push_back(suspect_party_json(party));
+  nlohmann::json libraries = nlohmann::json::array();
+  for (const UsedLibrary& library : suspect.need.value_or(FixNeed()).libraries)
+    libraries.push_back({{"name", library.spec.name}, {"title", library.spec.title}, {"version", library.version}});
   if (suspect.new_leader)
     leader = {{"node", suspect.new_leader->node}, {"after_seconds", to_seconds(suspect.new_leader->after)}};
   if (const std::optional<QuotedLog>& quote = suspect.log)
@@ -339,8 +384,14 @@ nlohmann::json suspect_json(const Suspect& suspect, const SuspectText& text) {
           {"event", std::move(event)},
           {"restarts", suspect.restarts},
           {"observed_seconds", to_seconds(suspect.observed)},
+          {"libraries", std::move(libraries)},
           {"text",
-           {{"destination", text.destination}, {"finding", text.finding}, {"log", text.log}, {"remedy", text.remedy}}}};
+           {{"destination", text.destination},
+            {"finding", text.finding},
+            {"log", text.log},
+            {"remedy", text.remedy},
+            {"library", text.library},
+            {"code", text.code}}}};
 }
 
 void mask_quotes(const LogMask& mask, std::vector<Diagnosis>& diagnoses) {
@@ -355,7 +406,7 @@ void mask_quotes(const LogMask& mask, std::vector<Diagnosis>& diagnoses) {
 
 }  // namespace
 
-std::string_view to_string(CauseKind kind) { return kCauseWords[static_cast<std::size_t>(kind)].code; }
+std::string_view to_string(CauseKind kind) { return enum_name(kind); }
 
 std::vector<FailureBrief> failure_briefs(std::span<const ExplainedFailure> failures) {
   std::vector<std::vector<const ExplainedFailure*>> groups;
@@ -377,16 +428,18 @@ std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded, LogD
   std::vector<ExplainedFailure> failures;
   for (const Diagnosis& diagnosis : diagnoses) {
     const std::string when = name_of_stage(recorded, diagnosis.stage);
+    const std::string flaw = diagnosis.is_about_writes        ? "had wrong data"
+                             : diagnosis.expectations.empty() ? "failed " + when
+                                                              : "lacked instances " + when;
     ExplainedFailure failure{.diagnosis = diagnosis,
-                             .title = fmt::format("Why {} {} {}", name_of_failed(diagnosis),
-                                                  diagnosis.expectations.empty() ? "failed" : "lacked instances", when),
-                             .when = when};
+                             .title = fmt::format("Why {} {}", name_of_failed(diagnosis), flaw),
+                             .when = when,
+                             .story = story_text(diagnosis, mono_from_ns(recorded.run.fault_mono_ns.value_or(0)))};
     for (const Suspect& suspect : diagnosis.suspects) failure.suspects.push_back(text_of_suspect(suspect));
     if (!diagnosis.has_cause()) {
       failure.notes.emplace_back(diagnosis.has_samples ? "No cause was found in the sampled connections."
                                                        : "No cause was found: no connections were sampled then.");
     }
-    for (const QuotedLog& log : diagnosis.logs) failure.notes.push_back("New in " + quoted_log_text(log));
     const std::string incomplete = incomplete_samples_note(recorded.connections.samples);
     if (!incomplete.empty()) failure.notes.push_back(incomplete);
     failures.push_back(std::move(failure));
@@ -399,7 +452,16 @@ nlohmann::json diagnosis_json(const ExplainedFailure& failure) {
   nlohmann::json suspects = nlohmann::json::array();
   for (std::size_t i = 0; i < diagnosis.suspects.size(); ++i)
     suspects.push_back(suspect_json(diagnosis.suspects[i], failure.suspects[i]));
+  // That is fine enough for a timeline, and bounds the page.
+  std::set<std::int64_t> wrong_writes;
+  for (const MonoTime at : diagnosis.wrong_writes)
+    wrong_writes.insert(to_ns(at) - to_ns(at) % kRequestInterval.count());
+  nlohmann::json story = nlohmann::json::array();
+  for (const auto& [time, text] : failure.story) story.push_back({{"time", time}, {"text", text}});
   return {{"service", diagnosis.service},
+          {"about_writes", diagnosis.is_about_writes},
+          {"wrong_writes_mono_ns", wrong_writes},
+          {"story", std::move(story)},
           {"workloads", diagnosis.apps},
           {"expectations", diagnosis.expectations},
           {"title", failure.title},

@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "results/diagnosis/diagnosis.h"
 #include "results/records/logs.h"
 #include "results/traffic/failure_scene.h"
 
@@ -10,31 +11,39 @@ namespace zq {
 
 class LogClues {
  public:
-  // Keeps pointers to the patterns that surviving nodes wrote while the service failed, and to the
-  // errors of nodes that have returned, from their time away.
+  // Keeps pointers to the patterns that surviving nodes wrote since the faults began, except for stack traces.
   LogClues(std::span<const LogPattern> patterns, const FailureScene& scene);
 
   [[nodiscard]] bool has_demotion() const;
+  // Returns whether one of the parties has logged the lack of a quorum while the service failed.
+  [[nodiscard]] bool has_lost_quorum(std::span<const Party> parties) const;
+  // Returns whether the party has logged an error in the stage.
+  [[nodiscard]] bool has_error(const Party& party) const;
   // Returns whether the suspect's own log repeatedly supports it: it names the destination, or the demotion.
   [[nodiscard]] bool supports(const Suspect& suspect) const;
   // Returns the pattern that says most about the suspect.
   [[nodiscard]] std::optional<QuotedLog> quote_for(const Suspect& suspect) const;
-  // Returns up to `most` different patterns that the suspects do not quote, frequent errors first.
+  // Returns up to `most` patterns that the suspects do not quote, the best first. Each program gets a turn, and a
+  // second only if there is no cause.
   [[nodiscard]] std::vector<QuotedLog> others(std::span<const Suspect> suspects, std::size_t most) const;
 
  private:
+  // When a pattern was last written. A cause is often logged only once, in the first seconds.
+  enum class Age { kBeforeStage, kEarlyInStage, kWhileLost, kWhileFailing };
+
   struct Clue {
     const LogPattern* pattern;
-    std::uint64_t count;
-    bool is_error, is_demotion, is_from_loss;
+    Age age;
+    std::uint64_t count;  // in that time
+    bool is_error, is_demotion, names_lost_server, is_on_path;
 
-    [[nodiscard]] QuotedLog quote() const {
-      return {pattern->node, pattern->source, pattern->example, count, is_from_loss};
-    }
+    [[nodiscard]] bool is_repeated() const;
+    [[nodiscard]] QuotedLog quote() const;
     [[nodiscard]] bool is_about(const Suspect& suspect) const;
   };
 
   std::string service_;
+  MonoTime established_;     // by then, whatever causes the failure has happened
   std::vector<Clue> clues_;  // the most telling first
 };
 

@@ -5,6 +5,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/scope.h"
+#include "results/diagnosis/roles_of_servers.h"
 
 namespace zq {
 namespace {
@@ -15,6 +16,10 @@ constexpr double kBackgroundShare = 0.25;
 constexpr double kBusyShare = 0.1;
 // A queue is long with this many connections, if that is also this many times its length in the baseline.
 constexpr double kLongQueue = 8, kQueueGrowth = 4;
+// A balancer has fewer connects open to a lost server than this, unless requests wait for them.
+constexpr double kChecksAtOnce = 2;
+// A server has more load than before from this factor on.
+constexpr double kGrownLoad = 1.2;
 // Requests a second on a link that hangs, if the baseline was too short to see one.
 constexpr double kRarestDemand = 0.01;
 
@@ -45,6 +50,12 @@ bool keeps_connecting(const LinkFacts& facts) {
   return !facts.link.inbound && (facts.now.connecting >= kMostlyOneSocket || facts.now.attempts > 0);
 }
 
+// A client that needs far more connections for no more replies waits longer for each, if too briefly for a sample.
+bool has_slowed_down(const LinkFacts& facts) {
+  return facts.now.answered() > 0 && facts.now.answered() <= kGrownLoad * facts.before.answered() &&
+         facts.now.established >= kQueueGrowth * std::max(facts.before.established, 1.0);
+}
+
 class LinkRules {
  public:
   LinkRules(const FailureScene& scene, bool saw_demotion) : scene_(scene), saw_demotion_(saw_demotion) {
@@ -57,7 +68,9 @@ class LinkRules {
       }
       Clients& clients = clients_[facts.link.peer];
       clients.unanswered += std::max(0.0, facts.now.awaiting - facts.before.awaiting);
+      clients.has_slowed |= has_slowed_down(facts);
       clients.pressure += pressure_of(facts);
+      clients.growth += facts.now.offered() - kGrownLoad * facts.before.offered();
       if (has_grown_long(scene.queue_of(facts.link))) congested_.insert(facts.link.peer);
     }
   }
@@ -86,9 +99,9 @@ class LinkRules {
     // A Service turns to its other endpoints by itself.
     if (weight <= 0 || (facts.via != nullptr && symptom == Symptom::kStopped)) return {};
     // If the Service still hands out the lost pod, no timeout on the older connections would help.
-    Suspect suspect =
+    const Suspect suspect =
         lost_suspect(facts, facts.via != nullptr && keeps_connecting(facts) ? Symptom::kConnects : symptom);
-    suspect.is_weak = symptom == Symptom::kConnects && only_checks_health(facts);
+    if ((symptom == Symptom::kConnects && only_checks_health(facts)) || is_harmless_between_peers(suspect)) return {};
     return {suspect, weight * doubt, is_blocked && doubt == 1 ? bonus_of_blocked_link(facts) : 0};
   }
 
@@ -103,7 +116,7 @@ class LinkRules {
   [[nodiscard]] WeighedSuspect demoted_peer(const LinkFacts& facts) const {
     if (facts.link.inbound || facts.now.answered() == 0 || leads_to_name_server(facts.link)) return {};
     if (!facts.crossed_fault && !saw_demotion_ && facts.successors.empty()) return {};
-    const Suspect suspect = suspect_of(facts, CauseKind::kDemotedLeader, Symptom::kUses);
+    Suspect suspect = suspect_of(facts, CauseKind::kDemotedLeader, Symptom::kUses);
     if (suspect.alternatives.empty()) return {};
     // A client of a leader prefers one server, whereas a balancer uses all.
     const bool had_one_server = !uses_siblings(facts, &LinkFacts::before);
@@ -114,6 +127,7 @@ class LinkRules {
     }
     if (!had_one_server || uses_siblings(facts, &LinkFacts::now)) return {};
     if (suspect.new_leader) return {suspect, demand * kSlightDoubt};
+    suspect.lacks_evidence = true;
     const bool came_back = facts.crossed_fault && !facts.crosses_fault && uses_siblings(facts, &LinkFacts::between);
     return {suspect, came_back ? demand * kClearDoubt : 0};
   }
@@ -128,6 +142,7 @@ class LinkRules {
     if (!has_queue && (clients.unanswered < kLongQueue || facts.now.awaiting == 0)) return {};
     Suspect suspect = suspect_of(facts, CauseKind::kOverload, Symptom::kWaits);
     suspect.connections = whole_sockets(std::max(queue.now, clients.unanswered));
+    suspect.lacks_evidence = clients.growth <= 0;  // with no more load than before, it may wait for a lock or a disk
     return {suspect, scene_.failure_rate * (has_queue ? 1 : kClearDoubt) * pressure_of(facts) / clients.pressure};
   }
 
@@ -135,7 +150,27 @@ class LinkRules {
   struct Clients {
     double unanswered = 0;  // connections that await a reply, beyond those of the baseline
     double pressure = 0;
+    bool has_slowed = false;
+    double growth = 0;  // positive if they send it more requests than in the baseline
   };
+
+  // Returns whether requests wait for the server, as they would if that waited for another.
+  [[nodiscard]] bool holds_up_clients(const Party& server) const {
+    const auto clients = clients_.find(server);
+    return clients != clients_.end() && (clients->second.unanswered >= kMostlyOneSocket || clients->second.has_slowed);
+  }
+
+  [[nodiscard]] bool is_party_impaired(const LinkFacts& facts) const {
+    const std::set<std::string>& degraded = scene_.stage.degraded;
+    return degraded.contains(facts.link.party.node) && !degraded.contains(facts.link.peer.node) &&
+           !leads_to_name_server(facts.link);
+  }
+
+  // Members are right to go on calling a lost one, and to do without it.
+  [[nodiscard]] bool is_harmless_between_peers(const Suspect& suspect) const {
+    if (!suspect.is_between_peers) return false;
+    return scene_.is_impaired ? !holds_up_clients(suspect.parties.front()) : suspect.symptom != Symptom::kWaits;
+  }
 
   [[nodiscard]] bool was_busy(const LinkFacts& facts) const {
     return facts.before.answered() >= kBusyShare * scene_.failure_rate;
@@ -152,9 +187,12 @@ class LinkRules {
     return offered > kBackgroundShare * facts.before.offered();
   }
 
-  // Returns whether the party has turned to other servers, and tries this one far less often than it used it.
+  // Returns whether the party has other servers, and tries this one far less often than it used it. A balancer may have
+  // ejected those too.
   [[nodiscard]] bool only_checks_health(const LinkFacts& facts) const {
-    return !leads_to_name_server(facts.link) && uses_siblings(facts, &LinkFacts::now) &&
+    const bool is_balancer =
+        uses_siblings(facts, &LinkFacts::before) && facts.now.connecting < facts.before.connecting + kChecksAtOnce;
+    return !leads_to_name_server(facts.link) && (is_balancer || uses_siblings(facts, &LinkFacts::now)) &&
            std::max(facts.now.attempts, facts.now.opened) < kBackgroundShare * facts.before.offered();
   }
 
@@ -199,28 +237,39 @@ class LinkRules {
       const bool piles_up = facts.now.connecting > facts.before.connecting + 1;
       return piles_up || leads_to_name_server(link) ? 1 : kStrongDoubt;
     }
+    // Its callers are the ones who could have gone elsewhere.
+    if (is_party_impaired(facts)) return link.inbound ? 0 : kClearDoubt;
     // A client whose busy connections hang often makes other calls only because of that, such as for discovery.
     const bool is_blocked = blocked_.contains(link.party);
     if (!link.inbound) return is_blocked && !was_busy(facts) ? kClearDoubt : 1;
     if (entries_.contains({link.party, link.to.port})) return 0;           // the service's own lost clients
     if (link.peer.owner == kOwnPrograms && link.party.is_pod()) return 0;  // the same, through a Service
     if (is_blocked) return kStrongDoubt;
-    const auto clients = clients_.find(link.party);
-    return clients != clients_.end() && clients->second.unanswered >= kMostlyOneSocket ? kSlightDoubt : kStrongDoubt;
+    return holds_up_clients(link.party) ? kSlightDoubt : kStrongDoubt;
   }
 
   [[nodiscard]] Suspect lost_suspect(const LinkFacts& facts, Symptom symptom) const {
     const bool is_connected = symptom == Symptom::kWaits || symptom == Symptom::kHolds;
     Suspect suspect = suspect_of(facts, is_connected ? CauseKind::kDeadConnection : CauseKind::kLostAddress, symptom);
+    suspect.is_party_impaired = is_party_impaired(facts);
+    // Between members, it is chance which one has opened the connection.
+    const bool is_impaired = scene_.is_impaired && facts.crosses_fault;
     if (leads_to_name_server(facts.link)) {
       suspect.kind = CauseKind::kLostNameServer;
-    } else if (facts.crosses_fault && !suspect.inbound && !suspect.peer.node.empty() && suspect.alternatives.empty()) {
+    } else if (is_impaired && (suspect.is_between_peers || suspect.is_party_impaired)) {
+      suspect.kind = CauseKind::kImpairedServer;
+    } else if (facts.crosses_fault && !suspect.inbound && !suspect.peer.node.empty() && suspect.alternatives.empty() &&
+               !suspect.is_between_peers) {
       suspect.kind = CauseKind::kSingleZone;
-    } else if (scene_.is_impaired && facts.crosses_fault && !suspect.inbound) {
+    } else if (is_impaired && !suspect.inbound) {
       suspect.kind = CauseKind::kImpairedServer;
     } else if (facts.via != nullptr && symptom == Symptom::kConnects) {
       suspect.kind = CauseKind::kStaleEndpoint;
     }
+    // Nothing shows why a Service kept its endpoint, or why a program fell silent.
+    suspect.lacks_evidence = suspect.kind == CauseKind::kStaleEndpoint ||
+                             (suspect.kind == CauseKind::kLostAddress && symptom == Symptom::kStopped) ||
+                             (suspect.inbound && !holds_up_clients(facts.link.party));
     return suspect;
   }
 
@@ -237,7 +286,8 @@ class LinkRules {
                     .symptom = symptom,
                     .connections = whole_sockets(facts.now.established),
                     .attempts_per_second = facts.now.attempts,
-                    .alternatives = scene_.alternatives(facts)};
+                    .alternatives = servers_with_same_work(scene_, facts),
+                    .is_between_peers = are_members_of_one_store(scene_, link.party, link.peer)};
     if (const InstanceRecord* const instance = scene_.index.find(link.party)) suspect.instances = {*instance};
     if (facts.via != nullptr) suspect.via = facts.via->name;
     if (facts.server != nullptr) {

@@ -50,7 +50,8 @@ std::string diagnosis_of_verdict(const ReportModel& model, const Check& verdict)
   if (!verdict.is_refuted()) return "";
   const std::string name = verdict.subject;
   for (const ExplainedFailure& failure : model.diagnoses) {
-    if ((verdict.kind == CheckKind::kService && failure.diagnosis.service == name) ||
+    if ((verdict.kind == CheckKind::kService && failure.diagnosis.service == name &&
+         failure.diagnosis.is_about_writes == (verdict.question == Question::kWrites)) ||
         (verdict.kind == CheckKind::kWorkload && contains(failure.diagnosis.apps, name)) ||
         contains(failure.diagnosis.expectations, verdict.expectation))
       return render_first_suspects({&failure, 1}, kWholeLines);

@@ -139,6 +139,12 @@ std::string hanging(const std::string& head, std::string_view text, std::size_t 
   return result;
 }
 
+std::string indented_code(std::string_view code, std::string_view indent) {
+  std::string text;
+  for (const std::string_view line : lines_of(code)) text += fmt::format("{}{}\n", indent, line);
+  return text;
+}
+
 std::string fold(std::string_view lines, std::size_t width) {
   std::string result;
   for (const std::string_view line : lines_of(lines)) {

@@ -29,6 +29,8 @@ inline constexpr std::size_t kWholeLines = 1'000'000;
 [[nodiscard]] std::vector<std::string> wrap(std::string_view text, std::size_t width);
 // Wraps `text` after `head` with a hanging indent. Each line ends with a newline.
 [[nodiscard]] std::string hanging(const std::string& head, std::string_view text, std::size_t width);
+// Returns the lines after `indent`, each with a newline. They are not wrapped, so that they can be pasted.
+[[nodiscard]] std::string indented_code(std::string_view code, std::string_view indent);
 // Wraps the lines that exceed `width`. A continuation is indented to the line's last column, or else to two characters
 // after its start. Colour codes count towards the width.
 [[nodiscard]] std::string fold(std::string_view lines, std::size_t width);

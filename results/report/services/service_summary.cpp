@@ -238,6 +238,7 @@ std::string render_first_suspects(std::span<const ExplainedFailure> failures, st
   for (const FailureBrief& failure : failure_briefs(failures)) {
     text += "\n" + hanging("", failure.title, width);
     for (const std::string& line : failure.lines) text += hanging("  ", line, width);
+    text += indented_code(failure.code, "      ");
   }
   return text;
 }

@@ -13,14 +13,12 @@
 #include "experiments/format/cluster/cluster.h"
 #include "results/records/roles.h"
 #include "results/records/rounded.h"
-#include "results/traffic/links.h"
 #include "results/verdict/services/writes.h"
 
 namespace zq {
 namespace {
 
 constexpr std::size_t kWrongWritesShown = 10, kGroupsOfWritesShown = 4;
-constexpr Nanos kBetweenSamples = std::chrono::seconds(4);  // of connections, at the usual pace
 
 struct PlacedWrite {
   WriteFlaw flaw;
@@ -78,36 +76,8 @@ std::vector<PlacedWrite> place_wrong_writes(const RecordedRun& recorded, const S
   return all;
 }
 
-// Returns the servers on lost nodes that were called on the way of the service's requests between those times. Members
-// that call their own kind, such as replicas, are left out.
-std::vector<std::string> lost_servers_in_use(const RecordedRun& recorded, const ServiceResult& result,
-                                             std::int64_t from_ns, std::int64_t until_ns) {
-  std::set<std::string> lost;
-  for (const StageResult& judged : result.stages) lost.insert(judged.stage.lost.begin(), judged.stage.lost.end());
-  const std::vector<PartyLink> links = party_links(recorded.connections);
-  const auto reached = reached_parties(links, entry_parties(recorded.connections, result.service.name));
-  // A sample has the traffic since the one before it.
-  const auto was_busy = [&](const ConnectionGroup* group) {
-    return group->at_mono_ns > from_ns && group->at_mono_ns < until_ns + kBetweenSamples.count() &&
-           (group->received > 0 || group->opened > 0);
-  };
-  std::vector<std::string> servers;
-  for (const PartyLink& link : links) {
-    if (link.inbound || !lost.contains(link.peer.node) || !reached.contains(link.party)) continue;
-    const auto is_own_port = [&](const ListenerRecord& listener) {
-      return listener.node == link.party.node && listener.owner == link.party.owner && listener.port == link.to.port;
-    };
-    const bool is_entry = reached.at(link.party).hops == 0;
-    if (std::ranges::any_of(link.groups, was_busy) &&
-        (is_entry || std::ranges::none_of(recorded.connections.listeners, is_own_port)))
-      add_once(servers, fmt::format("{}:{}", link.peer.node, link.to.port));
-  }
-  return servers;
-}
-
 // Returns a sentence for each period and set of leaders, in the order of time.
-std::vector<std::string> describe_acceptance(const RecordedRun& recorded, const ServiceResult& result,
-                                             const std::vector<PlacedWrite>& writes) {
+std::vector<std::string> describe_acceptance(const std::vector<PlacedWrite>& writes) {
   std::vector<std::vector<const PlacedWrite*>> groups;
   for (const PlacedWrite& placed : writes) {
     const auto is_alike = [&](const auto& group) {
@@ -130,13 +100,7 @@ std::vector<std::string> describe_acceptance(const RecordedRun& recorded, const 
     std::string text =
         fmt::format("{} accepted {} {}", who, from == until ? from : from + " to " + until, first->period);
     if (!zones.empty()) text += ", through zone " + join_and({zones.begin(), zones.end()});
-    if (!first->leaders.empty()) {
-      text += ", while " + first->leaders;
-    } else if (const auto servers = lost_servers_in_use(recorded, result, group.front()->write->from_mono_ns,
-                                                        group.back()->write->until_mono_ns);
-               !servers.empty()) {
-      text += fmt::format(", while {} in the lost zone got requests", join_and(servers, kGroupsOfWritesShown));
-    }
+    if (!first->leaders.empty()) text += ", while " + first->leaders;
     sentences.push_back(std::move(text));
   }
   return sentences;
@@ -167,7 +131,7 @@ WriteSummary summarize_writes(const RecordedRun& recorded, const ServiceResult& 
   std::erase_if(first, [flaw = std::ranges::min(writes.wrong, {}, &WrongWrite::flaw).flaw](const PlacedWrite& placed) {
     return placed.flaw != flaw;
   });
-  const std::vector<std::string> acceptance = describe_acceptance(recorded, result, first);
+  const std::vector<std::string> acceptance = describe_acceptance(first);
   summary.sentences.insert(summary.sentences.begin() + 1, acceptance.begin(), acceptance.end());
   return summary;
 }

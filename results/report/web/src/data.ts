@@ -109,12 +109,15 @@ export interface Traffic {
 export interface Suspect {
   kind: string;
   weak: boolean;
-  text: { finding: string; log: string; remedy: string };
+  text: { finding: string; log: string; remedy: string; library?: string; code?: string };
 }
 
 export interface Diagnosis {
+  service?: string;
+  wrong_writes_mono_ns?: number[]; // each begins a step of 250 ms
   title: string;
   suspects: Suspect[];
+  story?: { time: string; text: string }[];
   notes: string[];
 }
 

@@ -6,17 +6,22 @@ import { count } from './words';
 
 const sentences = ({ kind, weak, text }: Suspect) => [
   paragraph(text.finding),
-  text.log && h('blockquote', { class: 'logged' }, text.log),
-  !weak && hintLine(text.remedy, ' ', h('code', {}, `zonequake help ${kind}`)),
+  !!text.library && paragraph(text.library),
+  !weak && hintLine(text.remedy || 'The cause of that is unknown.', ' ', h('code', {}, `zonequake help ${kind}`)),
+  !!text.code && h('pre', {}, text.code),
 ];
 
-function diagnosisBox({ title, suspects: [first, ...others], notes }: Diagnosis): HTMLElement {
+const storyList = (story: NonNullable<Diagnosis['story']>) =>
+  h('dl', { class: 'happened' }, ...story.flatMap(({ time, text }) => [h('dt', {}, time), h('dd', {}, text)]));
+
+function diagnosisBox({ title, suspects: [first, ...others], story = [], notes }: Diagnosis): HTMLElement {
   const rest = h('ol', { start: 2 }, ...others.map(suspect => listItem(...sentences(suspect))));
   const hasCause = first !== undefined && !first.weak;
   return h(
     'div',
     { class: `look some why ${hasCause ? '' : 'mild'}` },
     h('h2', {}, title),
+    story.length > 0 && storyList(story),
     ...(hasCause ? [] : notes.map(note => paragraph(note))),
     ...(first ? sentences(first) : []),
     others.length > 0 && disclosure(h('span', { class: 'hint' }, count(others.length, 'more suspect')), rest),

@@ -8,6 +8,7 @@ import { number, span, upper } from './words';
 
 const kHeight = 20; // pixels of a step in which all requests failed
 const kLeastHeight = 5; // keeps a single failure visible
+const kWriteStep = 0.25; // seconds
 
 function stageRow(stage: Stage): HTMLElement {
   return tableRow(
@@ -78,8 +79,19 @@ function trafficRow(run: Run, service: Service, traffic: Traffic): Row {
   };
 }
 
-export const trafficRows = (run: Run, service: Service): Row[] =>
-  run.traffic.filter(traffic => traffic.service === service.name).map(traffic => trafficRow(run, service, traffic));
+function wrongWriteRows(run: Run, { name }: Service): Row[] {
+  const diagnoses = (run.document.report.diagnoses ?? []).filter(({ service }) => service === name);
+  const times = diagnoses.flatMap(({ wrong_writes_mono_ns = [] }) => wrong_writes_mono_ns.map(ns => run.seconds(ns)));
+  const draw: Row['draw'] = (pen, y) => {
+    for (const from of times) pen.bar({ from, until: from + kWriteStep }, y + 2, 2 * kLeastHeight, 'fill bad');
+  };
+  return times.length > 0 ? [{ label: 'wrong writes', height: 2 * kLeastHeight + 6, draw }] : [];
+}
+
+export const trafficRows = (run: Run, service: Service): Row[] => [
+  ...run.traffic.filter(traffic => traffic.service === service.name).map(traffic => trafficRow(run, service, traffic)),
+  ...wrongWriteRows(run, service),
+];
 
 // Describes the requests that failed at one time, for the cursor.
 export const failuresAt = (run: Run, time: number): string[] =>

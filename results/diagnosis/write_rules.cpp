@@ -1,0 +1,190 @@
+#include "results/diagnosis/write_rules.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "agent/base/list.h"
+#include "results/diagnosis/roles_of_servers.h"
+#include "results/store/recorded_run.h"
+
+namespace zq {
+namespace {
+
+// A consumer may still get a job that was accepted this long after the fault began, as its broker has not missed it
+// yet.
+constexpr Nanos kTimeToMissConsumer = std::chrono::seconds(5);
+// A subscriber gets this many times the messages that it sends.
+constexpr double kNewsForEachCall = 2;
+
+// What the nodes saw of the lost ones before the fault. FailureScene has only the links of survivors.
+class LostPrograms {
+ public:
+  LostPrograms(const RecordedRun& recorded, const FailureScene& scene)
+      : scene_(scene),
+        links_(party_links(recorded.connections)),
+        on_path_(reached_parties(links_, entry_parties(recorded.connections, scene.service))) {}
+
+  // Returns the lost servers that had requests from the path, and that call nothing but their own kind.
+  [[nodiscard]] std::vector<Suspect> stores() const {
+    std::vector<Suspect> found;
+    for (const Party& server : on_path_ | std::views::keys) {
+      const auto is_other_need = [&](const PartyLink& link) {
+        return link.party == server && !link.inbound && !scene_.are_peers(link.peer, server);
+      };
+      if (!is_lost(server) || !was_called(server) || std::ranges::any_of(links_, is_other_need)) continue;
+      Suspect& suspect =
+          found.emplace_back(Suspect{.kind = CauseKind::kUnreplicatedWrites, .parties = {server}, .is_reached = true});
+      for (const LinkFacts& facts : scene_.links) {
+        if (facts.link.peer == server && scene_.are_peers(facts.link.party, server))
+          add_once(suspect.alternatives, facts.link.party.node);
+      }
+      suspect.lacks_evidence = suspect.alternatives.empty();
+    }
+    return found;
+  }
+
+  // Returns the lost programs that nobody calls, and that got data from a surviving server on the path.
+  [[nodiscard]] std::vector<Suspect> consumers() const {
+    std::vector<Suspect> found;
+    for (const PartyLink& link : links_) {
+      if (!is_source(link) || was_called(link.party) || scene_.are_peers(link.party, link.peer)) continue;
+      if (!std::ranges::contains(found, link.party, [](const Suspect& suspect) { return suspect.parties.front(); }))
+        found.push_back({.kind = CauseKind::kLostWork,
+                         .parties = {link.party},
+                         .peer = link.peer,
+                         .to = link.to,
+                         .is_reached = true});
+    }
+    return found;
+  }
+
+  // Returns the lost servers that have surviving instances of the same work, the nearest to the clients first.
+  [[nodiscard]] std::vector<Suspect> returned_servers() const {
+    std::multimap<PartyReach, Suspect> found;
+    for (const auto& [server, reach] : on_path_) {
+      if (!is_lost(server) || !was_called(server)) continue;
+      Suspect suspect{.kind = CauseKind::kOldState, .parties = {server}, .is_reached = true, .lacks_evidence = true};
+      for (const PartyLink& link : links_) {
+        if (link.party != server || !is_source(link) || !has_subscription(link)) continue;
+        suspect.peer = link.peer;
+        suspect.to = link.to;
+        suspect.lacks_evidence = false;
+      }
+      found.emplace(reach, std::move(suspect));
+    }
+    return found | std::views::values | std::ranges::to<std::vector>();
+  }
+
+ private:
+  [[nodiscard]] bool is_lost(const Party& party) const {
+    return party.is_of_user() && scene_.stage.lost.contains(party.node);
+  }
+
+  [[nodiscard]] std::uint64_t count_before(const PartyLink& link, std::uint64_t ConnectionGroup::* counter) const {
+    std::uint64_t sum = 0;
+    for (const ConnectionGroup* const group : link.groups) {
+      if (mono_from_ns(group->at_mono_ns) <= scene_.start) sum += group->*counter;
+    }
+    return sum;
+  }
+
+  // Returns whether a program on the path, other than its own kind, got replies from it before the fault.
+  [[nodiscard]] bool was_called(const Party& server) const {
+    return std::ranges::any_of(scene_.links, [&](const LinkFacts& facts) {
+      const PartyLink& link = facts.link;
+      return !link.inbound && link.peer == server && !scene_.are_peers(link.party, server) &&
+             (facts.is_entry || (on_path_.contains(link.party) && facts.before.answered() > 0));
+    });
+  }
+
+  [[nodiscard]] bool is_source(const PartyLink& link) const {
+    return !link.inbound && is_lost(link.party) && !scene_.stage.lost.contains(link.peer.node) &&
+           on_path_.contains(link.peer) && count_before(link, &ConnectionGroup::received) > 0;
+  }
+
+  [[nodiscard]] bool has_subscription(const PartyLink& link) const {
+    return static_cast<double>(count_before(link, &ConnectionGroup::received)) >=
+           kNewsForEachCall * static_cast<double>(count_before(link, &ConnectionGroup::sent));
+  }
+
+  const FailureScene& scene_;
+  const std::vector<PartyLink> links_;
+  const std::map<Party, PartyReach> on_path_;  // also through lost nodes
+};
+
+// If some have logged errors meanwhile, only those have noticed that a reply was missing.
+std::vector<Suspect> callers_across_fault(const FailureScene& scene, const LogClues& clues) {
+  std::multimap<std::pair<bool, PartyReach>, Suspect> found;
+  for (const LinkFacts& facts : scene.links) {
+    const PartyLink& link = facts.link;
+    const auto reach = scene.reached.find(link.party);
+    if (link.inbound || !facts.crossed_fault || facts.before.answered() < kBusyReplies ||
+        reach == scene.reached.end() || !link.party.is_of_user() || scene.are_peers(link.party, link.peer))
+      continue;
+    found.emplace(std::pair(!clues.has_error(link.party), reach->second), Suspect{.kind = CauseKind::kRepeatedRequest,
+                                                                                  .parties = {link.party},
+                                                                                  .program = facts.program,
+                                                                                  .peer = link.peer,
+                                                                                  .to = link.to,
+                                                                                  .crosses_fault = facts.crosses_fault,
+                                                                                  .is_reached = true});
+  }
+  if (!found.empty() && !found.begin()->first.first) found.erase(found.lower_bound({true, {}}), found.end());
+  return found | std::views::values | std::ranges::to<std::vector>();
+}
+
+}  // namespace
+
+WriteScene WriteScene::of(const RecordedRun& recorded, const ServiceResult& result) {
+  const WriteFlaw flaw = std::ranges::min(result.writes.wrong, {}, &WrongWrite::flaw).flaw;
+  std::set<std::pair<std::string_view, std::string_view>> wrong;
+  for (const WrongWrite& write : result.writes.wrong) {
+    if (write.flaw == flaw) wrong.emplace(write.unique, write.step);
+  }
+  std::set<MonoTime> times;
+  for (const ServiceWrite& write : recorded.service_writes) {
+    if (write.service == result.service.name && wrong.contains({write.unique, write.step}))
+      times.insert(mono_from_ns(write.until_mono_ns));
+  }
+  StageResult judged = result.stages.front();
+  if (times.empty()) times.insert(judged.stage.from);
+  for (const StageResult& later : result.stages) {
+    if (later.stage.has_fault && later.stage.from <= *times.begin()) judged = later;
+  }
+  // The whole stage counts, as no request need have failed.
+  judged.miss = ObjectiveMiss::kNoRecovery;
+  judged.missed_at = judged.stage.from;
+  return {flaw, std::move(times), FailureScene::of(recorded, result.service, judged)};
+}
+
+std::vector<Suspect> suspects_of_writes(const RecordedRun& recorded, const WriteScene& writes, const LogClues& clues) {
+  const FailureScene& scene = writes.scene;
+  const LostPrograms lost(recorded, scene);
+  const MonoTime first = *writes.times.begin(), last = *writes.times.rbegin();
+  std::vector<Suspect> suspects;
+  switch (writes.flaw) {
+    case WriteFlaw::kLost:
+    case WriteFlaw::kOutOfReach:
+      suspects = lost.stores();
+      if (first < scene.stage.from + kTimeToMissConsumer) suspects.append_range(lost.consumers());
+      break;
+    case WriteFlaw::kDoubled:
+    case WriteFlaw::kUnwanted:
+      suspects = callers_across_fault(scene, clues);
+      // A broker gives the jobs of a lost consumer to another, although they may have been done.
+      if (last < scene.stage.from + kTimeToMissConsumer) suspects.insert_range(suspects.begin(), lost.consumers());
+      for (Suspect& suspect : suspects) suspect.lacks_evidence = suspect.kind == CauseKind::kLostWork;
+      break;
+    case WriteFlaw::kPartlyFound:
+      if (last > scene.stage.from && first < scene.stage.until) suspects = lost.returned_servers();
+      break;
+    case WriteFlaw::kRepeated:
+    case WriteFlaw::kWrongData:
+      // A counter or a value that goes back has come from a server with older data.
+      suspects = first >= scene.stage.until ? lost.returned_servers() : lost.stores();
+      break;
+  }
+  return suspects;
+}
+
+}  // namespace zq
