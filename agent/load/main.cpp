@@ -226,6 +226,8 @@ void add_old_primary(CLI::App& app, int& exit_code) {
       ->required();
   command->add_option("SERVER", arguments->server, "The store's address")->required();
   command->add_option("--listener", arguments->options.listener, "Descriptor of a listening socket")->required();
+  command->add_flag("--close-after-refusal", arguments->options.closes_after_refusal,
+                    "Ends a session after a refused write");
   command->callback([arguments, protocols, &exit_code] {
     arguments->options.protocol = protocols.at(arguments->protocol);
     exit_code = finish(run_relay(arguments->options, arguments->server));

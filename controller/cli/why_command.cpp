@@ -14,6 +14,7 @@
 #include "controller/cli/interrupt.h"
 #include "controller/cli/results_access.h"
 #include "controller/cli/safety_arguments.h"
+#include "controller/cli/survive/survive_command.h"
 #include "controller/cli/terminal.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/confirm/inquiry_text.h"
@@ -42,7 +43,9 @@ Result<std::string> run_to_explain(const WhyArguments& arguments) {
   const RunFilter all{.labels = {}, .limit = RunFilter::kAll};
   ZQ_TRY(const std::vector<RunRecord> runs, list_runs(arguments.db, all));
   for (const RunRecord& run : runs) {
-    if (run.verdict == RunVerdict::kFailed && !run.labels.contains(kRepeatsLabel)) return std::to_string(run.id);
+    if (run.verdict == RunVerdict::kFailed && !run.labels.contains(kRepeatsLabel) &&
+        !run.labels.contains(kTriedFixLabel))
+      return std::to_string(run.id);
   }
   return fail(ErrorCode::kNotFound, "cannot choose a run to explain: none has failed; `zonequake runs` lists them");
 }

@@ -340,6 +340,7 @@ class StepWriter {
     const bool may_end_early = !spec_.measure && !facts_.has_fixed_lengths;
     std::string title = fmt::format("{} {} {}", step.event, spec_.noun_of(step), step.where());
     if (!step.stores.empty()) title += fmt::format(", with a failover of {} ({})", join_and(step.stores), step.label);
+    if (spec_.tries_fix) title += ", with a tried fix";
     title.front() = absl::ascii_toupper(static_cast<unsigned char>(title.front()));
     const double sample = std::max(seconds, to_seconds(spec_.measure.value_or(kLeastTimeToMeasure)));
     const double after = std::max(seconds, to_seconds(spec_.measure.value_or(kTimeToMeasureHeal)));

@@ -8,8 +8,10 @@
 namespace zq {
 
 ZQ_MEMBERS(SurviveAnswer, spec, cluster, services, workloads, steps, ended, ended_by, cluster_file, zones, skipped,
-           untried, never_restarted, not_judged, placed, spared_entries)
-ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes, failover, managed)
+           untried, never_restarted, not_judged, placed, spared_entries, fixes)
+ZQ_MEMBERS(FixTrial, changes, steps, verdict, ended, file, unset)
+ZQ_MEMBERS(FixChange, way, service, variable, settings, stands_for_code)
+ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes, failover, managed, tries_fix)
 ZQ_MEMBERS(FailoverSpec, stores, providers, away)
 ZQ_MEMBERS(TestedWorkload, name, services, is_shared, has_own_requests)
 ZQ_MEMBERS(ZoneCase, place, fault, event, other, label, like, has_real_store, failover, stores)
@@ -50,6 +52,12 @@ Result<std::optional<SurviveAnswer>> stored_answer(const Store& store, RunId run
                            "SELECT id FROM runs WHERE started_wall_ns = ? AND id IN (SELECT run FROM answers)");
     for (StepResult& step : answer->steps) {
       if (step.was_run() && bind_all(find, step.started_wall_ns).executeStep()) step.id = find.getColumn(0).getInt64();
+    }
+    SQLite::Statement find_trial(store.database(), "SELECT id FROM runs WHERE started_wall_ns = ?");
+    for (FixTrial& trial : answer->fixes) {
+      for (StepResult& step : trial.steps) {
+        if (bind_all(find_trial, step.started_wall_ns).executeStep()) step.id = find_trial.getColumn(0).getInt64();
+      }
     }
     return answer->step_of(run) != nullptr ? answer : std::nullopt;
   });

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "agent/base/error.h"
+#include "results/answer/fix_trial.h"
 #include "results/answer/step_result.h"
 
 namespace zq {
@@ -42,6 +43,7 @@ struct SurviveAnswer {
   std::vector<std::string> never_restarted = {};
   std::map<std::string, std::string> not_judged = {};  // these three are those of Cluster
   std::set<std::string> placed = {}, spared_entries = {};
+  std::vector<FixTrial> fixes = {};  // in their order; they change no verdict
 
   // Appends StepResult::of(), and takes the workloads from the first run with a fault.
   void add_step(const ZoneCase& step, const RecordedRun& recorded, Acceptances accepts = {});

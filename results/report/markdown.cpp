@@ -8,6 +8,7 @@
 #include "results/report/report_model.h"
 #include "results/report/services/answer_headline.h"
 #include "results/report/services/fault_table.h"
+#include "results/report/services/fix_answer.h"
 #include "results/report/services/survival.h"
 
 namespace zq {
@@ -54,8 +55,31 @@ std::string markdown_of_diagnoses(std::span<const ExplainedFailure> failures) {
     text += fmt::format("**{}**\n\n", plain(failure.title));
     for (const std::string& line : failure.lines) text += fmt::format("- {}\n", plain(line));
     text += "\n";
+    if (!failure.code.empty()) text += indented_code(failure.code, "      ") + "\n";
   }
   return text;
+}
+
+std::string markdown_of_table(const SurvivalTable& table) {
+  const auto line = [](const std::vector<Table::Cell>& cells, std::string Table::Cell::* part) {
+    std::string joined = "|";
+    for (const Table::Cell& cell : cells) joined += fmt::format(" {} |", plain(cell.*part));
+    return joined + "\n";
+  };
+  std::string text = fmt::format("{}:\n\n{}|", plain(table.heading), line(table.rows.front(), &Table::Cell::title));
+  for (const Table::Cell& cell : table.rows.front()) text += cell.align == Table::Align::kRight ? "--:|" : "---|";
+  text += "\n";
+  for (const std::vector<Table::Cell>& cells : table.rows) text += line(cells, &Table::Cell::text);
+  text += "\n";
+  for (const std::string& note : table.notes) text += plain(note) + "\n\n";
+  return text;
+}
+
+std::string markdown_of_fix(const FixText& fix) {
+  std::string text = fmt::format("### {}: {}\n\n", fix.word, plain(fix.headline));
+  for (const std::string& change : fix.changes) text += fmt::format("- {}\n", plain(change));
+  text += "\n" + (fix.table.rows.empty() ? "" : markdown_of_table(fix.table));
+  return fix.file.empty() ? text : text + plain(fix.file) + "\n\n";
 }
 
 }  // namespace
@@ -101,27 +125,16 @@ std::string render_markdown(const RunReport& report) {
 }
 
 std::string render_markdown(const Survival& survival) {
-  const auto line = [](const std::vector<Table::Cell>& cells, std::string Table::Cell::* part) {
-    std::string joined = "|";
-    for (const Table::Cell& cell : cells) joined += fmt::format(" {} |", plain(cell.*part));
-    return joined + "\n";
-  };
   const RunVerdict verdict = survival.verdict();
   std::string text = fmt::format("## {} {}: {}\n\n", icon_of(verdict), to_string(verdict), plain(survival.headline()));
   for (const std::string& doubt : describe_doubts(survival)) text += plain(doubt) + ".\n\n";
-  for (const SurvivalTable& table : survival.tables()) {
-    text += fmt::format("{}:\n\n{}|", plain(table.heading), line(table.rows.front(), &Table::Cell::title));
-    for (const Table::Cell& cell : table.rows.front()) text += cell.align == Table::Align::kRight ? "--:|" : "---|";
-    text += "\n";
-    for (const std::vector<Table::Cell>& cells : table.rows) text += line(cells, &Table::Cell::text);
-    text += "\n";
-    for (const std::string& note : table.notes) text += plain(note) + "\n\n";
-  }
+  for (const SurvivalTable& table : survival.tables()) text += markdown_of_table(table);
   for (const RunGroup& group : runs_by_cause(survival)) {
     const std::string causes = markdown_of_diagnoses(group.first->diagnoses);
     if (!causes.empty() && survival.faults().size() > 1) text += fmt::format("#### {}\n\n", plain(group.title));
     text += causes;
   }
+  for (const FixText& fix : describe_fixes(survival)) text += markdown_of_fix(fix);
   for (const std::string& risk : survival.risks()) text += fmt::format("⚠️ {}\n\n", plain(risk));
   if (const std::string missing = survival.declarations(); !missing.empty())
     text += fmt::format("    {}\n\n", fmt::join(lines_of(missing), "\n    "));

@@ -6,7 +6,7 @@
 namespace zq {
 
 ZQ_MEMBERS(FailoverRecord, node, failover, ended_connections, ignored_packets, new_answers, old_primary, forecasts)
-ZQ_MEMBERS(Failover, moves_name, resets_connections, read_only_for)
+ZQ_MEMBERS(Failover, moves_name, resets_connections, read_only_for, closes_after_refusal)
 ZQ_MEMBERS(OldPrimaryRecord, refused_writes, accepted_writes, turned_away, sessions, last_refusals)
 ZQ_MEMBERS(RecoveryForecast, service, after, is_minimum)
 

@@ -139,11 +139,14 @@ class Relay {
     co_await speaker.receive();
     session_->advance();
     Counts& counts = shared_.counts;
-    if (session_->refused_writes > 0) counts.last_refusals[caller_] = to_ns(mono_now());
+    const bool has_refused = session_->refused_writes > 0;
+    if (has_refused) counts.last_refusals[caller_] = to_ns(mono_now());
     counts.refused_writes += std::exchange(session_->refused_writes, 0);
     counts.accepted_writes += std::exchange(session_->accepted_writes, 0);
     co_await server_.send();
     co_await client_.send();
+    if (has_refused && shared_.options.closes_after_refusal)
+      client_.stream.next_layer().shutdown(tcp::socket::shutdown_both);
   }
 
   // When one end leaves, closing both ends the other direction too.

@@ -14,6 +14,7 @@ struct OldPrimaryOptions {
   int listener = -1;                                  // a listening socket
   IpAddress server = {};                              // each session goes to the port that its client has called
   std::string keys = {};                              // see ServerIdentity
+  bool closes_after_refusal = false;                  // of a write, as its client should
 };
 
 // Serves until the process is killed. It prints a line of JSON at its start, and whenever its counts have changed:

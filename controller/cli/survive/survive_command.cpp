@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "agent/base/json.h"
@@ -16,19 +15,20 @@
 #include "controller/cli/help_format.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/series_screen.h"
+#include "controller/cli/survive/answer_output.h"
+#include "controller/cli/survive/fix_trials.h"
 #include "controller/inspect/inspector.h"
 #include "controller/plan/safety/limits.h"
+#include "controller/platforms/compose/fix/changes.h"
 #include "controller/platforms/declarations.h"
 #include "controller/survive/failover/store_search.h"
 #include "controller/survive/survive_plan.h"
 #include "controller/survive/url_services.h"
+#include "controller/systems/client_libraries.h"
 #include "results/answer/stored_answer.h"
 #include "results/compare/comparison_json.h"
-#include "results/report/html.h"
-#include "results/report/run_json.h"
 #include "results/report/services/fault_table.h"
 #include "results/report/services/survival.h"
-#include "results/store/logs.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -40,11 +40,13 @@ class SurviveCommand {
  public:
   // The arguments must outlive the command. If `lost_entries` is empty, and the runs on a copy show that an entry point
   // needs a zone, the command adds that there instead of answering.
-  SurviveCommand(const SurviveArguments& arguments, ResultFiles& files, std::set<std::string>& lost_entries)
-      : arguments_(arguments), files_(files), lost_entries_(lost_entries) {}
+  SurviveCommand(const SurviveArguments& arguments, ResultFiles& files, std::set<std::string>& lost_entries,
+                 const AnswerHandler& handle)
+      : arguments_(arguments), files_(files), lost_entries_(lost_entries), handle_(handle) {}
 
   Result<int> run() {
     ZQ_RETURN_IF_ERROR(files_.check());
+    ZQ_RETURN_IF_ERROR(load_client_libraries(arguments_.libraries));
     ZQ_RETURN_IF_ERROR(load_sides());
     if (!arguments_.save.empty()) return save_steps();
     for (Side& side : sides_) ZQ_RETURN_IF_ERROR(open_side(side));
@@ -79,7 +81,7 @@ class SurviveCommand {
     ZQ_RETURN_IF_ERROR(screen.start());
     const Status ended = series.run(screen, copies.all());
     if (compares || series.done() == 0) ZQ_RETURN_IF_ERROR(ended);
-    return compares ? show_comparison(series, store, screen) : show_answer(series, store, ended);
+    return compares ? show_comparison(series, store, screen) : give_answer(series, store, ended);
   }
 
  private:
@@ -105,6 +107,8 @@ class SurviveCommand {
       if (!plan_.spec.failover) chosen.lost_entries = lost_entries_;
       ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
       ZQ_TRY(Cluster cluster, find_cluster(chosen));
+      if (arguments_.fixes) ZQ_RETURN_IF_ERROR(compose::check_can_change(cluster));
+      compose::apply_changes(arguments_.changes, cluster);
       ZQ_TRY(declared_, declare_stores(store_names(plan_.spec), cluster));
       ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
       if (!arguments_.urls.empty()) {
@@ -200,6 +204,10 @@ class SurviveCommand {
 
   Result<RunOptions> options_of_runs() const {
     RunOptions options;
+    options.library_files = arguments_.libraries;
+    options.closes_after_refusal =
+        std::ranges::contains(arguments_.changes, FixWay::kOldPrimaryCloses, &FixChange::way);
+    if (plan_.spec.tries_fix) options.setup.insert({SetupKind::kOption, "--fix", ""});
     ZQ_TRY(options.labels, parse_pairs(arguments_.labels, "--label"));
     if (!arguments_.urls.empty())
       options.setup.insert({SetupKind::kOption, kUrlOption, fmt::to_string(fmt::join(arguments_.urls, " "))});
@@ -253,11 +261,11 @@ class SurviveCommand {
     screen.show_comparison(compared, verdict);
     const nlohmann::json document = parse_json(comparison_json(compared.comparison));
     if (arguments_.json) fmt::print("{}\n", json_indented(document));
-    if (!arguments_.page.empty()) write_page(arguments_.page, document);
+    if (!arguments_.page.empty()) write_answer_page(arguments_, arguments_.page, document);
     return exit_code_of(verdict);
   }
 
-  Result<int> show_answer(const RunSeries& series, Store& store, const Status& ended) {
+  Result<int> give_answer(const RunSeries& series, Store& store, const Status& ended) {
     ZQ_TRY(SurviveAnswer answer, read_answer(plan_, series, store));
     if (ended && lost_entries_.empty() && contains(answer.doubts(), AnswerDoubt::kSparedEntry) &&
         sides_.front().target->is_disposable() && !arguments_.testbed.keep) {
@@ -272,54 +280,16 @@ class SurviveCommand {
       answer.ended_by = ended.error().code;
       files_.add(ended.error());
     }
-    // A full disk must not hide the answer.
-    if (const Status stored = put_answer(store, answer); !stored) print_now(out_, stored.error().message + "\n");
     ZQ_TRY(Survival survival, Survival::load(store, std::move(answer)));
     survival.predicted = predicted_;
-    ZQ_RETURN_IF_ERROR(files_.add(survival, store));
-    const int fd = ::fileno(out_);
-    print_now(out_, "\n" + survival.text(terminal_width(fd), wants_color(fd)) + "\n");
-    nlohmann::json document = survival.json();
-    if (arguments_.json) ZQ_RETURN_IF_ERROR(print_json(document, survival, store));
-
-    std::set<RunId> ids;
-    for (const RunOutcome& run : series.outcomes()) ids.insert(run.id);
-    ZQ_TRY(document["pages"], pages_of_runs(survival, store, arguments_.listen.logs));
-    std::filesystem::path beside_db = arguments_.db;
-    beside_db.replace_filename(fmt::format("zonequake-{}-{}.html", plan_.spec.command(), *ids.rbegin()));
-    write_page(arguments_.page.empty() ? beside_db.string() : arguments_.page, std::move(document));
-    const auto failed = std::ranges::find_if(
-        survival.runs, [](const SurvivalRun& of) { return !of.diagnoses.empty() || !of.with_wrong_writes.empty(); });
-    if (failed != survival.runs.end()) {
-      const std::string why = own_invocation(arguments_.db).command(fmt::format("why {}", failed->id));
-      print_now(out_, fmt::format("{}: {}\n", failed->diagnoses.empty() ? "The wrong writes" : "All suspects", why));
-    }
-    const RunId example = failed != survival.runs.end() ? failed->id : *ids.begin();
-    const std::string show = own_invocation(arguments_.db).command(fmt::format("show {}", example));
-    print_now(out_, fmt::format("Proof and details of a run: {}\n", show));
-    return exit_code_of(survival);
-  }
-
-  Status print_json(nlohmann::json document, const Survival& survival, const Store& store) const {
-    for (const SurvivalRun& run : survival.runs) {
-      if (arguments_.listen.logs != LogDetail::kWhole) break;
-      ZQ_TRY(document["logs"][std::to_string(run.id)], recorded_logs(store, run.id).transform(logs_json));
-    }
-    fmt::print("{}\n", json_indented(document));
-    return {};
-  }
-
-  // A page that cannot be written does not change the verdict's exit code.
-  void write_page(const std::string& path, nlohmann::json document) const {
-    hide_machine_paths(document);
-    const Status written = write_results(path, html_page(json_line(document)));
-    print_now(out_, fmt::format("Web page: {}\n", written ? path : written.error().message));
+    return handle_(std::move(survival), store, plan_.cluster);
   }
 
   const SurviveArguments& arguments_;
   ResultFiles& files_;
   std::set<std::string>& lost_entries_;
-  std::FILE* const out_ = arguments_.json ? stderr : stdout;
+  const AnswerHandler& handle_;
+  std::FILE* const out_ = arguments_.terminal();
   SurvivePlan plan_{arguments_.spec, arguments_.repeat, arguments_.variants.given()};  // with the parsed --measure
   const double free_bytes_ = available_bytes();
   std::vector<Side> sides_;
@@ -333,7 +303,45 @@ void add_service_option(CLI::App& command, std::map<std::string, std::string>& g
   command.add_option_function<std::string>(name, keep, help)->option_text(kind);
 }
 
+// A full disk must not hide the answer.
+void store_answer(const SurviveArguments& arguments, const SurviveAnswer& answer, Store& store) {
+  if (const Status stored = put_answer(store, answer); !stored)
+    print_now(arguments.terminal(), stored.error().message + "\n");
+}
+
+// The trials need the names and the ports of the first copies, so they begin only when those are gone.
+Result<int> answer_and_fix(const SurviveArguments& arguments, ResultFiles& files) {
+  std::optional<std::pair<Survival, Cluster>> to_fix;
+  Result<int> code =
+      answer_survive(arguments, files, [&](Survival survival, Store& store, const Cluster& cluster) -> Result<int> {
+        store_answer(arguments, survival, store);
+        print_answer(arguments, survival);
+        const bool has_fix = has_fix_to_try(cluster, survival);
+        if (has_fix && arguments.fixes) return exit_code_of(to_fix.emplace(std::move(survival), cluster).first);
+        if (has_fix) print_now(arguments.terminal(), "To try the remedy in a copy, add --fix to the command.\n");
+        if (!has_fix && arguments.fixes && survival.verdict() == RunVerdict::kFailed)
+          print_now(arguments.terminal(),
+                    "No fix was tried, as a copy can apply no remedy for that; see `zonequake help fix`.\n");
+        return publish_answer(arguments, survival, store, files);
+      });
+  if (!to_fix) return code;
+  auto& [survival, cluster] = *to_fix;
+  try_fixes(arguments, cluster, survival);
+  ZQ_TRY(Store store, open_store(arguments.db));
+  store_answer(arguments, survival, store);
+  return publish_answer(arguments, survival, store, files);
+}
+
 }  // namespace
+
+void SurviveArguments::add_fix_options(CLI::App& command) {
+  command.option_defaults()->group("Fixing");
+  CLI::Option* const fix = command.add_flag("--fix", fixes, "After a failure, try its remedy in a copy");
+  for (const char* const name : {"--keep", "--variant", "--listen"}) fix->excludes(name);
+  command.add_option("--library", libraries, "A file about a further client library; may be repeated")
+      ->allow_extra_args(false)
+      ->option_text("FILE");
+}
 
 void SurviveArguments::add_objective_options(CLI::App& command) {
   add_service_option(command, service_options, kRateOption, "N", "Requests a second to each service (default: 30)");
@@ -363,15 +371,18 @@ void SurviveArguments::add_result_options(CLI::App& command) {
       ->capture_default_str();
 }
 
+Result<int> answer_survive(const SurviveArguments& arguments, ResultFiles& files, const AnswerHandler& handle) {
+  const ResultFiles at_start = files;
+  std::set<std::string> lost_entries;
+  Result<int> code = SurviveCommand(arguments, files, lost_entries, handle).run();
+  if (lost_entries.empty()) return code;
+  files = at_start;
+  return SurviveCommand(arguments, files, lost_entries, handle).run();
+}
+
 Result<int> run_survive(const SurviveArguments& arguments) {
   ResultFiles files = arguments.files;
-  std::set<std::string> lost_entries;
-  Result<int> code = SurviveCommand(arguments, files, lost_entries).run();
-  if (!lost_entries.empty()) {
-    files = arguments.files;
-    code = SurviveCommand(arguments, files, lost_entries).run();
-  }
-  return files.finish(std::move(code));
+  return files.finish(answer_and_fix(arguments, files));
 }
 
 void add_survive_command(CLI::App& app, int& exit_code) {
@@ -421,6 +432,7 @@ void add_survive_command(CLI::App& app, int& exit_code) {
   arguments->add_result_options(*command);
   command->add_flag("--resume", arguments->resume, "Continue an unfinished command with the same setup");
   arguments->variants.add_options(*command);
+  arguments->add_fix_options(*command);
 
   for (const char* name : {"--cluster", "--namespace", "--compose", "--zone", "--fault", kRateOption, kRecoverOption})
     command->get_option(name)->group(kUsualOptions);

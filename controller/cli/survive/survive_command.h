@@ -8,11 +8,18 @@
 #include "controller/cli/safety_arguments.h"
 #include "controller/cli/variants.h"
 #include "experiments/format/experiment/survive_spec.h"
+#include "results/records/fix.h"
 
 namespace zq {
 
+struct Survival;  // results/report/services/survival.h
+
+// The only label of the runs with which --fix tries a change.
+inline constexpr const char* kTriedFixLabel = "tried_fix";
+
 struct SurviveArguments {
-  std::vector<std::string> urls, labels;
+  std::vector<std::string> urls, labels, libraries;
+  std::vector<FixChange> changes;  // of the copy; see SurviveSpec::tries_fix
   SurviveSpec spec;
   std::map<std::string, std::string> service_options;  // those that were given, by name
   std::string cluster, name_space, group, db = default_db(), page, save, measure;
@@ -23,15 +30,24 @@ struct SurviveArguments {
   ListenArguments listen;
   ResultFiles files;
   unsigned repeat = 1;
-  bool json = false, resume = false;
+  bool json = false, resume = false, fixes = false;
+
+  [[nodiscard]] std::FILE* terminal() const { return json ? stderr : stdout; }
 
   // Adds --rate, --recover-within and the options for clients in pods.
   void add_objective_options(CLI::App& command);
+  // Adds --fix and --library. The command must have all its other options.
+  void add_fix_options(CLI::App& command);
   // Adds the groups "Results" and "Repeating and comparing", and leaves the latter open.
   void add_result_options(CLI::App& command);
 };
 
-// Returns the exit code.
+// Receives an answer while its testbeds are still up, and returns the exit code.
+using AnswerHandler = std::function<Result<int>(Survival, Store&, const Cluster&)>;
+// Runs the steps. There is no answer for a comparison, or if no step was run. Returns the exit code.
+Result<int> answer_survive(const SurviveArguments& arguments, ResultFiles& files, const AnswerHandler& handle);
+
+// Does the whole command, and returns the exit code.
 Result<int> run_survive(const SurviveArguments& arguments);
 
 }  // namespace zq

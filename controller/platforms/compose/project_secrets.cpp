@@ -262,6 +262,23 @@ std::set<std::string> secrets_of(const nlohmann::json& model, const std::vector<
   return std::move(secrets.found);
 }
 
+std::map<std::string, std::string> variables_by_value(const std::string& variable_file) {
+  ProjectVariables variables;
+  add_variables_of_file(text_of_regular_file(variable_file), variables);
+  std::map<std::string, std::string> names;
+  for (const auto& [name, value] : variables) {
+    const std::string plain(parts_between(name, " \t").empty() ? ""
+                                                               : parts_between(name, " \t").back());  // "export NAME"
+    if (!plain.empty() && std::getenv(plain.c_str()) == nullptr) names.emplace(value, plain);  // the environment wins
+  }
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view variable = *entry;
+    const std::size_t sign = variable.find('=');
+    names.emplace(variable.substr(sign + 1), variable.substr(0, sign));
+  }
+  return names;
+}
+
 std::string without_values_of(const std::vector<std::string>& variable_files, std::string_view error) {
   std::set<std::string> values;
   for (const std::string& file : variable_files) {

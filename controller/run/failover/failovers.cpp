@@ -113,8 +113,10 @@ Status Failovers::prepare() {
                   fault->position.to_string());
     }
     const Node& node = run_.cluster.nodes[*nodes.begin()];
-    ZQ_TRY(std::unique_ptr<StoreImitation> imitation, imitate_once_started(run_, *means, node, *fault->failover));
-    stores_.push_back({fault, std::move(imitation), {node.name, *fault->failover}});
+    Failover failover = *fault->failover;
+    failover.closes_after_refusal = run_.options.closes_after_refusal;
+    ZQ_TRY(std::unique_ptr<StoreImitation> imitation, imitate_once_started(run_, *means, node, failover));
+    stores_.push_back({fault, std::move(imitation), {node.name, failover}});
   }
   return {};
 }

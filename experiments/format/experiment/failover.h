@@ -15,6 +15,7 @@ struct Failover {
   bool resets_connections = false;  // those from before; otherwise they stay silent
   // The old address is read-only from the return on, and the name moves this much later. With 0, it stays silent.
   Nanos read_only_for{};
+  bool closes_after_refusal = false;  // no file sets it; see RunOptions
 
   [[nodiscard]] bool has_old_primary() const { return read_only_for > Nanos{}; }
   // Returns the time from the store's return until no client may hold the old answer for its name.

@@ -57,6 +57,7 @@ struct SurviveSpec {
   std::optional<FailoverSpec> failover = {};  // the steps fail stores over, and take no zone
   // The stores that fail over when their zone is lost, each with its provider, or with "" for all failovers.
   std::map<std::string, std::string> managed = {};
+  bool tries_fix = false;  // the project is not the user's, but a changed copy
 
   // Takes "db" or "db=rds", as users write it.
   void add_managed(const std::string& text) {

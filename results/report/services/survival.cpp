@@ -18,6 +18,7 @@
 #include "results/report/services/answer_headline.h"
 #include "results/report/services/failover_answer.h"
 #include "results/report/services/fault_table.h"
+#include "results/report/services/fix_answer.h"
 #include "results/report/services/zone_tables.h"
 
 namespace zq {
@@ -118,6 +119,12 @@ Result<Survival> Survival::load(const Store& store, SurviveAnswer answer) {
     if (step.id == 0) continue;
     ZQ_TRY(const RunReport report, RunReport::load(store, step.id));
     run = SurvivalRun::of(step, report);
+  }
+  for (const FixTrial& trial : survival.fixes) {
+    SurviveAnswer changed = survival;
+    changed.steps = trial.steps;
+    changed.fixes.clear();
+    ZQ_TRY(survival.tried.emplace_back(), load(store, std::move(changed)));
   }
   return survival;
 }
@@ -266,6 +273,7 @@ std::string Survival::text(std::size_t width, bool color) const {
   }
   lines += "\nScope:\n";
   for (const std::string& line : scope().lines()) lines += hanging("  - ", line, width);
+  for (const FixText& fix : describe_fixes(*this)) lines += "\n" + render_fix(fix, width, color);
   return lines;
 }
 
@@ -305,6 +313,7 @@ nlohmann::json Survival::json() const {
           {"level", spec.level()},
           {"runs", std::move(listed)},
           {"tables", std::move(shown)},
+          {"fixes", fixes_json(*this)},
           {"ended", ended},
           {"doubts", describe_doubts(*this)},
           {"risks", risks()},

@@ -26,6 +26,7 @@ struct SurvivalTable {
 struct Survival : SurviveAnswer {
   std::vector<SurvivalRun> runs = {};  // one for each of the `steps`
   PredictedSurvival predicted = {};
+  std::vector<Survival> tried = {};  // one for each of the `fixes`
 
   // Reads the reports of the answer's runs.
   static Result<Survival> load(const Store& store, SurviveAnswer answer);
@@ -42,7 +43,7 @@ struct Survival : SurviveAnswer {
   // Returns a sentence and the lines or options that would declare the undeclared addresses, or nothing.
   [[nodiscard]] std::string declarations() const;
 
-  // It ends with the scope.
+  // It ends with the scope, and then the fixes.
   [[nodiscard]] std::string text(std::size_t width, bool color) const;
   // Returns `Survival` of web/src/survival.ts, without the pages of the runs.
   [[nodiscard]] nlohmann::json json() const;

@@ -61,9 +61,10 @@ Result<OldPrimaryProcess> OldPrimaryProcess::start(const Options& options) {
   ZQ_TRY(const UniqueFd keys, memory_file("keys", options.keys));
   if (::lseek(keys.get(), 0, SEEK_SET) != 0) return fail_errno(errno, "cannot pass the keys to the old primary");
   ZQ_TRY(Pipe output, pipe_from_child());
-  SubprocessOptions child =
-      unprivileged_child({"zonequake-load", "old-primary", std::string(to_string(options.protocol)),
-                          options.server.to_string(), fmt::format("--listener={}", options.listener)});
+  std::vector<std::string> command{"zonequake-load", "old-primary", std::string(to_string(options.protocol)),
+                                   options.server.to_string(), fmt::format("--listener={}", options.listener)};
+  if (options.closes_after_refusal) command.emplace_back("--close-after-refusal");
+  SubprocessOptions child = unprivileged_child(command);
   child.program = program.get();
   child.stdio = {keys.get(), output.write.get(), -1};
   child.kept = {options.listener};

@@ -23,6 +23,7 @@ class OldPrimaryProcess {
     IpAddress server;
     std::string keys;
     int listener, netns, cgroup;  // see SubprocessOptions
+    bool closes_after_refusal = false;
   };
 
   // Returns once it serves. It ends with the object, or with the calling thread.

@@ -227,7 +227,8 @@ class StoreInCopy final : public StoreImitation {
     ZQ_TRY(const UniqueFd members, open_file(cgroup + "/cgroup.procs", O_WRONLY));
     ZQ_TRY(old_primary_, OldPrimaryProcess::start({nodes_.load_program(), protocol, server,
                                                    find_private_keys(fmt::format("/proc/{}/root", processes.front())),
-                                                   old_address_->old_primary_socket(), network.get(), members.get()}));
+                                                   old_address_->old_primary_socket(), network.get(), members.get(),
+                                                   failover_.closes_after_refusal}));
     return {};
   }
 

@@ -22,6 +22,7 @@ export interface Survival {
   scope?: { lines: string[] };
   tables: { heading: string; rows: Cell[][]; notes?: string[] }[];
   runs: { place: string; title?: string; run: number | null; verdict: string | null; notes: string[]; proof: string }[];
+  fixes?: { table: Survival['tables'][0]; text: { word: string; headline: string; changes: string[]; file: string } }[];
   faults?: string[];
   explained?: { run: number; title: string }[]; // one run for each cause
   pages: Record<string, Document>; // by run
@@ -44,6 +45,17 @@ function table({ heading, rows, notes = [] }: Survival['tables'][0]): HTMLElemen
   const body = headedTable('rows', heads, rows.map(row), kNumbers);
   const hints = notes.map(note => hintLine(note));
   return h('div', { class: 'service' }, paragraph(`${heading}.`), scrollRegion(heading, body), ...hints);
+}
+
+function fixSection({ table: results, text }: NonNullable<Survival['fixes']>[0]): HTMLElement {
+  return h(
+    'section',
+    {},
+    h('h2', {}, `${upper(text.word.toLowerCase())}: ${text.headline}`),
+    h('ul', {}, ...text.changes.map(change => listItem(change))),
+    results.rows.length > 0 && table(results),
+    !!text.file && paragraph(text.file),
+  );
 }
 
 // Returns the steps in which requests of the clients that count failed, with the failed share.
@@ -136,6 +148,7 @@ export function showSurvival(data: Survival, into: HTMLElement) {
     { verdict, failed: verdict === 'failed', title: headline, meta: [cluster], ended },
     ...(data.doubts ?? []).map(doubt => warningLine(`${doubt}.`)),
     ...data.tables.map(table),
+    ...(data.fixes ?? []).map(fixSection),
     ...(data.risks ?? []).map(risk => warningLine(risk)),
     !!data.declarations && h('pre', {}, data.declarations),
     !!data.scope && h('section', {}, h('h2', {}, 'Scope'), h('ul', {}, ...data.scope.lines.map(line => listItem(line)))),

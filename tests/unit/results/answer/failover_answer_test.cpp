@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "results/report/services/answer_headline.h"
+#include "results/report/services/fix_answer.h"
 
 namespace zq {
 namespace {
@@ -69,6 +70,20 @@ TEST(FailoverAnswer, SaysWhichServicesOfAFailedRunHaveRecovered) {
   std::vector<std::string> cells;
   for (const auto& row : table_of_failovers(survival).rows) cells.push_back(row.back().text);
   EXPECT_THAT(cells, testing::ElementsAre("only after a restart", "at once", "inconclusive"));
+}
+
+TEST(FailoverAnswer, CallsAFixProvenOnlyIfAFileCanHaveItAndAllStepsHavePassed) {
+  Survival survival{answer_of_failovers()};
+  survival.tried = {Survival{answer_of_failovers()}};
+  survival.fixes = {{{{FixWay::kUrl, "web", "DB", {{"timeout", "5"}}}}, survival.steps, RunVerdict::kPassed}};
+  const auto text = [&] { return render_fix(describe_fixes(survival).at(0), kWholeLines, false); };
+  EXPECT_THAT(text(), testing::AllOf(testing::StartsWith("PROVEN"), testing::HasSubstr("timeout=5 in DB of web")));
+  survival.fixes[0].changes.push_back({FixWay::kOldPrimaryCloses, ""});
+  EXPECT_THAT(text(), testing::StartsWith("WOULD HELP"));
+  survival.fixes[0].verdict = RunVerdict::kFailed;
+  EXPECT_THAT(text(), testing::StartsWith("NOT ENOUGH"));
+  survival.fixes[0] = {.ended = "web-1 has exited with code 1"};
+  EXPECT_THAT(text(), testing::StartsWith("UNDECIDED  with this change, no fault was tried: web-1 has exited"));
 }
 
 TEST(FailoverAnswer, OfSurviveSaysThatAManagedStoresFailoverWasImitated) {
