@@ -62,7 +62,7 @@ struct QuotedLog {
 
 // One event in the story of a failure. The quoted logs have their own times.
 struct Happening {
-  enum class Kind { kFirstFailure, kFirstWrongWrite, kExit, kNewLeader };
+  enum class Kind { kFirstFailure, kFirstWrongWrite, kExit, kRestart, kNewLeader };
 
   Kind kind = Kind::kFirstFailure;
   MonoTime at = {};

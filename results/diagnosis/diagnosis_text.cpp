@@ -258,6 +258,8 @@ std::string happening_text(const Happening& happening) {
       return "the first wrong write was accepted";
     case Happening::Kind::kExit:
       return who + " ended" + (happening.detail.empty() ? "" : " with " + happening.detail);
+    case Happening::Kind::kRestart:
+      return who + " ended, and started again";
     case Happening::Kind::kNewLeader:
       break;
   }

@@ -21,16 +21,16 @@ std::optional<Happening> first_failed_request(const RecordedRun& recorded, const
 
 // The instances of a workload that end for the same reason share the time of the first.
 std::vector<Happening> exits_of_survivors(const RecordedInstances& records, const FailureScene& scene) {
-  std::map<std::pair<std::string, std::string>, Happening> exits;
+  std::map<std::tuple<std::string, std::string, bool>, Happening> exits;
   for (const InstanceEvent& event : records.events) {
     const InstanceRecord& instance = records.all[event.instance];
     const MonoTime at = mono_from_ns(event.first_mono_ns);
-    if ((event.trouble != InstanceTrouble::kCrash && event.trouble != InstanceTrouble::kExit) || at > scene.until ||
-        scene.stage.lost.contains(instance.node))
+    const bool is_restart = event.trouble == InstanceTrouble::kRestart;
+    const bool is_exit = event.trouble == InstanceTrouble::kCrash || event.trouble == InstanceTrouble::kExit;
+    if ((!is_restart && !is_exit) || at < scene.start || at > scene.until || scene.stage.lost.contains(instance.node))
       continue;
-    Happening& exit =
-        exits.try_emplace({instance.workload, event.reason}, Happening{Happening::Kind::kExit, at, {}, event.reason})
-            .first->second;
+    const Happening first{is_restart ? Happening::Kind::kRestart : Happening::Kind::kExit, at, {}, event.reason};
+    Happening& exit = exits.try_emplace({instance.workload, event.reason, is_restart}, first).first->second;
     exit.at = std::min(exit.at, at);
     add_once(exit.who, instance.name);
   }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "agent/base/list.h"
 #include "agent/base/url.h"
 #include "results/records/replicas.h"
 #include "results/store/recorded_run.h"
@@ -126,6 +127,18 @@ void add_lost_servers(const RecordedRun& recorded, const FailureScene& scene, st
   }
 }
 
+void add_restarts(const RecordedRun& recorded, std::set<Risk>& risks) {
+  for (const InstanceEvent& event : recorded.instances.events) {
+    const InstanceRecord& instance = recorded.instances.all[event.instance];
+    const auto has_hit_it = [&](const RecordedFault& fault) {
+      return fault.processes && contains(fault.nodes, instance.node);
+    };
+    if (event.trouble == InstanceTrouble::kRestart && event.last_mono_ns >= recorded.run.fault_mono_ns &&
+        std::ranges::none_of(recorded.plan.faults, has_hit_it))
+      risks.insert({RiskKind::kRestarted, instance.name, ""});
+  }
+}
+
 }  // namespace
 
 std::string Risk::text() const {
@@ -134,6 +147,8 @@ std::string Risk::text() const {
   if (kind == RiskKind::kKeptFailing)
     return fmt::format("{} began to need {} during the fault, and kept failing to reach it", program, server);
   if (kind == RiskKind::kRepeatedError) return fmt::format("{} repeated a new error until the heal", program);
+  if (kind == RiskKind::kRestarted)
+    return fmt::format("{} ended and was restarted, so the result depends on how long its start takes", program);
   if (kind == RiskKind::kStillWaiting)
     return fmt::format("{} still waited for {} when the fault ended, and used no other server", program, server);
   if (kind == RiskKind::kNeverReturned)
@@ -162,6 +177,7 @@ std::vector<Risk> find_risks(const RecordedRun& recorded) {
   const std::vector<ServiceStage> stages = stages_of_run(recorded.result);
   if (stages.empty()) return {};
   std::set<Risk> risks = find_servers_apart(recorded);
+  add_restarts(recorded, risks);
   for (const ServiceStage& stage : stages) {
     const bool is_heal = !stage.has_fault && !stage.is_undisturbed && &stage == &stages.back();
     if ((stage.lost.empty() || stage.lacks_store) && !is_heal) continue;

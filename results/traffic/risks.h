@@ -18,6 +18,7 @@ enum class RiskKind {
   kKeptFailing,     // a program first needed a lost server during the fault, and tried to its end
   kRepeatedError,   // a program logged a new error until the heal
   kUsedServerLost,  // all instances of a server were lost, and a survivor had used it
+  kRestarted,       // an instance that no fault had hit ended, and was started again
   kNeverReturned,   // a busy connection across the fault had no successor after the heal
   kNeverRejoined,   // a server exchanged no data with its replicas after the heal
   kServerLost,      // all instances of a server were lost
@@ -26,7 +27,7 @@ enum class RiskKind {
 struct Risk {
   RiskKind kind = RiskKind::kStillWaiting;
   std::string program;  // "worker on b1"; for a lost server, its name
-  std::string server;   // "a1:6379"; empty for kRepeatedError
+  std::string server;   // "a1:6379"; empty for kRepeatedError and kRestarted
 
   // Returns whether a survivor needed the lost zone, so that a longer fault may harm the requests.
   [[nodiscard]] bool may_fail_later() const { return kind <= RiskKind::kUsedServerLost; }

@@ -559,6 +559,15 @@ TEST_F(PassedShop, WarnsOfAWorkerThatStillWaitsUnlessItHasMoved) {
   EXPECT_THAT(risks(), IsEmpty());
 }
 
+TEST_F(PassedShop, WarnsOfARestartThatNoFaultAskedFor) {
+  run_.instances.all = {{.name = "web-1", .node = "b1"}};
+  run_.instances.events = {{0, InstanceTrouble::kRestart, at(20), at(20), 1}};
+  EXPECT_THAT(risks(), ElementsAre(testing::StartsWith("web-1 ended and was restarted")));
+  run_.plan.faults[0].processes = true;
+  run_.plan.faults[0].nodes = {"b1"};
+  EXPECT_THAT(risks(), IsEmpty());
+}
+
 TEST_F(PassedShop, WarnsOfAProgramThatKeepsTryingItsOnlyServer) {
   listens({"a1", "c1"}, "tokens", 9200);
   talks(link("shop", "a1", 9200), {.established = 1, .sent = 0.2, .received = 0.2}, {.attempts = 0.2});
