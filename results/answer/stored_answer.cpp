@@ -10,7 +10,7 @@ namespace zq {
 ZQ_MEMBERS(SurviveAnswer, spec, cluster, services, workloads, steps, ended, ended_by, cluster_file, zones, skipped,
            untried, never_restarted, not_judged, placed, spared_entries, fixes)
 ZQ_MEMBERS(FixTrial, changes, steps, verdict, ended, file, unset)
-ZQ_MEMBERS(FixChange, way, service, variable, settings, stands_for_code)
+ZQ_MEMBERS(FixChange, way, service, variable, settings, stands_in)
 ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes, failover, managed, tries_fix)
 ZQ_MEMBERS(FailoverSpec, stores, providers, away)
 ZQ_MEMBERS(TestedWorkload, name, services, is_shared, has_own_requests)

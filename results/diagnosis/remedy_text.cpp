@@ -83,7 +83,7 @@ std::span<const UsedLibrary> libraries_of_suspect(const Suspect& suspect) {
 std::string words_of_library_remedy(const LibraryRemedy& remedy) {
   if (!remedy.change.empty()) return remedy.change;
   if (remedy.parameters.empty()) return describe_client_settings(remedy.variables) + " in its environment";
-  return describe_client_settings(remedy.parameters) + " in its URL";
+  return describe_client_settings(remedy.parameters) + " in its URL or its options";
 }
 
 }  // namespace

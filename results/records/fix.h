@@ -37,7 +37,7 @@ struct FixChange {
   std::string service;  // empty for kOldPrimaryCloses
   std::string variable = {};
   ClientSettings settings = {};
-  bool stands_for_code = false;  // a library has a remedy that a copy cannot apply
+  bool stands_in = false;  // a library has a remedy that a copy cannot apply
 
   bool operator==(const FixChange&) const = default;
 };

@@ -17,7 +17,8 @@ namespace {
 // `services` are all that have this change.
 std::string describe_fix_change(const FixChange& change, const std::string& services) {
   const std::string settings = describe_client_settings(change.settings);
-  const std::string start = change.stands_for_code ? "From outside, in place of the code: " : "From outside: ";
+  const std::string start =
+      change.stands_in ? "From outside, as no variable can carry the library's remedy: " : "From outside: ";
   switch (change.way) {
     case FixWay::kUrl:
       return fmt::format("{} in {} of {}.", settings, change.variable, services);
@@ -79,8 +80,8 @@ std::string describe_fix_file(const FixTrial& trial) {
   const bool has_all = trial.outcome() == FixOutcome::kProven;
   std::string text = fmt::format("{} in {}.", has_all ? "The change is" : "The other changes are", trial.file);
   if (!trial.unset.empty()) text += fmt::format(" It has no secret, so set {} as well.", join_and(trial.unset));
-  if (std::ranges::any_of(trial.changes, &FixChange::stands_for_code))
-    text += " The code itself was not tried, so repeat the command if you use that instead.";
+  if (std::ranges::any_of(trial.changes, &FixChange::stands_in))
+    text += " The library's own remedy was not tried, so repeat the command if you use that instead.";
   return to_plain_text(text);
 }
 

@@ -46,18 +46,18 @@ class ChangeChooser {
     const std::vector<Container> containers = planned_containers(model_);
     const auto owner = std::ranges::find(containers, need.node, &Container::name);
     if (owner == containers.end()) return;
-    bool is_carried = false, takes_code = false;
+    bool is_carried = false, has_other_remedy = false;
     for (const UsedLibrary& library : need.libraries) {
       for (const LibraryRemedy& remedy : library.spec.remedies) {
         // Replicas have the libraries of the first, but may be services of their own.
         const std::string& service = library.node == need.node ? library.service : owner->service;
         const std::vector<FixChange> carriers = carriers_of(remedy, library.spec, service, need.store_node);
         for (const FixChange& change : carriers) is_carried |= offer(change);
-        takes_code |= carriers.empty();
+        has_other_remedy |= carriers.empty();
       }
     }
     if (is_carried) return;
-    FixChange change{.service = owner->service, .stands_for_code = takes_code};
+    FixChange change{.service = owner->service, .stands_in = has_other_remedy};
     switch (need.flaw) {
       case ClientFlaw::kSilence:
         change.way = FixWay::kKernelTimers;
@@ -79,7 +79,7 @@ class ChangeChooser {
   // Returns whether it is new.
   bool offer(const FixChange& change) {
     const auto is_same = [&](FixChange other) {
-      other.stands_for_code = change.stands_for_code;
+      other.stands_in = change.stands_in;
       return other == change;
     };
     if (std::ranges::any_of(tried_, is_same)) return false;

@@ -36,7 +36,8 @@ TEST_F(ShopWithLibraries, GetsOnlyTheRemedyForWhatWasObserved) {
 remedy = [{ repairs = "silence", change = "an age", cost = "More connects." }]
 useless = [{ against = "silence", text = "A ping does not help." }, { against = "exit", text = "Nor this." }])");
   EXPECT_EQ(first_text().library, "It uses driver 2.1 through pool 2.1.");
-  EXPECT_EQ(first_text().remedy, "Remedy for driver: timeout=10 in its URL. Slow queries fail. A ping does not help.");
+  EXPECT_EQ(first_text().remedy,
+            "Remedy for driver: timeout=10 in its URL or its options. Slow queries fail. A ping does not help.");
   EXPECT_EQ(first_text().code, "");
 }
 

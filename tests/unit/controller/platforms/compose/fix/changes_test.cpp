@@ -76,7 +76,7 @@ TEST_F(ProjectToFix, GoesOnFromOutsideAndThenGivesUp) {
 
 TEST_F(ProjectToFix, UsesAVariableOrStandsInForCodeWithoutAUrl) {
   has_variables({{"DB_HOST", "db"}});
-  EXPECT_THAT(next(), ElementsAre(Field(&FixChange::stands_for_code, true)));
+  EXPECT_THAT(next(), ElementsAre(Field(&FixChange::stands_in, true)));
   remedy_.repairs = ClientFlaw::kOldPrimary;
   EXPECT_THAT(next(), ElementsAre(Field(&FixChange::way, FixWay::kOldPrimaryCloses)));
   EXPECT_EQ(override_file(cluster_, next()).text, "");
