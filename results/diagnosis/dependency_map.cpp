@@ -7,6 +7,8 @@
 #include <tuple>
 
 #include "agent/base/list.h"
+#include "experiments/format/cluster/cluster.h"
+#include "results/records/replicas.h"
 #include "results/store/recorded_run.h"
 #include "results/traffic/instance_index.h"
 
@@ -39,6 +41,7 @@ class MapComponents {
       std::set<std::string>& programs = programs_[{group.node, group.owner}];
       if (programs.empty() && !group.program.empty()) programs.insert(group.program);
     }
+    for (const auto& [party, programs] : programs_) families_[without_numbers(party.owner)].insert(party.owner);
   }
 
   // Adds all replicas of the links' servers, also those without a client. Call it first.
@@ -85,7 +88,9 @@ class MapComponents {
   std::string name_of_replicas(const Party& party) {
     if (const InstanceRecord* const instance = instances_.find(party)) return workload_name_of(*instance);
     const std::string word = party.owner.substr(0, party.owner.find(' '));
-    if (word != kPodOwner && word != kContainerOwner) return party.owner;
+    // On Compose, replicas are often services of their own, such as db1 and db2.
+    const std::string family = without_numbers(party.owner);
+    if (word != kPodOwner && word != kContainerOwner) return families_[family].size() > 1 ? family : party.owner;
     const std::set<std::string>& programs = programs_[party];
     return programs.empty() ? word : fmt::format("{}", fmt::join(programs, "+"));
   }
@@ -123,6 +128,7 @@ class MapComponents {
   const InstanceIndex instances_;
   std::vector<MapComponent> all_;
   std::map<std::tuple<Kind, std::string, std::set<std::uint16_t>>, std::size_t> indexes_;
+  std::map<std::string, std::set<std::string>> families_;  // the owners that differ only in their numbers
   std::map<Party, std::set<std::uint16_t>> ports_;
   std::map<Party, std::set<std::string>> programs_;           // those that listen, or else one that connects
   std::map<std::uint16_t, std::set<std::size_t>> listening_;  // the programs on each port
@@ -238,7 +244,8 @@ std::string only_zone_of(const MapDependency& dependency, const DependencyMap& m
     of_clients.insert(route.first);
     of_servers.insert(route.second);
   }
-  return of_servers.size() == 1 && of_clients != of_servers ? *of_servers.begin() : "";
+  const bool can_be_lost = of_servers.size() == 1 && !of_servers.contains(kNeverLostZone);
+  return can_be_lost && of_clients != of_servers ? *of_servers.begin() : "";
 }
 
 auto order_on_map(const MapDependency& dependency) {

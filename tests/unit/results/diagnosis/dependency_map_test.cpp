@@ -61,6 +61,17 @@ TEST_F(DependencyMapTest, HasEachProgramOnceAndNotTheTracesOfOurClients) {
   EXPECT_EQ(DependencyMap::of(sources_).components.size(), 4U);
 }
 
+TEST_F(DependencyMapTest, DoesNotWarnOfNumberedReplicasOrOfWhatIsExcluded) {
+  sources_.zones["m1"] = "never-lost";
+  listens({"m1", "s3"}, 9000);
+  listens({"a1", "redis1"}, 6379);
+  listens({"b1", "redis2"}, 6379);
+  for (const char* const server : {"a1", "b1"}) calls({"c1", "app"}, server, 6379);
+  calls({"c1", "app"}, "m1", 9000);
+  EXPECT_EQ(pairs(), (Pairs{"app>redis", "app>s3"}));
+  EXPECT_EQ(pairs(/*in_one_zone=*/true), Pairs());
+}
+
 TEST_F(DependencyMapTest, FindsWhatIsUsedInOneZoneOnly) {
   add_shop();
   listens({"c1", "sidecar"}, 15000);
