@@ -127,6 +127,13 @@ void add_lost_servers(const RecordedRun& recorded, const FailureScene& scene, st
   }
 }
 
+// After any other fault, such a connection only waits for its next retransmission.
+bool is_stuck_after_failover(const RecordedRun& recorded, const LinkFacts& facts) {
+  const auto hanging = [](const LinkLoad& load) { return load.stalled + load.awaiting + load.connecting; };
+  return !facts.link.inbound && facts.link.party.is_of_user() && hanging(facts.now) >= hanging(facts.before) + 1 &&
+         std::ranges::contains(recorded.failovers, facts.link.peer.node, &FailoverRecord::node);
+}
+
 void add_restarts(const RecordedRun& recorded, std::set<Risk>& risks) {
   for (const InstanceEvent& event : recorded.instances.events) {
     const InstanceRecord& instance = recorded.instances.all[event.instance];
@@ -147,6 +154,9 @@ std::string Risk::text() const {
   if (kind == RiskKind::kKeptFailing)
     return fmt::format("{} began to need {} during the fault, and kept failing to reach it", program, server);
   if (kind == RiskKind::kRepeatedError) return fmt::format("{} repeated a new error until the heal", program);
+  if (kind == RiskKind::kStillStuck)
+    return fmt::format("{} still hung on old connections to {}; under more load, they could be all it has", program,
+                       server);
   if (kind == RiskKind::kRestarted)
     return fmt::format("{} ended and was restarted, so the result depends on how long its start takes", program);
   if (kind == RiskKind::kStillWaiting)
@@ -183,6 +193,8 @@ std::vector<Risk> find_risks(const RecordedRun& recorded) {
     if ((stage.lost.empty() || stage.lacks_store) && !is_heal) continue;
     const auto scene = FailureScene::of_all_requests(recorded, stage, stage.until - (stage.until - stage.from) / 3);
     for (const LinkFacts& facts : scene.links) {
+      if (is_heal && is_stuck_after_failover(recorded, facts))
+        risks.insert(risk_of_link(RiskKind::kStillStuck, scene, facts.link));
       if (is_heal && scene.has_never_returned(facts))
         risks.insert(risk_of_link(RiskKind::kNeverReturned, scene, facts.link));
       if (const auto kind = is_heal ? std::nullopt : risk_in_fault(scene, facts))

@@ -19,6 +19,7 @@ enum class RiskKind {
   kRepeatedError,   // a program logged a new error until the heal
   kUsedServerLost,  // all instances of a server were lost, and a survivor had used it
   kRestarted,       // an instance that no fault had hit ended, and was started again
+  kStillStuck,      // after a failover, some connections to the store still hung
   kNeverReturned,   // a busy connection across the fault had no successor after the heal
   kNeverRejoined,   // a server exchanged no data with its replicas after the heal
   kServerLost,      // all instances of a server were lost

@@ -123,6 +123,8 @@ Status Failovers::prepare() {
 
 Status Failovers::take_due(const Plan& plan, MonoTime start) {
   for (Store& store : stores_) {
+    // An old primary whose reports are not read stops serving, and that would drive its clients to the new one.
+    if (store.record.failover.has_old_primary()) store.imitation->read(store.record);
     const auto steps = steps_of_failover(store.record.failover, time_away(store.fault, run_.experiment, plan));
     for (; store.steps_taken < steps.size() && run_.clock.now() >= start + steps[store.steps_taken].at;) {
       const FailoverStep& step = steps[store.steps_taken++];

@@ -29,7 +29,7 @@ class StoreImitation {
 
   // Afterwards, calls the store as a client would. Fails if its name or one of its addresses answers otherwise.
   virtual Status check() = 0;
-  // Sets the counts.
+  // Sets the counts. With an old primary, call it every few seconds.
   virtual void read(FailoverRecord& record) = 0;
 
   // Ends the clients' sockets that wait for the store in vain, and that the kernel would end within `horizon`. Returns

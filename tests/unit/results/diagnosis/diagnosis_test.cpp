@@ -568,6 +568,13 @@ TEST_F(PassedShop, WarnsOfARestartThatNoFaultAskedFor) {
   EXPECT_THAT(risks(), IsEmpty());
 }
 
+TEST_F(PassedShop, WarnsOfConnectionsThatStillHangAfterAFailover) {
+  talks(link("shop", "a1", 5432), kBusy, kBusy, {.established = 4, .stalled = 3, .sent = 20, .received = 20});
+  EXPECT_THAT(risks(), IsEmpty());
+  run_.failovers = {{"a1"}};
+  EXPECT_THAT(risks(), ElementsAre(testing::StartsWith("shop on b1 still hung on old connections to a1:5432")));
+}
+
 TEST_F(PassedShop, WarnsOfAProgramThatKeepsTryingItsOnlyServer) {
   listens({"a1", "c1"}, "tokens", 9200);
   talks(link("shop", "a1", 9200), {.established = 1, .sent = 0.2, .received = 0.2}, {.attempts = 0.2});

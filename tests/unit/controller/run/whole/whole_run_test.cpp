@@ -1818,6 +1818,7 @@ class WholeFailover : public testing::Test, FailoverMeans {
   Scenario s_;
   Status checked_;
   mutable int tries_until_started_ = 0;
+  int reads_ = 0;
   bool recovers_ = false, timer_helps_ = false, times_out_ = false;
 
  private:
@@ -1833,7 +1834,7 @@ class WholeFailover : public testing::Test, FailoverMeans {
     }
     Status move_name() override { return {}; }
     Status check() override { return of.checked_; }
-    void read(FailoverRecord& /*record*/) override {}
+    void read(FailoverRecord& /*record*/) override { ++of.reads_; }
     Result<std::optional<Nanos>> expire_timers(Nanos horizon) override {
       if (horizon < 15min || std::exchange(has_expired, true)) return std::nullopt;
       of.is_stuck_ = !of.timer_helps_;
@@ -1867,6 +1868,15 @@ TEST_F(WholeFailover, CannotPassIfTheStoreAnswersOtherwiseThanPlanned) {
   s_.run();
   EXPECT_NE(s_.outcome.verdict, RunVerdict::kPassed);
   EXPECT_THAT(s_.findings, Contains(kNotImitated));
+}
+
+TEST_F(WholeFailover, KeepsReadingTheReportsOfAnOldPrimary) {
+  s_.lasts = "10s";
+  s_.fault =
+      "kind = 'failover'\nnodes = 'node:b1'\nconnections = 'reset'\nname_moves = true\nlasts = '4s'\n"
+      "read_only_for = '1s'";
+  s_.run();
+  EXPECT_GT(reads_, 20) << s_.outcome.reason;
 }
 
 TEST_F(WholeFailover, ForecastsTheTimerThatHelps) {
