@@ -100,7 +100,8 @@ struct RunOptions {
   std::vector<std::string> library_files = {};  // see load_client_libraries()
   // An old primary closes each connection on which it has refused a write, to try what its clients should do.
   bool closes_after_refusal = false;
-  bool is_data_discarded = false;  // with the testbed, so an early end need not remove the test writes
+  bool were_requests_served = false;  // by another copy, so an error such as 404 only shows a slow start
+  bool is_data_discarded = false;     // with the testbed, so an early end need not remove the test writes
 };
 
 // Receives a run's progress, from one thread. It may block without prolonging a fault. This base class is silent.

@@ -35,7 +35,8 @@ class MapComponents {
  public:
   explicit MapComponents(const MapSources& sources) : sources_(sources), instances_(sources.instances) {
     for (const ListenerRecord& listener : sources.connections.listeners) {
-      if (!listener.program.empty()) programs_[{listener.node, listener.owner}].insert(listener.program);
+      std::set<std::string>& programs = programs_[{listener.node, listener.owner}];
+      if (!listener.program.empty()) programs.insert(listener.program);
     }
     for (const ConnectionGroup& group : sources.connections.groups) {
       std::set<std::string>& programs = programs_[{group.node, group.owner}];

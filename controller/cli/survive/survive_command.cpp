@@ -144,6 +144,7 @@ class SurviveCommand {
       return exit_code_of(search.run);
     }
     plan_.facts.found = *search.found;
+    has_searched_ = true;
     if (!search.found->uses_published_ports) target.publish_no_ports();
     ZQ_RETURN_IF_ERROR(write_steps(target.cluster()));
     ZQ_RETURN_IF_ERROR(check_survive_plan(plan_, plan_.cluster, nullptr));
@@ -204,6 +205,7 @@ class SurviveCommand {
 
   Result<RunOptions> options_of_runs() const {
     RunOptions options;
+    options.were_requests_served = has_searched_ || plan_.spec.tries_fix;
     options.library_files = arguments_.libraries;
     options.closes_after_refusal =
         std::ranges::contains(arguments_.changes, FixWay::kOldPrimaryCloses, &FixChange::way);
@@ -295,6 +297,7 @@ class SurviveCommand {
   std::vector<Side> sides_;
   std::map<std::string, std::string> declared_;  // see declare_stores()
   PredictedSurvival predicted_;
+  bool has_searched_ = false;
 };
 
 void add_service_option(CLI::App& command, std::map<std::string, std::string>& given, const char* name,

@@ -214,10 +214,13 @@ Status wait_for_services(const RunContext& run, Watch& watch, Preparation& prepa
   for (const PlannedService& service : services) {
     run.listener.step(fmt::format("sending {:g} {} a second to {}", service.rate(),
                                   service.has_steps ? "journeys" : "requests", service.name));
+    MonoTime may_be_right = started;  // a program that is slow to listen gets the same grace afterwards
     while (!has_served_for(run, service, kHealthyBeforeBaseline)) {
-      const bool is_wrong = has_wrong_request(run.hub.clients().recent(service.name));
+      const bool is_wrong =
+          !run.options.were_requests_served && has_wrong_request(run.hub.clients().recent(service.name));
+      if (!is_wrong) may_be_right = run.clock.now();
       const Nanos limit = is_wrong ? kWrongRequestGrace : run.experiment.steady.timeout;
-      if (run.clock.now() - started > limit) {
+      if (run.clock.now() - (is_wrong ? may_be_right : started) > limit) {
         ZQ_RETURN_IF_ERROR(
             give_up_service(run, preparation, service, "did not serve all clients within " + format_duration(limit)));
         break;

@@ -685,6 +685,20 @@ TEST(ServiceInARun, ThatRepeatsAFailingProbeLetsOtherWorkloadsBeTested) {
   }
 }
 
+TEST(ServiceInARun, MayAnswerWithAnErrorWhileItStarts) {
+  for (const bool were_served : {false, true}) {
+    Scenario s;
+    s.add_service();
+    s.options.were_requests_served = were_served;
+    const MonoTime listens = s.clock.now() + 10s, ready = listens + (were_served ? 20s : 3s);
+    s.does.request_status = [&](std::size_t, bool) {
+      return s.clock.now() < listens ? 503 : s.clock.now() < ready ? 404 : 200;
+    };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, RunVerdict::kPassed) << s.outcome.reason;
+  }
+}
+
 TEST(ServiceInARun, IsAwaitedUnlessItsRequestIsWrong) {
   for (const int status : {401, 503}) {
     Scenario s;
