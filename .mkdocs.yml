@@ -29,6 +29,7 @@ nav:
       - how-to/troubleshooting.md
   - Reference:
       - Failover: reference/failover.md
+      - Fix: reference/fix.md
       - Survive: reference/survive.md
       - Zone faults: reference/zone-faults.md
       - Services: reference/services.md

@@ -109,7 +109,8 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
         return run.log.end_with(std::move(*moved));
       return {};
     };
-    const Watch::During monitors(watch, {{.check = notify, .in_polls = true}, {.check = check_sides}, fail_over, show_failures});
+    const Watch::During monitors(
+        watch, {{.check = notify, .in_polls = true}, {.check = check_sides}, fail_over, show_failures});
     return sustain_fault(run, watch, *preparation, *fault);
   });
   const FaultInForce* injected = fault ? &*fault : nullptr;

@@ -100,6 +100,7 @@ struct RunOptions {
   std::vector<std::string> library_files = {};  // see load_client_libraries()
   // An old primary closes each connection on which it has refused a write, to try what its clients should do.
   bool closes_after_refusal = false;
+  bool judges_baseline = true;        // a run without a fault need not wait for enough requests twice
   bool were_requests_served = false;  // by another copy, so an error such as 404 only shows a slow start
   bool is_data_discarded = false;     // with the testbed, so an early end need not remove the test writes
 };

@@ -40,12 +40,12 @@ struct ZoneFault {
   static constexpr const char* kStore = "store";
   static constexpr const char* kAway = "away";
 
-  std::string name;          // of its file
-  std::string event;         // precedes "zone a" in a sentence: "the loss of"
-  std::string label;         // see ZoneCase::label
-  unsigned rank = 0;         // its place in `all`, from 1; 0 = it is not part of that
-  bool is_directed = false;  // with {other}, each direction of a link has a step
-  bool moves_stores = false;   // it makes a provider fail over the managed stores of the zone
+  std::string name;           // of its file
+  std::string event;          // precedes "zone a" in a sentence: "the loss of"
+  std::string label;          // see ZoneCase::label
+  unsigned rank = 0;          // its place in `all`, from 1; 0 = it is not part of that
+  bool is_directed = false;   // with {other}, each direction of a link has a step
+  bool moves_stores = false;  // it makes a provider fail over the managed stores of the zone
   std::string text;
   TomlValue document;        // without the keys that only describe it
   bool is_optional = false;  // only `all` has chosen it, so it is left out where it cannot run

@@ -43,7 +43,7 @@ class LostPrograms {
     return found;
   }
 
-  // Returns the lost programs that nobody calls, and that got data from a surviving server on the path.
+  // Returns the lost programs that have no callers, and that got data from a surviving server on the path.
   [[nodiscard]] std::vector<Suspect> consumers() const {
     std::vector<Suspect> found;
     for (const PartyLink& link : links_) {

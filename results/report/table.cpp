@@ -141,7 +141,9 @@ std::string hanging(const std::string& head, std::string_view text, std::size_t 
 
 std::string indented_code(std::string_view code, std::string_view indent) {
   std::string text;
-  for (const std::string_view line : lines_of(code)) text += fmt::format("{}{}\n", indent, line);
+  for (const std::string_view line : lines_of(code)) {
+    text += fmt::format("{}{}\n", indent, line);
+  }
   return text;
 }
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <memory>
-#include <vector>
 #include <set>
+#include <vector>
 
 #include "controller/plan/plan.h"
 #include "controller/run/context.h"

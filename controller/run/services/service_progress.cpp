@@ -238,7 +238,7 @@ Status require_baseline_objectives(const RunContext& run, Watch& watch, Preparat
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + allowed, {}));
   }
   const MonoTime deadline = run.clock.now() + run.experiment.steady.timeout;
-  while (true) {
+  while (run.options.judges_baseline) {
     const MonoTime until = run.clock.now();
     ZQ_RETURN_IF_ERROR(await_requests(run, watch, preparation.plan));
     bool are_all_met = true;

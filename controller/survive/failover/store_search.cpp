@@ -87,6 +87,7 @@ Result<StoreSearch> search_stores(Campaign& campaign, ClusterTarget& target, con
   ZQ_TRY(const Experiment experiment, experiment_to_find_stores());
   options.pace = kBriskPace;
   options.lead = kBriskLead;
+  options.judges_baseline = false;
   StepsOnly listener(print);
   StoreSearch search;
   const std::vector<ServiceSpec> services = target.cluster().services;

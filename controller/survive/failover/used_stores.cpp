@@ -16,7 +16,7 @@ constexpr const char* kRunWithoutFault = R"toml(title = "Which stores the reques
 
 [[phase]]
 name  = "baseline"
-lasts = "1s"
+lasts = "500ms"
 
 [[phase]]
 name  = "recovery"
