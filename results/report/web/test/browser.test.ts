@@ -118,7 +118,9 @@ test('the header has the table of a service, and quotes its responses as text', 
 
 test('a cause is in the header, on the map and on the timeline, and its texts never become markup', async () => {
   const page = await open(withCause());
-  assert.match(await page.locator('header .why').innerText(), /kept waiting.*<b>timed out.*help dead-connection/s);
+  const told = /began to fail.*<b>timed out.*kept waiting.*<i>pgJDBC.*help dead-connection.*<u>error/s;
+  assert.match(await page.locator('header .why').innerText(), told);
+  assert.match((await page.locator('#chart').textContent())!, /wrong writes/);
   assert.deepEqual(await page.locator('#graph .arrow.suspect text').allTextContents(), ['suspect 2', 'suspect 1']);
   assert.deepEqual(new Set(await page.locator('#graph .hit').allTextContents()), new Set(['b']));
   assert.match((await page.locator('#chart').textContent())!, /212× orders.log on 2 nodes: .*<b>timed out/);
@@ -135,7 +137,10 @@ test('the page of survive has every cause, and one map', async () => {
   const runs = [1, 2].map(run => ({ place: 'b', run, verdict: 'failed', notes: [], proof: '' }));
   const heading = { verdict: 'failed', headline: 'shop fails', cluster: '', level: 'zone', ended: '', tables: [] };
   const pages = { 1: withCause(), 2: withCause() };
-  const page = await open({ format: 'zonequake-survival', ...heading, runs, pages });
+  const text = { word: 'NOT ENOUGH', headline: 'shop fails', changes: ['<b>timeout=5 in DB of web.'], file: '' };
+  const fixes = [{ table: { heading: '', rows: [] }, text }];
+  const page = await open({ format: 'zonequake-survival', ...heading, runs, fixes, pages });
+  assert.match(await page.locator('section').first().innerText(), /Not enough: shop fails.*<b>timeout=5/s);
   assert.deepEqual([await page.locator('.why').count(), await page.locator('#graph').count()], [2, 1]);
   await picture(page, 'survive-cause');
 });

@@ -62,9 +62,18 @@ export function withCause(): Document {
     finding: 'orders on a1 kept waiting on 4 connections to b1:5432 (postgres) that it had opened before the fault.',
     log: `Its log, 212 times: "${example}"`,
     remedy: 'Usual remedy: a socket timeout in the client.',
+    library: 'It uses <i>pgJDBC 42.7.',
+    code: 'pool.on("<u>error", log);',
   };
   const suspects = ['dead-connection', 'single-zone'].map(kind => ({ kind, text }));
-  document.report.diagnoses = [{ title: 'Why shop failed without zone b', suspects, notes: [] }];
+  const story = [
+    { time: '0.2 s', text: 'requests began to fail: status 503' },
+    { time: '2.0 s', text: text.log },
+  ];
+  const wrong_writes_mono_ns = [document.run.fault_mono_ns! + 3e9];
+  document.report.diagnoses = [
+    { service: 'shop', title: 'Why shop failed without zone b', story, wrong_writes_mono_ns, suspects, notes: [] },
+  ];
   const log = { node: 'a1', source: '/var/log/orders.log' };
   const first_mono_ns = document.run.fault_mono_ns! + 2e9;
   const patterns = [
