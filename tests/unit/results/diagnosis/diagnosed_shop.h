@@ -7,6 +7,7 @@
 #include "results/diagnosis/diagnosis_text.h"
 #include "results/store/recorded_run.h"
 #include "results/traffic/failure_scene.h"
+#include "results/verdict/services/service_verdict.h"
 #include "tests/unit/results/evaluated.h"
 #include "tests/unit/results/verdict/services/shop_traffic.h"
 
