@@ -17,7 +17,9 @@
 #include "results/diagnosis/shortage.h"
 #include "results/diagnosis/story.h"
 #include "results/diagnosis/write_rules.h"
+#include "results/records/replicas.h"
 #include "results/store/recorded_run.h"
+#include "results/traffic/lasting_damage.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -240,7 +242,55 @@ std::vector<Diagnosis> diagnose_canaries(const RecordedRun& recorded) {
   return diagnoses;
 }
 
-// Requests may not notice an instance that cannot start, so the path begins at that instance.
+// Requests may not notice what a node lacks, so the path begins at its programs.
+FailureScene scene_of_node(const RecordedRun& recorded, const ServiceStage& stage, const std::string& name,
+                           const std::string& node) {
+  FailureScene scene = FailureScene::at_end_of(recorded, stage, stage.until);
+  scene.service = name;
+  scene.failure_rate = kTriesToStart;
+  for (const LinkFacts& facts : scene.links) {
+    const Party& party = facts.link.party;
+    if (party.node == node && party.owner != kOwnPrograms) scene.reached.try_emplace(party);
+  }
+  return scene;
+}
+
+Diagnosis diagnose_damaged_program(const RecordedRun& recorded, const LastingDamage& damage) {
+  using Kind = LastingDamage::Kind;
+  const Party& party = damage.party;
+  FailureScene scene =
+      scene_of_node(recorded, recorded.result.services.front().stages.back().stage, party.node, party.node);
+  scene.reached.try_emplace(party);
+  Diagnosis diagnosis{.service = party.node, .stage = scene.stage, .has_samples = scene.has_samples};
+  if (damage.kind == Kind::kNotListening || damage.kind == Kind::kApart || damage.kind == Kind::kUnused) {
+    // Its calls are no cause: a server that is not ready makes few, and only its log says why.
+    diagnosis.suspects = {
+        {.kind = CauseKind::kNotRejoined, .parties = {party}, .is_reached = true, .lacks_evidence = true}};
+    complete_diagnosis(recorded, scene, LogClues(recorded.logs.patterns, scene), diagnosis);
+  } else {
+    diagnosis = diagnose_scene(recorded, scene);
+  }
+  diagnosis.has_requests = false;
+  diagnosis.is_about_damage = true;
+  return diagnosis;
+}
+
+// One replica stands for all, and a program that another diagnosis has named needs none.
+void add_damaged_programs(const RecordedRun& recorded, std::vector<Diagnosis>& diagnoses) {
+  std::set<std::string> nodes, explained;
+  for (const Check& check : recorded.verdicts) {
+    if (check.question == Question::kWhole && check.is_refuted()) nodes.insert(check.subject);
+  }
+  if (nodes.empty() || recorded.result.services.empty() || recorded.result.services.front().stages.empty()) return;
+  for (const Diagnosis& other : diagnoses) {
+    if (other.has_cause()) explained.insert(without_numbers(other.suspects.front().parties.front().owner));
+  }
+  for (const LastingDamage& damage : find_lasting_damage(recorded)) {
+    if (nodes.contains(damage.party.node) && explained.insert(without_numbers(damage.party.owner)).second)
+      diagnoses.push_back(diagnose_damaged_program(recorded, damage));
+  }
+}
+
 std::vector<Diagnosis> diagnose_restarts(const RecordedRun& recorded) {
   if (recorded.result.services.empty() || recorded.result.services.front().stages.size() < 2) return {};
   const ServiceStage& before_heal = (recorded.result.services.front().stages.end() - 2)->stage;
@@ -252,14 +302,7 @@ std::vector<Diagnosis> diagnose_restarts(const RecordedRun& recorded) {
         return check.question == Question::kRestarted && check.subject == name && check.is_refuted();
       };
       if (std::ranges::none_of(recorded.verdicts, did_not_start)) continue;
-      FailureScene scene = FailureScene::at_end_of(recorded, before_heal, before_heal.until);
-      scene.service = name;
-      scene.failure_rate = kTriesToStart;
-      for (const LinkFacts& facts : scene.links) {
-        const Party& party = facts.link.party;
-        if (party.node == node && party.owner != kOwnPrograms) scene.reached.try_emplace(party);
-      }
-      diagnoses.push_back(diagnose_scene(recorded, scene));
+      diagnoses.push_back(diagnose_scene(recorded, scene_of_node(recorded, before_heal, name, node)));
       diagnoses.back().has_requests = false;
     }
   }
@@ -286,6 +329,7 @@ std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
     for (const std::string& app : diagnoses.back().apps) unexplained.erase(app);
   }
   std::ranges::move(diagnose_restarts(recorded), std::back_inserter(diagnoses));
+  add_damaged_programs(recorded, diagnoses);
   for (const AppResult& result : recorded.result.apps) {
     const auto missed = std::ranges::find_if(result.stages, [&](const AppStage& judged) {
       return is_failure(judged.outcome) && !judged.stage.lacks_store &&

@@ -32,6 +32,7 @@ enum class CauseKind {
   kOldPrimary,
   kEjectedServers,
   kLostQuorum,
+  kNotRejoined,
   // These explain wrong writes.
   kLostWork,
   kUnreplicatedWrites,
@@ -119,6 +120,7 @@ struct Diagnosis {
   std::vector<QuotedLog> logs = {};    // the best new patterns that no suspect quotes
   bool has_samples = false;            // connections were sampled while the service failed
   bool has_requests = true;
+  bool is_about_damage = false;                // it explains why a node is not whole again
   bool is_about_writes = false;                // it explains wrong writes instead of a missed objective
   std::set<MonoTime> wrong_writes = {};        // when those with the gravest flaw were accepted
   std::vector<Happening> story = {};           // in no order
@@ -130,8 +132,8 @@ struct Diagnosis {
 
 // Returns a diagnosis for each service whose recorded verdict is a failure, and for each failed workload that has no
 // such service. A canary gets one if an expectation missed instances of it, and its scheduler shows why. So does each
-// restarted instance that did not serve again, and each service with wrong writes.
-// Of the series, it reads those of leaders and of readiness_signals().
+// restarted instance that did not serve again, each service with wrong writes, and each program that is not whole
+// again. Of the series, it reads those of leaders and of readiness_signals().
 [[nodiscard]] std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded);
 
 }  // namespace zq

@@ -204,6 +204,8 @@ std::string finding_about_role(const Suspect& suspect) {
       return fmt::format("{} of the {} members of {} were lost ({}), so no majority was left.", lost,
                          lost + suspect.parties.size(), without_numbers(suspect.parties.front().owner),
                          some_node_names(suspect.lost_members));
+    case CauseKind::kNotRejoined:
+      return subject + " runs, but has not taken up its work again.";
     case CauseKind::kLostWork:
       return fmt::format("{} was taking work from {} when it was lost.", subject, server);
     case CauseKind::kUnreplicatedWrites:
@@ -431,6 +433,7 @@ std::vector<ExplainedFailure> explain_failures(const RecordedRun& recorded, LogD
   for (const Diagnosis& diagnosis : diagnoses) {
     const std::string when = name_of_stage(recorded, diagnosis.stage);
     const std::string flaw = diagnosis.is_about_writes        ? "had wrong data"
+                             : diagnosis.is_about_damage      ? "is not whole again"
                              : diagnosis.expectations.empty() ? "failed " + when
                                                               : "lacked instances " + when;
     ExplainedFailure failure{.diagnosis = diagnosis,

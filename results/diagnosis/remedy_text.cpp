@@ -25,6 +25,7 @@ std::string_view usual_remedy_of_kind(CauseKind kind) {
     case CauseKind::kOverload:
       return "fewer retries, or more capacity";
     case CauseKind::kStaleEndpoint:
+    case CauseKind::kNotRejoined:
       break;
     case CauseKind::kNoReconnect:
       return "retries without a limit, or an exit and a restart";

@@ -4,6 +4,7 @@
 
 #include <random>
 
+#include "results/diagnosis/diagnosis_text.h"
 #include "results/traffic/lasting_damage.h"
 #include "tests/unit/results/traffic/sampled_project.h"
 
@@ -41,6 +42,38 @@ TEST(Wholeness, AUsedServerMustListenAgainAndHaveItsPeers) {
   EXPECT_THAT(wholeness_of(project_with_store(0, 0)), ElementsAre("vault1 refuted"));
   EXPECT_THAT(wholeness_of(project_with_store(1000, 0)), ElementsAre("vault1 refuted"));
   EXPECT_THAT(wholeness_of(project_with_store(0, 0, 100)), ElementsAre("vault1 inconclusive")) << "it may be slow";
+}
+
+std::vector<ExplainedFailure> explain_damage(SampledProject project) {
+  project.run().verdicts = check_wholeness(project.run());
+  return explain_failures(project.run());
+}
+
+TEST(Wholeness, AServerThatStaysAwayIsExplainedByItsLogAndGetsNoRemedy) {
+  EXPECT_THAT(explain_damage(project_with_store(1000, 10)), testing::IsEmpty());
+  SampledProject project = project_with_store(0, 0);
+  const std::string line = "error: the store is sealed";
+  project.run().logs.patterns = {
+      {"vault1", "vault1", "", "vault1", line, line, SampledProject::at(SampledProject::kHeal + 3), {1}}};
+  const std::vector<ExplainedFailure> failures = explain_damage(project);
+  ASSERT_EQ(failures.size(), 1U);
+  EXPECT_EQ(failures[0].title, "Why vault1 is not whole again");
+  EXPECT_THAT(failures[0].suspects.at(0).log, testing::HasSubstr("sealed"));
+  EXPECT_EQ(failures[0].suspects.at(0).remedy, "");
+}
+
+TEST(Wholeness, AWorkerThatStillWaitsIsExplainedByItsConnection) {
+  SampledProject project = balanced_project({{"worker", "b"}, {"queue", "a"}});
+  project.listen("queue", 6379, "redis-server");
+  project.call("app2", "queue", 6379, {});
+  project.call("worker", "queue", 6379, {30, 0, 1});
+  for (ConnectionGroup& group : project.run().connections.groups) {
+    if (group.node != "worker" || group.at_mono_ns < SampledProject::at(0)) continue;
+    group.sent = group.received = 0;
+    group.stalled = 1;
+  }
+  project.run().failovers = {{"queue"}};
+  EXPECT_EQ(explain_damage(project).at(0).diagnosis.suspects.at(0).kind, CauseKind::kDeadConnection);
 }
 
 TEST(Wholeness, APortThatOnlyTheLeaderHasMayMove) {
