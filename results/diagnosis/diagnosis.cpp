@@ -318,9 +318,6 @@ std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
   std::vector<Diagnosis> diagnoses = diagnose_canaries(recorded);
   if (failed.empty() && unexplained.empty()) return diagnoses;
   for (const ServiceResult& result : recorded.result.services) {
-    if (failed.contains(result.service.name) && !result.writes.wrong.empty() && !result.stages.empty() &&
-        fails_by_writes(result.service, result.writes))
-      diagnoses.push_back(diagnose_writes(recorded, result));
     const auto missed = std::ranges::find_if(result.stages, [&](const StageResult& stage) {
       return stage.outcome == ObjectiveOutcome::kMissed && !is_expected_outage(recorded.plan, result, stage);
     });
@@ -329,7 +326,6 @@ std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
     for (const std::string& app : diagnoses.back().apps) unexplained.erase(app);
   }
   std::ranges::move(diagnose_restarts(recorded), std::back_inserter(diagnoses));
-  add_damaged_programs(recorded, diagnoses);
   for (const AppResult& result : recorded.result.apps) {
     const auto missed = std::ranges::find_if(result.stages, [&](const AppStage& judged) {
       return is_failure(judged.outcome) && !judged.stage.lacks_store &&
@@ -339,6 +335,12 @@ std::vector<Diagnosis> diagnose_services(const RecordedRun& recorded) {
     diagnoses.push_back(diagnose_scene(recorded, FailureScene::of(recorded, result.app, *missed)));
     diagnoses.back().has_requests = false;
   }
+  for (const ServiceResult& result : recorded.result.services) {
+    if (failed.contains(result.service.name) && !result.writes.wrong.empty() && !result.stages.empty() &&
+        fails_by_writes(result.service, result.writes))
+      diagnoses.push_back(diagnose_writes(recorded, result));
+  }
+  add_damaged_programs(recorded, diagnoses);
   return diagnoses;
 }
 

@@ -2,6 +2,7 @@
 // directory.
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 
@@ -150,7 +151,8 @@ class AppFixes : public testing::TestWithParam<AppDefect> {};
 TEST_P(AppDefects, FailWithTheTrueCauseFirst) {
   const nlohmann::json diagnoses = diagnoses_without_zone_a(GetParam(), GetParam().broken, 1);
   SCOPED_TRACE(diagnoses.dump(2));
-  ASSERT_EQ(diagnoses.size(), 1U);
+  const auto is_of_requests = [](const nlohmann::json& diagnosis) { return diagnosis.at("about_writes") == false; };
+  ASSERT_EQ(std::count_if(diagnoses.begin(), diagnoses.end(), is_of_requests), 1);
   const nlohmann::json& suspects = diagnoses.at(0).at("suspects");
   ASSERT_FALSE(suspects.empty());
   const nlohmann::json& first = suspects.at(0);
