@@ -216,6 +216,9 @@ std::string finding_about_role(const Suspect& suspect) {
       return fmt::format("{} called {} across the fault, and may have sent a request again that had taken effect.",
                          subject, server);
     case CauseKind::kOldState:
+      if (suspect.restarts > 0)
+        return fmt::format("{} had taken those writes well before the fault, and they were gone after its restart.",
+                           subject);
       return fmt::format("{} was away while those writes were made, and served again afterwards.{}", subject,
                          suspect.has_peer() ? fmt::format(" It had been getting news from {}.", server) : "");
     default:

@@ -13,6 +13,8 @@ namespace {
 // A consumer may still get a job that was accepted this long after the fault began, as its broker has not missed it
 // yet.
 constexpr Nanos kTimeToMissConsumer = std::chrono::seconds(5);
+// A replica that was at work has the writes that are older than this.
+constexpr Nanos kLagOfReplica = std::chrono::seconds(5);
 // A subscriber gets this many times the messages that it sends.
 constexpr double kNewsForEachCall = 2;
 
@@ -29,7 +31,7 @@ class LostPrograms {
     std::vector<Suspect> found;
     for (const Party& server : on_path_ | std::views::keys) {
       const auto is_other_need = [&](const PartyLink& link) {
-        return link.party == server && !link.inbound && !scene_.are_peers(link.peer, server);
+        return link.party == server && !link.inbound && link.peer != server && !scene_.are_peers(link.peer, server);
       };
       if (!is_lost(server) || !was_called(server) || std::ranges::any_of(links_, is_other_need)) continue;
       Suspect& suspect =
@@ -58,9 +60,10 @@ class LostPrograms {
     return found;
   }
 
-  // Returns the lost servers that have surviving instances of the same work, the nearest to the clients first.
+  // Returns the lost servers on the path. Those that missed news come first, and then the innermost, as a server that
+  // calls another mostly passes on its answers.
   [[nodiscard]] std::vector<Suspect> returned_servers() const {
-    std::multimap<PartyReach, Suspect> found;
+    std::multimap<std::pair<bool, PartyReach>, Suspect, std::greater<>> found;
     for (const auto& [server, reach] : on_path_) {
       if (!is_lost(server) || !was_called(server)) continue;
       Suspect suspect{.kind = CauseKind::kOldState, .parties = {server}, .is_reached = true, .lacks_evidence = true};
@@ -68,9 +71,9 @@ class LostPrograms {
         if (link.party != server || !is_source(link) || !has_subscription(link)) continue;
         suspect.peer = link.peer;
         suspect.to = link.to;
-        suspect.lacks_evidence = false;
+        suspect.lacks_evidence = scene_.are_peers(server, link.peer);  // a replica does ask for what it has missed
       }
-      found.emplace(reach, std::move(suspect));
+      found.emplace(std::pair(suspect.has_peer(), reach), std::move(suspect));
     }
     return found | std::views::values | std::ranges::to<std::vector>();
   }
@@ -90,11 +93,11 @@ class LostPrograms {
 
   // Returns whether a program on the path, other than its own kind, got replies from it before the fault.
   [[nodiscard]] bool was_called(const Party& server) const {
-    return std::ranges::any_of(scene_.links, [&](const LinkFacts& facts) {
-      const PartyLink& link = facts.link;
-      return !link.inbound && link.peer == server && !scene_.are_peers(link.party, server) &&
-             (facts.is_entry || (on_path_.contains(link.party) && facts.before.answered() > 0));
-    });
+    const auto is_entry = [&](const LinkFacts& facts) { return facts.is_entry && facts.link.peer == server; };
+    return std::ranges::any_of(scene_.links, is_entry) || std::ranges::any_of(links_, [&](const PartyLink& link) {
+             return !link.inbound && link.peer == server && link.party != server && on_path_.contains(link.party) &&
+                    !scene_.are_peers(link.party, server) && count_before(link, &ConnectionGroup::received) > 0;
+           });
   }
 
   [[nodiscard]] bool is_source(const PartyLink& link) const {
@@ -111,6 +114,17 @@ class LostPrograms {
   const std::vector<PartyLink> links_;
   const std::map<Party, PartyReach> on_path_;  // also through lost nodes
 };
+
+// A lag does not explain the loss of old writes. A store that was killed may have come back without them.
+void doubt_replication(const RecordedRun& recorded, Suspect& store) {
+  store.lacks_evidence = true;
+  const auto kills_it = [&](const RecordedStep& step) {
+    return step.effect == ProcessEffect::kKilled && step.nodes.contains(store.parties.front().node);
+  };
+  if (std::ranges::none_of(recorded.plan.steps, kills_it)) return;
+  store.kind = CauseKind::kOldState;
+  store.restarts = 1;
+}
 
 // If some have logged errors meanwhile, only those have noticed that a reply was missing.
 std::vector<Suspect> callers_across_fault(const FailureScene& scene, const LogClues& clues) {
@@ -166,6 +180,9 @@ std::vector<Suspect> suspects_of_writes(const RecordedRun& recorded, const Write
     case WriteFlaw::kLost:
     case WriteFlaw::kOutOfReach:
       suspects = lost.stores();
+      if (first < scene.start - kLagOfReplica) {
+        for (Suspect& store : suspects) doubt_replication(recorded, store);
+      }
       if (first < scene.stage.from + kTimeToMissConsumer) suspects.append_range(lost.consumers());
       break;
     case WriteFlaw::kDoubled:

@@ -59,6 +59,10 @@ TEST_F(ShopWithWrongWrite, ALostStoreGetsARemedyOnlyIfItHadAReplica) {
   EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("unreplicated-writes db?"));
   talks(replication, kBusy, {});
   EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("unreplicated-writes db"));
+
+  EXPECT_THAT(explain(WriteFlaw::kLost, -12), ElementsAre("unreplicated-writes db?")) << "no lag explains that";
+  run_.plan.steps.push_back({.nodes = {"a1"}});
+  EXPECT_THAT(explain(WriteFlaw::kLost, -12), ElementsAre("old-state db?"));
 }
 
 TEST_F(ShopWithWrongWrite, ADoubledWriteIsBlamedOnWhoCalledAcrossTheFault) {
@@ -70,6 +74,14 @@ TEST_F(ShopWithWrongWrite, AServerThatMissedNewsHasOldState) {
   uses_queue("a1", "app", {.established = 1, .received = 60});
   EXPECT_THAT(explain(WriteFlaw::kPartlyFound, 10), ElementsAre("old-state app"));
   EXPECT_THAT(explain(WriteFlaw::kPartlyFound, 100), IsEmpty()) << "it was back by then";
+}
+
+TEST_F(ShopWithWrongWrite, TheInnermostLostServerHasTheOldState) {
+  listens({"a1"}, "db", 5432);
+  ConnectionGroup queries = link("app", "a1", 5432);
+  queries.node = "a1";
+  talks(queries, kBusy, {});
+  EXPECT_THAT(explain(WriteFlaw::kPartlyFound, 10), ElementsAre("old-state db?", "old-state app?"));
 }
 
 }  // namespace
