@@ -27,7 +27,7 @@ namespace {
 
 // Healthy services have hanging sockets too. A suspect must be able to explain this share of the failures.
 constexpr double kLeastExplainedShare = 0.05;
-// A suspect that explains this share also explains the queues in front of it.
+// A suspect that explains this share also explains the queues in front of it, even if their load has grown.
 constexpr double kShareBehindQueue = 0.2;
 constexpr double kWeightOfLogSupport = 2;
 constexpr std::size_t kOtherLogsQuoted = 3;
@@ -85,7 +85,9 @@ std::vector<WeighedSuspect> merge_instances(std::vector<WeighedSuspect> all) {
 }
 
 // Returns whether an overloaded server only has a queue because it waits for another suspect, directly or not.
-bool is_queue_explained(const FailureScene& scene, const Party& server, std::span<const WeighedSuspect> all) {
+bool is_queue_explained(const FailureScene& scene, const Suspect& queue, std::span<const WeighedSuspect> all) {
+  const Party& server = queue.peer;
+  const double least_share = queue.lacks_evidence ? kLeastExplainedShare : kShareBehindQueue;
   std::vector<PartyLink> links;
   for (const LinkFacts& facts : scene.links) links.push_back({facts.link.party, facts.link.peer, facts.link.inbound});
   const auto behind = [&](const Party& front) {
@@ -96,7 +98,7 @@ bool is_queue_explained(const FailureScene& scene, const Party& server, std::spa
   const std::map<Party, PartyReach> needed = behind(server);
   return std::ranges::any_of(all, [&](const WeighedSuspect& other) {
     const Suspect& cause = other.suspect;
-    if (other.weight < kShareBehindQueue * scene.failure_rate) return false;
+    if (other.weight <= least_share * scene.failure_rate) return false;
     if (std::ranges::none_of(cause.parties, [&](const Party& party) { return needed.contains(party); })) return false;
     // Servers that call each other must not excuse each other.
     return cause.kind != CauseKind::kOverload || !behind(cause.peer).contains(server);
@@ -109,7 +111,7 @@ std::vector<Suspect> likeliest_suspects(const FailureScene& scene, std::span<con
   for (const auto& [suspect, weight, bonus] : ranked) {
     if (chosen.size() == kMaxSuspects || weight <= kLeastExplainedShare * scene.failure_rate) break;
     if (!suspect.is_reached) continue;
-    if (suspect.kind == CauseKind::kOverload && is_queue_explained(scene, suspect.peer, ranked)) continue;
+    if (suspect.kind == CauseKind::kOverload && is_queue_explained(scene, suspect, ranked)) continue;
     if (destinations.emplace(suspect.peer.node, suspect.to).second) chosen.push_back(suspect);
   }
   return chosen;
@@ -275,7 +277,7 @@ Diagnosis diagnose_damaged_program(const RecordedRun& recorded, const LastingDam
   return diagnosis;
 }
 
-// One replica stands for all, and a program that another diagnosis has named needs none.
+// One replica stands for all, and a program that is known to have failed requests needs no second diagnosis.
 void add_damaged_programs(const RecordedRun& recorded, std::vector<Diagnosis>& diagnoses) {
   std::set<std::string> nodes, explained;
   for (const Check& check : recorded.verdicts) {
@@ -283,7 +285,8 @@ void add_damaged_programs(const RecordedRun& recorded, std::vector<Diagnosis>& d
   }
   if (nodes.empty() || recorded.result.services.empty() || recorded.result.services.front().stages.empty()) return;
   for (const Diagnosis& other : diagnoses) {
-    if (other.has_cause()) explained.insert(without_numbers(other.suspects.front().parties.front().owner));
+    if (other.has_cause() && !other.is_about_writes)
+      explained.insert(without_numbers(other.suspects.front().parties.front().owner));
   }
   for (const LastingDamage& damage : find_lasting_damage(recorded)) {
     if (nodes.contains(damage.party.node) && explained.insert(without_numbers(damage.party.owner)).second)

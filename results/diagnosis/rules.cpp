@@ -20,6 +20,9 @@ constexpr double kLongQueue = 8, kQueueGrowth = 4;
 constexpr double kChecksAtOnce = 2;
 // A server has more load than before from this factor on.
 constexpr double kGrownLoad = 1.2;
+// A failure that lasts this long is not caused by what has ended in the first of this many parts of it.
+constexpr Nanos kLongFailure = std::chrono::seconds(20);
+constexpr int kPartsOfFailure = 4;
 // Requests a second on a link that hangs, if the baseline was too short to see one.
 constexpr double kRarestDemand = 0.01;
 
@@ -56,6 +59,8 @@ bool has_slowed_down(const LinkFacts& facts) {
          facts.now.established >= kQueueGrowth * std::max(facts.before.established, 1.0);
 }
 
+bool has_traffic(const LinkLoad& load) { return load.established + load.connecting + load.attempts + load.opened > 0; }
+
 class LinkRules {
  public:
   LinkRules(const FailureScene& scene, bool saw_demotion) : scene_(scene), saw_demotion_(saw_demotion) {
@@ -68,6 +73,8 @@ class LinkRules {
       }
       Clients& clients = clients_[facts.link.peer];
       clients.unanswered += std::max(0.0, facts.now.awaiting - facts.before.awaiting);
+      clients.were_busy |= facts.before.answered() >= kBusyReplies;
+      clients.are_there |= has_traffic(facts.now);
       clients.has_slowed |= has_slowed_down(facts);
       clients.pressure += pressure_of(facts);
       clients.growth += facts.now.offered() - kGrownLoad * facts.before.offered();
@@ -112,6 +119,19 @@ class LinkRules {
     return {suspect_of(facts, CauseKind::kNoReconnect, Symptom::kStopped), facts.before.delivered()};
   }
 
+  // The party still gets requests, but has left a server that no fault took away, as have its other clients. It may
+  // have given up on it, or no longer find it.
+  [[nodiscard]] WeighedSuspect deserted_peer(const LinkFacts& facts) const {
+    const PartyLink& link = facts.link;
+    if (facts.crossed_fault || facts.before.established < kMostlyOneSocket || !was_busy(facts)) return {};
+    if (!scene_.has_lost_its_server(facts) || !has_lost_its_clients(link.peer) || !scene_.queue_of(link).is_present)
+      return {};
+    if (has_lost_its_clients(link.party) || holds_up_clients(link.party) || blocked_.contains(link.party)) return {};
+    Suspect suspect = suspect_of(facts, CauseKind::kNoReconnect, Symptom::kStopped);
+    suspect.lacks_evidence = true;
+    return {suspect, kStrongDoubt * facts.before.answered()};
+  }
+
   // The party talks to a server that answers, but has lost its role.
   [[nodiscard]] WeighedSuspect demoted_peer(const LinkFacts& facts) const {
     if (facts.link.inbound || facts.now.answered() == 0 || leads_to_name_server(facts.link)) return {};
@@ -151,8 +171,14 @@ class LinkRules {
     double unanswered = 0;  // connections that await a reply, beyond those of the baseline
     double pressure = 0;
     bool has_slowed = false;
-    double growth = 0;  // positive if they send it more requests than in the baseline
+    bool were_busy = false, are_there = false;  // in the baseline, and now
+    double growth = 0;                          // positive if they send it more requests than in the baseline
   };
+
+  [[nodiscard]] bool has_lost_its_clients(const Party& server) const {
+    const auto clients = clients_.find(server);
+    return clients != clients_.end() && clients->second.were_busy && !clients->second.are_there;
+  }
 
   // Returns whether requests wait for the server, as they would if that waited for another.
   [[nodiscard]] bool holds_up_clients(const Party& server) const {
@@ -188,12 +214,27 @@ class LinkRules {
   }
 
   // Returns whether the party has other servers, and tries this one far less often than it used it. A balancer may have
-  // ejected those too.
+  // ejected those too, or have no requests for them.
   [[nodiscard]] bool only_checks_health(const LinkFacts& facts) const {
-    const bool is_balancer =
-        uses_siblings(facts, &LinkFacts::before) && facts.now.connecting < facts.before.connecting + kChecksAtOnce;
+    const bool has_no_requests = has_lost_its_clients(facts.link.party) && !scene_.siblings(facts).empty();
+    const bool is_balancer = (has_no_requests || uses_siblings(facts, &LinkFacts::before)) &&
+                             facts.now.connecting < facts.before.connecting + kChecksAtOnce;
     return !leads_to_name_server(facts.link) && (is_balancer || uses_siblings(facts, &LinkFacts::now)) &&
            std::max(facts.now.attempts, facts.now.opened) < kBackgroundShare * facts.before.offered();
+  }
+
+  // The attempts to reach a Service without endpoints are not among the groups of its link.
+  [[nodiscard]] bool has_given_up_early(const LinkFacts& facts) const {
+    const Nanos length = scene_.until - scene_.from;
+    if (length < kLongFailure || facts.via != nullptr) return false;
+    bool was_sampled = false;
+    for (const ConnectionGroup* const group : facts.link.groups) {
+      const MonoTime at = mono_from_ns(group->at_mono_ns);
+      if (at <= scene_.from + length / kPartsOfFailure || at > scene_.until) continue;
+      if (group->connecting + group->attempts > 0) return false;
+      was_sampled = true;
+    }
+    return was_sampled;
   }
 
   // TCP backs off, so a dead connection is nearly silent. Its weight is therefore what it carried in the baseline.
@@ -210,7 +251,7 @@ class LinkRules {
     double waits = 0, connects = 0;
     if (stuck >= kMostlyOneSocket)
       waits = std::max({kRarestDemand, unserved, kSlightDoubt * demand, stuck - facts.before.awaiting - 1});
-    if (keeps_connecting(facts)) {
+    if (keeps_connecting(facts) && !has_given_up_early(facts)) {
       const double tries =
           std::max({kRarestDemand, now.attempts, now.opened, now.connecting - facts.before.connecting - 1});
       connects = std::max(unserved, has_moved ? kSlightDoubt * tries : tries);
@@ -317,8 +358,9 @@ std::vector<WeighedSuspect> suspects_of_links(const FailureScene& scene, bool sa
   const LinkRules rules(scene, saw_demotion);
   std::vector<WeighedSuspect> suspects;
   for (const LinkFacts& facts : scene.links) {
-    for (const WeighedSuspect& found : {rules.lost_entry(facts), rules.lost_peer(facts), rules.abandoned_peer(facts),
-                                        rules.demoted_peer(facts), rules.overloaded_peer(facts)}) {
+    for (const WeighedSuspect& found :
+         {rules.lost_entry(facts), rules.lost_peer(facts), rules.abandoned_peer(facts), rules.deserted_peer(facts),
+          rules.demoted_peer(facts), rules.overloaded_peer(facts)}) {
       if (found.weight > 0) suspects.push_back(found);
     }
   }

@@ -168,5 +168,43 @@ TEST_F(RolesInShop, AQueueWithoutMoreLoadGetsNoRemedy) {
   EXPECT_THAT(first_text().remedy, HasSubstr("capacity"));
 }
 
+TEST_F(RolesInShop, AQueueWithoutMoreLoadIsASymptomOfALostClientsLock) {
+  listens({"c1"}, "db", 5432, 500);
+  talks(link("shop", "c1", 5432), kBusy, {.established = 100, .awaiting = 100});
+  ConnectionGroup of_lost_client = inbound("db", 5432);
+  of_lost_client.node = "c1";
+  talks(of_lost_client, {.established = 3, .sent = 10, .received = 10}, {.established = 3});
+  EXPECT_THAT(suspects(), ElementsAre("dead-connection db a1:5432"));
+  EXPECT_THAT(first_text().remedy, HasSubstr("lock"));
+}
+
+TEST_F(RolesInShop, ABalancerWithoutClientsOnlyChecksHealth) {
+  listens({"c1"}, "balancer", 6379);
+  talks(link("shop", "c1", 6379), kBusy, {});
+  ConnectionGroup to_primary = link("balancer", "a1", 6380), to_replica = link("balancer", "b1", 6380);
+  to_primary.node = to_replica.node = "c1";
+  talks(to_primary, kBusy, {.connecting = 1, .attempts = 1});
+  talks(to_replica, {.opened = 0.2}, {.opened = 0.2});
+  EXPECT_THAT(suspects(), ElementsAre("no-reconnect shop c1:6379"));
+  EXPECT_EQ(first_text().remedy, "") << "nothing shows why it has left";
+}
+
+TEST_F(RolesInShop, AttemptsThatEndEarlyDoNotExplainALongFailure) {
+  listens({"a1", "c1"}, "stock", 9000);
+  talks(link("shop", "a1", 9000), kBusy, kRetrying);
+  EXPECT_THAT(first_text().remedy, HasSubstr("health checks"));
+  for (ConnectionGroup& group : run_.connections.groups) {
+    if (group.port != 9000 || group.at_mono_ns <= at(0)) continue;
+    if (group.at_mono_ns == at(40))
+      group.at_mono_ns = at(35);
+    else
+      group.connecting = group.attempts = group.dropped = 0;
+  }
+  for (ConnectionSample& sample : run_.connections.samples) {
+    if (sample.at_mono_ns == at(40)) sample.at_mono_ns = at(35);
+  }
+  EXPECT_EQ(first_text().remedy, "");
+}
+
 }  // namespace
 }  // namespace zq
