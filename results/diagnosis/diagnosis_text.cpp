@@ -219,8 +219,8 @@ std::string finding_about_role(const Suspect& suspect) {
       if (suspect.restarts > 0)
         return fmt::format("{} had taken those writes well before the fault, and they were gone after its restart.",
                            subject);
-      return fmt::format("{} was away while those writes were made, and served again afterwards.{}", subject,
-                         suspect.has_peer() ? fmt::format(" It had been getting news from {}.", server) : "");
+      return fmt::format("{} was away when the first of those writes were made, and served again afterwards.{}",
+                         subject, suspect.has_peer() ? fmt::format(" It had been getting news from {}.", server) : "");
     default:
       return "";
   }

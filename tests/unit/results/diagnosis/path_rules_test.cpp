@@ -198,7 +198,7 @@ TEST_F(RolesInShop, AttemptsThatEndEarlyDoNotExplainALongFailure) {
     if (group.at_mono_ns == at(40))
       group.at_mono_ns = at(35);
     else
-      group.connecting = group.attempts = group.dropped = 0;
+      group.attempts = group.dropped = group.connecting = 0;
   }
   for (ConnectionSample& sample : run_.connections.samples) {
     if (sample.at_mono_ns == at(40)) sample.at_mono_ns = at(35);
