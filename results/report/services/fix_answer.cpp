@@ -77,9 +77,12 @@ SurvivalTable table_of_fix(const Survival& before, const Survival& after) {
 
 std::string describe_fix_file(const FixTrial& trial) {
   if (trial.file.empty()) return "";
-  const bool has_all = trial.outcome() == FixOutcome::kProven;
-  std::string text = fmt::format("{} in {}.", has_all ? "The change is" : "The other changes are", trial.file);
-  if (!trial.unset.empty()) text += fmt::format(" It has no secret, so set {} as well.", join_and(trial.unset));
+  std::string text = trial.outcome() == FixOutcome::kWouldHelp
+                         ? trial.file + " has only the other changes, so it is not enough by itself."
+                         : fmt::format("The change is in {}.", trial.file);
+  if (!trial.unset.empty())
+    text += fmt::format(" In place of each password or token, it has a variable for you to set: {}.",
+                        join_and(trial.unset));
   if (std::ranges::any_of(trial.changes, &FixChange::stands_in))
     text += " The library's own remedy was not tried, so repeat the command if you use that instead.";
   return to_plain_text(text);
@@ -106,9 +109,10 @@ std::vector<FixText> describe_fixes(const Survival& survival) {
   for (std::size_t i = 0; i < survival.fixes.size(); ++i) {
     const FixTrial& trial = survival.fixes[i];
     const Survival& after = survival.tried.at(i);
+    const bool needs_code = trial.outcome() == FixOutcome::kWouldHelp;
     texts.push_back({.outcome = trial.outcome(),
                      .word = word_of_fix(trial.outcome()),
-                     .headline = "with this change, " +
+                     .headline = (needs_code ? "with this change in your program, " : "with this change, ") +
                                  (trial.steps.empty() ? "no fault was tried: " + trial.ended : after.headline()),
                      .changes = describe_fix_changes(trial.changes),
                      .table = table_of_fix(survival, after),

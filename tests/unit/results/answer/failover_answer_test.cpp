@@ -79,7 +79,7 @@ TEST(FailoverAnswer, CallsAFixProvenOnlyIfAFileCanHaveItAndAllStepsHavePassed) {
   const auto text = [&] { return render_fix(describe_fixes(survival).at(0), kWholeLines, false); };
   EXPECT_THAT(text(), testing::AllOf(testing::StartsWith("PROVEN"), testing::HasSubstr("timeout=5 in DB of web")));
   survival.fixes[0].changes.push_back({FixWay::kOldPrimaryCloses, ""});
-  EXPECT_THAT(text(), testing::StartsWith("WOULD HELP"));
+  EXPECT_THAT(text(), testing::StartsWith("WOULD HELP  with this change in your program,"));
   survival.fixes[0].verdict = RunVerdict::kFailed;
   EXPECT_THAT(text(), testing::StartsWith("NOT ENOUGH"));
   survival.fixes[0] = {.ended = "web-1 has exited with code 1"};
