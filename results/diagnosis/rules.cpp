@@ -120,7 +120,7 @@ class LinkRules {
   }
 
   // The party still gets requests, but has left a server that no fault took away, as have its other clients. It may
-  // have given up on it, or no longer find it.
+  // have run out of retries, or no longer find it.
   [[nodiscard]] WeighedSuspect deserted_peer(const LinkFacts& facts) const {
     const PartyLink& link = facts.link;
     if (facts.crossed_fault || facts.before.established < kMostlyOneSocket || !was_busy(facts)) return {};
@@ -224,7 +224,7 @@ class LinkRules {
   }
 
   // The attempts to reach a Service without endpoints are not among the groups of its link.
-  [[nodiscard]] bool has_given_up_early(const LinkFacts& facts) const {
+  [[nodiscard]] bool has_stopped_trying_early(const LinkFacts& facts) const {
     const Nanos length = scene_.until - scene_.from;
     if (length < kLongFailure || facts.via != nullptr) return false;
     bool was_sampled = false;
@@ -251,7 +251,7 @@ class LinkRules {
     double waits = 0, connects = 0;
     if (stuck >= kMostlyOneSocket)
       waits = std::max({kRarestDemand, unserved, kSlightDoubt * demand, stuck - facts.before.awaiting - 1});
-    if (keeps_connecting(facts) && !has_given_up_early(facts)) {
+    if (keeps_connecting(facts) && !has_stopped_trying_early(facts)) {
       const double tries =
           std::max({kRarestDemand, now.attempts, now.opened, now.connecting - facts.before.connecting - 1});
       connects = std::max(unserved, has_moved ? kSlightDoubt * tries : tries);
