@@ -277,7 +277,8 @@ Diagnosis diagnose_damaged_program(const RecordedRun& recorded, const LastingDam
   return diagnosis;
 }
 
-// One replica stands for all, and a program that is known to have failed requests needs no second diagnosis.
+// One replica stands for all, and the cause of an outage needs no second diagnosis. That of wrong writes does, as its
+// first has only the logs from the time of the fault.
 void add_damaged_programs(const RecordedRun& recorded, std::vector<Diagnosis>& diagnoses) {
   std::set<std::string> nodes, explained;
   for (const Check& check : recorded.verdicts) {

@@ -20,9 +20,8 @@ constexpr double kLongQueue = 8, kQueueGrowth = 4;
 constexpr double kChecksAtOnce = 2;
 // A server has more load than before from this factor on.
 constexpr double kGrownLoad = 1.2;
-// A failure that lasts this long is not caused by what has ended in the first of this many parts of it.
+// Attempts that end in the first quarter of a failure do not explain it. A shorter one has too few samples to tell.
 constexpr Nanos kLongFailure = std::chrono::seconds(20);
-constexpr int kPartsOfFailure = 4;
 // Requests a second on a link that hangs, if the baseline was too short to see one.
 constexpr double kRarestDemand = 0.01;
 
@@ -120,7 +119,7 @@ class LinkRules {
   }
 
   // The party still gets requests, but has left a server that no fault took away, as have its other clients. It may
-  // have run out of retries, or no longer find it.
+  // have run out of retries, or have lost its address.
   [[nodiscard]] WeighedSuspect deserted_peer(const LinkFacts& facts) const {
     const PartyLink& link = facts.link;
     if (facts.crossed_fault || facts.before.established < kMostlyOneSocket || !was_busy(facts)) return {};
@@ -230,7 +229,7 @@ class LinkRules {
     bool was_sampled = false;
     for (const ConnectionGroup* const group : facts.link.groups) {
       const MonoTime at = mono_from_ns(group->at_mono_ns);
-      if (at <= scene_.from + length / kPartsOfFailure || at > scene_.until) continue;
+      if (at <= scene_.from + length / 4 || at > scene_.until) continue;
       if (group->connecting + group->attempts > 0) return false;
       was_sampled = true;
     }

@@ -118,8 +118,10 @@ class LostPrograms {
 // A lag does not explain the loss of old writes. A store that was killed may have come back without them.
 void doubt_replication(const RecordedRun& recorded, Suspect& store) {
   store.lacks_evidence = true;
+  const Party& server = store.parties.front();
   const auto kills_it = [&](const RecordedStep& step) {
-    return step.effect == ProcessEffect::kKilled && step.nodes.contains(store.parties.front().node);
+    return step.effect == ProcessEffect::kKilled && step.nodes.contains(server.node) &&
+           (step.system.empty() || step.system == server.owner);
   };
   if (std::ranges::none_of(recorded.plan.steps, kills_it)) return;
   store.kind = CauseKind::kOldState;

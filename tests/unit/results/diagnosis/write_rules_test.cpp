@@ -58,9 +58,14 @@ TEST_F(ShopWithWrongWrite, ALostStoreGetsARemedyOnlyIfItHadAReplica) {
   talks(queries, kBusy, {});
   EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("unreplicated-writes db?"));
   talks(replication, kBusy, {});
+  ConnectionGroup to_itself = link("db", "a1", 5432);
+  to_itself.node = "a1";
+  talks(to_itself, kBusy, {});
   EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("unreplicated-writes db"));
 
   EXPECT_THAT(explain(WriteFlaw::kLost, -12), ElementsAre("unreplicated-writes db?")) << "no lag explains that";
+  run_.plan.steps.push_back({.nodes = {"a1"}, .system = "app"});
+  EXPECT_THAT(explain(WriteFlaw::kLost, -12), ElementsAre("unreplicated-writes db?")) << "only its neighbour restarted";
   run_.plan.steps.push_back({.nodes = {"a1"}});
   EXPECT_THAT(explain(WriteFlaw::kLost, -12), ElementsAre("old-state db?"));
 }
