@@ -13,9 +13,11 @@
 #include "results/diagnosis/library_rules.h"
 #include "results/diagnosis/log_clues.h"
 #include "results/diagnosis/path_rules.h"
+#include "results/diagnosis/roles_of_servers.h"
 #include "results/diagnosis/rules.h"
 #include "results/diagnosis/shortage.h"
 #include "results/diagnosis/story.h"
+#include "results/diagnosis/survivor_rules.h"
 #include "results/diagnosis/write_rules.h"
 #include "results/records/replicas.h"
 #include "results/store/recorded_run.h"
@@ -88,20 +90,13 @@ std::vector<WeighedSuspect> merge_instances(std::vector<WeighedSuspect> all) {
 bool is_queue_explained(const FailureScene& scene, const Suspect& queue, std::span<const WeighedSuspect> all) {
   const Party& server = queue.peer;
   const double least_share = queue.lacks_evidence ? kLeastExplainedShare : kShareBehindQueue;
-  std::vector<PartyLink> links;
-  for (const LinkFacts& facts : scene.links) links.push_back({facts.link.party, facts.link.peer, facts.link.inbound});
-  const auto behind = [&](const Party& front) {
-    std::map<Party, PartyReach> parties = reached_parties(links, {front});
-    std::erase_if(parties, [](const auto& entry) { return entry.second.guesses > 0; });
-    return parties;
-  };
-  const std::map<Party, PartyReach> needed = behind(server);
+  const std::map<Party, PartyReach> needed = parties_behind(scene, server);
   return std::ranges::any_of(all, [&](const WeighedSuspect& other) {
     const Suspect& cause = other.suspect;
     if (other.weight <= least_share * scene.failure_rate) return false;
     if (std::ranges::none_of(cause.parties, [&](const Party& party) { return needed.contains(party); })) return false;
     // Servers that call each other must not excuse each other.
-    return cause.kind != CauseKind::kOverload || !behind(cause.peer).contains(server);
+    return cause.kind != CauseKind::kOverload || !parties_behind(scene, cause.peer).contains(server);
   });
 }
 
@@ -197,6 +192,7 @@ Diagnosis diagnose_scene(const RecordedRun& recorded, const FailureScene& scene)
   diagnosis.suspects = with_ejected_servers(scene, std::move(diagnosis.suspects));
   diagnosis.suspects = with_instance_suspects(scene, recorded, std::move(diagnosis.suspects));
   diagnosis.suspects = with_failover_suspects(scene, recorded, std::move(diagnosis.suspects));
+  diagnosis.suspects = with_failing_survivors(scene, clues, failures, std::move(diagnosis.suspects));
   if (diagnosis.suspects.empty() && !ranked.empty() && ranked.front().weight > 0)
     diagnosis.suspects.emplace_back(ranked.front().suspect).is_weak = true;
   complete_diagnosis(recorded, scene, clues, diagnosis);
@@ -286,7 +282,7 @@ void add_damaged_programs(const RecordedRun& recorded, std::vector<Diagnosis>& d
   }
   if (nodes.empty() || recorded.result.services.empty() || recorded.result.services.front().stages.empty()) return;
   for (const Diagnosis& other : diagnoses) {
-    if (other.has_cause() && !other.is_about_writes)
+    if (other.has_cause() && !other.is_about_writes && other.suspects.front().kind != CauseKind::kOwnErrors)
       explained.insert(without_numbers(other.suspects.front().parties.front().owner));
   }
   for (const LastingDamage& damage : find_lasting_damage(recorded)) {

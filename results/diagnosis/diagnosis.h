@@ -33,11 +33,16 @@ enum class CauseKind {
   kEjectedServers,
   kLostQuorum,
   kNotRejoined,
+  kNotPromoted,
+  kNoTakeover,
+  kOwnErrors,
   // These explain wrong writes.
   kLostWork,
   kUnreplicatedWrites,
   kRepeatedRequest,
   kOldState,
+  kUnconfirmedWrites,
+  kMissedMessages,
   // These are about the instances of a workload, and have no peer.
   kLostPods,
   kFailingPods,
@@ -51,6 +56,16 @@ enum class Symptom {
   kConnects,  // sent SYNs or datagrams in vain
   kStopped,   // had no traffic to the peer, or to a replacement
   kUses,      // went on sending requests
+  kLogs,      // kept logging new errors
+};
+
+// What the fault took from a program that goes on without waiting for it.
+struct Loss {
+  enum class Role { kPeer, kServer, kClient, kItself };
+
+  Role role = Role::kPeer;  // of `lost`; with kItself, the program was lost and is back
+  Party of = {}, lost = {};
+  std::uint32_t connections = 0;  // that a lost client still has
 };
 
 // A new log pattern, with the number of its lines while the service failed.
@@ -95,6 +110,8 @@ struct Suspect {
   bool is_party_impaired = false;              // the fault slows the parties' zone, and not that of the peer
   Party balancer = {};                         // for kEjectedServers: it no longer uses the parties
   std::vector<std::string> lost_members = {};  // for kLostQuorum: the nodes; the parties are the other members
+  std::optional<Loss> loss = {};               // of the parties, or of a server behind them
+  bool is_peer_consumer = false;               // the lost client was no replica, but got work from the parties
   std::optional<FixNeed> need = {};            // of the first party, if its client could be set up better
 
   // What a scheduler adds.

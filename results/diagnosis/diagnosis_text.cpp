@@ -95,6 +95,7 @@ std::string suspect_behaviour(const Suspect& suspect) {
       if (suspect.server && suspect.alternatives.empty()) return "had been using " + server;
       return fmt::format("stopped using {} and turned to no other server", server);
     case Symptom::kUses:
+    case Symptom::kLogs:
       break;
   }
   return "kept using " + server;
@@ -113,6 +114,8 @@ std::string suspect_contrast(const Suspect& suspect) {
       return fmt::format("; all {} ready {}s of {} were lost", suspect.lost_replicas, unit, workload);
   }
   if (suspect.kind == CauseKind::kSingleZone) return "; no such server was seen on the remaining nodes";
+  if (suspect.kind == CauseKind::kNotPromoted)
+    return fmt::format("; nothing promoted a replica, and {} still followed it", some_node_names(suspect.alternatives));
   if (const std::optional<NewLeader>& leader = suspect.new_leader)
     return fmt::format(", although {} became the leader after {}", leader->node, rounded(leader->after));
   if (suspect.alternatives.empty()) return "";
@@ -188,6 +191,41 @@ std::string finding_of_state(const Suspect& suspect, const InstanceEvent& state)
                      state.message);
 }
 
+std::string party_words(const Party& party) { return fmt::format("{} on {}", party.owner, party.node); }
+
+// Returns a sentence after a space, or nothing.
+std::string loss_words(const Suspect& suspect) {
+  if (!suspect.loss) return "";
+  const Loss& loss = *suspect.loss;
+  const std::string who = contains(suspect.parties, loss.of) ? "It" : "Its server " + party_words(loss.of);
+  switch (loss.role) {
+    case Loss::Role::kPeer:
+      return fmt::format(" {} had lost its peer {}.", who, party_words(loss.lost));
+    case Loss::Role::kServer:
+      return fmt::format(" {} had been using {} before the fault.", who, party_words(loss.lost));
+    case Loss::Role::kClient:
+      if (loss.connections == 0) return "";
+      return fmt::format(" {} still had {} of the lost {}.", party_words(loss.of),
+                         plural(loss.connections, "connection"), party_words(loss.lost));
+    case Loss::Role::kItself:
+      break;
+  }
+  return " It had been lost, and was back.";
+}
+
+std::string finding_of_takeover(const Suspect& suspect) {
+  const std::string subject = suspect_subject(suspect), server = suspect_destination(suspect);
+  const std::string lost = party_words(suspect.loss->lost);
+  if (suspect.kind == CauseKind::kSingleZone)
+    return fmt::format("{} was taking work from {} when it was lost, and no other instance was seen.", subject, server);
+  if (suspect.symptom == Symptom::kUses) {
+    return fmt::format("{} kept asking {}, far more often than before, as for a lock that the lost {} still holds.{}",
+                       subject, server, lost, loss_words(suspect));
+  }
+  return fmt::format("The lost {} had done most of the work with {}, and {} did not take it over.{}", lost, server,
+                     subject, loss_words(suspect));
+}
+
 // Returns nothing for the kinds that are about one link alone.
 std::string finding_about_role(const Suspect& suspect) {
   const std::string subject = suspect_subject(suspect), server = suspect_destination(suspect);
@@ -206,6 +244,16 @@ std::string finding_about_role(const Suspect& suspect) {
                          some_node_names(suspect.lost_members));
     case CauseKind::kNotRejoined:
       return subject + " runs, but has not taken up its work again.";
+    case CauseKind::kSingleZone:
+    case CauseKind::kNoTakeover:
+      return suspect.loss ? finding_of_takeover(suspect) : "";
+    case CauseKind::kOwnErrors:
+      return fmt::format("{} {} errors, which no wait for a lost server explains.{}", subject,
+                         suspect.symptom == Symptom::kLogs ? "kept logging new" : "answered with", loss_words(suspect));
+    case CauseKind::kUnconfirmedWrites:
+      return fmt::format("{} went on accepting writes after the fault had cut it off from {}.", subject, server);
+    case CauseKind::kMissedMessages:
+      return fmt::format("{} had been getting messages from {}, and the fault cut it off from them.", subject, server);
     case CauseKind::kLostWork:
       return fmt::format("{} was taking work from {} when it was lost.", subject, server);
     case CauseKind::kUnreplicatedWrites:

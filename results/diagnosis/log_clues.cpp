@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <ranges>
 #include <tuple>
 
 #include "agent/base/text.h"
@@ -126,8 +127,11 @@ LogClues::LogClues(std::span<const LogPattern> patterns, const FailureScene& sce
     if (clue.count > 0) clues_.push_back(clue);
   }
   std::ranges::stable_sort(clues_, std::greater{}, [](const Clue& clue) {
-    return std::tuple(clue.is_error && clue.is_repeated(), clue.is_on_path, clue.is_error, clue.age, clue.count);
+    // The reader knows what was lost, so a line that only says so comes after one that tells what followed.
+    return std::tuple(clue.is_error && clue.is_repeated(), clue.is_on_path, clue.is_error, !clue.names_lost_server,
+                      clue.age, clue.count);
   });
+  for (const auto& [position, clue] : std::views::enumerate(clues_)) by_node_.emplace(clue.pattern->node, position);
 }
 
 bool LogClues::has_demotion() const {
@@ -147,6 +151,16 @@ bool LogClues::has_error(const Party& party) const {
   });
 }
 
+std::uint64_t LogClues::own_errors(const Party& party) const {
+  std::uint64_t lines = 0;
+  for (auto [entry, end] = by_node_.equal_range(party.node); entry != end; ++entry) {
+    const Clue& clue = clues_[entry->second];
+    if (clue.is_error && clue.is_repeated() && !clue.names_lost_server && is_log_of_party(*clue.pattern, party))
+      lines += clue.count;
+  }
+  return lines;
+}
+
 // Every program of a lost node logs the servers that it could not reach, so those lines support nothing.
 bool LogClues::supports(const Suspect& suspect) const {
   return std::ranges::any_of(clues_, [&](const Clue& clue) {
@@ -162,10 +176,13 @@ std::optional<QuotedLog> LogClues::quote_for(const Suspect& suspect) const {
         pattern.node == suspect.parties.front().node && pattern.owner.empty() && pattern.subject == service_;
     const bool is_of_quorum = suspect.kind == CauseKind::kLostQuorum && tells_of_lost_quorum(pattern.example) &&
                               std::ranges::contains(suspect.parties, pattern.node, &Party::node);
+    const bool is_of_loss = is_its_error && clue.is_repeated() && clue.names_lost_server;
+    // Whoever waits for a lock or a role says so in any words.
+    const bool is_of_waiting =
+        suspect.kind == CauseKind::kNoTakeover && clue.is_repeated() && is_log_of_suspect(pattern, suspect);
     return std::tuple(weight_of_last_words(pattern, suspect), is_of_quorum,
-                      clue.is_repeated() && clue.is_about(suspect),
-                      is_its_error && clue.is_repeated() && clue.names_lost_server, is_its_error,
-                      may_be_its && clue.is_error && clue.is_repeated());
+                      clue.is_repeated() && clue.is_about(suspect), is_of_loss && suspect.kind != CauseKind::kOwnErrors,
+                      is_its_error, is_of_waiting, may_be_its && clue.is_error && clue.is_repeated());
   };
   const auto best = std::ranges::max_element(clues_, {}, relevance);
   if (best == clues_.end() || relevance(*best) == decltype(relevance(*best))()) return std::nullopt;

@@ -19,6 +19,9 @@ class LogClues {
   [[nodiscard]] bool has_lost_quorum(std::span<const Party> parties) const;
   // Returns whether the party has logged an error in the stage.
   [[nodiscard]] bool has_error(const Party& party) const;
+  // Returns how many lines of repeated errors the party wrote while the service failed. That it cannot reach a lost
+  // server does not count, as any neighbour of one logs that.
+  [[nodiscard]] std::uint64_t own_errors(const Party& party) const;
   // Returns whether the suspect's own log repeatedly supports it: it names the destination, or the demotion.
   [[nodiscard]] bool supports(const Suspect& suspect) const;
   // Returns the pattern that says most about the suspect.
@@ -43,8 +46,9 @@ class LogClues {
   };
 
   std::string service_;
-  MonoTime established_;     // by then, whatever causes the failure has happened
-  std::vector<Clue> clues_;  // the most telling first
+  std::multimap<std::string, std::size_t> by_node_;  // positions in `clues_`
+  MonoTime established_;                             // by then, whatever causes the failure has happened
+  std::vector<Clue> clues_;                          // the most telling first
 };
 
 }  // namespace zq

@@ -81,27 +81,23 @@ std::optional<Suspect> find_lost_quorum(const FailureScene& scene, const LogClue
 }
 
 // Returns the links to the surviving servers of a balancer that passes hardly any of the failed requests on, and waits
-// for nothing. A balancer calls several servers on one port, and nothing else.
+// for nothing.
 std::vector<const LinkFacts*> links_to_ejected(const FailureScene& scene, const Party& balancer) {
   std::vector<const LinkFacts*> ejected;
-  std::set<std::uint16_t> ports;
+  if (!is_balancer(scene, balancer)) return {};
   double passed_on = 0;
-  std::size_t servers = 0;
   for (const LinkFacts& facts : links_of_party(scene, balancer)) {
     if (facts.link.inbound || facts.link.to.kind != SocketKind::kTcp || facts.before.offered() < kBusyReplies) continue;
     const LinkLoad& now = facts.now;
     if (!facts.is_counted ||
         now.stalled + now.awaiting + now.connecting >= kSocketsOfWaitingRequests + facts.before.awaiting)
       return {};
-    ports.insert(facts.link.to.port);
-    ++servers;
     if (facts.crosses_fault) continue;
     if (now.offered() >= kShareOfRequests * facts.before.offered() || facts.link.peer.is_pod()) return {};
     passed_on += now.offered();
     ejected.push_back(&facts);
   }
-  const bool is_ejection = ports.size() == 1 && servers > 1 && passed_on < kShareOfRequests * scene.failure_rate;
-  return is_ejection ? ejected : std::vector<const LinkFacts*>();
+  return passed_on < kShareOfRequests * scene.failure_rate ? ejected : std::vector<const LinkFacts*>();
 }
 
 // Returns the busiest link across the fault on which a server still waits or calls, or null.

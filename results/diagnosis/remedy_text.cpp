@@ -17,7 +17,7 @@ std::string_view usual_remedy_of_kind(CauseKind kind) {
     case CauseKind::kLostAddress:
       return "health checks, or more addresses";
     case CauseKind::kSingleZone:
-      return "an instance in another zone";
+      return "an instance in another zone, or a short timeout if requests can do without it";
     case CauseKind::kLostNameServer:
       return "name servers in several zones, and the program keeping the last answer";
     case CauseKind::kDemotedLeader:
@@ -26,7 +26,16 @@ std::string_view usual_remedy_of_kind(CauseKind kind) {
       return "fewer retries, or more capacity";
     case CauseKind::kStaleEndpoint:
     case CauseKind::kNotRejoined:
+    case CauseKind::kOwnErrors:
       break;
+    case CauseKind::kNotPromoted:
+      return "an automatic promotion of a replica, which the clients follow";
+    case CauseKind::kNoTakeover:
+      return "a lock, lease or session that expires within seconds when its holder is gone";
+    case CauseKind::kUnconfirmedWrites:
+      return "answering only once the server has confirmed the write";
+    case CauseKind::kMissedMessages:
+      return "heartbeats, and a subscription that keeps messages or a reload after each reconnect";
     case CauseKind::kNoReconnect:
       return "retries without a limit, or an exit and a restart";
     case CauseKind::kImpairedServer:
@@ -70,6 +79,9 @@ std::string_view usual_remedy_of(const Suspect& suspect) {
   if (suspect.is_party_impaired) return "a balancer that leaves the impaired zone";
   if (suspect.is_between_peers && suspect.kind == CauseKind::kImpairedServer)
     return "evicting such a member, or replication that waits for any of several replicas";
+  if (suspect.loss && suspect.kind == CauseKind::kSingleZone) return "an instance in another zone";
+  if (suspect.is_peer_consumer)
+    return "heartbeats or a short TCP timeout at the server, so that it drops a lost client";
   // No timeout helps a server that sends to its client and needs the acknowledgement.
   if (suspect.inbound && suspect.symptom == Symptom::kWaits)
     return "replication that waits for any of several replicas";

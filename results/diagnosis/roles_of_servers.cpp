@@ -11,6 +11,10 @@ bool have_same_family(const Party& party, const Party& other) {
   return party.is_of_user() && without_numbers(party.owner) == without_numbers(other.owner);
 }
 
+bool is_busy_call(const LinkFacts& facts) {
+  return !facts.link.inbound && facts.link.to.kind == SocketKind::kTcp && facts.before.offered() >= kBusyReplies;
+}
+
 // The ports that a server calls say what it needs for its work. Those of a lost one show only at its servers.
 std::set<std::uint16_t> ports_called_by(const FailureScene& scene, const Party& party) {
   std::set<std::uint16_t> ports;
@@ -34,6 +38,67 @@ bool does_other_work(const FailureScene& scene, const LinkFacts& facts, const Pa
 }
 
 }  // namespace
+
+bool are_of_one_program(const FailureScene& scene, const Party& party, const Party& other) {
+  const InstanceRecord *const one = scene.index.find(party), *const another = scene.index.find(other);
+  return have_same_family(party, other) || (one != nullptr && another != nullptr && one->is_replica_of(*another));
+}
+
+std::vector<Party> surviving_instances_like(const FailureScene& scene, const Party& party) {
+  std::set<Party> found;
+  for (const LinkFacts& facts : scene.links) {
+    if (are_of_one_program(scene, facts.link.party, party)) found.insert(facts.link.party);
+  }
+  return {found.begin(), found.end()};
+}
+
+bool is_balancer(const FailureScene& scene, const Party& party) {
+  std::multiset<std::uint16_t> ports;
+  for (const LinkFacts& facts : links_of_party(scene, party)) {
+    if (is_busy_call(facts)) ports.insert(facts.link.to.port);
+  }
+  return ports.size() > 1 && ports.count(*ports.begin()) == ports.size();
+}
+
+bool gets_requests(const FailureScene& scene, const Party& party) {
+  return std::ranges::any_of(scene.links, [&](const LinkFacts& facts) {
+    return !facts.link.inbound && facts.link.peer == party && (facts.is_entry || facts.now.answered() >= kBusyReplies);
+  });
+}
+
+bool was_called_by_survivor(const FailureScene& scene, const Party& party) {
+  return std::ranges::any_of(scene.links, [&](const LinkFacts& facts) {
+    return facts.link.peer == party && (facts.is_entry || is_busy_call(facts)) &&
+           !are_of_one_program(scene, facts.link.party, party);
+  });
+}
+
+bool has_only_followers(const FailureScene& scene, const LinkFacts& facts) {
+  const PartyLink& link = facts.link;
+  const auto on_port = scene.servers.find({link.to.kind, link.to.port});
+  if (link.inbound || on_port == scene.servers.end()) return false;
+  bool has_follower = false;
+  for (const auto& [server, queue] : on_port->second) {
+    if (scene.stage.lost.contains(server.node) || !scene.are_peers(server, link.peer)) continue;
+    bool follows = false;
+    for (const LinkFacts& own : links_of_party(scene, server)) {
+      if (own.link.to.port != link.to.port || own.link.peer == server) continue;
+      if (own.link.inbound ? own.link.peer == link.peer : own.link.peer != link.peer) return false;
+      follows |= !own.link.inbound && own.now.established + own.now.connecting + own.now.attempts > 0;
+    }
+    if (!follows) return false;
+    has_follower = true;
+  }
+  return has_follower;
+}
+
+std::map<Party, PartyReach> parties_behind(const FailureScene& scene, const Party& party) {
+  std::vector<PartyLink> links;
+  for (const LinkFacts& facts : scene.links) links.push_back({facts.link.party, facts.link.peer, facts.link.inbound});
+  std::map<Party, PartyReach> parties = reached_parties(links, {party});
+  std::erase_if(parties, [](const auto& entry) { return entry.second.guesses > 0; });
+  return parties;
+}
 
 bool are_members_of_one_store(const FailureScene& scene, const Party& party, const Party& other) {
   return have_same_family(party, other) && scene.are_peers(party, other);

@@ -1,7 +1,6 @@
 #include "results/diagnosis/rules.h"
 
 #include <algorithm>
-#include <cmath>
 
 #include "agent/base/list.h"
 #include "agent/base/scope.h"
@@ -28,8 +27,6 @@ constexpr double kRarestDemand = 0.01;
 bool has_grown_long(const ServerQueue& queue) {
   return (queue.was_full || queue.now >= kLongQueue) && queue.now >= kQueueGrowth * queue.before;
 }
-
-std::uint32_t whole_sockets(double mean) { return static_cast<std::uint32_t>(std::lround(mean)); }
 
 // Estimates the requests a second that needed a link. Data that flows one way is mostly metrics, logs or replication.
 double demand_on_link(const LinkLoad& load) {
@@ -301,15 +298,19 @@ class LinkRules {
     } else if (facts.crosses_fault && !suspect.inbound && !suspect.peer.node.empty() && suspect.alternatives.empty() &&
                !suspect.is_between_peers) {
       suspect.kind = CauseKind::kSingleZone;
+    } else if (facts.crosses_fault && !is_impaired && !suspect.is_between_peers && has_only_followers(scene_, facts)) {
+      suspect.kind = CauseKind::kNotPromoted;
     } else if (is_impaired && !suspect.inbound) {
       suspect.kind = CauseKind::kImpairedServer;
     } else if (facts.via != nullptr && symptom == Symptom::kConnects) {
       suspect.kind = CauseKind::kStaleEndpoint;
     }
+    suspect.is_peer_consumer = suspect.inbound && symptom == Symptom::kWaits && facts.link.peer.is_of_user() &&
+                               !scene_.are_peers(facts.link.party, facts.link.peer);
     // Nothing shows why a Service kept its endpoint, or why a program fell silent.
     suspect.lacks_evidence = suspect.kind == CauseKind::kStaleEndpoint ||
                              (suspect.kind == CauseKind::kLostAddress && symptom == Symptom::kStopped) ||
-                             (suspect.inbound && !holds_up_clients(facts.link.party));
+                             (suspect.inbound && !suspect.is_peer_consumer && !holds_up_clients(facts.link.party));
     return suspect;
   }
 

@@ -1,6 +1,7 @@
 #include "results/diagnosis/write_rules.h"
 
 #include <algorithm>
+#include <functional>
 #include <ranges>
 
 #include "agent/base/list.h"
@@ -56,6 +57,17 @@ class LostPrograms {
                          .peer = link.peer,
                          .to = link.to,
                          .is_reached = true});
+    }
+    return found;
+  }
+
+  // Returns the lost servers that passed requests on. They may have answered first, and written later.
+  [[nodiscard]] std::vector<Suspect> passing_servers() const {
+    std::vector<Suspect> found;
+    for (const Party& server : on_path_ | std::views::keys) {
+      if (is_lost(server) && was_called(server))
+        found.push_back(
+            {.kind = CauseKind::kUnreplicatedWrites, .parties = {server}, .is_reached = true, .lacks_evidence = true});
     }
     return found;
   }
@@ -128,6 +140,51 @@ void doubt_replication(const RecordedRun& recorded, Suspect& store) {
   store.restarts = 1;
 }
 
+// Returns the survivors on the path that the fault cut off from a busy server: with `subscribers` those that it sent
+// messages, and otherwise those that called it. A balancer only passes on what its other servers confirm.
+std::vector<Suspect> survivors_cut_off(const FailureScene& scene, bool subscribers) {
+  std::vector<Suspect> found;
+  for (const LinkFacts& facts : scene.links) {
+    const PartyLink& link = facts.link;
+    const bool is_subscription = facts.before.received >= kNewsForEachCall * facts.before.sent;
+    const bool is_consumer = is_subscription || !gets_requests(scene, link.party);
+    if (link.inbound || !facts.crosses_fault || !link.party.is_of_user() || is_consumer != subscribers ||
+        std::max(facts.before.sent, facts.before.received) < kBusyReplies || !scene.reached.contains(link.party) ||
+        scene.are_peers(link.party, link.peer) || is_balancer(scene, link.party))
+      continue;
+    const auto same = std::ranges::find(found, link.to, &Suspect::to);
+    if (same != found.end()) {
+      if (are_of_one_program(scene, same->parties.front(), link.party)) same->parties.push_back(link.party);
+      continue;
+    }
+    found.push_back({.kind = subscribers ? CauseKind::kMissedMessages : CauseKind::kUnconfirmedWrites,
+                     .parties = {link.party},
+                     .program = facts.program,
+                     .peer = link.peer,
+                     .to = link.to,
+                     .crosses_fault = true,
+                     .is_reached = true,
+                     // A program that has turned to another server may have had its confirmations from there.
+                     .lacks_evidence = !subscribers && !scene.has_lost_its_server(facts)});
+  }
+  return found;
+}
+
+// No lost server can have confirmed these writes.
+std::vector<Suspect> suspects_of_survivors_writes(const FailureScene& scene, const LostPrograms& lost) {
+  std::vector<Suspect> suspects = survivors_cut_off(scene, false);
+  const auto doubtful = std::ranges::stable_partition(suspects, std::logical_not(), &Suspect::lacks_evidence);
+  suspects.insert_range(doubtful.begin(), survivors_cut_off(scene, true));
+  // Its broker may not have noticed the loss, and have gone on handing it jobs.
+  for (Suspect& consumer : lost.consumers()) {
+    const auto gets_jobs = [&](const LinkFacts& facts) {
+      return facts.link.peer == consumer.parties.front() && facts.now.stalled >= kMostlyOneSocket;
+    };
+    if (std::ranges::any_of(links_of_party(scene, consumer.peer), gets_jobs)) suspects.push_back(std::move(consumer));
+  }
+  return suspects;
+}
+
 // If some have logged errors meanwhile, only those have noticed that a reply was missing.
 std::vector<Suspect> callers_across_fault(const FailureScene& scene, const LogClues& clues) {
   std::multimap<std::pair<bool, PartyReach>, Suspect> found;
@@ -157,10 +214,12 @@ WriteScene WriteScene::of(const RecordedRun& recorded, const ServiceResult& resu
   for (const WrongWrite& write : result.writes.wrong) {
     if (write.flaw == flaw) wrong.emplace(write.unique, write.step);
   }
+  std::vector<const ServiceWrite*> writes;
   std::set<MonoTime> times;
   for (const ServiceWrite& write : recorded.service_writes) {
-    if (write.service == result.service.name && wrong.contains({write.unique, write.step}))
-      times.insert(mono_from_ns(write.until_mono_ns));
+    if (write.service != result.service.name || !wrong.contains({write.unique, write.step})) continue;
+    writes.push_back(&write);
+    times.insert(mono_from_ns(write.until_mono_ns));
   }
   StageResult judged = result.stages.front();
   if (times.empty()) times.insert(judged.stage.from);
@@ -170,7 +229,13 @@ WriteScene WriteScene::of(const RecordedRun& recorded, const ServiceResult& resu
   // The whole stage counts, as no request need have failed.
   judged.miss = ObjectiveMiss::kNoRecovery;
   judged.missed_at = judged.stage.from;
-  return {flaw, std::move(times), FailureScene::of(recorded, result.service, judged)};
+  const auto is_of_survivor = [&](const ServiceWrite* write) {
+    const MonoTime sent = mono_from_ns(write->from_mono_ns);
+    return judged.stage.has_fault && sent > judged.stage.from && sent < judged.stage.until &&
+           !judged.stage.lost.contains(write->node);
+  };
+  return {flaw, std::move(times), 2 * std::ranges::count_if(writes, is_of_survivor) > std::ssize(writes),
+          FailureScene::of(recorded, result.service, judged)};
 }
 
 std::vector<Suspect> suspects_of_writes(const RecordedRun& recorded, const WriteScene& writes, const LogClues& clues) {
@@ -181,11 +246,15 @@ std::vector<Suspect> suspects_of_writes(const RecordedRun& recorded, const Write
   switch (writes.flaw) {
     case WriteFlaw::kLost:
     case WriteFlaw::kOutOfReach:
+      if (writes.are_of_survivors && !scene.is_impaired) suspects = suspects_of_survivors_writes(scene, lost);
+      if (!suspects.empty()) break;
       suspects = lost.stores();
       if (first < scene.start - kLagOfReplica) {
         for (Suspect& store : suspects) doubt_replication(recorded, store);
       }
-      if (first < scene.stage.from + kTimeToMissConsumer) suspects.append_range(lost.consumers());
+      if (first >= scene.stage.from + kTimeToMissConsumer) break;
+      suspects.append_range(lost.consumers());
+      if (suspects.empty()) suspects = lost.passing_servers();
       break;
     case WriteFlaw::kDoubled:
     case WriteFlaw::kUnwanted:
@@ -195,7 +264,9 @@ std::vector<Suspect> suspects_of_writes(const RecordedRun& recorded, const Write
       for (Suspect& suspect : suspects) suspect.lacks_evidence = suspect.kind == CauseKind::kLostWork;
       break;
     case WriteFlaw::kPartlyFound:
-      if (last > scene.stage.from && first < scene.stage.until) suspects = lost.returned_servers();
+      if (last <= scene.stage.from || first >= scene.stage.until) break;
+      suspects = survivors_cut_off(scene, true);
+      suspects.append_range(lost.returned_servers());
       break;
     case WriteFlaw::kRepeated:
     case WriteFlaw::kWrongData:

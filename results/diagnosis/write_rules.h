@@ -13,8 +13,9 @@ struct WriteScene {
   [[nodiscard]] static WriteScene of(const RecordedRun& recorded, const ServiceResult& result);
 
   WriteFlaw flaw{};
-  std::set<MonoTime> times;  // when they were accepted; never empty
-  FailureScene scene;        // of the stage with a fault that is nearest to them
+  std::set<MonoTime> times;       // when they were accepted; never empty
+  bool are_of_survivors = false;  // most were sent from the remaining zones, when the fault was already in force
+  FailureScene scene;             // of the stage with a fault that is nearest to them
 };
 
 [[nodiscard]] std::vector<Suspect> suspects_of_writes(const RecordedRun& recorded, const WriteScene& writes,

@@ -32,7 +32,8 @@ class ShopWithWrongWrite : public test::DiagnosedShop {
     RecordedRun run = test::evaluated(run_);
     run.verdicts.emplace_back(Check::of(CheckKind::kService, "shop", Question::kWrites)).verdict =
         VerdictKind::kRefuted;
-    run.service_writes.push_back({.service = "shop", .node = "b1", .unique = "w1", .until_mono_ns = at(accepted)});
+    run.service_writes.push_back(
+        {.service = "shop", .node = "b1", .unique = "w1", .from_mono_ns = at(accepted), .until_mono_ns = at(accepted)});
     run.result.services.at(0).writes.wrong = {{flaw, "w1"}};
     const ExplainedFailure failure = explain_failures(run).at(0);
     EXPECT_EQ(failure.title, "Why shop had wrong data");
@@ -45,7 +46,7 @@ class ShopWithWrongWrite : public test::DiagnosedShop {
 };
 
 TEST_F(ShopWithWrongWrite, ALostJobIsBlamedOnALostConsumerAndNotOnABystander) {
-  EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), IsEmpty());
+  EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("unreplicated-writes app?")) << "it may write later";
   uses_queue("a1", "worker", kBusy);
   EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("lost-work worker"));
   EXPECT_THAT(explain(WriteFlaw::kLost, 30), IsEmpty()) << "it was gone long before that job came";
@@ -68,6 +69,21 @@ TEST_F(ShopWithWrongWrite, ALostStoreGetsARemedyOnlyIfItHadAReplica) {
   EXPECT_THAT(explain(WriteFlaw::kLost, -12), ElementsAre("unreplicated-writes db?")) << "only its neighbour restarted";
   run_.plan.steps.push_back({.nodes = {"a1"}});
   EXPECT_THAT(explain(WriteFlaw::kLost, -12), ElementsAre("old-state db?"));
+}
+
+TEST_F(ShopWithWrongWrite, ALostServerCannotHaveConfirmedWhatSurvivorsAcceptedLater) {
+  listens({"a1"}, "broker", 4222);
+  ConnectionGroup publications = link("app", "a1", 4222), messages = link("worker", "a1", 4222);
+  publications.node = messages.node = "c1";
+  talks(publications, kBusy, kDead);
+  EXPECT_THAT(explain(WriteFlaw::kLost, -0.5), ElementsAre("unreplicated-writes broker?"));
+  EXPECT_THAT(explain(WriteFlaw::kLost, 10), ElementsAre("unconfirmed-writes app"));
+  listens({"b1"}, "broker", 4222);
+  publications.peer_node = "b1";
+  publications.address = "fd66::b1";
+  talks(publications, {}, kBusy);
+  talks(messages, {.established = 1, .received = 20}, {.established = 1});
+  EXPECT_THAT(explain(WriteFlaw::kLost, 10), ElementsAre("missed-messages worker", "unconfirmed-writes app?"));
 }
 
 TEST_F(ShopWithWrongWrite, ADoubledWriteIsBlamedOnWhoCalledAcrossTheFault) {
