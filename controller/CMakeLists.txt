@@ -13,7 +13,8 @@ set(headers_of_copy platforms/compose/sandbox/firewall_shared.h platforms/compos
 zq_bpf_skeleton(zq_firewall platforms/compose/sandbox/firewall.bpf.c HEADERS ${headers_of_copy})
 zq_bpf_skeleton(zq_names platforms/compose/failover/names.bpf.c HEADERS ${headers_of_copy})
 zq_bpf_skeleton(zq_old_address platforms/compose/failover/old_address.bpf.c HEADERS ${headers_of_copy})
-add_custom_target(zq_copy_skeletons DEPENDS zq_firewall.skel.h zq_names.skel.h zq_old_address.skel.h)
+zq_bpf_skeleton(zq_messages platforms/compose/failover/messages.bpf.c HEADERS ${headers_of_copy})
+add_custom_target(zq_copy_skeletons DEPENDS zq_firewall.skel.h zq_messages.skel.h zq_names.skel.h zq_old_address.skel.h)
 add_dependencies(zq_platforms zq_copy_skeletons)
 add_dependencies(zq_gate_skeleton zq_copy_skeletons)  # the linter builds that for all generated BPF headers
 target_include_directories(zq_platforms SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

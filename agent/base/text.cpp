@@ -4,6 +4,7 @@
 #include <absl/strings/str_replace.h>
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -75,11 +76,19 @@ std::string_view first_line(std::string_view text) {
 
 std::string lower_case(std::string_view text) { return absl::AsciiStrToLower(to_absl(text)); }
 
-std::uint64_t short_hash(std::string_view text) {
+namespace {
+
+std::array<std::uint8_t, SHA256_DIGEST_LENGTH> sha256_of(std::string_view text) {
   std::array<std::uint8_t, SHA256_DIGEST_LENGTH> digest{};
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  return boost::endian::load_big_u64(digest.data());
+  return digest;
 }
+
+}  // namespace
+
+std::uint64_t short_hash(std::string_view text) { return boost::endian::load_big_u64(sha256_of(text).data()); }
+
+std::string sha256_hex(std::string_view text) { return fmt::format("{:02x}", fmt::join(sha256_of(text), "")); }
 
 std::string short_number(double value) {
   if (std::abs(value) >= 1e15) return fmt::format("{:.3g}", value);  // avoids hundreds of digits

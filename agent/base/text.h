@@ -52,6 +52,8 @@ template <class Integer>
 
 // Returns the first eight bytes of the text's SHA-256. Small packets use it to identify a run.
 [[nodiscard]] std::uint64_t short_hash(std::string_view text);
+// Returns all of it, in hexadecimal digits.
+[[nodiscard]] std::string sha256_hex(std::string_view text);
 
 // Returns "1 node" or "2 nodes". Works only for nouns whose plural adds an "s".
 [[nodiscard]] std::string plural(std::size_t count, std::string_view singular);

@@ -73,4 +73,12 @@ std::string percent_encoded(const std::string& text) {
   return encoded ? encoded.get() : "";
 }
 
+std::string percent_decoded(std::string_view text) {
+  if (text.empty()) return "";  // libcurl takes the length 0 for that of a C string
+  int length = 0;
+  const std::unique_ptr<char, void (*)(void*)> decoded(
+      curl_easy_unescape(nullptr, text.data(), static_cast<int>(text.size()), &length), curl_free);
+  return decoded ? std::string(decoded.get(), static_cast<std::size_t>(length)) : "";
+}
+
 }  // namespace zq

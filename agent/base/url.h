@@ -42,5 +42,7 @@ struct Url {
 
 // Escapes all but the unreserved characters of RFC 3986, for use in a URL's query.
 [[nodiscard]] std::string percent_encoded(const std::string& text);
+// Decodes a part of a URL's path. In a query or a form, replace each '+' by a space first.
+[[nodiscard]] std::string percent_decoded(std::string_view text);
 
 }  // namespace zq

@@ -22,6 +22,7 @@ class ProcessCgroup {
   static Result<std::string> check_name(const std::string& name);
 
   [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] bool exists() const;
   // Returns the PIDs in the cgroup and its descendants, except those of other PID namespaces.
   [[nodiscard]] std::vector<int> processes() const;

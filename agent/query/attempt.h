@@ -27,10 +27,11 @@ struct QueryResult {
   std::string peer{};                 // "ADDRESS:PORT" of an HTTP server, if known
   // Without a response: whether the name, the connection or TLS failed.
   zonequake::ServiceReport::Cause cause = zonequake::ServiceReport::CONNECTION;
-  bool needs_connection = false;  // see HttpTransport::only_reuses
-  std::string final_url{};        // where redirects led; empty if there was none
-  bool is_of_later_get = false;   // a redirect has turned the request into a GET
-  std::string step{};             // the name of the journey's step that failed
+  bool needs_connection = false;       // see HttpTransport::only_reuses
+  std::string final_url{};             // where redirects led; empty if there was none
+  bool is_of_later_get = false;        // a redirect has turned the request into a GET
+  std::string step{};                  // the name of the journey's step that failed
+  std::vector<std::string> cookies{};  // with HttpTransport::is_like_browser: all it has now, as lines of a cookie file
 };
 
 // A file descriptor that an attempt waits for.

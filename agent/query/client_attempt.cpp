@@ -89,6 +89,7 @@ zonequake::HttpQuery redirected(const zonequake::HttpQuery& request, const Query
   if (becomes_get) {
     next.clear_method();
     next.clear_body();
+    next.clear_parts();
   }
   if (is_same_origin(request, next)) return next;
   // On a redirect to another origin, keep no header except Content-Type, because any other may hold a credential.
@@ -98,6 +99,7 @@ zonequake::HttpQuery redirected(const zonequake::HttpQuery& request, const Query
   }
   next.clear_cert_pem();
   next.clear_key_pem();
+  next.clear_signing_key();
   return next;
 }
 
@@ -106,8 +108,9 @@ class ClientAttempt : public Attempt {
   ClientAttempt(zonequake::Query query, HttpClient& http, ClientOptions options)
       : query_(std::move(query)),
         http_(http),
-        options_(options),
+        options_(std::move(options)),
         deadline_(mono_now() + std::chrono::milliseconds(query_.timeout_ms())) {
+    options_.transport.is_like_browser = true;
     begin();
   }
 
@@ -139,6 +142,7 @@ class ClientAttempt : public Attempt {
       }
       if (++redirects_ > kMostRedirects) return client_error(fmt::format("more than {} redirects", kMostRedirects));
       *query_.mutable_http() = redirected(query_.http(), *result);
+      if (options_.transport.kept == nullptr) options_.transport.cookies = std::move(result->cookies);
       begin();
     }
   }
@@ -217,7 +221,7 @@ class ClientAttempt : public Attempt {
 
   zonequake::Query query_;  // changes with each redirect
   HttpClient& http_;
-  const ClientOptions options_;
+  ClientOptions options_;
   const MonoTime deadline_;
   const std::string named_host_ = host(), first_method_ = query_.http().method();
   std::vector<IpAddress> named_addresses_;
@@ -231,7 +235,7 @@ class ClientAttempt : public Attempt {
 }  // namespace
 
 std::unique_ptr<Attempt> start_as_client(const zonequake::Query& query, HttpClient& http, ClientOptions options) {
-  return std::make_unique<ClientAttempt>(query, http, options);
+  return std::make_unique<ClientAttempt>(query, http, std::move(options));
 }
 
 }  // namespace zq

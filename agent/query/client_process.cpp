@@ -75,6 +75,8 @@ void copy_progress(const zonequake::Query& from, zonequake::Query& to) {
   to.mutable_service()->clear_earlier();
   if (from.service().has_earlier()) *to.mutable_service()->mutable_earlier() = from.service().earlier();
   to.mutable_service()->set_reads_back(from.service().reads_back());
+  to.mutable_service()->clear_turn();
+  if (from.service().has_turn()) to.mutable_service()->set_turn(from.service().turn());
   if (from.service().has_journey())
     to.mutable_service()->mutable_journey()->set_settle_ms(from.service().journey().settle_ms());
 }

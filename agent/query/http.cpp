@@ -26,6 +26,8 @@ using zonequake::Observation;
 constexpr Nanos kConnectPollInterval = std::chrono::milliseconds(50);
 constexpr Nanos kResumeInterval = std::chrono::milliseconds(100);
 constexpr std::size_t kMaxUnixPath = sizeof(sockaddr_un::sun_path) - 1;
+// Firewalls refuse a request without this header, and some one that does not begin like a browser's.
+constexpr const char* kUserAgent = "Mozilla/5.0 (compatible; zonequake)";
 
 // libcurl must be initialised once before any thread uses it.
 void init_curl_once() {
@@ -158,11 +160,14 @@ Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
   const std::string& method = request_.method();
   if (!method.empty() && !is_token(method))
     return fail(ErrorCode::kInput, "'{}' is not a valid HTTP method; use a single word, like GET", method);
-  const bool with_body = !request_.body().empty() || method == "POST" || method == "PUT" || method == "PATCH";
+  const bool with_body = request_.parts().empty() &&
+                         (!request_.body().empty() || method == "POST" || method == "PUT" || method == "PATCH");
   if (with_body && !has_header(request_, "content-type"))
     ZQ_RETURN_IF_ERROR(add_header("Content-Type", "application/json"));
   for (const auto& [name, value] : request_.headers()) ZQ_RETURN_IF_ERROR(add_header(name, value));
   if (transport_.stream != nullptr && transport_.stream->is_upgrade) ZQ_RETURN_IF_ERROR(set_upgrade());
+  if (!request_.parts().empty()) ZQ_RETURN_IF_ERROR(set_parts());
+  if (!request_.signing_key().empty()) ZQ_RETURN_IF_ERROR(set_signature());
   ZQ_RETURN_IF_ERROR(set_options(with_body));
   ZQ_RETURN_IF_ERROR(set_transport());
   return pin_host(names, time_limit);
@@ -229,6 +234,13 @@ Status HttpTransfer::set_options(bool with_body) {
   }
   set(CURLOPT_CUSTOMREQUEST, request_.method().empty() ? "GET" : request_.method().c_str());
   set(CURLOPT_HTTPHEADER, headers_.get());
+  set(CURLOPT_USERAGENT, kUserAgent);
+  if (transport_.is_like_browser) {
+    // A server that compresses a stream holds its messages back.
+    if (transport_.stream == nullptr) set(CURLOPT_ACCEPT_ENCODING, "");
+    if (transport_.kept == nullptr) set(CURLOPT_COOKIEFILE, "");  // enables cookies, without a file
+    for (const std::string& cookie : transport_.cookies) set(CURLOPT_COOKIELIST, cookie.c_str());
+  }
   set(CURLOPT_WRITEFUNCTION, &HttpTransfer::take_body);
   set(CURLOPT_WRITEDATA, static_cast<void*>(this));
   set(CURLOPT_PRIVATE, static_cast<void*>(this));
@@ -287,6 +299,42 @@ Status HttpTransfer::set_upgrade() {
       set(CURLOPT_READDATA, static_cast<void*>(this)))
     return {};
   return fail(ErrorCode::kInternal, "libcurl rejected the options of the stream");
+}
+
+Status HttpTransfer::set_parts() {
+  parts_.reset(curl_mime_init(easy_.get()));
+  bool ok = parts_ != nullptr;
+  for (const zonequake::HttpQuery::Part& wanted : request_.parts()) {
+    if (wanted.type().find_first_of("\r\n") != std::string::npos)
+      return fail(ErrorCode::kInput, "the type of a part contains a line break");
+    curl_mimepart* const part = curl_mime_addpart(parts_.get());
+    ok = ok && curl_mime_name(part, wanted.name().c_str()) == CURLE_OK &&
+         curl_mime_data(part, wanted.content().data(), wanted.content().size()) == CURLE_OK &&
+         (wanted.file_name().empty() || curl_mime_filename(part, wanted.file_name().c_str()) == CURLE_OK) &&
+         (wanted.type().empty() || curl_mime_type(part, wanted.type().c_str()) == CURLE_OK);
+  }
+  if (ok && curl_easy_setopt(easy_.get(), CURLOPT_MIMEPOST, parts_.get()) == CURLE_OK) return {};
+  return fail(ErrorCode::kInternal, "libcurl rejected the parts of the request");
+}
+
+Status HttpTransfer::set_signature() {
+  // S3 requires this header, which libcurl adds by itself only from release 8 on.
+  constexpr const char* kHashHeader = "x-amz-content-sha256";
+  if (!has_header(request_, kHashHeader)) ZQ_RETURN_IF_ERROR(add_header(kHashHeader, sha256_hex(request_.body())));
+  const std::string provider = fmt::format("aws:amz:{}:s3", request_.signing_region());
+  if (curl_easy_setopt(easy_.get(), CURLOPT_AWS_SIGV4, provider.c_str()) == CURLE_OK &&
+      curl_easy_setopt(easy_.get(), CURLOPT_USERPWD, request_.signing_key().c_str()) == CURLE_OK)
+    return {};
+  return fail(ErrorCode::kInternal, "libcurl cannot sign the request");
+}
+
+std::vector<std::string> HttpTransfer::cookies() const {
+  curl_slist* first = nullptr;
+  if (transport_.is_like_browser) curl_easy_getinfo(easy_.get(), CURLINFO_COOKIELIST, &first);
+  const std::unique_ptr<curl_slist, FreedBy<curl_slist_free_all>> owner(first);
+  std::vector<std::string> lines;
+  for (const curl_slist* line = first; line != nullptr; line = line->next) lines.emplace_back(line->data);
+  return lines;
 }
 
 Status HttpTransfer::set_transport() {
@@ -379,7 +427,8 @@ QueryResult HttpTransfer::answer() {
           .status = status(),
           .body = std::move(body_),
           .headers = headers(),
-          .redirect = redirect == nullptr ? "" : redirect};
+          .redirect = redirect == nullptr ? "" : redirect,
+          .cookies = cookies()};
 }
 
 QueryResult HttpTransfer::broken(CURLcode code) {
@@ -457,7 +506,8 @@ HttpClient::~HttpClient() { curl_multi_cleanup(multi_); }
 
 std::unique_ptr<HttpTransfer> HttpClient::start(const zonequake::HttpQuery& request, const PinnedNames& pinned,
                                                 Nanos time_limit, BodySink on_body, HttpTransport transport) {
-  std::unique_ptr<HttpTransfer> transfer(new HttpTransfer(request, transport, std::move(on_body), rule_, new_sockets_));
+  std::unique_ptr<HttpTransfer> transfer(
+      new HttpTransfer(request, std::move(transport), std::move(on_body), rule_, new_sockets_));
   if (const Status prepared = transfer->prepare(pinned, time_limit); !prepared) {
     transfer->result_ = failed_result(prepared.error().message);
     return transfer;

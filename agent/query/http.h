@@ -51,7 +51,9 @@ struct HttpTransport {
   std::size_t max_body_mib = 8;  // a larger response is an error
   // The loopback address from which to connect, if the server has an IPv4 address of this network namespace.
   std::optional<IpAddress> local_source = {};
-  HttpStream* stream = nullptr;  // it gets a connection of its own, and only the cookies of `kept`
+  HttpStream* stream = nullptr;           // it gets a connection of its own, and only the cookies of `kept`
+  bool is_like_browser = false;           // it takes cookies, and asks for a compressed response
+  std::vector<std::string> cookies = {};  // see QueryResult; only without `kept`, which has its own
 };
 
 // A running request. The destructor cancels it.
@@ -76,7 +78,7 @@ class HttpTransfer : public Attempt {
   HttpTransfer(const zonequake::HttpQuery& request, HttpTransport transport, BodySink on_body, const ConnectRule& rule,
                std::vector<UniqueFd>& new_sockets)
       : request_(request),
-        transport_(transport),
+        transport_(std::move(transport)),
         on_body_(std::move(on_body)),
         rule_(rule),
         new_sockets_(new_sockets) {}
@@ -87,6 +89,9 @@ class HttpTransfer : public Attempt {
   Status set_tls_options();
   Status set_transport();
   Status set_upgrade();
+  Status set_parts();
+  Status set_signature();
+  [[nodiscard]] std::vector<std::string> cookies() const;
   [[nodiscard]] bool is_streaming() const;
   [[nodiscard]] bool must_not_send() const { return was_sent_ && transport_.sends_once; }
   [[nodiscard]] std::string peer() const;
@@ -100,6 +105,7 @@ class HttpTransfer : public Attempt {
 
   CURLM* multi_ = nullptr;  // the multi handle that runs this transfer
   std::unique_ptr<curl_slist, FreedBy<curl_slist_free_all>> headers_, resolved_, connect_to_;
+  std::unique_ptr<curl_mime, FreedBy<curl_mime_free>> parts_;
   std::unique_ptr<CURL, FreedBy<curl_easy_cleanup>> easy_;
   const zonequake::HttpQuery request_;
   const Url url_ = parse_url(request_.url());

@@ -25,7 +25,7 @@ void add_commands(CLI::App& app, int& exit_code) {
     for (const auto add : all) add(app, exit_code);
   };
   group("Get started", {add_failover_command, add_survive_command, add_why_command, add_journey_command,
-                        add_init_command, add_catalogue_command, add_testbed_command});
+                        add_import_command, add_init_command, add_catalogue_command, add_testbed_command});
   group("Run experiments",
         {add_plan_command, add_run_command, add_explore_command, add_gameday_command, add_halt_command});
   group("Read results",

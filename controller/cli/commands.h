@@ -20,6 +20,7 @@ void add_gameday_command(CLI::App& app, int& exit_code);
 void add_gameday_run_command(CLI::App& gameday, int& exit_code);
 void add_halt_command(CLI::App& app, int& exit_code);
 void add_help_command(CLI::App& app, int& exit_code);
+void add_import_command(CLI::App& app, int& exit_code);
 void add_init_command(CLI::App& app, int& exit_code);     // in setup_commands.cpp
 void add_journey_command(CLI::App& app, int& exit_code);  // try
 void add_limits_command(CLI::App& parent, int& exit_code);

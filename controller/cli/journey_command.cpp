@@ -14,13 +14,14 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/kept_tokens.h"
+#include "controller/cli/survive/request_arguments.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/inspect/query_once.h"
 #include "controller/platforms/registry.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/services/service_clients.h"
 #include "controller/run/signals/access.h"
-#include "controller/survive/url_services.h"
+#include "controller/run/suite/suite_process.h"
 #include "results/report/table.h"
 #include "results/store/redact.h"
 
@@ -32,10 +33,11 @@ using zonequake::ServiceReport;
 // For the client to start, and for the reads and the removal of a write.
 constexpr Nanos kTimeBesidesJourney = std::chrono::seconds(30);
 constexpr Nanos kTimeToStart = std::chrono::seconds(30), kPauseOfTries = std::chrono::seconds(2);
+constexpr Nanos kSuiteEach = std::chrono::milliseconds(20);
 constexpr std::size_t kLinesOfBodyShown = 6;
 
 struct JourneyArguments {
-  std::vector<std::string> files;
+  RequestArguments requests;
   ClusterChoice cluster;
   ComposeArguments project;
   TestbedArguments testbed;
@@ -68,6 +70,7 @@ Result<ServiceReport> run_one_journey(const Cluster& cluster, const Testbed* tes
   access.attach(client.query);
   client.query.mutable_service()->set_is_trial(true);
   client.query.mutable_service()->set_fresh_rate(0);
+  client.query.mutable_service()->set_trial_timeout_ms(client.query.timeout_ms());
   client.query.set_timeout_ms(static_cast<std::uint32_t>(
       (2 * service.deadline() + service.settle + kTimeBesidesJourney) / std::chrono::milliseconds(1)));
   Result<zonequake::Observation> seen;
@@ -124,6 +127,11 @@ void print_quoted(const char* mark, const std::string& text, std::size_t most_li
   if (lines.size() > most_lines) fmt::print("  {} (more with --json)\n", mark);
 }
 
+void print_outcome(const std::string& name, const std::string& problem, const char* success) {
+  fmt::print("{}", styled(hanging(name + ": ", problem.empty() ? success : problem, terminal_width()),
+                          problem.empty() ? Style::kGood : Style::kBad, wants_color(STDOUT_FILENO)));
+}
+
 void print_journey(const ServiceSpec& service, const ServiceReport& report) {
   const bool color = wants_color(STDOUT_FILENO);
   const auto& exchanges = report.exchanges();
@@ -140,12 +148,23 @@ void print_journey(const ServiceSpec& service, const ServiceReport& report) {
     if (!exchange->failure().empty()) print_quoted("!", exchange->failure(), 1);
     fmt::print("\n");
   }
-  const std::string problem = shown_text(problem_of_journey(report));
-  const std::string outcome = !problem.empty()         ? problem
-                              : report.has_read_back() ? "the journey works, and so does the check of its writes"
-                                                       : "the journey works";
-  fmt::print("{}", styled(hanging(service.name + ": ", outcome, terminal_width()),
-                          problem.empty() ? Style::kGood : Style::kBad, color));
+  const bool is_single = service.steps.empty() && service.command.empty() && service.store.empty();
+  print_outcome(service.name, shown_text(problem_of_journey(report)),
+                report.has_read_back() ? "the journey works, and so does the check of its writes"
+                : is_single            ? "the request works"
+                                       : "the journey works");
+}
+
+// Returns why the suite is of no use, or nothing. `testbed` may be null.
+Result<std::string> try_suite(const Cluster& cluster, const Testbed* testbed) {
+  const ClientPlace place = testbed == nullptr ? ClientPlace() : distant_testbed(cluster, *testbed).of_clients;
+  return prove_suite(cluster.service_options.suite, place, printing_to(stderr),
+                     [] -> Status {
+                       std::this_thread::sleep_for(kSuiteEach);
+                       return interrupt_token().stop_requested() ? fail(ErrorCode::kCancelled, "stopped by the user")
+                                                                 : Status();
+                     })
+      .transform(&SuiteProof::problem);
 }
 
 nlohmann::json journey_json(const ServiceSpec& service, const ServiceReport& report) {
@@ -166,19 +185,15 @@ nlohmann::json journey_json(const ServiceSpec& service, const ServiceReport& rep
 
 Result<Cluster> cluster_of_journeys(const JourneyArguments& arguments) {
   ClusterChoice choice = arguments.cluster;
-  choice.urls = arguments.files;
+  ZQ_RETURN_IF_ERROR(arguments.requests.add_to(choice));
   ZQ_RETURN_IF_ERROR(arguments.project.add_to(choice));
   ZQ_TRY(Cluster cluster, choice.cluster.empty() ? Cluster() : find_cluster(choice));
-  if (!arguments.files.empty()) {
-    ZQ_TRY(cluster.services, services_for_urls(cluster, arguments.files));
-  }
+  ZQ_RETURN_IF_ERROR(arguments.requests.add_to(cluster));
   ZQ_RETURN_IF_ERROR(add_workloads(cluster));
-  std::erase_if(cluster.services, [](const ServiceSpec& service) {
-    return service.steps.empty() && service.command.empty() && service.store.empty();
-  });
-  if (cluster.services.empty())
+  std::erase_if(cluster.services, [](const ServiceSpec& service) { return service.is_probe; });
+  if (cluster.services.empty() && cluster.service_options.suite.empty())
     return fail(ErrorCode::kInput,
-                "cannot try anything: no service has steps, a program or a store; name a file of services, which "
+                "cannot try anything: there is no service; pass a URL, a .har file or a file of services, which "
                 "`zonequake help steps` explains");
   return cluster;
 }
@@ -209,6 +224,12 @@ Result<int> try_journeys(const JourneyArguments& arguments) {
     all.push_back(journey_json(service, report));
     if (!arguments.json) print_journey(service, report);
   }
+  if (!cluster.service_options.suite.empty()) {
+    ZQ_TRY(const std::string problem, try_suite(cluster, target ? target->testbed() : nullptr));
+    all_work = all_work && problem.empty();
+    all.push_back({{"service", kSuiteName}, {"problem", problem}, {"exchanges", nlohmann::json::array()}});
+    if (!arguments.json) print_outcome(kSuiteName, problem, "it passes, and fails if it cannot reach anything");
+  }
   for (const Platform* const platform : platforms_of(cluster)) {
     const std::set<BlockedCall> blocked = platform->blocked_calls(cluster);
     if (!blocked.empty()) print_warnings(std::array{explain_blocked(blocked)});
@@ -226,9 +247,10 @@ void add_journey_command(CLI::App& app, int& exit_code) {
       "It injects no fault, but its writes are real. Without a cluster, the requests come from this machine. See "
       "`zonequake help steps`.\n"
       "Exit code: 0 all steps work, 1 one does not, 2 no result, 3 stopped, 64 bad input.\n\n"
-      "Examples:\nzonequake try order.toml\nsudo zonequake try --compose compose.yaml order.toml");
-  command->add_option("services", arguments->files,
-                      "Files of services, or URLs of stores (default: the cluster file's services)");
+      "Examples:\nzonequake try order.har\nsudo zonequake try --compose compose.yaml order.toml");
+  command->add_option("services", arguments->requests.urls,
+                      "URLs, files of steps, .har files or curl commands (default: the cluster's services)");
+  arguments->requests.add_options(*command);
   add_cluster_options(*command, arguments->cluster);
   arguments->project.add_options(*command);
   command->add_flag("--json", arguments->json, "Print the requests and responses as JSON");

@@ -37,10 +37,10 @@ Result<Cluster> cluster_to_repeat(const RunRecord& original, Cluster cluster) {
   const std::vector<std::string> urls = option_values(original.setup, kUrlOption);
   if (std::ranges::any_of(urls, [](const std::string& url) { return url.find(kRedacted) != std::string::npos; })) {
     return fail(ErrorCode::kInput,
-                "cannot repeat run {}: the key in its URL was not stored; write a [[service]], and run it again",
+                "cannot repeat run {}: the key in its URL, or its curl command, was not stored; write a [[service]], "
+                "and run it again",
                 original.id);
   }
-  if (urls.empty()) return cluster;
   ZQ_TRY(cluster.services, services_for_urls(cluster, urls));
   return cluster;
 }

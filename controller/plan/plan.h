@@ -237,7 +237,7 @@ struct PlanInput {
   std::vector<std::map<std::string, NodeId>> leaders = {};
   std::optional<NodeId> controller = {};  // the node that runs the controller, if any
   PodReading pods = {};
-  std::map<std::string, Nanos> lengths = {};  // of the phases that end before their `lasts`, by name
+  std::map<std::string, Nanos> lengths = {};  // by name, of the phases that last otherwise than their `lasts`
   SystemVoters voters = {};                   // for a system that is missing here, voters_of() is assumed
   NameServers name_servers = {};
   NodeSet stores = {};  // the restarts of an experiment that `expects_restarts` leave these out

@@ -30,9 +30,10 @@ constexpr Nanos kLongestPoolTurn = std::chrono::seconds(6);
 
 void set_client_rate(const ServiceSpec& service, double rate, PlannedClient& client) {
   const bool is_program = service.protocol == ServiceSpec::Protocol::kProgram;
-  client.fresh_rate = is_program                                      ? 0
-                      : service.http.empty() && service.store.empty() ? rate
-                                                                      : std::min(rate / 2, kMostFreshRate);
+  client.fresh_rate = is_program ? 0
+                      : service.http.empty() && service.store.empty()
+                          ? rate
+                          : std::min(rate * service.new_sessions, kMostFreshRate);
   client.kept_rate = rate - client.fresh_rate;
 }
 

@@ -320,6 +320,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
   const bool must_serve = !run.options.rate_test || !preparation.plan.faults.empty();
   if (must_serve) ZQ_RETURN_IF_ERROR(wait_for_services(run, watch, preparation));
+  ZQ_RETURN_IF_ERROR(watch.suite().prove(watch, preparation));
   SampledConnections sampled = begin_sampling_connections(run);
   ZQ_RETURN_IF_ERROR(look_up_name_servers(run, preparation, sampled.all));
   ZQ_RETURN_IF_ERROR(look_up_stores(run, preparation, sampled.all));

@@ -322,6 +322,8 @@ class FaultPhases {
       const bool has_passed = may_pass && services_have_settled(run_, plan_, stage);
       const Nanos end = run_.clock.now() + until_end_ - fault_.at;
       if (watch_.churn().may_enforce() || end >= window.until || !fault_.steps->are_in_force()) continue;
+      // On a real cluster, the names of the broken tests are not worth a longer outage.
+      if (watch_.suite().needs_fault() && (failed == nullptr || !run_.options.until_failed)) continue;
       if (failed != nullptr)
         return end_early(phase, window, end, EventKind::kEarlyEnd, failed->name + " had missed its objective");
       if (has_passed) return end_early(phase, window, end, EventKind::kFault, "all services were steady");

@@ -42,6 +42,7 @@ struct ClusterChoice {
   // The command needs only the agents, and must work during a fault, which may have taken DNS or an API away. It does
   // not store the file, which may therefore contain secrets.
   bool is_urgent = false;
+  std::string base = {};  // see ServiceOptions
 };
 
 // The part of a run's setup that has SystemSpec::namespaces, separated by spaces.

@@ -216,6 +216,15 @@ Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::
   return replace_plan(run, preparation, std::move(plan));
 }
 
+Status plan_longer_faults(const RunContext& run, Preparation& preparation, Nanos end, std::string_view need) {
+  const PlannedPhase& last = preparation.plan.phases.rbegin()[1];
+  if (last.until >= end) return {};
+  preparation.lengths[last.name] = std::chrono::ceil<std::chrono::seconds>(end - last.from);
+  ZQ_RETURN_IF_ERROR(plan_again(run, preparation, need));
+  run.listener.planned(preparation.plan);
+  return {};
+}
+
 Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos end) {
   Plan plan = preparation.plan;
   end_faults_at(plan, end);

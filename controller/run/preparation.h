@@ -32,6 +32,9 @@ Status confirm_leaders(const RunContext& run, const Preparation& preparation, st
 
 // Makes the phase end at `end`, relative to the fault's start, and moves the later phases forward.
 Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::size_t phase, Nanos end);
+// Lets the last fault phase last at least until `end`. Call it before the first fault. It fails like look_up_voters(),
+// with `need` in its message.
+Status plan_longer_faults(const RunContext& run, Preparation& preparation, Nanos end, std::string_view need);
 // Makes the last fault phase end at `end`, relative to the fault's start. See end_faults_at().
 Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos end);
 

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "agent/base/assert.h"
+#include "controller/run/cuts/cuts.h"
 #include "controller/run/failover/failovers.h"
 #include "controller/run/judging.h"
 #include "controller/run/services/service_progress.h"
@@ -360,7 +361,9 @@ Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& pr
   run.records.put_phase(phase, from, run.clock.now());
   ZQ_RETURN_IF_ERROR(std::move(status));
   ZQ_RETURN_IF_ERROR(await_requests(run, watch, preparation.plan));
+  ZQ_RETURN_IF_ERROR(watch.suite().run_after_heal(watch, preparation.plan, from));
   ZQ_RETURN_IF_ERROR(failovers.finish(watch, preparation.plan, fault.at));
+  ZQ_RETURN_IF_ERROR(cut_messages(run, watch, preparation.plan));
   if (std::ranges::none_of(preparation.plan.services, &PlannedService::checks_writes)) return {};
   ZQ_RETURN_IF_ERROR(await_steady_state(run, watch, preparation.plan, healed.drained));
   return read_back_writes(run, watch, preparation.plan);

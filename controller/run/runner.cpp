@@ -104,15 +104,20 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
       notices.follow(preparation->plan, fault->at, turn.now);
       return {};
     };
+    const auto follow_suite = [&](const Watch::Turn&) { return watch.suite().follow_fault(fault->at); };
     const auto check_sides = [&](const Watch::Turn& turn) -> Status {
       if (auto moved = watch.members().on_wrong_side(preparation->plan, turn.now - fault->at))
         return run.log.end_with(std::move(*moved));
       return {};
     };
-    const Watch::During monitors(
-        watch, {{.check = notify, .in_polls = true}, {.check = check_sides}, fail_over, show_failures});
+    const Watch::During monitors(watch, {{.check = notify, .in_polls = true},
+                                         {.check = check_sides},
+                                         fail_over,
+                                         show_failures,
+                                         {.check = follow_suite}});
     return sustain_fault(run, watch, *preparation, *fault);
   });
+  if (fault) watch.suite().end_fault();
   const FaultInForce* injected = fault ? &*fault : nullptr;
   std::optional<Findings> early;
   if (!sustained) early = end_early(run, sustained.error(), true, fault.has_value());

@@ -17,6 +17,7 @@
 #include "controller/run/monitors/hook_targets.h"
 #include "controller/run/monitors/member_follower.h"
 #include "controller/run/own_machine.h"
+#include "controller/run/suite/suite_runs.h"
 #include "controller/verify/clock_watch.h"
 #include "controller/verify/path_matrix.h"
 
@@ -96,6 +97,7 @@ class Watch {
   [[nodiscard]] const std::optional<AddressFollower>& addresses() const { return addresses_; }
   [[nodiscard]] DisconnectedAgents& disconnected() { return disconnected_; }
   [[nodiscard]] const MemberPlaces& members() const { return members_.places(); }
+  [[nodiscard]] SuiteRuns& suite() { return suite_; }
   [[nodiscard]] Churn& churn() { return churn_; }
   [[nodiscard]] HookTargets& hook_targets() { return hook_targets_; }
   // Returns whether the run goes on although an agent has failed with `error`, because of a hook or of max_churn.
@@ -154,6 +156,7 @@ class Watch {
   std::optional<AddressFollower> addresses_;
   MemberFollower members_{run_};
   std::map<NodeId, std::vector<zonequake::HostName>> resolved_names_;  // before pin_member_names()
+  SuiteRuns suite_{run_};
   Churn churn_{run_};
   HookTargets hook_targets_{run_};
   DisconnectedAgents disconnected_{run_};

@@ -47,6 +47,13 @@ name  = "recovery"
 lasts = "recover_max + {after:.0f}s"
 {until})toml";
 
+// The cuts follow the last phase, which lasts until it has had enough requests.
+constexpr const char* kBeforeCuts = R"toml(
+[[phase]]
+name  = "recovery"
+lasts = "1s"
+)toml";
+
 const std::string& place_of_node(const Node& node, const SurviveSpec& spec) {
   return spec.regions ? node.region : node.zone;
 }
@@ -257,11 +264,34 @@ class StepWriter {
 
   Result<std::vector<SurviveStep>> write_failovers() {
     ZQ_TRY(const std::vector<FailoverCase> cases, failover_cases(*spec_.failover, spec_.faults, facts_.found.stores));
-    for (const FailoverCase& each : cases) ZQ_RETURN_IF_ERROR(add_failover(each));
+    for (const FailoverCase& each : cases)
+      ZQ_RETURN_IF_ERROR(each.fault.cuts_messages() ? add_cuts(each) : add_failover(each));
     return std::move(steps_);
   }
 
  private:
+  Status add_cuts(const FailoverCase& each) {
+    const bool has_writes = std::ranges::any_of(cluster_.services, &ServiceSpec::checks_writes);
+    if (each.fault.is_optional && (!has_writes || each.store.is_real)) return {};
+    if (each.store.is_real)
+      return fail(ErrorCode::kInput, "cannot cut the messages of {}: that needs a copy of a Compose project",
+                  each.of.place);
+    if (!has_writes) {
+      return fail(ErrorCode::kInput,
+                  "cannot judge a lost message: no write is read back; pass a recording or steps with a `read_back`");
+    }
+    SurviveStep& step = steps_.emplace_back(SurviveStep{each.of});
+    step.is_optional = each.fault.is_optional;
+    step.event = "the loss of single messages with";
+    ZoneFaultFrame frame = frame_of(step, "", "", 0);
+    frame.values.merge(each.values());
+    const std::optional<CutChoice>& only = spec_.failover->cut;
+    frame.after = (only ? fmt::format("cuts.only = \"{}\"\n", only->to_string()) : "") + kBeforeCuts;
+    ZQ_TRY(step.experiment, each.fault.experiment(frame));
+    step.experiment.path = spec_.name_for(step) + ".toml";
+    return {};
+  }
+
   Status add_failover(const FailoverCase& each) {
     SurviveStep& step = steps_.emplace_back(SurviveStep{each.of});
     step.is_optional = each.fault.is_optional;

@@ -231,6 +231,8 @@ Result<std::string> check_survive_plan(SurvivePlan& plan, const Cluster& cluster
   if (prolonged > Nanos{})
     text += fmt::format("If a survivor still needs a lost zone, that loss is repeated for {}.\n",
                         format_duration(prolonged));
+  if (!cluster.service_options.suite.empty())
+    text += "Each fault lasts longer if the test suite needs that, within the cluster's limits.\n";
   if (any_takes_nodes)
     text += "The lost nodes are also unreachable from outside, as for SSH, except through an [[exempt]].\n";
   plan.longest = plan.repeat * longest;
@@ -312,7 +314,7 @@ SeriesEntry entry_of_step(const SurvivePlan& plan, std::size_t position, RunRequ
   SeriesEntry entry{.request = std::move(request), .position = position, .is_optional = step.is_optional};
   if (plan.compares) return entry;
   // Each failover gets a testbed of its own.
-  entry.group = !step.experiment.failovers().empty() ? step.experiment.path : step.fault;
+  entry.group = !step.experiment.failovers().empty() || step.experiment.cuts ? step.experiment.path : step.fault;
   entry.may_spread = !may_have_leaders(cluster);
   for (std::size_t earlier = 0; earlier < position && step.is_timed_by_failover; ++earlier) {
     if (plan.steps[earlier].fault == ZoneCase::kIsolate && plan.steps[earlier].place == step.place)

@@ -101,7 +101,9 @@ Result<ZoneFault> load_zone_fault(const std::string& path, FaultFamily family) {
   root.optional_text("source", "where its figures come from");
   root.strings("resembles");
   const std::vector<TomlTable> phases = root.tables("phase");
-  if (std::ranges::all_of(phases, [](const TomlTable& phase) { return phase.lacks("fault"); }) ||
+  const bool has_cuts = family == FaultFamily::kOfStore && fault.cuts_messages();
+  if (has_cuts) root.refuse("phase", "a failover has either [cuts] or a [[phase]]");
+  if ((!has_cuts && std::ranges::all_of(phases, [](const TomlTable& phase) { return phase.lacks("fault"); })) ||
       !fault.uses(terms.placeholder))
     report.add(root.position(), "a {} needs a [[phase]] with a [[phase.fault]] on {{{}}}; see `zonequake help {}`",
                terms.noun, terms.placeholder, terms.help);
@@ -144,6 +146,7 @@ ZoneFault ZoneFault::none() {
 }
 
 TomlList ZoneFault::faults_with(const PlaceholderValues& values) const {
+  if (member_of(document, "phase") == nullptr) return {};
   TomlValue phase = member_as<TomlList>(document, "phase")->front();
   fill_placeholders(phase, values);
   const TomlList* const faults = member_as<TomlList>(phase, "fault");
@@ -156,13 +159,14 @@ Result<Experiment> ZoneFault::experiment(const ZoneFaultFrame& frame) const {
   TomlValue own = document;
   fill_placeholders(own, frame.values);
   ZQ_TRY(const TomlValue length, parse_toml(frame.length, kFramePath));
-  for (TomlValue& phase : *member_as<TomlList>(own, "phase")) {
+  auto* const phases = member_as<TomlList>(own, "phase");
+  for (TomlValue& phase : phases == nullptr ? std::span<TomlValue>() : *phases) {
     if (member_of(phase, "lasts") == nullptr) overlay(phase, {phase.position, length.data});
     const std::string* const until = member_as<std::string>(phase, "until");
     if (!frame.may_end_early && until != nullptr && *until == "steady") erase_member(phase, "until");
     if (auto* const faults = member_as<TomlList>(phase, "fault")) repeat_for_instances(*faults, frame.instances);
   }
-  add_failovers(frame.failovers, member_as<TomlList>(own, "phase")->front());
+  if (phases != nullptr) add_failovers(frame.failovers, phases->front());
   ZQ_TRY(TomlValue whole, parse_toml(frame.before, kFramePath));
   ZQ_TRY(const TomlValue after, parse_toml(frame.after, kFramePath));
   overlay(whole, own);

@@ -4,6 +4,7 @@
 
 #include "agent/base/template.h"
 #include "agent/toml/toml_document.h"
+#include "agent/toml/toml_edit.h"
 #include "experiments/format/experiment/experiment.h"
 
 namespace zq {
@@ -53,6 +54,8 @@ struct ZoneFault {
   // Returns one whose only phase has no fault, and may end early. It is for ZoneFaultFrame::failovers alone.
   [[nodiscard]] static ZoneFault none();
 
+  // Such a failover has [cuts] in place of a phase.
+  [[nodiscard]] bool cuts_messages() const { return member_of(document, "cuts") != nullptr; }
   [[nodiscard]] bool uses(std::string_view placeholder) const;
   // Returns the [[phase.fault]] tables of its first phase.
   [[nodiscard]] TomlList faults_with(const PlaceholderValues& values) const;

@@ -93,7 +93,8 @@ class FileSecretCheck {
   void check_table(const TomlEntries& entries, TextUse of_table) {
     for (const TomlEntry& entry : entries) {
       // The user chooses the names in these tables, so a field "title" of a form is no prose.
-      const bool has_own_names = entry.key == "form" || entry.key == "headers" || entry.key == "env";
+      const bool has_own_names =
+          entry.key == "form" || entry.key == "multipart" || entry.key == "headers" || entry.key == "env";
       const auto* const table = std::get_if<TomlEntries>(&entry.value.data);
       if (has_own_names && table != nullptr) {
         for (const TomlEntry& field : *table) check_value(field.key, field.value, TextUse::kData);

@@ -9,7 +9,9 @@
 #include "results/store/recorded_run.h"
 #include "results/traffic/request_paths.h"
 #include "results/traffic/risks.h"
+#include "results/verdict/services/cuts.h"
 #include "results/verdict/services/service_verdict.h"
+#include "results/verdict/services/suite.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -47,6 +49,10 @@ void add_refuted_check(const RecordedRun& recorded, const Check& check, StepResu
     step.not_whole.insert(check.subject);
     return;
   }
+  if (is_about_suite(check)) {
+    step.failed.insert(kSuiteName);
+    return;
+  }
   if (check.question == Question::kRestarted) step.not_restarted.insert(check.subject);
   bool has_workload = false;
   for (const AppResult& result : recorded.result.apps) {
@@ -82,6 +88,16 @@ std::set<std::string> services_with_missing_writes(const RecordedRun& recorded) 
   return names;
 }
 
+void add_cuts(const RecordedRun& recorded, StepResult& step) {
+  for (const MessageCut& cut : recorded.cuts) {
+    if (cut.outcome == MessageCut::Outcome::kLanded) ++step.cuts;
+    if (cut.outcome == MessageCut::Outcome::kSkipped) ++step.skipped_cuts;
+  }
+  if (step.verdict != RunVerdict::kFailed) return;
+  for (const HarmfulCut& harmful : harmful_cuts(recorded))
+    step.harmful_cuts.emplace_back(harmful.text(step.place), step.place + ":" + harmful.cut.choice.to_string());
+}
+
 }  // namespace
 
 StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acceptances accepts) {
@@ -98,8 +114,10 @@ StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acc
   result.accepted = reason_for_all(recorded, result);
   result.spared_nodes = std::ranges::any_of(recorded.findings().nodes(FindingCode::kNeverLost),
                                             [](const std::string& node) { return !node.empty(); });
-  result.lacks_writes =
-      run.verdict == RunVerdict::kPassed && contains(recorded.findings().codes(), FindingCode::kNothingWritten);
+  add_cuts(recorded, result);
+  const std::vector<FindingCode> codes = recorded.findings().codes();
+  result.lacks_writes = run.verdict == RunVerdict::kPassed && result.cuts == 0 &&
+                        (contains(codes, FindingCode::kNothingWritten) || contains(codes, FindingCode::kNoExchange));
   result.fault_lasted = length_of_faults(recorded);
   if (!run.fault_mono_ns) return result;
   for (const RecordedFault& fault : recorded.plan.faults) {
@@ -113,7 +131,7 @@ StepResult StepResult::of(const ZoneCase& step, const RecordedRun& recorded, Acc
   result.needs_longer = std::ranges::any_of(risks, &Risk::may_fail_later);
   if (!risks.empty() && risks.front().kind == RiskKind::kOnlyWaited) result.waiting = risks.front().text();
   const FailureScene scene = scene_after_heal(recorded);
-  result.hit_used_program = has_hit_used_program(recorded, scene);
+  result.hit_used_program = has_hit_used_program(recorded, scene) || result.cuts > 0;
   result.balancers = find_balancers(recorded, scene);
   return result;
 }

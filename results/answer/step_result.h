@@ -45,6 +45,9 @@ struct StepResult : ZoneCase {
   bool hit_used_program = false;         // see has_hit_used_program()
   std::set<std::string> balancers = {};  // see find_balancers()
   bool lacks_writes = false;             // its failover could harm only writes, and the requests made none
+  // These are for the loss of single messages.
+  std::size_t cuts = 0, skipped_cuts = 0;                              // see MessageCut::Outcome
+  std::vector<std::pair<std::string, std::string>> harmful_cuts = {};  // each as a sentence, and as the value of --cut
 
   // The run must have the series that shows_roles() accepts. No service can accept wrong writes.
   [[nodiscard]] static StepResult of(const ZoneCase& step, const RecordedRun& recorded, Acceptances accepts = {});

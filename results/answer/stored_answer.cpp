@@ -12,7 +12,7 @@ ZQ_MEMBERS(SurviveAnswer, spec, cluster, services, workloads, steps, ended, ende
 ZQ_MEMBERS(FixTrial, changes, steps, verdict, ended, file, unset)
 ZQ_MEMBERS(FixChange, way, service, variable, settings, stands_in)
 ZQ_MEMBERS(SurviveSpec, faults, zones, regions, measure, replacements, accepts_probes, failover, managed, tries_fix)
-ZQ_MEMBERS(FailoverSpec, stores, providers, away)
+ZQ_MEMBERS(FailoverSpec, stores, providers, away, cut)
 ZQ_MEMBERS(TestedWorkload, name, services, is_shared, has_own_requests)
 ZQ_MEMBERS(ZoneCase, place, fault, event, other, label, like, has_real_store, failover, stores)
 
@@ -26,7 +26,8 @@ static void copy_members(MemberJson& json, StepResult& step) {  // NOLINT(misc-u
                step.spared_nodes, step.leaders, step.last_leaders, step.needs_longer);
   json.members("not_whole, waiting, hit_used_program, balancers, with_missing_writes", step.not_whole, step.waiting,
                step.hit_used_program, step.balancers, step.with_missing_writes);
-  json.members("lacks_writes", step.lacks_writes);
+  json.members("lacks_writes, cuts, skipped_cuts, harmful_cuts", step.lacks_writes, step.cuts, step.skipped_cuts,
+               step.harmful_cuts);
 }
 
 Status put_answer(Store& store, SurviveAnswer answer) {

@@ -43,6 +43,7 @@ enum class CauseKind {
   kOldState,
   kUnconfirmedWrites,
   kMissedMessages,
+  kMisreadError,
   // These are about the instances of a workload, and have no peer.
   kLostPods,
   kFailingPods,

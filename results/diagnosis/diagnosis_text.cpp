@@ -252,6 +252,9 @@ std::string finding_about_role(const Suspect& suspect) {
                          suspect.symptom == Symptom::kLogs ? "kept logging new" : "answered with", loss_words(suspect));
     case CauseKind::kUnconfirmedWrites:
       return fmt::format("{} went on accepting writes after the fault had cut it off from {}.", subject, server);
+    case CauseKind::kMisreadError:
+      return fmt::format("{} lost its connection to {}, and answered as if it knew what had been written.", subject,
+                         server);
     case CauseKind::kMissedMessages:
       return fmt::format("{} had been getting messages from {}, and the fault cut it off from them.", subject, server);
     case CauseKind::kLostWork:

@@ -34,6 +34,8 @@ std::string_view usual_remedy_of_kind(CauseKind kind) {
       return "a lock, lease or session that expires within seconds when its holder is gone";
     case CauseKind::kUnconfirmedWrites:
       return "answering only once the server has confirmed the write";
+    case CauseKind::kMisreadError:
+      return "one transaction for all of the write, and an answer that leaves the result open after an error";
     case CauseKind::kMissedMessages:
       return "heartbeats, and a subscription that keeps messages or a reload after each reconnect";
     case CauseKind::kNoReconnect:

@@ -7,6 +7,7 @@
 #include "agent/base/list.h"
 #include "results/diagnosis/roles_of_servers.h"
 #include "results/store/recorded_run.h"
+#include "results/verdict/services/cuts.h"
 
 namespace zq {
 namespace {
@@ -206,6 +207,25 @@ std::vector<Suspect> callers_across_fault(const FailureScene& scene, const LogCl
   return found | std::views::values | std::ranges::to<std::vector>();
 }
 
+// The cut shows whose connection it was, so nothing has to be guessed.
+std::vector<Suspect> callers_of_cuts(const RecordedRun& recorded, const FailureScene& scene) {
+  for (const auto& [cut, flaw] : harmful_cuts(recorded)) {
+    const auto link = std::ranges::find_if(scene.links, [&](const LinkFacts& facts) {
+      return !facts.link.inbound && facts.link.party.node == cut.caller && facts.link.peer.node == cut.store;
+    });
+    if (!flaw || cut.service != scene.service || link == scene.links.end()) continue;
+    const bool is_doubled = flaw == WriteFlaw::kDoubled;
+    return {{.kind = is_doubled ? CauseKind::kRepeatedRequest : CauseKind::kMisreadError,
+             .parties = {link->link.party},
+             .program = link->program,
+             .peer = link->link.peer,
+             .to = link->link.to,
+             .is_reached = true,
+             .lacks_evidence = !is_doubled && flaw != WriteFlaw::kLost && flaw != WriteFlaw::kUnwanted}};
+  }
+  return {};
+}
+
 }  // namespace
 
 WriteScene WriteScene::of(const RecordedRun& recorded, const ServiceResult& result) {
@@ -240,6 +260,7 @@ WriteScene WriteScene::of(const RecordedRun& recorded, const ServiceResult& resu
 
 std::vector<Suspect> suspects_of_writes(const RecordedRun& recorded, const WriteScene& writes, const LogClues& clues) {
   const FailureScene& scene = writes.scene;
+  if (!recorded.cuts.empty()) return callers_of_cuts(recorded, scene);
   const LostPrograms lost(recorded, scene);
   const MonoTime first = *writes.times.begin(), last = *writes.times.rbegin();
   std::vector<Suspect> suspects;

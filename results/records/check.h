@@ -27,6 +27,9 @@ enum class Question {
   kWhole,             // after the heal, the programs of a node were as before; the subject is "cluster" if all were
   kReadyDuringFault,  // the workload had enough ready instances
   kReadyAfterHeal,
+  kCuts,              // each message was lost as planned, and the service served again
+  kSuiteDuringFault,  // the user's test suite passed; the subject is "suite"
+  kSuiteAfterHeal,
 };
 [[nodiscard]] inline std::string_view to_string(Question question) { return enum_name(question); }
 

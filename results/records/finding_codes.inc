@@ -94,6 +94,9 @@ ZQ_FINDING(kNotImitated, "not-imitated", kUnproven, kFaults,
 ZQ_FINDING(kNothingWritten, "nothing-written", kNote, kRun,
   "The requests wrote nothing to the store, so a read-only old primary could not harm them.",
   "Add a request that writes to it; see `zonequake help steps`.")
+ZQ_FINDING(kNoExchange, "no-exchange", kNote, kRun,
+  "A journey exchanged no message with the store, so none could be lost.",
+  "Add a step that uses the store; see `zonequake help steps`.")
 // Signals and the observation of the cluster.
 ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
   "Observations were dropped from a full buffer, a disconnected agent did not deliver all of its own, or a client could not read its writes back.",

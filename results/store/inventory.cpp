@@ -23,6 +23,10 @@ std::string with_counts(SQLite::Database& database) {
         FROM json_tree((SELECT json FROM scopes WHERE run = ?1 AND json_valid(json)))
       UNION ALL SELECT 'values of the failovers', count(*)
         FROM json_tree((SELECT json FROM failovers WHERE run = ?1 AND json_valid(json)))
+      UNION ALL SELECT 'values of the cuts', count(*)
+        FROM json_tree((SELECT json FROM cuts WHERE run = ?1 AND json_valid(json)))
+      UNION ALL SELECT 'values of the test suite', count(*)
+        FROM json_tree((SELECT json FROM suite_runs WHERE run = ?1 AND json_valid(json)))
       UNION ALL SELECT 'events', count(*) FROM events WHERE run = ?1 AND kind NOT IN ('judged', 'series-finished'))";
   for (const std::string& table : tables_of_runs(database)) {
     if (table == "series" || table == "events" || table == "verdicts" || table == "answers") continue;

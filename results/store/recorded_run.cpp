@@ -8,7 +8,7 @@
 #include "results/store/logs.h"
 #include "results/store/requests.h"
 #include "results/store/store.h"
-#include "results/store/stored_failovers.h"
+#include "results/store/stored_lists.h"
 #include "results/store/stored_result.h"
 #include "results/store/stored_scope.h"
 
@@ -69,6 +69,8 @@ Result<RecordedRun> RecordedRun::load_without_result(const Store& store, RunId r
   name_containers(owners_by_address(recorded.instances), recorded.connections);
   ZQ_TRY(recorded.scope, stored_scope(store, run));
   ZQ_TRY(recorded.failovers, stored_failovers(store, run));
+  ZQ_TRY(recorded.cuts, stored_cuts(store, run));
+  ZQ_TRY(recorded.suite_runs, stored_suite_runs(store, run));
   ZQ_TRY(recorded.logs, recorded_logs(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
   std::erase_if(signals, [&](const std::string& signal) { return !is_needed(signal) && !is_used_by_result(signal); });

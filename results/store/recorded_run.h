@@ -5,12 +5,14 @@
 
 #include "agent/base/operation.h"
 #include "results/records/connections.h"
+#include "results/records/cuts.h"
 #include "results/records/failover.h"
 #include "results/records/gate_records.h"
 #include "results/records/instances.h"
 #include "results/records/logs.h"
 #include "results/records/recorded_plan.h"
 #include "results/records/scope.h"
+#include "results/records/suite.h"
 #include "results/store/store.h"
 #include "results/verdict/run_result.h"
 
@@ -45,6 +47,8 @@ struct RecordedRun {
   RecordedInstances instances;
   std::optional<ScopeFacts> scope;
   std::vector<FailoverRecord> failovers;
+  std::vector<MessageCut> cuts;
+  std::vector<SuiteRun> suite_runs;
   std::vector<Series> series;  // Only those of some signals; see load().
   // As stored with the verdict. load() computes it for a run that has none, because it is unfinished or from 0.3.
   RunResult result;

@@ -10,8 +10,10 @@
 #include "results/verdict/busy_machine.h"
 #include "results/verdict/experiment_checks.h"
 #include "results/verdict/invariants/invariants.h"
+#include "results/verdict/services/cuts.h"
 #include "results/verdict/services/restarts.h"
 #include "results/verdict/services/service_verdict.h"
+#include "results/verdict/services/suite.h"
 #include "results/verdict/services/wholeness.h"
 #include "results/verdict/workloads/app_verdict.h"
 
@@ -55,6 +57,8 @@ std::vector<Check> all_checks(const RecordedRun& recorded, const Experiment& exp
   add(check_promises(recorded, experiment, result.invariants, has_failed));
   add(check_services(recorded, result.services, experiment.verify.zone_rules));
   if (experiment.expects_restarts) add(check_restarts(recorded));
+  if (experiment.cuts) add(check_cuts(recorded));
+  add(check_suite(recorded.suite_runs));
   add(check_workloads(recorded, result.apps));
   if (experiment.verify.zone_rules) add(check_wholeness(recorded));
   return checks;

@@ -9,7 +9,6 @@
 #include "agent/load/running_client.h"
 #include "agent/load/service/drivers.h"
 #include "agent/load/service/journey/failure_proof.h"
-#include "agent/load/service/journey/journey_driver.h"
 #include "agent/query/client_process.h"
 #include "agent/query/cloud_secrets.h"
 
@@ -37,7 +36,7 @@ Status run_service_client() {
   ZQ_TRY(const UniqueFd stop, catch_stop_signals());
   HttpClient http(refuse_cloud_secrets);
   if (query.service().is_trial()) {
-    ZQ_RETURN_IF_ERROR(print_report(to_base64(try_journey(query, http).SerializeAsString())));
+    ZQ_RETURN_IF_ERROR(print_report(to_base64(try_request(query, http).SerializeAsString())));
     while (!has_input(stop.get())) http.wait({{.fd = stop.get()}}, MonoTime::max());  // an exit would count as an error
     return {};
   }

@@ -9,6 +9,7 @@
 #include "agent/load/service/expected_page.h"
 #include "agent/load/service/http_rules.h"
 #include "agent/load/service/journey/journey_driver.h"
+#include "agent/os/clocks.h"
 #include "agent/query/client_attempt.h"
 
 namespace zq {
@@ -112,6 +113,37 @@ class NetworkDriver : public RequestDriver {
 };
 
 }  // namespace
+
+Observation try_request(const zonequake::Query& query, HttpClient& http) {
+  constexpr std::size_t kLongestShown = 4096;
+  if (query.service().has_journey()) return try_journey(query, http);
+  NetworkDriver driver(query, http);
+  const MonoTime deadline = mono_now() + std::chrono::milliseconds(query.service().trial_timeout_ms());
+  const std::unique_ptr<Attempt> request = driver.send(std::nullopt);
+  std::optional<QueryResult> result;
+  for (std::vector<DescriptorWait> waits;; waits.clear()) {
+    driver.perform({});
+    result = request->advance();
+    if (!result && mono_now() >= deadline) result = request->time_out();
+    if (result) break;
+    request->collect(waits);
+    http.wait(waits, std::min(deadline, request->wake_at()));
+  }
+  Observation seen;
+  ServiceReport::Exchange& exchange = *seen.mutable_service()->add_exchanges();
+  const std::string& method = query.http().method();
+  exchange.set_request(query.has_http() ? fmt::format("{} {}", method.empty() ? "GET" : method, query.http().url())
+                                        : "connect to " + join_host_port(query.tcp().host(), query.tcp().port()));
+  const bool is_answer = result->outcome == Observation::ANSWER;
+  if (is_answer && query.has_http())
+    exchange.set_response(fmt::format("status {}\n{}", result->status, result->body.substr(0, kLongestShown)));
+  const std::optional<RequestFlaw> flaw = is_answer ? driver.flaw_of(*result) : RequestFlaw{result->error};
+  if (!flaw) return seen;
+  const bool is_refusal = is_answer && flaw->detail == result->body;
+  exchange.set_failure(is_refusal ? fmt::format("status {}", result->status) : flaw->detail.substr(0, kLongestShown));
+  seen.mutable_service()->add_failures()->set_status(result->status);
+  return seen;
+}
 
 std::unique_ptr<RequestDriver> make_driver(const zonequake::Query& query, HttpClient& http) {
   if (query.service().has_journey()) return make_journey_driver(query, http);

@@ -49,6 +49,16 @@ RequestFlaw flaw_of_error(const QueryResult& result) {
   return {result.error, result.outcome == Observation::TIMED_OUT ? ServiceReport::TIMEOUT : result.cause};
 }
 
+RequestFailure failure_of_request(const RequestFlaw& flaw, const QueryResult& result) {
+  RequestFailure failure;
+  failure.set_cause(flaw.cause);
+  failure.set_status(result.status);
+  failure.set_peer(result.peer);
+  failure.set_step(result.step);
+  failure.set_detail(flaw.detail.substr(0, kLongestDetail));
+  return failure;
+}
+
 }  // namespace
 
 Status OpenLoop::check(const zonequake::Query& query) {
@@ -70,9 +80,10 @@ std::optional<Observation> OpenLoop::advance() {
   const MonoTime now = now_();
   for (; fresh_times_.next() <= now; fresh_times_.advance()) send(fresh_times_.next(), std::nullopt);
   // Sessions take strict turns. Preferring idle ones would hide those that the service leaves hanging.
-  for (; kept_times_.next() <= now; kept_times_.advance()) send(kept_times_.next(), turn_++ % service_.sessions());
+  for (; kept_times_.next() <= now; kept_times_.advance())
+    send(kept_times_.next(), next_session_++ % service_.sessions());
   const auto* const stage = stage_at(now);
-  const double share = service_.reads_back() ? 0 : 1;
+  const double share = service_.reads_back() || service_.has_turn() ? 0 : 1;
   fresh_times_.set_rate(now, share * (stage != nullptr ? stage->fresh_rate() : service_.fresh_rate()));
   kept_times_.set_rate(now, share * (stage != nullptr ? stage->kept_rate() : service_.kept_rate()));
 
@@ -84,6 +95,7 @@ std::optional<Observation> OpenLoop::advance() {
 
   report_at_ = tally_.interval_end(now);
   std::optional<ServiceReport> report = tally_.take(now);
+  if (auto turn = advance_turn()) *(report ? *report : report.emplace()).mutable_turn() = *std::move(turn);
   if (!report) return std::nullopt;
   driver_.complete(*report);
   Observation seen = observation_of({.outcome = Observation::ANSWER, .addresses = std::exchange(addresses_, {})});
@@ -100,6 +112,10 @@ MonoTime OpenLoop::prepare_wait(std::vector<DescriptorWait>& waits) {
     until = std::min(until, request.attempt->wake_at());
     if (!request.remainder)
       until = std::min({until, now + timeout_ / kChecksPerTimeout, now + timeout_ - (running - request.started)});
+  }
+  if (turn_) {
+    turn_->collect(waits);
+    until = std::min(until, turn_->wake_at());
   }
   clock_.will_wait(until);
   return until;
@@ -127,6 +143,23 @@ void OpenLoop::send(MonoTime scheduled, SessionNumber session) {
   }
   request.attempt = driver_.send(session);
   requests_.push_back(std::move(request));
+}
+
+std::optional<ServiceReport::Turn> OpenLoop::advance_turn() {
+  if (!turn_ && service_.turn() > turns_begun_) {
+    turns_begun_ = service_.turn();
+    turn_ = driver_.send(service_.sessions() > 0 ? SessionNumber(0) : std::nullopt);
+  }
+  if (!turn_) return std::nullopt;
+  std::optional<QueryResult> result = turn_->advance();
+  if (!result && turn_->is_overdue()) result = turn_->time_out();
+  if (!result) return std::nullopt;
+  turn_.reset();
+  ServiceReport::Turn turn;
+  turn.set_number(turns_begun_);
+  if (result->outcome != Observation::ANSWER)
+    *turn.mutable_failure() = failure_of_request(flaw_of_error(*result), *result);
+  return turn;
 }
 
 bool OpenLoop::is_over(Request& request, Nanos running) {
@@ -171,13 +204,7 @@ void OpenLoop::count_result(const Request& request, const QueryResult& result) {
 }
 
 void OpenLoop::count_failure(const Request& request, const RequestFlaw& flaw, const QueryResult& result) {
-  RequestFailure failure;
-  failure.set_cause(flaw.cause);
-  failure.set_status(result.status);
-  failure.set_peer(result.peer);
-  failure.set_step(result.step);
-  failure.set_detail(flaw.detail.substr(0, kLongestDetail));
-  tally_.add_failure(request.scheduled, request.session, std::move(failure));
+  tally_.add_failure(request.scheduled, request.session, failure_of_request(flaw, result));
 }
 
 }  // namespace zq

@@ -2,6 +2,9 @@
 //
 // A request succeeds only if its response arrives within the deadline of its scheduled time. It times out only after
 // the client has run for that long. If a delay of the client itself makes the difference, the request is unknown.
+//
+// With ServiceClient::turn, the controller decides when each journey begins, in order to aim a fault at it. Those
+// journeys count in no objective.
 #pragma once
 
 #include <functional>
@@ -72,6 +75,8 @@ class OpenLoop {
 
   [[nodiscard]] const zonequake::ServiceClient::Stage* stage_at(MonoTime time) const;
   void send(MonoTime scheduled, SessionNumber session);
+  // Begins the turn that is due, and returns the one that has just ended.
+  [[nodiscard]] std::optional<zonequake::ServiceReport::Turn> advance_turn();
   [[nodiscard]] bool is_over(Request& request, Nanos running);
   [[nodiscard]] Remainder give_up(Request& request);
   void count_result(const Request& request, const QueryResult& result);
@@ -87,7 +92,9 @@ class OpenLoop {
   RunningClock clock_{start_};
   RequestTimes fresh_times_, kept_times_;
   MonoTime report_at_;
-  std::size_t turn_ = 0;
+  std::size_t next_session_ = 0;
+  std::uint32_t turns_begun_ = 0;
+  std::unique_ptr<Attempt> turn_;
   std::list<Request> requests_;      // those under way, and the remainders of others
   std::set<std::string> addresses_;  // resolved since the last report
 };

@@ -1,6 +1,5 @@
 #include "controller/cli/live/web_server.h"
 
-#include <curl/curl.h>
 #include <fmt/ranges.h>
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
@@ -82,8 +81,7 @@ std::string query_value(std::string_view query, const std::string& name) {
     if (!pair.starts_with(name + "=")) continue;
     std::string value(pair.substr(name.size() + 1));
     std::ranges::replace(value, '+', ' ');
-    const std::unique_ptr<char, FreedBy<curl_free>> decoded(curl_easy_unescape(nullptr, value.c_str(), 0, nullptr));
-    return decoded ? decoded.get() : "";
+    return percent_decoded(value);
   }
   return "";
 }

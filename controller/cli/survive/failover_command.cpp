@@ -17,7 +17,7 @@ constexpr Nanos kLeastTimeAway = std::chrono::seconds(3);
 struct FailoverArguments {
   SurviveArguments shared;
   FailoverSpec spec;
-  std::string away;
+  std::string away, cut;
 };
 
 Result<std::optional<Nanos>> parse_time_away(const std::string& text) {
@@ -31,6 +31,13 @@ Result<std::optional<Nanos>> parse_time_away(const std::string& text) {
 Result<int> run_failover(const FailoverArguments& arguments) {
   SurviveArguments all = arguments.shared;
   ZQ_TRY(all.spec.failover.emplace(arguments.spec).away, parse_time_away(arguments.away));
+  if (const std::size_t colon = arguments.cut.find(':'); !arguments.cut.empty()) {
+    const Result<CutChoice> cut = CutChoice::parse(arguments.cut.substr(colon + 1));
+    if (!cut) return fail(ErrorCode::kInput, "cannot use --cut {}: expected one like db:3:reply:reset", arguments.cut);
+    all.spec.faults = {FailoverSpec::kLostMessage};
+    all.spec.failover->stores = {arguments.cut.substr(0, colon)};
+    all.spec.failover->cut = *cut;
+  }
   std::vector<std::string>& files = all.project.files;
   if (std::error_code error; all.cluster.empty() && files.empty() && !all.variants.given()) {
     ZQ_TRY(files, compose::find_default_files(std::filesystem::current_path(error)));
@@ -55,7 +62,8 @@ void add_failover_command(CLI::App& app, int& exit_code) {
   const auto add_list = [&](const char* name, std::vector<std::string>& values, const char* help) {
     return command->add_option(name, values, help)->delimiter(',')->allow_extra_args(false)->option_text("LIST");
   };
-  command->add_option("url", shared.urls, "URLs as the containers would call them, or files of steps");
+  command->add_option("url", shared.requests.urls,
+                      "URLs as containers call them, files of steps, .har files or curl commands");
   command->add_option("--cluster,-c", shared.cluster, "Cluster file, as of staging (default: the Compose project)");
   add_context_option(*command);
   add_workload_options(*command, shared.name_space, shared.group);
@@ -66,11 +74,14 @@ void add_failover_command(CLI::App& app, int& exit_code) {
   add_list("--store", arguments->spec.stores,
            "Services, or DNS names of real stores (default: those that the requests use)");
   add_list("--fault", shared.spec.faults,
-           "name-moves, same-address, same-address-silent or old-primary (default: all)");
+           "name-moves, same-address, same-address-silent, old-primary or lost-message (default: all)");
   add_list("--like", arguments->spec.providers, "Only the failovers of rds, aurora, cloud-sql, azure or elasticache")
       ->excludes("--fault");
   command->add_option("--away", arguments->away, "How long a store is away, or `usual` for its provider (default: 20s)")
       ->option_text("TIME");
+  command->add_option("--cut", arguments->cut, "Lose only this message, as in db:3:reply:reset")
+      ->option_text("CUT")
+      ->excludes("--like");
   shared.add_objective_options(*command);
   command
       ->add_option("--measure", shared.measure, "Go on for this long after the time to recover, even after a failure")

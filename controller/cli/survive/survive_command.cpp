@@ -102,8 +102,8 @@ class SurviveCommand {
           .cluster = variant.cluster,
           .name_space = arguments_.name_space,
           .group = arguments_.group,
-          .urls = arguments_.urls,
       };
+      ZQ_RETURN_IF_ERROR(arguments_.requests.add_to(chosen));
       if (!plan_.spec.failover) chosen.lost_entries = lost_entries_;
       ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
       ZQ_TRY(Cluster cluster, find_cluster(chosen));
@@ -111,11 +111,7 @@ class SurviveCommand {
       compose::apply_changes(arguments_.changes, cluster);
       ZQ_TRY(declared_, declare_stores(store_names(plan_.spec), cluster));
       ZQ_RETURN_IF_ERROR(add_limit_flags(cluster, arguments_.safety.limits));
-      if (!arguments_.urls.empty()) {
-        ZQ_TRY(cluster.services, services_for_urls(cluster, arguments_.urls));
-      }
-      for (const auto& [name, value] : arguments_.service_options)
-        ZQ_RETURN_IF_ERROR(set_service_option(name, value, cluster.service_options));
+      ZQ_RETURN_IF_ERROR(arguments_.requests.add_to(cluster));
       cluster.service_options.follows_customers = true;
       ZQ_RETURN_IF_ERROR(add_workloads(cluster));
       ZQ_TRY(plan_.facts.found, declared_stores(cluster, plan_.spec));
@@ -164,7 +160,7 @@ class SurviveCommand {
       ZQ_RETURN_IF_ERROR(write_results(path, step.experiment.text));
       print_now(out_, fmt::format("wrote {}\n", path));
     }
-    if (!arguments_.urls.empty() || !arguments_.service_options.empty())
+    if (!arguments_.requests.urls.empty() || !arguments_.requests.options.empty())
       print_now(out_, "To run them, write each URL and its objective as a [[service]].\n");
     return kExitPassed;
   }
@@ -211,9 +207,9 @@ class SurviveCommand {
         std::ranges::contains(arguments_.changes, FixWay::kOldPrimaryCloses, &FixChange::way);
     if (plan_.spec.tries_fix) options.setup.insert({SetupKind::kOption, "--fix", ""});
     ZQ_TRY(options.labels, parse_pairs(arguments_.labels, "--label"));
-    if (!arguments_.urls.empty())
-      options.setup.insert({SetupKind::kOption, kUrlOption, fmt::to_string(fmt::join(arguments_.urls, " "))});
-    for (const auto& [name, value] : arguments_.service_options)
+    if (!arguments_.requests.urls.empty())
+      options.setup.insert({SetupKind::kOption, kUrlOption, urls_to_store(arguments_.requests.urls)});
+    for (const auto& [name, value] : arguments_.requests.options)
       options.setup.insert({SetupKind::kOption, name, value});
     ClusterChoice chosen;
     ZQ_RETURN_IF_ERROR(arguments_.project.add_to(chosen));
@@ -238,12 +234,14 @@ class SurviveCommand {
     return entries;
   }
 
-  // A kept testbed and the live page are each for one testbed, and variants must not share the machine.
+  // A kept testbed and the live page are each for one testbed. Variants must not share the machine, nor test suites
+  // their files.
   Result<TestbedCopies> start_copies(const RunSeries& series, Store& store) {
     ClusterTarget& target = *sides_.front().target;
     const std::size_t most = std::min(series.most_at_once(), kMostTestbeds);
     if (most < 2 || plan_.compares || arguments_.testbed.keep || !arguments_.listen.address.empty() ||
-        !target.is_disposable() || !may_run_side_by_side(target.cluster()))
+        !target.cluster().service_options.suite.empty() || !target.is_disposable() ||
+        !may_run_side_by_side(target.cluster()))
       return TestbedCopies();
     return TestbedCopies::start(target, most, free_bytes_, arguments_.db,
                                 {store, interrupt_token(), printing_to(out_)});
@@ -300,12 +298,6 @@ class SurviveCommand {
   bool has_searched_ = false;
 };
 
-void add_service_option(CLI::App& command, std::map<std::string, std::string>& given, const char* name,
-                        const char* kind, const char* help) {
-  const auto keep = [&given, name](const std::string& value) { given[name] = value; };
-  command.add_option_function<std::string>(name, keep, help)->option_text(kind);
-}
-
 // A full disk must not hide the answer.
 void store_answer(const SurviveArguments& arguments, const SurviveAnswer& answer, Store& store) {
   if (const Status stored = put_answer(store, answer); !stored)
@@ -347,13 +339,12 @@ void SurviveArguments::add_fix_options(CLI::App& command) {
 }
 
 void SurviveArguments::add_objective_options(CLI::App& command) {
-  add_service_option(command, service_options, kRateOption, "N", "Requests a second to each service (default: 30)");
-  add_service_option(command, service_options, kRecoverOption, "TIME",
-                     "Time until clients must be served again (default: 30s)");
-  add_service_option(command, service_options, kClientLabelsOption, "K=V,...",
-                     "Run the clients as pods of the namespace with these labels, for a NetworkPolicy");
-  add_service_option(command, service_options, kClientAccountOption, "NAME",
-                     "Likewise with this service account, for a mesh");
+  requests.add_options(command);
+  requests.add_option(command, kRateOption, "N", "Requests a second to each service (default: 30)");
+  requests.add_option(command, kRecoverOption, "TIME", "Time until clients must be served again (default: 30s)");
+  requests.add_option(command, kClientLabelsOption, "K=V,...",
+                      "Run the clients as pods of the namespace with these labels, for a NetworkPolicy");
+  requests.add_option(command, kClientAccountOption, "NAME", "Likewise with this service account, for a mesh");
 }
 
 void SurviveArguments::add_result_options(CLI::App& command) {
@@ -396,7 +387,8 @@ void add_survive_command(CLI::App& app, int& exit_code) {
       "The rules are in `zonequake help survive`. Examples:\n"
       "zonequake survive --namespace shop http://front/checkout\n"
       "sudo zonequake survive --compose compose.yaml http://proxy:8080/");
-  command->add_option("url", arguments->urls, "URLs or files of steps (default: the cluster's services)");
+  command->add_option("url", arguments->requests.urls,
+                      "URLs, files of steps, .har files or curl commands (default: the cluster's services)");
   command->add_option("--cluster,-c", arguments->cluster, "Cluster file")->required();
   add_context_option(*command);
   add_workload_options(*command, arguments->name_space, arguments->group);

@@ -6,6 +6,7 @@
 #include "controller/cli/result_files.h"
 #include "controller/cli/results_access.h"
 #include "controller/cli/safety_arguments.h"
+#include "controller/cli/survive/request_arguments.h"
 #include "controller/cli/variants.h"
 #include "experiments/format/experiment/survive_spec.h"
 #include "results/records/fix.h"
@@ -18,10 +19,10 @@ struct Survival;  // results/report/services/survival.h
 inline constexpr const char* kTriedFixLabel = "tried_fix";
 
 struct SurviveArguments {
-  std::vector<std::string> urls, labels, libraries;
+  RequestArguments requests;
+  std::vector<std::string> labels, libraries;
   std::vector<FixChange> changes;  // of the copy; see SurviveSpec::tries_fix
   SurviveSpec spec;
-  std::map<std::string, std::string> service_options;  // those that were given, by name
   std::string cluster, name_space, group, db = default_db(), page, save, measure;
   ComposeArguments project;
   TestbedArguments testbed;
@@ -34,7 +35,7 @@ struct SurviveArguments {
 
   [[nodiscard]] std::FILE* terminal() const { return json ? stderr : stdout; }
 
-  // Adds --rate, --recover-within and the options for clients in pods.
+  // Adds the options of the requests, --rate, --recover-within and those for clients in pods.
   void add_objective_options(CLI::App& command);
   // Adds --fix and --library. The command must have all its other options.
   void add_fix_options(CLI::App& command);

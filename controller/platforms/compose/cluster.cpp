@@ -22,6 +22,7 @@
 #include "experiments/format/cluster/compose_parse.h"
 #include "experiments/format/cluster/service_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
+#include "experiments/format/recording/import.h"
 #include "results/records/replicas.h"
 #include "results/store/redact.h"
 
@@ -60,7 +61,7 @@ std::string listed_text(const ComposeSpec& spec, const std::vector<Node>& nodes,
 Result<std::set<std::string>> entry_points(const std::string& target, const std::vector<Container>& containers) {
   std::set<std::string> nodes;
   const Url url = parse_url(target);
-  if (url.host.empty() || target.find("//{") != std::string::npos || target.starts_with('{')) return nodes;
+  if (url.host.empty() || target.find("//{") != std::string::npos || !is_name_character(target.front())) return nodes;
   std::vector<std::string> services;
   std::string hint;
   for (const Container& container : containers) {
@@ -222,15 +223,29 @@ Result<ComposeSpec> read_head(const std::string& path, const std::string& text, 
 
 Result<std::vector<std::string>> targets_of_arguments(const std::vector<std::string>& arguments) {
   std::vector<std::string> targets = arguments;
-  std::erase_if(targets, names_service_file);
-  for (const std::string& path : arguments | std::views::filter(names_service_file)) {
-    ZQ_TRY(const std::string text, read_text_file(path));
+  std::erase_if(targets, names_steps);
+  for (const std::string& path : arguments | std::views::filter(names_steps)) {
+    ZQ_TRY(const std::string text,
+           names_service_file(path) ? read_text_file(path) : import_recording(path).transform(&ImportedSteps::text));
     ZQ_TRY(const TomlValue document, parse_toml(text, path));
     TomlReport report(text);  // parsing the services reports their mistakes
     TomlTable root(document, "", report);
     std::ranges::move(targets_of_services(root), std::back_inserter(targets));
   }
   return targets;
+}
+
+// A browser has used the port that the project publishes. Returns nothing if the URL is not on such a port.
+std::string base_behind_port(const std::string& target, const std::vector<Container>& containers) {
+  const Url url = parse_http_url(target);
+  const Result<IpAddress> address = IpAddress::parse(url.host);
+  if (url.host != "localhost" && !url.host.ends_with(".localhost") && !(address && address->means_this_machine()))
+    return "";
+  for (const Container& container : containers) {
+    if (const auto port = container.published.find(std::to_string(url.port)); port != container.published.end())
+      return fmt::format("{}://{}:{}", url.scheme, container.service, port->second);
+  }
+  return "";
 }
 
 Result<std::string> read_model(const Engine& engine, const std::vector<std::string>& files) {
@@ -352,7 +367,14 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   const std::string head = !text.empty() ? text
                                          : fmt::format("name = \"{}\"\n\n[compose]\nfiles = {}\nexclude = {}\n",
                                                        short_name(project), toml_list(spec.files), toml_list(excluded));
+  const bool are_recorded = !options.urls.empty() && std::ranges::all_of(options.urls, names_recording);
+  const std::string base =
+      options.base.empty() && are_recorded ? base_behind_port(urls.front(), planned) : options.base;
+  for (std::string& url : urls) {
+    if (!base.empty() && url.starts_with("http")) url = base;
+  }
   ZQ_TRY(Cluster cluster, cluster_of(path, head, spec, spec.is_attached ? running : planned, urls));
+  cluster.service_options.base = base;
   warn_of_override(cluster);
   if (!spec.is_attached) return cluster;
   ZQ_RETURN_IF_ERROR(check_origin(engine, running.front(), spec.files));

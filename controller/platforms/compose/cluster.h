@@ -13,6 +13,7 @@ struct Options {
   std::map<std::string, std::string> zones = {};  // see ComposeSpec::zones
   std::vector<std::string> urls = {};             // their hosts are entry points, like those of the file's services
   std::optional<std::set<std::string>> lost_entries = {};  // see ComposeSpec
+  std::string base = {};                                   // replaces the hosts of the HTTP requests
 };
 
 // Asks Compose; see Interpolate.

@@ -115,7 +115,8 @@ class ComposePlatform final : public Platform {
     const std::vector<std::string> removed =
         ::geteuid() == 0 ? remove_abandoned_testbeds() : std::vector<std::string>();
     ZQ_TRY(Cluster cluster,
-           read_cluster(choice.cluster, text, {choice.more_files, choice.zones, choice.urls, choice.lost_entries}));
+           read_cluster(choice.cluster, text,
+                        {choice.more_files, choice.zones, choice.urls, choice.lost_entries, choice.base}));
     cluster.warnings.insert(cluster.warnings.begin(), removed.begin(), removed.end());
     const Result<Testbed> running = Testbed::open(cluster);
     if (running && running->check_environment(cluster)) ZQ_RETURN_IF_ERROR(update_nodes(cluster));

@@ -12,6 +12,7 @@
 
 #include "agent/base/error.h"
 #include "agent/base/store_protocol.h"
+#include "controller/run/cuts/message_gate.h"
 #include "experiments/format/cluster/cluster.h"
 #include "results/records/failover.h"
 
@@ -55,6 +56,8 @@ class FailoverMeans {
   // Prepares a failover, and changes nothing that a client sees. The cluster must outlive the result.
   virtual Result<std::unique_ptr<StoreImitation>> imitate(const Cluster& cluster, const Node& store,
                                                           const Failover& failover) const = 0;
+  // Begins to watch the messages between the store and its clients.
+  virtual Result<std::unique_ptr<MessageGate>> open_gate(const Cluster& cluster, const Node& store) const = 0;
 };
 
 }  // namespace zq

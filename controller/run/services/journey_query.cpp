@@ -25,6 +25,14 @@ WireStep wire_step(const StepSpec& spec, const PlaceholderValues& of_node) {
   request.set_url(expand_template(spec.http, of_node, TemplatePass::kPartial));
   request.set_follow_redirects(spec.status / 100 != 3);
   if (spec.cluster_ip) aim_at_cluster_ip(*spec.cluster_ip, request);
+  for (const PartSpec& part : spec.parts) {
+    zonequake::HttpQuery::Part& added = *request.add_parts();
+    added.set_name(part.name);
+    added.set_content(part.content);
+    added.set_file_name(part.file_name);
+    added.set_type(part.type);
+    added.set_path(part.path);
+  }
   step.set_json(spec.json);
   step.mutable_form()->insert(spec.form.begin(), spec.form.end());
   step.set_send(spec.send);
@@ -89,6 +97,7 @@ std::optional<zonequake::Journey> journey_of(const ServiceSpec& service, const P
   if (service.steps.empty()) *journey.add_steps() = step_of_operations(service);
   journey.mutable_secrets()->insert(service.secrets.begin(), service.secrets.end());
   for (const auto& [expression, position] : service.expressions) journey.add_expressions(expression);
+  journey.set_accounts(service.accounts);
   journey.set_new_login(service.new_login);
   journey.set_settle_ms(whole_milliseconds(service.settle));
   return journey;

@@ -162,6 +162,7 @@ void ServiceClients::describe_client(const Client& client, zonequake::ServiceCli
   service.set_proves_failure(proves_failure_ && !spec_.command.empty());
   service.set_waits_forever(spec_.waits_forever);
   service.set_reads_back(reads_back_);
+  if (turn_) service.set_turn(client.planned.node == planned_.front().node ? *turn_ : 0);
   if (spec_.client_pods && !client.planned.node.empty())
     service.set_pod(spec_.client_pods->socket_on(client.planned.node));
   service.set_names_member(names_node(spec_.http));
@@ -213,6 +214,10 @@ std::vector<NodeQuery> ServiceClients::take_changed_queries() {
   // Any other client that may write stops too, because the run goes on while the writes are removed.
   if (!are_writes_abandoned_ && log_ != nullptr && log_->are_writes_abandoned() && spec_.may_act())
     are_writes_abandoned_ = reads_back_ = has_changed_ = true;
+  if (const ClientLog::Turn turn = log_ != nullptr ? log_->turn() : ClientLog::Turn(); turn.number > 0) {
+    const std::uint32_t own = turn.service == spec_.name ? turn.number : turn_.value_or(0);
+    has_changed_ |= std::exchange(turn_, own) != own;
+  }
   if (log_ != nullptr && log_->departed() != departed_) {
     departed_ = log_->departed();
     has_changed_ = true;
@@ -255,23 +260,30 @@ std::vector<Sample> ServiceClients::interpret(const Answer& answer) {
     has_changed_ = true;
   }
   log_->add(std::move(batch));
+  if (const auto& turn = report.turn(); report.has_turn())
+    log_->end_turn(turn.number(), turn.has_failure() ? recorded_failure(client, turn.failure(), shift).text() : "");
   if (seen.outcome() == zonequake::Observation::FAILED) return client.window.unknown(answer.at);
   return samples;
+}
+
+FailedRequest ServiceClients::recorded_failure(const Client& client, const zonequake::ServiceReport::Failure& reported,
+                                               Nanos shift) const {
+  return {.service = spec_.name,
+          .node = client.planned.node,
+          .kept = reported.kept(),
+          .at_mono_ns = reported.at_mono_ns() + shift.count(),
+          .cause = static_cast<FailureCause>(reported.cause()),
+          .status = reported.status(),
+          .peer = printable_excerpt(reported.peer()),
+          .detail = redacted_excerpt(reported.detail()),
+          .step = printable_excerpt(reported.step())};
 }
 
 void ServiceClients::add_failure(Client& client, const zonequake::ServiceReport::Failure& reported, Nanos shift,
                                  RequestBatch& batch) const {
   if (!zonequake::ServiceReport::Cause_IsValid(reported.cause())) return;
-  const MonoTime at = mono_from_ns(reported.at_mono_ns()) + shift;
-  FailedRequest failure{.service = spec_.name,
-                        .node = client.planned.node,
-                        .kept = reported.kept(),
-                        .at_mono_ns = to_ns(at),
-                        .cause = static_cast<FailureCause>(reported.cause()),
-                        .status = reported.status(),
-                        .peer = printable_excerpt(reported.peer()),
-                        .detail = redacted_excerpt(reported.detail()),
-                        .step = printable_excerpt(reported.step())};
+  FailedRequest failure = recorded_failure(client, reported, shift);
+  const MonoTime at = mono_from_ns(failure.at_mono_ns);
   if (failure.cause == FailureCause::kNotSent) client.is_sending = false;
   client.last_failure = failure.text();
   MonoTime& next = client.next_example[{failure.cause, failure.status}];

@@ -49,6 +49,8 @@ class ServiceClients final : public QuerySource {
   void describe_earlier_writes(const Client& client, zonequake::ServiceClient& service) const;
   [[nodiscard]] const ServiceStage* first_fault() const;
   [[nodiscard]] MonoTime cutoff_for(MonoTime fault) const;
+  [[nodiscard]] FailedRequest recorded_failure(const Client& client, const zonequake::ServiceReport::Failure& reported,
+                                               Nanos shift) const;
   void add_failure(Client& client, const zonequake::ServiceReport::Failure& reported, Nanos shift,
                    RequestBatch& batch) const;
   void add_writes(const Client& client, const zonequake::ServiceReport& report, Nanos shift, RequestBatch& batch);
@@ -61,7 +63,8 @@ class ServiceClients final : public QuerySource {
   std::map<NodeId, Client> clients_;
   std::vector<ServiceStage> stages_;
   Nanos recover_within_{};
-  std::set<std::string> departed_;  // as the clients were last told
+  std::set<std::string> departed_;     // as the clients were last told
+  std::optional<std::uint32_t> turn_;  // the last that this service has had, or 0 once any has had one
   bool has_changed_ = false, reads_back_ = false, are_writes_abandoned_ = false;
   // They stay in memory, and only one that two writes have got is stored.
   std::unordered_set<std::string> unique_values_;

@@ -7,6 +7,7 @@
 
 #include "agent/base/base64.h"
 #include "agent/base/json.h"
+#include "agent/base/text.h"
 #include "agent/query/dispatch.h"
 #include "agent/query/login.h"
 #include "controller/run/clock.h"
@@ -14,6 +15,7 @@
 #include "controller/systems/common/options.h"
 #include "controller/systems/common/placement.h"
 #include "experiments/format/cluster/secret_reference.h"
+#include "experiments/format/plain_words.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -50,6 +52,12 @@ class AccessReader {
     return *this;
   }
 
+  // Makes read() also take what only a journey has. The service must outlive the reader.
+  AccessReader& with_journey(const ServiceSpec& service) {
+    service_ = &service;
+    return *this;
+  }
+
   // `words` are the table's secret_settings(). Errors name `key` for those that are not part of the AccessSpec.
   Result<Access> read(const char* key = "", const std::vector<std::string>& words = {}) {
     ZQ_TRY(access_.cert_pem_, read_pem("cert", spec_.cert, "-----BEGIN CERTIFICATE-----"));
@@ -67,11 +75,38 @@ class AccessReader {
       if (!secret) return wrong("credentials", secret.error());
       if (Status read = take_secret(*secret); !read) return wrong("credentials", std::move(read).error());
     }
+    if (service_ != nullptr) access_.secrets_.add_defaults(service_->recorded_secrets);
     if (Status read = access_.secrets_.read(words, find_); !read) return wrong(key, std::move(read).error());
+    if (service_ == nullptr) return access_;
+    if (Status read = check_accounts(); !read) return wrong("accounts", std::move(read).error());
+    if (Status read = read_uploads(); !read) return wrong("multipart", std::move(read).error());
     return access_;
   }
 
  private:
+  Status check_accounts() const {
+    if (service_->accounts.empty()) return {};
+    const std::string accounts = access_.accounts(service_->accounts);
+    if (accounts.empty()) return fail(ErrorCode::kInput, "{} has no account", service_->accounts);
+    for (const std::string_view line : lines_of(accounts)) {
+      const std::size_t colon = line.find(':');
+      if (colon == 0 || colon == line.npos)
+        return fail(ErrorCode::kInput, "{} has a line that is not USER:PASSWORD", service_->accounts);
+      if (line.size() > colon + kShortestMaskedPassword) remember_secret(std::string(line.substr(colon + 1)));
+    }
+    return {};
+  }
+
+  Status read_uploads() {
+    for (const StepSpec* const step : service_->all_steps()) {
+      for (const PartSpec& part : step->parts) {
+        if (part.path.empty()) continue;
+        ZQ_TRY(access_.uploads_[part.path], read_small_file(part.path));
+      }
+    }
+    return {};
+  }
+
   std::unexpected<Error> wrong(const char* what, Error error) const {
     if (error.code != ErrorCode::kUnavailable) error.code = ErrorCode::kInput;
     return std::unexpected<Error>(
@@ -112,7 +147,12 @@ class AccessReader {
     }
     if (!access_.login_.empty()) access_.login_["password"] = secret;
     const bool has_colon = secret.find(':') != std::string::npos;
-    if (spec_.auth == "basic" || (spec_.auth.empty() && has_colon)) {
+    if (spec_.auth == AccessSpec::kSignedForS3) {
+      if (!has_colon) return fail(ErrorCode::kInput, "{} is not in the form ACCESS_KEY:SECRET_KEY", spec_.credentials);
+      access_.signing_key_ = secret;
+      access_.signing_region_ = spec_.region;
+      remember_secret(secret.substr(secret.find(':') + 1));
+    } else if (spec_.auth == "basic" || (spec_.auth.empty() && has_colon)) {
       if (!has_colon) return fail(ErrorCode::kInput, "{} is not in the form USER:PASSWORD", spec_.credentials);
       access_.authorization_ = "Basic " + to_base64(secret);
       remember_secret(to_base64(secret));  // an error page may echo the request
@@ -162,6 +202,7 @@ class AccessReader {
   const std::string whose_;
   const Login login_;
   const FindSecret find_;
+  const ServiceSpec* service_ = nullptr;
   Access access_;
 };
 
@@ -198,7 +239,19 @@ void Access::attach(zonequake::Login& login) const {
   login.set_cert_pem(cert_pem_ + key_pem_);
 }
 
+std::string Access::accounts(const std::string& reference) const {
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  const std::string text = secrets_.put_into(reference);
+  std::string accounts;
+  for (const std::string_view line : parts_between(
+           std::string_view(text).substr(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0), "\r\n")) {
+    if (!trim(line).empty()) accounts += fmt::format("{}\n", line);
+  }
+  return accounts;
+}
+
 void Access::attach(zonequake::Journey& journey) const {
+  journey.set_accounts(accounts(journey.accounts()));
   for (auto& [name, secret] : *journey.mutable_secrets()) secret = fill_in(secret);
   for (zonequake::Journey::Step& step : *journey.mutable_steps()) {
     attach(*step.mutable_http());
@@ -229,6 +282,13 @@ void Access::attach(zonequake::HttpQuery& request) const {
   });
   if (api_) api_->attach(request, has_one);
   if (!authorization_.empty() && !has_one) headers["Authorization"] = authorization_;
+  if (!signing_key_.empty() && !has_one) {
+    request.set_signing_key(signing_key_);
+    request.set_signing_region(signing_region_);
+  }
+  for (zonequake::HttpQuery::Part& part : *request.mutable_parts()) {
+    if (!part.path().empty()) part.set_content(uploads_.at(part.path()));
+  }
   if (!ca_pem_.empty()) request.set_ca_pem(ca_pem_);
   if (!cert_pem_.empty()) request.set_cert_pem(cert_pem_);
   if (!key_pem_.empty()) request.set_key_pem(key_pem_);
@@ -253,6 +313,7 @@ Result<Access> resolve_access(const Cluster& cluster, const SystemSpec& system, 
 
 Result<Access> resolve_access(const ServiceSpec& service) {
   return AccessReader(service.access, service.position, fmt::format("service '{}'", service.name), call_http)
+      .with_journey(service)
       .read(!service.secrets.empty()  ? "secrets"
             : service.command.empty() ? "headers"
                                       : "command",

@@ -36,11 +36,15 @@ class Access {
   friend class AccessReader;
   void attach(zonequake::Login& login) const;
   void attach(zonequake::Journey& journey) const;
+  // Returns the lines that are not blank, each with a newline.
+  [[nodiscard]] std::string accounts(const std::string& reference) const;
   // Replaces a reference to a secret, or else {user} and {password}.
   [[nodiscard]] std::string fill_in(const std::string& text) const;
 
   PlaceholderValues login_;    // "user" and "password"; only a system has them
   std::string authorization_;  // the header's value
+  std::string signing_key_, signing_region_;
+  std::map<std::string, std::string> uploads_;  // by path
   std::string ca_pem_, cert_pem_, key_pem_;
   bool insecure_ = false;
   Secrets secrets_;  // used in a query's command or HTTP headers

@@ -45,6 +45,21 @@ ClientLog::OtherPage ClientLog::other_page(const std::string& service, MonoTime 
   return at >= since ? page : OtherPage();
 }
 
+void ClientLog::give_turn(const std::string& service) {
+  const MutexLock lock(mutex_);
+  turn_ = {service, turn_.number + 1};
+}
+
+void ClientLog::end_turn(std::uint32_t number, std::string failure) {
+  const MutexLock lock(mutex_);
+  if (number == turn_.number) turn_.failure = std::move(failure);
+}
+
+ClientLog::Turn ClientLog::turn() {
+  const MutexLock lock(mutex_);
+  return turn_;
+}
+
 void ClientLog::depart(const std::string& node) {
   const MutexLock lock(mutex_);
   departed_.insert(node);

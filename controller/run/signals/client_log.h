@@ -44,6 +44,17 @@ class ClientLog {
   // Asks them instead to stop and only remove their writes. Likewise for any thread.
   void abandon_writes() { are_writes_abandoned_ = true; }
   [[nodiscard]] bool are_writes_abandoned() const { return are_writes_abandoned_; }
+  // One journey of one service. From the first turn on, no client sends any other request.
+  struct Turn {
+    std::string service = {};  // empty = none
+    std::uint32_t number = 0;
+    std::optional<std::string> failure = {};  // set once it has ended; empty for a success
+    bool operator==(const Turn&) const = default;
+  };
+  // Any thread may call these three.
+  void give_turn(const std::string& service);
+  void end_turn(std::uint32_t number, std::string failure);
+  [[nodiscard]] Turn turn();
   // Notes that a node has left the run, so that the other clients make up for its own. Likewise for any thread.
   void depart(const std::string& node);
   [[nodiscard]] std::set<std::string> departed();
@@ -63,6 +74,7 @@ class ClientLog {
   std::vector<RequestBatch> arrived_ ZQ_GUARDED_BY(mutex_);
   std::map<std::string, std::pair<MonoTime, OtherPage>> other_pages_ ZQ_GUARDED_BY(mutex_);
   std::set<std::string> departed_ ZQ_GUARDED_BY(mutex_);
+  Turn turn_ ZQ_GUARDED_BY(mutex_);
   RequestBatch unstored_;
   std::map<std::string, Recent> recent_;  // by service
 };

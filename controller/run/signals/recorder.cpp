@@ -10,7 +10,7 @@
 #include "results/store/logs.h"
 #include "results/store/requests.h"
 #include "results/store/store.h"
-#include "results/store/stored_failovers.h"
+#include "results/store/stored_lists.h"
 #include "results/store/stored_scope.h"
 
 namespace zq {
@@ -81,6 +81,15 @@ void Recorder::put_instances(RecordedInstances instances) {
 
 void Recorder::put_scope(ScopeFacts facts) {
   put({"the scope", [this, kept = std::move(facts)] { return zq::put_scope(*store_, run_, kept); }});
+}
+
+void Recorder::put_cuts(std::vector<MessageCut> records) {
+  put({"the cuts", [this, kept = std::move(records)] { return zq::put_cuts(*store_, run_, kept); }});
+}
+
+void Recorder::put_suite_runs(std::vector<SuiteRun> records) {
+  put({"the runs of the test suite",
+       [this, kept = std::move(records)] { return zq::put_suite_runs(*store_, run_, kept); }});
 }
 
 void Recorder::put_failovers(std::vector<FailoverRecord> records) {

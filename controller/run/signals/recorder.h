@@ -21,11 +21,13 @@
 #include "agent/base/time.h"
 #include "agent/os/thread.h"
 #include "results/records/connections.h"
+#include "results/records/cuts.h"
 #include "results/records/failover.h"
 #include "results/records/instances.h"
 #include "results/records/logs.h"
 #include "results/records/requests.h"
 #include "results/records/scope.h"
+#include "results/records/suite.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -88,6 +90,8 @@ class Recorder {
   void put_instances(RecordedInstances instances);
   void put_scope(ScopeFacts facts);
   void put_failovers(std::vector<FailoverRecord> records);
+  void put_cuts(std::vector<MessageCut> records);
+  void put_suite_runs(std::vector<SuiteRun> records);
   void add_logs(RecordedLogs logs);
   void add_connections(RecordedConnections connections);
   void add_operations(std::vector<Operation> operations);

@@ -62,6 +62,14 @@ Result<std::string> read_secret(const std::string& reference, const FindSecret& 
   return secret;
 }
 
+void Secrets::add_defaults(const std::map<std::string, std::string>& values) {
+  for (const auto& [reference, value] : values) {
+    if (value.empty() || read_secret(reference)) continue;
+    remember_secret(value);
+    values_.emplace(reference, value);
+  }
+}
+
 Status Secrets::read(const std::vector<std::string>& words, const FindSecret& find) {
   for (const std::string& word : words) {
     const std::string reference(secret_reference_in(word));

@@ -24,6 +24,8 @@ Result<std::string> read_secret(const std::string& reference, const FindSecret& 
 // The secrets that a command's arguments refer to (see secret_reference_in()).
 class Secrets {
  public:
+  // Takes values by their references to variables, unless those are set.
+  void add_defaults(const std::map<std::string, std::string>& values);
   // Reads the secrets; errors are as for read_secret().
   Status read(const std::vector<std::string>& words, const FindSecret& find = {});
 

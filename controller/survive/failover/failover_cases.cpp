@@ -90,7 +90,8 @@ Result<std::vector<ZoneFailover>> zone_failovers(const SurviveSpec& spec, const 
   for (const UsedStore& store : stores) {
     FailoverSpec asked;
     if (const std::string& provider = spec.managed.at(store.asked_as); !provider.empty()) asked.providers = {provider};
-    ZQ_TRY(const std::vector<FailoverCase> own, failover_cases(asked, {SurviveSpec::kAll}, {store}));
+    ZQ_TRY(std::vector<FailoverCase> own, failover_cases(asked, {SurviveSpec::kAll}, {store}));
+    std::erase_if(own, [](const FailoverCase& each) { return each.fault.cuts_messages(); });
     const auto possible = std::ranges::find(own, "", &FailoverCase::why_not);
     if (possible == own.end()) {
       return fail(ErrorCode::kInput, "cannot fail {} over like {}: {}; omit the provider", store.name,

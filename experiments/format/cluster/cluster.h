@@ -92,7 +92,7 @@ struct External {
 // Authentication and TLS settings. They only refer to secrets, which resolve_access() reads when a run starts.
 struct AccessSpec {
   std::string credentials;  // see secret_reference.h; empty = none
-  std::string auth;         // basic, dcos or bearer; empty = inferred from the credentials
+  std::string auth;         // basic, dcos, bearer or kSignedForS3; empty = inferred from the credentials
   std::string ca;           // path of a PEM file, or a reference to a Secret; empty = the node's trust store
   bool tls_verify = true;
   // The client certificate and its private key, as PEM: both references like `credentials`, or both empty.
@@ -100,6 +100,9 @@ struct AccessSpec {
   // A kubeconfig that supplies all of the above instead: a path, or kDefaultKubeconfig; empty = none.
   std::string kubeconfig = {};
   std::string context = {};  // of the kubeconfig; empty = its current one
+  std::string region = {};   // for the `auth` kSignedForS3
+
+  static constexpr const char* kSignedForS3 = "aws-sigv4";
 };
 
 // A pod that runs a member of a system.
@@ -276,6 +279,11 @@ struct RequestSpec : HttpSpec {
 // The least timeout for reading a write back or removing it. Neither is part of the objective.
 inline constexpr Nanos kTimeoutOfReadBack = std::chrono::seconds(5);
 
+// See zonequake::HttpQuery::Part.
+struct PartSpec {
+  std::string name, content = {}, file_name = {}, type = {}, path = {};
+};
+
 // A step of a service; zonequake::Journey has the meaning of the members. Its expressions are whole jq programs, which
 // bind the values to variables.
 struct StepSpec : HttpSpec {
@@ -284,6 +292,7 @@ struct StepSpec : HttpSpec {
   std::string name = {};
   bool once = false;
   std::map<std::string, std::string> form = {}, keep = {};
+  std::vector<PartSpec> parts = {};
   std::string send = {}, contains = {}, expect = {};
   unsigned status = 0;
   Nanos timeout{}, within{};
@@ -338,6 +347,12 @@ struct ServiceSpec : RequestSpec {
   std::string store = {};                            // a URL of PostgreSQL or Redis
   std::vector<std::string> operations = {};          // of a program, besides "request": "read_back" and "remove"
   std::map<std::string, std::string> secrets = {};   // references, by their placeholders
+  std::string base = {};                             // of its URLs, without a final '/'; empty if it has no such key
+  std::string accounts = {};                         // a reference to lines of "USER:PASSWORD"
+  // The secrets of a recording, by their references. Each applies unless its variable is set.
+  std::map<std::string, std::string> recorded_secrets = {};
+  std::vector<std::string> doubts = {};  // what its recording has left open
+  double new_sessions = 0.5;             // the share of the requests that have a new connection and a new login
   bool new_login = false;
   Nanos settle = std::chrono::seconds(10);
   std::optional<Nanos> allowed_loss = {};
@@ -462,6 +477,10 @@ struct ServiceOptions {
   std::string client_labels = {}, client_account = {};  // they replace the options of the system that runs pods
   // Discovery adds what lies between the customers and the workloads. Experiments on the scheduler do without that.
   bool follows_customers = false;
+  std::string base = {};
+  std::optional<Nanos> timeout = {};
+  std::map<std::string, std::string> headers = {};
+  std::string suite = {};  // a shell command that runs the user's tests
 };
 
 struct Cluster {

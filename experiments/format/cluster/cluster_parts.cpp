@@ -301,6 +301,18 @@ std::vector<std::string> read_log_names(TomlTable& table) {
   return names;
 }
 
+namespace {
+
+// Servers other than those of AWS expect this one.
+std::string read_region(TomlTable& table) {
+  const std::optional<TomlString> region = table.string("region");
+  if (region && (region->value.empty() || !std::ranges::all_of(region->value, is_name_character)))
+    table.report().add(region->position, "'{}' is not a region; expected one like eu-west-1", region->value);
+  return region ? region->value : "us-east-1";
+}
+
+}  // namespace
+
 void read_access(TomlTable& table, AccessSpec& access) {
   TomlReport& report = table.report();
   constexpr std::string_view kFile = "file:";
@@ -314,7 +326,8 @@ void read_access(TomlTable& table, AccessSpec& access) {
   }
   if (const auto auth = table.string("auth")) {
     access.auth = auth->value;
-    const bool known = check_choice(*auth, {"basic", "bearer", "dcos"}, "'auth'", report);
+    const bool known = check_choice(*auth, {"basic", "bearer", "dcos", AccessSpec::kSignedForS3}, "'auth'", report);
+    if (access.auth == AccessSpec::kSignedForS3) access.region = read_region(table);
     if (known && !table.has("credentials")) {
       report.add(auth->position, "'auth' requires 'credentials'");
     }

@@ -52,7 +52,8 @@ bool is_http_url(std::string_view text) {
 }
 
 void read_http_request(TomlTable& table, const std::vector<std::string>* known, HttpSpec& request) {
-  table.refuse("endpoint", "a request has no 'endpoint'; write its whole URL as 'http'");
+  table.refuse("endpoint",
+               "a request has no 'endpoint'; write its whole URL as 'http', or give a service of steps a 'base'");
   if (table.has("body")) table.refuse("json", "a request has either 'body' or 'json'");
   request.http = table.optional_text("http", "a URL");
   request.body = table.optional_text("body", "the request's body");
@@ -105,6 +106,7 @@ void RequestReader::read_request(const std::string& chosen, bool on_nodes) {
     return read_access(table_, spec_.access);
   }
   for (const char* const key : {"status", "contains", "method", "body"}) refuse(key, chosen);
+  if (chosen == "step") table_.refuse("endpoint", "a service has no 'endpoint'; the start of its URLs is 'base'");
   if (chosen == "grpc" || chosen == "prometheus" || chosen == "step") return read_headers_and_access();
   for (const char* const key : {"credentials", "auth", "ca", "tls_verify", "cert", "key", "headers"})
     refuse(key, chosen);

@@ -67,6 +67,7 @@ std::vector<std::string> secret_settings(const RequestSpec& request) {
 std::vector<std::string> secret_settings(const ServiceSpec& service) {
   std::vector<std::string> settings = secret_settings(static_cast<const RequestSpec&>(service));
   for (const auto& [name, reference] : service.secrets) settings.push_back(reference);
+  settings.push_back(service.accounts);
   for (const StepSpec* const step : service.all_steps()) {
     for (const auto& [name, value] : step->headers) settings.push_back(value);
   }

@@ -1,5 +1,6 @@
 #include "experiments/format/cluster/service_parse.h"
 
+#include <ranges>
 #include <set>
 #include <string>
 #include <utility>
@@ -21,7 +22,7 @@ namespace {
 class ServiceReader {
  public:
   ServiceReader(TomlTable& table, RequestContext& context)
-      : table_(table), folder_(context.folder), request_(table, context, "service", spec_) {}
+      : table_(table), context_(context), request_(table, context, "service", spec_) {}
 
   ServiceSpec read() {
     spec_.from = request_.read_from();
@@ -43,7 +44,7 @@ class ServiceReader {
   void read_request() {
     const std::string chosen = request_.choose({"http", "grpc", "tcp", "command", "client", "store", "step"});
     request_.read_request(chosen, !spec_.from_controller);
-    if (table_.has("step")) read_steps(table_, spec_);
+    if (table_.has("step")) read_journey();
     if (const auto url = table_.string("store")) {
       if (const Status used = use_store(url->value, spec_); !used)
         table_.report().add(url->position, "{}", used.error().message);
@@ -52,7 +53,7 @@ class ServiceReader {
       spec_.protocol = ServiceSpec::Protocol::kGrpcHealth;
       spec_.http = std::move(url);
     }
-    if (auto program = read_command(table_, "client", folder_, {}); !program.empty()) {
+    if (auto program = read_command(table_, "client", context_.folder, {}); !program.empty()) {
       spec_.protocol = ServiceSpec::Protocol::kProgram;
       spec_.command = std::move(program);
     }
@@ -66,6 +67,21 @@ class ServiceReader {
     } else if (table_.boolean("http2").value_or(false)) {
       spec_.protocol = ServiceSpec::Protocol::kHttp2;
     }
+  }
+
+  void read_journey() {
+    spec_.base = request_.read_url("base", !spec_.from_controller);
+    if (spec_.base.empty()) spec_.base = context_.cluster.service_options.base;
+    while (spec_.base.ends_with('/')) spec_.base.pop_back();
+    if (const std::optional<TomlString> accounts = table_.string("accounts")) {
+      spec_.accounts = accounts->value;
+      if (!is_secret_reference(accounts->value))
+        table_.report().add(accounts->position,
+                            R"(expected "env:NAME" or "file:/PATH", which has a line USER:PASSWORD for each account)");
+      if (spec_.secrets.contains("user") || spec_.secrets.contains("password"))
+        table_.report().add(accounts->position, "'accounts' sets {{user}} and {{password}}; remove those 'secrets'");
+    }
+    read_steps(table_, context_.folder, spec_);
   }
 
   void read_secrets() {
@@ -102,6 +118,8 @@ class ServiceReader {
   }
 
   void read_rate() {
+    if (const TomlValue* const share = spec_.command.empty() ? table_.raw("new_sessions") : nullptr)
+      read_value(*share, "new_sessions", table_.report(), spec_.new_sessions);
     spec_.every = request_.read_every();
     spec_.rate = table_.number("rate");
     if (!spec_.rate) return;
@@ -133,7 +151,7 @@ class ServiceReader {
   }
 
   TomlTable& table_;
-  const std::filesystem::path& folder_;
+  const RequestContext& context_;
   ServiceSpec spec_;
   RequestReader request_;
 };
@@ -163,7 +181,7 @@ Result<std::vector<ServiceSpec>> parse_service_file(const std::string& text, con
 std::vector<std::string> targets_of_services(TomlTable& root) {
   std::vector<std::string> targets;
   const auto add = [&](TomlTable& table) {
-    for (const char* const key : {"http", "grpc", "tcp", "store", "stream"}) {
+    for (const char* const key : {"base", "http", "grpc", "tcp", "store", "stream"}) {
       if (const auto target = table.string(key)) targets.push_back(target->value);
     }
   };
@@ -179,8 +197,25 @@ std::vector<std::string> targets_of_services(TomlTable& root) {
   return targets;
 }
 
-bool names_service_file(std::string_view argument) {
-  return argument.ends_with(".toml") && argument.find("://") == argument.npos;
+void replace_base(const std::string& base, ServiceSpec& service) {
+  if (service.http.empty()) return;
+  const std::string old = !service.base.empty() ? service.base : server_of_url(service.http);
+  const auto replace_in = [&](std::string& text) {
+    // The port 80 is not the port 8080.
+    if (text.starts_with(old) && (text.size() == old.size() || std::string_view("/?#").contains(text[old.size()])))
+      text.replace(0, old.size(), base);
+  };
+  const auto replace_in_request = [&](HttpSpec& request) {
+    replace_in(request.http);
+    for (std::string& value : request.headers | std::views::values) replace_in(value);
+  };
+  replace_in_request(service);
+  for (StepSpec* const step : service.all_steps()) {
+    replace_in_request(*step);
+    for (std::string& value : step->form | std::views::values) replace_in(value);
+  }
+  if (!service.steps.empty()) service.http = server_of_journey(service.steps);
+  service.base = base;
 }
 
 Status use_store(const std::string& text, ServiceSpec& service) {

@@ -12,13 +12,14 @@ inline constexpr double kLowestServiceRate = 0.1;
 
 std::vector<ServiceSpec> read_services(TomlTable& root, RequestContext& context);
 
-// Returns whether an argument that stands where a URL does is the path of a file of services.
-[[nodiscard]] bool names_service_file(std::string_view argument);
-// Parses such a file, which has nothing but [[service]] tables for the cluster. Fails with kInput and each position.
+// Parses a file that has nothing but [[service]] tables for the cluster. Fails with kInput and each position.
 Result<std::vector<ServiceSpec>> parse_service_file(const std::string& text, const std::string& path,
                                                     const Cluster& cluster);
 // Returns the URLs and addresses in a file's [[service]] tables, for a platform that needs them to list its nodes.
 [[nodiscard]] std::vector<std::string> targets_of_services(TomlTable& root);
+
+// Sends the service's HTTP requests to another base URL. Without a `base`, it has the server of its first request.
+void replace_base(const std::string& base, ServiceSpec& service);
 
 // Sets the service's `store` and `tcp`. Fails with kInput if the text is not the URL of a supported store.
 Status use_store(const std::string& text, ServiceSpec& service);

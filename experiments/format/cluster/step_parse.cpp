@@ -29,8 +29,9 @@ bool has_variable(const std::string& expression, const std::string& name) {
 // Returns whether the URL or the body has the value.
 bool has_value(const StepSpec& request, const std::string& name) {
   const auto is_in_field = [&](const auto& field) { return has_placeholder(field.second, name); };
+  const auto is_in_part = [&](const PartSpec& part) { return has_placeholder(part.content + part.file_name, name); };
   return has_placeholder(request.http + request.body, name) || has_variable(request.json, name) ||
-         std::ranges::any_of(request.form, is_in_field);
+         std::ranges::any_of(request.form, is_in_field) || std::ranges::any_of(request.parts, is_in_part);
 }
 
 bool has_value_in_header(const StepSpec& request, const std::string& name) {
@@ -45,9 +46,10 @@ bool finds_by(const StepSpec& write, const std::string& name) {
 
 class StepReader {
  public:
-  StepReader(ServiceSpec& service, TomlReport& report)
-      : service_(service), report_(report), values_(names_of(service.secrets)) {
+  StepReader(ServiceSpec& service, const std::filesystem::path& folder, TomlReport& report)
+      : service_(service), folder_(folder), report_(report), values_(names_of(service.secrets)) {
     values_.emplace_back(kUniqueName);
+    if (!service.accounts.empty()) values_.insert(values_.end(), {"user", "password"});
   }
 
   void read(TomlTable& table) {
@@ -100,12 +102,26 @@ class StepReader {
     return expression ? program_of(*expression) : "";
   }
 
+  // A value of the user may have the same name.
+  [[nodiscard]] std::string with_base(const std::string& text) const {
+    if (service_.base.empty() || contains(values_, "base")) return text;
+    return expand_template(text, {{"base", service_.base}}, TemplatePass::kPartial);
+  }
+
+  [[nodiscard]] std::string whole_url(const std::string& url) const {
+    return url.starts_with('/') ? service_.base + url : with_base(url);
+  }
+
   // A response must not choose where requests go, so only the path and the query may have its values.
   void check_url(const TomlString& url) {
     const std::size_t host = url.value.find("//");
     std::string server = url.value.substr(0, host == url.value.npos ? 0 : url.value.find('/', host + 2));
     if (!service_.from_controller) server = expand_template(server, {{"ip", "10.0.0.1"}, {"name", "node"}});
-    if (server.find('{') != server.npos) {
+    if (url.value.starts_with('/') || url.value.starts_with('{') || url.value.starts_with('$')) {
+      report_.add(url.position,
+                  "this URL lacks its server; write its path alone, and give the service a `base` like "
+                  "\"http://web:3000\", which --base replaces");
+    } else if (server.find('{') != server.npos) {
       report_.add(url.position,
                   "a value may stand only in the path or the query of a URL, after the '/' that follows the host");
     } else if (!is_http_url(server) || url.value.find(' ') != url.value.npos) {
@@ -122,6 +138,8 @@ class StepReader {
   void read_request(TomlTable& table, StepSpec& step, Nanos timeout) {
     step.headers = service_.headers;
     read_http_request(table, nullptr, step);
+    step.http = whole_url(step.http);
+    for (auto& [name, value] : step.headers) value = with_base(value);
     const TomlString url{step.http, table.value_position("http")};
     if (check_placeholders(url, placeholders(), report_)) check_url(url);
     check_placeholders({step.body, table.value_position("body")}, values_, report_);
@@ -129,15 +147,47 @@ class StepReader {
       check_placeholders({value, table.value_position("headers")}, values_, report_);
     if (!step.json.empty()) step.json = program_of({step.json, table.value_position("json")});
     step.timeout = read_time(table, "timeout").value_or(timeout);
-    if (table.has("body") || table.has("json"))
-      return table.refuse("form", "a request has one of 'body', 'json' and 'form'");
-    std::optional<TomlTable> form = table.table("form");
-    if (!form) return;
-    if (step.method.empty()) step.method = "POST";
-    for (const auto& [name, value] : form->named_strings()) {
+    bool has_body = table.has("body") || table.has("json");
+    for (const std::string_view key : {"form", "multipart"}) {
+      if (has_body) table.refuse(key, "a request has one of 'body', 'json', 'form' and 'multipart'");
+      std::optional<TomlTable> fields = has_body ? std::nullopt : table.table(key);
+      if (!fields) continue;
+      has_body = true;
+      if (step.method.empty()) step.method = "POST";
+      if (key == "multipart") read_parts(*fields, std::get<TomlEntries>(table.raw(key)->data), step);
+      if (key == "form") read_form(*fields, step);
+    }
+  }
+
+  void read_form(TomlTable& form, StepSpec& step) {
+    for (auto [name, value] : form.named_strings()) {
+      value.value = with_base(value.value);
       check_placeholders(value, values_, report_);
       step.form[name.value] = value.value;
     }
+  }
+
+  // Their order is that of the file, as S3 ignores the fields after the upload.
+  void read_parts(TomlTable& parts, const TomlEntries& entries, StepSpec& step) {
+    for (const TomlEntry& entry : entries) {
+      PartSpec& part = step.parts.emplace_back(entry.key);
+      if (std::holds_alternative<TomlEntries>(entry.value.data)) {
+        TomlTable upload = parts.table(entry.key).value();
+        part.path = upload.optional_text("file", "the path of a file");
+        if (upload.has("file")) upload.refuse("text", "a part has either 'file' or 'text'");
+        if (!upload.has("file")) part.content = read_text(upload, "text");
+        part.file_name = read_text(upload, "name");
+        part.type = upload.optional_text("type", "a type like \"image/png\"");
+        upload.finish();
+      } else if (part.content = read_text(parts, entry.key); part.content.starts_with('@')) {
+        part.path = std::exchange(part.content, {}).substr(1);
+      }
+      if (part.path.empty()) continue;
+      if (part.file_name.empty()) part.file_name = std::filesystem::path(part.path).filename();
+      part.path = folder_ / part.path;
+    }
+    if (service_.access.auth == AccessSpec::kSignedForS3)
+      report_.add(parts.position(), "'multipart' cannot be signed; upload to S3 with method = \"PUT\" and a 'body'");
   }
 
   void read_stream_step(TomlTable& table, StepSpec& step) {
@@ -146,9 +196,12 @@ class StepReader {
     if (std::optional<TomlString> url = table.string("stream")) {
       if (stream_ || !step.once)
         report_.add(url->position, "a service has one 'stream', which each session opens once");
+      // "ws:/live" is a WebSocket at the service's base.
+      const bool is_relative = url->value.starts_with("ws:/") && !url->value.starts_with("ws://");
       stream_ = step.kind = url->value.starts_with("ws") ? StepKind::kWebSocket : StepKind::kEvents;
+      url->value = whole_url(url->value.substr(is_relative ? 3 : 0));
       const bool is_known = check_placeholders(*url, placeholders(), report_);
-      if (step.kind == StepKind::kWebSocket) url->value.replace(0, 2, "http");
+      if (url->value.starts_with("ws")) url->value.replace(0, 2, "http");
       if (is_known) check_url(*url);
       step.http = url->value;
       step.headers = service_.headers;
@@ -169,15 +222,14 @@ class StepReader {
     for (const auto& [name, expression] : keep->named_strings()) {
       check_name(name, NameRule::kSignal, "value", report_);
       // A step may renew a value, as a login does with the token of its form.
-      const bool is_of_its_kind =
-          contains(step.once ? session_values_ : own_values_, name.value) && name.value != kUniqueName;
-      if (contains(placeholders(), name.value) && !is_of_its_kind)
+      const bool is_kept = contains(session_values_, name.value) || contains(own_values_, name.value);
+      if (contains(placeholders(), name.value) && (!is_kept || name.value == kUniqueName))
         report_.add(name.position, "there is already a value '{}'; choose another name", name.value);
       step.keep[name.value] = program_of(expression);
     }
     for (const auto& [name, expression] : step.keep) {
       add_once(values_, name);
-      add_once(step.once ? session_values_ : own_values_, name);
+      add_once(step.once || contains(session_values_, name) ? session_values_ : own_values_, name);
     }
   }
 
@@ -235,6 +287,7 @@ class StepReader {
   }
 
   ServiceSpec& service_;
+  const std::filesystem::path& folder_;
   TomlReport& report_;
   std::vector<std::string> values_;                   // those that the next step may use
   std::vector<std::string> own_values_{kUniqueName};  // those of them that each journey has of its own
@@ -245,18 +298,24 @@ class StepReader {
 
 }  // namespace
 
-void read_steps(TomlTable& service_table, ServiceSpec& service) {
-  StepReader reader(service, service_table.report());
+void read_steps(TomlTable& service_table, const std::filesystem::path& folder, ServiceSpec& service) {
+  StepReader reader(service, folder, service_table.report());
   for (TomlTable& table : service_table.tables("step")) reader.read(table);
   if (service.steps.empty() || service.steps.back().once) {
     service_table.report().add(service_table.key_position("step"),
                                "the journey is empty; add a step without 'once' or 'stream'");
     return;
   }
-  const auto first =
-      std::ranges::find_if(service.steps, [](const StepSpec& step) { return !step.once && !step.http.empty(); });
-  const std::string& url = (first == service.steps.end() ? service.steps.front() : *first).http;
-  service.http = url.substr(0, url.find('/', url.find("//") + 2)) + "/";
+  service.http = server_of_journey(service.steps);
+}
+
+std::string server_of_url(const std::string& url) {
+  return url.substr(0, url.find_first_of("/?#", url.find("//") + 2));
+}
+
+std::string server_of_journey(const std::vector<StepSpec>& steps) {
+  const auto first = std::ranges::find_if(steps, [](const StepSpec& step) { return !step.once && !step.http.empty(); });
+  return server_of_url((first == steps.end() ? steps.front() : *first).http) + "/";
 }
 
 }  // namespace zq

@@ -17,6 +17,7 @@
 #include "agent/base/time.h"
 #include "agent/toml/position.h"
 #include "experiments/format/cluster/cluster.h"
+#include "experiments/format/experiment/cuts.h"
 #include "experiments/format/experiment/failover.h"
 #include "experiments/format/expression/expression.h"
 #include "experiments/format/expression/selector.h"
@@ -254,6 +255,7 @@ struct Experiment {
   bool expects_replacements = false;
   // What a fault restarts must serve again before the faults end.
   bool expects_restarts = false;
+  std::optional<CutsSpec> cuts = {};  // they follow the last phase
 
   // Returns every condition that a run evaluates. They point into this object.
   [[nodiscard]] std::vector<const Expression*> conditions() const {

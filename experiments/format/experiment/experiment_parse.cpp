@@ -91,6 +91,7 @@ class ExperimentReader {
       for (Fault& fault : phase.faults) fault.needed_system = experiment_.needs.systems.front();
     }
     read_expectations(root);
+    read_cuts(root);
     experiment_.expects_outage = root.boolean("expects_outage").value_or(false);
     experiment_.expects_replacements = root.boolean("expects_replacements").value_or(false);
     experiment_.expects_restarts = root.boolean("expects_restarts").value_or(false);
@@ -100,6 +101,24 @@ class ExperimentReader {
   }
 
  private:
+  void read_cuts(TomlTable& root) {
+    std::optional<TomlTable> table = root.table("cuts");
+    if (!table) return;
+    constexpr std::string_view kPrefix = "node:";
+    CutsSpec& cuts = experiment_.cuts.emplace(table->required_text("nodes", "the store, like \"node:db-1\""));
+    if (cuts.node.starts_with(kPrefix)) {
+      cuts.node.erase(0, kPrefix.size());
+    } else if (!cuts.node.empty()) {
+      report_.add(table->value_position("nodes"), "cuts need one node, like \"node:db-1\"");
+    }
+    if (const std::optional<TomlString> only = table->string("only")) {
+      const Result<CutChoice> choice = CutChoice::parse(only->value);
+      if (choice) cuts.only = *choice;
+      if (!choice) report_.add(only->position, "{}", choice.error().message);
+    }
+    table->finish();
+  }
+
   void read_control(TomlTable& root) {
     const auto control = root.string("control");
     if (!control) return;

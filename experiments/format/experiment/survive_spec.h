@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "agent/base/time.h"
+#include "experiments/format/experiment/cuts.h"
 
 namespace zq {
 
@@ -42,6 +43,9 @@ struct FailoverSpec {
   std::vector<std::string> stores = {};     // services, containers or externals; empty = they are to be found
   std::vector<std::string> providers = {};  // built-in names or paths, which replace the faults; may be empty
   std::optional<Nanos> away = kTimeAway;    // empty = as long as is usual for the providers
+  std::optional<CutChoice> cut = {};        // the only one of kLostMessage
+
+  static constexpr const char* kLostMessage = "lost-message";
 };
 
 struct SurviveSpec {

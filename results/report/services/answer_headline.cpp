@@ -11,6 +11,7 @@
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "results/records/rounded.h"
+#include "results/records/suite.h"
 #include "results/report/services/failover_answer.h"
 
 namespace zq {
@@ -45,6 +46,7 @@ std::vector<std::string> subjects_of(const SurviveAnswer& answer) {
   for (const StepResult& step : answer.steps) {
     for (const std::string& instance : step.not_restarted) add_once(names, instance);
     for (const std::string& node : step.not_whole) add_once(names, node);
+    if (step.failed.contains(kSuiteName)) add_once(names, std::string(kSuiteName));
   }
   return names;
 }

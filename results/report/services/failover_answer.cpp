@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <ranges>
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
@@ -12,6 +13,13 @@
 
 namespace zq {
 namespace {
+
+constexpr std::size_t kHarmfulCutsShown = 4;
+
+std::string as_sentence(std::string text) {
+  if (text.starts_with("a ")) text.front() = 'A';  // the name of a service keeps its case
+  return text;
+}
 
 using FailoverFilter = std::function<bool(const StepResult&)>;
 
@@ -38,8 +46,13 @@ void add_claims(const SurviveAnswer& answer, const std::function<std::set<std::s
     claims.push_back(fmt::format("{} {} {}", some_names(who), who.size() == 1 ? of_one : of_several, when));
 }
 
-std::string headline_of_failed_failovers(const SurviveAnswer& answer) {
+std::string headline_of_failed_failovers(SurviveAnswer answer) {
+  const char* const known = answer.is_accepted() ? "; that is known and accepted" : "";
   std::vector<std::string> claims;
+  std::erase_if(answer.steps, [&](const StepResult& step) {
+    if (!step.harmful_cuts.empty()) add_once(claims, step.harmful_cuts.front().first);
+    return !step.harmful_cuts.empty();
+  });
   add_claims(answer, &StepResult::with_wrong_writes, "has wrong data", "have wrong data", claims);
   // A service that has failed matters more than what is left of its programs.
   const auto not_recovered = [&](const StepResult& step) -> std::set<std::string> {
@@ -48,7 +61,7 @@ std::string headline_of_failed_failovers(const SurviveAnswer& answer) {
     return step.not_whole.empty() ? std::set{answer.cluster} : step.not_whole;
   };
   add_claims(answer, not_recovered, "does not recover", "do not recover", claims);
-  return fmt::format("{}{}", fmt::join(claims, "; "), answer.is_accepted() ? "; that is known and accepted" : "");
+  return fmt::format("{}{}", fmt::join(claims, "; "), known);
 }
 
 // More digits would suggest that the kernel's timers are exact.
@@ -109,6 +122,7 @@ SurvivalRun part_of_service(SurvivalRun run, const std::string& service) {
   const auto is_other = [&](const std::string& name) { return name != service; };
   std::erase_if(run.services, [&](const ServiceSummary& summary) { return is_other(summary.service.name); });
   std::erase_if(run.forecasts, [&](const RecoveryForecast& forecast) { return is_other(forecast.service); });
+  if (!run.failed.contains(service) && !run.with_wrong_writes.contains(service)) run.harmful_cuts.clear();
   std::erase_if(run.failed, is_other);
   std::erase_if(run.with_wrong_writes, is_other);
   if (run.verdict != RunVerdict::kFailed || !is_about_services || !run.failed.empty() || !run.with_wrong_writes.empty())
@@ -144,6 +158,12 @@ std::string headline_of_failovers(const SurviveAnswer& answer) {
   };
   const std::string open = when_stores_fail_over(answer, is_open);
   const std::string all = when_stores_fail_over(answer, [](const StepResult& step) { return step.why_not.empty(); });
+  if (answer.faults() == std::vector<std::string>{FailoverSpec::kLostMessage}) {
+    return fmt::format("{}{} its writes if a single message is lost",
+                       answer.verdict() == RunVerdict::kPassed ? "" : "cannot tell whether ",
+                       join_and(answer.services) + (answer.services.size() == 1 ? " keeps" : " each keep")) +
+           describe_untested_failovers(answer);
+  }
   if (answer.verdict() != RunVerdict::kPassed) return "cannot tell whether " + who + (open.empty() ? all : open);
   return who + all + describe_untested_failovers(answer);
 }
@@ -151,6 +171,13 @@ std::string headline_of_failovers(const SurviveAnswer& answer) {
 Table::Cell cell_of_failover(const SurvivalRun& run) {
   if (run.lacks_writes) return {"", "not tested: nothing is written", Style::kWarning};
   Table::Cell cell = cell_of_run(run);
+  if (run.cuts > 0 || !run.harmful_cuts.empty()) {
+    if (run.verdict == RunVerdict::kPassed) cell.text = "each of " + plural(run.cuts, "cut");
+    if (!run.harmful_cuts.empty())
+      cell.text = fmt::format("{} of {} did harm", run.harmful_cuts.size(),
+                              plural(std::max(run.cuts, run.harmful_cuts.size()), "cut"));
+    return cell;
+  }
   const std::optional<Nanos> time = time_to_work_again(run);
   if (run.verdict == RunVerdict::kPassed && time) cell.text = *time > Nanos{} ? rounded(*time) : "at once";
   if (run.verdict != RunVerdict::kFailed || !run.with_wrong_writes.empty() || run.failed.empty()) return cell;
@@ -186,6 +213,8 @@ SurvivalTable table_of_failovers(const Survival& survival) {
     }
     if (!run.why_not.empty())
       table.notes.push_back(fmt::format("Not run: {} for {} ({})", run.fault, run.place, run.why_not));
+    for (const auto& [harm, cut] : run.harmful_cuts | std::views::take(kHarmfulCutsShown))
+      add_once(table.notes, fmt::format("{}. To repeat only that, add --cut {}", as_sentence(harm), cut));
   }
   if (std::ranges::any_of(survival.runs, [](const SurvivalRun& run) { return !run.forecasts.empty(); })) {
     table.notes.emplace_back(
@@ -199,20 +228,30 @@ VerdictScope scope_of_failovers(const Survival& survival) {
   VerdictScope scope;
   std::vector<std::string> stores;
   std::set<Nanos> times;
+  std::vector<std::string> cuts;
   for (const SurvivalRun& run : survival.runs) {
+    if (run.cuts > 0) add_once(cuts, fmt::format("{} with {}", plural(run.cuts, "lost message"), run.place));
+    if (run.skipped_cuts > 0)
+      add_once(
+          scope.not_checked,
+          fmt::format("most messages with {} in silence, as its client did not give up on one within 10 s", run.place));
     if (run.fault_lasted == Nanos{}) continue;
     add_once(stores, run.place);
     times.insert(run.fault_lasted);
     if (run.has_real_store) scope.merge({.never_lost = run.scope.never_lost});
     for (const std::string& call : run.scope.blocked) add_once(scope.blocked, call);
   }
-  if (stores.empty()) return {.tested = "nothing, as no failover took place"};
+  if (stores.empty()) {
+    scope.tested = cuts.empty() ? "nothing, as no failover took place" : join_and(cuts) + ", one in each journey";
+    return scope;
+  }
   const std::string longest = times.size() > 1 ? " to " + rounded(*times.rbegin()) : "";
   const bool are_real = std::ranges::all_of(survival.runs, &SurvivalRun::has_real_store);
   scope.tested =
       fmt::format("imitated failovers of {}, away for {}{} each time. The times count from when the store is back{}",
                   join_and(stores), rounded(*times.begin()), longest,
                   are_real ? "" : ", and the old answer for its name has expired");
+  if (!cuts.empty()) scope.tested += ". Also " + join_and(cuts);
   for (const auto& [what, why] : survival.not_judged) scope.not_judged.push_back(fmt::format("{} ({})", what, why));
   scope.not_checked.emplace_back("the loss of a zone (zonequake survive)");
   if (survival.verdict() == RunVerdict::kFailed) return scope;

@@ -110,6 +110,12 @@ std::vector<std::string> notes_of_all(std::vector<SurvivalRun> runs) {
   return common;
 }
 
+nlohmann::json harmful_cuts_json(const StepResult& step) {
+  nlohmann::json cuts = nlohmann::json::array();
+  for (const auto& [text, cut] : step.harmful_cuts) cuts.push_back({{"text", text}, {"cut", cut}});
+  return cuts;
+}
+
 }  // namespace
 
 Result<Survival> Survival::load(const Store& store, SurviveAnswer answer) {
@@ -286,6 +292,7 @@ nlohmann::json Survival::json() const {
                                             run.failover.empty() ? "" : " (" + run.label + ")")},
                       {"result", (spec.failover ? cell_of_failover(run) : cell_of_run(run)).text},
                       {"failed", run.failed},
+                      {"harmful_cuts", harmful_cuts_json(run)},
                       {"not_run", run.why_not},
                       {"accepted", run.accepted},
                       {"run", run.id == 0 ? nlohmann::json() : nlohmann::json(run.id)},

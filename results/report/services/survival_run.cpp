@@ -7,6 +7,7 @@
 #include "agent/base/list.h"
 #include "results/report/report_model.h"
 #include "results/store/run_verdict.h"
+#include "results/verdict/services/suite.h"
 #include "results/verdict/workloads/app_verdict.h"
 
 namespace zq {
@@ -45,6 +46,13 @@ void add_notes_of_checks(const ReportModel& model, SurvivalRun& run) {
       run.notes.push_back(fmt::format("{} cannot start: {}", check.subject, check.evidence));
     if (check.is_refuted() && check.question == Question::kWhole)
       run.notes.push_back(fmt::format("{} is not whole again: {}", check.subject, check.evidence));
+    if (check.is_refuted() && is_about_suite(check)) {
+      const bool has_fault = check.question == Question::kSuiteDuringFault;
+      run.notes.push_back(fmt::format("{} failed {}: {}", kSuiteName, has_fault ? "during the fault" : "after the heal",
+                                      check.evidence));
+    }
+    if (check.is_refuted() && check.question == Question::kCuts)
+      run.notes.push_back(fmt::format("{}: {}", check.subject, check.evidence));
     // The run did not wait for the programs of a service that had failed.
     if (check.question == Question::kWhole && run.verdict == RunVerdict::kFailed) continue;
     const auto is_its = [&its = check](const AppSummary& app) { return is_about_workload(its, app.result.app); };

@@ -31,6 +31,10 @@ constexpr unsigned kTasksOfSession = 20;
 constexpr Nanos kIdleReaders = std::chrono::milliseconds(100);
 constexpr std::size_t kLongestExchange = 4096;
 
+bool is_rejection(const QueryResult& result) {
+  return result.outcome == Observation::CLIENT_ERROR && result.status >= 200 && result.status < 500;
+}
+
 // Begins once more if a response may mean that the session has expired. Its writes then have another unique value.
 class JourneyWithNewLogin : public Attempt {
  public:
@@ -48,9 +52,7 @@ class JourneyWithNewLogin : public Attempt {
   }
   std::optional<QueryResult> advance() override {
     std::optional<QueryResult> result = journey_->advance();
-    const bool is_rejection =
-        result && result->outcome == Observation::CLIENT_ERROR && result->status >= 200 && result->status < 500;
-    if (!is_rejection || !begin_) return result;
+    if (!result || !is_rejection(*result) || !begin_) return result;
     journey_ = std::exchange(begin_, nullptr)();
     return journey_->advance();
   }
@@ -101,7 +103,8 @@ class JourneyDriver : public RequestDriver {
   }
 
   std::unique_ptr<Attempt> send(SessionNumber number) override {
-    const bool may_have_expired = number && sessions_.at(*number) && service_.journey().new_login();
+    const bool may_have_expired =
+        number && sessions_.at(*number) && service_.journey().new_login() && !service_.has_turn();
     if (!may_have_expired) return begin_journey(number);
     return std::make_unique<JourneyWithNewLogin>([this, number] { return begin_journey(number); });
   }
@@ -144,6 +147,7 @@ class JourneyDriver : public RequestDriver {
     std::shared_ptr<UserSession> session = {};
     MonoTime began = {};
     unsigned tasks = 0;  // of this session
+    int account = 0;
     bool is_on_own_node = false;
     std::optional<Task> task = {};
     JourneyStep read_of_target = {};
@@ -154,14 +158,16 @@ class JourneyDriver : public RequestDriver {
     if (number && !sessions_.at(*number)) sessions_[*number] = sender_.new_session(*number);
     std::shared_ptr<UserSession> session = number ? sessions_[*number] : sender_.new_session(++last_caller_);
     // The length is fixed, so that no value contains another. Random digits reach every shard of a range.
-    const json values{{kUniqueValue, fmt::format("zonequake{:015x}", random_() >> 4U)}};
+    const json values = sender_.first_values(*session, fmt::format("zonequake{:015x}", random_() >> 4U));
     const auto on_step = [this, number, user = session.get()](const StepEnd& end) {
       note_write(end, *user);
       note_exchange(end.step.name(), end);
       const bool is_final =
           end.failure != nullptr && end.failure->outcome != Observation::FAILED && end.step.within_ms() == 0;
-      if (is_final && number && service_.journey().new_login() && sessions_[*number].get() == user)
-        sessions_[*number].reset();
+      // Turns are about single messages, and not about whether sessions outlive a restart.
+      const bool logs_in_again =
+          is_final && (service_.journey().new_login() || (service_.has_turn() && is_rejection(*end.failure)));
+      if (logs_in_again && number && sessions_[*number].get() == user) sessions_[*number].reset();
     };
     return std::make_unique<RunningJourney>(sender_, route_, std::move(session), values, on_step);
   }
@@ -184,8 +190,9 @@ class JourneyDriver : public RequestDriver {
 
   void note_exchange(const std::string& name, const StepEnd& end) {
     if (!service_.is_trial()) return;
-    const auto shown = [this](const std::string& text) {
-      return sender_.masked(text, json::object()).substr(0, kLongestExchange);
+    const json account{{kAccountValue, end.values.value(kAccountValue, 0)}};
+    const auto shown = [&](const std::string& text) {
+      return sender_.masked(text, account).substr(0, kLongestExchange);
     };
     ServiceReport::Exchange& exchange = *exchanges_.add_exchanges();
     exchange.set_step(name);
@@ -221,8 +228,11 @@ class JourneyDriver : public RequestDriver {
     const bool is_worn = reader.task->step->kind() != JourneyStep::PROGRAM &&
                          (reader.tasks >= kTasksOfSession || now - reader.began > kLongestSessionOfReader ||
                           reader.is_on_own_node != (reader.task->kind == Task::Kind::kFindEarlier));
-    if (!reader.session || is_worn)
+    // Only the account that has made a write may be able to read it.
+    const int account = reader.task->values.value(kAccountValue, 0);
+    if (!reader.session || is_worn || reader.account != account)
       reader = {.session = sender_.new_session(++last_caller_), .began = now, .task = std::move(reader.task)};
+    reader.account = account;
     reader.is_on_own_node = reader.task->kind == Task::Kind::kFindEarlier;
     send_task(reader);
   }

@@ -53,10 +53,11 @@ void RunningJourney::release_session() {
 }
 
 void RunningJourney::finish_step() {
-  if (starts_session_) {
-    for (const auto& [name, expression] : step().keep()) session_->values[name] = values_.at(name);
-    if (++session_->steps_done == route_.once.size()) release_session();
+  // A journey may renew a value of its session, such as the token of its forms.
+  for (const auto& [name, expression] : step().keep()) {
+    if (starts_session_ || session_->values.contains(name)) session_->values[name] = values_.at(name);
   }
+  if (starts_session_ && ++session_->steps_done == route_.once.size()) release_session();
   ++at_;
   step_began_.reset();
   failure_.reset();
@@ -111,7 +112,7 @@ std::optional<QueryResult> RunningJourney::end_attempt(const QueryResult& respon
 }
 
 Nanos RunningJourney::time_left() const {
-  const milliseconds time(step().within_ms() > 0 ? step().within_ms() : step().timeout_ms());
+  const Nanos time = step().within_ms() > 0 ? milliseconds(step().within_ms()) : sender_.timeout_of(step());
   return time - (sender_.running() - *step_began_);
 }
 

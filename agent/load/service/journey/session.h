@@ -20,6 +20,8 @@ inline constexpr const char* kReadBackOperation = "read_back";
 inline constexpr int kWrongDataStatus = 65;
 // The name of the value that each journey has of its own.
 inline constexpr const char* kUniqueValue = "unique";
+// The number of a journey's account. No value of the user can have this name.
+inline constexpr const char* kAccountValue = "#account";
 
 struct UserSession {
   UserSession(std::size_t number, bool detects_dead_peer) : caller(number), connection(detects_dead_peer) {}

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "agent/api/protocol.h"
 #include "agent/base/json.h"
 #include "agent/base/template.h"
 #include "agent/base/text.h"
@@ -34,6 +35,16 @@ json body_for_jq(const std::string& text) {
   if (!body.is_structured()) return text;
   quote_large_integers(body);
   return body;
+}
+
+// The last two fields of a line are the name and the value.
+json cookies_for_jq(std::span<const std::string> lines) {
+  json cookies = json::object();
+  for (const std::string& line : lines) {
+    const std::vector<std::string_view> fields = split(line, '\t');
+    if (fields.size() > 2) cookies[std::string(fields[fields.size() - 2])] = fields.back();
+  }
+  return cookies;
 }
 
 bool is_true(const json& value) { return !value.is_null() && value != false; }
@@ -98,7 +109,13 @@ StepSender::StepSender(const zonequake::Query& query, HttpClient& http)
       store_(query.service().journey()),
       jq_("", {query.service().journey().expressions().begin(), query.service().journey().expressions().end()}) {
   const zonequake::Journey& journey = query.service().journey();
-  for (const auto& [name, secret] : journey.secrets()) secrets_[name] = secret;
+  json shared = json::object();
+  for (const auto& [name, secret] : journey.secrets()) shared[name] = secret;
+  for (const std::string_view line : lines_of(journey.accounts())) {
+    const std::size_t colon = line.find(':');
+    secrets_.emplace_back(shared).update({{"user", line.substr(0, colon)}, {"password", line.substr(colon + 1)}});
+  }
+  if (secrets_.empty()) secrets_.push_back(std::move(shared));
   if (!journey.expressions().empty()) (void)jq_.check();  // compiling them later would stall a request
   for (const JourneyStep& step : journey.steps()) {
     if (step.kind() != JourneyStep::HTTP || !step.contains().empty() || !step.expect().empty()) continue;
@@ -107,6 +124,21 @@ StepSender::StepSender(const zonequake::Query& query, HttpClient& http)
     if (step.once()) single.mutable_service()->clear_kept_rate();
     pages_.try_emplace(step.name(), single);
   }
+}
+
+const json& StepSender::secrets_of(const json& values) const {
+  return secrets_[values.value(kAccountValue, std::size_t{0}) % secrets_.size()];
+}
+
+json StepSender::first_values(const UserSession& session, const std::string& unique) const {
+  json values{{kUniqueValue, unique}};
+  if (secrets_.size() > 1) values[kAccountValue] = session.caller % secrets_.size();
+  return values;
+}
+
+Nanos StepSender::timeout_of(const JourneyStep& step) const {
+  const bool is_turn = query_.service().has_turn() && !query_.service().reads_back();
+  return std::chrono::milliseconds(step.timeout_ms()) + (is_turn ? kPatienceOfTurn : Nanos{});
 }
 
 std::shared_ptr<UserSession> StepSender::new_session(std::size_t caller) {
@@ -132,7 +164,7 @@ MonoTime StepSender::prepare_wait(std::vector<DescriptorWait>& waits) const {
 }
 
 Result<zonequake::Query> StepSender::query_of(const JourneyStep& step, const json& values) {
-  const PlacedValues placed(secrets_, values);
+  const PlacedValues placed(secrets_of(values), values);
   zonequake::Query query;
   query.set_timeout_ms(step.timeout_ms());
   zonequake::HttpQuery& request = *query.mutable_http() = step.http();
@@ -143,6 +175,11 @@ Result<zonequake::Query> StepSender::query_of(const JourneyStep& step, const jso
     if (lower_case(header.first) == "content-type") content_type = header.second;
   }
   ZQ_TRY(*request.mutable_body(), placed.in_body(step.http().body(), content_type));
+  for (zonequake::HttpQuery::Part& part : *request.mutable_parts()) {
+    part.set_file_name(placed.in_text(part.file_name()));
+    if (!part.path().empty()) continue;
+    ZQ_TRY(*part.mutable_content(), placed.in_body(part.content(), part.type().empty() ? "text/plain" : part.type()));
+  }
   request.add_want_headers("*");
   if (!step.json().empty()) {
     ZQ_TRY(const json body, evaluate_exactly(step.json(), {}, values));
@@ -175,7 +212,7 @@ std::unique_ptr<Attempt> StepSender::start(const JourneyStep& step, UserSession&
     next_message = 0;
   }
   if (!session.stream) return start_known(failed_result("no earlier step opens a stream"));
-  Result<std::string> text = PlacedValues(secrets_, values).in_message(step.send());
+  Result<std::string> text = PlacedValues(secrets_of(values), values).in_message(step.send());
   if (!text) return start_known(failed_result(text.error().message));
   MessageStep::Accept accept;
   if (!step.contains().empty() || !step.expect().empty()) {
@@ -194,8 +231,9 @@ Result<json> StepSender::evaluate(const std::string& expression, const QueryResu
              {"headers", answer.headers},
              {"body", body_for_jq(answer.body)},
              {"url", answer.final_url},
+             {"cookies", cookies_for_jq(answer.cookies)},
              {"values", values}};
-  input["values"].update(secrets_);
+  input["values"].update(secrets_of(values));
   Result<json> result = jq_.evaluate(expression, json_line(input));
   if (!result && result.error().code == ErrorCode::kRefused) jq_failure_ = result.error();
   return result;
@@ -205,13 +243,13 @@ Result<json> StepSender::evaluate_exactly(const std::string& expression, const Q
                                           const json& values) {
   ZQ_TRY(json result, evaluate(expression, answer, values));
   if (json_line(result).find("\uFFFD") == std::string::npos ||
-      has_only_plain_text(json::array({body_for_jq(answer.body), answer.headers, values, secrets_})))
+      has_only_plain_text(json::array({body_for_jq(answer.body), answer.headers, values, secrets_of(values)})))
     return result;
   return fail(ErrorCode::kRefused, "jq cannot pass on control characters or invalid UTF-8");
 }
 
 Status StepSender::check_content(const JourneyStep& step, const QueryResult& answer, const json& values) {
-  const PlacedValues placed(secrets_, values);
+  const PlacedValues placed(secrets_of(values), values);
   if (!placed.is_shown(step.contains(), answer.body))
     return fail(ErrorCode::kInput, "the body lacks '{}': {}", placed.in_text(step.contains()), answer.body);
   if (step.expect().empty()) return {};
@@ -285,7 +323,7 @@ Result<std::uint32_t> StepSender::count_copies(const JourneyStep& write, const Q
   }
   if (answer.status == 404 || answer.status == 410) return 0U;
   if (answer.status / 100 != 2) return fail(ErrorCode::kInput, "status {}", answer.status);
-  if (!PlacedValues(secrets_, values).is_shown(read.contains(), answer.body)) return 0U;
+  if (!PlacedValues(secrets_of(values), values).is_shown(read.contains(), answer.body)) return 0U;
   if (write.found().empty()) return 1U;
   Result<json> found = evaluate(write.found(), answer, values);
   if (!found) return std::unexpected(std::move(found).error().with_context("`found`"));
@@ -305,14 +343,19 @@ std::string StepSender::describe(const JourneyStep& step, const json& values) {
     lines.insert(lines.begin(),
                  fmt::format("{} {}", request.method().empty() ? "GET" : request.method(), request.url()));
     lines.push_back(request.body());
+    for (const zonequake::HttpQuery::Part& part : request.parts()) {
+      lines.push_back(part.file_name().empty() ? fmt::format("{}: {}", part.name(), part.content())
+                                               : fmt::format("{}: the file {}, {}", part.name(), part.file_name(),
+                                                             plural(part.content().size(), "byte")));
+    }
   }
-  lines.push_back(PlacedValues(secrets_, values).in_message(step.send()).value_or(""));
+  lines.push_back(PlacedValues(secrets_of(values), values).in_message(step.send()).value_or(""));
   std::erase(lines, "");
   return fmt::to_string(fmt::join(lines, "\n"));
 }
 
 std::string StepSender::masked(std::string text, const json& values) const {
-  for (const json* const source : {&secrets_, &values}) {
+  for (const json* const source : {&secrets_of(values), &values}) {
     for (const auto& [name, value] : source->items()) {
       const std::string plain = text_of_value(value);
       if (name == kUniqueValue || plain.size() < kShortestMaskedValue) continue;

@@ -25,6 +25,9 @@ class StepSender {
   // Appends the descriptors of those streams, and returns when perform() is due.
   [[nodiscard]] MonoTime prepare_wait(std::vector<DescriptorWait>& waits) const;
   [[nodiscard]] Nanos running() const { return state_.running; }
+  [[nodiscard]] Nanos timeout_of(const JourneyStep& step) const;
+  // Returns the values with which a journey of the session begins.
+  [[nodiscard]] nlohmann::json first_values(const UserSession& session, const std::string& unique) const;
 
   // Sends the step's request once. `next_message` is the first of the session's stream that it may accept, and moves
   // past those that it reads. All arguments must outlive the attempt.
@@ -47,6 +50,7 @@ class StepSender {
   void describe_pages(zonequake::ServiceReport& report) const;
 
  private:
+  [[nodiscard]] const nlohmann::json& secrets_of(const nlohmann::json& values) const;
   [[nodiscard]] Result<zonequake::Query> query_of(const JourneyStep& step, const nlohmann::json& values);
   [[nodiscard]] Result<nlohmann::json> evaluate(const std::string& expression, const QueryResult& answer,
                                                 const nlohmann::json& values);
@@ -61,7 +65,7 @@ class StepSender {
   HttpClient& http_;
   Callers callers_;
   StoreSteps store_;
-  nlohmann::json secrets_ = nlohmann::json::object();
+  std::vector<nlohmann::json> secrets_;  // for each account; never empty
   Jq jq_;
   std::optional<Error> jq_failure_;            // it has exceeded a limit
   std::map<std::string, ExpectedPage> pages_;  // by step; the readers' login shares those of the journeys

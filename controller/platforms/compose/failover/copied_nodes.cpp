@@ -4,7 +4,6 @@
 
 #include "agent/base/capability.h"
 #include "agent/base/list.h"
-#include "agent/os/cgroup.h"
 #include "agent/os/netns.h"
 #include "controller/site/layout.h"
 
@@ -40,12 +39,18 @@ Status CopiedNodes::enter(const Node& node, const std::function<Status()>& work)
   return in_netns(network.get(), work);
 }
 
-std::vector<int> CopiedNodes::processes_of(const Node& node) const {
-  std::vector<int> processes;
+std::vector<ProcessCgroup> CopiedNodes::cgroups_of(const Node& node) const {
+  std::vector<ProcessCgroup> cgroups;
   for (const testbed::ProjectState::Container& container : state_.project->containers) {
     if (container.node != node.name) continue;
-    if (const auto cgroup = ProcessCgroup::find(container.cgroup)) processes.append_range(cgroup->processes());
+    if (const auto cgroup = ProcessCgroup::find(container.cgroup)) cgroups.push_back(*cgroup);
   }
+  return cgroups;
+}
+
+std::vector<int> CopiedNodes::processes_of(const Node& node) const {
+  std::vector<int> processes;
+  for (const ProcessCgroup& cgroup : cgroups_of(node)) processes.append_range(cgroup.processes());
   return processes;
 }
 

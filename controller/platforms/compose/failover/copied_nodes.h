@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "agent/dataplane/netlink/sockets.h"
+#include "agent/os/cgroup.h"
 #include "controller/platforms/testbed/state.h"
 #include "experiments/format/cluster/cluster.h"
 
@@ -20,6 +21,7 @@ class CopiedNodes {
   [[nodiscard]] std::string network_of(const Node& node) const;
   // Runs `work` in that namespace.
   Status enter(const Node& node, const std::function<Status()>& work) const;
+  [[nodiscard]] std::vector<ProcessCgroup> cgroups_of(const Node& node) const;
   [[nodiscard]] std::vector<int> processes_of(const Node& node) const;
   // Returns the path of zonequake-load, which is beside the copy's agents.
   [[nodiscard]] std::string load_program() const;

@@ -12,3 +12,27 @@ struct zq_name_target {
 
 // The sockets that take the packets for a store's old address.
 enum zq_old_address_socket { ZQ_SILENT_SOCKET, ZQ_OLD_PRIMARY_SOCKET, ZQ_OLD_ADDRESS_SOCKETS };
+
+// The first bytes of a request; see MessageHead.
+struct zq_message_head {
+  __u64 words[16];
+};
+
+struct zq_message_pattern {
+  struct zq_message_head bytes, mask;
+};
+
+// See MessageAim.
+struct zq_message_aim {
+  struct zq_message_pattern request, previous;
+  __u32 passes, loses_reply, is_armed;
+};
+
+// See SeenMessage, which has the kinds in the same order.
+enum { ZQ_MESSAGE_REQUEST, ZQ_MESSAGE_REPLY, ZQ_MESSAGE_CLOSE };
+struct zq_message {
+  struct zq_message_head head;
+  __u64 at_ns;
+  struct zq_firewall_endpoint client;
+  __u8 kind, is_hit;
+};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "controller/platforms/compose/failover/copied_nodes.h"
+#include "controller/platforms/compose/failover/message_gate_in_copy.h"
 #include "controller/platforms/compose/failover/names.h"
 #include "controller/platforms/compose/failover/protocols.h"
 #include "controller/platforms/compose/failover/store_in_copy.h"
@@ -50,6 +51,10 @@ class MeansOfCopy final : public FailoverMeans {
   Result<std::unique_ptr<StoreImitation>> imitate(const Cluster& cluster, const Node& store,
                                                   const Failover& failover) const override {
     return imitate_in_copy(cluster, store, failover);
+  }
+
+  Result<std::unique_ptr<MessageGate>> open_gate(const Cluster& cluster, const Node& store) const override {
+    return open_message_gate(cluster, store);
   }
 };
 

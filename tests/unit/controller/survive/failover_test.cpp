@@ -31,6 +31,9 @@ class ServersOnUsualPorts final : public FailoverMeans {
                                                   const Failover& /*failover*/) const override {
     return fail(ErrorCode::kUnavailable, "nothing runs");
   }
+  Result<std::unique_ptr<MessageGate>> open_gate(const Cluster& /*cluster*/, const Node& /*store*/) const override {
+    return fail(ErrorCode::kUnavailable, "nothing runs");
+  }
 };
 
 class FailoverSteps : public testing::Test {

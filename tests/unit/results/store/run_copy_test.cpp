@@ -7,7 +7,7 @@
 #include "results/answer/stored_answer.h"
 #include "results/records/records.h"
 #include "results/report/run_json.h"
-#include "results/store/stored_failovers.h"
+#include "results/store/stored_lists.h"
 #include "results/store/stored_scope.h"
 #include "tests/unit/results/whole_run.h"
 
@@ -39,6 +39,8 @@ TEST_F(RunCopy, HasAllThatBelongsToTheRun) {
   ASSERT_TRUE(put_answer(store(), {.steps = {{{"a"}, run, RunVerdict::kPassed, store().run(run)->started_wall_ns}}}));
   ASSERT_TRUE(put_scope(store(), run, {}));
   ASSERT_TRUE(put_failovers(store(), run, {{"db-1"}}));
+  ASSERT_TRUE(put_cuts(store(), run, {{.service = "shop", .store = "db-1", .choice = {1}}}));
+  ASSERT_TRUE(put_suite_runs(store(), run, {{}}));
   const auto copy = copy_run(store(), run, other_, 7);
   ASSERT_TRUE(copy) << copy.error().message;
   EXPECT_EQ(*copy, 7);

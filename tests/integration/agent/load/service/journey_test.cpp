@@ -146,13 +146,6 @@ ServiceReport trial_of(zonequake::Query query) {
   return try_journey(query, http).service();
 }
 
-std::string percent_decoded(std::string_view text) {
-  int length = 0;
-  const std::unique_ptr<char, void (*)(void*)> decoded(
-      curl_easy_unescape(nullptr, text.data(), static_cast<int>(text.size()), &length), curl_free);
-  return {decoded.get(), static_cast<std::size_t>(length)};
-}
-
 std::string random_text(std::mt19937& random) {
   static const std::vector<std::string> kPieces{
       "\"",   "\\", "'", "/", "..", ".", "?", "#", "&",    "=",    "%",      "%2F",      "+",  " ",  "\t",

@@ -35,7 +35,7 @@
 #include "results/store/database.h"
 #include "results/store/logs.h"
 #include "results/store/requests.h"
-#include "results/store/stored_failovers.h"
+#include "results/store/stored_lists.h"
 #include "results/store/stored_result.h"
 #include "tests/support/refusal.h"
 #include "tests/unit/controller/run/whole/simulation.h"
@@ -1836,6 +1836,10 @@ class WholeFailover : public testing::Test, FailoverMeans {
   bool recovers_ = false, timer_helps_ = false, times_out_ = false;
 
  private:
+  Result<std::unique_ptr<MessageGate>> open_gate(const Cluster& /*cluster*/, const Node& /*store*/) const override {
+    return fail(ErrorCode::kUnavailable, "nothing runs");
+  }
+
   struct Forwarded final : StoreImitation {
     explicit Forwarded(WholeFailover& test) : of(test) {}
     Status lose() override {
