@@ -7,6 +7,7 @@
 #include <mutex>
 #include <random>
 
+#include "agent/base/base64.h"
 #include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
@@ -144,6 +145,74 @@ ServiceReport trial_of(zonequake::Query query) {
   query.mutable_service()->set_is_trial(true);
   HttpClient http;
   return try_journey(query, http).service();
+}
+
+TEST(BrowserlikeClient, KeepsCookiesAcrossRedirectsAndDecodesResponses) {
+  const Server server = http_server([](const Request& request) -> Response {
+    if (!request.head.contains("User-Agent: Mozilla")) return {403};
+    if (!request.head.contains("seen=1")) return {302, "", "Location: /\r\nSet-Cookie: seen=1\r\n"};
+    return {200, from_base64("H4sIAAAAAAAA/ytPzUnOz00FALNhyzcHAAAA"), "Content-Encoding: gzip\r\n"};
+  });
+  zonequake::Query query = client_for("http = 'URL/'\ncontains = 'welcome'", server.url(""));
+  query.mutable_service()->set_kept_rate(0);
+  EXPECT_TRUE(DrivenClient(query).is_served());
+}
+
+TEST(JourneyRequests, UploadFilesAndAreSigned) {
+  const TempDir folder;
+  std::ofstream(folder.path() / "photo.png") << "{unique} stays";
+  ::setenv("ZQ_TEST_KEYS", "AKID:s3cr3tk3y", 1);
+  Request seen;
+  const Server server = http_server([&](const Request& request) {
+    seen = request;
+    return Response();
+  });
+  const std::string upload = fmt::format("[[service.step]]\nhttp = '/'\nmultipart = {{ title = '{{unique}}', photo = '@{}/photo.png' }}", folder.path().string());
+  EXPECT_THAT(trial_of(client_for("base = 'URL'\n" + upload, server.url(""))).exchanges(0).request(),
+              testing::ContainsRegex("title: zonequake.*photo: the file photo.png, 14 bytes"));
+  EXPECT_THAT(seen.head, HasSubstr("multipart/form-data; boundary="));
+  (void)trial_of(client_for("credentials = 'env:ZQ_TEST_KEYS'\nauth = 'aws-sigv4'\nregion = 'eu-west-1'\n[[service.step]]\nhttp = 'URL/bucket/key'",
+                            server.url("")));
+  EXPECT_THAT(seen.head, testing::ContainsRegex("Credential=AKID/[0-9]+/eu-west-1/s3/aws4_request"));
+  EXPECT_THAT(seen.head, HasSubstr("x-amz-content-sha256: e3b0c442"));
+  EXPECT_THAT(seen.head, Not(HasSubstr("s3cr3tk3y")));
+}
+
+TEST(JourneyAccounts, ReadTheirOwnWritesBackAndRenewTheirTokens) {
+  ::setenv("ZQ_TEST_ACCOUNTS", "ann:first\r\n\r\nbob:sec:ond\r\n", 1);
+  std::map<std::string, std::string> owners;
+  std::set<std::string> logins, tokens;
+  const Server server = http_server([&, issued = 0](const Request& request) mutable -> Response {
+    const std::string token = fmt::format("token{}", ++issued);
+    if (request.path == "/login") {
+      logins.insert(request.body);
+      return {200, *tokens.insert(token).first, fmt::format("Set-Cookie: user={}\r\n", request.body.substr(0, 3))};
+    }
+    const std::string user = request.head.substr(request.head.find("user=") + 5, 3);
+    if (request.head.starts_with("GET")) return {owners[request.last_segment()] == user ? 200 : 404};
+    if (tokens.erase(request.body) == 0) return {403};
+    owners[request.last_segment()] = user;
+    return {200, *tokens.insert(token).first};
+  });
+  DrivenClient client(client_for(R"(
+accounts = "env:ZQ_TEST_ACCOUNTS"
+new_sessions = "90%"
+settle = "1s"
+[[service.step]]
+once = true
+http = "URL/login"
+body = "{user} {password}"
+keep = { token = ".body" }
+[[service.step]]
+http = "URL/notes/{unique}"
+body = "{token}"
+keep = { token = ".body" }
+read_back = { http = "URL/notes/{unique}" })",
+                                 server.url("")));
+  ASSERT_TRUE(client.write_and_read_back(60));
+  EXPECT_EQ(client.failed, 0U);
+  for (const auto& [unique, write] : client.writes) EXPECT_EQ(write.copies(), 1U);
+  EXPECT_THAT(logins, testing::ElementsAre("ann first", "bob sec:ond"));
 }
 
 std::string random_text(std::mt19937& random) {

@@ -38,10 +38,32 @@ within = "5s")")
   EXPECT_EQ(service.steps[1].method, "POST");
 }
 
+TEST(ServiceSteps, MoveToAnotherBaseWithTheirOriginButNotToAnotherPort) {
+  ServiceSpec service = service_with(R"(
+base = "http://shop:80/"
+[[service.step]]
+http = "http://shop:8080/login"
+once = true
+[[service.step]]
+http = "/orders"
+headers = { Origin = "{base}" }
+read_back = { http = "{base}/orders/{unique}" })")
+                            .value()
+                            .at(0);
+  replace_base("https://staging/shop", service);
+  EXPECT_EQ(service.http, "https://staging/");
+  EXPECT_EQ(service.steps[0].http, "http://shop:8080/login");
+  EXPECT_EQ(service.steps[1].headers.at("Origin"), "https://staging/shop");
+  EXPECT_EQ(service.steps[1].read_back[0].http, "https://staging/shop/orders/{unique}");
+}
+
 TEST(ServiceSteps, HaveTheirMistakesAtTheirLines) {
   const std::string step = "[[service.step]]\nhttp = 'http://shop/'\n";
   const std::map<std::string, std::string> mistakes{
       {step + "body = '{token}'", "5:.*unknown placeholder"},
+      {"[[service.step]]\nhttp = '${BASE}/x'", "4:.*give the service a `base`"},
+      {step + "form = { a = 'b' }\nmultipart = { a = 'b' }", "6:.*one of"},
+      {"accounts = 'ann:hunter'\n" + step, "3:.*USER:PASSWORD"},
       {step + "expekt = 'true'", "5:.*expect"},
       {step + "once = true", "3:.*journey is empty"},
       {step + step + "once = true", "5:.*must come before"},
