@@ -296,7 +296,7 @@ std::optional<std::string> expression_for_count(const Response& response, const 
 std::optional<std::string> id_of_record(const Response& response) {
   const json document = parse_exact_json(response.body);
   const auto is_id = [](const Leaf& leaf) { return leaf.key == "id" && std::ranges::count(leaf.path, '.') <= 3; };
-  return find_leaf(document, is_id).transform(&Leaf::text);
+  return find_leaf(document, is_id).transform([](const Leaf& leaf) { return leaf.text; });
 }
 
 }  // namespace zq::recording
