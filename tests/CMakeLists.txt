@@ -316,7 +316,7 @@ zq_test(vm_places_test DIRS vm/places LINK zq_plan zq_agent)
 add_test(NAME matrix.document COMMAND vm_places_test --gtest_filter=MatrixDocument.*)
 add_dependencies(timed_tests vm_places_test)
 set_tests_properties(matrix.document PROPERTIES LABELS timed  # the first part that builds the program
-                     REQUIRED_FILES ${PROJECT_SOURCE_DIR}/docs/development/networks.md)
+                     REQUIRED_FILES ${PROJECT_SOURCE_DIR}/docs/testing.md)
 set(first_cells "Cell/*_Delay_BothEnds")
 zq_vm_test(matrix_first vm_places_test FILTER ${first_cells})
 zq_vm_test(matrix_others vm_places_test FILTER "-MatrixDocument.*:${first_cells}" TIMEOUT 3600)

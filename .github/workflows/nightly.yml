@@ -61,4 +61,4 @@ jobs:
           name: guide-${{ matrix.system }}
           path: |
             build/guide*
-            docs/explanation/guide-runs.json
+            docs/data/guide-runs.json

@@ -1,4 +1,4 @@
-# Builds and tests the files of a release, and uploads them as a draft. See docs/development/release.md.
+# Builds and tests the files of a release, and uploads them as a draft. See docs/CONTRIBUTING.md.
 name: Release
 
 on:

@@ -5,8 +5,11 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <string_view>
+#include <utility>
 
+#include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -18,17 +21,37 @@
 namespace zq {
 namespace {
 
+constexpr std::size_t kWidth = 80;
+
 // Returns a line of Markdown without link targets and bold marks.
 std::string without_markup(std::string line) {
   for (std::size_t end = line.find("]("); end != std::string::npos; end = line.find("](")) {
     line.erase(end, line.find(')', end) + 1 - end);
-    line.erase(line.rfind('[', end), 1);
+    // The text of a link may have brackets of its own, as in `[[system]]`.
+    for (int depth = 0; end-- > 0;) {
+      if (line[end] == ']') ++depth;
+      if (line[end] != '[' || depth-- > 0) continue;
+      line.erase(end, 1);
+      break;
+    }
   }
   replace_all(line, "**", "");
   return line;
 }
 
-constexpr std::size_t kWidth = 80;
+// Lays out the lines of a Markdown table for 80 columns. The first has the titles, and the second is their rule.
+std::string help_table(const std::vector<std::string_view>& lines, bool color) {
+  const auto cells = [](std::string_view line) { return split(line.substr(1, line.rfind('|') - 1), '|'); };
+  const std::vector<std::string_view> titles = cells(lines.front());
+  Table table;
+  for (const std::string_view line : lines | std::views::drop(2)) {
+    std::vector<Table::Cell> row;
+    for (const auto& [title, cell] : std::views::zip(titles, cells(line)))
+      row.emplace_back(without_markup(std::string(trim(title))), without_markup(std::string(trim(cell))));
+    table.add(std::move(row));
+  }
+  return table.render(kWidth, color);
+}
 
 using NameList = std::vector<std::string>;
 
@@ -97,8 +120,7 @@ Result<int> print_systems(const SystemsArguments& arguments) {
 
 const std::vector<HelpTopic>& help_topics() {
   static const std::vector<HelpTopic> kTopics{
-#include "agent/base/json.h"
-#include "help_topics.inc"  // CMake generates it from docs/reference
+#include "help_topics.inc"  // CMake generates it from the manual
   };
   return kTopics;
 }
@@ -135,18 +157,24 @@ std::string help_overview(std::size_t width, bool color) {
 std::string render(const HelpTopic& topic, bool color) {
   std::string text = styled(topic.title, Style::kStrong, color) + "\n\n";
   bool code = false;
+  std::vector<std::string_view> table;
   for (const std::string_view line : lines_of(topic.text)) {
+    if (!code && line.starts_with('|')) {
+      table.push_back(line);
+      continue;
+    }
+    if (!table.empty()) text += help_table(std::exchange(table, {}), color);
     if (line.starts_with("```")) {
       code = !code;
     } else if (code) {
       text += line.empty() ? "\n" : fmt::format("  {}\n", line);
-    } else if (line.starts_with("## ")) {
-      text += styled(line.substr(3), Style::kStrong, color) + "\n";
+    } else if (line.starts_with("##")) {
+      text += styled(line.substr(line.find(' ') + 1), Style::kStrong, color) + "\n";
     } else if (!line.starts_with("<!--")) {
       text += without_markup(std::string(line)) + "\n";
     }
   }
-  return text;
+  return table.empty() ? text : text + help_table(table, color);
 }
 
 std::string systems_table(std::size_t width, bool color) {

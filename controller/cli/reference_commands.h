@@ -11,9 +11,9 @@
 
 namespace zq {
 
-// A page of docs/reference, which is built into the program.
+// A page or a section of the manual, which is built into the program.
 struct HelpTopic {
-  std::string name;   // the file's name without ".md", such as "cluster"
+  std::string name;   // such as "cluster"; controller/CMakeLists.txt lists them
   std::string title;  // the first heading
   std::string text;   // Markdown, without the title
 };
@@ -23,7 +23,7 @@ struct HelpTopic {
 
 // Returns a table of the help topics with the command that shows each.
 [[nodiscard]] std::string help_overview(std::size_t width, bool color);
-// Renders a topic for an 80-column terminal, with bold titles and indented code.
+// Renders a topic for an 80-column terminal, with bold titles, wrapped tables and indented code.
 [[nodiscard]] std::string render(const HelpTopic& topic, bool color);
 
 // Adds `zonequake systems [KIND]`, which lists the supported kinds of systems.

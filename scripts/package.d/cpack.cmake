@@ -4,7 +4,7 @@ configure_file(${CMAKE_CURRENT_LIST_DIR}/target.in target @ONLY)
 
 install(TARGETS zonequake-agent zonequake-load RUNTIME DESTINATION bin COMPONENT agent)
 install(FILES agent/package/zonequake-agent.service DESTINATION lib/systemd/system COMPONENT agent)
-install(FILES docs/reference/agent.md DESTINATION share/doc/zonequake-agent RENAME README.md COMPONENT agent)
+install(FILES docs/install.md DESTINATION share/doc/zonequake-agent RENAME README.md COMPONENT agent)
 
 install(TARGETS zonequake RUNTIME DESTINATION bin COMPONENT controller)
 install(TARGETS zonequake-load RUNTIME DESTINATION lib/zonequake COMPONENT controller)  # for its own clients

@@ -44,7 +44,7 @@ TEST_P(Systems, BehaveAsPredicted) {
 
 // What users copy first has to work.
 TEST(Help, ItsRecipeStarts) {
-  const std::string help = value_of(read_file(source_dir() + "/docs/reference/recipe.md"));
+  const std::string help = value_of(read_file(source_dir() + "/docs/systems.md"));
   const std::string fence = "```toml recipe\n";
   const std::size_t from = help.find(fence) + fence.size();
   const Workspace work("etcd-1.toml", [](std::string& cluster) {

@@ -1,4 +1,4 @@
-# See docs/how-to/kubernetes-chart.md. Installing or upgrading the chart injects no fault; only Jobs do.
+# See docs/helm-chart.md. Installing or upgrading the chart injects no fault; only Jobs do.
 
 # Required: the name under which you pushed the image that scripts/package builds.
 image: ""

@@ -8,7 +8,7 @@ namespace zq::e2e {
 namespace {
 
 TEST(CrashDocument, IsWhatTheTestsTry) {
-  test::expect_document_has("docs/development/crashes.md", kCrashesBegin, kCrashesEnd, crash_document());
+  test::expect_document_has("docs/testing.md", kCrashesBegin, kCrashesEnd, crash_document());
 }
 
 }  // namespace

@@ -8,7 +8,7 @@ namespace zq::test {
 namespace {
 
 TEST(MatrixDocument, IsWhatTheTestsMeasure) {
-  expect_document_has("docs/development/networks.md", kMatrixBegin, kMatrixEnd, matrix_document());
+  expect_document_has("docs/testing.md", kMatrixBegin, kMatrixEnd, matrix_document());
 }
 
 }  // namespace

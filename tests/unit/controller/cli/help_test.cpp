@@ -1,11 +1,12 @@
-// `zonequake help` prints the pages of docs/reference. These tests check that every example in them parses, and that
-// the lists that come from the code are current.
+// `zonequake help` prints pages and sections of the manual. These tests check that every example in them parses, and
+// that the lists that come from the code are current.
 //
 // A fenced block says what it holds: "toml cluster", "toml experiment", "toml gameday", "toml recipe", "toml agent" and
 // the like are whole files; "toml cluster part" and the like are fragments; "selectors", "conditions" and "times" have
 // one expression on each line. tests/docs/commands_test checks the blocks "sh", "toml agent" and "toml defaults".
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -51,9 +52,7 @@ struct Snippet {
 
 std::vector<Snippet> snippets() {
   std::vector<Snippet> result;
-  std::vector<HelpTopic> topics = help_topics();
-  topics.push_back({"how-to", "", e2e::value_of(read_file(ZQ_SOURCE_DIR "/docs/how-to/game-day.md"))});
-  for (const HelpTopic& topic : topics) {
+  for (const HelpTopic& topic : help_topics()) {
     std::istringstream lines(topic.text);
     bool inside = false;
     for (std::string line; std::getline(lines, line);) {
@@ -97,17 +96,32 @@ TEST(Help, EveryBlockIsOfAKindThatIsTried) {
                        "toml agent", "toml defaults", "selectors", "conditions", "times", "sh", "text presets",
                        "text signals", "text grammar", "text keys", "toml system", "toml system part", "python",
                        "toml definitions", "toml experiment with definitions", "toml zone fault", "toml inventory",
-                       "toml failover", "toml provider", "toml library", "text output"))
+                       "toml failover", "toml provider", "toml library", "text output", "yaml", "js"))
         << snippet.text;
   }
 }
 
-TEST(Help, HasEveryPageOfTheReference) {
+TEST(Help, HasEveryPageOfTheReferenceAndEveryTopicOfARelease) {
   std::vector<std::string> pages;
   for (const auto& entry : std::filesystem::directory_iterator(ZQ_SOURCE_DIR "/docs/reference")) {
     pages.push_back(entry.path().stem());
   }
-  EXPECT_THAT(names_of(help_topics()), testing::UnorderedElementsAreArray(pages));
+  EXPECT_THAT(names_of(help_topics()), testing::IsSupersetOf(pages));
+  for (const std::string_view released :
+       split("agent alerts causes check cluster codes compose config deviations experiment explore expressions "
+             "failover faults fix gameday glossary groups invariants logs namespaces providers recipe results "
+             "services signals steps survive system verdicts why workloads zone-faults",
+             ' ')) {
+    EXPECT_THAT(names_of(help_topics()), testing::Contains(std::string(released)));
+  }
+}
+
+TEST(Help, ATopicThatIsASectionHasItsSubsectionsAndNothingElse) {
+  const HelpTopic& fix = *std::ranges::find(help_topics(), "fix", &HelpTopic::name);
+  EXPECT_EQ(fix.title, "Try the remedy in a copy");
+  EXPECT_THAT(fix.text, HasSubstr("\n### "));
+  EXPECT_THAT(fix.text, testing::Not(HasSubstr("\n## ")));
+  EXPECT_THAT(std::ranges::find(help_topics(), "failover", &HelpTopic::name)->text, HasSubstr(fix.text));
 }
 
 TEST(Help, HasAPageForEveryKindOfCause) {
@@ -318,9 +332,15 @@ TEST(Help, ListsEveryCodeAsItsJsonDoes) {
 
 TEST(Help, RendersMarkdownAsPlainText) {
   const HelpTopic topic{"name", "Title",
-                        "<!-- hidden -->\n## Part\n**See** [`a`](a.md) and [b](b.md#c), `[[d]]`.\n"
+                        "<!-- hidden -->\n## Part\n**See** [`a`](a.md) and [b](b.md#c), [`[[d]]`](d.md).\n"
                         "```toml\n## [e](f) **g**\n```\n"};
   EXPECT_EQ(render(topic, false), "Title\n\nPart\nSee `a` and b, `[[d]]`.\n  ## [e](f) **g**\n");
+}
+
+TEST(Help, LaysOutTablesAndSubheadings) {
+  const std::string table = "| Key | [Use](a.md) |\n|---|---|\n| `a` | **one** |\n| | two |\n";
+  const std::string shown = "  Key  Use\n  ---  ---\n  `a`  one\n       two\n";
+  EXPECT_EQ(render({"name", "Title", table + "### Part\n" + table}, false), "Title\n\n" + shown + "Part\n" + shown);
 }
 
 TEST(Help, FitsIntoEightyColumns) {
