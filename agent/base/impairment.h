@@ -2,7 +2,7 @@
 // Experiments declare them, the plan combines them, and the data plane enforces them.
 //
 // To add one, add a member to Impairment, a row to kImpairmentFields, and its enforcement; see
-// docs/development/add-a-fault.md.
+// docs/CONTRIBUTING.md.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // The clients that system files describe: a program that speaks JSON lines, or templates of HTTP requests.
-// docs/reference/system.md specifies both.
+// docs/systems.md specifies both.
 #pragma once
 
 #include "agent/load/write_target.h"

@@ -1,5 +1,5 @@
 // A user's client program, for a service or for a store. It answers each line of JSON on its standard input with one on
-// its standard output; docs/reference/system.md specifies them.
+// its standard output; docs/systems.md specifies them.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -1,4 +1,4 @@
-// What the clients of a store do; docs/reference/invariants.md describes each. No script repeats a write of its
+// What the clients of a store do; docs/experiments.md describes each. No script repeats a write of its
 // history, and every value there is unique.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Passes the login and the TLS settings of a system to the programs that connect to it. They find them in their
-// environment, which other users cannot read, unlike their arguments. docs/reference/system.md lists the variables.
+// environment, which other users cannot read, unlike their arguments. docs/systems.md lists the variables.
 #pragma once
 
 #include <string>

@@ -10,7 +10,7 @@ namespace zq {
 
 // Returns whole lines of at most `width` columns.
 [[nodiscard]] std::string inquiry_text(const Inquiry& inquiry, std::size_t width, bool color);
-// Returns diagnosis_json() with the keys that docs/reference/why.md lists.
+// Returns diagnosis_json() with the keys that docs/why.md lists.
 [[nodiscard]] nlohmann::json inquiry_json(const Inquiry& inquiry);
 
 }  // namespace zq

@@ -1,5 +1,5 @@
 // Decides what the repeats of a failed run show, and which suspects the next one spares. It has no side effects.
-// docs/reference/why.md explains the rules.
+// docs/why.md explains the rules.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // Reads zone faults: experiments without a baseline and a recovery, whose placeholders `survive` fills in for each
-// zone. docs/reference/zone-faults.md describes the files.
+// zone. docs/zone-faults.md describes the files.
 #pragma once
 
 #include "agent/base/template.h"

@@ -1,5 +1,5 @@
 // Describes a kind of system. It comes from a system file, or from a folder in this directory that registry.cpp lists.
-// docs/development/add-a-system.md explains how to add one.
+// docs/CONTRIBUTING.md explains how to add one.
 #pragma once
 
 #include <cstdint>

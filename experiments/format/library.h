@@ -1,5 +1,5 @@
 // What zonequake knows about a client library: how to recognise it, and what helps it through a failover. See
-// docs/reference/fix.md.
+// docs/failover.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Measures the real controller against simulated agents, for several sizes of cluster. See docs/explanation/scale.md.
+// Measures the real controller against simulated agents, for several sizes of cluster. See docs/tested.md.
 // `scripts/bench fleet -h` lists its options.
 #include <fcntl.h>
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
 // Compares zonequake with the fault mechanisms of other chaos tools.
 // usage: scripts/bench rivals [ADDRESSES]...  (default: 100 10000)
-// docs/explanation/rivals.md explains the method and the results.
+// docs/tested.md explains the method and the results.
 #include <cmath>
 #include <csignal>
 

@@ -1,5 +1,5 @@
 // What a service's single request and the steps of a journey have in common: how callers connect, and which responses
-// they accept. docs/reference/services.md has the rules.
+// they accept. docs/services.md has the rules.
 #pragma once
 
 #include <optional>

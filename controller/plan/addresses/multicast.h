@@ -1,5 +1,5 @@
 // Plans faults for multicast and broadcast packets. One such packet reaches several groups, so the sender cannot impair
-// it for only one of them. Each receiver does that instead; see the table in docs/explanation/proof.md.
+// it for only one of them. Each receiver does that instead; see the table in docs/reference/faults.md.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,5 @@
 // A recipe defines which processes run on which nodes of a testbed, their readiness checks, and the steps that run once
-// they are ready. docs/reference/recipe.md describes the format.
+// they are ready. docs/systems.md describes the format.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// Expands the templates of recipes, such as "{ip}:2379". docs/reference/recipe.md lists the variables.
+// Expands the templates of recipes, such as "{ip}:2379". docs/systems.md lists the variables.
 #pragma once
 
 #include <map>

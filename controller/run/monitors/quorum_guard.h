@@ -1,5 +1,5 @@
 // Applies the quorum rule (plan/safety/quorum.h) to the voters that a run observes, unless the run may take a quorum.
-// docs/explanation/quorum.md says when a voter counts as lost.
+// docs/safety.md says when a voter counts as lost.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // Chooses the writes that a surviving client reads during the first fault, and follows what it finds. They are the last
-// ones before a cutoff, because a replica that lags lacks the newest. docs/reference/steps.md has the rule.
+// ones before a cutoff, because a replica that lags lacks the newest. docs/steps.md has the rule.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// Reads the presets that say how a provider's stores fail over. docs/reference/failover.md describes the files.
+// Reads the presets that say how a provider's stores fail over. docs/failover.md describes the files.
 #pragma once
 
 #include <string>

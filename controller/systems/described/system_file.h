@@ -1,4 +1,4 @@
-// Parses system files. docs/reference/system.md describes their keys.
+// Parses system files. docs/systems.md describes their keys.
 #pragma once
 
 #include <deque>

@@ -1,5 +1,5 @@
 // Reads the output of a cluster's inventory command: TOML with the table [subnets] and [[external]] tables.
-// docs/reference/providers.md describes it.
+// docs/clouds.md describes it.
 #pragma once
 
 #include "experiments/format/cluster/cluster.h"

@@ -64,7 +64,7 @@ inline constexpr std::array<std::string_view, 3> kConsistencyNames{"durable", "s
 enum class Watches { kNone, kOrdered, kComplete };
 inline constexpr std::array<std::string_view, 3> kWatchesNames{"none", "ordered", "complete"};
 
-// The key `when` of [[documented]]; see docs/reference/system.md.
+// The key `when` of [[documented]]; see docs/systems.md.
 enum class DocumentedWhen { kAlways, kIsolatedLeader, kStaleRead, kCutFromLeader };
 inline constexpr std::array<std::string_view, 4> kDocumentedWhenNames{"always", "isolated-leader", "stale-read",
                                                                       "cut-from-leader"};

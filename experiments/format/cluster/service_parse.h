@@ -1,4 +1,4 @@
-// Reads the [[service]] entries of a cluster file. See docs/reference/services.md.
+// Reads the [[service]] entries of a cluster file. See docs/services.md.
 #pragma once
 
 #include <vector>

@@ -1,4 +1,4 @@
-// Where the timeouts and modes of a cluster's systems come from. See "Assumptions" in docs/reference/expressions.md.
+// Where the timeouts and modes of a cluster's systems come from. See "Assumptions" in docs/experiments.md.
 #pragma once
 
 #include <array>

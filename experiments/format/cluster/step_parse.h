@@ -1,4 +1,4 @@
-// Reads the [[service.step]] tables of a service; docs/reference/steps.md has their keys.
+// Reads the [[service.step]] tables of a service; docs/steps.md has their keys.
 #pragma once
 
 #include "agent/toml/toml_reader.h"

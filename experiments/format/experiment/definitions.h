@@ -1,5 +1,5 @@
 // Shared definitions: expectations, quotations and parts of experiments that experiment files use by name.
-// docs/reference/experiment.md describes the format.
+// docs/experiments.md describes the format.
 #pragma once
 
 #include <string>

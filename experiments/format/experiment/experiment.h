@@ -196,7 +196,7 @@ struct Verification {
   Nanos delay_tolerance = std::chrono::milliseconds(5);  // plus 5 % of the requested delay
   Position position{};
   bool service_paths = false;  // the run cannot pass if the requests of a service could avoid the faults
-  bool zone_rules = false;     // the rules of `survive` apply; see docs/explanation/verdict.md
+  bool zone_rules = false;     // the rules of `survive` apply; see docs/verdict.md
 };
 
 struct NamedSelector {

@@ -1,4 +1,4 @@
-// How a store differs when it returns from a failover. See docs/reference/failover.md.
+// How a store differs when it returns from a failover. See docs/failover.md.
 #pragma once
 
 #include <chrono>

@@ -11,7 +11,7 @@
 //   note        = "not built: ..."      # optional
 //   [[other]]                           # neither a caveat nor a recommendation
 //   text        = "..."
-//   [[overview]]                        # a row of the table that ends `run --all`, and of docs/explanation/guide.md
+//   [[overview]]                        # a row of the table that ends `run --all`, and of docs/guide.md
 //   title       = "An agent zone fails"
 //   caveats     = ["T1-C1"]             # the `caveat` of its experiments
 //   time        = "apps run elsewhere"  # optional: the event whose time is shown

@@ -1,4 +1,4 @@
-// What `zonequake survive`, or such a step of a game day, does to a cluster. See docs/reference/survive.md.
+// What `zonequake survive`, or such a step of a game day, does to a cluster. See docs/survive.md.
 #pragma once
 
 #include <map>
@@ -37,7 +37,7 @@ struct ZoneCase {
   [[nodiscard]] std::string where() const { return other.empty() ? place : place + "-" + other; }
 };
 
-// What `zonequake failover` adds to SurviveSpec. See docs/reference/failover.md.
+// What `zonequake failover` adds to SurviveSpec. See docs/failover.md.
 struct FailoverSpec {
   std::vector<std::string> stores = {};     // services, containers or externals; empty = they are to be found
   std::vector<std::string> providers = {};  // built-in names or paths, which replace the faults; may be empty

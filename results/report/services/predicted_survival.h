@@ -77,7 +77,7 @@ struct PredictedSurvival {
 
   // Renders the table of workloads by places. A long one leaves out the sound workloads, and counts them.
   [[nodiscard]] std::string table(std::size_t width, bool color) const;
-  // Returns the array `workloads` of docs/reference/check.md.
+  // Returns the array `workloads` of docs/kubernetes.md.
   [[nodiscard]] nlohmann::json json() const;
 };
 

@@ -1,5 +1,5 @@
 // Splits an expectation about apps, so that one workload cannot make up for another in a sum. See "In experiments" in
-// docs/reference/workloads.md.
+// docs/kubernetes.md.
 #pragma once
 
 #include "results/verdict/expectations/judge.h"

@@ -1,4 +1,4 @@
-// Evaluates the invariants of a recorded run, independently of its expectations. See docs/reference/invariants.md.
+// Evaluates the invariants of a recorded run, independently of its expectations. See docs/experiments.md.
 #pragma once
 
 #include <cstdint>

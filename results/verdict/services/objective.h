@@ -1,6 +1,6 @@
 // Decides whether a service met its objective, from the requests of its clients. A run in progress and the verdict use
 // the same functions, which have no side effects. `requests` may be in any order, and include other services and times.
-// docs/reference/services.md explains the rules, and request_counts.h has the statistics.
+// docs/services.md explains the rules, and request_counts.h has the statistics.
 #pragma once
 
 #include <cstdint>

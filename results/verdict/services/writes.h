@@ -1,4 +1,4 @@
-// Decides whether a service has kept its writes. docs/reference/steps.md has the rules.
+// Decides whether a service has kept its writes. docs/steps.md has the rules.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // Decides whether a workload kept enough ready instances, from what its scheduler reported. Its requests are judged as
 // those of any service. A run in progress and the verdict use the same function, which has no side effects.
-// docs/reference/workloads.md explains the rules.
+// docs/kubernetes.md explains the rules.
 #pragma once
 
 #include "experiments/format/expression/signal.h"

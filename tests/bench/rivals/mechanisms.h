@@ -1,4 +1,4 @@
-// The ways to partition a node from a list of addresses; see docs/explanation/rivals.md.
+// The ways to partition a node from a list of addresses; see docs/tested.md.
 #pragma once
 
 #include <iterator>

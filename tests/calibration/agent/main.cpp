@@ -72,7 +72,7 @@ int start(int argc, char** argv) {
   app.add_option("--domain", domain, "REGION/ZONE");
   app.add_option("--task_address", options.task_address,
                  "Address of tasks, as a container network gives them; the agent's own without");
-  app.add_option("--defect", defects, "NAME[,NAME]: misbehave, see docs/development/calibration.md");
+  app.add_option("--defect", defects, "NAME[,NAME]: misbehave, see docs/testing.md");
   flags.add_time("zk_session_timeout", options.session_timeout, "10secs", "Session at ZooKeeper");
   flags.add_time("registration_backoff_factor", options.backoff, "1secs",
                  "The first registration comes after a random part of it");

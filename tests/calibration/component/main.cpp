@@ -49,7 +49,7 @@ int start(int argc, char** argv) {
   flags.add_time("zk_session_timeout", options.session_timeout, "10secs", "Session at ZooKeeper");
   flags.add_time("refresh", options.refresh, "30secs", "Mesos-DNS: RefreshSeconds");
   flags.add_time("state_timeout", options.state_timeout, "5mins", "Mesos-DNS: StateTimeoutSeconds");
-  app.add_option("--defect", defects, "NAME[,NAME]: misbehave, see docs/development/calibration.md");
+  app.add_option("--defect", defects, "NAME[,NAME]: misbehave, see docs/testing.md");
   CLI11_PARSE(app, argc, argv);
   const auto url = scheduler::parse_zookeeper_url(zk);
   const auto parsed = Defects::parse(defects);

@@ -65,7 +65,7 @@ int start(int argc, char** argv) {
   flags.add("max_agent_ping_timeouts", pings, "Missed pings until an agent is unreachable");
   flags.add("agent_removal_rate_limit", limit, "NUMBER/TIME: of agents that are marked unreachable");
   app.add_option("--domain", domain, "REGION/ZONE");
-  app.add_option("--defect", defects, "NAME[,NAME]: misbehave, see docs/development/calibration.md");
+  app.add_option("--defect", defects, "NAME[,NAME]: misbehave, see docs/testing.md");
   flags.add_time("zk_session_timeout", options.session_timeout, "10secs", "Session at ZooKeeper");
   flags.add_time("agent_ping_timeout", options.ping_timeout, "15secs", "Time for a ping");
   flags.add_time("agent_reregister_timeout", options.reregister_timeout, "10mins",

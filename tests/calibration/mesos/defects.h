@@ -1,4 +1,4 @@
-// Defects that the programs of the calibration cluster have on request; docs/development/calibration.md explains each.
+// Defects that the programs of the calibration cluster have on request; docs/testing.md explains each.
 #pragma once
 
 #include <set>

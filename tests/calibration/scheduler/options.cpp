@@ -69,7 +69,7 @@ std::optional<int> parse_options(const std::vector<const char*>& arguments, Opti
       ->capture_default_str();
   app.add_option_function<std::string>(
       "--defect", [&](const std::string& text) { options.defects = value_or_refuse(Defects::parse(text)); },
-      "NAME[,NAME]: misbehave, see docs/development/calibration.md");
+      "NAME[,NAME]: misbehave, see docs/testing.md");
   std::string release = "1.8";
   app.add_option("--release", release, "Version of Marathon to imitate")->check(CLI::IsMember({"1.8", "1.11"}));
   app.add_option("--forgotten_replacement", settings.forgotten_replacement, "on, as in Marathon, or off");

@@ -42,7 +42,7 @@ struct Cell {
 // Returns the cells that have a meaning.
 [[nodiscard]] std::vector<Cell> cells();
 
-// The matrix as docs/development/crashes.md has it, between two marks.
+// The matrix as docs/testing.md has it, between two marks.
 inline constexpr const char* kCrashesBegin = "<!-- crashes, written by tests/e2e/crash -->\n";
 inline constexpr const char* kCrashesEnd = "<!-- end of the crashes -->\n";
 [[nodiscard]] std::string crash_document();

@@ -1,5 +1,5 @@
 // A process that dies or hangs at any step of a run, or whose disk, memory or machine fails: nodes
-// recover, traffic flows in time, the record is true, the next run passes (see docs/development/crashes.md).
+// recover, traffic flows in time, the record is true, the next run passes (see docs/testing.md).
 //
 //     build/dev/tests/e2e_test --gtest_filter='Cell/Crashes.*/Kill_Agent_Arming'
 //     ZQ_SEED=40 ZQ_ROUNDS=10 build/dev/tests/e2e_test --gtest_filter='Seed/Deaths.*'

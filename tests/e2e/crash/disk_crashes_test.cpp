@@ -1,4 +1,4 @@
-// The crash matrix of the disk faults; see docs/development/crashes.md.
+// The crash matrix of the disk faults; see docs/testing.md.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>

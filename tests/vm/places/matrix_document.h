@@ -1,4 +1,4 @@
-// The matrix as docs/development/networks.md has it, between two marks. Where a test finds it outdated,
+// The matrix as docs/testing.md has it, between two marks. Where a test finds it outdated,
 // `ZQ_WRITE=1 build/dev/tests/vm_places_test --gtest_filter='MatrixDocument.*'` writes it anew.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Each cell of the matrix in docs/development/networks.md is a test. Those of one topology follow each other and share
+// Each cell of the matrix in docs/testing.md is a test. Those of one topology follow each other and share
 // its namespaces and agents, which take longer to make than a cell to measure.
 #include <optional>
 

@@ -1,4 +1,4 @@
-// Puts values into the texts of a request, each escaped for its place. docs/reference/steps.md has the rules.
+// Puts values into the texts of a request, each escaped for its place. docs/steps.md has the rules.
 #pragma once
 
 #include <nlohmann/json.hpp>

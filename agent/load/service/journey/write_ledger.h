@@ -1,5 +1,5 @@
 // Remembers a client's writes, and decides which to read back or remove, and when. It does no I/O and reads no clock.
-// docs/reference/steps.md has the rules.
+// docs/steps.md has the rules.
 #pragma once
 
 #include <deque>

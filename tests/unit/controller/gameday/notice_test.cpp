@@ -124,7 +124,7 @@ TEST_F(Notices, WebhooksGetJsonThatTheySeeIsOurs) {
   EXPECT_EQ(message.at("text"),
             "Quarterly: 4 passed, 1 failed\ncompleted on prod\nRefuted: a new leader: 52 s\nzonequake show 7\n");
 
-  // docs/reference/alerts.md gives this script to receivers of webhooks.
+  // docs/game-days.md gives this script to receivers of webhooks.
   const std::string check =
       file("check.py",
            "import hashlib, hmac, sys\n"
