@@ -164,7 +164,7 @@ Result<std::string> try_suite(const Cluster& cluster, const Testbed* testbed) {
                        return interrupt_token().stop_requested() ? fail(ErrorCode::kCancelled, "stopped by the user")
                                                                  : Status();
                      })
-      .transform(&SuiteProof::problem);
+      .transform([](const SuiteProof& proof) { return proof.problem; });
 }
 
 nlohmann::json journey_json(const ServiceSpec& service, const ServiceReport& report) {

@@ -226,7 +226,7 @@ Result<std::vector<std::string>> targets_of_arguments(const std::vector<std::str
   std::erase_if(targets, names_steps);
   for (const std::string& path : arguments | std::views::filter(names_steps)) {
     ZQ_TRY(const std::string text,
-           names_service_file(path) ? read_text_file(path) : import_recording(path).transform(&ImportedSteps::text));
+           names_service_file(path) ? read_text_file(path) : import_recording(path).transform([](const ImportedSteps& steps) { return steps.text; }));
     ZQ_TRY(const TomlValue document, parse_toml(text, path));
     TomlReport report(text);  // parsing the services reports their mistakes
     TomlTable root(document, "", report);

@@ -12,6 +12,7 @@ namespace {
 constexpr double kLeastLikeness = 0.2;
 // A request is like one of the idle time with this share, which leaves room for a time or a counter.
 constexpr double kLikenessOfRepeat = 0.9;
+constexpr Nanos kPromptFollower = std::chrono::milliseconds(20);
 // That of TLS: the type, the version and the length. The rest of a record agrees only by chance.
 constexpr std::size_t kHeaderOfRecord = 5;
 
@@ -57,7 +58,7 @@ JourneyExchanges::JourneyExchanges(SeenExchanges idle, std::span<const SeenExcha
   std::vector<bool> is_own;
   for (const auto& [at, seen] : std::views::enumerate(journeys.front())) {
     exchanges_.push_back({seen, pattern_of_request(seen.head)});
-    is_own.push_back(!follows_idle_traffic(journeys.front(), static_cast<std::size_t>(at)));
+    is_own.push_back(!is_background(journeys.front(), static_cast<std::size_t>(at)));
   }
   keep_only(is_own);
   for (const SeenExchanges& journey : journeys.subspan(1)) {
@@ -68,33 +69,39 @@ JourneyExchanges::JourneyExchanges(SeenExchanges idle, std::span<const SeenExcha
   }
 }
 
-// A background task may send the same BEGIN and COMMIT as a journey, but not what lies between them.
-bool JourneyExchanges::follows_idle_traffic(const SeenExchanges& journey, std::size_t at) const {
-  for (std::optional<std::size_t> each = at; each; each = journey[*each].previous) {
-    const auto is_like_it = [&](const SeenExchange& other) {
-      return other.client.address == journey[*each].client.address &&
-             likeness_of_requests(other.head, journey[*each].head) >= kLikenessOfRepeat;
+// A background task may send the same COMMIT as a journey. It is the journey's if it follows a request of the journey.
+// A poll may follow one too, on a connection of the same pool, but it is not known to follow anything promptly.
+bool JourneyExchanges::is_background(const SeenExchanges& journey, std::size_t at) const {
+  const auto is_like = [&](std::size_t each) {
+    return [&seen = journey[each]](const SeenExchange& other) {
+      return other.client.address == seen.client.address &&
+             likeness_of_requests(other.head, seen.head) >= kLikenessOfRepeat;
     };
-    if (std::ranges::none_of(idle_, is_like_it)) return false;
-  }
-  return true;
+  };
+  const auto follows_promptly = [&](const SeenExchange& other) {
+    return other.previous && other.after - idle_[*other.previous].after < kPromptFollower;
+  };
+  if (std::ranges::none_of(idle_, is_like(at))) return false;
+  const std::optional<std::size_t> previous = journey[at].previous;
+  return !previous || std::ranges::any_of(idle_, is_like(*previous)) ||
+         std::ranges::none_of(idle_ | std::views::filter(is_like(at)), follows_promptly);
 }
 
 std::vector<std::optional<std::size_t>> JourneyExchanges::counterparts(const SeenExchanges& journey) const {
   // The likest pairs first, so that a request that is missing does not take the counterpart of another. Equal ones pair
   // up in their order.
-  std::vector<std::tuple<double, bool, std::size_t, std::size_t>> pairs;
+  std::vector<std::tuple<double, std::size_t, std::size_t>> pairs;
   for (std::size_t at = 0; at < journey.size(); ++at) {
-    const bool is_background = follows_idle_traffic(journey, at);
+    if (is_background(journey, at)) continue;
     for (std::size_t exchange = 0; exchange < exchanges_.size(); ++exchange) {
       const double likeness = likeness_of_requests(exchanges_[exchange].example.head, journey[at].head);
-      if (likeness >= kLeastLikeness) pairs.emplace_back(-likeness, is_background, exchange, at);
+      if (likeness >= kLeastLikeness) pairs.emplace_back(-likeness, exchange, at);
     }
   }
   std::ranges::sort(pairs);
   std::vector<std::optional<std::size_t>> positions(exchanges_.size());
   std::vector<bool> is_taken(journey.size());
-  for (const auto& [unlikeness, is_background, exchange, at] : pairs) {
+  for (const auto& [unlikeness, exchange, at] : pairs) {
     if (positions[exchange] || is_taken[at]) continue;
     positions[exchange] = at;
     is_taken[at] = true;
@@ -147,7 +154,7 @@ bool JourneyExchanges::has_hit(std::size_t exchange, const SeenExchanges& journe
   const auto hit = std::ranges::find_if(journey, &SeenExchange::is_hit);
   if (hit == journey.end()) return false;
   std::optional<std::size_t> seen = hit - journey.begin();
-  if (follows_idle_traffic(journey, *seen)) return false;
+  if (is_background(journey, *seen)) return false;
   for (std::optional<std::size_t> learned = exchange; learned; learned = exchanges_[*learned].example.previous) {
     if (!seen || likeness_of_requests(exchanges_[*learned].example.head, journey[*seen].head) < kLeastLikeness)
       return false;

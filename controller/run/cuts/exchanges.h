@@ -46,7 +46,7 @@ class JourneyExchanges {
   [[nodiscard]] std::vector<std::optional<std::size_t>> counterparts(const SeenExchanges& journey) const;
   void merge(const SeenExchanges& journey, std::span<const std::optional<std::size_t>> positions);
   void keep_only(const std::vector<bool>& is_kept);
-  [[nodiscard]] bool follows_idle_traffic(const SeenExchanges& journey, std::size_t at) const;
+  [[nodiscard]] bool is_background(const SeenExchanges& journey, std::size_t at) const;
 
   SeenExchanges idle_;
   std::vector<Learned> exchanges_;

@@ -126,6 +126,7 @@ WriteSummary summarize_writes(const RecordedRun& recorded, const ServiceResult& 
                                               : grouped(writes.wrong.size()) + " wrong",
                        fails_by_writes(result.service, writes) ? Style::kBad : Style::kWarning,
                        describe_writes(result.service, writes)};
+  if (!recorded.cuts.empty()) return summary;  // each cut has a sentence of its own
   // The other flaws often follow from the first.
   std::vector<PlacedWrite> first = place_wrong_writes(recorded, result);
   std::erase_if(first, [flaw = std::ranges::min(writes.wrong, {}, &WrongWrite::flaw).flaw](const PlacedWrite& placed) {

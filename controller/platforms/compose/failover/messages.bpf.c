@@ -36,7 +36,7 @@ struct {
 } messages SEC(".maps");
 
 struct zq_message_aim aim = {};
-const struct zq_connection new_connection = {};
+static const struct zq_connection new_connection = {};
 
 // Returns whether it is a segment between one of the store's ports and another container.
 static __always_inline bool read_segment(struct __sk_buff* skb, bool is_from_client, struct zq_segment* segment) {

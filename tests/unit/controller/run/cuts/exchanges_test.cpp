@@ -54,14 +54,14 @@ TEST(JourneyExchanges, AreHitAmongABackgroundTaskAndOnAnyConnection) {
       std::size_t polled = 0;
       for (const std::string& text : {"SELECT price FROM items"s, "BEGIN"s, insert, "COMMIT"s, "BEGIN"s, insert, "COMMIT"s}) {
         while (random() % 2 == 0) requests.emplace_back(1, poll[polled++ % poll.size()]);
-        own.push_back(requests.size());
+        if (text != "BEGIN") own.push_back(requests.size());  // losing it is like losing the request after it
         requests.emplace_back(port, text);
       }
       return requests_on(requests);
     };
     const JourneyExchanges learned(requests_on({{1, poll[0]}, {1, poll[1]}, {1, poll[2]}}),
                                    std::vector{journey(), journey(), journey(), journey()});
-    ASSERT_EQ(learned.size(), 7U) << seed;
+    ASSERT_EQ(learned.size(), 5U) << seed;
     for (std::size_t exchange = 0; exchange < learned.size(); ++exchange) {
       SeenExchanges aimed = journey();
       const std::optional<std::size_t> hit = hit_with(learned.aim_at(exchange, true), aimed);
@@ -69,6 +69,13 @@ TEST(JourneyExchanges, AreHitAmongABackgroundTaskAndOnAnyConnection) {
       EXPECT_TRUE(learned.has_hit(exchange, aimed));
     }
   }
+}
+
+TEST(JourneyExchanges, LeaveOutAPollThatSharesTheirConnection) {
+  SeenExchanges idle = requests_on({{1, "LLEN jobs"}, {1, "LLEN jobs"}});
+  idle[1].after = std::chrono::milliseconds(50);
+  const SeenExchanges usual = requests_on({{1, "LLEN jobs"}, {1, "INCR order"}, {1, "LLEN jobs"}, {1, "LLEN jobs"}});
+  EXPECT_EQ(JourneyExchanges(idle, std::vector{usual, usual}).size(), 1U);
 }
 
 TEST(JourneyExchanges, KnowWhenTheHitWasThatOfABackgroundTask) {
