@@ -76,6 +76,13 @@ std::string_view first_line(std::string_view text) {
 
 std::string lower_case(std::string_view text) { return absl::AsciiStrToLower(to_absl(text)); }
 
+bool has_extension(std::string_view path, std::string_view extension) { return lower_case(path).ends_with(extension); }
+
+void remove_byte_order_mark(std::string& text) {
+  constexpr std::string_view kMark = "\xEF\xBB\xBF";
+  if (text.starts_with(kMark)) text.erase(0, kMark.size());
+}
+
 namespace {
 
 std::array<std::uint8_t, SHA256_DIGEST_LENGTH> sha256_of(std::string_view text) {
@@ -117,7 +124,7 @@ std::string format_share(double share) {
 
 std::string escape_markup(std::string_view text) {
   std::string result = absl::StrReplaceAll(
-      to_absl(text), {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}, {"\n", "&#10;"}});
+      to_absl(text), {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}, {"\n", "&#10;"}, {"\uFFFE", "\uFFFD"}, {"\uFFFF", "\uFFFD"}});
   std::ranges::replace_if(result, [](char c) { return static_cast<unsigned char>(c) < 0x20; }, ' ');
   return result;
 }

@@ -30,6 +30,11 @@ void replace_all(std::string& text, std::string_view what, std::string_view by);
 // Converts ASCII letters to lower case.
 [[nodiscard]] std::string lower_case(std::string_view text);
 
+// Returns whether a path has the extension, which is like ".toml", in any letter case.
+[[nodiscard]] bool has_extension(std::string_view path, std::string_view extension);
+// Removes the mark with which some editors begin a file in UTF-8.
+void remove_byte_order_mark(std::string& text);
+
 // Parses the whole text as an integer. Returns nullopt if the number does not fit, or if the text has anything else.
 // Unlike absl::SimpleAtoi, it rejects whitespace and a plus sign.
 template <class Integer>
@@ -44,7 +49,7 @@ template <class Integer>
 // through this function before it is printed or put into a protobuf or JSON string.
 [[nodiscard]] std::string to_plain_text(std::string_view text);
 
-// Escapes text for XML and HTML, including attribute values. Replaces control characters that XML 1.0 forbids.
+// Escapes text for XML and HTML, including attribute values. Replaces the characters that XML 1.0 forbids.
 [[nodiscard]] std::string escape_markup(std::string_view text);
 
 // Splits the text into lines without their newlines. A trailing newline does not add an empty line.

@@ -29,7 +29,7 @@ Result<Nanos> parse_duration(std::string_view text) {
     std::string_view name;
     double ns;
   };
-  static constexpr std::array kUnits{Unit{"h", 3600e9}, Unit{"m", 60e9}, Unit{"s", 1e9},
+  static constexpr std::array kUnits{Unit{"h", 3600e9}, Unit{"m", 60e9}, Unit{"min", 60e9}, Unit{"s", 1e9},
                                      Unit{"ms", 1e6},   Unit{"us", 1e3}, Unit{"ns", 1}};
   double ns = 0;
   double smallest = std::numeric_limits<double>::max();  // "1m30s", but not "30s1m"
@@ -42,7 +42,7 @@ Result<Nanos> parse_duration(std::string_view text) {
       return fail(ErrorCode::kInput, "'{}' is not a duration; expected a number with a unit, like 10s or 250ms", text);
     }
     const char* const next = std::find_if(rest, end, [](char c) { return c >= '0' && c <= '9'; });
-    const std::string_view unit(rest, static_cast<std::size_t>(next - rest));
+    const std::string_view unit = trim({rest, next});
     const auto* const known = std::ranges::find(kUnits, unit, &Unit::name);
     if (known == kUnits.end() || known->ns >= smallest) {
       return fail(ErrorCode::kInput, "'{}' has no known unit; use ns, us, ms, s, m or h", text);

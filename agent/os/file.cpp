@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,6 +10,8 @@
 #include <cstdio>
 #include <filesystem>
 #include <system_error>
+#include <cstdlib>
+#include <tuple>
 
 #include "agent/os/unique_fd.h"
 
@@ -30,12 +33,17 @@ Status sync_directory_of(const std::string& path) {
 
 }  // namespace
 
-Result<std::string> read_file(const std::string& path) {
+Result<std::string> read_file(const std::string& path, std::optional<std::size_t> most_mib) {
   constexpr std::size_t kPart = std::size_t{16} << 10;
   const UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!fd) return failed(path, errno);
+  struct stat about{};
+  if (most_mib && ::fstat(fd.get(), &about) != 0) return failed(path, errno);
   std::string text;
   while (true) {
+    // A pipe shows its size only as it is read.
+    if (most_mib && std::max(text.size(), static_cast<std::size_t>(about.st_size)) > *most_mib << 20U)
+      return fail(ErrorCode::kInput, "{}: is larger than the limit of {} MiB", path, *most_mib);
     const std::size_t before = text.size();
     text.resize(before + kPart);
     const ssize_t got = ::read(fd.get(), text.data() + before, kPart);
@@ -67,6 +75,14 @@ Result<UniqueFd> memory_file(const char* name, std::string_view text) {
   const int error = file ? write_fully(file.get(), text) : errno;
   if (error != 0) return fail_errno(error, "cannot create a file in memory");
   return file;
+}
+
+void give_to_caller(const std::string& path) {
+  const char* const caller = ::geteuid() == 0 ? std::getenv("SUDO_UID") : nullptr;
+  struct stat folder{};
+  if (caller != nullptr && ::stat(("." / std::filesystem::path(path)).parent_path().c_str(), &folder) == 0 &&
+      std::to_string(folder.st_uid) == caller)
+    std::ignore = ::lchown(path.c_str(), folder.st_uid, folder.st_gid);  // some file systems have no owners
 }
 
 Status replace_file(const std::string& path, std::string_view text, Durable durable) {

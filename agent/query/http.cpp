@@ -165,6 +165,9 @@ Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
   if (with_body && !has_header(request_, "content-type"))
     ZQ_RETURN_IF_ERROR(add_header("Content-Type", "application/json"));
   for (const auto& [name, value] : request_.headers()) ZQ_RETURN_IF_ERROR(add_header(name, value));
+  for (const auto& header : request_.repeated_headers()) ZQ_RETURN_IF_ERROR(add_header(header.name(), header.value()));
+  if (rule_ && !request_.proxy().empty())
+    return fail(ErrorCode::kInput, "cannot use a proxy, which would hide where the request goes");
   if (transport_.stream != nullptr && transport_.stream->is_upgrade) ZQ_RETURN_IF_ERROR(set_upgrade());
   if (!request_.parts().empty()) ZQ_RETURN_IF_ERROR(set_parts());
   if (!request_.signing_key().empty()) ZQ_RETURN_IF_ERROR(set_signature());
@@ -216,7 +219,8 @@ Status HttpTransfer::set_options(bool with_body) {
   bool ok = true;
   const auto set = [&](CURLoption option, auto value) { ok = curl_easy_setopt(easy, option, value) == CURLE_OK && ok; };
   set(CURLOPT_NOSIGNAL, 1L);
-  set(CURLOPT_PROXY, "");  // ignore proxy environment variables
+  set(CURLOPT_PROXY, request_.proxy().c_str());  // also an empty one overrides the environment
+  set(CURLOPT_NOPROXY, "");
   set(CURLOPT_PROTOCOLS_STR, "http,https");
   set(CURLOPT_FOLLOWLOCATION, 0L);
   set(CURLOPT_QUICK_EXIT, 1L);  // do not wait for a DNS lookup when cancelling

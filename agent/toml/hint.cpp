@@ -57,8 +57,9 @@ std::string_view nearest_name(std::string_view word, std::span<const std::string
     if (candidate.size() > kLongestName) continue;
     const std::size_t longest = std::max(word.size(), candidate.size());
     const std::size_t distance = edit_distance(word, candidate);
-    // To count as a typo of a known name, up to a third of the letters may differ, but at least one must match.
-    if (distance > std::max<std::size_t>(1, longest / 3) || distance >= longest) continue;
+    // To count as a typo of a known name, up to a third of the letters may differ, but at least one must match. More
+    // than three make another word, which may mean the opposite.
+    if (distance > std::clamp<std::size_t>(longest / 3, 1, 3) || distance >= longest) continue;
     if (distance < best_distance) {
       best_distance = distance;
       best = candidate;

@@ -279,7 +279,7 @@ Result<TomlValue> parse_toml(const TextIndex& text, const std::string& path) {
   }
 }
 
-Result<std::string> read_text_file(const std::string& path) {
+Result<std::string> read_text_file(const std::string& path, std::size_t most_mib) {
   std::error_code error;
   if (std::filesystem::is_directory(path, error)) {
     return fail(ErrorCode::kInput, "{}: is a directory; expected a TOML file", path);
@@ -289,8 +289,12 @@ Result<std::string> read_text_file(const std::string& path) {
       path != "/dev/null" && path != "/dev/stdin") {
     return fail(ErrorCode::kInput, "{}: is a device; expected a file", path);
   }
-  auto text = read_file(path);
+  auto text = read_file(path, most_mib);
   if (!text) return fail(ErrorCode::kInput, "{}", text.error().message);
+  // YAML may be in UTF-16, and the readers of the other formats say that theirs may not.
+  if (text->contains('\0') && !text->starts_with("\xFF\xFE") && !text->starts_with("\xFE\xFF"))
+    return fail(ErrorCode::kInput, "{}: is not a text file in UTF-8; check the name, or save it as UTF-8", path);
+  remove_byte_order_mark(*text);
   return text;
 }
 

@@ -72,8 +72,11 @@ struct TomlEntry {
 Result<TomlValue> parse_toml(std::string_view text, const std::string& path);
 Result<TomlValue> parse_toml(const TextIndex& text, const std::string& path);
 
-// Reads the whole file. Returns kInput if it is unreadable, a directory or a device.
-Result<std::string> read_text_file(const std::string& path);
+// A cluster file of 10,000 nodes has about 1 MiB.
+inline constexpr std::size_t kMostTextMib = 16;
+// Reads a file of the user, without its byte order mark. Returns kInput if it is unreadable, too large, no text, a
+// directory or a device.
+Result<std::string> read_text_file(const std::string& path, std::size_t most_mib = kMostTextMib);
 
 // Returns the file position of byte `offset` of a string's value, accounting for escapes, multi-line strings and
 // multi-byte characters. `first` is the position of the string's first character, as in TomlValue.

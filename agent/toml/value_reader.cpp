@@ -66,8 +66,10 @@ Result<std::uint64_t> parse_rate(std::string_view text) {
   if (!quantity) {
     return fail(ErrorCode::kInput, "'{}' is not a rate; expected a value like 100mbit or 1.5gbit", text);
   }
+  std::string unit = lower_case(quantity->unit);
+  if (unit.ends_with("/s")) unit.resize(unit.size() - 2);
   for (const Unit& known : kUnits) {
-    if (quantity->unit != known.name) continue;
+    if (unit != known.name) continue;
     const double bits = quantity->number * known.bits;
     if (bits >= static_cast<double>(kMinRateBps) && bits <= static_cast<double>(kMaxRateBps)) {
       return static_cast<std::uint64_t>(std::llround(bits));

@@ -38,7 +38,10 @@ bool install() {
   action.sa_handler = on_signal;
   action.sa_flags = SA_RESTART;
   sigemptyset(&action.sa_mask);
-  for (const int signal : {SIGINT, SIGQUIT, SIGTERM, SIGHUP}) ::sigaction(signal, &action, nullptr);
+  for (const int signal : {SIGINT, SIGQUIT, SIGTERM}) ::sigaction(signal, &action, nullptr);
+  // nohup ignores this one. A shell ignores the first two for each background job, whatever the user wants.
+  if (struct sigaction before{}; ::sigaction(SIGHUP, nullptr, &before) != 0 || before.sa_handler != SIG_IGN)
+    ::sigaction(SIGHUP, &action, nullptr);
   // A closed output pipe must not end a run. SIG_IGN would be inherited by child processes, so use an empty handler.
   action.sa_handler = [](int) {};
   ::sigaction(SIGPIPE, &action, nullptr);

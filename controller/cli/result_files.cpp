@@ -39,7 +39,12 @@ Status spare_databases(const std::string& path) {
 // Checks that `path` may be overwritten, and creates its directory.
 Status prepare(const std::string& path) {
   ZQ_RETURN_IF_ERROR(spare_databases(path));
-  const Status made = testbed::make_directories(std::filesystem::absolute(path).parent_path());
+  const std::filesystem::path folder = std::filesystem::absolute(path).parent_path();
+  std::vector<std::string> missing;
+  for (std::filesystem::path each = folder; !testbed::path_exists(each); each = each.parent_path())
+    missing.insert(missing.begin(), each);
+  const Status made = testbed::make_directories(folder);
+  std::ranges::for_each(missing, give_to_caller);
   if (made) return {};
   return fail(ErrorCode::kInput, "cannot write {}: {}", path, made.error().message);
 }

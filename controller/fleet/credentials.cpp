@@ -120,7 +120,7 @@ std::string identity_path() {
 
 Result<Certificate> own_certificate() {
   const std::string path = identity_path();
-  const auto pem = read_file(path);
+  const auto pem = read_file(path, /*most_mib=*/1);
   if (!pem) {
     return fail(ErrorCode::kInput,
                 "cannot connect to the agent over TCP without a client certificate: {}; create one with "

@@ -8,7 +8,7 @@
 #include <memory>
 #include <set>
 
-#include "agent/os/file.h"
+#include "agent/toml/toml_document.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -275,7 +275,8 @@ class CalendarReader {
 
 Result<std::vector<CalendarEvent>> read_calendar(const std::string& path, const LocalClock& clock, sys_seconds from,
                                                  sys_seconds to) {
-  ZQ_TRY(const std::string text, read_file(path));
+  constexpr std::size_t kMostMib = 64;  // a company's export of ten years
+  ZQ_TRY(const std::string text, read_text_file(path, kMostMib));
   icalerror_set_errors_are_fatal(0);
   const std::unique_ptr<icalcomponent, FreedBy<icalcomponent_free>> root(icalparser_parse_string(text.c_str()));
   if (!root) return fail(ErrorCode::kInput, "{} is not an iCalendar file, or is truncated", path);

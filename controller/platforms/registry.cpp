@@ -12,6 +12,7 @@
 #include "controller/platforms/testbed/testbed.h"
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/file_secrets.h"
+#include "agent/base/text.h"
 
 namespace zq {
 namespace {
@@ -53,7 +54,7 @@ Platforms platforms_of(const Cluster& cluster) {
 Hosting hosting_of(const Cluster& cluster, const Site* site) { return {platforms_of(cluster), site}; }
 
 bool names_a_file(const std::string& name) {
-  return name.find('/') != std::string::npos || name.ends_with(".toml") || is_compose_file(name);
+  return name.find('/') != std::string::npos || has_extension(name, ".toml") || is_compose_file(name);
 }
 
 Result<Cluster> read_cluster(const ClusterChoice& choice) {

@@ -38,10 +38,10 @@ std::string advice_for_file(const std::string& path) {
       return fmt::format("that is a test, so pass a URL of the service and {} {}; see `zonequake help suites`",
                          kSuiteOption, shell_word(fmt::format("{} {}", runner, path)));
   }
-  if (name.ends_with(".yaml") || name.ends_with(".yml") || name.ends_with(".json"))
+  if (has_extension(name, ".yaml") || has_extension(name, ".yml") || has_extension(name, ".json"))
     return "zonequake reads no descriptions of APIs; pass one of its URLs, or a curl command or a .har file that uses "
            "it";
-  return name.ends_with(".zip") ? "unpack the archive, and pass the .har file in it" : "";
+  return has_extension(name, ".zip") ? "unpack the archive, and pass the .har file in it" : "";
 }
 
 Result<ServiceSpec> service_for_url(const std::string& url) {

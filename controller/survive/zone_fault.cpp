@@ -14,6 +14,7 @@
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/experiment/survive_spec.h"
 #include "experiments/format/file_secrets.h"
+#include "agent/base/text.h"
 
 namespace zq {
 namespace {
@@ -120,11 +121,11 @@ Result<std::vector<ZoneFault>> zone_faults_named(const std::string& name, FaultF
   const std::map<std::string, std::string> shipped = shipped_files(terms_of(family).folder);
   std::vector<ZoneFault> faults;
   if (name != SurviveSpec::kAll) {
-    if (!name.ends_with(".toml") && !shipped.contains(name)) {
+    if (!has_extension(name, ".toml") && !shipped.contains(name)) {
       return fail(ErrorCode::kInput, "there is no {} '{}'{}; a file of your own ends with .toml", terms_of(family).noun,
                   name, nearest_hint(name, names_of(shipped), "there are"));
     }
-    ZQ_TRY(faults.emplace_back(), load_zone_fault(name.ends_with(".toml") ? name : shipped.at(name), family));
+    ZQ_TRY(faults.emplace_back(), load_zone_fault(has_extension(name, ".toml") ? name : shipped.at(name), family));
     return faults;
   }
   for (const auto& [stem, path] : shipped) {

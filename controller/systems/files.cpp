@@ -7,6 +7,7 @@
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/cluster/cluster_parse.h"
 #include "experiments/format/experiment/experiment_parse.h"
+#include "agent/base/text.h"
 
 namespace zq {
 namespace {
@@ -63,7 +64,7 @@ std::map<std::string, std::string> shipped_files(const std::string& folder) {
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(fs::path(data_dir()) / folder, error)) {
     const fs::path& path = entry.path();
-    if (path.extension() == ".toml") files.emplace(path.stem().string(), path.string());
+    if (has_extension(path.string(), ".toml")) files.emplace(path.stem().string(), path.string());
   }
   return files;
 }

@@ -10,6 +10,7 @@
 #include "controller/systems/in_pods.h"
 #include "controller/systems/topology_labels.h"
 #include "controller/systems/trusted_files.h"
+#include "agent/base/text.h"
 
 // One line per system, sorted by name. Each names a folder in this directory that defines zq::FOLDER::kKind.
 #define ZQ_SYSTEMS(SYSTEM) \
@@ -73,7 +74,7 @@ Result<const SystemKind*> add_system_file(const std::string& path) { return regi
 Status add_system_folder(const std::string& folder) {
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
-    if (entry.path().extension() == ".toml") (void)add_system_file(entry.path().lexically_normal());
+    if (has_extension(entry.path().string(), ".toml")) (void)add_system_file(entry.path().lexically_normal());
   }
   if (!error) return {};
   return fail(ErrorCode::kInput, "cannot read the folder of system files {}: {}", folder, error.message());

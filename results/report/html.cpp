@@ -23,6 +23,7 @@
 #include "results/report/report_model.h"
 #include "results/report/run_json.h"
 #include "results/report/run_report.h"
+#include "agent/base/text.h"
 
 namespace zq {
 
@@ -151,7 +152,7 @@ void add_map_and_logs(json& document, const RunReport& report, const ReportModel
 
 std::string without_machine_prefix(std::string_view path) {
   constexpr std::string_view kFolder = "/experiments/";
-  if (path.starts_with('/') && path.ends_with(".toml")) {
+  if (path.starts_with('/') && has_extension(path, ".toml")) {
     const std::size_t folder = path.rfind(kFolder);
     return std::string(path.substr((folder == path.npos ? path.rfind('/') : folder) + 1));
   }

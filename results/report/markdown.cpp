@@ -16,10 +16,12 @@ namespace {
 
 // Escapes text so that Markdown shows it literally, also inside a table.
 std::string plain(std::string text) {
-  for (const char* sign : {"\\", "`", "*", "_", "{", "}", "[", "]", "<", ">", "|", "#", "~"}) {
+  for (const char* sign : {"\\", "`", "*", "_", "{", "}", "[", "]", "<", ">", "|", "#", "~", "&", "$"}) {
     replace_all(text, sign, fmt::format("\\{}", sign));
   }
+  replace_all(text, "@", "@<!-- -->");  // a backslash does not keep GitHub from notifying that user
   replace_all(text, "\n", " ");
+  replace_all(text, "\r", " ");
   return text;
 }
 

@@ -15,6 +15,7 @@
 
 #include "agent/base/text.h"
 #include "agent/os/unique_fd.h"
+#include "agent/os/file.h"
 
 namespace zq {
 
@@ -45,7 +46,9 @@ void enable_wal(SQLite::Database& database) {
 // Creates an empty file with mode 0600; SQLite would make it world-readable. The -wal and -shm files inherit the mode.
 // Returns false and sets errno if the file exists or cannot be created.
 bool make_private_file(const std::string& path) {
-  return UniqueFd(::open(path.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600)).get() >= 0;
+  if (!UniqueFd(::open(path.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600))) return false;
+  give_to_caller(path);
+  return true;
 }
 
 Status check_ours(SQLite::Database& database, const std::string& path) {
@@ -187,7 +190,10 @@ std::unexpected<Error> sqlite_error(const std::exception& exception, std::string
       return fail(ErrorCode::kUnavailable, "{}: another program keeps the database locked ({})", what,
                   exception.what());
     case SQLITE_FULL:
-      return fail(ErrorCode::kKernel, "{}: no space is left on the disk", what);
+      return fail(ErrorCode::kUnavailable,
+                  "{}: no space is left on the disk; copy the results to another disk with `zonequake db backup "
+                  "FILE`, and prune them there or go on with --db FILE",
+                  what);
     default:
       return fail(ErrorCode::kInternal, "{}: {}", what, exception.what());
   }

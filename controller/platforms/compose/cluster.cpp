@@ -25,6 +25,7 @@
 #include "experiments/format/recording/import.h"
 #include "results/records/replicas.h"
 #include "results/store/redact.h"
+#include "controller/platforms/compose/model_yaml.h"
 
 namespace zq::compose {
 namespace {
@@ -248,22 +249,37 @@ std::string base_behind_port(const std::string& target, const std::vector<Contai
   return "";
 }
 
-Result<std::string> read_model(const Engine& engine, const std::vector<std::string>& files) {
+Status read_model(const Engine& engine, ComposeSpec& spec) {
+  const std::vector<std::string>& files = spec.files;
   std::vector<std::string> arguments;
   for (const std::string& file : files) {
     if (std::error_code error; !std::filesystem::is_regular_file(file, error))
       return fail(ErrorCode::kInput, "there is no Compose file {}", file);
     arguments.insert(arguments.end(), {"--file", file});
   }
-  ZQ_TRY(const auto variable_files, check_project_files(files, std::bind_front(interpolate, engine)));
-  arguments.insert(arguments.end(), {"config", "--format", "json"});
-  Result<std::string> model = engine.compose(arguments);
+  ZQ_TRY(const VariableFiles variables, check_project_files(files, std::bind_front(interpolate, engine)));
+  arguments.emplace_back("config");
+  const Result<nlohmann::json> model = engine.compose(arguments).and_then(model_of_yaml);
   if (!model) {
     return fail(ErrorCode::kInput, "cannot read the Compose project of {}: {}", files.front(),
-                without_values_of(variable_files, model.error().message));
+                without_values_of(variables.all, model.error().message));
   }
-  for (const std::string& secret : secrets_of(parse_json(*model), variable_files)) remember_secret(secret);
-  return model;
+  for (const std::string& secret : secrets_of(*model, variables.all)) remember_secret(secret);
+  spec.model = json_indented(*model);
+  spec.env_files = variables.of_projects;
+  return {};
+}
+
+// No sandbox holds a provider, which may make a database in a cloud.
+Status refuse_providers(const nlohmann::json& model) {
+  for (const auto& service : members_at(model, {"services"}).items()) {
+    if (!service.value().contains("provider")) continue;
+    return fail(ErrorCode::kInput,
+                "cannot copy the service {}: its `provider` would make resources outside the copy; replace it with a "
+                "container in a further --compose file, or start the project yourself",
+                service.key());
+  }
+  return {};
 }
 
 // Projects in two folders can have the same name.
@@ -354,7 +370,7 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   ZQ_TRY(const Engine engine, Engine::connect());
   spec.engine = engine.host;
   spec.has_systemd_cgroups = engine.has_systemd_cgroups;
-  ZQ_TRY(spec.model, read_model(engine, spec.files));
+  ZQ_RETURN_IF_ERROR(read_model(engine, spec));
   const nlohmann::json model = parse_json(spec.model);
   ZQ_RETURN_IF_ERROR(check_dockerfiles(model));
   const std::string project = text_at(model, {"name"});
@@ -362,6 +378,7 @@ Result<Cluster> read_cluster(const std::string& path, const std::string& text, c
   ZQ_TRY(std::vector<Container> running, read_containers(engine, project));
   std::erase_if(running, [](const Container& container) { return container.has_ended(); });
   spec.is_attached = !running.empty();
+  if (!spec.is_attached) ZQ_RETURN_IF_ERROR(refuse_providers(model));
   std::vector<std::string> excluded = names_of(spec.zones);
   std::erase_if(excluded, [&](const std::string& name) { return spec.zones.at(name) != kNeverLostZone; });
   const std::string head = !text.empty() ? text

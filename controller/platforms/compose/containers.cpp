@@ -34,13 +34,20 @@ class NetworkOwners {
   void add(Container container, const std::string& mode, const std::string& as) {
     if (mode == "none") return;
     container.owns_network = mode != "host" && mode.find(':') == std::string::npos;
-    if (container.owns_network) container.node = container.name();
     by_mode_.emplace(as, containers_.size());
     modes_.push_back(mode);
     containers_.push_back(std::move(container));
   }
 
   std::vector<Container> finish() {
+    for (Container& container : containers_) {
+      // The services db-1 and db_1 would give their nodes one name.
+      const std::string plain = plain_name(container.service, NameRule::kPlain);
+      container.has_namesake = plain != container.service && std::ranges::any_of(containers_, [&](const Container& other) {
+        return other.service != container.service && plain_name(other.service, NameRule::kPlain) == plain;
+      });
+      if (container.owns_network) container.node = container.name();
+    }
     for (std::size_t i = 0; i < containers_.size(); ++i) {
       std::size_t owner = i;
       for (std::size_t hops = 0; hops < modes_.size() && by_mode_.contains(modes_[owner]); ++hops)
@@ -146,7 +153,10 @@ const json& members_at(const json& root, JsonPath path) {
 
 bool is_external(const json& object) { return json_bool(object, {"external"}).value_or(false); }
 
-std::string Container::name() const { return short_name(fmt::format("{}-{}", service, number)); }
+std::string Container::name() const {
+  const std::string mark = has_namesake ? fmt::format("-{:04x}", short_hash(service) & 0xffff) : "";
+  return short_name(fmt::format("{}{}-{}", service, mark, number));
+}
 
 bool limits_cpu(const nlohmann::json& model) {
   return std::ranges::any_of(members_at(model, {"services"}), [](const nlohmann::json& service) {
@@ -171,7 +181,7 @@ std::vector<Container> planned_containers(const json& model) {
   }
   NetworkOwners owners;
   for (const auto& entry : members_at(model, {"services"}).items()) {
-    if (jobs.contains(entry.key())) continue;
+    if (jobs.contains(entry.key()) || entry.value().contains("provider")) continue;
     const int replicas = integer_at(entry.value(), {"scale"}, integer_at(entry.value(), {"deploy", "replicas"}, 1));
     for (int number = 1; number <= replicas; ++number) {
       owners.add(planned_container(model, entry.key(), static_cast<unsigned>(number)),

@@ -82,6 +82,10 @@ class ModelCopier {
     if (image != text_at(service, {"image"})) service["pull_policy"] = service.contains("build") ? "build" : "never";
     service["image"] = image;
     if (service.contains("build")) service["build"].erase("tags");
+    // The model keeps an optional dependency on a service of an inactive profile.
+    for (const auto& need : members_at(original_, {"services", name, "depends_on"}).items()) {
+      if (json_at(original_, {"services", need.key()}) == nullptr) service["depends_on"].erase(need.key());
+    }
     for (const Container& other : containers_) {
       const json* const need = json_at(service, {"depends_on", other.service});
       if (need != nullptr && !other.node.empty()) service["depends_on"][replica_service(other)] = *need;
@@ -105,7 +109,31 @@ class ModelCopier {
     const std::string holder = holder_service(owner.service, owner.number);
     if (container.owns_network) copy_["services"][holder] = take_network(container, service);
     service["network_mode"] = "service:" + holder;
+    add_jobs_for_hooks(container, service);
     copy_["services"][replica_service(container)] = std::move(service);
+  }
+
+  // Compose would start a `pre_start` hook outside the sandbox, once for each replica, and without its network.
+  void add_jobs_for_hooks(const Container& container, json& service) {
+    const json hooks = json_list(service, {"pre_start"});
+    service.erase("pre_start");
+    for (std::size_t i = 0; i < hooks.size(); ++i) {
+      const bool is_own = json_bool(hooks[i], {"per_replica"}).value_or(false);
+      const std::string name = fmt::format("{}.pre-start-{}", is_own ? replica_service(container) : container.service, i + 1);
+      if (!copy_["services"].contains(name)) copy_["services"][name] = job_for_hook(hooks[i], service);
+      service["depends_on"][name] = {{"condition", "service_completed_successfully"}};
+    }
+  }
+
+  static json job_for_hook(const json& hook, const json& service) {
+    json job{{"labels", {{kRoleLabel, "job"}}}};
+    for (const char* const key : {"image", "environment", "volumes", "network_mode", "depends_on", "logging"}) {
+      if (service.contains(key)) job[key] = service[key];
+    }
+    if (service.contains("build") && !hook.contains("image")) job["pull_policy"] = "never";
+    job.update(hook, /*merge_objects=*/true);
+    job.erase("per_replica");
+    return job;
   }
 
   static json identity_of(const Container& container) {
@@ -131,9 +159,13 @@ class ModelCopier {
             .value_or(fmt::format("{}-{}-{}", text_at(original_, {"name"}), container.service, container.number));
     for (const std::string& network : names_of(container.networks)) {
       json& endpoint = holder["networks"][network];
-      for (const std::string& alias : {container.service, name}) {
-        if (!contains(json_list(endpoint, {"aliases"}), json(alias))) endpoint["aliases"].push_back(alias);
-      }
+      std::vector<std::string> aliases;
+      for (const json& alias : json_list(endpoint, {"aliases"})) aliases.push_back(text_at(alias, {}));
+      for (const std::string& alias : {container.service, name}) add_once(aliases, alias);
+      endpoint["aliases"] = aliases;
+      // Docker also resolves NAME.NETWORK, and the copy's network has another name.
+      for (const std::string& alias : aliases)
+        endpoint["aliases"].push_back(alias + "." + text_at(original_, {"networks", network, "name"}));
       pin_addresses(*cluster_.find_node(container.node), network, endpoint);
     }
     return holder;
@@ -165,8 +197,12 @@ Status compose_up(const ComposeSpec& spec, const json& model, const std::vector<
   call.input = model.dump();
   call.timeout = kUpTimeout;
   const std::string folder = std::filesystem::path(spec.files.front()).parent_path();
-  std::vector<std::string> up{
-      "--project-name", text_at(model, {"name"}), "--project-directory", folder, "--file", "-", "up", "--detach"};
+  std::vector<std::string> up{"--project-name", text_at(model, {"name"}), "--project-directory", folder, "--file", "-"};
+  // The model has only the name of the variable that a secret comes from.
+  for (const std::string& file : spec.env_files) {
+    if (model.contains("secrets")) up.push_back("--env-file=" + file);
+  }
+  up.insert(up.end(), {"up", "--detach"});
   up.insert(up.end(), services.begin(), services.end());
   ZQ_RETURN_IF_ERROR(Engine{spec.engine}.compose(up, call));
   return {};

@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "agent/base/text.h"
-#include "agent/os/file.h"
+#include "agent/toml/toml_document.h"
 #include "controller/platforms/compose/cluster.h"
 #include "controller/systems/trusted_files.h"
 
@@ -31,7 +31,7 @@ Status check_found_file(const fs::path& file) {
 Result<std::string> listed_files(const fs::path& folder) {
   if (const char* const listed = std::getenv(kFileVariable)) return listed;
   const fs::path variables = folder / ".env";
-  if (!read_file(variables).value_or("").contains(kFileVariable)) return "";
+  if (!read_text_file(variables).value_or("").contains(kFileVariable)) return "";
   ZQ_RETURN_IF_ERROR(check_found_file(variables));
   ZQ_TRY(const Engine engine, Engine::connect());
   return interpolate(engine, fmt::format("${{{}:-}}", kFileVariable), {variables});

@@ -90,6 +90,8 @@ Result<Engine> Engine::connect() {
     const auto printed = engine.docker({"context", "inspect", "--format={{.Endpoints.docker.Host}}"});
     if (!printed) return std::unexpected(explain(printed.error()));
     engine.host = trim(*printed);
+    if (engine.host.empty())
+      return fail(ErrorCode::kRefused, "cannot use this `docker`: it names no engine, as with Podman; use Docker");
   }
   ZQ_RETURN_IF_ERROR(check_engine(engine.host, {}));
   // With a format, `docker info` succeeds even without an engine.
@@ -116,7 +118,10 @@ Result<std::string> Engine::compose(std::vector<std::string> arguments, const Ca
 Result<std::vector<std::string>> Engine::list(const std::string& kind, const std::string& project,
                                               const char* label) const {
   const std::string filter = fmt::format("--filter=label={}={}", label, project);
-  ZQ_TRY(const std::string printed, docker({kind, "ls", kind == "container" ? "-qa" : "-q", filter}));
+  std::vector<std::string> arguments{kind, "ls", "-q", filter};
+  // A container of `docker run` inherits the project's label from an image that Compose has built, but not this one.
+  if (kind == "container") arguments.insert(arguments.end(), {"-a", "--filter=label=com.docker.compose.config-hash"});
+  ZQ_TRY(const std::string printed, docker(arguments));
   const std::vector<std::string_view> ids = lines_of(printed);
   return std::vector<std::string>(ids.begin(), ids.end());
 }

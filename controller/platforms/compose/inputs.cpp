@@ -10,6 +10,8 @@
 #include "agent/base/text.h"
 #include "controller/platforms/compose/containers.h"
 #include "controller/systems/trusted_files.h"
+#include "agent/os/file.h"
+#include "agent/toml/toml_document.h"
 
 namespace zq::compose {
 namespace {
@@ -49,12 +51,13 @@ class ProjectFiles {
   Status check_project(const Paths& files, Paths env_files, Scope scope) {
     if (env_files.empty()) env_files.push_back(scope.folder / ".env");
     ZQ_TRY(const Paths found, check_optional(env_files));
+    variable_files.of_projects.insert_range(variable_files.of_projects.begin(), found);
     scope.env_files.insert(scope.env_files.begin(), found.begin(), found.end());
     for (const std::string& file : files) ZQ_RETURN_IF_ERROR(check_file(file, scope));
     return {};
   }
 
-  Paths variable_files;
+  VariableFiles variable_files;
 
  private:
   // Returns the files of variables that exist.
@@ -63,7 +66,9 @@ class ProjectFiles {
     std::erase_if(files, [&](const std::string& file) { return !std::filesystem::exists(file, missing); });
     for (const std::string& file : files) {
       ZQ_RETURN_IF_ERROR(check_trusted(file));
-      add_once(variable_files, file);
+      // Compose would read any size. A pipe can be read only once.
+      if (std::filesystem::is_regular_file(file, missing)) ZQ_RETURN_IF_ERROR(read_file(file, kMostTextMib));
+      add_once(variable_files.all, file);
     }
     return files;
   }
@@ -118,7 +123,7 @@ class ProjectFiles {
 
 }  // namespace
 
-Result<Paths> check_project_files(const Paths& files, const Interpolate& interpolate) {
+Result<VariableFiles> check_project_files(const Paths& files, const Interpolate& interpolate) {
   const std::filesystem::path folder = std::filesystem::path(files.front()).parent_path();
   Paths env_files;
   if (const char* const named = std::getenv("COMPOSE_ENV_FILES"); named != nullptr && *named != '\0') {

@@ -14,9 +14,14 @@ namespace zq::compose {
 using Interpolate =
     std::function<Result<std::string>(const std::string& text, const std::vector<std::string>& env_files)>;
 
+struct VariableFiles {
+  std::vector<std::string> all;
+  std::vector<std::string> of_projects;  // the .env of the project and of those that it includes; the last one wins
+};
+
 // Applies check_trusted() to the Compose files, to those that they include or extend, and to all their files of
 // variables and labels, which it returns. Also fails with kInput if a Compose file is missing or no YAML.
-Result<std::vector<std::string>> check_project_files(const std::vector<std::string>& files,
+Result<VariableFiles> check_project_files(const std::vector<std::string>& files,
                                                      const Interpolate& interpolate);
 
 // Applies check_trusted() to the model's Dockerfiles on this machine.

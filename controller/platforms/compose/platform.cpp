@@ -21,6 +21,7 @@
 #include "controller/systems/client_libraries.h"
 #include "controller/systems/files.h"
 #include "results/records/replicas.h"
+#include "agent/toml/toml_document.h"
 
 namespace zq::compose {
 namespace {
@@ -107,7 +108,7 @@ class ComposePlatform final : public Platform {
   Result<std::optional<Cluster>> read(const ClusterChoice& choice, const std::string& text) const override {
     if (!is_compose_file(choice.cluster) && !has_compose_table(text)) return std::nullopt;
     if (is_compose_file(choice.cluster) &&
-        ("\n" + read_file(choice.cluster).value_or("")).find("\napiVersion:") != std::string::npos) {
+        ("\n" + read_text_file(choice.cluster).value_or("")).find("\napiVersion:") != std::string::npos) {
       return fail(ErrorCode::kInput,
                   "cannot use {}: it has Kubernetes manifests, not a Compose project; apply them, and pass --namespace",
                   choice.cluster);

@@ -20,6 +20,7 @@
 #include "experiments/format/inline_secrets.h"
 #include "experiments/format/plain_words.h"
 #include "results/store/redact.h"
+#include "agent/toml/toml_document.h"
 
 namespace zq::compose {
 namespace {
@@ -33,7 +34,7 @@ using ProjectVariables = std::multimap<std::string, std::string>;
 
 std::string text_of_regular_file(const std::string& file) {
   std::error_code missing;  // reading a pipe or a device may never end
-  return std::filesystem::is_regular_file(file, missing) ? read_file(file).value_or("") : "";
+  return std::filesystem::is_regular_file(file, missing) ? read_file(file, kMostTextMib).value_or("") : "";
 }
 
 // The model has the values that services get as variables. This adds those that it has without their names, as in a

@@ -145,7 +145,8 @@ Status require_chart(const Cluster& cluster) {
   const std::string own = option_text(*kubernetes::pod_system(cluster), "namespace");
   const auto agents = kubernetes::list_agents(client, own);
   if (agents && !agents->empty()) return {};
-  return fail(ErrorCode::kInput, "{}", kubernetes::describe_missing_agents(own, agents));
+  ZQ_TRY(const kubernetes::Listing listing, kubernetes::list_nodes(client, own));
+  return fail(ErrorCode::kInput, "{}", kubernetes::describe_missing_agents(listing));
 }
 
 std::vector<std::string> remove_unanswered_probes(Cluster& cluster, const Site* testbed) {

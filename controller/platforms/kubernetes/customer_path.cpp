@@ -15,6 +15,7 @@
 #include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/fields.h"
 #include "experiments/format/cluster/service_parse.h"
+#include "controller/platforms/kubernetes/route_listing.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -22,33 +23,12 @@ namespace {
 using namespace fields;
 using nlohmann::json;
 
-constexpr const char* kGatewayApi = "gateway.networking.k8s.io/v1";
 constexpr Nanos kEntryTrialTimeout = std::chrono::seconds(3);
 constexpr std::ptrdiff_t kMostEntryServices = 8;  // they all load one machine
 
 std::vector<IpAddress> addresses_of_host(const std::string& host) {
   if (const auto address = IpAddress::parse(host)) return {*address};
   return is_host_name(host) ? look_up_names({host}, kLookUpTimeout).front().addresses : std::vector<IpAddress>();
-}
-
-EntryObjects list_entry_objects(const Client& client, const std::string& name_space, Cluster& cluster) {
-  const auto list = [&](const char* api_version, const std::string& resource) {
-    const Result<json> items = client.list(collection_path(api_version, name_space, resource));
-    // A cluster without the Gateway API does not know its kinds.
-    if (!items && items.error().code != ErrorCode::kNotFound)
-      cluster.not_judged["any " + resource] = items.error().message;
-    return items.value_or(json());
-  };
-  EntryObjects objects{list("networking.k8s.io/v1", "ingresses"), list(kGatewayApi, "httproutes")};
-  for (const json& route : objects.routes) {
-    for (const json& parent : json_list(route, {"spec", "parentRefs"})) {
-      const std::string where = json_string(parent, {"namespace"}).value_or(name_space);
-      const std::string path =
-          collection_path(kGatewayApi, where, "gateways/" + percent_encoded(text_at(parent, {"name"})));
-      if (const Result<json> gateway = client.get(path)) objects.gateways.push_back(*gateway);
-    }
-  }
-  return objects;
 }
 
 // A URL of the user that names no Service.
@@ -210,7 +190,13 @@ void add_cluster_dns(const Client& client, const Result<json>& all_services, Clu
 Status add_customer_path(const Client& client, const NamespaceListing& listing, const Result<json>& services,
                          Cluster& cluster) {
   const json& known = services ? *services : listing.objects.services;
-  const auto entries = find_entry_points(cluster, listing, list_entry_objects(client, listing.name, cluster));
+  const EntryObjects objects = list_entry_objects(client, listing.name, cluster.not_judged);
+  const auto entries = find_entry_points(cluster, listing, objects);
+  for (const json& route : objects.routes) {
+    const std::string title = "HTTPRoute " + object_name(route);
+    if (!std::ranges::contains(entries, title, &EntryPoint::title))
+      cluster.not_judged[title] = "no rule of it leads from a Gateway; pass a URL that takes it";
+  }
   ZQ_RETURN_IF_ERROR(EntryServices(cluster, entries, known).add_all());
   for (const EntryPoint& entry : entries) {
     if (!entry.accepted.empty() || entry.kind == "LoadBalancer") continue;

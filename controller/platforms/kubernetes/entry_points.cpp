@@ -65,7 +65,7 @@ class EntryFinder {
 
   std::vector<EntryPoint> find(const EntryObjects& objects) && {
     for (const json& ingress : objects.ingresses) add_ingress(ingress);
-    for (const json& route : objects.routes) add_route(route, objects.gateways);
+    for (const json& route : objects.routes) add_route(route, objects);
     for (const json& service : listing_.objects.services) {
       if (text_at(service, {"spec", "type"}) != "LoadBalancer") continue;
       for (const std::string& address : balancers_of(service)) {
@@ -130,17 +130,27 @@ class EntryFinder {
         {text_at(ingress, {"spec", "ingressClassName"}), balancers_of(ingress), {{"https", 443}, {"http", 80}}});
   }
 
-  void add_route(const json& route, const json& gateways) {
+  // Returns the object that a reference in `name_space` names, or null.
+  static json referred_to(const json& reference, const std::string& name_space, const json& all) {
+    const auto found = std::ranges::find_if(all, [&](const json& object) {
+      return object_name(object) == text_at(reference, {"name"}) &&
+             object_namespace(object) == json_string(reference, {"namespace"}).value_or(name_space);
+    });
+    return found == all.end() ? json() : *found;
+  }
+
+  void add_route(const json& route, const EntryObjects& objects) {
     for (const json& parent : json_list(route, {"spec", "parentRefs"})) {
-      if (json_string(parent, {"kind"}).value_or("Gateway") != "Gateway") continue;  // a route inside a mesh
-      const auto found = std::ranges::find_if(gateways, [&](const json& gateway) {
-        return object_name(gateway) == text_at(parent, {"name"}) &&
-               object_namespace(gateway) == json_string(parent, {"namespace"}).value_or(listing_.name);
-      });
-      const json gateway = found == gateways.end() ? json() : *found;
+      const std::string kind = json_string(parent, {"kind"}).value_or("Gateway");
+      const bool is_set = kind.ends_with("ListenerSet");
+      if (kind != "Gateway" && !is_set) continue;  // a route inside a mesh
+      // A ListenerSet adds its listeners to the addresses of a Gateway.
+      const json listeners = referred_to(parent, listing_.name, is_set ? objects.listener_sets : objects.gateways);
+      const json* const of_set = json_at(listeners, {"spec", "parentRef"});
+      const json gateway = of_set == nullptr ? listeners : referred_to(*of_set, object_namespace(listeners), objects.gateways);
       std::string host = text_at(first_at(route, {"spec", "hostnames"}), {});
-      Frontend front{text_at(parent, {"name"}), balancers_of(gateway)};
-      for (const json& listener : json_list(gateway, {"spec", "listeners"})) {
+      Frontend front{text_at(of_set == nullptr ? parent : *of_set, {"name"}), balancers_of(gateway)};
+      for (const json& listener : json_list(listeners, {"spec", "listeners"})) {
         const std::string scheme = lower_case(text_at(listener, {"protocol"})), name = text_at(listener, {"name"});
         if (!scheme.starts_with("http") || json_string(parent, {"sectionName"}).value_or(name) != name) continue;
         front.listeners.push_back({scheme, static_cast<long>(json_number(listener, {"port"}).value_or(0))});

@@ -9,7 +9,7 @@ namespace zq::kubernetes {
 // Arrays of objects. Any of them may be left empty.
 struct EntryObjects {
   nlohmann::json ingresses = {}, routes = {};  // of the namespace
-  nlohmann::json gateways = {};                // the parents of the routes
+  nlohmann::json gateways = {}, listener_sets = {};  // the parents of the routes, and those of the sets
 };
 
 // The way from one address to one Service: through an Ingress or an HTTPRoute, or as a LoadBalancer.

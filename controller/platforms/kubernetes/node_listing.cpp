@@ -38,11 +38,16 @@ std::vector<IpAddress> primary_addresses(const json& node) {
   return addresses;
 }
 
-bool can_run_agent(const json& node) {
+// Returns the platform of a node that cannot run an agent, or an empty string.
+std::string closed_platform_of(const json& node) {
   auto labels = object_labels(node);
-  return labels["kubernetes.io/os"] != "windows" && labels["type"] != "virtual-kubelet" &&
-         labels["eks.amazonaws.com/compute-type"] != "fargate";
+  if (labels["kubernetes.io/os"] == "windows") return "Windows";
+  if (labels["type"] == "virtual-kubelet") return "virtual kubelets";
+  if (labels["eks.amazonaws.com/compute-type"] == "fargate") return "Fargate";
+  return object_name(node).starts_with("gk3-") ? "GKE Autopilot" : "";  // no label shows that
 }
+
+bool can_run_agent(const json& node) { return closed_platform_of(node).empty(); }
 
 std::vector<std::string> node_roles(const json& node, bool serves_api) {
   bool is_master = serves_api;
@@ -202,7 +207,7 @@ class Drafter {
     for (const auto& [what, names] : noted_)
       draft_.notes.push_back(fmt::format("some nodes ({}) {}", join_first(names, kNamedNodes), what));
     if (ports_.empty() && listing_.expects_agents)
-      draft_.notes.push_back(describe_missing_agents(listing_.name_space, listing_.agents));
+      draft_.notes.push_back(describe_missing_agents(listing_));
   }
 
   const Listing& listing_;
@@ -231,11 +236,18 @@ Result<json> list_agents(const Client& client, const std::string& name_space) {
                                  percent_encoded(name_space)));
 }
 
-std::string describe_missing_agents(const std::string& name_space, const Result<json>& agents) {
+std::string describe_missing_agents(const Listing& listing) {
+  if (!listing.nodes.empty() && std::ranges::none_of(listing.nodes, can_run_agent)) {
+    return fmt::format(
+        "cannot inject faults on {}, which admits no agent that may change a node's network; `zonequake check` works "
+        "here, but runs need ordinary Linux nodes",
+        closed_platform_of(listing.nodes.front()));
+  }
+  const Result<json>& agents = listing.agents;
   return fmt::format(
       "cannot find the agents in namespace {0}: {1}; runs need them: `helm install zonequake zonequake-chart.tar.gz "
       "--namespace {0} --create-namespace`, or pass the namespace of your release to `zonequake discover kubernetes`",
-      name_space, agents ? "DaemonSet zonequake-agent has no pods there" : agents.error().message);
+      listing.name_space, agents ? "DaemonSet zonequake-agent has no pods there" : agents.error().message);
 }
 
 Status require_zones(const Cluster& cluster) {

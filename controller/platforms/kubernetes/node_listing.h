@@ -26,7 +26,7 @@ Result<Listing> list_nodes(const Client& client, const std::string& name_space);
 // Lists only the agents' pods.
 Result<nlohmann::json> list_agents(const Client& client, const std::string& name_space);
 // Returns the message for a result of that function without pods.
-[[nodiscard]] std::string describe_missing_agents(const std::string& name_space, const Result<nlohmann::json>& agents);
+[[nodiscard]] std::string describe_missing_agents(const Listing& listing);
 // Fills in `api_servers` and `api_hosts`. Resolving host names takes at most 10 s.
 void find_api(const Client& client, Listing& listing);
 

@@ -21,7 +21,7 @@ class KubeconfigLogin final : public ApiLogin {
   void attach(zonequake::HttpQuery& request, bool authorized) const override {
     if (request.url().starts_with('/')) {
       request.mutable_url()->insert(0, client_.credentials().context().server);
-      if (request.url().starts_with("https:")) client_.credentials().attach(request);
+      client_.credentials().attach(request);  // a context without TLS has no identity
     } else if (accounts_ && request.url().starts_with("https:") && !authorized) {
       (request.insecure() ? accounts_->metrics : accounts_->observer)->attach(request);
     }
@@ -48,9 +48,9 @@ class PodApi final : public ClusterApi {
   PodApi(const Cluster& cluster, const Site* site) : ClusterApi(cluster), site_(site) {}
 
   Result<std::shared_ptr<const ApiLogin>> log_in(const SystemSpec& system) override {
-    ZQ_TRY(auto credentials, load_context(system.access.kubeconfig, system.access.context).and_then(Credentials::make));
-    return std::make_shared<KubeconfigLogin>(Client(std::move(credentials), cluster(), site_),
-                                             option_text(system, "namespace"));
+    ZQ_TRY(Context context, load_context(system.access.kubeconfig, system.access.context));
+    ZQ_TRY(Client client, Client::connect(std::move(context), cluster(), site_));
+    return std::make_shared<KubeconfigLogin>(std::move(client), option_text(system, "namespace"));
   }
 
   Result<SelectedPods> list_pods(const std::vector<PodSelector>& selectors) override {

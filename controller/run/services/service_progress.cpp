@@ -23,6 +23,8 @@ constexpr Nanos kWrongRequestGrace = std::chrono::seconds(5);
 constexpr Nanos kReportDelay = std::chrono::seconds(2);
 // How long a read-back may make no progress, beyond the time that its writes get to settle.
 constexpr Nanos kStalledReadBack = std::chrono::seconds(15);
+constexpr Nanos kReadBackProgressEach = std::chrono::seconds(10);
+constexpr std::uint64_t kManyWrites = 1'000'000'000;
 constexpr Nanos kReportsEach = std::chrono::milliseconds(100);
 
 // Returns the time up to which all clients have reported, except for those on nodes that have left the run.
@@ -166,14 +168,13 @@ Status require_named_page(const RunContext& run, const PlannedService& service, 
 
 // Returns the reads and removals that the clients still have to do. A client that has not begun counts as many.
 std::uint64_t pending_writes(const RunContext& run, const PlannedService& service, MonoTime stopped) {
-  constexpr std::uint64_t kMany = 1'000'000'000;
   const ClientLog::Recent& recent = run.hub.clients().recent(service.name);
   const auto departed = run.log.findings().nodes(FindingCode::kNodeLost);
   std::uint64_t pending = 0;
   for (const auto& [node, state] : recent.read_backs) {
     // The report of a time comes only once all its journeys have ended.
     const bool has_stopped = state.has_begun && recent.reported_until.at(node) > stopped + kReportDelay;
-    if (!departed.contains(node)) pending += state.pending + (has_stopped ? 0 : kMany);
+    if (!departed.contains(node)) pending += state.pending + (has_stopped ? 0 : kManyWrites);
   }
   return pending;
 }
@@ -335,12 +336,15 @@ Status read_back_writes(const RunContext& run, Watch& watch, const Plan& plan) {
     if (!service.checks_writes) continue;
     run.listener.step("reading back the writes of " + service.name);
     const Nanos timeout = settle_time(run, service) + service.objective.timeout + kStalledReadBack;
-    MonoTime deadline = run.clock.now() + timeout;
+    MonoTime deadline = run.clock.now() + timeout, shown_at = run.clock.now();
     for (std::uint64_t left = pending_writes(run, service, stopped); left > 0 && run.clock.now() < deadline;) {
       ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kRequestInterval, {}));
       const std::uint64_t before = std::exchange(left, pending_writes(run, service, stopped));
       // A missing write adds reads.
       if (left != before) deadline = run.clock.now() + timeout;
+      if (left == 0 || left >= kManyWrites || run.clock.now() < shown_at + kReadBackProgressEach) continue;
+      shown_at = run.clock.now();
+      run.listener.step(fmt::format("reading back the writes of {}: {} left", service.name, left));
     }
     for (const auto& [node, state] : run.hub.clients().recent(service.name).read_backs) {
       if (state.pending > 0 && !state.problem.empty())

@@ -240,11 +240,9 @@ void Access::attach(zonequake::Login& login) const {
 }
 
 std::string Access::accounts(const std::string& reference) const {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
   const std::string text = secrets_.put_into(reference);
   std::string accounts;
-  for (const std::string_view line : parts_between(
-           std::string_view(text).substr(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0), "\r\n")) {
+  for (const std::string_view line : parts_between(text, "\r\n")) {
     if (!trim(line).empty()) accounts += fmt::format("{}\n", line);
   }
   return accounts;

@@ -1,33 +1,26 @@
 #include "controller/run/signals/secrets.h"
 
-#include <cerrno>
 #include <cstdlib>
-#include <fstream>
 #include <string_view>
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "experiments/format/cluster/secret_reference.h"
 #include "results/store/redact.h"
+#include "agent/base/text.h"
+#include "agent/os/file.h"
 
 namespace zq {
 namespace {
 
-constexpr std::size_t kLargestFile = std::size_t{1} << 20;
+constexpr std::size_t kMostMibOfSmallFile = 1;
 // A shorter text after a colon may be the port of HOST:PORT.
 constexpr std::size_t kShortestPasswordPart = 6;
 
 }  // namespace
 
 Result<std::string> read_small_file(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return fail_errno(errno, path);
-  std::string text(kLargestFile + 1, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (file.bad()) return fail(ErrorCode::kInput, "cannot read {}", path);
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  if (text.size() > kLargestFile) return fail(ErrorCode::kInput, "{} is larger than {} KiB", path, kLargestFile >> 10);
-  return text;
+  return read_file(path, kMostMibOfSmallFile);
 }
 
 Result<std::string> read_secret(const std::string& reference, const FindSecret& find) {
@@ -50,6 +43,7 @@ Result<std::string> read_secret(const std::string& reference, const FindSecret& 
     auto text = read_small_file(reference.substr(kFile.size()));
     if (!text) return fail(ErrorCode::kInput, "{}", text.error().message);
     secret = std::move(*text);
+    remove_byte_order_mark(secret);
   } else {
     const std::string name = reference.substr(kEnvironment.size());
     const char* const value = std::getenv(name.c_str());

@@ -30,7 +30,7 @@ Result<StoreProvider> load_store_provider(const std::string& path) {
   }
   for (const TomlString& name : root.strings("faults")) {
     const std::filesystem::path beside = std::filesystem::path(path).parent_path() / name.value;
-    provider.faults.push_back(name.value.ends_with(".toml") ? beside.string() : name.value);
+    provider.faults.push_back(has_extension(name.value, ".toml") ? beside.string() : name.value);
   }
   provider.away = root.duration("away").value_or(Nanos{});
   if (provider.faults.empty() || provider.away == Nanos{})
@@ -48,7 +48,7 @@ Result<std::vector<StoreProvider>> load_store_providers(const std::vector<std::s
   const std::map<std::string, std::string> shipped = shipped_files("failovers/providers");
   std::vector<StoreProvider> providers;
   for (const std::string& name : names.empty() ? names_of(shipped) : names) {
-    const bool is_path = name.ends_with(".toml");
+    const bool is_path = has_extension(name, ".toml");
     if (!is_path && !shipped.contains(lower_case(name))) {
       return fail(ErrorCode::kInput, "there is no provider '{}'{}; a file of your own ends with .toml", name,
                   nearest_hint(name, names_of(shipped), "there are"));

@@ -19,6 +19,7 @@
 #include "agent/toml/position.h"
 #include "experiments/format/cluster/system_traits.h"
 #include "experiments/format/expression/selector.h"
+#include "agent/base/text.h"
 
 namespace zq {
 
@@ -32,7 +33,7 @@ inline constexpr const char* kDefaultKubeconfig = "default";
 inline constexpr std::string_view kContextPrefix = "context:";
 // Returns whether a Cluster::path is that of a Compose file, which is likewise used without a cluster file.
 [[nodiscard]] inline bool is_compose_file(std::string_view path) {
-  return path.ends_with(".yaml") || path.ends_with(".yml");
+  return has_extension(path, ".yaml") || has_extension(path, ".yml");
 }
 // The kind of a [[system]] that is the user's own stateless program, one instance of which may be restarted.
 inline constexpr const char* kApplicationKind = "application";

@@ -15,6 +15,7 @@
 #include "experiments/format/expression/toml_language.h"
 #include "experiments/format/file_secrets.h"
 #include "experiments/format/gameday/timezone.h"
+#include "agent/base/text.h"
 
 namespace zq {
 namespace {
@@ -180,7 +181,7 @@ class GameDayReader {
   }
 
   [[nodiscard]] std::string name_or_path(const TomlString& name) const {
-    return name.value.ends_with(".toml") ? absolute(name.value) : name.value;
+    return has_extension(name.value, ".toml") ? absolute(name.value) : name.value;
   }
 
   std::optional<SurviveSpec> read_survive(TomlTable& table) const {

@@ -7,22 +7,13 @@
 #include "agent/toml/toml_document.h"
 #include "experiments/format/recording/curl_command.h"
 #include "experiments/format/recording/har.h"
+#include "agent/os/file.h"
 
 namespace zq {
 namespace {
 
 bool is_file_with_ending(std::string_view argument, std::string_view ending) {
-  return lower_case(argument).ends_with(ending) && !argument.contains("://") && !is_curl_command(argument);
-}
-
-Result<std::string> read_recording_file(const std::string& path) {
-  std::error_code error;
-  if (const std::uintmax_t size = std::filesystem::file_size(path, error);
-      !error && size > recording::kLargestRecording) {
-    return fail(ErrorCode::kInput, "it is larger than {} MiB; record only the login and one write",
-                recording::kLargestRecording >> 20);
-  }
-  return read_text_file(path);
+  return has_extension(argument, ending) && !argument.contains("://") && !is_curl_command(argument);
 }
 
 // Playwright names each by its hash. No other name is accepted, so that a recording cannot choose a file to send.
@@ -33,15 +24,12 @@ std::string read_attachment_beside(const std::filesystem::path& recording, const
                              name.size() < kLengthOfHash || !std::ranges::all_of(name, is_name_character) ||
                              !std::filesystem::is_regular_file(std::filesystem::symlink_status(path, error)))
     return "";
-  return read_recording_file(path).value_or("");
+  return read_file(path, recording::kMostRecordingMib).value_or("");
 }
 
 Result<ImportedSteps> import_without_context(const std::string& argument) {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
   const bool is_command = is_curl_command(argument);
-  ZQ_TRY(const std::string whole, is_command ? argument : read_recording_file(argument));
-  const std::string_view text =
-      std::string_view(whole).substr(whole.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  ZQ_TRY(const std::string text, is_command ? argument : read_text_file(argument, recording::kMostRecordingMib));
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
     return fail(ErrorCode::kInput, "it is in UTF-16; save it as UTF-8");
   ZQ_TRY(auto recorded, is_file_with_ending(argument, ".har")

@@ -11,7 +11,7 @@
 namespace zq::recording {
 
 // The limits of a recording. Browsers' files of a long visit have some thousand requests, and some 100 MB.
-inline constexpr std::size_t kLargestRecording = std::size_t{512} << 20;
+inline constexpr std::size_t kMostRecordingMib = 512;
 inline constexpr std::size_t kMostRequests = 100'000;
 inline constexpr std::size_t kLargestRequestBody = std::size_t{1} << 20;
 

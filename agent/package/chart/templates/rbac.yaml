@@ -53,7 +53,12 @@ metadata: {{ omit . "kind" | toJson }}
 {{- include "zonequake.grant" (dict "name" "zonequake-workloads" "namespace" . "subjects" $all) }}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
 - {apiGroups: [networking.k8s.io], resources: [networkpolicies, ingresses], verbs: [list]}
-- {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, gateways], verbs: [get, list]}
+- {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, gateways, listenersets], verbs: [get, list]}
+- {apiGroups: [gateway.networking.k8s.io], resources: [grpcroutes, tlsroutes, tcproutes, udproutes], verbs: [list]}
+- {apiGroups: [networking.istio.io], resources: [virtualservices], verbs: [list]}
+- {apiGroups: [projectcontour.io], resources: [httpproxies], verbs: [list]}
+- {apiGroups: [route.openshift.io], resources: [routes], verbs: [list]}
+- {apiGroups: [traefik.io], resources: [ingressroutes, ingressroutetcps, ingressrouteudps], verbs: [list]}
 - {apiGroups: [batch], resources: [cronjobs], verbs: [list]}
 - {apiGroups: [""], resources: [events], verbs: [list]}
 - {apiGroups: [""], resources: [pods/log, namespaces], verbs: [get]}

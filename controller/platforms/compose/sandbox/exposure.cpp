@@ -40,6 +40,7 @@ constexpr auto kConfinedKeys = std::to_array<std::string_view>({"attach",
                                                                 "hostname",
                                                                 "image",
                                                                 "init",
+                                                                "label_file",
                                                                 "labels",
                                                                 "links",
                                                                 "logging",
@@ -70,7 +71,7 @@ constexpr auto kConfinedKeys = std::to_array<std::string_view>({"attach",
                                                                 "working_dir"});
 constexpr auto kConfinedBuildKeys = std::to_array<std::string_view>(
     {"additional_contexts", "args", "cache_from", "context", "dockerfile", "dockerfile_inline", "extra_hosts", "labels",
-     "no_cache", "platforms", "pull", "secrets", "tags", "target"});
+     "no_cache", "platforms", "pull", "secrets", "shm_size", "ssh", "tags", "target", "ulimits"});
 // With NET_ADMIN, the kernel can forward or tunnel calls past the firewall.
 constexpr auto kConfinedCapabilities = std::to_array<std::string_view>(
     {"CHOWN", "DAC_OVERRIDE", "FOWNER", "IPC_LOCK", "KILL", "NET_BIND_SERVICE", "NET_RAW", "SETGID", "SETUID"});
@@ -92,7 +93,7 @@ bool is_confined(const std::string& key, const nlohmann::json& value) {
   if (key == "security_opt") return each([](const std::string& name) { return name.starts_with("no-new-privileges"); });
   if (key == "cap_add") return each([](const std::string& name) { return contains(kConfinedCapabilities, name); });
   if (key == "build") return each([](const std::string& name) { return contains(kConfinedBuildKeys, name); });
-  if (key == "post_start" || key == "pre_stop") {
+  if (key == "pre_start" || key == "post_start" || key == "pre_stop") {
     return std::ranges::none_of(value,
                                 [](const auto& hook) { return json_bool(hook, {"privileged"}).value_or(false); });
   }

@@ -7,6 +7,7 @@
 #include "agent/os/netns.h"
 #include "agent/query/dispatch.h"
 #include "controller/systems/common/json.h"
+#include "agent/os/clocks.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -14,12 +15,22 @@ namespace {
 using nlohmann::json;
 
 constexpr int kPageSize = 200;  // objects of up to 40 KiB then fit the HTTP client's 8 MiB
+constexpr int kMostRetries = 10;  // as for kubectl
 
 ErrorCode code_of(int status) {
   if (status == 400 || status == 422) return ErrorCode::kInput;
   if (status == 401 || status == 403) return ErrorCode::kRefused;
   if (status == 404) return ErrorCode::kNotFound;
   return status == 409 ? ErrorCode::kExists : ErrorCode::kUnavailable;
+}
+
+// Returns how long the server asks to wait before the request is sent again, or nothing. It has then not acted on it.
+std::optional<Nanos> asked_pause(const QueryResult& result) {
+  constexpr int kTooManyRequests = 429;
+  if (result.status != kTooManyRequests && result.status / 100 != 5) return std::nullopt;
+  std::optional<unsigned> seconds = result.status == kTooManyRequests ? std::optional(1U) : std::nullopt;
+  for (const auto& [name, value] : result.headers) seconds = parse_integer<unsigned>(value).value_or(1);
+  return seconds.transform([](unsigned whole) { return Nanos(std::chrono::seconds(whole)); });
 }
 
 }  // namespace
@@ -42,8 +53,14 @@ Result<Client> Client::connect(const Cluster& cluster, const Site* site) {
   const bool is_testbed = site != nullptr && site->is_testbed();
   std::string kubeconfig = system->access.kubeconfig;
   if (is_testbed) kubeconfig = expand_template(kubeconfig, {{"cluster_data", site->cluster_data()}});
-  ZQ_TRY(const Client client, connect(kubeconfig, system->access.context));
-  return Client(client.credentials_, cluster, site);
+  ZQ_TRY(Context context, load_context(kubeconfig, system->access.context));
+  return connect(std::move(context), cluster, site);
+}
+
+Result<Client> Client::connect(Context context, const Cluster& cluster, const Site* site) {
+  if (site != nullptr && site->is_testbed()) context.proxy.clear();  // no proxy of the user can reach a testbed
+  ZQ_TRY(auto credentials, Credentials::make(std::move(context)));
+  return Client(std::move(credentials), cluster, site);
 }
 
 Client::Client(std::shared_ptr<const Credentials> credentials, const Cluster& cluster, const Site* site)
@@ -97,11 +114,17 @@ Result<std::string> Client::exchange(const std::string& method, const std::strin
   request.set_method(method);
   if (!body.is_null()) request.set_body(body.dump());
   if (method == "PATCH") (*request.mutable_headers())["Content-Type"] = "application/merge-patch+json";
+  request.add_want_headers("Retry-After");
   credentials_->attach(request);
   QueryResult result;
   const auto attempt = [&]() -> Status {
-    result = attempt_until(query, mono_now() + timeout_);
-    return {};
+    const MonoTime last_retry = mono_now() + patience_;
+    for (int retries = 0;; ++retries) {
+      result = attempt_until(query, mono_now() + timeout_);
+      const std::optional<Nanos> pause = asked_pause(result);
+      if (!pause || retries == kMostRetries || mono_now() + *pause > last_retry) return {};
+      (void)sleep_unless_stopped(*pause, {});
+    }
   };
   if (netns_.empty()) {
     ZQ_RETURN_IF_ERROR(attempt());
@@ -111,13 +134,13 @@ Result<std::string> Client::exchange(const std::string& method, const std::strin
   }
   if (result.outcome != zonequake::Observation::ANSWER) {
     return fail(ErrorCode::kUnavailable,
-                "cannot reach the Kubernetes API at {}: {}; check that `kubectl get nodes` works",
-                credentials_->context().server, result.error);
+                "cannot reach the Kubernetes API at {}{}: {}; check that `kubectl get nodes` works",
+                credentials_->context().server, request.proxy().empty() ? "" : " through " + parse_url(request.proxy()).server, result.error);
   }
   if (result.status / 100 == 2) return std::move(result.body);
   const json reply = parse_json(result.body);
   return fail(code_of(result.status), "cannot {} {}: status {}: {}", method, path.substr(0, path.find('?')),
-              result.status, json_string(reply, {"message"}).value_or("the response is not from Kubernetes"));
+              result.status, json_string(reply, {"message"}).value_or(asked_pause(result) ? "it is too busy; try again later" : "the response is not from Kubernetes"));
 }
 
 }  // namespace zq::kubernetes

@@ -17,7 +17,7 @@ namespace zq::kubernetes {
 [[nodiscard]] const SystemSpec* pod_system(const Cluster& cluster);
 
 // Copyable and thread-safe. Requests fail with kNotFound (404), kExists (409), kRefused (401 and 403), kInput (400 and
-// 422) or kUnavailable, and the message has the server's reason.
+// 422) or kUnavailable, and the message has the server's reason. A request is repeated if the server asks for that.
 class Client {
  public:
   // Loads the credentials, and sends no request yet; see load_context(). Fails with kInput. `stop` ends a login.
@@ -26,12 +26,13 @@ class Client {
   // Connects to the pod_system() of the cluster. `site` may be null. In a testbed, the requests come from the network
   // namespace of the first node.
   static Result<Client> connect(const Cluster& cluster, const Site* site);
+  static Result<Client> connect(Context context, const Cluster& cluster, const Site* site);
   // Like the above, with credentials that are already loaded.
   Client(std::shared_ptr<const Credentials> credentials, const Cluster& cluster, const Site* site);
 
   [[nodiscard]] const Credentials& credentials() const { return *credentials_; }
   // Sets how long each later request of this copy may take. Not thread-safe.
-  void set_timeout(Nanos timeout) { timeout_ = timeout; }
+  void set_timeout(Nanos timeout) { timeout_ = patience_ = timeout; }
   Result<nlohmann::json> get(const std::string& path) const { return send("GET", path); }
   // Returns a body that is not JSON, such as a log.
   Result<std::string> get_text(const std::string& path) const { return exchange("GET", path, nullptr); }
@@ -53,6 +54,7 @@ class Client {
   std::shared_ptr<const Credentials> credentials_;
   std::string netns_;  // empty = that of the calling thread
   Nanos timeout_ = std::chrono::seconds(15);
+  Nanos patience_ = std::chrono::minutes(1);  // with a server that asks to retry
 };
 
 }  // namespace zq::kubernetes

@@ -16,6 +16,7 @@
 #include "agent/os/subprocess.h"
 #include "controller/systems/common/json.h"
 #include "results/store/redact.h"
+#include "agent/toml/toml_document.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -96,6 +97,8 @@ Result<std::shared_ptr<const Credentials>> Credentials::from_issuer(Context cont
   context.identity = {};
   context.token_file.clear();
   context.plugin.reset();
+  context.headers.clear();
+  context.proxy.clear();  // such credentials are for the nodes
   std::shared_ptr<Credentials> made(new Credentials(std::move(context), std::move(issuer)));
   ZQ_RETURN_IF_ERROR(made->start({}));
   return made;
@@ -111,7 +114,7 @@ Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
   ClientIdentity identity = context_.identity;
   std::optional<Nanos> wait;
   if (!context_.token_file.empty()) {
-    ZQ_TRY(const std::string token, read_file(context_.token_file));
+    ZQ_TRY(const std::string token, read_text_file(context_.token_file));
     identity.token = trim(token);
     if (identity.token.empty()) return fail(ErrorCode::kInput, "{} is empty", context_.token_file);
     wait = kShortestRenewal;
@@ -145,6 +148,13 @@ ClientIdentity Credentials::current() const {
 void Credentials::attach(zonequake::HttpQuery& request) const {
   const MutexLock lock(mutex_);
   if (!identity_.token.empty()) (*request.mutable_headers())["Authorization"] = "Bearer " + identity_.token;
+  request.clear_repeated_headers();
+  for (const auto& [name, value] : context_.headers) {
+    zonequake::HttpQuery::Header& header = *request.add_repeated_headers();
+    header.set_name(name);
+    header.set_value(value);
+  }
+  request.set_proxy(context_.proxy);
   request.set_cert_pem(identity_.cert_pem);
   request.set_key_pem(identity_.key_pem);
   request.set_ca_pem(context_.ca_pem);

@@ -30,7 +30,7 @@ class Credentials {
 
   [[nodiscard]] const Context& context() const { return context_; }
   [[nodiscard]] ClientIdentity current() const;
-  // Adds the current token or client certificate and the TLS settings to the request.
+  // Adds the current token or client certificate, the TLS settings and the proxy to the request.
   void attach(zonequake::HttpQuery& request) const;
   // Returns a number that grows whenever attach() starts to add something else.
   [[nodiscard]] std::uint64_t revision() const;

@@ -13,6 +13,9 @@
 #include "agent/toml/toml_document.h"
 #include "controller/systems/trusted_files.h"
 #include "experiments/format/cluster/cluster.h"
+#include "agent/base/list.h"
+#include "controller/platforms/kubernetes/api/proxy.h"
+#include "results/store/redact.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -31,9 +34,24 @@ struct Section {
   YAML::Node node;
   fs::path file;
 
-  bool has(const std::string& key) const { return node && node[key] && !node[key].IsNull(); }
-  std::string text(const std::string& key) const { return has(key) ? node[key].as<std::string>() : ""; }
-  bool flag(const std::string& key) const { return has(key) && node[key].as<bool>(); }
+  // Returns the value of a key, which may also come from a mapping that is merged with `<<`.
+  YAML::Node at(const std::string& key) const {
+    std::vector<YAML::Node> maps{node};
+    for (std::size_t i = 0; i < maps.size(); ++i) {
+      const YAML::Node map = maps[i];
+      if (map.IsNull()) continue;
+      if (map[key]) return map[key];
+      const YAML::Node merged = map["<<"];
+      if (!merged) continue;
+      if (!merged.IsSequence()) add_once(maps, merged);
+      for (std::size_t part = 0; merged.IsSequence() && part < merged.size(); ++part) add_once(maps, merged[part]);
+    }
+    return {};
+  }
+  Section part(const std::string& key) const { return {at(key), file}; }
+  bool has(const std::string& key) const { return !at(key).IsNull(); }
+  std::string text(const std::string& key) const { return has(key) ? at(key).as<std::string>() : ""; }
+  bool flag(const std::string& key) const { return has(key) && at(key).as<bool>(); }
   std::string path(const std::string& key) const {
     return text(key).empty() ? "" : (file.parent_path() / text(key)).string();
   }
@@ -46,23 +64,16 @@ struct Section {
     if (to_base64(decoded) == encoded) return decoded;
     return fail(ErrorCode::kInput, "'{}-data' is not base64", key);
   }
-  // Ignoring these keys would make zonequake act as another user, or take another route, than kubectl.
-  Status refuse(std::initializer_list<const char*> keys) const {
-    for (const char* const key : keys) {
-      if (!has(key)) continue;
-      return fail(ErrorCode::kInput, "zonequake does not support '{}'; use a context without it", key);
-    }
-    return {};
-  }
 };
 
 // Returns the "context", "cluster" or "user" with that name.
 Result<Section> find_entry(const std::vector<Section>& files, const std::string& kind, const std::string& name) {
   std::vector<std::string> names;
   for (const Section& file : files) {
-    for (const YAML::Node& entry : file.node[kind + "s"]) {
-      names.push_back(entry["name"].as<std::string>());
-      if (names.back() == name) return Section{entry[kind], file.file};
+    for (const YAML::Node& listed : file.at(kind + "s")) {
+      const Section entry{listed, file.file};
+      names.push_back(entry.text("name"));
+      if (names.back() == name) return entry.part(kind);
     }
   }
   return fail(ErrorCode::kInput, "there is no {} '{}'{}", kind, name, nearest_hint(name, names, "it has"));
@@ -75,10 +86,43 @@ ExecPlugin read_plugin(const Section& exec) {
                     .api_version = exec.text("apiVersion"),
                     .install_hint = exec.text("installHint"),
                     .wants_cluster = exec.flag("provideClusterInfo")};
-  for (const YAML::Node& word : exec.node["args"]) plugin.argv.push_back(word.as<std::string>());
-  for (const YAML::Node& entry : exec.node["env"])
+  for (const YAML::Node& word : exec.at("args")) plugin.argv.push_back(word.as<std::string>());
+  for (const YAML::Node& entry : exec.at("env"))
     plugin.env.push_back(entry["name"].as<std::string>() + "=" + entry["value"].as<std::string>());
   return plugin;
+}
+
+// An auth-provider of the kind oidc keeps its token in the file, where kubectl renews it.
+Status read_login(const Section& user, Context& context) {
+  ZQ_TRY(context.identity.cert_pem, user.pem("client-certificate"));
+  ZQ_TRY(context.identity.key_pem, user.pem("client-key"));
+  context.identity.token = user.text("token");
+  context.token_file = user.path("tokenFile");
+  if (user.has("exec")) context.plugin = read_plugin(user.part("exec"));
+  if (context.plugin && context.plugin->argv.front().empty())
+    return fail(ErrorCode::kInput, "the exec plugin of context '{}' has no command", context.name);
+  if (!user.text("username").empty()) {
+    const std::string login = to_base64(user.text("username") + ":" + user.text("password"));
+    remember_secret(login);
+    context.headers.emplace_back("Authorization", "Basic " + login);
+  }
+  if (!user.has("auth-provider")) return {};
+  context.identity.token = user.part("auth-provider").part("config").text("id-token");
+  if (!context.identity.token.empty()) return {};
+  return fail(ErrorCode::kInput, "its auth-provider has no id-token; run `kubectl get nodes`, or use an exec plugin");
+}
+
+void read_impersonation(const Section& user, Context& context) {
+  const auto add = [&](const std::string& header, const std::string& value) {
+    if (!value.empty()) context.headers.emplace_back("Impersonate-" + header, value);
+  };
+  add("User", user.text("as"));
+  add("Uid", user.text("as-uid"));
+  for (const YAML::Node& group : user.at("as-groups")) add("Group", group.as<std::string>());
+  for (const auto& extra : user.at("as-user-extra")) {
+    for (const YAML::Node& value : extra.second)
+      add("Extra-" + percent_encoded(extra.first.as<std::string>()), value.as<std::string>());
+  }
 }
 
 Result<Context> read_context(const std::vector<Section>& files, std::string name) {
@@ -88,7 +132,6 @@ Result<Context> read_context(const std::vector<Section>& files, std::string name
   if (name.empty()) return fail(ErrorCode::kInput, "it has no current context; run `kubectl config use-context`");
   ZQ_TRY(const Section entry, find_entry(files, "context", name));
   ZQ_TRY(const Section cluster, find_entry(files, "cluster", entry.text("cluster")));
-  ZQ_RETURN_IF_ERROR(cluster.refuse({"proxy-url"}));
   Context context;
   context.name = name;
   context.name_space = entry.text("namespace").empty() ? "default" : entry.text("namespace");
@@ -96,20 +139,15 @@ Result<Context> read_context(const std::vector<Section>& files, std::string name
   if (context.server.ends_with('/')) context.server.pop_back();
   if (parse_http_url(context.server).host.empty())
     return fail(ErrorCode::kInput, "the server of context '{}' is not an HTTP(S) URL", name);
+  ZQ_TRY(context.proxy, proxy_to(context.server, cluster.text("proxy-url")));
   context.server_name = cluster.text("tls-server-name");
   context.insecure = cluster.flag("insecure-skip-tls-verify");
   ZQ_TRY(context.ca_pem, cluster.pem("certificate-authority"));
   // Like kubectl, send no credentials without TLS.
   if (entry.text("user").empty() || parse_http_url(context.server).scheme != "https") return context;
   ZQ_TRY(const Section user, find_entry(files, "user", entry.text("user")));
-  ZQ_RETURN_IF_ERROR(user.refuse({"as", "auth-provider", "username"}));
-  ZQ_TRY(context.identity.cert_pem, user.pem("client-certificate"));
-  ZQ_TRY(context.identity.key_pem, user.pem("client-key"));
-  context.identity.token = user.text("token");
-  context.token_file = user.path("tokenFile");
-  if (user.has("exec")) context.plugin = read_plugin({user.node["exec"], user.file});
-  if (context.plugin && context.plugin->argv.front().empty())
-    return fail(ErrorCode::kInput, "the exec plugin of context '{}' has no command", name);
+  ZQ_RETURN_IF_ERROR(read_login(user, context));
+  read_impersonation(user, context);
   return context;
 }
 

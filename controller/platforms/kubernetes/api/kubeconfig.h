@@ -34,6 +34,9 @@ struct Context {
   std::string ca_pem;      // empty = the machine's trust store
   std::string server_name;
   bool insecure = false;
+  std::string proxy;  // the URL of the proxy to the server, as libcurl takes it; empty = none
+  // For impersonation and basic authentication. They are secrets too.
+  std::vector<std::pair<std::string, std::string>> headers;
   ClientIdentity identity;
   std::string token_file;  // replaces the identity's token, and changes over time
   std::optional<ExecPlugin> plugin;
@@ -45,7 +48,7 @@ struct KubeconfigFile {
 };
 
 // Returns the context `name`, or the current one if `name` is empty. If several files define a name, the first wins.
-// Fails with kInput, also for settings that zonequake does not support, such as impersonation.
+// Without `proxy-url`, the proxy is that of the environment. Fails with kInput.
 Result<Context> parse_context(const std::vector<KubeconfigFile>& files, const std::string& name);
 
 // Returns the URL of the first cluster in a kubeconfig's text, or "" if there is none.

@@ -4,6 +4,7 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/thread_pool.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/beast/core/buffers_to_string.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
@@ -17,6 +18,7 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/thread.h"
+#include "controller/platforms/kubernetes/api/proxy.h"
 
 namespace zq {
 namespace {
@@ -32,6 +34,7 @@ constexpr const char* kChannelProtocol = "v4.channel.k8s.io";
 constexpr char kDataChannel = 0;
 constexpr int kChannels = 2;  // data and errors
 constexpr std::chrono::seconds kDialTimeout{15};
+constexpr std::size_t kDiallers = 8;
 
 struct Tunnel {
   tcp::socket local;
@@ -98,6 +101,7 @@ struct PortForwarder::Impl {
   Mutex mutex{};
   std::map<std::string, std::string> failures ZQ_GUARDED_BY(mutex){};  // by pod
   asio::io_context io{};
+  asio::thread_pool diallers{context.proxy.empty() ? 0 : kDiallers};
   Thread thread{};
 
   void set_failure(const std::string& pod, const std::string& why) {
@@ -105,13 +109,26 @@ struct PortForwarder::Impl {
     failures[pod] = to_plain_text(trim(why));
   }
 
+  // It blocks, so it must not run on the thread of the open tunnels.
+  awaitable<void> connect_to_proxy(tcp::socket& socket) {
+    Result<UniqueFd> connected = kubernetes::connect_through(context.proxy, server, kDialTimeout);
+    if (!connected) throw std::runtime_error(connected.error().message);
+    socket.assign(tcp::v4(), connected->release());  // only a new connection would need the true family
+    co_return;
+  }
+
   awaitable<void> dial(Tunnel& tunnel, std::string path, beast::websocket::response_type& response) {
-    tcp::resolver resolver(io);
-    const std::string service = std::to_string(server.port);
-    const auto addresses = co_await resolver.async_resolve(server.host, service, use_awaitable);
     beast::tcp_stream& stream = beast::get_lowest_layer(tunnel.remote);
-    stream.expires_after(kDialTimeout);
-    co_await stream.async_connect(addresses, use_awaitable);
+    if (context.proxy.empty()) {
+      tcp::resolver resolver(io);
+      const std::string service = std::to_string(server.port);
+      const auto addresses = co_await resolver.async_resolve(server.host, service, use_awaitable);
+      stream.expires_after(kDialTimeout);
+      co_await stream.async_connect(addresses, use_awaitable);
+    } else {
+      co_await asio::co_spawn(diallers, connect_to_proxy(stream.socket()), use_awaitable);
+      stream.expires_after(kDialTimeout);
+    }
     // Heartbeats measure the agents' clocks, so they must not wait for more data.
     stream.socket().set_option(tcp::no_delay(true));
     tunnel.local.set_option(tcp::no_delay(true));
@@ -119,9 +136,10 @@ struct PortForwarder::Impl {
     SSL_ctrl(tls.native_handle(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, server_name.data());
     co_await tls.async_handshake(asio::ssl::stream_base::client, use_awaitable);
     tunnel.remote.set_option(
-        beast::websocket::stream_base::decorator([token = identity().token](beast::websocket::request_type& request) {
+        beast::websocket::stream_base::decorator([this, token = identity().token](beast::websocket::request_type& request) {
           request.set("Sec-WebSocket-Protocol", kChannelProtocol);
           if (!token.empty()) request.set("Authorization", "Bearer " + token);
+          for (const auto& [name, value] : context.headers) request.insert(name, value);
         }));
     tunnel.remote.binary(true);
     tunnel.remote.auto_fragment(false);  // Kubernetes takes each frame for a message
