@@ -12,7 +12,7 @@ namespace {
 
 struct ServeArguments {
   std::string db = default_db();
-  ListenArguments listen{.address = "127.0.0.1:5780"};
+  ListenArguments listen{.address = "127.0.0.1:5780", .keeps_address = true};
 };
 
 Result<int> serve_results(const ServeArguments& arguments) {

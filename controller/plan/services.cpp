@@ -76,7 +76,7 @@ Nanos rejoin_time(const Cluster& cluster, const ServiceSpec& service, const std:
 }
 
 std::string describe_target(const ServiceSpec& service) {
-  if (!service.command.empty()) return service.command.front();
+  if (!service.command.empty()) return "the command " + service.command.front();
   if (service.is_discovered_entry && service.headers.contains("Host"))
     return fmt::format("{} (as {})", service.http, service.headers.at("Host"));
   return redact_inline(service.store.empty() ? service.http + service.tcp : service.store, /*only_urls=*/true);

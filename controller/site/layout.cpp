@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <filesystem>
 
 #include "agent/base/text.h"
 
@@ -14,6 +15,12 @@ constexpr std::size_t kMaxName = 24;
 std::string at(const Position& position) { return position.line == 0 ? std::string() : position.to_string() + ": "; }
 
 }  // namespace
+
+std::string Layout::data_dir() const {
+  std::error_code error;
+  const std::filesystem::path root = std::filesystem::weakly_canonical(kDataRoot, error);
+  return (error ? kDataRoot : root.string()) + "/" + cluster;
+}
 
 Status check_name(const std::string& what, const std::string& name, const Position& position) {
   const bool good = !name.empty() && name.size() <= kMaxName && std::ranges::all_of(name, is_name_character) &&

@@ -22,7 +22,7 @@ struct Layout {
   [[nodiscard]] std::string state_file() const { return run_dir() + "/state.json"; }
   // Returns the directory with the file that processes on the nodes see as /etc/hosts.
   [[nodiscard]] std::string etc_dir() const { return run_dir() + "/.etc"; }
-  [[nodiscard]] std::string data_dir() const { return std::string(kDataRoot) + "/" + cluster; }
+  [[nodiscard]] std::string data_dir() const;  // without symbolic links, as mounts and Docker have it
   [[nodiscard]] std::string shared_dir() const { return data_dir() + "/.shared"; }
   [[nodiscard]] std::string node_dir(const std::string& node) const { return run_dir() + "/" + node; }
   [[nodiscard]] std::string node_data_dir(const std::string& node) const { return data_dir() + "/" + node; }

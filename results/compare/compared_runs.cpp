@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <set>
+#include <ranges>
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
@@ -23,7 +24,14 @@ struct Candidates {
   std::string title, caveat, path;
   std::uint64_t text = 0;
   std::vector<std::vector<RunRecord>> sides;
+  bool has_other_texts = false;  // see is_generated_step()
 };
+
+// The file of such a step differs between versions of zonequake, and with the length of its fault. Its title says what
+// the step is.
+bool is_generated_step(const RunRecord& run) {
+  return run.experiment_path.starts_with("survive-") || run.experiment_path.starts_with("failover-");
+}
 
 std::set<std::string> clusters_of(const std::vector<RunRecord>& runs) {
   std::set<std::string> clusters;
@@ -60,7 +68,7 @@ Result<std::vector<Candidates>> group(const Store& store, const std::vector<std:
       ZQ_TRY(RunRecord run, store.run(listed.id));
       const std::uint64_t text = short_hash(run.experiment_text);
       auto same = std::ranges::find_if(by_text, [&](const Candidates& candidates) {
-        return candidates.text == text && candidates.title == run.title;
+        return (candidates.text == text || is_generated_step(run)) && candidates.title == run.title;
       });
       if (same == by_text.end()) {
         by_text.push_back({.title = run.title,
@@ -70,6 +78,7 @@ Result<std::vector<Candidates>> group(const Store& store, const std::vector<std:
                            .sides = std::vector<std::vector<RunRecord>>(sides.size())});
         same = std::prev(by_text.end());
       }
+      same->has_other_texts = same->has_other_texts || same->text != text;
       run.experiment_text.clear();
       same->sides[side].push_back(std::move(run));
     }
@@ -274,8 +283,11 @@ RunVerdict Comparison::verdict(bool with_failures) const {
   return is_conclusive() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
 }
 
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments) {
-  ZQ_TRY(const std::vector<RunRecord> all, store.runs({{}, RunFilter::kAll}));
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, const std::string& cluster) {
+  ZQ_TRY(std::vector<RunRecord> all, store.runs({{}, RunFilter::kAll}));
+  if (!cluster.empty()) {
+    ZQ_TRY(all, select_runs("cluster=" + cluster, all));
+  }
   std::vector<std::vector<RunRecord>> selected;
   for (const std::string& argument : arguments) {
     ZQ_TRY(std::vector<RunRecord> runs, select_runs(argument, all));
@@ -289,6 +301,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     ComparedExperiment experiment{
         .title = candidates.title, .caveat = candidates.caveat, .path = candidates.path, .text = candidates.text};
     std::vector<std::vector<MeasuredRun>> measured;
+    const std::size_t first_failure = comparison.failures.size();
     for (const std::vector<RunRecord>& runs : candidates.sides) {
       ZQ_TRY(std::vector<MeasuredRun> side, measure_side(store, runs, experiment.sides.emplace_back()));
       ZQ_TRY(std::vector<Failure> failures, find_failures(store, experiment.sides.back(), side));
@@ -297,12 +310,14 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
         failure.experiment = experiment.title;
         comparison.failures.push_back(std::move(failure));
       }
+      if (candidates.has_other_texts) std::ranges::for_each(side, leave_out_totals);
       measured.push_back(std::move(side));
       comparison.ended_by_limit += experiment.sides.back().ended_by_limit;
     }
     const auto filled =
         static_cast<std::size_t>(std::ranges::count_if(measured, [](const auto& side) { return !side.empty(); }));
     if (filled < std::min<std::size_t>(2, arguments.size())) {
+      for (Failure& failure : comparison.failures | std::views::drop(first_failure)) failure.is_compared = false;
       comparison.not_compared.push_back({.title = candidates.title,
                                          .caveat = candidates.caveat,
                                          .why = missing(candidates, experiment.sides),
@@ -312,6 +327,11 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     }
     for (QuantityValues& quantity : quantities_of(measured)) {
       experiment.quantities.push_back(compare_sides(std::move(quantity)));
+    }
+    if (candidates.has_other_texts) {
+      experiment.warnings.emplace_back(
+          "The runs are from other versions of zonequake or had other options, so totals such as failed requests are "
+          "left out.");
     }
     find_setup_differences(experiment.sides);
     experiment.judged_differently = judged_differently(measured);

@@ -22,6 +22,7 @@ struct Failure {
   std::size_t of = 0;  // the number of runs that were searched
   std::size_t side = 0;
   std::string experiment = {};  // its title
+  bool is_compared = true;      // other sides have runs of that experiment too
 };
 
 // Returns the failures of the runs, invariants first. It leaves `side` and `experiment` to the caller.
@@ -90,7 +91,8 @@ Result<std::string> why_left_out(const Store& store, const RunRecord& run);
 [[nodiscard]] std::string letter(std::size_t side);
 
 // Compares the runs that `arguments` select (see select_runs()), with the baseline first. With one argument, it only
-// measures the runs. Returns kInput if an argument selects no run, or two select the same run.
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments);
+// measures the runs. If there is a `cluster`, only its runs count. Returns kInput if an argument selects no run, or two
+// select the same run.
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, const std::string& cluster = {});
 
 }  // namespace zq::comparison

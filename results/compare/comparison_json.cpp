@@ -124,6 +124,7 @@ std::string comparison_json(const Comparison& comparison) {
                         {"id", failure.id},
                         {"text", failure.text},
                         {"fails_run", failure.fails_run},
+                        {"compared", failure.is_compared},
                         {"runs", failure.runs},
                         {"of", failure.of}});
   }

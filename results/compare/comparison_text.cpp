@@ -305,26 +305,31 @@ std::string heading(const std::string& title, std::size_t width, bool color) {
   return paragraph(title, width, Style::kStrong, color, "");
 }
 
-// Lists what fails on each side, the last side first.
+std::string render_failure(const Failure& failure, std::size_t width, bool color) {
+  return paragraph(fmt::format("{} of {}, as in run {}: {}", failure.runs.size(), plural(failure.of, "run"),
+                               failure.runs.front(), failure.text),
+                   width, failure.fails_run ? Style::kBad : Style::kWarning, color,
+                   failure.fails_run ? "  FAIL  " : "  !     ");
+}
+
+// Lists what fails in the compared experiments on each side, the last side first.
 std::string render_failures(const Comparison& comparison, std::size_t width, bool color) {
-  if (comparison.failures.empty()) return "";
+  if (std::ranges::none_of(comparison.failures, &Failure::is_compared)) return "";
   const bool several = comparison.experiments.size() + comparison.not_compared.size() > 1;
   std::string text;
   for (std::size_t side = comparison.arguments.size(); side-- > 0;) {
-    const auto count = static_cast<std::size_t>(std::ranges::count(comparison.failures, side, &Failure::side));
+    std::string experiment, listed;
+    std::size_t count = 0;
+    for (const Failure& failure : comparison.failures) {
+      if (failure.side != side || !failure.is_compared) continue;
+      if (several && std::exchange(experiment, failure.experiment) != failure.experiment)
+        listed += hanging("  ", experiment, width);
+      listed += render_failure(failure, width, color);
+      if (failure.fails_run) ++count;
+    }
     text += paragraph(fmt::format("{} ({}): {}", letter(side), comparison.arguments[side],
                                   count == 0 ? "no failure found" : plural(count, "failure")),
-                      width, Style::kStrong, color, "");
-    std::string experiment;
-    for (const Failure& failure : comparison.failures) {
-      if (failure.side != side) continue;
-      if (several && std::exchange(experiment, failure.experiment) != failure.experiment)
-        text += hanging("  ", experiment, width);
-      text += paragraph(fmt::format("{} of {}, as in run {}: {}", failure.runs.size(), plural(failure.of, "run"),
-                                    failure.runs.front(), failure.text),
-                        width, failure.fails_run ? Style::kBad : Style::kWarning, color,
-                        failure.fails_run ? "  FAIL  " : "  !     ");
-    }
+                      width, Style::kStrong, color, "") + listed;
   }
   return text + "\n";
 }
@@ -376,7 +381,11 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
   }
   for (const SkippedExperiment& skipped : comparison.not_compared) {
     text += heading(skipped.title, width, color);
-    text += paragraph(fmt::format("Not compared: {}.", skipped.why), width, Style::kWarning, color) + "\n";
+    text += paragraph(fmt::format("Not compared: {}.", skipped.why), width, Style::kWarning, color);
+    for (const Failure& failure : comparison.failures) {
+      if (!failure.is_compared && failure.experiment == skipped.title) text += render_failure(failure, width, color);
+    }
+    text += "\n";
   }
   if (comparison.experiments.empty()) return text + "Nothing could be compared.\n";
   if (const std::vector<std::string> doubts = comparison.doubts(); !doubts.empty()) {

@@ -85,7 +85,7 @@ std::optional<Chooses> by_time(std::string_view text) {
 std::optional<Chooses> by_number(std::string_view text) {
   std::vector<std::pair<RunId, RunId>> ranges;
   for (const std::string_view part : split(text, ',')) {
-    const auto range = numbers(part);
+    const auto range = numbers(trim(part));
     if (!range) return std::nullopt;
     ranges.push_back(*range);
   }
@@ -95,12 +95,14 @@ std::optional<Chooses> by_number(std::string_view text) {
   };
 }
 
-// Returns the value of the run's label `name` and the version of its system or agent `name`, where they exist.
+// Returns the value of the run's label `name` and the version of its system or agent `name`, where they exist. For
+// "cluster", it also returns the cluster's name.
 std::vector<std::string> values_of(const RunRecord& run, const std::string& name) {
   std::vector<std::string> values;
   for (const auto* const map : {&run.labels, &run.versions}) {
     if (const auto found = map->find(name); found != map->end()) values.push_back(found->second);
   }
+  if (name == "cluster") values.push_back(run.cluster_name);
   return values;
 }
 
@@ -118,7 +120,8 @@ using Pair = std::pair<std::string, std::string>;
 Result<std::vector<Pair>> pairs(std::string_view text) {
   std::vector<Pair> result;
   for (const std::string_view part : split(text, ',')) {
-    const std::size_t equals = part.find('=');
+    // The pages print a version with a space.
+    const std::size_t equals = part.find(part.contains('=') || !result.empty() ? '=' : ' ');
     if (equals == std::string_view::npos && !result.empty()) {  // the comma is part of a value
       result.back().second += fmt::format(",{}", part);
       continue;
@@ -129,7 +132,7 @@ Result<std::vector<Pair>> pairs(std::string_view text) {
                   "like 12..21, last:10, or days like 2026-12-01..2026-12-07",
                   text);
     }
-    result.emplace_back(part.substr(0, equals), part.substr(equals + 1));
+    result.emplace_back(trim(part.substr(0, equals)), trim(part.substr(equals + 1)));
   }
   return result;
 }
@@ -158,6 +161,7 @@ std::string instead(const std::vector<Pair>& wanted, std::span<const RunRecord> 
 }  // namespace
 
 Result<std::vector<RunRecord>> select_runs(std::string_view text, std::span<const RunRecord> all) {
+  text = trim(text);
   std::vector<RunRecord> chosen;
   std::string hint = "; `zonequake runs` lists the runs";
   std::optional<Chooses> chooses = by_number(text);

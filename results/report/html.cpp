@@ -192,6 +192,14 @@ std::string html_page(std::string_view data, std::string_view page) {
   return absl::StrReplaceAll(std::string(page), {{"{{run}}", escaped}});
 }
 
+std::optional<std::string_view> data_of_page(std::string_view page) {
+  constexpr std::string_view kStart = R"(<script id="data" type="application/json">)";
+  const std::size_t start = page.find(kStart);
+  if (start == std::string_view::npos) return std::nullopt;
+  page.remove_prefix(start + kStart.size());
+  return page.substr(0, page.find('<'));
+}
+
 Result<json> report_document(const Store& store, RunId run, LogDetail detail) {
   ZQ_TRY(RunReport report, RunReport::load(store, run, detail));
   ReportModel model = make_report_model(report);

@@ -4,6 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
+#include <optional>
 
 #include "results/report/html_template.h"
 #include "results/store/log_mask.h"
@@ -14,6 +15,8 @@ namespace zq {
 // Returns the HTML report of results/report/web with this JSON embedded: a run as report_document() prepares it, or a
 // comparison as `compare --json` prints it.
 [[nodiscard]] std::string html_page(std::string_view data, std::string_view page = kReportHtml);
+// Returns the data of such a page, or nothing if it is none.
+[[nodiscard]] std::optional<std::string_view> data_of_page(std::string_view page);
 
 // Returns the JSON of a run that the HTML report displays, or kNotFound.
 Result<nlohmann::json> report_document(const Store& store, RunId run, LogDetail detail = LogDetail::kMasked);

@@ -11,6 +11,7 @@
 #include "results/answer/stored_answer.h"
 #include "results/report/alerts.h"
 #include "results/report/table.h"
+#include "experiments/format/cluster/cluster.h"
 
 namespace zq {
 namespace {
@@ -84,7 +85,9 @@ std::string place_name(const std::vector<NodeRecord>& nodes, const std::set<std:
       elsewhere.insert(node.zone);
     }
   }
-  std::string text = fmt::format("{}", fmt::join(zones, "+"));
+  std::vector<std::string> names = zones;
+  std::ranges::replace(names, std::string(kNeverLostZone), std::string("outside"));
+  std::string text = fmt::format("{}", fmt::join(names, "+"));
   const bool own_zones = std::ranges::none_of(zones, [&](const std::string& zone) { return elsewhere.contains(zone); });
   if (own_zones) return text;
   return fmt::format("group{} {} ({})", groups.size() == 1 ? "" : "s", fmt::join(groups, "+"), text);

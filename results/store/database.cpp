@@ -247,6 +247,8 @@ Result<Snapshot> open_snapshot(const std::string& path, std::span<const std::str
   });
 }
 
+bool is_in_memory(const SQLite::Database& database) { return database.getFilename() == kInMemory; }
+
 Status back_up_database(const std::string& path, const std::string& copy) {
   return guarded(copy, [&]() -> Status {
     ZQ_TRY(const Snapshot snapshot, snapshot_of(path));

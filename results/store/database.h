@@ -56,6 +56,8 @@ struct Snapshot {
 // open_database().
 Result<Snapshot> open_snapshot(const std::string& path, std::span<const std::string_view> versions);
 
+[[nodiscard]] bool is_in_memory(const SQLite::Database& database);
+
 // Copies a snapshot of the file, without migrating it, to a new file that only its owner can read. Returns kExists if
 // `copy` exists.
 Status back_up_database(const std::string& path, const std::string& copy);

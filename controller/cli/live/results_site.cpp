@@ -58,6 +58,7 @@ Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std
     ZQ_TRY(site.server_, ResultsServer::connect(db));
     ZQ_TRY(site.runs_, site.server_->runs());
   } else {
+    site.files_ = {FileVersion(db), FileVersion(db + "-wal")};
     ZQ_TRY(site.store_, Store::open_to_read(db));
     ZQ_TRY(site.runs_, site.store_->runs({{}, RunFilter::kAll}));
     ZQ_TRY(site.days_, game_days(*site.store_, site.runs_));
@@ -84,6 +85,10 @@ Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std
     for (const RunId id : steps) site.answers_[fmt::format("survive-{}.html", *steps.rbegin())].push_back(*shown[id]);
   }
   return site;
+}
+
+bool ResultsSite::is_current_copy() const {
+  return !server_ && is_in_memory(store_->database()) && std::ranges::all_of(files_, &FileVersion::is_current);
 }
 
 std::vector<std::string> ResultsSite::page_names() const {

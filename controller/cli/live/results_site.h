@@ -7,6 +7,7 @@
 #include "results/server/server.h"
 #include "results/store/game_days.h"
 #include "results/store/log_mask.h"
+#include "results/store/database.h"
 
 namespace zq {
 
@@ -17,6 +18,9 @@ class ResultsSite {
   // Reads the list of runs from an SQLite file or a PostgreSQL server. If there are `selections` (see select_runs()),
   // the site has only their runs.
   static Result<ResultsSite> open(const std::string& db, std::span<const std::string> selections = {});
+
+  // Returns whether the results are a copy in memory, as those of an older release are, of a file that is unchanged.
+  [[nodiscard]] bool is_current_copy() const;
 
   // Sets how much of the logs the pages of runs have.
   void set_log_detail(LogDetail detail) { log_detail_ = detail; }
@@ -47,6 +51,7 @@ class ResultsSite {
 
   std::optional<ResultsServer> server_;
   std::optional<Store> store_;
+  std::vector<FileVersion> files_;            // that it was read from
   Runs runs_;                                 // newest first
   std::vector<GameDayRecord> days_;           // a server has none
   std::map<std::string, Runs> explorations_;  // by page name; oldest trial first

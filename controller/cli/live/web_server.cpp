@@ -8,6 +8,7 @@
 
 #include <array>
 #include <nlohmann/json.hpp>
+#include <filesystem>
 
 #include "agent/base/base64.h"
 #include "agent/base/ip.h"
@@ -15,11 +16,12 @@
 #include "agent/base/url.h"
 #include "agent/os/names.h"
 #include "controller/cli/inputs.h"
-#include "controller/cli/live/results_site.h"
 #include "controller/cli/live/texts.h"
 #include "controller/cli/result_files.h"
 #include "controller/cli/terminal.h"
 #include "controller/run/signals/secrets.h"
+#include "agent/os/file.h"
+#include "controller/fleet/credentials.h"
 
 namespace zq {
 namespace {
@@ -60,6 +62,19 @@ Result<std::string> random_folder() {
   if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1)
     return fail(ErrorCode::kInternal, "cannot generate a random address; pass --token");
   return fmt::format("/{:02x}", fmt::join(bytes, ""));
+}
+
+// Without a place to keep it, the name is new each time.
+Result<std::string> lasting_folder(const std::string& db) {
+  std::error_code error;
+  const std::string results = ResultsServer::is_address(db) ? db : std::filesystem::weakly_canonical(db, error).string();
+  const std::filesystem::path file =
+      std::filesystem::path(audit_path()).replace_filename(fmt::format("serve-{:x}", short_hash(results)));
+  if (Result<std::string> kept = read_file(file); kept && kept->size() > kShortestToken) return kept;
+  ZQ_TRY(std::string folder, random_folder());
+  std::filesystem::create_directories(file.parent_path(), error);
+  (void)replace_file(file, folder, Durable::kNo);
+  return folder;
 }
 
 bool equals_secret(std::string_view given, std::string_view secret) {
@@ -130,7 +145,7 @@ Result<std::unique_ptr<WebServer>> WebServer::open(const ListenArguments& argume
   web->logs_ = arguments.logs;
   ZQ_TRY(web->token_, read_token(arguments.token, place.address));
   if (web->token_.empty()) {
-    ZQ_TRY(web->folder_, random_folder());
+    ZQ_TRY(web->folder_, arguments.keeps_address ? lasting_folder(web->db_) : random_folder());
   }
   ZQ_TRY(web->server_, HttpServer::listen(place, std::bind_front(&WebServer::answer, web.get())));
   const bool v6 = place.address.find(':') != std::string::npos;
@@ -175,6 +190,7 @@ HttpAnswer WebServer::answer(const IncomingRequest& requested) {
   const bool is_poll = path == "/live.json";
   Result<std::string> body = is_poll ? live(parse_integer<RunId>(query_value(query, "run")))
                                      : page(path.size() > 1 ? path.substr(1) : "index.html", query);
+  release_site();
   if (body) return {.type = is_poll ? "application/json" : kHtml, .body = std::move(*body)};
   const ErrorCode code = body.error().code;
   return {.status = code == ErrorCode::kNotFound ? 404U
@@ -184,13 +200,26 @@ HttpAnswer WebServer::answer(const IncomingRequest& requested) {
           .body = site_html(error_page(body.error()), /*is_served=*/true)};
 }
 
-Result<std::string> WebServer::page(const std::string& name, std::string_view query) const {
+Result<ResultsSite*> WebServer::current_site() {
+  release_site();
+  if (!site_) {
+    ZQ_TRY(site_, ResultsSite::open(db_));
+    site_->set_log_detail(logs_);
+  }
+  return &*site_;
+}
+
+// An open file would keep its writer from emptying its log.
+void WebServer::release_site() {
+  if (site_ && !site_->is_current_copy()) site_.reset();
+}
+
+Result<std::string> WebServer::page(const std::string& name, std::string_view query) {
   if (name == "live.html") return site_html({{"format", "zonequake-live"}}, /*is_served=*/true);
-  ZQ_TRY(ResultsSite site, ResultsSite::open(db_));
-  site.set_log_detail(logs_);
+  ZQ_TRY(ResultsSite* const site, current_site());
   ZQ_TRY(nlohmann::json document, name == "compare.html"
-                                      ? site.comparison({query_value(query, "a"), query_value(query, "b")})
-                                      : site.page(name));
+                                      ? site->comparison({query_value(query, "a"), query_value(query, "b")})
+                                      : site->page(name));
   return site_html(std::move(document), /*is_served=*/true);
 }
 
@@ -198,9 +227,8 @@ Result<std::string> WebServer::live(std::optional<RunId> run) {
   const MonoTime began = polled_at_ = mono_now();
   std::erase_if(live_, [&](const auto& entry) { return is_closing_ || entry.second.until < began; });
   if (!live_.contains(run)) {
-    ZQ_TRY(ResultsSite site, ResultsSite::open(db_));
-    site.set_log_detail(logs_);
-    ZQ_TRY(nlohmann::json document, site.live(run, deviations_));
+    ZQ_TRY(ResultsSite* const site, current_site());
+    ZQ_TRY(nlohmann::json document, site->live(run, deviations_));
     // The time on a busy machine is mostly waiting, so the reuse has a limit.
     live_[run] = {site_json(std::move(document)),
                   mono_now() + std::min(kReuseFactor * (mono_now() - began), kLastPoll)};

@@ -10,6 +10,7 @@
 #include "controller/cli/live/runs.h"
 #include "controller/run/judging.h"
 #include "results/store/log_mask.h"
+#include "controller/cli/live/results_site.h"
 
 namespace zq {
 
@@ -23,6 +24,7 @@ struct ListenArguments {
   std::string address = {};             // empty without --listen, and "true" if it has no value
   std::string token = {};               // a reference to a secret
   LogDetail logs = LogDetail::kMasked;  // also for the command's own page and JSON
+  bool keeps_address = false;           // links to these results go on working after a restart
 
   // Adds --listen, --token and --logs to a command that runs experiments.
   void add_options(CLI::App& command);
@@ -50,7 +52,10 @@ class WebServer {
 
   // These methods run on the HTTP server's thread.
   HttpAnswer answer(const IncomingRequest& requested);
-  Result<std::string> page(const std::string& name, std::string_view query) const;
+  Result<std::string> page(const std::string& name, std::string_view query);
+  // Returns the site as it is now. Call release_site() when the request is answered.
+  Result<ResultsSite*> current_site();
+  void release_site();
   Result<std::string> live(std::optional<RunId> run);
   [[nodiscard]] std::string metrics();
   // Returns the provisional status of each expectation, or none before the first successful evaluation.
@@ -71,6 +76,7 @@ class WebServer {
   std::string token_, url_;
   std::string folder_;  // without a token: the secret start of all paths, which keeps other local users out
   std::map<RunId, CachedStandings> standings_;
+  std::optional<ResultsSite> site_;
   LiveRuns runs_;
   std::map<std::optional<RunId>, CachedAnswer> live_;
   std::atomic<MonoTime> polled_at_{};

@@ -11,6 +11,7 @@
 #include "results/report/run_json.h"
 #include "results/report/run_summary.h"
 #include "results/store/logs.h"
+#include "results/compare/release_text.h"
 
 namespace zq {
 namespace {
@@ -25,6 +26,17 @@ Status print_answer_json(const SurviveArguments& arguments, nlohmann::json docum
   return {};
 }
 
+// Shows what has changed since the baseline, and adds that to the answer's `document`.
+Result<RunVerdict> add_release_check(const SurviveArguments& arguments, nlohmann::json& document, ResultFiles& files) {
+  ZQ_TRY(const auto now, comparison::ReleaseResults::of(document));
+  const auto check = comparison::ReleaseCheck::of(*arguments.baseline_results, now);
+  const int fd = ::fileno(arguments.terminal());
+  print_now(arguments.terminal(), render_release_check(check, terminal_width(fd), wants_color(fd)) + "\n");
+  files.add_comparison(check.verdict(), render_release_check(check, kWholeLines, /*color=*/false));
+  document["baseline"] = release_check_json(check);
+  return check.verdict();
+}
+
 }  // namespace
 
 void print_answer(const SurviveArguments& arguments, const Survival& survival) {
@@ -36,6 +48,13 @@ Result<int> publish_answer(const SurviveArguments& arguments, const Survival& su
                            ResultFiles& files) {
   ZQ_RETURN_IF_ERROR(files.add(survival, store));
   nlohmann::json document = survival.json();
+  int code = exit_code_of(survival);
+  if (arguments.baseline_results) {
+    ZQ_TRY(const RunVerdict verdict, add_release_check(arguments, document, files));
+    // A command that was stopped or refused keeps its code.
+    if (arguments.variants.fail_on == "regression" && code == kExitFailed) code = kExitPassed;
+    if (arguments.variants.fail_on == "regression") code = worse_exit_code(code, exit_code_of(verdict));
+  }
   if (arguments.json) ZQ_RETURN_IF_ERROR(print_answer_json(arguments, document, survival, store));
 
   std::set<RunId> ids;
@@ -56,7 +75,7 @@ Result<int> publish_answer(const SurviveArguments& arguments, const Survival& su
   const RunId example = failed != survival.runs.end() ? failed->id : *ids.begin();
   print_now(arguments.terminal(),
             fmt::format("Proof and details of a run: {}\n", invocation.command(fmt::format("show {}", example))));
-  return exit_code_of(survival);
+  return code;
 }
 
 void write_answer_page(const SurviveArguments& arguments, const std::string& path, nlohmann::json document) {

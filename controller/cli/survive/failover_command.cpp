@@ -90,10 +90,10 @@ void add_failover_command(CLI::App& app, int& exit_code) {
   command->option_defaults()->group("Testbed");
   shared.testbed.add_options(*command);
   shared.add_result_options(*command);
-  shared.variants.add_options(*command);
+  shared.add_comparison_options(*command);
   shared.add_fix_options(*command);
   for (const char* name :
-       {"--compose", "--store", "--exclude", "--like", "--away", "--fix", kRateOption, kRecoverOption})
+       {"--compose", "--store", "--exclude", "--fault", "--like", "--away", "--fix", kRateOption, kRecoverOption})
     command->get_option(name)->group(kUsualOptions);
   on_call(command, arguments, exit_code, run_failover);
 }

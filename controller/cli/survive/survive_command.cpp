@@ -329,6 +329,18 @@ Result<int> answer_and_fix(const SurviveArguments& arguments, ResultFiles& files
 
 }  // namespace
 
+void SurviveArguments::add_comparison_options(CLI::App& command) {
+  variants.add_options(command);
+  command.add_option("--baseline", baseline, "Say what has changed since this page or --json of an earlier release")
+      ->option_text("FILE")
+      ->excludes("--variant");
+  CLI::Option* const fail_on = command.get_option("--fail-on");
+  fail_on->remove_needs(command.get_option("--variant"));
+  fail_on->description(
+      "With --variant or --baseline: 'regression' exits with 1 only for what is worse than before; 'failure' "
+      "(default) for any failure of the newer version");
+}
+
 void SurviveArguments::add_fix_options(CLI::App& command) {
   command.option_defaults()->group("Fixing");
   CLI::Option* const fix = command.add_flag("--fix", fixes, "After a failure, try its remedy in a copy");
@@ -374,7 +386,13 @@ Result<int> answer_survive(const SurviveArguments& arguments, ResultFiles& files
   return SurviveCommand(arguments, files, lost_entries, handle).run();
 }
 
-Result<int> run_survive(const SurviveArguments& arguments) {
+Result<int> run_survive(SurviveArguments arguments) {
+  // The new page may replace the baseline, and a wrong name should not cost a run.
+  if (!arguments.baseline.empty()) {
+    ZQ_TRY(arguments.baseline_results, comparison::read_release_results(arguments.baseline));
+  } else if (arguments.variants.fail_on == "regression" && !arguments.variants.given()) {
+    return fail(ErrorCode::kInput, "--fail-on regression needs something to compare with; add --baseline or --variant");
+  }
   ResultFiles files = arguments.files;
   return files.finish(answer_and_fix(arguments, files));
 }
@@ -426,12 +444,12 @@ void add_survive_command(CLI::App& app, int& exit_code) {
 
   arguments->add_result_options(*command);
   command->add_flag("--resume", arguments->resume, "Continue an unfinished command with the same setup");
-  arguments->variants.add_options(*command);
+  arguments->add_comparison_options(*command);
   arguments->add_fix_options(*command);
 
   for (const char* name : {"--cluster", "--namespace", "--compose", "--zone", "--fault", kRateOption, kRecoverOption})
     command->get_option(name)->group(kUsualOptions);
-  on_call(command, arguments, exit_code, run_survive);
+  on_call(command, arguments, exit_code, +[](const SurviveArguments& given) { return run_survive(given); });
 }
 
 }  // namespace zq

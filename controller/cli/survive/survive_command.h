@@ -10,6 +10,7 @@
 #include "controller/cli/variants.h"
 #include "experiments/format/experiment/survive_spec.h"
 #include "results/records/fix.h"
+#include "results/compare/release_check.h"
 
 namespace zq {
 
@@ -23,7 +24,8 @@ struct SurviveArguments {
   std::vector<std::string> labels, libraries;
   std::vector<FixChange> changes;  // of the copy; see SurviveSpec::tries_fix
   SurviveSpec spec;
-  std::string cluster, name_space, group, db = default_db(), page, save, measure;
+  std::string cluster, name_space, group, db = default_db(), page, save, measure, baseline;
+  std::optional<comparison::ReleaseResults> baseline_results;  // run_survive() reads them
   ComposeArguments project;
   TestbedArguments testbed;
   SafetyArguments safety;
@@ -37,6 +39,8 @@ struct SurviveArguments {
 
   // Adds the options of the requests, --rate, --recover-within and those for clients in pods.
   void add_objective_options(CLI::App& command);
+  // Adds --variant, --baseline and --fail-on.
+  void add_comparison_options(CLI::App& command);
   // Adds --fix and --library. The command must have all its other options.
   void add_fix_options(CLI::App& command);
   // Adds the groups "Results" and "Repeating and comparing", and leaves the latter open.
@@ -49,6 +53,6 @@ using AnswerHandler = std::function<Result<int>(Survival, Store&, const Cluster&
 Result<int> answer_survive(const SurviveArguments& arguments, ResultFiles& files, const AnswerHandler& handle);
 
 // Does the whole command, and returns the exit code.
-Result<int> run_survive(const SurviveArguments& arguments);
+Result<int> run_survive(SurviveArguments arguments);
 
 }  // namespace zq

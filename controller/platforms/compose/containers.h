@@ -46,6 +46,7 @@ struct Container {
   std::set<std::string> host_names = {};                      // in lower case
   std::map<std::string, std::vector<Address>> networks = {};  // by name; it has addresses only while it runs
   std::map<std::string, std::string> published = {};          // its port for each of the host's
+  bool has_namesake = false;  // another service would give its containers the same name()
 
   // Only Docker reports the following.
   std::string id = {};

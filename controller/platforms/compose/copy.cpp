@@ -10,6 +10,7 @@
 #include "agent/os/clocks.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/link_image.h"
+#include "controller/platforms/compose/own_container.h"
 
 namespace zq::compose {
 namespace {
@@ -142,10 +143,12 @@ class ModelCopier {
 
   // Moves the service's network settings to a new holder.
   json take_network(const Container& container, json& service) {
-    json holder{{"image", holder_image(project_)},
+    // It runs the `sleep` that this process would, which needs no download.
+    const std::optional<OwnContainer> own = OwnContainer::find();
+    json holder{{"image", own ? own->image : holder_image(project_)},
                 {"pull_policy", "never"},
-                {"command", json::array({"/usr/bin/sleep", "infinity"})},
-                {"volumes", json::array({"/usr:/usr:ro"})},
+                {"entrypoint", json::array({own ? "/bin/sleep" : "/usr/bin/sleep", "infinity"})},
+                {"volumes", own ? json::array() : json::array({"/usr:/usr:ro"})},
                 {"user", "65534"},
                 {"cap_drop", json::array({"ALL"})},
                 {"labels", identity_of(container)}};
@@ -281,7 +284,7 @@ Status start_holders(const ComposeSpec& spec, const json& model, const Call& cal
     if (foreign.empty()) continue;
     return fail(ErrorCode::kInput, "another project is called {}; set COMPOSE_PROJECT_NAME to a new name", project);
   }
-  ZQ_RETURN_IF_ERROR(engine.docker({"import", "-", holder_image(project)}, {.input = link_image()}));
+  if (!OwnContainer::find()) ZQ_RETURN_IF_ERROR(engine.docker({"import", "-", holder_image(project)}, {.input = link_image()}));
   std::vector<std::string> holders;
   for (const auto& entry : model["services"].items()) {
     if (text_at(entry.value(), {"labels", kRoleLabel}) == "holder") holders.push_back(entry.key());

@@ -67,7 +67,7 @@ Result<std::string> cgroup_of_container(const compose::Container& container) {
     return path.substr(0, path.find('/', at)).substr(1);
   return fail(ErrorCode::kRefused,
               "cannot find the process of {} in a cgroup v2 of this machine: it has just exited, or Docker runs in a "
-              "virtual machine or another container; run zonequake beside the engine",
+              "virtual machine or another container; run zonequake from its image, see `zonequake help image`",
               container.name());
 }
 

@@ -443,7 +443,8 @@ struct ComposeSpec {
   std::optional<std::set<std::string>> lost_entries = {};
   std::string engine = {};                   // as in $DOCKER_HOST
   bool has_systemd_cgroups = false;          // the engine leaves its cgroups to systemd
-  std::string model = {};                    // the JSON of `docker compose config`, which may contain secrets
+  std::string model = {};                    // `docker compose config` as JSON, which may contain secrets
+  std::vector<std::string> env_files = {};   // whose variables the model was made with; the last one wins
   std::vector<std::string> unfiltered = {};  // the services that use a foreign network namespace, such as the host's
   std::vector<std::string> shared = {};      // what a copy can change despite its sandbox, which makes it real
 };

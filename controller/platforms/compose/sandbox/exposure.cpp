@@ -8,6 +8,7 @@
 #include "agent/toml/hint.h"
 #include "controller/platforms/compose/containers.h"
 #include "controller/platforms/compose/sandbox/host_paths.h"
+#include "controller/platforms/compose/own_container.h"
 
 namespace zq::compose {
 namespace {
@@ -150,6 +151,9 @@ std::vector<std::string> describe_exposure(const Cluster& cluster) {
   std::vector<std::string> reasons;
   if (const std::vector<std::string>& shared = cluster.compose()->shared; !shared.empty())
     reasons.push_back("The copy can change your " + join_and(shared));
+  const auto is_unseen = [](const std::string& path) { return path.starts_with('/') && !is_shared_with_engine(path); };
+  if (std::ranges::any_of(cluster.compose()->shared, is_unseen))
+    reasons.emplace_back("To make a folder outside the project copy-on-write, name it in ZONEQUAKE_SHARE");
   if (const std::vector<std::string> hosts = declared_hosts(cluster); !hosts.empty())
     reasons.push_back(fmt::format("The copy can call {}, and change data there", join_and(hosts)));
   return reasons;

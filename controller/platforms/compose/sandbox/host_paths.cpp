@@ -9,6 +9,7 @@
 #include "agent/os/file.h"
 #include "agent/os/proc.h"
 #include "controller/platforms/compose/containers.h"
+#include "controller/platforms/compose/own_container.h"
 
 namespace zq::compose {
 namespace {
@@ -46,7 +47,8 @@ std::vector<MountedPath> mounted_paths(const nlohmann::json& model) {
       const auto source = json_string(mounts[i], {"source"});
       if (!source || text_at(mounts[i], {"type"}) != "bind") continue;
       add(root / "services" / service.key() / "volumes" / i / "source",
-          !json_bool(mounts[i], {"read_only"}).value_or(false) || is_missing_path(*source));
+          !json_bool(mounts[i], {"read_only"}).value_or(false) ||
+              (is_shared_with_engine(resolved_path(*source)) && is_missing_path(*source)));
     }
   }
   for (const auto& volume : members_at(model, {"volumes"}).items()) {
@@ -137,6 +139,11 @@ HostPaths survey_host_paths(const nlohmann::json& model) {
   HostPaths paths;
   for (const std::string& path : all) {  // a folder comes before what is in it
     std::error_code error;
+    // Such a path cannot get an overlay. The first process has the files of the engine's machine.
+    if (!is_shared_with_engine(path)) {
+      if (changing.contains(path) || !has_only_files("/proc/1/root" + path)) paths.shared.push_back(path);
+      continue;
+    }
     // The overlay around a socket or a device would hide it.
     if (is_inside_any(path, paths.overlaid) && !std::filesystem::is_other(path, error)) continue;
     const auto is_inside = [&](const std::string& other) { return is_inside_path(other, path); };

@@ -19,6 +19,7 @@ type Filter = (typeof kFilters)[number];
 // A run with its values for each filter.
 type Listed = Record<Filter, string[]> & { id: number; started: number };
 type Choice = [Filter, string];
+const kFilteredViews = ['runs', 'matrix']; // they share their filters
 const kRows = 100; // at first, and with each "Show more"
 const kColumns = 30;
 
@@ -173,32 +174,55 @@ function filtered(view: string, query: URLSearchParams, all: Listed[]): HTMLElem
   ];
 }
 
-function compareForm(runs: Listed[], served: boolean): HTMLElement[] {
-  if (!served)
-    return [
-      paragraph('To add a comparison, name two groups of runs: ', h('code', {}, 'zonequake report --format site A B')),
-    ];
-  const side = (name: string, text: string) =>
-    h(
-      'div',
-      {},
-      h('label', { for: name }, text),
-      h('input', { id: name, name, list: 'groups', required: true, autocomplete: 'off' }),
-    );
+// `query` has what the user has typed before.
+export function compareForm(query: URLSearchParams, runs: Listed[] = []): HTMLElement[] {
+  const side = (name: string, text: string) => {
+    const value = query.get(name) ?? '';
+    const input = h('input', { id: name, name, value, list: 'groups', required: true, autocomplete: 'off' });
+    return h('div', {}, h('label', { for: name }, text), input);
+  };
+  const form = h(
+    'form',
+    { class: 'filters', action: 'compare.html' },
+    side('a', 'baseline'),
+    side('b', 'candidate'),
+    h('button', {}, 'Compare'),
+  );
+  // Going back then finds the form filled in.
+  form.onsubmit = () => {
+    const typed = [...form.querySelectorAll('input')].map(({ name, value }) => [name, value]);
+    if (location.hash) history.replaceState(null, '', `#compare?${new URLSearchParams(typed)}`);
+  };
   return [
-    h(
-      'form',
-      { class: 'filters', action: 'compare.html' },
-      side('a', 'baseline'),
-      side('b', 'candidate'),
-      h('button', {}, 'Compare'),
-    ),
+    form,
     h('datalist', { id: 'groups' }, ...options(distinct(runs.flatMap(run => [...ofSystems(run), ...run.label])))),
     hintLine(
-      'Select runs by label or version (release=7,team=db), by number (12..21), ' +
+      'Select runs by label, version or cluster (release=7,cluster=staging), by number (12..21), ' +
         'by date (2026-12-01..2026-12-07), or with last:10.',
     ),
   ];
+}
+
+const comparingByCommand = () =>
+  paragraph('To add a comparison, name two groups of runs: ', h('code', {}, 'zonequake report --format site A B'));
+
+// Replaces the content of `into`. A filter that has the focus stays, or it would forget the letters typed so far.
+function replaceAroundFocus(into: HTMLElement, content: HTMLElement[]) {
+  const focused = document.activeElement;
+  const bar = content.find(part => part.role === 'search');
+  const twin = [...(bar?.querySelectorAll('select') ?? [])].find(({ id }) => id === focused?.id);
+  if (!(focused instanceof HTMLSelectElement) || twin?.value !== focused.value) {
+    into.replaceChildren(...content);
+    if (focused?.id) document.getElementById(focused.id)?.focus();
+    return;
+  }
+  const surround = (kept: Element, stale: Element, siblings: Element[]) => {
+    for (const other of [...kept.parentElement!.children]) if (other !== kept) other.remove();
+    kept.before(...siblings.slice(0, siblings.indexOf(stale)));
+    kept.after(...siblings.slice(siblings.indexOf(stale) + 1));
+  };
+  surround(focused.parentElement!, twin.parentElement!, [...bar!.children]);
+  surround(focused.closest('.filters')!, bar!, content);
 }
 
 function linkList<T extends Linked>(
@@ -229,7 +253,7 @@ export function showIndex(index: Index, served: boolean, into: HTMLElement) {
       case 'matrix':
         return ['Verdicts by version', ...filtered(view, query, runs)];
       case 'compare':
-        return ['Compare two groups of runs', ...compareForm(runs, served)];
+        return ['Compare two groups of runs', ...(served ? compareForm(query, runs) : [comparingByCommand()])];
       case 'answers':
         return [
           'Answers of survive',
@@ -262,12 +286,14 @@ export function showIndex(index: Index, served: boolean, into: HTMLElement) {
   const show = () => {
     const [view, query] = (location.hash.slice(1) || 'runs').split('?');
     const [title, ...body] = content(view, new URLSearchParams(query));
-    const focused = document.activeElement?.id;
     document.title = `${title} · zonequake`;
-    into.replaceChildren(h('h1', {}, title), ...body);
-    if (focused) document.getElementById(focused)?.focus();
-    for (const link of document.querySelectorAll<HTMLAnchorElement>('nav a'))
-      link.ariaCurrent = link.hash === `#${view}` ? 'page' : null;
+    replaceAroundFocus(into, [h('h1', {}, title), ...body]);
+    for (const link of document.querySelectorAll<HTMLAnchorElement>('nav a')) {
+      const [target] = link.hash.slice(1).split('?');
+      link.ariaCurrent = target === view ? 'page' : null;
+      if (kFilteredViews.includes(target))
+        link.hash = query && kFilteredViews.includes(view) ? `${target}?${query}` : target;
+    }
   };
   addEventListener('hashchange', show);
   show();

@@ -52,6 +52,7 @@ interface Failure {
   experiment: string;
   text: string;
   fails_run: boolean;
+  compared?: boolean; // other sides have runs of its experiment too
   runs: number[];
   of: number;
 }
@@ -249,20 +250,31 @@ function verdicts(runs: { id: number; verdict: string }[]) {
   return [count(runs.length, 'run'), ...parts];
 }
 
-// Renders what fails on each side.
+const failureItem = (failure: Failure, namesExperiment: boolean) =>
+  h(
+    'li',
+    { class: failure.fails_run && 'fails' },
+    h('strong', {}, `${failure.fails_run ? 'Failed' : 'Reported'} in ${failure.runs.length} of ${failure.of}: `),
+    failure.text,
+    h('small', {}, namesExperiment && ` ${failure.experiment}`, ...which(failure.runs)),
+  );
+
+const isCompared = ({ compared = true }: Failure) => compared;
+const counted = (comparison: Comparison, side: string) =>
+  comparison.failures.filter(failure => failure.side === side && failure.fails_run && isCompared(failure)).length;
+
+function skippedItem(comparison: Comparison, { title, why }: Comparison['not_compared'][0]): HTMLElement {
+  const own = comparison.failures.filter(failure => !isCompared(failure) && failure.experiment === title);
+  return listItem(`${title}: ${why}.`, own.length > 0 && h('ul', {}, ...own.map(each => failureItem(each, false))));
+}
+
+// Renders what fails in the compared experiments on each side.
 function failures(comparison: Comparison): HTMLElement {
   const several = comparison.experiments.length + comparison.not_compared.length > 1;
-  const item = (failure: Failure) =>
-    h(
-      'li',
-      { class: failure.fails_run && 'fails' },
-      h('strong', {}, `${failure.fails_run ? 'Failed' : 'Reported'} in ${failure.runs.length} of ${failure.of}: `),
-      failure.text,
-      h('small', {}, several && ` ${failure.experiment}`, ...which(failure.runs)),
-    );
+  const item = (failure: Failure) => failureItem(failure, several);
   const boxes = comparison.sides.map(({ side, argument }) => {
-    const own = comparison.failures.filter(failure => failure.side === side);
-    const head = own.length ? count(own.length, 'failure') : 'no failure found';
+    const own = comparison.failures.filter(failure => failure.side === side && isCompared(failure));
+    const head = counted(comparison, side) ? count(counted(comparison, side), 'failure') : 'no failure found';
     return h(
       'div',
       {},
@@ -360,9 +372,9 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
   const passed = runs.filter(run => run.verdict === 'passed').length;
   // A run that abort_if or a guard ended is not measured, but counts as not passed.
   const tried = runs.length + comparison.ended_by_limit;
-  const last = comparison.failures.filter(failure => failure.side === comparison.sides.at(-1)!.side);
+  const last = counted(comparison, comparison.sides.at(-1)!.side);
   const problems = [
-    last.length && count(last.length, 'failure'),
+    last && count(last, 'failure'),
     regressions && count(regressions, 'regression'),
   ].filter(Boolean);
   const answers: [unknown, string][] = [
@@ -400,7 +412,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
       {},
       verdictLine(verdict, h('b', { class: 'score' }, list(counts).join(''))),
       h('h1', {}, ...title),
-      comparison.failures.length > 0 && failures(comparison),
+      comparison.failures.some(isCompared) && failures(comparison),
       significant.length > 0 && h('ul', { class: 'story' }, ...significant),
       ...comparison.doubts.map(doubt => warningLine(doubt)),
       hintLine(
@@ -416,7 +428,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
         'section',
         {},
         h('h2', {}, single ? 'Excluded' : 'Not compared'),
-        h('ul', {}, ...comparison.not_compared.map(skipped => listItem(`${skipped.title}: ${skipped.why}.`))),
+        h('ul', {}, ...comparison.not_compared.map(skipped => skippedItem(comparison, skipped))),
       )) ||
       '',
     footer(`zonequake ${comparison.zonequake_version}`),

@@ -1,7 +1,7 @@
 // Provides the text of the timeline's cursor, and the times at which the arrow keys stop it.
 import { accepting, leaders, leadersAt, nodesWhere, ownSignals, unreachable } from './facts';
 import type { Run } from './model';
-import { failuresAt } from './services';
+import { failuresAt, outageEdges, wrongWriteTimes } from './services';
 import { number } from './words';
 
 // Describes the cluster's state at one time, for the cursor.
@@ -26,7 +26,8 @@ export function readOut(run: Run, time: number): string[] {
   note('marked unreachable', nodesWhere(unreachable(run), time, v => v > 0));
   note('unhealthy', nodesWhere(checks, time, v => v === 0));
   note('no data', nodesWhere(checks, time, Number.isNaN));
-  return [...failuresAt(run, time), ...parts];
+  const failures = failuresAt(run, time);
+  return [...(failures.length || !run.traffic.length ? failures : ['no request failed']), ...parts];
 }
 
 export const changes = (run: Run): number[] => {
@@ -37,8 +38,12 @@ export const changes = (run: Run): number[] => {
       ownSignals(run).flatMap(own => (own.yesOrNo ? [own.line] : [])),
       run.answering([...run.nodes.keys()]),
     );
+  const ofClients = [
+    ...outageEdges(run).map(({ at }) => at),
+    ...run.services.flatMap(service => wrongWriteTimes(run, service).slice(0, 1)),
+  ];
   const times = new Set<number>();
-  for (const line of lines)
-    for (const t of line.t) if (t > run.start && t < run.end) times.add(Math.round(t * 1000) / 1000);
+  for (const all of [ofClients, ...lines.map(line => line.t)])
+    for (const t of all) if (t > run.start && t < run.end) times.add(Math.round(t * 1000) / 1000);
   return [...times].sort((a, b) => a - b);
 };

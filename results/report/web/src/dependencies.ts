@@ -18,7 +18,7 @@ import {
 } from './dom';
 import { groupBy } from './groups';
 import type { Run } from './model';
-import { count, number } from './words';
+import { count, number, zoneName } from './words';
 
 // A larger picture is illegible, and its layout takes seconds. The table has the rest.
 const kMostBoxes = 60;
@@ -88,7 +88,7 @@ function chips({ kind, zones }: Component, all: string[]): { text: string; zone?
   if (zones.length > kMostZones) return [{ text: count(zones.length, 'zone') }];
   return zones.map(({ zone, nodes }) => ({
     zone,
-    text: fit(shortZone(zone, all), kLongestZone, true) + (nodes > 1 ? ` ×${number(nodes)}` : ''),
+    text: fit(shortZone(zoneName(zone), all), kLongestZone, true) + (nodes > 1 ? ` ×${number(nodes)}` : ''),
   }));
 }
 
@@ -139,7 +139,7 @@ const loop = ({ x, y, width, height }: Box) => `M${x + width / 2 - 30} ${y - hei
 
 function describe(map: DependencyMap, dependency: Dependency): string[] {
   const { client, server, protocol, port, routes, dropped } = dependency;
-  const route = ({ from, to }: Dependency['routes'][0]) => `${from} → ${to || 'outside'}`.trim();
+  const route = ({ from, to }: Dependency['routes'][0]) => `${zoneName(from)} → ${zoneName(to) || 'outside'}`.trim();
   return [
     nameOf(map, client),
     map.components[server].name,
@@ -243,6 +243,19 @@ function table(map: DependencyMap): HTMLElement {
   );
 }
 
+// On a narrow screen, the picture begins scrolled to its first suspect.
+function scrolledToSuspect(region: HTMLElement): HTMLElement {
+  const label = [...region.querySelectorAll('.arrow.suspect rect')].at(-1);
+  const observer = new ResizeObserver(() => {
+    if (!region.clientWidth) return;
+    observer.disconnect();
+    const { x, width } = label!.getBoundingClientRect();
+    region.scrollLeft = x + width / 2 - region.getBoundingClientRect().x - region.clientWidth / 2;
+  });
+  if (label) observer.observe(region);
+  return region;
+}
+
 // `hitZones` are those of which a fault affected every node.
 export function dependencySection(map: DependencyMap | undefined, hitZones: string[] = []): HTMLElement | string {
   if (!map?.dependencies.length) return '';
@@ -252,7 +265,7 @@ export function dependencySection(map: DependencyMap | undefined, hitZones: stri
     'h-map',
     'Dependency map',
     legend(arrows, hitZones),
-    scrollRegion('Dependency map', picture(map, arrows, hitZones)),
+    scrolledToSuspect(scrollRegion('Dependency map', picture(map, arrows, hitZones))),
     hintLine(
       map.coverage,
       undrawn > 0 && ` The table has ${number(undrawn)} more than the picture.`,

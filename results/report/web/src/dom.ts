@@ -42,6 +42,9 @@ export const scrollRegion = (label: string, ...body: Child[]) =>
 // Renders a table with a row of column headings. `numeric` matches the headings of the columns that hold numbers.
 export function headedTable(style: string, heads: string[], rows: HTMLElement[], numeric?: RegExp): HTMLElement {
   const head = (text: string) => h('th', { scope: 'col', class: numeric && (numeric.test(text) ? 'num' : '') }, text);
+  // On a phone, the style `stacked` puts the cells below each other, each with its heading.
+  for (const row of style.includes('stacked') ? rows : [])
+    [...row.children].forEach((cell, i) => cell.setAttribute('data-head', heads[i]));
   return h('table', { class: style }, h('thead', {}, tableRow(...heads.map(head))), h('tbody', {}, ...rows));
 }
 
@@ -69,7 +72,7 @@ type Heading = { verdict: string; failed: boolean; title: string; meta: string[]
 export function showPage(into: HTMLElement, { verdict, failed, title, meta, ended }: Heading, ...body: Child[]) {
   document.title = `${verdict}: ${title}`;
   const top = verdictLine(verdict, h('span', {}, meta.filter(Boolean).join(' · ')));
-  fill(into, { class: failed && 'failed' }, [
+  fill(into, { class: failed ? 'failed' : verdict === 'passed' && 'passed' }, [
     h('header', {}, top, h('h1', {}, title), ended && warningLine(`Ended: ${ended}`)),
     ...body,
     footer('zonequake'),

@@ -5,7 +5,7 @@ import { isWhole } from './faults';
 import { groupBy } from './groups';
 import type { Run } from './model';
 import { isProven } from './proof';
-import { number } from './words';
+import { number, zoneName } from './words';
 
 const kNamed = 8; // nodes of a zone
 
@@ -28,7 +28,7 @@ export function sidesMap(run: Run, sides: string[][], note: (node: string) => st
     h(
       'span',
       { class: `zone ${tint(name)}` },
-      h('b', { class: tint(name) }, name),
+      h('b', { class: tint(name) }, zoneName(name)),
       names(nodes),
     );
   const side = (nodes: string[]) =>

@@ -3,7 +3,7 @@ import type { Document, Node } from './data';
 import { readFaults, type Fault } from './faults';
 import { groupBy, has } from './groups';
 import { length, Line, overlaps, sum, type Span } from './line';
-import { list, number, span, verdictWord } from './words';
+import { kNeverLost, list, number, span, verdictWord } from './words';
 
 export class Series {
   private read?: Line;
@@ -33,7 +33,10 @@ const kSameInstant = 0.5; // seconds; phase and fault boundaries this close coun
 interface Origin {
   at: number;
   healed: boolean;
+  noun?: string; // of the fault that began then, if that is not the first
 }
+
+const nounOf = (fault?: Fault) => (fault?.kind === 'drop' || fault?.kind === 'reject' ? 'partition' : 'fault');
 
 // Text with the names of zones in their colours.
 export type Rich = (string | { text: string; zone?: string; strong?: boolean })[];
@@ -150,8 +153,9 @@ export class Run {
     const wanted = new Set(nodes);
     const zones = this.zones.filter(zone => nodes.some(node => this.zoneOf(node) === zone));
     const whole = zones.every(zone => this.document.nodes.every(node => node.zone !== zone || wanted.has(node.name)));
-    if (whole && zones.length)
-      return [zones.length > 1 ? 'zones ' : 'zone ', ...list(zones.map(zone => ({ text: zone, zone })))];
+    const named: Rich = zones.filter(zone => zone !== kNeverLost).map(zone => ({ text: zone, zone }));
+    const rest = named.length < zones.length ? ['the rest'] : [];
+    if (whole && named.length) return [named.length > 1 ? 'zones ' : 'zone ', ...list([...named, ...rest])];
     const where = this.isLarge && zones.length === 1 ? [' of zone ', { text: zones[0], zone: zones[0] }] : [];
     return nodes.length > 5 ? [`${number(nodes.length)} nodes`, ...where] : this.names(nodes);
   }
@@ -165,28 +169,31 @@ export class Run {
   // partition at 30 s" or "4.3 s after the heal".
   when(time: number): string {
     if (!this.faults.length) return `${span(time - this.start)} into the run`;
-    const { at, healed } = this.newest(time);
+    const { at, healed, noun = this.noun } = this.newest(time);
     const took = time - at;
     if (took < -0.005) return `${span(took)} before the ${this.noun}`;
     const isOther = Math.abs(at - (healed ? this.heal : 0)) > kSameInstant;
     const which = isOther ? ` at ${span(at)}` : '';
     if (healed && took < 0.005) return `${this.noun === 'partition' ? 'at the heal' : 'as the fault ended'}${which}`;
     if (healed) return `${this.afterHeal(took)}${which}`;
-    if (took < 0.05) return `at the start of the ${this.noun}${which}`;
-    return which ? `${span(took)} after the ${this.noun}${which}` : `after ${span(took)}`;
+    if (took < 0.05) return `at the start of the ${noun}${which}`;
+    return which ? `${span(took)} after the ${noun}${which}` : `after ${span(took)}`;
   }
   private newest(time: number): Origin {
     const begun = this.faults.filter(({ from }) => from < time + 0.005);
     const ended = Math.max(...begun.map(({ until }) => until));
     if (begun.length && ended <= time && ended < this.end) return { at: ended, healed: true };
     const from = Math.max(0, ...begun.filter(({ until }) => until > time).map(fault => fault.from));
-    return { at: from < kSameInstant ? 0 : from, healed: false };
+    if (from < kSameInstant) return { at: 0, healed: false };
+    const fault = begun.findLast(other => other.from === from)!;
+    const isNamed = fault.kind === 'process' && /^\w+$/.test(fault.what);
+    return { at: from, healed: false, noun: isNamed ? fault.what : nounOf(fault) };
   }
   afterHeal(seconds: number): string {
     return `${span(seconds)} after the ${this.noun === 'partition' ? 'heal' : 'fault ended'}`;
   }
   get noun(): 'partition' | 'fault' {
-    return this.faults[0]?.kind === 'drop' || this.faults[0]?.kind === 'reject' ? 'partition' : 'fault';
+    return nounOf(this.faults[0]);
   }
 
   // Returns the number of instances that answer on these nodes. It is unknown wherever one instance is.

@@ -28,11 +28,11 @@ import { ownSignalRows } from './measures';
 import { plain, type Run } from './model';
 import { expectations } from './expectations';
 import { nodeTable, proof, reachability } from './proof';
-import { serviceTables } from './services';
+import { outageEdges, serviceTables } from './services';
 import { moments, summary } from './story';
 import { Timeline } from './timeline';
 import { witness } from './witness';
-import { span } from './words';
+import { sentence, span } from './words';
 
 function showButton(timeline: Timeline, what: string, look: Span): HTMLElement {
   return actionButton('show', { class: 'see', 'aria-label': `Show this in the timeline: ${what}` }, () => {
@@ -75,7 +75,7 @@ function header(run: Run, timeline: Timeline): HTMLElement {
     why.length > 300
       ? h('details', { class: 'reason' }, h('summary', {}, `Because: ${why.slice(0, 200)} …`), why)
       : why && h('p', { class: 'reason' }, `Because: ${why}`),
-    ...remarks.map(remark => h('p', { class: 'reason' }, `${remark}.`)),
+    ...remarks.map(remark => h('p', { class: 'reason' }, sentence(remark))),
     h(
       'div',
       { class: 'top' },
@@ -84,20 +84,20 @@ function header(run: Run, timeline: Timeline): HTMLElement {
         {},
         ...serviceTables(run),
         ...diagnoses(run),
-        ...done(run).map(sentence => h('p', { class: 'done' }, ...rich(sentence))),
+        ...done(run).map(text => h('p', { class: 'done' }, ...rich(text))),
         run.document.report.alerts.summary && h('p', { class: 'done' }, run.document.report.alerts.summary),
         map(run),
         sentences.length > 0 &&
           h(
             'ol',
             { class: 'story' },
-            ...sentences.map(sentence =>
+            ...sentences.map(told =>
               h(
                 'li',
-                { class: sentence.bad ? 'bad' : '' },
-                ...rich(sentence.text),
+                { class: told.bad ? 'bad' : '' },
+                ...rich(told.text),
                 ' ',
-                showButton(timeline, plain(sentence.text), sentence.look!),
+                showButton(timeline, plain(told.text), told.look!),
               ),
             ),
           ),
@@ -150,7 +150,8 @@ function table(run: Run): HTMLElement {
   const named = (nodes: string[]) => (run.isLarge ? plain(run.place(nodes)) : nodes.join(', '));
   const marked = (at: number) =>
     named(nodesWhere(members, at, v => v > 0)) || (nodesWhere(members, at, Number.isNaN).length ? 'unknown' : 'none');
-  const rows = moments(run).map(({ at, label }) =>
+  const events = [...moments(run), ...outageEdges(run)].sort((a, b) => a.at - b.at);
+  const rows = events.map(({ at, label }) =>
     tableRow(
       h('th', { scope: 'row' }, Math.abs(at) < 0.05 ? '0 s' : run.when(at)),
       h('td', {}, label),

@@ -4,7 +4,7 @@ import { disclosure, foldedRows, h, headedTable, hintLine, scrollRegion, tableRo
 import type { Fault } from './faults';
 import { groupBy, has, median } from './groups';
 import type { Run } from './model';
-import { count, list, number, some, span, upper } from './words';
+import { count, list, number, some, span, upper, zoneName } from './words';
 
 const sum = <T>(items: T[], value: (item: T) => number) => items.reduce((total, item) => total + value(item), 0);
 
@@ -65,7 +65,7 @@ function places(run: Run): Map<string, string> {
     for (const node of nodes) {
       const alike = groups.get(node.group)!;
       const name = alike.length > 2 ? `${alike[0].name} +${alike.length - 1}` : alike.map(node => node.name).join(' ');
-      names.set(node.name, groups.size === 1 ? zone : name);
+      names.set(node.name, groups.size === 1 ? zoneName(zone) : name);
     }
   }
   return names;
@@ -191,7 +191,7 @@ export function nodeTable(run: Run): HTMLElement {
     const clocks = all.filter(node => !node.agentless).map(node => node.clock_uncertainty_ns);
     return tableRow(
       h('th', { scope: 'row', class: 't' + tint(all[0].zone) }, node ? node.name : count(all.length, 'node')),
-      h('td', {}, all[0].zone),
+      h('td', {}, zoneName(all[0].zone)),
       h('td', {}, [...new Set(all.flatMap(node => node.roles.split(/, */)))].filter(Boolean).join(', ')),
       h('td', {}, node && node.addresses.split(/[ ,]+/)[0]),
       h('td', { class: 'num' }, number(sum(all, dropped))),

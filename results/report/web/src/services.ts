@@ -4,11 +4,12 @@ import { h, headedTable, hintLine, paragraph, scrollRegion, tableRow, tint } fro
 import { Line, type Span } from './line';
 import type { Run } from './model';
 import type { Row } from './row';
-import { number, span, upper } from './words';
+import { kNeverLost, number, span, upper } from './words';
 
 const kHeight = 20; // pixels of a step in which all requests failed
 const kLeastHeight = 5; // keeps a single failure visible
 const kWriteStep = 0.25; // seconds
+const kLeastCalm = 2; // seconds
 
 function stageRow(stage: Stage): HTMLElement {
   return tableRow(
@@ -28,7 +29,7 @@ export function serviceTables(run: Run): HTMLElement[] {
         'div',
         { class: 'service' },
         paragraph(h('b', {}, name), ` must ${objective}.`),
-        scrollRegion(`Requests to ${name}`, headedTable('rows', heads, stages.map(stageRow), /^(failed|p99)/)),
+        scrollRegion(`Requests to ${name}`, headedTable('rows stacked', heads, stages.map(stageRow), /^(failed|p99)/)),
         ...stages
           .filter(({ outcome }) => outcome !== 'met')
           .map(({ when, evidence }) => paragraph(`${upper(when)}, ${evidence}.`)),
@@ -49,7 +50,7 @@ export function failedShare(run: Run, { from_mono_ns, step_ns, steps }: Traffic)
   return new Line(times, values, times);
 }
 
-const placeOf = ({ zone }: Traffic) => (zone ? `zone ${zone}` : 'controller');
+const placeOf = ({ zone }: Traffic) => (zone === kNeverLost ? 'outside' : zone ? `zone ${zone}` : 'controller');
 
 function trafficRow(run: Run, service: Service, traffic: Traffic): Row {
   const line = failedShare(run, traffic);
@@ -79,9 +80,32 @@ function trafficRow(run: Run, service: Service, traffic: Traffic): Row {
   };
 }
 
-function wrongWriteRows(run: Run, { name }: Service): Row[] {
+export function wrongWriteTimes(run: Run, { name }: Service): number[] {
   const diagnoses = (run.document.report.diagnoses ?? []).filter(({ service }) => service === name);
-  const times = diagnoses.flatMap(({ wrong_writes_mono_ns = [] }) => wrong_writes_mono_ns.map(ns => run.seconds(ns)));
+  return diagnoses.flatMap(({ wrong_writes_mono_ns = [] }) => wrong_writes_mono_ns.map(ns => run.seconds(ns)));
+}
+
+// Returns when the requests of each service and zone began to fail, and when they stopped. A pause of less than
+// kLeastCalm does not count.
+export function outageEdges(run: Run): { at: number; label: string }[] {
+  return run.traffic.flatMap(traffic => {
+    const outages: Span[] = [];
+    for (const failing of failedShare(run, traffic).spans(share => share > 0, run.start, run.end)) {
+      const last = outages.at(-1);
+      if (last && failing.from - last.until < kLeastCalm) last.until = failing.until;
+      else outages.push(failing);
+    }
+    const whose = `requests to ${traffic.service} from ${placeOf(traffic)}`;
+    const isObserved = (time: number) => failedShare(run, traffic).at(time) === 0;
+    return outages.flatMap(({ from, until }) => [
+      { at: from, label: `${whose} began to fail` },
+      ...(isObserved(until) ? [{ at: until, label: `${whose} were served again` }] : []),
+    ]);
+  });
+}
+
+function wrongWriteRows(run: Run, service: Service): Row[] {
+  const times = wrongWriteTimes(run, service);
   const draw: Row['draw'] = (pen, y) => {
     for (const from of times) pen.bar({ from, until: from + kWriteStep }, y + 2, 2 * kLeastHeight, 'fill bad');
   };
@@ -96,6 +120,8 @@ export const trafficRows = (run: Run, service: Service): Row[] => [
 // Describes the requests that failed at one time, for the cursor.
 export const failuresAt = (run: Run, time: number): string[] =>
   run.traffic.flatMap(traffic => {
-    const step = traffic.steps[Math.floor(((time - run.seconds(traffic.from_mono_ns)) * 1e9) / traffic.step_ns)];
+    // The keys stop at whole milliseconds, which may be just before a step.
+    const since = time + 0.001 - run.seconds(traffic.from_mono_ns);
+    const step = traffic.steps[Math.floor((since * 1e9) / traffic.step_ns)];
     return step?.[0] ? [`${traffic.service} from ${placeOf(traffic)}: ${step[0]} of ${step[1]} failed`] : [];
   });

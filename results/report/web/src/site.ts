@@ -1,5 +1,5 @@
 // The pages of `zonequake serve` and `report --format site`. controller/cli/live writes their documents.
-import { showIndex, type Index } from './browse';
+import { compareForm, showIndex, type Index } from './browse';
 import type { Document } from './data';
 import { enterSite, h, paragraph, runsLink } from './dom';
 import { showGameDay, type GameDay } from './gameday';
@@ -58,6 +58,7 @@ switch (data.format) {
     break;
   case 'zonequake-error':
     main.replaceChildren(h('h1', {}, 'This page cannot be shown'), paragraph(sentence(upper(data.message))));
+    if (location.pathname.endsWith('/compare.html')) main.append(...compareForm(new URLSearchParams(location.search)));
     break;
   case 'zonequake-run':
     showRunPage(data);

@@ -6,6 +6,7 @@ import { ownSignals } from './facts';
 import { together } from './faults';
 import { length, type Span } from './line';
 import { plain, strong, type Rich, type Run } from './model';
+import { wrongWriteTimes } from './services';
 import { list, some, span, upper } from './words';
 
 export interface Sentence {
@@ -107,6 +108,14 @@ function firstRefutation(run: Run): Sentence | undefined {
   return { at: first.at, weight: 100, bad: true, text };
 }
 
+// An expectation about writes fails when they are read back, which may be long after they were made.
+function wrongWrites(run: Run): Sentence | undefined {
+  const times = run.services.flatMap(service => wrongWriteTimes(run, service)).sort((a, b) => a - b);
+  if (!times.length) return;
+  const text = [`${upper(run.when(times[0]))}, `, strong('the first write went wrong'), '.'];
+  return { at: times[0], weight: 95, bad: true, text, look: { from: times[0] - 3, until: times.at(-1)! + 3 } };
+}
+
 function unhealthySignals(run: Run): Sentence | undefined {
   const bad = ownSignals(run)
     .filter(own => own.yesOrNo)
@@ -128,7 +137,7 @@ function unhealthySignals(run: Run): Sentence | undefined {
 
 // Returns the most important sentences in time order.
 export function summary(run: Run): Sentence[] {
-  const all = [firstRefutation(run), unhealthySignals(run), ...milestoneSentences(run)];
+  const all = [firstRefutation(run), wrongWrites(run), unhealthySignals(run), ...milestoneSentences(run)];
   if (!run.services.length && run.signals.every(name => /^(net|testbed)\./.test(name)))
     all.push({ at: 0, weight: 1, text: ['Only the network was observed.'] });
   return all

@@ -9,6 +9,12 @@ import { span, upper } from './words';
 
 type Cell = { column: string; text: string; missed: boolean };
 
+// See results/compare/release_text.h.
+interface ReleaseCheck {
+  headline: string;
+  sections: { title: string; lines: string[] }[];
+}
+
 export interface Survival {
   format: 'zonequake-survival';
   verdict: string;
@@ -17,6 +23,7 @@ export interface Survival {
   level: string;
   ended: string;
   doubts?: string[];
+  baseline?: ReleaseCheck;
   risks?: string[];
   declarations?: string;
   scope?: { lines: string[] };
@@ -42,7 +49,7 @@ function table({ heading, rows, notes = [] }: Survival['tables'][0]): HTMLElemen
         h('td', { class: kNumbers.test(column) ? 'num' : missed && 'missed' }, text),
       ),
     );
-  const body = headedTable('rows', heads, rows.map(row), kNumbers);
+  const body = headedTable('rows stacked', heads, rows.map(row), kNumbers);
   const hints = notes.map(note => hintLine(note));
   return h('div', { class: 'service' }, paragraph(`${heading}.`), scrollRegion(heading, body), ...hints);
 }
@@ -55,6 +62,15 @@ function fixSection({ table: results, text }: NonNullable<Survival['fixes']>[0])
     h('ul', {}, ...text.changes.map(change => listItem(change))),
     results.rows.length > 0 && table(results),
     !!text.file && paragraph(text.file),
+  );
+}
+
+function releaseSection({ headline, sections }: ReleaseCheck): HTMLElement {
+  return h(
+    'section',
+    {},
+    h('h2', {}, `Against the baseline: ${headline}`),
+    ...sections.flatMap(({ title, lines }) => [paragraph(`${title}:`), h('ul', {}, ...lines.map(line => listItem(line)))]),
   );
 }
 
@@ -148,6 +164,7 @@ export function showSurvival(data: Survival, into: HTMLElement) {
     { verdict, failed: verdict === 'failed', title: headline, meta: [cluster], ended },
     ...(data.doubts ?? []).map(doubt => warningLine(`${doubt}.`)),
     ...data.tables.map(table),
+    !!data.baseline && releaseSection(data.baseline),
     ...(data.risks ?? []).map(risk => warningLine(risk)),
     ...(data.fixes ?? []).map(fixSection),
     !!data.declarations && h('pre', {}, data.declarations),

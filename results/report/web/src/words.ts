@@ -50,3 +50,7 @@ export const sentence = (text: string) => text.replace(/\.?$/, '.');
 // Mirrors verdict_word() of results/store/run_verdict.h.
 export const verdictWord = (verdict: string, reason: string) =>
   verdict === 'passed' && reason ? 'passed with loss' : verdict;
+
+// The nodes that no fault takes are recorded with this zone, which is none.
+export const kNeverLost = 'never-lost';
+export const zoneName = (zone: string) => (zone === kNeverLost ? 'outside' : zone);
