@@ -23,6 +23,7 @@
 #include "results/report/report_model.h"
 #include "results/report/run_json.h"
 #include "results/report/run_report.h"
+#include "agent/base/text.h"
 
 namespace zq {
 
@@ -151,7 +152,7 @@ void add_map_and_logs(json& document, const RunReport& report, const ReportModel
 
 std::string without_machine_prefix(std::string_view path) {
   constexpr std::string_view kFolder = "/experiments/";
-  if (path.starts_with('/') && path.ends_with(".toml")) {
+  if (path.starts_with('/') && has_extension(path, ".toml")) {
     const std::size_t folder = path.rfind(kFolder);
     return std::string(path.substr((folder == path.npos ? path.rfind('/') : folder) + 1));
   }
@@ -189,6 +190,14 @@ std::string html_page(std::string_view data, std::string_view page) {
   // In JSON, '<' occurs only inside strings. Escaping it keeps the data from closing the script element.
   const std::string escaped = absl::StrReplaceAll(std::string(data), {{"<", "\\u003c"}});
   return absl::StrReplaceAll(std::string(page), {{"{{run}}", escaped}});
+}
+
+std::optional<std::string_view> data_of_page(std::string_view page) {
+  constexpr std::string_view kStart = R"(<script id="data" type="application/json">)";
+  const std::size_t start = page.find(kStart);
+  if (start == std::string_view::npos) return std::nullopt;
+  page.remove_prefix(start + kStart.size());
+  return page.substr(0, page.find('<'));
 }
 
 Result<json> report_document(const Store& store, RunId run, LogDetail detail) {

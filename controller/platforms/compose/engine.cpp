@@ -11,6 +11,7 @@
 #include "agent/os/subprocess.h"
 #include "controller/systems/common/json.h"
 #include "results/store/redact.h"
+#include "controller/platforms/compose/own_container.h"
 
 namespace zq::compose {
 namespace {
@@ -66,16 +67,16 @@ Result<std::vector<std::string>> find_compose() {
 }  // namespace
 
 Status check_engine(const std::string& host, const nlohmann::json& info) {
-  const auto refuse = [&](std::string_view why) {
+  const auto refuse = [&](std::string_view why, const char* remedy = "run zonequake from its image; see `zonequake help image`") {
     return fail(ErrorCode::kRefused,
-                "cannot use the Docker engine at {}: {}; use Docker Engine as root on the machine that runs zonequake",
-                host, why);
+                "cannot use the Docker engine at {}: {}; {}",
+                host, why, remedy);
   };
   if (!host.starts_with("unix://")) return refuse("it is no Unix socket, and agents must start beside the containers");
-  if (text_at(info, {"OperatingSystem"}).starts_with("Docker Desktop"))
+  if (text_at(info, {"OperatingSystem"}).starts_with("Docker Desktop") && !OwnContainer::find())
     return refuse("Docker Desktop runs its containers in a virtual machine, which agents cannot enter");
   if (contains(json_list(info, {"SecurityOptions"}), nlohmann::json("name=rootless")))
-    return refuse("it is rootless, so its containers' networks and files are in namespaces of another user");
+    return refuse("it is rootless, so its containers' networks and files are in namespaces of another user", "use Docker Engine as root");
   return {};
 }
 
@@ -90,6 +91,8 @@ Result<Engine> Engine::connect() {
     const auto printed = engine.docker({"context", "inspect", "--format={{.Endpoints.docker.Host}}"});
     if (!printed) return std::unexpected(explain(printed.error()));
     engine.host = trim(*printed);
+    if (engine.host.empty())
+      return fail(ErrorCode::kRefused, "cannot use this `docker`: it names no engine, as with Podman; use Docker");
   }
   ZQ_RETURN_IF_ERROR(check_engine(engine.host, {}));
   // With a format, `docker info` succeeds even without an engine.
@@ -116,7 +119,10 @@ Result<std::string> Engine::compose(std::vector<std::string> arguments, const Ca
 Result<std::vector<std::string>> Engine::list(const std::string& kind, const std::string& project,
                                               const char* label) const {
   const std::string filter = fmt::format("--filter=label={}={}", label, project);
-  ZQ_TRY(const std::string printed, docker({kind, "ls", kind == "container" ? "-qa" : "-q", filter}));
+  std::vector<std::string> arguments{kind, "ls", "-q", filter};
+  // A container of `docker run` inherits the project's label from an image that Compose has built, but not this one.
+  if (kind == "container") arguments.insert(arguments.end(), {"-a", "--filter=label=com.docker.compose.config-hash"});
+  ZQ_TRY(const std::string printed, docker(arguments));
   const std::vector<std::string_view> ids = lines_of(printed);
   return std::vector<std::string>(ids.begin(), ids.end());
 }

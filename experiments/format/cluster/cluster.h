@@ -19,6 +19,7 @@
 #include "agent/toml/position.h"
 #include "experiments/format/cluster/system_traits.h"
 #include "experiments/format/expression/selector.h"
+#include "agent/base/text.h"
 
 namespace zq {
 
@@ -32,7 +33,7 @@ inline constexpr const char* kDefaultKubeconfig = "default";
 inline constexpr std::string_view kContextPrefix = "context:";
 // Returns whether a Cluster::path is that of a Compose file, which is likewise used without a cluster file.
 [[nodiscard]] inline bool is_compose_file(std::string_view path) {
-  return path.ends_with(".yaml") || path.ends_with(".yml");
+  return has_extension(path, ".yaml") || has_extension(path, ".yml");
 }
 // The kind of a [[system]] that is the user's own stateless program, one instance of which may be restarted.
 inline constexpr const char* kApplicationKind = "application";
@@ -442,7 +443,8 @@ struct ComposeSpec {
   std::optional<std::set<std::string>> lost_entries = {};
   std::string engine = {};                   // as in $DOCKER_HOST
   bool has_systemd_cgroups = false;          // the engine leaves its cgroups to systemd
-  std::string model = {};                    // the JSON of `docker compose config`, which may contain secrets
+  std::string model = {};                    // `docker compose config` as JSON, which may contain secrets
+  std::vector<std::string> env_files = {};   // whose variables the model was made with; the last one wins
   std::vector<std::string> unfiltered = {};  // the services that use a foreign network namespace, such as the host's
   std::vector<std::string> shared = {};      // what a copy can change despite its sandbox, which makes it real
 };

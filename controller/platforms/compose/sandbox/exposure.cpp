@@ -8,6 +8,7 @@
 #include "agent/toml/hint.h"
 #include "controller/platforms/compose/containers.h"
 #include "controller/platforms/compose/sandbox/host_paths.h"
+#include "controller/platforms/compose/own_container.h"
 
 namespace zq::compose {
 namespace {
@@ -40,6 +41,7 @@ constexpr auto kConfinedKeys = std::to_array<std::string_view>({"attach",
                                                                 "hostname",
                                                                 "image",
                                                                 "init",
+                                                                "label_file",
                                                                 "labels",
                                                                 "links",
                                                                 "logging",
@@ -70,7 +72,7 @@ constexpr auto kConfinedKeys = std::to_array<std::string_view>({"attach",
                                                                 "working_dir"});
 constexpr auto kConfinedBuildKeys = std::to_array<std::string_view>(
     {"additional_contexts", "args", "cache_from", "context", "dockerfile", "dockerfile_inline", "extra_hosts", "labels",
-     "no_cache", "platforms", "pull", "secrets", "tags", "target"});
+     "no_cache", "platforms", "pull", "secrets", "shm_size", "ssh", "tags", "target", "ulimits"});
 // With NET_ADMIN, the kernel can forward or tunnel calls past the firewall.
 constexpr auto kConfinedCapabilities = std::to_array<std::string_view>(
     {"CHOWN", "DAC_OVERRIDE", "FOWNER", "IPC_LOCK", "KILL", "NET_BIND_SERVICE", "NET_RAW", "SETGID", "SETUID"});
@@ -92,7 +94,7 @@ bool is_confined(const std::string& key, const nlohmann::json& value) {
   if (key == "security_opt") return each([](const std::string& name) { return name.starts_with("no-new-privileges"); });
   if (key == "cap_add") return each([](const std::string& name) { return contains(kConfinedCapabilities, name); });
   if (key == "build") return each([](const std::string& name) { return contains(kConfinedBuildKeys, name); });
-  if (key == "post_start" || key == "pre_stop") {
+  if (key == "pre_start" || key == "post_start" || key == "pre_stop") {
     return std::ranges::none_of(value,
                                 [](const auto& hook) { return json_bool(hook, {"privileged"}).value_or(false); });
   }
@@ -149,6 +151,9 @@ std::vector<std::string> describe_exposure(const Cluster& cluster) {
   std::vector<std::string> reasons;
   if (const std::vector<std::string>& shared = cluster.compose()->shared; !shared.empty())
     reasons.push_back("The copy can change your " + join_and(shared));
+  const auto is_unseen = [](const std::string& path) { return path.starts_with('/') && !is_shared_with_engine(path); };
+  if (std::ranges::any_of(cluster.compose()->shared, is_unseen))
+    reasons.emplace_back("To make a folder outside the project copy-on-write, name it in ZONEQUAKE_SHARE");
   if (const std::vector<std::string> hosts = declared_hosts(cluster); !hosts.empty())
     reasons.push_back(fmt::format("The copy can call {}, and change data there", join_and(hosts)));
   return reasons;
