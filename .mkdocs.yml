@@ -27,6 +27,7 @@ nav:
       - zone-faults.md
       - services.md
       - steps.md
+      - recordings.md
       - why.md
       - results.md
       - ci.md

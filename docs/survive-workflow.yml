@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-24.04 # a VM; zonequake needs root on the machine of the Docker engine
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: ./.github/actions/survive
@@ -24,7 +24,7 @@ jobs:
           # The URL as a container would write it, with the service's name and its own port.
           arguments: http://proxy:8080/checkout
           logs: false # true adds log excerpts and the results file to the upload below
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: zonequake-results

@@ -75,6 +75,24 @@ Result<nlohmann::json> help_json(const std::string& topic) {
   return fail(ErrorCode::kInput, "cannot print '{}' as JSON; pass 'signals', 'codes' or one code", topic);
 }
 
+// Returns where the manual has a key, an option or a code, or else what the changelog says of it. May be empty.
+std::string mentions_of(const std::string& word) {
+  static constexpr std::string_view kChangelog =
+#include "changelog.inc"  // CMake generates it
+#include "agent/base/text.h"
+      ;
+  const std::string quoted = "`" + word + "`";
+  std::vector<std::string> commands;
+  for (const HelpTopic& topic : help_topics()) {
+    if (topic.text.contains(quoted)) commands.push_back(fmt::format("'zonequake help {}'", topic.name));
+  }
+  if (!commands.empty()) return "it is mentioned in " + join_and(commands, 4);
+  for (const std::string_view line : lines_of(kChangelog)) {
+    if (line.contains(quoted)) return fmt::format("the changelog says: {}", trim(line));
+  }
+  return "";
+}
+
 Result<std::string> help_text(const CLI::App& app, const std::string& name) {
   const std::size_t width = terminal_width();
   const bool color = wants_color(STDOUT_FILENO);
@@ -99,8 +117,9 @@ Result<std::string> help_text(const CLI::App& app, const std::string& name) {
     known.emplace_back(code.name);
   }
   const std::string_view near = nearest_name(name, known);
-  return fail(ErrorCode::kInput, "there is no help on '{}'; {}", name,
-              near.empty() ? "'zonequake help' lists the topics" : fmt::format("did you mean '{}'?", near));
+  std::string hint = mentions_of(name);
+  if (hint.empty()) hint = near.empty() ? "'zonequake help' lists the topics" : fmt::format("did you mean '{}'?", near);
+  return fail(ErrorCode::kInput, "there is no help on '{}'; {}", name, hint);
 }
 
 Result<int> print_help(const HelpArguments& arguments) {

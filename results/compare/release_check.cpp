@@ -1,5 +1,6 @@
 #include "results/compare/release_check.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -45,7 +46,7 @@ void add_run_results(const nlohmann::json& run, ReleaseResults::Step& step) {
   const bool has_failed = run.at("verdict") == "failed";
   step.has_passed = step.has_passed && run.at("verdict") == "passed";
   step.is_decided = step.is_decided && (has_failed || run.at("verdict") == "passed");
-  std::set<std::string> failed = run.at("failed");
+  auto failed = run.value("failed", std::set<std::string>());
   bool has_subject = !failed.empty();
   for (const nlohmann::json& service : run.at("services")) {
     if (!add_service_results(service, has_failed, step)) continue;
@@ -54,9 +55,9 @@ void add_run_results(const nlohmann::json& run, ReleaseResults::Step& step) {
   }
   if (!has_failed) return;
   for (const std::string& name : failed) note_result(step, name + " fails", true);
-  for (const nlohmann::json& name : run.value("not_whole", nlohmann::json::array()))
-    note_result(step, name.get<std::string>() + " is not whole again", true);
-  if (!has_subject && run.value("not_whole", nlohmann::json::array()).empty()) note_result(step, "the run fails", true);
+  const auto not_whole = run.value("not_whole", std::set<std::string>());
+  for (const std::string& name : not_whole) note_result(step, name + " is not whole again", true);
+  if (!has_subject && not_whole.empty()) note_result(step, "the run fails", true);
 }
 
 }  // namespace
@@ -71,7 +72,9 @@ Result<ReleaseResults> ReleaseResults::of(const nlohmann::json& answer) {
         if (run.at("not_run") != "") continue;
         const std::string key = fmt::format("{} {} {} {}", answer.at("level").dump(), run.at("fault").dump(),
                                             run.at("place").dump(), run.value("failover", ""));
-        add_run_results(run, results.steps.try_emplace(key, run.at("title").get<std::string>()).first->second);
+        std::string title = run.at("title");
+        if (!title.empty()) title.front() = absl::ascii_toupper(static_cast<unsigned char>(title.front()));
+        add_run_results(run, results.steps.try_emplace(key, title).first->second);
       }
       return results;
     }
@@ -101,7 +104,7 @@ ReleaseCheck ReleaseCheck::of(const ReleaseResults& before, const ReleaseResults
       if (has_failed) (is_known ? check.still_fails : check.fails_newly).push_back({step.title, what, earlier.is_decided});
     }
     for (const auto& [what, has_failed] : earlier.failed) {
-      if (has_failed && has_held(step, what)) check.repaired.push_back({step.title, what});
+      if (has_failed && step.is_decided && has_held(step, what)) check.repaired.push_back({step.title, what});
     }
     for (const auto& [service, time] : step.recoveries) {
       if (earlier.recoveries.contains(service))

@@ -6,7 +6,7 @@
 
 #include "agent/base/text.h"
 #include "results/records/rounded.h"
-#include "results/report/table.h"
+#include "results/report/report.h"
 
 namespace zq::comparison {
 namespace {
@@ -67,7 +67,7 @@ std::vector<ReleaseSection> release_sections(const ReleaseCheck& check) {
 std::string render_release_check(const ReleaseCheck& check, std::size_t width, bool color) {
   const std::string lead = "Against the baseline: ";
   std::string text = hanging(lead, release_headline(check), width);
-  text.replace(0, lead.size(), styled(lead, style_of(check.verdict()), color));
+  text.replace(0, lead.size(), styled(lead, zq::style_of(check.verdict()), color));
   for (const auto& [title, lines] : release_sections(check)) {
     text += "\n" + hanging("", title + ":", width);
     for (const std::string& line : lines) text += hanging("  - ", line, width);

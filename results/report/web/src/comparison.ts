@@ -260,7 +260,7 @@ const failureItem = (failure: Failure, namesExperiment: boolean) =>
   );
 
 const isCompared = ({ compared = true }: Failure) => compared;
-const counted = (comparison: Comparison, side: string) =>
+const failureCount = (comparison: Comparison, side: string) =>
   comparison.failures.filter(failure => failure.side === side && failure.fails_run && isCompared(failure)).length;
 
 function skippedItem(comparison: Comparison, { title, why }: Comparison['not_compared'][0]): HTMLElement {
@@ -274,7 +274,7 @@ function failures(comparison: Comparison): HTMLElement {
   const item = (failure: Failure) => failureItem(failure, several);
   const boxes = comparison.sides.map(({ side, argument }) => {
     const own = comparison.failures.filter(failure => failure.side === side && isCompared(failure));
-    const head = counted(comparison, side) ? count(counted(comparison, side), 'failure') : 'no failure found';
+    const head = failureCount(comparison, side) ? count(failureCount(comparison, side), 'failure') : 'no failure found';
     return h(
       'div',
       {},
@@ -372,7 +372,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
   const passed = runs.filter(run => run.verdict === 'passed').length;
   // A run that abort_if or a guard ended is not measured, but counts as not passed.
   const tried = runs.length + comparison.ended_by_limit;
-  const last = counted(comparison, comparison.sides.at(-1)!.side);
+  const last = failureCount(comparison, comparison.sides.at(-1)!.side);
   const problems = [
     last && count(last, 'failure'),
     regressions && count(regressions, 'regression'),

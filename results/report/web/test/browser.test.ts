@@ -572,6 +572,88 @@ test('the keyboard leads from the one failure in the matrix to its run, its game
   await page.waitForURL('**/compare.html?a=1&b=2');
 });
 
+test('a filter takes a typed name, and holds for the versions too', async () => {
+  const { pages } = site('staging');
+  const { descriptions } = pages['index.html'] as Index;
+  descriptions[1][2] = 'swarm';
+  const page = await openSite(pages, 'index.html#runs');
+  await page.locator('#cluster').focus();
+  await page.keyboard.type('s');
+  await page.getByText('5,000 runs').waitFor();
+  await page.keyboard.type('w');
+  await page.getByText('1 failed').waitFor();
+  assert.equal(await page.locator(':focus').inputValue(), 'swarm');
+  await page.getByRole('link', { name: 'Versions' }).click();
+  await page.getByText('Verdicts by version').waitFor();
+  assert.equal(await page.locator('#cluster').inputValue(), 'swarm');
+});
+
+test('a comparison that cannot be made keeps what was typed', async () => {
+  const page = await openSite(site('no run matches').pages, 'index.html#compare');
+  await page.locator('#a').fill('etcd 3.9');
+  await page.locator('#b').fill('etcd 4');
+  await page.keyboard.press('Enter');
+  await page.getByText('No run matches').waitFor();
+  assert.equal(await page.locator('#b').inputValue(), 'etcd 4');
+  await page.goBack();
+  await page.getByText('Compare two groups').waitFor();
+  assert.equal(await page.locator('#a').inputValue(), 'etcd 3.9');
+});
+
+test('the keys and the table of the timeline have the times at which requests failed', async () => {
+  const page = await open(withService());
+  await page.locator('#chart').focus();
+  await page.keyboard.press('ArrowRight');
+  assert.match(await page.locator('#now').innerText(), /^At the start of the partition · shop from zone a: 4 of 4/);
+  const table = (await page.locator('[aria-label="The timeline as a table"]').textContent())!;
+  assert.match(table, /from zone a began to fail.*from zone a were served again/);
+});
+
+test('a phone shows the failing cell and the first suspect without scrolling sideways', async () => {
+  const row = [
+    { column: 'zone', text: 'a', missed: false },
+    { column: 'failed requests', text: '0 of 600', missed: false },
+    { column: 'recovered after', text: 'no outage', missed: false },
+    { column: 'after the heal', text: 'ok', missed: false },
+    { column: 'writes', text: '4 wrong', missed: true },
+  ];
+  const answer = { verdict: 'failed', headline: 'shop fails', cluster: '', level: 'zone', ended: '' };
+  const runs = [{ place: 'b', run: 1, verdict: 'failed', notes: [], proof: '' }];
+  const baseline = { headline: '1 new failure', sections: [{ title: 'Fails newly', lines: ['<b>shop loses writes'] }] };
+  const tables = [{ heading: 'shop', rows: [row] }];
+  const data: Survival = { format: 'zonequake-survival', ...answer, tables, runs, baseline, pages: { 1: withCause() } };
+  const page = await open(data, { viewport: { width: 390, height: 800 } });
+  await picture(page, 'survive-phone');
+  for (const part of [page.locator('td.missed'), page.getByText('suspect 1', { exact: true }).first()]) {
+    const { x, width } = (await part.boundingBox())!;
+    assert.ok(x >= 0 && x + width <= 390, await part.innerHTML());
+  }
+  assert.match(await page.locator('main').innerText(), /Against the baseline: 1 new failure.*<b>shop loses/s);
+});
+
+test('a pass has its own colour, and what is never lost is no zone', async () => {
+  const colourOf = async (verdict: string) => {
+    const page = await open(recorded(({ run }) => (run.verdict = verdict)));
+    return page.locator('.verdict').evaluate(element => getComputedStyle(element).color);
+  };
+  assert.notEqual(await colourOf('passed'), await colourOf('invalid'));
+  const document = recorded(({ nodes, report }) => {
+    nodes[0].zone = 'never-lost';
+    report.remarks = ['4 writes are wrong.'];
+  });
+  assert.doesNotMatch(await (await open(document)).locator('main').innerText(), /never-lost|\w\.\.$/m);
+});
+
+test('a comparison counts no failure of an experiment that it has not compared', async () => {
+  const failure = { side: 'B', experiment: 'Other', text: 'It broke', fails_run: true, runs: [3], of: 1 };
+  const data = comparison([['v1', ['passed']], ['v2', ['passed']]], [quantity('it was back', [[4], [4]], { differences: [difference('too few runs', 0, 0, 0)] })]);
+  data.failures = [{ ...failure, compared: false }];
+  data.not_compared = [{ title: 'Other', caveat: '', why: 'A has no run of it' }];
+  const page = await open(data);
+  assert.doesNotMatch(await page.locator('header').innerText(), /failure|It broke/i);
+  assert.match(await page.locator('section').last().innerText(), /Not compared.*It broke/s);
+});
+
 test('the live view grows, ends with the verdict, and says when it is stale', async () => {
   const { pages, live, running } = site('Zone b is partitioned');
   const page = await openSite(pages, 'live.html', { viewport: { width: 1920, height: 1080 } });

@@ -16,11 +16,12 @@ TEST(Duration, ParsesEveryUnit) {
   EXPECT_EQ(*parse_duration("10us"), std::chrono::microseconds(10));
   EXPECT_EQ(*parse_duration("0s"), Nanos{0});
   EXPECT_EQ(*parse_duration(format_duration(seconds(125))), seconds(125));
+  EXPECT_EQ(*parse_duration("2 min 1.5 s"), milliseconds(121'500)) << "as verdicts print it";
   EXPECT_EQ(*parse_duration("1h1m1s500ms"), milliseconds(3'661'500));
 }
 
 TEST(Duration, RefusesWhatHasNoUnitOrNoSense) {
-  for (const char* text : {"", "10", "s", "-1s", "1 s", "1s ", "1d", "1m30", "30s1m", "nan", "1e3s", "99999999h"}) {
+  for (const char* text : {"", "10", "s", "-1s", "1 ", "1m 1min", "1d", "1m30", "30s1m", "nan", "1e3s", "99999999h"}) {
     EXPECT_FALSE(parse_duration(text)) << text;
   }
 }

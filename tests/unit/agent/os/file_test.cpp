@@ -14,6 +14,16 @@ TEST(ReadFile, GivesAllOfIt) {
   EXPECT_THAT(*text, HasSubstr("[stack]"));
 }
 
+TEST(ReadFile, StopsAtItsLimit) {
+  EXPECT_EQ(read_file("/dev/zero", 1).error().message, "/dev/zero: is larger than the limit of 1 MiB");
+  const UniqueFd file = memory_file("large", "").value();
+  const std::string path = fmt::format("/proc/self/fd/{}", file.get());
+  ASSERT_EQ(::ftruncate(file.get(), 1 << 20), 0);
+  EXPECT_TRUE(read_file(path, 1));
+  ASSERT_EQ(::ftruncate(file.get(), off_t{1} << 40), 0);
+  EXPECT_EQ(read_file(path, 1).error().code, ErrorCode::kInput);
+}
+
 TEST(ReplaceFile, AcceptsANameWithoutADirectory) {
   const std::string name = fmt::format("replaced-{}", ::getpid());
   EXPECT_TRUE(replace_file(name, "text"));

@@ -65,6 +65,21 @@ TEST_F(ComparedRuns, GoldenLossOnBothSides) {
   test::expect_golden("compare-failures.txt", render_comparison(comparison, 80, false));
 }
 
+TEST_F(ComparedRuns, CountOnlyTheFailuresOfWhatIsCompared) {
+  for (const char* const release : {"1", "2"}) record({.release = release});
+  record({.release = "2", .cluster = "other", .verdict = RunVerdict::kFailed, .unreachable_after = std::nullopt});
+  const std::vector<std::string> sides{"release=1", "release=2"};
+  EXPECT_THAT(render_comparison(compare(sides), 80, false), testing::ContainsRegex("^0 regressions.*Not compared.*FAIL"));
+  EXPECT_THAT(compare_runs(store(), sides, "three").value().not_compared, IsEmpty());
+  EXPECT_FALSE(compare_runs(store(), sides, "four"));
+}
+
+TEST_F(ComparedRuns, AStepOfSurviveIsTheSameInEveryVersion) {
+  record({.release = "1", .text = "old", .path = "survive-zone-a.toml"});
+  record({.release = "2", .text = "new", .path = "survive-isolate-zone-a.toml"});
+  EXPECT_THAT(compare({"release=1", "release=2"}).experiments.at(0).warnings, testing::Contains(HasSubstr("totals")));
+}
+
 TEST_F(ComparedRuns, AnInvariantCanRegressWithoutAnExpectation) {
   record_versions({"3.4", "3.5"}, 5, [](std::size_t version, double) { return RunAs{.lost = version == 0 ? 7 : 0}; });
   EXPECT_EQ(compare({"etcd=3.4", "etcd=3.5"}).verdict(true), RunVerdict::kPassed);

@@ -43,6 +43,8 @@ std::string refusal(std::string_view text) {
 TEST(Selection, ByLabelsAndVersions) {
   EXPECT_THAT(chosen("release=7"), ElementsAre(4, 5, 6));
   EXPECT_THAT(chosen("etcd=3.4.23"), ElementsAre(1, 2));
+  EXPECT_THAT(chosen(" etcd 3.4.23 "), ElementsAre(1, 2)) << "as the pages print it";
+  EXPECT_THAT(chosen("release=6, team = y"), ElementsAre(1, 3));
   EXPECT_THAT(chosen("release=6,team=y"), ElementsAre(1, 3));
   EXPECT_THAT(chosen("sites=b,c,release=7"), ElementsAre(5)) << "a comma may be in a value";
 }

@@ -16,6 +16,7 @@
 #include "controller/systems/files.h"
 #include "results/verdict/scope/containers.h"
 #include "tests/unit/results/results_fixture.h"
+#include "controller/platforms/compose/model_yaml.h"
 
 namespace zq::compose {
 namespace {
@@ -255,10 +256,36 @@ TEST_F(ComposeProject, HoldersOwnTheNetworksOfACopy) {
   json services = model_of_copy(read().value(), "copy")["services"];
   EXPECT_EQ(services["app.2"]["network_mode"], "service:app-2-holder");
   EXPECT_EQ(services["exporter"]["network_mode"], "service:db-1-holder");
-  EXPECT_EQ(services["db-1-holder"]["networks"]["back"]["aliases"], json::array({"sql", "db", "the-db"}));
+  EXPECT_EQ(services["db-1-holder"]["networks"]["back"]["aliases"], json::array({"sql", "db", "the-db", "sql.shop_back", "db.shop_back", "the-db.shop_back"}));
   EXPECT_TRUE(services["proxy-1-holder"].contains("ports"));
   EXPECT_TRUE(services["proxy"]["depends_on"].contains("app.2"));
   EXPECT_FALSE(services["migrate"].contains("network_mode"));
+}
+
+TEST_F(ComposeProject, AHookRunsOnceAsAJobOfTheCopy) {
+  model_["services"]["app"]["pre_start"] = parse_json(R"([{"command": ["seed"], "environment": {"ROWS": "3"}}])");
+  model_["services"]["app"]["depends_on"]["tracing"] = {{"required", false}};
+  json services = model_of_copy(read().value(), "copy")["services"];
+  json job = services["app.pre-start-1"];
+  EXPECT_EQ(job["environment"], parse_json(R"({"PASSWORD": "hunter2", "ROWS": "3"})"));
+  EXPECT_EQ(job["cgroup_parent"], services["app"]["cgroup_parent"]);
+  for (const char* const replica : {"app", "app.2"}) {
+    EXPECT_FALSE(services[replica].contains("pre_start"));
+    EXPECT_TRUE(services[replica]["depends_on"].contains("app.pre-start-1"));
+    EXPECT_FALSE(services[replica]["depends_on"].contains("tracing")) << "its profile is not active";
+  }
+}
+
+TEST_F(ComposeProject, ServicesWithLikeNamesAreTwoNodes) {
+  for (const char* const name : {"db-1", "db_1"}) model_["services"][name] = model_["services"]["migrate"];
+  EXPECT_EQ(zones_with().size(), 6U);
+}
+
+TEST(ComposeModel, KeepsTheTypesOfItsYaml) {
+  const auto model = model_of_yaml("x-secret: a\nservices:\n  app:\n    scale: 2\n    init: true\n    build: {ssh: ['k: /key']}\n"
+                                   "    environment: {PORT: \"80\", ON: \"true\", NONE: null, TEXT: 1.2.3}\n");
+  EXPECT_EQ(model.value(), parse_json(R"({"services": {"app": {"scale": 2, "init": true, "build": {"ssh": ["k=/key"]},
+      "environment": {"PORT": "80", "ON": "true", "NONE": null, "TEXT": "1.2.3"}}}})"));
 }
 
 TEST_F(ComposeProject, ACopyAlwaysBuildsAndTakesNoTagOfTheUser) {

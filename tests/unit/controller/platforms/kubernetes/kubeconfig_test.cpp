@@ -91,14 +91,30 @@ TEST_F(Kubeconfig, NeedsNoUser) {
   EXPECT_TRUE(parse_context({{"a", "contexts: [{name: one, context: {cluster: c}}]"}, {"b", config("")}}, ""));
 }
 
+TEST_F(Kubeconfig, FollowsMergedMappingsEvenInACircle) {
+  const std::string base = "extensions: &base {server: 'https://merged', <<: *base}\n";
+  EXPECT_EQ(parse(base + config("", "<<: [*base], proxy-url: ''")).value().server, "https://merged");
+}
+
+TEST_F(Kubeconfig, ImpersonatesButNotForTheAgents) {
+  const Context context = parse(config("username: ann, password: secret, as: bob, as-groups: [a, b]")).value();
+  const zonequake::HttpQuery sent = request(*Credentials::make(context).value());
+  std::vector<std::string> headers;
+  for (const auto& header : sent.repeated_headers()) headers.push_back(header.name() + ": " + header.value());
+  EXPECT_THAT(headers, testing::ElementsAre("Authorization: Basic YW5uOnNlY3JldA==", "Impersonate-User: bob",
+                                            "Impersonate-Group: a", "Impersonate-Group: b"));
+  const auto issue = [] { return parse_json(R"({"status": {"token": "of-an-agent"}})"); };
+  EXPECT_TRUE(request(*Credentials::from_issuer(context, issue).value()).repeated_headers().empty());
+}
+
 TEST_F(Kubeconfig, RejectsBadInput) {
   for (const std::string& text : std::vector<std::string>{
            "", "text", "[1]", "{a: [", std::string(100'000, '['), "current-context: [a]",
-           "current-context: a\ncontexts: {a: b}", "current-context: a\ncontexts: [{name: a}]", config("as: root"),
+           "current-context: a\ncontexts: {a: b}", "current-context: a\ncontexts: [{name: a}]", config("as-groups: [[a]]"),
            config("auth-provider: {name: gcp}"), config("client-key: missing"),
            config("client-key-data: DATA+OMITTED!"), config("client-key-data: " + std::string(43, 'A')),
            config("exec: {args: [a]}"), config("exec: {command: a, env: [b]}"), config("", "server: 'ftp://a'"),
-           config("", "server: 'https://a', proxy-url: 'socks5://b'")}) {
+           config("", "server: 'https://a', proxy-url: 'ftp://b'")}) {
     const auto context = parse(text);
     EXPECT_TRUE(!context && context.error().code == ErrorCode::kInput) << text.substr(0, 300);
   }
