@@ -37,11 +37,6 @@ double weight(const Resources& want, const Resources& all) {
   return largest;
 }
 
-std::string attribute_of(const MemberFacts& member, const std::string& name) {
-  const auto found = member.attributes.find(name);
-  return found == member.attributes.end() ? "" : found->second;
-}
-
 // The scheduler sees only what the member reports, not the zones of the cluster file.
 std::string constrained_value(const MemberFacts& member, const std::string& field) {
   if (field == "hostname" || field == "@hostname") return member.hostname;
@@ -113,14 +108,11 @@ struct Instance {
 class Packing {
  public:
   // Places only `apps`. Without `counts_resources`, every member has enough of them.
-  Packing(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones,
-          std::span<const AppFacts> apps, bool counts_resources)
-      : facts_(facts), apps_(apps), counts_resources_(counts_resources) {
-    for (const MemberFacts& member : facts.members) {
-      const bool lost = zones.contains(zone_of_member(cluster, member));
-      by_id_[{member.system, member.id}] = {&member, lost};
-      by_any_id_.emplace(member.id, InstanceHost{&member, lost});
-      if (lost || !member.active) continue;
+  Packing(const MembersAfterLoss& members, std::span<const AppFacts> apps, bool counts_resources)
+      : members_(members), apps_(apps), counts_resources_(counts_resources) {
+    room_.reserve(members.survivors().size());
+    for (const MemberFacts* const survivor : members.survivors()) {
+      const MemberFacts& member = *survivor;
       if (counts_resources && !member.unused) {
         result_.unknown.push_back(
             fmt::format("{} does not report the free resources of {}", member.system, member.hostname));
@@ -129,7 +121,7 @@ class Packing {
       room_.emplace_back(&member, MemberRoom(member));
       for (const auto& [name, part] : kResourceParts) all_.*part += member.unused.value_or(Resources{}).*part;
     }
-    limit_to_declared();
+    if (counts_resources) limit_to_declared();
   }
 
   Prediction pack() {
@@ -154,11 +146,6 @@ class Packing {
   }
 
  private:
-  struct InstanceHost {
-    const MemberFacts* member;
-    bool lost;
-  };
-
   void limit_to_declared() {
     std::map<const MemberFacts*, Resources> left;
     for (const auto& [member, room] : room_) {
@@ -166,7 +153,7 @@ class Packing {
     }
     for (const AppFacts& app : apps_) {
       for (const std::string& id : app.running_on) {
-        const auto found = left.find(find(app, id).member);
+        const auto found = left.find(members_.find(app, id).member);
         if (found == left.end()) continue;
         for (const auto& [name, part] : kResourceParts) found->second.*part -= app.each.*part;
       }
@@ -183,7 +170,7 @@ class Packing {
     AppPrediction& predicted = prediction(app);
     UsedMembers& placed = placed_[&app];
     for (const std::string& id : app.running_on) {
-      const auto found = find(app, id);
+      const auto found = members_.find(app, id);
       if (found.member == nullptr) {
         result_.unknown.push_back(fmt::format(
             "app {} runs on a node with the id '{}', which no scheduler or master lists among its nodes", app.id, id));
@@ -205,45 +192,33 @@ class Packing {
     moving.insert(moving.end(), wanted, Instance{&app, weight(app.each, all_)});
   }
 
-  // Finds node `id` in the app's own system, else in the others: Marathon apps run on agents that Mesos masters report.
-  InstanceHost find(const AppFacts& app, const std::string& id) const {
-    const auto own = by_id_.find({app.system, id});
-    if (own != by_id_.end()) return own->second;
-    const auto any = by_any_id_.find(id);
-    return any == by_any_id_.end() ? InstanceHost{nullptr, false} : any->second;
-  }
-
-  // Returns the members that may not get another instance, because of the app's spread limits or anyway.
-  std::set<std::string> closed_members(const AppFacts& app, const UsedMembers& placed) const {
-    std::set<std::string> closed = app.excluded;
-    for (const SpreadLimit& rule : app.spread) {
-      std::map<std::string, unsigned> domains;
-      for (const std::string& id : rule.members) {
-        const InstanceHost known = find(app, id);
-        if (known.member == nullptr || (known.lost && !rule.counts_lost)) continue;
-        domains[attribute_of(*known.member, rule.field)] +=
-            static_cast<unsigned>(std::ranges::count(placed, known.member));
-      }
-      const bool has_enough = !domains.empty() && domains.size() >= rule.min_domains;
-      const unsigned fewest = has_enough ? std::ranges::min(std::views::values(domains)) : 0;
-      for (const auto& [member, room] : room_) {
-        const auto own = domains.find(attribute_of(*member, rule.field));
-        if (own == domains.end() || own->second >= fewest + rule.max_skew) closed.insert(member->id);
-      }
+  // Returns a test of whether the rule lets a member get another instance.
+  [[nodiscard]] std::function<bool(const MemberFacts&)> spread_test(const AppFacts& app, const SpreadLimit& rule,
+                                                                    const UsedMembers& placed) const {
+    const std::set<std::string>& domains = members_.domains_of(app, rule);
+    std::map<std::string, unsigned> counts;
+    for (const MemberFacts* const member : placed) {
+      if (rule.members->contains(member->id)) ++counts[attribute_of(*member, rule.field)];
     }
-    return closed;
+    const bool are_all_used = !counts.empty() && counts.size() == domains.size() && domains.size() >= rule.min_domains;
+    const unsigned most = (are_all_used ? std::ranges::min(std::views::values(counts)) : 0) + rule.max_skew;
+    return [&domains, &rule, counts = std::move(counts), most](const MemberFacts& member) {
+      const std::string& domain = attribute_of(member, rule.field);
+      const auto own = counts.find(domain);
+      return (own == counts.end() ? 0 : own->second) < most && domains.contains(domain);
+    };
   }
 
   // An instance next to GPUs shows that Marathon's default, which its API does not report, was changed.
   [[nodiscard]] bool avoids_gpus(const AppFacts& app) const {
     return app.offers && app.offers->avoids_gpus &&
-           std::ranges::none_of(app.running_on, [&](const std::string& id) { return has_gpus(find(app, id).member); });
+           std::ranges::none_of(app.running_on, [&](const std::string& id) { return has_gpus(members_.find(app, id).member); });
   }
 
   // Returns the rule that keeps the app's next instance from the member, or an empty string.
   [[nodiscard]] std::string excluding_rule(const AppFacts& app, const MemberFacts& member,
                                            const MemberRoom& room) const {
-    const std::string home = home_region(facts_, app);
+    const std::string home = home_region(members_.facts(), app);
     if (!home.empty() && member.region.value_or(home) != home) return "only the masters' region";
     if (const PlacementConstraint* const violated = violated_constraint(app, placed_.at(&app), member))
       return constraint_text(app, *violated);
@@ -262,11 +237,14 @@ class Packing {
       return;
     }
     UsedMembers& placed = placed_[&app];
-    const std::set<std::string> closed = closed_members(app, placed);
+    std::vector<std::function<bool(const MemberFacts&)>> spread_tests;
+    spread_tests.reserve(app.spread.size());
+    for (const SpreadLimit& rule : app.spread) spread_tests.push_back(spread_test(app, rule, placed));
     std::set<std::string> excluding, lacking;
     for (std::size_t i = 0; i < room_.size(); ++i) {
       auto& [member, room] = room_[(first + i) % room_.size()];
-      if (closed.contains(member->id)) continue;
+      const auto allows_it = [&candidate = *member](const auto& test) { return test(candidate); };
+      if (app.excluded.contains(member->id) || !std::ranges::all_of(spread_tests, allows_it)) continue;
       if (std::string rule = excluding_rule(app, *member, room); !rule.empty()) {
         excluding.insert(std::move(rule));
       } else if (const char* const resource = counts_resources_ ? room.lacking_resource(app) : nullptr) {
@@ -285,11 +263,9 @@ class Packing {
     predicted.lacks = std::move(lacking);
   }
 
-  const Facts& facts_;
+  const MembersAfterLoss& members_;
   std::span<const AppFacts> apps_;
   bool counts_resources_;
-  std::map<std::pair<std::string, std::string>, InstanceHost> by_id_;
-  std::map<std::string, InstanceHost> by_any_id_;
   std::vector<std::pair<const MemberFacts*, MemberRoom>> room_;
   Resources all_;
   std::map<const AppFacts*, UsedMembers> placed_;
@@ -325,15 +301,16 @@ unsigned Prediction::waiting() const {
 }
 
 Prediction predict_loss(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones) {
-  return Packing(cluster, facts, zones, facts.apps, /*counts_resources=*/true).pack();
+  return Packing({cluster, facts, zones}, facts.apps, /*counts_resources=*/true).pack();
 }
 
 std::set<const AppFacts*> waiting_in_other_orders(const Cluster& cluster, const Facts& facts,
                                                   const std::set<std::string>& zones) {
   constexpr unsigned kOrders = 20;  // five of each kind that pack_shuffled() has
+  const MembersAfterLoss members(cluster, facts, zones);
   std::set<const AppFacts*> waiting;
   for (unsigned seed = 0; seed < kOrders; ++seed) {
-    const Prediction tried = Packing(cluster, facts, zones, facts.apps, /*counts_resources=*/true).pack_shuffled(seed);
+    const Prediction tried = Packing(members, facts.apps, /*counts_resources=*/true).pack_shuffled(seed);
     for (const AppFacts& app : facts.apps) {
       if (tried.apps.at({app.system, app.id}).waiting > 0) waiting.insert(&app);
     }
@@ -341,9 +318,8 @@ std::set<const AppFacts*> waiting_in_other_orders(const Cluster& cluster, const 
   return waiting;
 }
 
-AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts, const AppFacts& app,
-                                const std::set<std::string>& zones) {
-  return Packing(cluster, facts, zones, {&app, 1}, /*counts_resources=*/false).pack().apps.at({app.system, app.id});
+AppPrediction predict_with_room(const MembersAfterLoss& members, const AppFacts& app) {
+  return Packing(members, {&app, 1}, /*counts_resources=*/false).pack().apps.at({app.system, app.id});
 }
 
 std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts& app, const std::string& zone) {
@@ -352,7 +328,7 @@ std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts
     return app.bound_to_volumes ? "its instances are bound to local volumes on the lost nodes"
                                 : "the app's volumes stay on the lost nodes: new instances start without them";
   }
-  const AppPrediction predicted = predict_with_room(cluster, facts, app, {zone});
+  const AppPrediction predicted = predict_with_room({cluster, facts, {zone}}, app);
   if (predicted.waiting == 0) return "";
   if (predicted.rules.empty()) return "no other zone has an active node that can run it";
   return fmt::format("its constraints prevent {} of {} instances from running in another zone ({})", predicted.waiting,

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "controller/systems/facts.h"
+#include "controller/check/members_after_loss.h"
 
 namespace zq {
 
@@ -50,8 +51,7 @@ struct Prediction {
                                                                 const std::set<std::string>& zones);
 
 // Like predict_loss(), for one app on members with unlimited resources, so that only its rules prevent a placement.
-[[nodiscard]] AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts, const AppFacts& app,
-                                              const std::set<std::string>& zones);
+[[nodiscard]] AppPrediction predict_with_room(const MembersAfterLoss& members, const AppFacts& app);
 
 // Returns why the app's instances in `zone` could not move even with unlimited resources. Empty if they could.
 [[nodiscard]] std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts& app,

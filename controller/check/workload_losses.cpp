@@ -25,7 +25,7 @@ ServingGroup serving_group(const Facts& facts, const AppFacts& app, const std::s
   std::erase_if(group.ready_on, [&](const std::string& id) { return inactive.contains(id); });
   group.own_ready = static_cast<unsigned>(group.ready_on.size());
   unsigned size = app.instances;
-  for (const AppFacts& other : facts.apps) {
+  for (const AppFacts& other : app.peers.empty() ? std::span<const AppFacts>() : facts.apps) {
     if (!contains(app.peers, other.id)) continue;
     group.ready_on.insert(group.ready_on.end(), other.ready_on.begin(), other.ready_on.end());
     size += other.instances;
@@ -58,11 +58,9 @@ std::string lost_control_plane(const Cluster& cluster, const std::set<std::strin
 // The loss of one zone or region.
 class PlaceLoss {
  public:
-  // `cluster` and `facts` must outlive it.
+  // `facts` must outlive it.
   PlaceLoss(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones, bool replacements)
-      : cluster_(cluster),
-        facts_(facts),
-        zones_(zones),
+      : members_(cluster, facts, zones),
         replacements_(replacements),
         placement_(predict_loss(cluster, facts, zones)) {
     for (const MemberFacts& member : facts.members) {
@@ -151,10 +149,10 @@ class PlaceLoss {
     AppFacts relaxed = app;
     relaxed.spread.clear();
     if (relaxed.offers) relaxed.offers->counts_lost = false;
-    const AppPrediction by_all_rules = predict_with_room(cluster_, facts_, app, zones_);
+    const AppPrediction by_all_rules = predict_with_room(members_, app);
     // Lost instances can also help: they keep up the number of groups of a GROUP_BY.
     const unsigned by_constraints =
-        std::min(by_all_rules.waiting, predict_with_room(cluster_, facts_, relaxed, zones_).waiting);
+        std::min(by_all_rules.waiting, predict_with_room(members_, relaxed).waiting);
     loss.waiting = knows_room ? placed.waiting : by_all_rules.waiting;
     loss.rules = by_all_rules.rules;
     loss.lacks = placed.lacks;
@@ -164,9 +162,7 @@ class PlaceLoss {
     if (loss.waiting > by_all_rules.waiting) loss.hazards.insert(LossHazard::kNoRoom);
   }
 
-  const Cluster& cluster_;
-  const Facts& facts_;
-  std::set<std::string> zones_;
+  MembersAfterLoss members_;
   bool replacements_;
   std::string control_plane_;
   Prediction placement_;

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 #include <vector>
+#include <memory>
 
 #include "agent/base/ip.h"
 #include "agent/base/scope.h"
@@ -94,7 +95,8 @@ struct SpreadLimit {
   unsigned max_skew = 1;
   unsigned min_domains = 1;            // with fewer domains, each may have only `max_skew` instances
   bool counts_lost = true;             // a lost member's domain still counts, with no instances
-  std::set<std::string> members = {};  // the MemberFacts::id of those that form the domains
+  // The MemberFacts::id of those that form the domains. Apps with the same rules share them.
+  std::shared_ptr<const std::set<std::string>> members = {};
 };
 
 // How a scheduler that is offered resources, as Marathon is by Mesos, matches the offers with an app.

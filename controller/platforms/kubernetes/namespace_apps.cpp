@@ -87,6 +87,7 @@ class NamespaceReader {
   [[nodiscard]] std::vector<const json*> pods_of(const AppSpec& app) const {
     std::vector<const json*> pods;
     for (const PodWorkload& workload : workloads_) {
+      if (app.selector.empty() && app.owner != workload.owner) continue;
       for (const json* pod : workload.pods) {
         if (is_instance_of(app, workload.owner, object_labels(*pod))) pods.push_back(pod);
       }

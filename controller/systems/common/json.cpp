@@ -8,7 +8,7 @@ const json* json_at(const json& root, JsonPath path) {
   const json* at = &root;
   for (const std::string_view key : path) {
     if (!at->is_object()) return nullptr;
-    const auto found = at->find(std::string(key));
+    const auto found = at->find(key);
     if (found == at->end()) return nullptr;
     at = &*found;
   }

@@ -50,13 +50,14 @@ class FactReader {
     const std::size_t first = facts_.members.size();
     add_members();
     ZQ_TRY(const bool has_all_pods, list_objects());
-    volumes_ = list_("/api/v1/persistentvolumes");
-    std::map<std::string, PodList> by_node, by_namespace;
-    for (const json& pod : objects_.pods) {
+    list_volumes();
+    std::map<std::string, PodList> by_node;
+    std::map<std::string, LabelIndex> by_namespace;
+    for (std::size_t number = 0; const json& pod : objects_.pods) {
       const std::string node = text_at(pod, {"spec", "nodeName"});
       if (node.empty() || !is_live(pod)) continue;
       by_node[node].push_back(&pod);
-      by_namespace[object_namespace(pod)].push_back(&pod);
+      by_namespace[object_namespace(pod)].add(number++, object_labels(pod));
       if (owner_of(pod).kind == "Node") add_static_pod(object_labels(pod)["component"], node);
     }
     for (std::size_t i = 0; has_all_pods && i < nodes_.size(); ++i)
@@ -121,6 +122,16 @@ class FactReader {
     return true;
   }
 
+  void list_volumes() {
+    volumes_ = list_("/api/v1/persistentvolumes");
+    if (!volumes_) return;
+    for (const json& volume : *volumes_) {
+      if (text_at(volume, {"status", "phase"}) != "Bound") continue;
+      volume_by_claim_.try_emplace(
+          {text_at(volume, {"spec", "claimRef", "namespace"}), text_at(volume, {"spec", "claimRef", "name"})}, &volume);
+    }
+  }
+
   void add_members() {
     const std::vector<Member> members = node_members(cluster_, system_, nodes_);
     std::erase_if(facts_.topology_labels, [&](const auto& claim) { return claim.system == system_.name; });
@@ -129,6 +140,7 @@ class FactReader {
       MemberFacts& member = facts_.members.emplace_back();
       member.system = system_.name;
       member.id = member.hostname = object_name(nodes_[i]);
+      member_by_id_.emplace(member.id, facts_.members.size() - 1);
       member.node = members[i].node;
       if (!member.node) member.advertised = members[i].addresses;
       member.attributes = object_labels(nodes_[i]);
@@ -160,7 +172,7 @@ class FactReader {
     }
   }
 
-  [[nodiscard]] AppFacts read_app(const PodWorkload& workload, const PodList& neighbours) const {
+  [[nodiscard]] AppFacts read_app(const PodWorkload& workload, const LabelIndex& neighbours) {
     AppFacts app;
     app.system = system_.name;
     app.id = workload_fact_id(workload);
@@ -171,7 +183,7 @@ class FactReader {
     if (!keeps_replica_count(workload.owner)) {
       app.stays_because = why_owner_leaves_pods(workload.owner);
     } else if (!pods.empty()) {
-      read_placement(pods, neighbours, nodes_, app);
+      placement_.read(pods, neighbours, app);
     }
     for (const json* pod : pods) {
       app.running_on.push_back(text_at(*pod, {"spec", "nodeName"}));
@@ -192,10 +204,11 @@ class FactReader {
     read_redundancy(workload, workloads_, app);
     std::set<std::string> zones;
     for (const json* pod : workload.pods) {
-      const auto member = std::ranges::find(facts_.members, text_at(*pod, {"spec", "nodeName"}), &MemberFacts::id);
-      if (member == facts_.members.end()) continue;
-      zones.insert(member->zone.value_or(""));
-      if (member->active && is_pod_ready(pod)) app.ready_on.push_back(member->id);
+      const auto found = member_by_id_.find(text_at(*pod, {"spec", "nodeName"}));
+      if (found == member_by_id_.end()) continue;
+      const MemberFacts& member = facts_.members[found->second];
+      zones.insert(member.zone.value_or(""));
+      if (member.active && is_pod_ready(pod)) app.ready_on.push_back(member.id);
     }
     if (zones.size() != 1) return;
     for (const PodWorkload& other : workloads_) {
@@ -205,12 +218,9 @@ class FactReader {
 
   void add_claim(const std::string& name_space, const std::string& claim, AppFacts& app) const {
     if (!volumes_) return add_once(app.unknown, volumes_.error().message);
-    const auto volume = std::ranges::find_if(*volumes_, [&](const json& candidate) {
-      return text_at(candidate, {"spec", "claimRef", "name"}) == claim &&
-             text_at(candidate, {"spec", "claimRef", "namespace"}) == name_space &&
-             text_at(candidate, {"status", "phase"}) == "Bound";
-    });
-    if (volume == volumes_->end()) return add_once(app.unknown, "no volume is bound to its claim " + claim);
+    const auto bound = volume_by_claim_.find({name_space, claim});
+    if (bound == volume_by_claim_.end()) return add_once(app.unknown, "no volume is bound to its claim " + claim);
+    const json* const volume = bound->second;
     const json& terms = json_list(*volume, {"spec", "nodeAffinity", "required", "nodeSelectorTerms"});
     // Old volumes have a label instead of an affinity, with "__" between the zones.
     const std::string label = node_topology(*volume).zone;
@@ -279,6 +289,9 @@ class FactReader {
   const ListObjects& list_;
   Facts& facts_;
   json nodes_;
+  PlacementReader placement_{nodes_};
+  std::map<std::string, std::size_t> member_by_id_;  // positions in Facts::members
+  std::map<std::pair<std::string, std::string>, const json*> volume_by_claim_;  // the bound ones
   WorkloadObjects objects_;
   std::vector<PodWorkload> workloads_;  // they point into objects_
   Result<json> volumes_, slices_;

@@ -27,6 +27,15 @@ std::optional<double> budget_amount(const json& budget, const char* key, double 
   return std::ceil(all * quantity_value(percent.substr(0, percent.size() - 1)) / 100);
 }
 
+// Returns the pods of the workloads that have the Service or the budget in that list.
+PodList pods_behind(const json* object, std::vector<const json*> PodWorkload::* list, std::span<const PodWorkload> all) {
+  PodList pods;
+  for (const PodWorkload& other : all) {
+    if (contains(other.*list, object)) pods.append_range(other.pods);
+  }
+  return pods;
+}
+
 bool budget_asks_for_majority(const json& budget, const PodWorkload& workload, const PodList& neighbours) {
   const auto is_covered = [&](const json* pod) {
     return selects(json_at(budget, {"spec", "selector"}), object_labels(*pod));
@@ -41,8 +50,8 @@ bool budget_asks_for_majority(const json& budget, const PodWorkload& workload, c
 
 // Without a budget, nothing tells a quorum from independent replicas. Two members gain nothing by voting, and a single
 // ready one has standbys.
-bool may_be_quorum(const PodWorkload& workload, std::span<const PodWorkload> all, const PodList& neighbours) {
-  const auto asks = [&](const json* budget) { return budget_asks_for_majority(*budget, workload, neighbours); };
+bool may_be_quorum(const PodWorkload& workload, std::span<const PodWorkload> all) {
+  const auto asks = [&](const json* budget) { return budget_asks_for_majority(*budget, workload, pods_behind(budget, &PodWorkload::budgets, all)); };
   if (!workload.budgets.empty()) return std::ranges::any_of(workload.budgets, asks);
   PodList members = workload.pods;
   for (const PodWorkload& other : all) {
@@ -93,11 +102,6 @@ bool has_rule_on_zones(const json& part) {
 }  // namespace
 
 void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> all, AppFacts& app) {
-  PodList neighbours;
-  for (const PodWorkload& other : all) {
-    if (other.name_space == workload.name_space)
-      neighbours.insert(neighbours.end(), other.pods.begin(), other.pods.end());
-  }
   find_operator(workload, all, app);
   app.accepted = workload.accepted_risk();
   app.has_members =
@@ -107,13 +111,13 @@ void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> a
   if (workload.owner.kind == "DaemonSet") {
     app.serves_own_node = std::ranges::none_of(workload.services, balances_over_nodes);
   } else if (!keeps_replica_count(workload.owner)) {
-    app.needs_majority = may_be_quorum(workload, all, neighbours);
+    app.needs_majority = may_be_quorum(workload, all);
   }
   for (const json* service : workload.services) {
     const auto is_endpoint = [&](const json* pod) { return service_selects(*service, object_labels(*pod)); };
     // Like a headless Service, one for a single pod only gives a member a stable address.
     const bool keeps_unready = json_bool(*service, {"spec", "publishNotReadyAddresses"}) == true &&
-                               balances_over_nodes(service) && std::ranges::count_if(neighbours, is_endpoint) > 1;
+                               balances_over_nodes(service) && std::ranges::count_if(pods_behind(service, &PodWorkload::services, all), is_endpoint) > 1;
     if (!keeps_unready && !ServiceState::parse(*service).is_pinned) continue;
     for (const json* pod : workload.pods) {
       if (is_endpoint(pod)) app.kept_endpoints[object_name(*service)].push_back(text_at(*pod, {"spec", "nodeName"}));
@@ -122,7 +126,8 @@ void read_redundancy(const PodWorkload& workload, std::span<const PodWorkload> a
 }
 
 bool stands_in_for(const PodWorkload& other, const PodWorkload& workload) {
-  if (&other == &workload || other.name_space != workload.name_space || workload.services.empty()) return false;
+  if (&other == &workload || std::ranges::find_first_of(workload.services, other.services) == workload.services.end())
+    return false;
   const bool is_balanced = std::ranges::any_of(workload.services, balances_over_nodes);
   // A headless Service may only collect metrics.
   if (!is_balanced && std::ranges::find_first_of(workload.budgets, other.budgets) == workload.budgets.end())

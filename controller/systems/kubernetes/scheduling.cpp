@@ -51,20 +51,10 @@ bool selects_node(const json& pod, const json& node) {
          matches_terms(node, json_list(pod, {"spec", "affinity", "nodeAffinity", kRequired, "nodeSelectorTerms"}));
 }
 
-SpreadLimit spread_limit(const json& pod, const json& rule, const json& nodes) {
-  const bool honors_taints = text_at(rule, {"nodeTaintsPolicy"}) == "Honor";
-  SpreadLimit limit{.field = text_at(rule, {"topologyKey"}),
-                    .max_skew = static_cast<unsigned>(json_number(rule, {"maxSkew"}).value_or(1)),
-                    .min_domains = static_cast<unsigned>(json_number(rule, {"minDomains"}).value_or(1)),
-                    .counts_lost = !honors_taints || toleration_for(pod, {{"key", kUnreachableTaint},
-                                                                          {"effect", "NoSchedule"}}) != nullptr};
-  for (const json& node : nodes) {
-    if (json_at(node, {"metadata", "labels", limit.field}) != nullptr &&
-        (!honors_taints || tolerates_node(pod, node)) &&
-        (text_at(rule, {"nodeAffinityPolicy"}) == "Ignore" || selects_node(pod, node)))
-      limit.members.insert(object_name(node));
-  }
-  return limit;
+// Returns all that selects_node() and tolerates_node() read of a pod.
+json rules_for_nodes(const json& pod) {
+  return json::array({json_texts(pod, {"spec", "nodeSelector"}), json_list(pod, {"spec", "tolerations"}),
+                      json_list(pod, {"spec", "affinity", "nodeAffinity", kRequired, "nodeSelectorTerms"})});
 }
 
 void read_containers(const json& pod, AppFacts& app) {
@@ -105,13 +95,37 @@ bool matches_terms(const json& node, const json& terms) {
          });
 }
 
-void read_placement(const PodList& pods, const PodList& neighbours, const json& nodes, AppFacts& app) {
+SpreadLimit PlacementReader::spread_limit(const json& pod, const json& rule) {
+  const bool honors_taints = text_at(rule, {"nodeTaintsPolicy"}) == "Honor";
+  SpreadLimit limit{.field = text_at(rule, {"topologyKey"}),
+                    .max_skew = static_cast<unsigned>(json_number(rule, {"maxSkew"}).value_or(1)),
+                    .min_domains = static_cast<unsigned>(json_number(rule, {"minDomains"}).value_or(1)),
+                    .counts_lost = !honors_taints || toleration_for(pod, {{"key", kUnreachableTaint},
+                                                                          {"effect", "NoSchedule"}}) != nullptr};
+  const bool ignores_affinity = text_at(rule, {"nodeAffinityPolicy"}) == "Ignore";
+  auto& known = members_of_domains_[json::array({rules_for_nodes(pod), limit.field, honors_taints, ignores_affinity})];
+  if (!known) {
+    std::set<std::string> members;
+    for (const json& node : nodes_) {
+      if (json_at(node, {"metadata", "labels", limit.field}) != nullptr &&
+          (!honors_taints || tolerates_node(pod, node)) && (ignores_affinity || selects_node(pod, node)))
+        members.insert(object_name(node));
+    }
+    known = std::make_shared<const std::set<std::string>>(std::move(members));
+  }
+  limit.members = known;
+  return limit;
+}
+
+void PlacementReader::read(const PodList& pods, const LabelIndex& neighbours, AppFacts& app) {
   const json& pod = *std::ranges::max(
       pods, {}, [](const json* candidate) { return text_at(*candidate, {"metadata", "creationTimestamp"}); });
   read_containers(pod, app);
-  for (const json& node : nodes) {
-    if (!selects_node(pod, node) || !tolerates_node(pod, node)) app.excluded.insert(object_name(node));
+  const auto [excluded, is_new] = excluded_.try_emplace(rules_for_nodes(pod));
+  for (std::size_t i = 0; is_new && i < nodes_.size(); ++i) {
+    if (!selects_node(pod, nodes_[i]) || !tolerates_node(pod, nodes_[i])) excluded->second.insert(object_name(nodes_[i]));
   }
+  app.excluded = excluded->second;
   app.replaced_after = seconds_until_eviction(pod, kUnreachableTaint);
   if (!app.replaced_after) app.stays_because = "its pods tolerate unreachable nodes forever";
   const auto counts_own_pods = [&](const json& rule, const char* what) {
@@ -120,14 +134,14 @@ void read_placement(const PodList& pods, const PodList& neighbours, const json& 
     };
     if (!rule.contains("labelSelector")) return false;  // it selects no pod
     const bool is_own =
-        std::ranges::all_of(pods, is_selected) && std::ranges::count_if(neighbours, is_selected) == std::ssize(pods);
+        std::ranges::all_of(pods, is_selected) && neighbours.selected_by(json_at(rule, {"labelSelector"})).size() == pods.size();
     if (!is_own || rule.contains("namespaces") || rule.contains("namespaceSelector"))
       add_once(app.unknown, fmt::format("its {} selects other pods than its own", what));
     return is_own;
   };
   for (const json& rule : json_list(pod, {"spec", "topologySpreadConstraints"})) {
     if (text_at(rule, {"whenUnsatisfiable"}) == "DoNotSchedule" && counts_own_pods(rule, "spread constraint"))
-      app.spread.push_back(spread_limit(pod, rule, nodes));
+      app.spread.push_back(spread_limit(pod, rule));
   }
   for (const json& rule : json_list(pod, {"spec", "affinity", "podAntiAffinity", kRequired})) {
     if (counts_own_pods(rule, "anti-affinity"))

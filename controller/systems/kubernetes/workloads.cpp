@@ -7,6 +7,7 @@
 #include "agent/base/text.h"
 #include "agent/toml/names.h"
 #include "controller/systems/kubernetes/fields.h"
+#include "controller/systems/kubernetes/label_index.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -14,29 +15,39 @@ namespace {
 using namespace fields;
 using nlohmann::json;
 
-void add_selecting_objects(const WorkloadObjects& objects, PodWorkload& workload) {
-  std::set<LabelMap> all{object_labels(workload.sample())};
-  for (const json* pod : workload.pods) all.insert(object_labels(*pod));
+// An empty one selects no pod.
+LabelMap selector_of_service(const json& service) {
+  return text_at(service, {"spec", "type"}) == "ExternalName" ? LabelMap() : json_texts(service, {"spec", "selector"});
+}
+
+void add_selecting_objects(const WorkloadObjects& objects, std::vector<PodWorkload>& workloads) {
+  std::map<std::string, LabelIndex> by_namespace;
+  for (std::size_t i = 0; i < workloads.size(); ++i) {
+    std::set<LabelMap> all{object_labels(workloads[i].sample())};
+    for (const json* pod : workloads[i].pods) all.insert(object_labels(*pod));
+    for (const LabelMap& labels : all) by_namespace[workloads[i].name_space].add(i, labels);
+  }
   for (const json& service : objects.services) {
-    if (object_namespace(service) == workload.name_space &&
-        std::ranges::any_of(all, [&](const LabelMap& labels) { return service_selects(service, labels); }))
-      workload.services.push_back(&service);
+    const json selector{{"matchLabels", selector_of_service(service)}};
+    if (selector["matchLabels"].empty()) continue;
+    for (const std::size_t i : by_namespace[object_namespace(service)].selected_by(&selector))
+      workloads[i].services.push_back(&service);
   }
   for (const json& budget : objects.budgets) {
-    const json* const selector = json_at(budget, {"spec", "selector"});
-    if (object_namespace(budget) == workload.name_space &&
-        std::ranges::any_of(all, [&](const LabelMap& labels) { return selects(selector, labels); }))
-      workload.budgets.push_back(&budget);
+    for (const std::size_t i : by_namespace[object_namespace(budget)].selected_by(json_at(budget, {"spec", "selector"})))
+      workloads[i].budgets.push_back(&budget);
   }
 }
 
 // Owners of different kinds can have the same name, and so can long names once they are shortened.
 void name_workloads(std::vector<PodWorkload>& workloads) {
-  std::map<std::string, std::vector<std::string>> by_namespace;
+  std::map<std::string, std::set<std::string>> by_namespace;
   for (PodWorkload& workload : workloads) {
-    std::vector<std::string>& taken = by_namespace[workload.name_space];
-    workload.name = unused_name(plain_name(workload.owner.name, NameRule::kPlain), NameRule::kPlain, taken);
-    taken.push_back(workload.name);
+    std::set<std::string>& taken = by_namespace[workload.name_space];
+    const std::string stem = plain_name(workload.owner.name, NameRule::kPlain);
+    workload.name = unused_name(stem, NameRule::kPlain, {});
+    if (taken.contains(workload.name)) workload.name = unused_name(stem, NameRule::kPlain, {taken.begin(), taken.end()});
+    taken.insert(workload.name);
   }
 }
 
@@ -65,9 +76,8 @@ unsigned desired_pods(const json& controller) {
 }
 
 bool service_selects(const json& service, const LabelMap& labels) {
-  const LabelMap selector = json_texts(service, {"spec", "selector"});
-  return !selector.empty() && text_at(service, {"spec", "type"}) != "ExternalName" &&
-         std::ranges::includes(labels, selector);
+  const LabelMap selector = selector_of_service(service);
+  return !selector.empty() && std::ranges::includes(labels, selector);
 }
 
 bool is_instance_of(const AppSpec& app, const AppOwner& owner, const LabelMap& labels) {
@@ -133,12 +143,13 @@ std::vector<PodWorkload> find_workloads(const WorkloadObjects& objects) {
   for (auto& [key, workload] : found) {
     workload.desired = workload.controller == nullptr ? static_cast<unsigned>(workload.pods.size())
                                                       : desired_pods(*workload.controller);
-    if (workload.desired == 0) continue;
-    add_selecting_objects(objects, workload);
-    const bool may_complete = json_string(workload.sample(), {"spec", "restartPolicy"}).value_or("Always") != "Always";
-    if (may_complete && workload.services.empty()) continue;
-    workloads.push_back(std::move(workload));
+    if (workload.desired > 0) workloads.push_back(std::move(workload));
   }
+  add_selecting_objects(objects, workloads);
+  std::erase_if(workloads, [](const PodWorkload& workload) {
+    const bool may_complete = json_string(workload.sample(), {"spec", "restartPolicy"}).value_or("Always") != "Always";
+    return may_complete && workload.services.empty();
+  });
   name_workloads(workloads);
   return workloads;
 }

@@ -70,17 +70,19 @@ Client::Client(std::shared_ptr<const Credentials> credentials, const Cluster& cl
 
 Result<json> Client::list(const std::string& path) const {
   json items = json::array();
-  ZQ_RETURN_IF_ERROR(for_each(path, [&items](const json& item) { items.push_back(item); }));
+  ZQ_RETURN_IF_ERROR(for_each(path, [&items](json item) { items.push_back(std::move(item)); }));
   return items;
 }
 
-Status Client::for_each(const std::string& path, const std::function<void(const json& item)>& visit) const {
+Status Client::for_each(const std::string& path, const std::function<void(json item)>& visit) const {
   std::string next;
   do {
-    ZQ_TRY(const json page,
+    ZQ_TRY(json page,
            get(fmt::format("{}{}limit={}&continue={}", path, path.find('?') == std::string::npos ? '?' : '&', kPageSize,
                            percent_encoded(next))));
-    for (const json& item : json_list(page, {"items"})) visit(item);
+    if (json_array(page, {"items"}) != nullptr) {
+      for (json& item : page["items"]) visit(std::move(item));
+    }
     next = text_at(page, {"metadata", "continue"});
   } while (!next.empty());
   return {};

@@ -39,7 +39,7 @@ class Client {
   // Returns an array with the items of all pages. The path may have a query.
   Result<nlohmann::json> list(const std::string& path) const;
   // Like list(), but keeps only one page in memory.
-  Status for_each(const std::string& path, const std::function<void(const nlohmann::json& item)>& visit) const;
+  Status for_each(const std::string& path, const std::function<void(nlohmann::json item)>& visit) const;
   // Asks whether RBAC allows a request. `resource` may be like "pods/log", and an empty namespace stands for all.
   Result<bool> may(const std::string& verb, const std::string& group, const std::string& resource,
                    const std::string& name_space) const;
